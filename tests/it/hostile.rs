@@ -1,5 +1,5 @@
-//! Servers that mean harm, or are broken: each way of answering wrong, against each call. The error says what
-//! is wrong, nothing waits longer than its limit, and a server that never ends is not read to the end.
+//! Malicious or broken servers: each kind of bad response is tested against each call. The error says what is wrong, no
+//! call exceeds its time limit, and an endless response is not read to the end.
 #![expect(
     clippy::unwrap_used,
     reason = "helpers of tests, beside the tests themselves"
@@ -23,13 +23,13 @@ use firstlight::{
 
 /// The limit of a body in these tests, in bytes.
 const BODY_MAX: usize = 64 * 1024;
-/// What may lie in the buffers of both sockets of a connection when the client hangs up, in bytes.
+/// The most bytes that can be in the buffers of both sockets when the client closes the connection.
 const IN_FLIGHT_MAX: usize = 16 << 20;
 /// A call may take this long at most, in milliseconds; on an idle machine each takes less than two seconds.
 const CALL_MS_MAX: u64 = 20_000;
 const CALL_MAX: Duration = Duration::from_millis(CALL_MS_MAX);
 
-/// What a server does with a connection once the request is read.
+/// Responds on a connection after the request has been read.
 type Answer = fn(&mut TcpStream, &AtomicUsize);
 
 /// Answers every connection in the same way until it is dropped.
@@ -102,14 +102,14 @@ fn whole(stream: &mut TcpStream, sent: &AtomicUsize, status: &str, headers: &str
     say(stream, sent, body);
 }
 
-/// A byte, then a pause, without end: each pause is shorter than the limit between two bytes.
+/// Sends one byte at a time, forever. Each pause is shorter than the read timeout.
 fn drip(stream: &mut TcpStream, sent: &AtomicUsize) {
     while say(stream, sent, b" ") {
         pause(Duration::from_millis(50));
     }
 }
 
-/// The pace of a slow server; nothing waits for it to be over.
+/// Slows the server down. The test does not use this to synchronize.
 fn pause(time: Duration) {
     let (_keep, never) = mpsc::channel::<()>();
     assert!(never.recv_timeout(time).is_err());
@@ -119,7 +119,7 @@ fn forever(stream: &mut TcpStream, sent: &AtomicUsize, piece: &[u8]) {
     while say(stream, sent, piece) {}
 }
 
-/// Short limits where the server is slow; elsewhere long ones, so that a busy machine is not taken for one.
+/// Short timeouts for a slow server. Other cases get long ones, so that a busy machine does not cause a timeout.
 fn options(slow: bool) -> ClientOptions {
     let (read, total) = if slow {
         (400, 1_200)
@@ -143,7 +143,7 @@ fn run<T>(future: impl Future<Output = T>) -> T {
         .block_on(future)
 }
 
-/// Every kind of call once; the errors.
+/// Makes every kind of call once, and returns the results.
 fn every_call(client: &Client) -> Vec<(&'static str, Result<(), ClientError>)> {
     run(async {
         vec![
@@ -161,15 +161,15 @@ fn every_call(client: &Client) -> Vec<(&'static str, Result<(), ClientError>)> {
 struct Case {
     name: &'static str,
     answer: Answer,
-    /// What the error of each call holds, with the address as `URL`.
+    /// Substrings of each call's error, with `URL` in place of the address.
     says: &'static [&'static str],
-    /// Calls that are well in spite of it.
+    /// Calls that succeed anyway.
     well: &'static [&'static str],
     sent: Sent,
 }
 
 impl Case {
-    /// True if the client has to lose its patience.
+    /// Whether the client must time out.
     fn slow(&self) -> bool {
         self.says.contains(&" did not answer in time: ")
     }
@@ -418,9 +418,9 @@ const CASES: &[Case] = &[
 ];
 
 #[test]
-fn every_wrong_answer_has_its_error_in_bounded_time_and_is_not_read_to_its_end() {
+fn bad_responses_fail_within_the_time_and_size_limits() {
     std::thread::scope(|scope| {
-        // Side by side: most of them only wait.
+        // The cases run in parallel, because most of them only wait.
         let runs: Vec<_> = CASES.iter().map(|case| scope.spawn(|| one(case))).collect();
         for run in runs {
             run.join().unwrap();
@@ -470,9 +470,9 @@ fn one(case: &Case) {
     );
 }
 
-/// A commit that such a server answers is never "not committed": nobody knows.
+/// After a bad response the result of a commit is unknown, never "not committed".
 #[test]
-fn a_commit_that_is_answered_wrong_is_not_known() {
+fn a_bad_response_leaves_the_result_of_a_commit_unknown() {
     for case in CASES {
         let server = Server::start(case.answer);
         let client = Client::new(&server.url, options(case.slow())).unwrap();
@@ -492,7 +492,7 @@ fn a_commit_that_is_answered_wrong_is_not_known() {
 }
 
 #[test]
-fn a_redirect_to_elsewhere_is_told_and_not_followed() {
+fn a_redirect_to_another_host_is_reported_and_not_followed() {
     let redirect: Answer = |stream, sent| {
         whole(
             stream,
@@ -519,11 +519,11 @@ fn a_redirect_to_elsewhere_is_told_and_not_followed() {
     }
 }
 
-/// A file that is no good backup, and what is said of it.
+/// An invalid backup file, and the expected exit code.
 struct Bad {
     name: &'static str,
     make: fn(&std::path::Path),
-    /// Exit codes: 12 unfit, 13 unreadable, 0 fit.
+    /// Exit codes: 12 unusable, 13 unreadable, 0 usable.
     code: i32,
 }
 
@@ -531,7 +531,7 @@ fn write(path: &std::path::Path, bytes: &[u8]) {
     std::fs::write(path, bytes).unwrap();
 }
 
-/// `{4: {n tasks}}`, each task of a role of its own.
+/// `{4: {n tasks}}`, where each task has its own role.
 fn of_many_roles(count: i32) -> Vec<u8> {
     let mut bytes = vec![0x0a, 0, 1, 0, 0, 1, 0x9a, 0xd0, 0, 0, 0, 0x0e, 0, 4, 0x0c];
     bytes.extend_from_slice(&count.to_be_bytes());
@@ -634,7 +634,7 @@ const BAD: &[Bad] = &[
     },
 ];
 
-/// The program with less memory than any of these files pretends to need, and a limit on its time.
+/// Runs `backup verify` with a time limit, and with less memory than any of these files claims to need.
 fn verify(path: &std::path::Path) -> (Option<i32>, String) {
     const SCRIPT: &str = r#"ulimit -v 1000000; exec timeout 120 "$0" backup verify "$1""#;
     let program = env!("CARGO_BIN_EXE_firstlight");
@@ -650,7 +650,7 @@ fn verify(path: &std::path::Path) -> (Option<i32>, String) {
 }
 
 #[test]
-fn files_that_mean_harm_are_told_apart_in_little_time_and_memory() {
+fn verify_rejects_malicious_files_in_bounded_time_and_memory() {
     for bad in BAD {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("scheduler-backup-2026-11-22-16-17");
@@ -672,7 +672,7 @@ fn files_that_mean_harm_are_told_apart_in_little_time_and_memory() {
 }
 
 #[test]
-fn a_file_that_grows_while_it_is_read_comes_to_an_end() {
+fn verify_terminates_on_a_file_that_keeps_growing() {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("scheduler-backup-2026-11-22-16-17");
     write(&path, &of_many_roles(2_000));

@@ -1,5 +1,5 @@
-//! What a restore would do: the table of fates one by one, small worlds against a naive model, recorded backups against masters
-//! of several releases, exports, and states of masters that lie.
+//! The predicted impact of a restore: each entry of the table of fates, small random clusters against a naive model,
+//! recorded backups against masters of several releases, exports, and malformed master states.
 #![expect(
     clippy::unwrap_used,
     reason = "helpers of tests, beside the tests themselves"
@@ -37,7 +37,7 @@ fn populated() -> BackupSide {
     BackupSide::read(backup("scheduler-backup-2026-11-22-16-04").as_slice()).unwrap()
 }
 
-/// A task of a master: id, name, state, agent.
+/// A task at the master: id, name, state, agent.
 type Row<'a> = (&'a str, &'a str, &'a str, &'a str);
 
 fn task_json(release: &str, (id, name, state, agent): Row<'_>) -> Value {
@@ -56,7 +56,7 @@ fn task_json(release: &str, (id, name, state, agent): Row<'_>) -> Value {
     task
 }
 
-/// The framework as a release writes it.
+/// The framework's JSON in the format of this Mesos release.
 fn framework_json(release: &str, id: &str, name: &str, active: bool, tasks: &[Row<'_>]) -> Value {
     let (unreachable, listed): (Vec<Row<'_>>, Vec<Row<'_>>) = tasks
         .iter()
@@ -85,7 +85,7 @@ fn framework_json(release: &str, id: &str, name: &str, active: bool, tasks: &[Ro
     framework
 }
 
-/// What the leading master of this release answers.
+/// The state that a leading master of this release returns.
 fn state_json(release: &str, frameworks: Vec<Value>) -> Value {
     let at = "master@10.0.0.1:5050";
     let mut state = json!({
@@ -162,7 +162,7 @@ fn brief<'a>(id: &'a str, job: &'a str, instance: i32, status: S) -> TaskBrief<'
 }
 
 #[test]
-fn each_task_has_its_fate() {
+fn a_tasks_fate_follows_from_its_backup_state_and_live_state() {
     use Fate as F;
     let states = [
         Truth::Runs,
@@ -262,7 +262,7 @@ fn each_task_has_its_fate() {
 }
 
 #[test]
-fn states_of_every_release_are_read() {
+fn master_states_of_every_release_are_parsed() {
     let running = (
         "www-prod-web-3-0b0f",
         "www/prod/web",
@@ -331,9 +331,9 @@ fn states_of_every_release_are_read() {
 }
 
 #[test]
-fn frameworks_stand_as_each_release_says_it() {
+fn framework_status_is_read_in_the_format_of_each_release() {
     let tasks = [("t", "a/b/c", "TASK_RUNNING", "agent-0")];
-    // Up to 1.1 a framework that has not come back after a failover of the master is known by its tasks only.
+    // Up to 1.1, a framework that has not registered again after a master failover shows only through its tasks.
     let mut old = state_json("1.1.0", vec![]);
     old["unregistered_frameworks"] = json!([FRAMEWORK]);
     old["orphan_tasks"] = json!([task_json("1.1.0", tasks[0])]);
@@ -387,7 +387,7 @@ fn frameworks_stand_as_each_release_says_it() {
 }
 
 #[test]
-fn a_state_that_lies_is_refused_or_counted() {
+fn malformed_states_are_refused_and_malformed_tasks_are_counted() {
     for (text, why) in [
         ("", "EOF"),
         ("<html>502</html>", "expected value"),
@@ -452,7 +452,7 @@ fn a_state_that_lies_is_refused_or_counted() {
 }
 
 #[test]
-fn the_framework_decides_whether_anything_is_adopted() {
+fn the_verdict_depends_on_the_status_of_the_framework() {
     let task = ("a-b-c-0-x", "a/b/c", "TASK_RUNNING", "agent-0");
     let backup = side(&[
         ("a-b-c-0-x", "a/b/c", 0, S::Running),
@@ -535,7 +535,7 @@ fn the_framework_decides_whether_anything_is_adopted() {
         (1, 1)
     );
 
-    // A standby of an early release answers with empty lists: that is no "not known".
+    // A standby of an early release returns empty lists. They do not mean that the framework is not listed.
     let mut standby = state_json("0.22.0", vec![]);
     standby["leader"] = json!("master@10.0.0.2:5050");
     let impact = judged(&backup, standby);
@@ -551,7 +551,7 @@ fn the_framework_decides_whether_anything_is_adopted() {
         (1, 1)
     );
 
-    // A reader may not see every framework.
+    // The user may lack the permission to see every framework.
     let none = state_json("1.6.1", vec![]);
     let counted = |frameworks| {
         let counted = Some(Counted {
@@ -578,7 +578,7 @@ fn the_framework_decides_whether_anything_is_adopted() {
         FrameworkFate::Unknown
     );
 
-    // Nor every task: what its agents use tells of them.
+    // The user may not see every task either. The used resources of the agents reveal hidden tasks.
     let mut hidden = state_json("1.6.1", vec![of(FRAMEWORK, true)]);
     hidden["frameworks"][0]["tasks"] = json!([]);
     hidden["slaves"] =
@@ -607,11 +607,11 @@ fn the_framework_decides_whether_anything_is_adopted() {
     );
 }
 
-/// A master does not say since when a scheduler is away: what is known bounds it.
+/// A master does not report when a scheduler disconnected, so the known times only bound the time of removal.
 #[test]
-fn when_everything_is_killed_is_said_as_far_as_it_is_known() {
+fn the_time_of_framework_removal_is_reported_as_far_as_known() {
     let backup = side(&[]);
-    // It came at 1,795,000,000 s, and may stay away for three weeks.
+    // The framework registered at 1,795,000,000 s, and its failover timeout is three weeks.
     let came_ms = 1_795_000_000_123;
     let weeks_ms = 1_814_400_000;
     let said = |at_ms: i64, stopped_ms: Option<i64>| {
@@ -643,7 +643,7 @@ fn when_everything_is_killed_is_said_as_far_as_it_is_known() {
 }
 
 #[test]
-fn a_task_on_an_agent_that_is_not_back_is_not_lost() {
+fn a_task_on_an_agent_that_has_not_reregistered_is_unknown() {
     let backup = side(&[
         ("t0", "a/b/c", 0, S::Running),
         ("t1", "a/b/c", 1, S::Running),
@@ -681,7 +681,7 @@ fn a_task_on_an_agent_that_is_not_back_is_not_lost() {
 }
 
 #[test]
-fn the_recorded_backup_is_held_against_masters_of_every_release() {
+fn the_recorded_backup_is_compared_with_masters_of_every_release() {
     let side = populated();
     let statuses: BTreeMap<String, usize> =
         side.tasks.iter().fold(BTreeMap::new(), |mut all, task| {
@@ -696,7 +696,8 @@ fn the_recorded_backup_is_held_against_masters_of_every_release() {
         .map(|task| (task.id.to_owned(), task.name.to_owned()))
         .collect();
     for release in RELEASES {
-        // Everything but the first runs; one started since, one of them with the name of a job of early releases.
+        // All tasks but the first still run. Two have started since, one of them with an id in the format of early
+        // releases.
         let mut rows: Vec<Row<'_>> = running
             .iter()
             .skip(1)
@@ -769,7 +770,7 @@ fn the_recorded_backup_is_held_against_masters_of_every_release() {
 }
 
 #[test]
-fn what_is_kept_beside_tasks_is_compared_with_a_scheduler() {
+fn crons_quotas_updates_and_maintenance_are_compared_with_a_scheduler() {
     let bytes = backup("scheduler-backup-2026-11-22-16-04");
     let snapshot: Snapshot = snapshot::decode_snapshot(&bytes).unwrap();
     let side = populated();
@@ -869,7 +870,7 @@ fn what_is_kept_beside_tasks_is_compared_with_a_scheduler() {
 }
 
 #[test]
-fn versions_go_together_or_not() {
+fn backup_and_scheduler_versions_are_checked_for_compatibility() {
     use VersionFit as V;
     for (from, by, in_sql, fit) in [
         (Some("0.22.0"), Some("0.22.0"), false, V::Same),
@@ -903,7 +904,7 @@ fn versions_go_together_or_not() {
     }
 }
 
-/// A world with one or two of everything.
+/// A backup and a cluster with one or two tasks of each kind.
 fn small() -> (BackupSide, LiveSide) {
     let backup = side(&[
         ("www-prod-web-0-a", "www/prod/web", 0, S::Running),
@@ -976,7 +977,7 @@ fn small() -> (BackupSide, LiveSide) {
 }
 
 #[test]
-fn it_is_exported_as_text_json_and_csv() {
+fn the_impact_is_exported_as_text_json_and_csv() {
     let (backup, live) = small();
     let impact = impact::assess(&backup, &live);
     let text = impact.to_text(80);
@@ -1022,7 +1023,7 @@ fn hostile_names_do_not_reach_a_terminal_or_a_formula() {
 }
 
 #[test]
-fn instances_are_named_in_short() {
+fn instance_numbers_are_shown_as_ranges() {
     for (numbers, text) in [
         (&[][..], ""),
         (&[0][..], "0"),
@@ -1037,7 +1038,7 @@ fn instances_are_named_in_short() {
 }
 
 #[test]
-fn what_happens_is_held_against_what_was_predicted() {
+fn the_outcome_is_compared_with_the_prediction() {
     let (backup, before) = small();
     let (impact, prediction) = impact::predict(&backup, &before);
     assert_eq!((prediction.kills, impact.kills()), (6, 6));
@@ -1047,7 +1048,7 @@ fn what_happens_is_held_against_what_was_predicted() {
     prediction.each(|_, id, _| assert!(ids.insert(id.to_owned())));
     assert_eq!((ids.len(), prediction.unnamed), (10, 0));
 
-    // As predicted: the killed are gone, the lost ones have successors, the framework is there.
+    // As predicted: the killed tasks are gone, the lost tasks have replacements, and the framework is active.
     let after = [
         (
             "www-prod-web-0-a",
@@ -1097,7 +1098,7 @@ fn what_happens_is_held_against_what_was_predicted() {
         (outcome.new.count, outcome.framework),
         (0, FrameworkSeen::AsPredicted)
     );
-    // Of what is gone, each instance either runs again, is awaited, or is gone for good: the parts are the whole.
+    // Each lost instance runs again, is awaited, or is gone for good. The three counts add up to the total.
     let lots = |outcome: &impact::Outcome| {
         let sum = |of: fn(&impact::LostJob) -> u64| outcome.lost_sum(of);
         let parts = [
@@ -1115,7 +1116,7 @@ fn what_happens_is_held_against_what_was_predicted() {
     };
     assert_eq!(lots(&outcome), [1, 0, 5]);
 
-    // Otherwise: one survives, one kept is gone, one has no successor, one is new.
+    // Not as predicted: one task survives, one kept task is gone, one has no replacement, and one is new.
     let otherwise = [
         (
             "www-prod-new-0-g",
@@ -1171,7 +1172,7 @@ fn what_happens_is_held_against_what_was_predicted() {
     assert!(silent.unknown.is_some() && !silent.is_as_predicted());
 }
 
-/// Two tables of one meaning: what the rules come to is written down here a second time, as it is told in prose.
+/// A second implementation of the table of fates, which follows the rules as the prose states them.
 fn naive(status: Option<S>, state: Option<&str>) -> Option<Fate> {
     let transient = [S::Restarting, S::Preempting, S::Draining];
     let live = matches!(
@@ -1224,10 +1225,10 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 96, failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn small_worlds_come_out_as_by_hand(
+    fn predictions_for_small_clusters_match_a_naive_model(
         tasks in proptest::collection::vec((0..4_usize, 0..6_i32, 0..18_usize, 0..9_usize), 0..40),
     ) {
-        // Each task is in the backup in some state or not, and at the master in some state or not.
+        // Each task has some state or is missing, independently in the backup and at the master.
         let statuses: Vec<Option<S>> =
             S::ALL.iter().copied().filter(|status| *status != S::Init).map(Some).chain([Some(S::Other(99)), None]).collect();
         let named: Vec<_> = tasks
@@ -1295,7 +1296,7 @@ proptest! {
 }
 
 #[test]
-fn what_a_scheduler_believes_stands_in_for_a_silent_master() {
+fn the_schedulers_tasks_are_used_if_the_master_is_unreachable() {
     let backup = side(&[
         ("t0", "a/b/c", 0, S::Running),
         ("t1", "a/b/c", 1, S::Running),
@@ -1333,7 +1334,7 @@ fn what_a_scheduler_believes_stands_in_for_a_silent_master() {
     );
 }
 
-/// A master on loopback that gives one answer to everybody, until it is dropped.
+/// A master on loopback that returns the same response to every request, until it is dropped.
 struct Answering {
     url: String,
     stop: std::sync::Arc<std::sync::atomic::AtomicBool>,
@@ -1400,7 +1401,7 @@ fn command(args: &[&str]) -> (i32, String) {
 }
 
 #[test]
-fn the_command_gives_its_answer_as_an_exit_code() {
+fn backup_impact_reports_its_verdict_in_the_exit_code() {
     let name = "scheduler-backup-2026-11-22-16-04";
     let path = data("backups").join(name);
     let path = path.to_str().unwrap();
@@ -1455,7 +1456,7 @@ fn the_command_gives_its_answer_as_an_exit_code() {
     let (_, text) = command(&[path, "--master", &killing.url, "--csv=jobs"]);
     assert!(text.contains("\nwww,prod,new,"), "{text}");
 
-    // One that does not lead names the one that does.
+    // A standby redirects to the leading master.
     let to = killing.url.trim_start_matches("http:");
     let other = Answering::with(
         &format!("307 Temporary Redirect\r\nlocation: {to}/state"),
@@ -1477,7 +1478,7 @@ fn the_command_gives_its_answer_as_an_exit_code() {
     let damaged = data("backups").join("scheduler-backup-2026-11-01-00-05");
     let (code, text) = command(&[damaged.to_str().unwrap(), "--master", &killing.url]);
     assert!(code == 12 && text.contains("STOP"), "{code}: {text}");
-    // Cut off; a zero byte, which is read to its end as nothing; not there.
+    // A truncated file; a single zero byte, which decodes as an empty backup; a missing file.
     let bad = [
         ("scheduler-backup-2026-11-01-00-01", 13),
         ("scheduler-backup-2026-11-01-00-11", 12),

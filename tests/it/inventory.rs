@@ -1,4 +1,4 @@
-//! Inventories: how hosts are reached, what is typed by hand there, and names of firewall rules.
+//! Inventories: ssh settings, the commands for working by hand, and names of firewall rules.
 
 use firstlight::runbook::{
     inventory::{BlockName, Reach, SshReach, inventory_yaml, load_inventory},
@@ -16,7 +16,7 @@ fn problems(reach: &str, ssh: &str) -> Vec<String> {
 }
 
 #[test]
-fn destinations_are_destinations() {
+fn ssh_settings_are_validated() {
     for good in [
         "local",
         "{ ssh: { to: a } }",
@@ -79,7 +79,7 @@ fn destinations_are_destinations() {
 }
 
 #[test]
-fn an_inventory_with_ssh_reads_back() {
+fn an_inventory_with_ssh_settings_round_trips() {
     let text = "format: 1\ncluster: { name: west }\nssh: { config: /etc/x, at_once: 3, helper: never }\ngroups:\n  all:\n    hosts:\n\
                 \x20     - { name: a, reach: { ssh: { to: me@a, port: 2022, sudo: root, same_machine: true } } }\n";
     let inventory = load_inventory("i.yaml", text.as_bytes()).unwrap();
@@ -102,7 +102,7 @@ fn an_inventory_with_ssh_reads_back() {
     );
 }
 #[test]
-fn each_manager_is_told_in_its_own_words_as_whoever_may() {
+fn manual_commands_match_the_service_manager_and_sudo_user() {
     let text = |service: &str, reach: &str| {
         format!(
             "format: 1\ncluster: {{ name: west }}\nservices:\n  s: {service}\n\
@@ -141,7 +141,7 @@ fn each_manager_is_told_in_its_own_words_as_whoever_may() {
     }
 }
 #[test]
-fn names_of_blocks() {
+fn firewall_block_names_are_short_distinct_and_validated() {
     let name = BlockName::new("10.0.0.1:8081", "20260301-040506-west-abcd").unwrap();
     assert_eq!(
         name.earlier_table(),

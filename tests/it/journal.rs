@@ -1,4 +1,4 @@
-//! The journal: what is written reads back, what a crash leaves is a beginning of it, and everything else is refused.
+//! The journal: records read back as written, a crash leaves a prefix of them, and any other content is refused.
 #![expect(
     clippy::unwrap_used,
     clippy::indexing_slicing,
@@ -70,7 +70,7 @@ fn note(text: &str) -> Event {
     }
 }
 
-/// One decision after the other: the events of each are written together.
+/// A sequence of decisions. The events of each decision are written together.
 fn decisions() -> Vec<Vec<Event>> {
     let done = Report::holds("stopped")
         .with_outputs(json!({"uptime": 0.300_000_000_000_000_04, "lost": ["a", "\u{1f600}"]}));
@@ -135,7 +135,7 @@ fn events_of(records: &[Record]) -> Vec<Event> {
     records.iter().map(|record| record.event.clone()).collect()
 }
 
-/// What was read is a beginning of what was written, in order, with its times.
+/// Asserts that the records are a prefix of the written events, in order and numbered from 1.
 fn check_prefix(records: &[Record]) {
     let events = events();
     assert!(records.len() <= events.len());
@@ -146,7 +146,7 @@ fn check_prefix(records: &[Record]) {
 }
 
 #[test]
-fn reads_back_what_was_written() {
+fn records_read_back_as_written() {
     let disk = MemoryDisk::default();
     let mut journal = Journal::on(Box::new(disk.clone()), Head::EMPTY);
     write_all(&mut journal).unwrap();
@@ -163,9 +163,9 @@ fn reads_back_what_was_written() {
     );
 }
 
-/// The bytes are a contract: a change of them is a new format.
+/// The bytes are a contract: changing them requires a new format version.
 #[test]
-fn the_bytes_of_a_record() {
+fn the_byte_format_of_a_record_is_stable() {
     let line = encode(1, at(0), LineHash::NONE, &note("hello")).unwrap();
     let zeros = "0".repeat(64);
     let covered = format!(
@@ -185,7 +185,7 @@ fn the_bytes_of_a_record() {
 }
 
 #[test]
-fn what_is_never_kept_is_refused_and_closes_the_journal() {
+fn a_transient_event_is_refused_and_closes_the_journal() {
     let disk = MemoryDisk::default();
     let mut journal = Journal::on(Box::new(disk.clone()), Head::EMPTY);
     let fleeting = Event::Refreshed {
@@ -206,7 +206,7 @@ fn what_is_never_kept_is_refused_and_closes_the_journal() {
 }
 
 #[test]
-fn a_frozen_disk_leaves_everything_that_was_acknowledged() {
+fn acknowledged_records_survive_a_frozen_disk() {
     let syncs = decisions().len();
     for freeze in 1..=syncs + 1 {
         let disk = MemoryDisk::with(Fault::FreezeAtSync(freeze));
@@ -216,7 +216,7 @@ fn a_frozen_disk_leaves_everything_that_was_acknowledged() {
         assert_eq!(journal.closed().is_some(), freeze <= syncs);
         let acknowledged: usize = decisions().iter().take(freeze - 1).map(Vec::len).sum();
         let written = disk.written();
-        // Whatever part of the last write reached the disk, what was acknowledged is there.
+        // Acknowledged records survive, however much of the last write reached the disk.
         for end in disk.synced()..=written.len() {
             let (records, torn) = read_bytes(&written[..end]).unwrap();
             check_prefix(&records);
@@ -233,7 +233,7 @@ fn a_frozen_disk_leaves_everything_that_was_acknowledged() {
 }
 
 #[test]
-fn errors_of_the_disk_are_final() {
+fn a_disk_error_stops_all_further_writes() {
     let size = whole().len();
     let full = (0..size).step_by(7).map(Fault::FullAfter);
     for fault in full.chain((1..=decisions().len()).map(Fault::SyncFails)) {
@@ -273,7 +273,7 @@ fn short_writes_are_completed() {
 }
 
 #[test]
-fn one_flipped_bit_is_never_read_as_something_else() {
+fn a_flipped_bit_is_always_detected() {
     let bytes = whole();
     let last_line = bytes[..bytes.len() - 1]
         .iter()
@@ -299,7 +299,7 @@ fn one_flipped_bit_is_never_read_as_something_else() {
 }
 
 #[test]
-fn a_hole_or_a_tail_of_nul_bytes() {
+fn nul_bytes_are_damage_in_the_middle_and_a_torn_write_at_the_end() {
     let bytes = whole();
     let line_ends: Vec<_> = (0..bytes.len()).filter(|n| bytes[*n] == b'\n').collect();
     let mut hole = bytes.clone();
@@ -325,9 +325,9 @@ fn a_hole_or_a_tail_of_nul_bytes() {
     );
 }
 
-/// Lines that no crash leaves: each is refused with its place, also as the last.
+/// No crash leaves such lines. Each is refused with its line number, even if it is the last line.
 #[test]
-fn what_was_changed_by_hand_is_refused() {
+fn a_journal_that_was_edited_by_hand_is_refused() {
     let text = String::from_utf8(whole()).unwrap();
     let lines: Vec<_> = text.split_inclusive('\n').collect();
     let check = |lines: &[String], line: u64, part: &str| {
@@ -400,7 +400,7 @@ fn what_was_changed_by_hand_is_refused() {
     );
 }
 
-/// The same line with a checksum that is right.
+/// Returns the line with a correct checksum.
 fn resealed(line: &str) -> String {
     let covered = &line[..line.rfind(",\"crc\"").unwrap()];
     format!(
@@ -410,7 +410,7 @@ fn resealed(line: &str) -> String {
 }
 
 #[test]
-fn a_line_without_an_end_is_bounded() {
+fn oversized_and_deeply_nested_records_are_refused() {
     let endless = vec![b'x'; firstlight::journal::LINE_BYTES_MAX * 2];
     assert!(matches!(
         read_bytes(&endless),
@@ -422,7 +422,7 @@ fn a_line_without_an_end_is_bounded() {
     ));
     let event = note(&"x".repeat(firstlight::journal::LINE_BYTES_MAX));
     assert!(encode(1, at(0), LineHash::NONE, &event).is_err());
-    // Deeper than the reader goes: it is refused when it is written, not when it is read.
+    // A value that is nested too deeply for the reader is refused when it is written, not when it is read.
     let deep = (0..500).fold(json!(1), |value, _| json!([value]));
     let report = Report::holds("deep").with_outputs(deep);
     let event = Event::AttemptFinished {
@@ -469,7 +469,7 @@ proptest! {
     }
 
     #[test]
-    fn any_change_is_a_prefix_or_a_refusal(from in any::<prop::sample::Index>(), len in 0_usize..300, new in prop::collection::vec(any::<u8>(), 0..300)) {
+    fn a_modified_journal_reads_as_a_prefix_or_is_refused(from in any::<prop::sample::Index>(), len in 0_usize..300, new in prop::collection::vec(any::<u8>(), 0..300)) {
         let mut bytes = whole();
         let from = from.index(bytes.len());
         let to = (from + len).min(bytes.len());
@@ -480,14 +480,14 @@ proptest! {
     }
 
     #[test]
-    fn any_bytes_are_refused_or_torn(bytes in prop::collection::vec(any::<u8>(), 0..2000)) {
+    fn random_bytes_never_read_as_records(bytes in prop::collection::vec(any::<u8>(), 0..2000)) {
         if let Ok((records, _)) = read_bytes(&bytes) {
             prop_assert!(records.is_empty());
         }
     }
 
     #[test]
-    fn ids_name_directories_and_sort_by_time(cluster in any::<String>(), random in any::<u32>(), one in 0_i64..4_000_000_000_000, two in 0_i64..4_000_000_000_000) {
+    fn session_ids_are_valid_directory_names_and_sort_by_time(cluster in any::<String>(), random in any::<u32>(), one in 0_i64..4_000_000_000_000, two in 0_i64..4_000_000_000_000) {
         let id = |utc_ms| session_id(Stamp { utc_ms, mono_ms: 0 }, &cluster, random);
         prop_assert!(check_id(&id(one)).is_ok(), "{}", id(one));
         if one / 1000 < two / 1000 {
@@ -497,7 +497,7 @@ proptest! {
 }
 
 #[test]
-fn ids() {
+fn session_ids_are_normalized_and_invalid_ids_are_refused() {
     assert_eq!(
         session_id(at(0), "West  Coast/1!", 0),
         "20260301-040506-west-coast-1-0000"
@@ -522,7 +522,7 @@ fn ids() {
 }
 
 #[test]
-fn where_sessions_are() {
+fn the_sessions_directory_comes_from_xdg_state_home_or_home() {
     let root = |xdg: Option<&str>, home: Option<&str>| {
         sessions_root(xdg.map(Into::into), home.map(Into::into))
     };
@@ -551,7 +551,7 @@ fn sessions() -> (tempfile::TempDir, Sessions) {
 }
 
 #[test]
-fn a_directory_that_only_its_owner_reads() {
+fn only_the_owner_can_read_a_session_directory() {
     let (_temp, sessions) = sessions();
     let journal = sessions.create(&opened(ID), at(0)).unwrap();
     let dir = journal.dir().unwrap().clone();
@@ -584,7 +584,7 @@ fn a_directory_that_only_its_owner_reads() {
 }
 
 #[test]
-fn one_writer_and_any_number_of_readers() {
+fn a_session_allows_one_writer_and_any_number_of_readers() {
     let (_temp, sessions) = sessions();
     let mut journal = sessions.create(&opened(ID), at(0)).unwrap();
     let Err(JournalError::Locked { by, .. }) = sessions.open_for_writing(ID, &holder()) else {
@@ -615,9 +615,9 @@ fn one_writer_and_any_number_of_readers() {
     );
 }
 
-/// Whoever looks on while a session writes reads a beginning of it, and never takes half a record for damage.
+/// A reader sees a prefix of the journal while the session writes, and never reports half a record as damage.
 #[test]
-fn a_reader_beside_the_writer_sees_no_damage() {
+fn a_concurrent_reader_sees_no_damage() {
     let (_temp, sessions) = sessions();
     let path = sessions
         .create(&opened(ID), at(0))
@@ -650,7 +650,7 @@ fn a_reader_beside_the_writer_sees_no_damage() {
 }
 
 #[test]
-fn a_torn_end_is_set_aside_and_the_session_goes_on() {
+fn a_torn_last_record_is_set_aside_and_the_session_continues() {
     let (_temp, sessions) = sessions();
     let mut journal = sessions.create(&opened(ID), at(0)).unwrap();
     journal.append(at(1), &[note("one")]).unwrap();
@@ -696,15 +696,15 @@ fn taken<'a>(copy: &'a [u8], claim: &'a str) -> Elsewhere<'a> {
     }
 }
 
-/// A session goes on elsewhere from a copy of its journal, and comes back.
+/// A session continues on another machine from a copy of its journal, and then returns.
 #[test]
-fn a_session_is_taken_in_from_a_copy() {
+fn a_session_is_adopted_from_a_copy_of_its_journal() {
     let ((_here, here), (_there, there)) = (sessions(), sessions());
     let mut journal = here.create(&opened(ID), at(0)).unwrap();
     journal.append(at(1), &[note("one")]).unwrap();
     let dir = journal.dir().unwrap().clone();
     let copied = fs::read(dir.journal()).unwrap();
-    // The copy ends in the middle of a record, and what was written afterwards is not in it.
+    // The copy ends in the middle of a record, and lacks the records that were written later.
     journal.append(at(2), &[note("two")]).unwrap();
     let torn = [&copied[..], b"{\"v\":1,\"seq\""].concat();
     assert_eq!(
@@ -722,7 +722,7 @@ fn a_session_is_taken_in_from_a_copy() {
     );
     other.append(at(4), &[note("three")]).unwrap();
     let further = fs::read(other.dir().unwrap().journal()).unwrap();
-    // Not while it is driven here; then what went another way here is kept beside.
+    // The copy is refused while the session is locked here. After that, the diverged local journal is kept next to it.
     let back = taken(&further, "x.2");
     assert!(matches!(
         here.adopt(&back, &holder(), at(5)),
@@ -740,11 +740,11 @@ fn a_session_is_taken_in_from_a_copy() {
         ),
         (5, "x.2")
     );
-    // Once more, where nothing went another way.
+    // Again, but this time the journals have not diverged.
     let last = fs::read(dir.journal()).unwrap();
     here.adopt(&taken(&last, "x.3"), &holder(), at(6)).unwrap();
     assert!(!dir.path().join("journal.other-2").exists());
-    // What is damaged is not taken in, and changes nothing.
+    // A damaged copy is refused, and changes nothing.
     let damaged = String::from_utf8_lossy(&last).replace("one", "0ne");
     assert!(matches!(
         here.adopt(&taken(damaged.as_bytes(), "x.4"), &holder(), at(7)),
@@ -799,9 +799,9 @@ fn a_damaged_session_is_listed_and_not_opened() {
     ));
 }
 
-/// Whoever begins another session waits for this: whole journals are not read.
+/// Every new session waits for this search, so it does not read complete journals.
 #[test]
-fn what_is_not_over_is_found_newest_first() {
+fn unfinished_sessions_are_found_newest_first() {
     let (_temp, sessions) = sessions();
     for n in 0..6 {
         let mut journal = sessions
@@ -817,7 +817,7 @@ fn what_is_not_over_is_found_newest_first() {
         };
         journal.append(at(n + 1), &more).unwrap();
     }
-    // A list says the same of them.
+    // The list of sessions reports the same status.
     let listed = sessions.list().unwrap();
     let over = |n: usize| {
         (
@@ -855,7 +855,7 @@ fn what_is_not_over_is_found_newest_first() {
         (one.at, one.opened.inventory.cluster.as_str()),
         (at(4), "west")
     );
-    // What is damaged between the first record and the last is found by whoever takes it up.
+    // Damage between the first record and the last is only found when the session is resumed.
     let path = sessions.dir(&one.id).unwrap().journal();
     fs::write(
         &path,
@@ -891,7 +891,7 @@ fn sessions_are_found_by_part_of_their_name() {
         .collect();
     assert_eq!(listed, [other, ID]);
     assert_eq!(sessions.resolve("last").unwrap(), other);
-    // Whoever reads wants one that holds something.
+    // For reading and resuming, `last` prefers a session that has more than its first record.
     assert_eq!(sessions.resolve_to_read("last").unwrap(), other);
     let (mut journal, ..) = sessions.open_for_writing(ID, &holder()).unwrap();
     journal.append(at(9), &[note("it has begun")]).unwrap();

@@ -1,4 +1,4 @@
-//! A session's mark and the copies of its journal, on hosts that are directories here.
+//! A session's lock and the copies of its journal. The hosts are local directories.
 #![expect(
     clippy::unwrap_used,
     reason = "helpers of tests, beside the tests themselves"
@@ -117,7 +117,7 @@ fn same(one: &Path, other: &Path) -> bool {
 }
 
 #[tokio::test]
-async fn each_host_has_the_journal_whatever_became_of_its_copy() {
+async fn torn_and_diverged_copies_are_repaired_on_each_host() {
     let mut setting = Setting::new().await;
     assert!(matches!(
         setting.places.begin(&mark(ID)).await,
@@ -130,13 +130,13 @@ async fn each_host_has_the_journal_whatever_became_of_its_copy() {
     let copies = setting.copies();
     setting.one_more(&copies).await.unwrap();
     setting.all_have_it();
-    // An end that was not written whole, and a copy that went another way.
+    // One copy has a torn last record, and the other has diverged.
     let torn = fs::read(setting.copy("a")).unwrap();
     fs::write(setting.copy("a"), [&torn[..], b"{\"v\":1,"].concat()).unwrap();
     fs::write(setting.copy("b"), b"{}\n").unwrap();
     setting.one_more(&copies).await.unwrap();
     setting.all_have_it();
-    // Another process of the same session goes on from what is there.
+    // Another process of the same session continues with the existing copies.
     copies.finish().await;
     assert!(matches!(
         setting.places.begin(&mark(ID)).await,
@@ -155,7 +155,7 @@ async fn each_host_has_the_journal_whatever_became_of_its_copy() {
 }
 
 #[tokio::test]
-async fn one_copy_is_enough_and_none_is_not() {
+async fn at_least_one_host_must_store_a_copy() {
     let mut setting = Setting::new().await;
     setting.places.begin(&mark(ID)).await;
     let copies = setting.copies();
@@ -175,7 +175,7 @@ async fn one_copy_is_enough_and_none_is_not() {
         why.contains("no host could store a copy") && why.contains("b: "),
         "{why}"
     );
-    // One that is back has all of it.
+    // A host that returns gets the complete journal.
     fs::rename(&a.1, &a.0).unwrap();
     setting.one_more(&copies).await.unwrap();
     assert!(same(&setting.copy("a"), &setting.own()));
@@ -187,7 +187,7 @@ async fn one_copy_is_enough_and_none_is_not() {
 }
 
 #[tokio::test]
-async fn whoever_took_over_is_noticed_with_the_next_record() {
+async fn a_takeover_is_detected_at_the_next_record() {
     let mut setting = Setting::new().await;
     setting.places.begin(&mark(ID)).await;
     let copies = setting.copies();
@@ -203,7 +203,7 @@ async fn whoever_took_over_is_noticed_with_the_next_record() {
         setting.places.take_over(&ben).await.unwrap(),
         Vec::<String>::new()
     );
-    // Not by two, and not by whoever had it.
+    // A second takeover fails, and the previous owner can no longer write.
     let late = SessionMark {
         claim: SessionMark::next_claim(ID, [ID].into_iter(), 8),
         ..ben.clone()
@@ -226,7 +226,7 @@ async fn whoever_took_over_is_noticed_with_the_next_record() {
         panic!("it is ben's")
     };
     assert_eq!(found.mark, ben);
-    // A session of its own is refused on the first host, and leaves nothing on the others.
+    // A different session is refused on the first host, and leaves nothing on the others.
     fs::rename(
         setting.home("b").join("db.session"),
         setting.home("b").join("gone"),
@@ -240,9 +240,9 @@ async fn whoever_took_over_is_noticed_with_the_next_record() {
     assert!(!setting.home("b").join("db.session").exists());
 }
 
-/// Whoever takes the session up has to compare what happened with what was predicted.
+/// Anyone who takes the session over needs the prediction, to compare the outcome with it.
 #[tokio::test]
-async fn the_newest_prediction_goes_with_the_journal() {
+async fn the_newest_prediction_is_copied_with_the_journal() {
     let mut setting = Setting::new().await;
     let evidence = setting.own().with_file_name("evidence");
     fs::create_dir(&evidence).unwrap();

@@ -1,4 +1,4 @@
-//! A session whose record is removed while it goes on changes nothing more, and can be taken up.
+//! If the journal of a running session is removed, the session makes no more changes and can be resumed.
 
 use std::{
     fs,
@@ -43,7 +43,7 @@ fn resumed(sessions: &Sessions) -> usize {
 }
 
 #[test]
-fn it_is_written_anew_however_often_it_is_removed() {
+fn the_journal_is_written_again_each_time_it_is_removed() {
     let temp = tempfile::tempdir().unwrap();
     let state = temp.path().join("state");
     let (sessions, mut journal) = begun(&state);
@@ -59,7 +59,7 @@ fn it_is_written_anew_however_often_it_is_removed() {
         3,
         "with what was written last"
     );
-    // Nobody takes it up while this process may still have something under way.
+    // The session stays locked, because this process may still have an action in progress.
     let holder = Holder::this_process("grace", "laptop", at(50));
     let Err(JournalError::Locked { by, .. }) = sessions.open_for_writing(ID, &holder) else {
         panic!("not locked")
@@ -73,7 +73,7 @@ fn it_is_written_anew_however_often_it_is_removed() {
 }
 
 #[test]
-fn whoever_still_removes_it_is_waited_for() {
+fn rewriting_the_journal_waits_until_the_removal_has_ended() {
     let temp = tempfile::tempdir().unwrap();
     let state = temp.path().join("state");
     let (sessions, mut journal) = begun(&state);
@@ -102,7 +102,7 @@ fn whoever_still_removes_it_is_waited_for() {
 }
 
 #[test]
-fn what_somebody_put_in_its_place_is_left_alone() {
+fn a_file_that_replaced_the_journal_is_not_overwritten() {
     let temp = tempfile::tempdir().unwrap();
     let (_, mut journal) = begun(temp.path());
     let path = journal.dir().unwrap().journal();
@@ -118,7 +118,7 @@ fn what_somebody_put_in_its_place_is_left_alone() {
 }
 
 #[tokio::test]
-async fn no_action_begins_without_it() {
+async fn no_action_starts_after_the_journal_was_removed() {
     let temp = tempfile::tempdir().unwrap();
     let (_, journal) = begun(&temp.path().join("state"));
     let inventory = Arc::new(opened(ID).inventory);

@@ -1,4 +1,5 @@
-//! Logs whose trouble is not the replicated log: own patterns beside the built-in ones, errors of opening, loopback addresses.
+//! Logs that show problems outside the replicated log: custom patterns next to the built-in ones, errors while opening the
+//! log, and loopback addresses.
 
 use std::collections::BTreeMap;
 
@@ -26,7 +27,7 @@ fn together(logs: &[String]) -> BTreeMap<String, Scan> {
         .collect()
 }
 
-/// The codes of what is wrong, of one host and of all.
+/// The codes of the bad diagnoses, per host and across hosts.
 fn bad(hosts: &BTreeMap<String, Scan>) -> Vec<String> {
     let all = hosts
         .values()
@@ -38,7 +39,7 @@ fn bad(hosts: &BTreeMap<String, Scan>) -> Vec<String> {
 }
 
 #[test]
-fn own_patterns_take_nothing_away() {
+fn custom_patterns_do_not_change_built_in_results() {
     let own = "note\town\tnormal\t-\t{}e{}\ta note\ngood\town\tgood\t-\t{}a{}\tfine\nall\town\tnormal\t-\tSchedulerLifecycle {}\tours\n";
     let table = Table::with_own(own).unwrap();
     for (name, text) in LOGS.iter() {
@@ -67,7 +68,7 @@ fn own_patterns_take_nothing_away() {
 }
 
 #[test]
-fn an_error_that_says_nothing_about_the_data_is_no_damage() {
+fn io_errors_while_opening_the_log_are_not_reported_as_damage() {
     let at = "/var/lib/aurora/db";
     for (error, code, todo) in [
         (
@@ -116,7 +117,7 @@ fn an_error_that_says_nothing_about_the_data_is_no_damage() {
             "-native_log_file_path",
         ),
     ] {
-        // By release: since 1.4, since 0.27, before.
+        // The message formats of Mesos: since 1.4, since 0.27, and before.
         for line in [
             format!(
                 "E1122 15:00:00.000000 17 replica.cpp:774] EXIT with status 1: Failed to recover the log: IO error: {error}\n"
@@ -143,7 +144,7 @@ fn an_error_that_says_nothing_about_the_data_is_no_damage() {
                     .any(|code| code.contains("damaged") || code == "survivor"),
                 "{line}"
             );
-            // What a restore asks the logs.
+            // The summary that a restore uses for its diagnosis.
             let said = messages(&[HostLogSummary::of(&hosts["s0"])]);
             assert!(
                 said.unusual == Answer::No && said.says.contains(code),
@@ -167,7 +168,7 @@ fn an_error_that_says_nothing_about_the_data_is_no_damage() {
     );
 }
 
-/// A scheduler that asks every 10 seconds, from this second on.
+/// The log of a scheduler that sends a promise request every 10 seconds, starting at second `from`.
 fn asks(address: &str, from: u32, rounds: u32) -> String {
     let line = |at: u32| {
         let (minute, second) = ((from + at * 10) / 60, (from + at * 10) % 60);
@@ -181,22 +182,22 @@ fn asks(address: &str, from: u32, rounds: u32) -> String {
 }
 
 #[test]
-fn schedulers_that_hear_only_themselves_are_told() {
+fn schedulers_isolated_by_a_loopback_address_are_reported() {
     let loopback = |logs: &[String]| bad(&together(logs)).contains(&"loopback".to_owned());
-    // On three machines, with the same words in each log.
+    // Three machines, with the same address in each log.
     assert!(loopback(&[0, 1, 2].map(|from| asks(
         "127.0.1.1:8083",
         from,
         9
     ))));
-    // Each with a port of its own, and one alone.
+    // Each scheduler has its own port. Then a single scheduler.
     assert!(loopback(&[1, 2, 3].map(|port| asks(
         &format!("127.0.0.1:4000{port}"),
         port,
         9
     ))));
     assert!(loopback(&[asks("127.0.0.1:8083", 0, 9)]));
-    // One of three is set up so: the others do not hear it.
+    // One of three uses a loopback address, so the others do not receive its requests.
     let others = asks("10.0.0.2:8083", 3, 9);
     assert!(loopback(&[
         asks("127.0.1.1:8083", 0, 9) + &others,
@@ -213,7 +214,7 @@ fn schedulers_that_hear_only_themselves_are_told() {
         members("log-replica(1)@127.0.1.1:8083"),
         members("log-replica(1)@127.0.1.1:8083")
     ]));
-    // On one machine each hears the others, though no quorum votes; and addresses that can be reached are fine.
+    // On one machine, the schedulers reach each other even if no quorum votes. Routable addresses are fine too.
     let heard = asks("127.0.0.1:8081", 0, 9);
     let ignored = heard
         .replace("received implicit", "ignoring")
@@ -230,7 +231,7 @@ fn schedulers_that_hear_only_themselves_are_told() {
 }
 
 #[test]
-fn recorded_clusters_on_one_machine_are_not_blamed_for_their_addresses() {
+fn loopback_is_not_reported_for_recorded_single_machine_clusters() {
     let found = |names: &[&String]| {
         let logs: Vec<String> = names.iter().map(|name| LOGS[*name].clone()).collect();
         across(&together(&logs))

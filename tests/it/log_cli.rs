@@ -1,5 +1,4 @@
-//! `firstlight log …` as one runs it: the real program over recorded directories, whole and damaged, and over what is
-//! no log at all.
+//! `firstlight log …`: runs the real program on recorded directories, intact and damaged, and on paths that are not logs.
 #![expect(
     clippy::unwrap_used,
     reason = "helpers of tests, beside the tests themselves"
@@ -45,7 +44,7 @@ fn json_of(output: &Output) -> Value {
         .unwrap_or_else(|error| panic!("{error}: {}", stderr(output)))
 }
 
-/// A recorded directory on a disk.
+/// Writes a recorded directory to disk, and returns its path.
 fn lay(below: &Path, name: &str) -> String {
     let path = below.join(name.replace('/', "-"));
     fs::create_dir(&path).unwrap();
@@ -76,14 +75,14 @@ fn state(path: &str) -> BTreeMap<PathBuf, (Vec<u8>, i64, i64, u32)> {
 
 fn narrow(output: &Output, what: &str) {
     let text = stdout(output);
-    // A command is to be copied, and stands whole on its line.
+    // A command is never wrapped, so that the user can copy it.
     let fits = |line: &str| line.width() <= 80 || line.starts_with("      cp -a ");
     assert!(text.lines().all(fits), "{what}: {text}");
 }
 
 #[test]
 #[ignore = "long"]
-fn every_recorded_directory_is_said_as_the_real_replica_finds_it() {
+fn inspect_agrees_with_a_real_replica_on_every_recorded_directory() {
     let below = tempfile::tempdir().unwrap();
     let expected: Vec<Value> =
         serde_json::from_str(include_str!("../data/replog/expected.json")).unwrap();
@@ -129,7 +128,7 @@ fn every_recorded_directory_is_said_as_the_real_replica_finds_it() {
 }
 
 #[test]
-fn several_directories_are_compared_and_judged() {
+fn inspect_compares_several_directories_and_gives_a_verdict() {
     let below = tempfile::tempdir().unwrap();
     let at = |name: &str| {
         below
@@ -154,7 +153,7 @@ fn several_directories_are_compared_and_judged() {
     for (dirs, exit, decision, directory) in [
         (good, 0, "healthy", None),
         ([good[0], good[1], empty], 20, "one_replica", Some(empty)),
-        // Of another log, and further than the others.
+        // This replica belongs to another log, and is ahead of the others.
         (
             [good[0], no_current, good[2]],
             19,
@@ -209,7 +208,7 @@ fn several_directories_are_compared_and_judged() {
 }
 
 #[test]
-fn answers_against_the_evidence_are_said() {
+fn answers_that_contradict_the_evidence_are_reported() {
     let below = tempfile::tempdir().unwrap();
     let dirs: Vec<String> = (1..=3)
         .map(|n| lay(below.path(), &format!("aurora-log/aurora-healthy/r{n}")))
@@ -234,7 +233,7 @@ fn answers_against_the_evidence_are_said() {
 }
 
 #[test]
-fn leaders_that_do_not_register_are_not_the_logs_fault() {
+fn a_registration_timeout_is_not_blamed_on_the_log() {
     let temp = tempfile::tempdir().unwrap();
     let dirs =
         ["r1", "r2", "r3"].map(|r| lay(temp.path(), &format!("aurora-log/aurora-healthy/{r}")));
@@ -266,7 +265,7 @@ fn leaders_that_do_not_register_are_not_the_logs_fault() {
         ),
         (&"yes".into(), &"no".into())
     );
-    // Without the logs the same directories are healthy, and what was not looked at is said.
+    // Without the schedulers' logs the same directories are healthy, and the verdict lists what was not checked.
     let output = log(&["inspect", &dirs[0], &dirs[1], &dirs[2], "--json"]);
     let verdict = json_of(&output)["verdict"].clone();
     assert_eq!(
@@ -288,9 +287,9 @@ fn leaders_that_do_not_register_are_not_the_logs_fault() {
     );
 }
 
-/// It opens and votes, which is not to be read as: nothing is lost.
+/// The replica opens and votes, but the output must not imply that nothing is lost.
 #[test]
-fn a_torn_end_is_said_first() {
+fn an_incomplete_last_write_is_reported_with_the_status() {
     let below = tempfile::tempdir().unwrap();
     let output = log(&[
         "inspect",
@@ -304,7 +303,7 @@ fn a_torn_end_is_said_first() {
 }
 
 #[test]
-fn a_value_that_one_replica_has_otherwise_is_found() {
+fn healthy_replicas_show_no_differing_values() {
     let below = tempfile::tempdir().unwrap();
     let same: Vec<String> = (1..=3)
         .map(|n| {
@@ -322,7 +321,7 @@ fn a_value_that_one_replica_has_otherwise_is_found() {
 }
 
 #[test]
-fn the_quorum_and_the_user_can_be_given() {
+fn inspect_accepts_quorum_and_user_options() {
     let below = tempfile::tempdir().unwrap();
     let one = lay(below.path(), "aurora-log/aurora-healthy/r1");
     let two = lay(below.path(), "aurora-log/aurora-healthy/r2");
@@ -351,7 +350,7 @@ fn the_quorum_and_the_user_can_be_given() {
 }
 
 #[test]
-fn what_is_no_log_ends_soon_with_its_place() {
+fn a_path_that_is_not_a_log_fails_quickly_and_is_named() {
     let below = tempfile::tempdir().unwrap();
     let at = |name: &str| below.path().join(name).display().to_string();
     fs::write(at("file"), "not a log").unwrap();
@@ -410,9 +409,8 @@ fn what_is_no_log_ends_soon_with_its_place() {
     }
 }
 
-/// Whoever names the wrong directory hears which command reads it.
 #[test]
-fn what_lies_elsewhere_is_told_with_the_command_that_reads_it() {
+fn a_wrong_directory_gets_a_hint_with_the_right_command() {
     let site = tempfile::tempdir().unwrap();
     let at = |name: &str| site.path().join(name).display().to_string();
     fs::create_dir_all(at("s1/scheduler/backups")).unwrap();
@@ -459,7 +457,7 @@ fn what_lies_elsewhere_is_told_with_the_command_that_reads_it() {
         let said = stderr(&output).replace(&at("")[..at("").len() - 1], "ROOT");
         assert!(said.contains(says), "{command} {place}: {said}");
     }
-    // Backups are found below, under names that whoever collected them gave, and each once.
+    // Backups are found in subdirectories, even if they were renamed when collected. Each is listed once.
     let listed = run(&[
         "backup",
         "list",
@@ -471,10 +469,10 @@ fn what_lies_elsewhere_is_told_with_the_command_that_reads_it() {
     assert_eq!(json_of(&listed)["backups"].as_array().unwrap().len(), 1);
 }
 
-/// The newest positions are only in the damaged directory; one directory is two votes; a wrong path is a wiped replica; a
-/// log that lost its snapshot is well: each of these would cost the cluster its state.
+/// Each of these cases could cost the cluster its state: only the damaged directory has the newest positions; one directory
+/// counts as two votes; a wrong path counts as a wiped replica; a log that lost its snapshot counts as healthy.
 #[test]
-fn no_verdict_gives_the_only_copy_away() {
+fn no_verdict_discards_the_only_copy_of_the_state() {
     let below = tempfile::tempdir().unwrap();
     let [newest, two, three] = ["aborted-frame/r1", "framed/r1", "framed/r1"].map(|name| {
         let place = tempfile::tempdir_in(below.path()).unwrap().keep();
@@ -491,7 +489,7 @@ fn no_verdict_gives_the_only_copy_away() {
             },
         )
     };
-    // Every directory opens, and who says that the log is corrupt is right: two of them lost what the first one has.
+    // Every directory opens, but the answer that the log is corrupt is right: two have lost positions that the first has.
     let (whole, said) = verdict(&[&newest, &two, &three, "--log-corrupt", "yes"]);
     let corrupt = &said["answers"][2];
     assert_eq!(
@@ -507,7 +505,7 @@ fn no_verdict_gives_the_only_copy_away() {
         "{said}"
     );
 
-    // Two copies of one log do not outvote what a third host holds, whatever LevelDB has noted beside them.
+    // Two copies of one replica do not outvote a third host, even if LevelDB's `LOG` files differ.
     fs::write(format!("{three}/LOG"), "another host's notes").unwrap();
     let empty = below.path().join("empty").display().to_string();
     fs::create_dir(&empty).unwrap();
@@ -533,7 +531,7 @@ fn no_verdict_gives_the_only_copy_away() {
         13
     );
     assert_eq!(verdict(&[&two, &three, "--quorum", "5"]).0, 16);
-    // Another program's log is not an empty one of Aurora's.
+    // Another program's log does not count as an empty Aurora log.
     let foreign = ["r1", "r2", "r3"].map(|name| {
         lay(
             below.path(),
@@ -544,7 +542,7 @@ fn no_verdict_gives_the_only_copy_away() {
 }
 
 #[test]
-fn a_dump_shows_holes_and_keeps_to_its_range() {
+fn dump_shows_holes_and_stays_within_its_range() {
     let below = tempfile::tempdir().unwrap();
     let path = lay(below.path(), "replicated-log/voting-with-holes");
     let found = json_of(&log(&["inspect", &path, "--json"]));
@@ -578,7 +576,7 @@ fn a_dump_shows_holes_and_keeps_to_its_range() {
         )
     };
     assert!(few.lines().count() > 0 && few.lines().all(inside), "{few}");
-    // Operations by their names, as the scheduler wrote them.
+    // The dump names the operations that the scheduler wrote.
     let aurora = lay(below.path(), "aurora-log/aurora-healthy/r1");
     let output = log(&["dump", &aurora]);
     narrow(&output, "dump");
@@ -593,7 +591,7 @@ fn a_dump_shows_holes_and_keeps_to_its_range() {
     ] {
         assert!(text.contains(part), "{part}: {text}");
     }
-    // What cannot be read is no hole.
+    // Unreadable positions are not holes.
     let unread = lay(below.path(), "replicated-log/small-healthy");
     fs::remove_file(format!("{unread}/000020.ldb")).unwrap();
     assert!(
@@ -621,9 +619,9 @@ fn a_dump_shows_holes_and_keeps_to_its_range() {
     );
 }
 
-/// What can be rescued is shown, also where no replica would open the log.
+/// The dump shows recoverable entries, even if no replica could open the log.
 #[test]
-fn a_dump_shows_what_no_replica_sees() {
+fn dump_shows_entries_that_are_hidden_from_replicas() {
     let below = tempfile::tempdir().unwrap();
     let rows = |path: &str| -> Vec<Value> {
         let output = log(&["dump", path, "--json"]);
@@ -653,7 +651,7 @@ fn a_dump_shows_what_no_replica_sees() {
         text.contains("removeJob") && !text.contains("HOLE"),
         "{text}"
     );
-    // A replica that opens this one begins anew beside it.
+    // A replica that opens this directory starts a new log next to the old files.
     fs::remove_file(format!("{whole}/CURRENT")).unwrap();
     let text = stdout(&log(&["dump", &whole]));
     assert!(
@@ -663,9 +661,9 @@ fn a_dump_shows_what_no_replica_sees() {
     );
 }
 
-/// A copy of a link, or of `.` into itself, is no copy.
+/// Copying a symbolic link, or `.` into itself, would not back up the log.
 #[test]
-fn the_copy_that_is_advised_is_one() {
+fn the_recommended_copy_command_uses_the_canonical_path() {
     let below = tempfile::tempdir().unwrap();
     let path = fs::canonicalize(lay(below.path(), "replicated-log/missing-current")).unwrap();
     let link = below.path().join("link");
@@ -689,9 +687,9 @@ fn the_copy_that_is_advised_is_one() {
     }
 }
 
-/// A log that is well and that its scheduler may not use is not called damaged, nor is all said to be well.
+/// If the scheduler cannot access a healthy log, the verdict is neither "damaged" nor plainly "healthy".
 #[test]
-fn a_wrong_owner_is_not_damage_of_the_log() {
+fn a_wrong_owner_is_not_reported_as_damage() {
     let below = tempfile::tempdir().unwrap();
     let all = [1, 2, 3].map(|n| lay(below.path(), &format!("aurora-log/aurora-healthy/r{n}")));
     let output = log(&["inspect", &all[0], &all[1], &all[2], "--user", "65534"]);
@@ -712,17 +710,17 @@ fn a_wrong_owner_is_not_damage_of_the_log() {
 }
 
 #[test]
-fn a_log_is_initialized_where_none_is_and_nowhere_else() {
+fn init_only_writes_to_a_new_or_empty_directory() {
     let below = tempfile::tempdir().unwrap();
     let at = |name: &str| below.path().join(name).display().to_string();
     let dry = log(&["init", &at("new"), "--dry-run"]);
     assert_eq!(code(&dry), 0, "{}", stderr(&dry));
     assert!(!Path::new(&at("new")).exists());
-    // A directory that is there stays, since it may be a mount point, whose file system has one directory from the start.
+    // An existing directory is kept, because it may be a mount point. A new file system already contains `lost+found`.
     fs::create_dir_all(at("empty/lost+found")).unwrap();
     fs::set_permissions(at("empty"), fs::Permissions::from_mode(0o2750)).unwrap();
     let place = fs::metadata(at("empty")).unwrap().ino();
-    // What is made in a directory that hands its group on does so too.
+    // A new directory inherits the setgid bit of its parent.
     fs::create_dir(at("shared")).unwrap();
     fs::set_permissions(at("shared"), fs::Permissions::from_mode(0o2770)).unwrap();
     for (name, mode) in [("new", 0o755), ("empty", 0o2750), ("shared/log", 0o2755)] {
@@ -734,7 +732,7 @@ fn a_log_is_initialized_where_none_is_and_nowhere_else() {
             mode,
             "{name}"
         );
-        // Byte for byte what the real program leaves, without LevelDB's journal in words.
+        // The files are identical to those of the real program, except for LevelDB's text file `LOG`.
         for (file, bytes) in directory("replicated-log/initialized").files() {
             if file != "LOG" {
                 assert_eq!(
@@ -774,7 +772,7 @@ fn a_log_is_initialized_where_none_is_and_nowhere_else() {
             );
         }
     }
-    // Commands to copy stand on one line, as a shell takes them.
+    // Suggested commands are on one line, and quoted for a shell.
     let spaced = lay(below.path(), "replicated-log/missing-current");
     let odd = at("it's a log");
     fs::rename(&spaced, &odd).unwrap();
@@ -803,10 +801,10 @@ fn a_log_is_initialized_where_none_is_and_nowhere_else() {
 }
 
 #[test]
-fn a_log_begins_beyond_what_is_left_of_an_older_one() {
+fn init_can_begin_a_log_beyond_the_positions_of_an_old_one() {
     let below = tempfile::tempdir().unwrap();
     let at = |name: &str| below.path().join(name).display().to_string();
-    // It ends at position 97, and promised nothing.
+    // The old log ends at position 97, and has made no promise.
     let old = lay(below.path(), "returning/old");
     let printed = at("old.json");
     fs::write(&printed, log(&["inspect", &old, "--json"]).stdout).unwrap();
@@ -876,7 +874,7 @@ fn a_log_begins_beyond_what_is_left_of_an_older_one() {
 }
 
 #[test]
-fn the_schema_holds_for_what_is_printed() {
+fn the_json_of_inspect_matches_its_schema() {
     let printed = stdout(&run(&["schema", "log"]));
     let schema: Value = serde_json::from_str(&printed).unwrap();
     let below = tempfile::tempdir().unwrap();
@@ -894,9 +892,9 @@ fn the_schema_holds_for_what_is_printed() {
     }
 }
 
-/// What two of three have lost, the third may hold.
+/// The third replica may have the log that the other two have lost.
 #[test]
-fn a_log_is_not_lost_before_every_replica_was_read() {
+fn a_log_is_not_declared_lost_until_every_replica_is_read() {
     let below = tempfile::tempdir().unwrap();
     let dirs = ["r1", "r2", "r3"].map(|name| below.path().join(name).display().to_string());
     dirs.iter().for_each(|dir| fs::create_dir(dir).unwrap());
@@ -912,7 +910,7 @@ fn a_log_is_not_lost_before_every_replica_was_read() {
 }
 
 #[test]
-fn a_path_that_may_be_mistyped_is_said_before_any_advice() {
+fn a_missing_path_is_reported_before_any_advice() {
     let below = tempfile::tempdir().unwrap();
     let good = lay(below.path(), "aurora-log/aurora-healthy/r1");
     let output = log(&["inspect", "/nosuch", &good, "/none"]);
@@ -924,9 +922,9 @@ fn a_path_that_may_be_mistyped_is_said_before_any_advice() {
     narrow(&output, "mistyped");
 }
 
-/// Copies of good replicas, in which the same was changed on each: nothing is lost, and that has to be said before any advice.
+/// Copies of good replicas, all changed in the same way. Nothing is lost, and the output must say so before any advice.
 #[test]
-fn what_a_copy_has_lost_on_its_way_is_no_loss_of_the_log() {
+fn damage_from_copying_is_not_reported_as_a_lost_log() {
     let each = |change: &dyn Fn(&Path)| {
         let below = tempfile::tempdir().unwrap();
         let dirs = ["r1", "r2", "r3"]
@@ -969,7 +967,7 @@ fn what_a_copy_has_lost_on_its_way_is_no_loss_of_the_log() {
             each(&in_small_letters),
         ),
         (16, "*.log: missing in every directory", each(&without_logs)),
-        // The state can be read without it.
+        // The state can be read without `CURRENT`.
         (
             19,
             "CURRENT: missing in every directory",

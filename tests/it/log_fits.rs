@@ -1,5 +1,5 @@
-//! Whether a scheduler may be started over a replica, against real directories: of a group that was restored while one host was
-//! away, and of that host's old log.
+//! Whether a scheduler may start on its replica. The tests use real directories: those of a group that was restored while
+//! one host was down, and that host's old log.
 
 use std::{collections::BTreeMap, fs, path::Path};
 
@@ -14,10 +14,10 @@ use crate::{
     replog_disk::laid_out,
 };
 
-/// In place of a directory: nobody can read this replica.
+/// Used in place of a directory, for a replica that cannot be read.
 const UNREAD: &str = "?";
 
-/// Whether the first of a group may start over its log.
+/// Checks whether the first scheduler of a group may start on its log.
 async fn fits(dir: &Path, logs: [&str; 3], known: &EarlierOutputs) -> (Finding, String) {
     let entry = |at: usize| json!({ "name": format!("s{}", at + 1), "reach": "local", "vars": if logs[at] == UNREAD { json!({}) } else { json!({ "log_dir": dir.join(logs[at]) }) } });
     let world = world(&json!([entry(0), entry(1), entry(2)]));
@@ -27,7 +27,7 @@ async fn fits(dir: &Path, logs: [&str; 3], known: &EarlierOutputs) -> (Finding, 
 }
 
 #[tokio::test]
-async fn no_scheduler_starts_over_a_log_that_could_undo_the_others() {
+async fn no_scheduler_starts_on_a_log_that_could_overwrite_the_others() {
     let dir = tempfile::TempDir::new().unwrap();
     for (name, at) in [
         ("blank/r1", "one"),
@@ -45,7 +45,7 @@ async fn no_scheduler_starts_over_a_log_that_could_undo_the_others() {
             Finding::Holds,
             "matches the quorum",
         ),
-        // It copies from the others.
+        // An empty replica copies the log from the others.
         (
             ["empty", "one", "two"],
             Finding::Holds,
@@ -78,7 +78,7 @@ async fn no_scheduler_starts_over_a_log_that_could_undo_the_others() {
             "{logs:?}: {finding:?}, {seen}"
         );
     }
-    // What was judged counts as long as nobody writes to it.
+    // The earlier verdict is valid as long as the logs are unchanged.
     let mut judged = BTreeMap::new();
     for (host, log) in [("s1", "blank"), ("s2", "one"), ("s3", "two")] {
         let world = world(&json!([{ "name": "s1", "reach": "local" }]));
@@ -97,14 +97,14 @@ async fn no_scheduler_starts_over_a_log_that_could_undo_the_others() {
         finding == Finding::Holds && seen.starts_with("every log is unchanged"),
         "{seen}"
     );
-    // Whoever is as judged may start beside one that was replaced and stands still; that one may not.
+    // A scheduler with an unchanged log may start even if a stopped replica was replaced. The replaced one may not start.
     let (finding, seen) = says(["blank", "old", "two"]).await;
     assert!(
         finding == Finding::Holds && seen.contains("no running scheduler contradicts it"),
         "{seen}"
     );
     assert_eq!(says(["old", "one", "two"]).await.0, Finding::Fails);
-    // Two states, of which one is written to, and nobody can read the third replica.
+    // Two replicas have different states, one of them is in use, and the third replica cannot be read.
     let lock = fs::File::options()
         .read(true)
         .write(true)

@@ -1,4 +1,5 @@
-//! Logs as people hand them over: given out by a store of logs, pasted into a ticket, saved on Windows, in svlogd's directories.
+//! Logs as people hand them over: exported from a log store, pasted into a ticket, saved on Windows, or in svlogd's
+//! directories.
 #![expect(
     clippy::unwrap_used,
     reason = "helpers of tests, beside the tests themselves"
@@ -65,7 +66,7 @@ fn laid(dir: &Path, name: &str, bytes: impl AsRef<[u8]>) -> String {
     path.display().to_string()
 }
 
-/// Who led from when, and why it ended.
+/// Each leadership: its host, its start, and why it ended.
 fn led(value: &Value) -> Vec<(String, i64, Value)> {
     let each = value["leaderships"].as_array().unwrap().iter();
     each.map(|led| {
@@ -79,7 +80,7 @@ fn led(value: &Value) -> Vec<(String, i64, Value)> {
 }
 
 #[test]
-fn a_store_gives_out_all_hosts_at_once_and_the_newest_first() {
+fn exports_of_log_stores_are_split_by_host_and_sorted_by_time() {
     let dir = tempfile::tempdir().unwrap();
     let newest_first = || LINES.into_iter().rev();
     let at = |time: &str| format!("2026-11-22T{time}.175Z");
@@ -123,7 +124,7 @@ fn a_store_gives_out_all_hosts_at_once_and_the_newest_first() {
             "{name}: {value}"
         );
     }
-    // Who names the host means that one.
+    // A host name on the command line overrides the names in the file.
     let (_, value) = scan(&[&format!("west={}", dir.path().join("a.json").display())]);
     assert!(
         led(&value).iter().all(|(host, ..)| host == "west"),
@@ -132,14 +133,14 @@ fn a_store_gives_out_all_hosts_at_once_and_the_newest_first() {
 }
 
 #[test]
-fn lines_of_several_hosts_without_their_names_are_told_as_such() {
+fn lines_of_several_unnamed_hosts_are_reported_as_mixed() {
     const STEPS: [(&str, &str); 7] = [
         (
             "15:00:00",
             "STORAGE_PREPARED -> LEADER_AWAITING_REGISTRATION",
         ),
         ("15:00:01", "LEADER_AWAITING_REGISTRATION -> ACTIVE"),
-        // Another one is started again, and then the first is stopped.
+        // Another scheduler is restarted, and then the first one is stopped.
         ("15:10:00", "IDLE -> PREPARING_STORAGE"),
         ("15:10:01", "PREPARING_STORAGE -> STORAGE_PREPARED"),
         ("15:20:00", "ACTIVE -> DEAD"),
@@ -180,7 +181,7 @@ fn lines_of_several_hosts_without_their_names_are_told_as_such() {
 }
 
 #[test]
-fn a_log_that_says_nothing_of_aurora_is_no_good_news() {
+fn a_log_without_scheduler_lines_is_not_reported_as_healthy() {
     let dir = tempfile::tempdir().unwrap();
     let line =
         |origin: &str, message: &str| format!("I1122 15:35:33.175000 17 {origin}:1] {message}\n");
@@ -194,7 +195,7 @@ fn a_log_that_says_nothing_of_aurora_is_no_good_news() {
         ),
         (Some(16), Some("not-a-scheduler"))
     );
-    // What a pager cut off at the edge of its window, and an archive.
+    // Lines that a pager cut off at the edge of its window, and then an archive.
     let cut: String = (36..59)
         .map(|at| {
             format!(
@@ -227,7 +228,7 @@ fn a_log_that_says_nothing_of_aurora_is_no_good_news() {
 }
 
 #[test]
-fn what_people_do_to_lines_does_not_change_what_they_say() {
+fn quoting_wrapping_and_encoding_do_not_change_the_result() {
     let dir = tempfile::tempdir().unwrap();
     let plain = log("s1");
     let each = |make: &dyn Fn(&str) -> String| {
@@ -345,7 +346,7 @@ fn what_people_do_to_lines_does_not_change_what_they_say() {
 }
 
 #[test]
-fn what_is_like_a_schedulers_line_and_cannot_be_read_is_said() {
+fn unreadable_scheduler_lines_are_reported() {
     let dir = tempfile::tempdir().unwrap();
     let well = log("s2");
     assert_eq!(scan(&[&laid(dir.path(), "s.log", &well)]).0, Some(0));
@@ -373,7 +374,7 @@ fn what_is_like_a_schedulers_line_and_cannot_be_read_is_said() {
 }
 
 #[test]
-fn a_directory_of_svlogd_is_one_log_of_its_service() {
+fn an_svlogd_directory_is_read_as_one_log_named_after_its_service() {
     let dir = tempfile::tempdir().unwrap();
     let all = log("s1");
     let (old, new) = all.split_at(all.find("E1122").unwrap());
@@ -392,9 +393,9 @@ fn a_directory_of_svlogd_is_one_log_of_its_service() {
     );
 }
 
-/// A backup that holds nothing can be staged and committed without a word.
+/// Aurora stages and commits an empty backup without a warning.
 #[test]
-fn a_commit_of_nothing_is_told() {
+fn the_commit_of_an_empty_backup_is_reported() {
     let dir = tempfile::tempdir().unwrap();
     for (log, code, told) in [
         ("aurora/10-s2-commits-empty-backup.log", Some(17), true),
@@ -414,9 +415,9 @@ fn a_commit_of_nothing_is_told() {
     }
 }
 
-/// An old replica that comes back can undo a restore, which no log shows alone.
+/// An old replica that returns can undo a restore. No single host's log shows this.
 #[test]
-fn a_state_that_went_back_is_told() {
+fn a_state_that_reverts_to_an_older_snapshot_is_reported() {
     let dir = tempfile::tempdir().unwrap();
     let told = |second: &str, third: &str| {
         let say = |time: &str, message: &str| line(("", time, "I", message)) + "\n";
@@ -454,20 +455,20 @@ fn a_state_that_went_back_is_told() {
     assert!(message.starts_with(went_back), "{message}");
     assert_eq!(told(&quit, "14:18"), (Some(0), None));
     assert_eq!(told(&quit, "14:30"), (Some(0), None));
-    // The backup is older, as it should be.
+    // After a commit, an older snapshot is expected.
     let commit = line(("", "15:10:20", "I", "commitRecovery()")) + "\n";
     assert_eq!(told(&commit, "14:15"), (Some(0), None));
 }
 
-/// An extract without a bad line is no good news where what would tell is not in it.
+/// An excerpt without errors does not count as healthy if it lacks the lines that would show them.
 #[test]
-fn extracts_that_lack_what_decides_are_told_as_such() {
+fn incomplete_excerpts_are_not_reported_as_healthy() {
     let dir = tempfile::tempdir().unwrap();
     let say = |at: u32, level: &str, message: &str| {
         let time = format!("15:{:02}:{:02}", at / 60, at % 60);
         line(("", &time, level, message)) + "\n"
     };
-    // Lines that end in another letter each time, as text does.
+    // Each line ends in a different letter, as in real text.
     let text = "abcdefghijklmnopqrstuvwxyz".repeat(9);
     let bad = "Read back a framed log entry that failed its checksum, and no scheduler goes on from there";
     let whole: String = (0..400)

@@ -1,4 +1,4 @@
-//! `firstlight log scan` as one runs it.
+//! `firstlight log scan`, run as the real program.
 #![expect(
     clippy::unwrap_used,
     reason = "helpers of tests, beside the tests themselves"
@@ -44,7 +44,7 @@ fn squeezed(bytes: &[u8]) -> Vec<u8> {
 }
 
 #[test]
-fn exit_codes_and_pages_say_what_the_logs_say() {
+fn exit_codes_and_output_formats_are_right_for_recorded_logs() {
     let dir = tempfile::tempdir().unwrap();
     let cases: [(&[&str], i32); 6] = [
         (
@@ -99,9 +99,9 @@ fn exit_codes_and_pages_say_what_the_logs_say() {
     assert_eq!(printed, committed);
 }
 
-/// Each log of a group is a file of its own; a line comes a second after the one before.
+/// Each log of a group is a separate file. Its lines are one second apart.
 #[test]
-fn the_exit_code_is_the_worst_that_any_line_says() {
+fn the_worst_finding_decides_the_exit_code() {
     const LEADS: [&str; 3] = [
         "Elected as leading scheduler!",
         "Registered with ID x",
@@ -152,11 +152,11 @@ fn the_exit_code_is_the_worst_that_any_line_says() {
         17,
     );
     check(&[&[voting, TOO_LATE], &[empty], &[empty]], 19);
-    // Of one host nothing is known.
+    // One host's log has no known line.
     check(&[&LEADS, &["who knows"]], 16);
 }
 
-/// The words of a page, however they are wrapped.
+/// The output with its line wrapping removed.
 fn told(output: &Output) -> String {
     let text = String::from_utf8(output.stdout.clone()).unwrap();
     assert!(text.lines().all(|line| line.width() <= 80), "{text}");
@@ -164,7 +164,7 @@ fn told(output: &Output) -> String {
 }
 
 #[test]
-fn what_is_wrong_is_readable_whole() {
+fn problem_messages_are_printed_in_full() {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("scheduler-1.example.com.log");
     let line = |text: &str| {
@@ -194,7 +194,7 @@ fn what_is_wrong_is_readable_whole() {
 }
 
 #[test]
-fn one_is_not_told_as_many() {
+fn a_count_of_one_uses_the_singular() {
     let dir = tempfile::tempdir().unwrap();
     let line = |text: &str| format!("I1122 15:35:34.175158 1 recover.cpp:1] {text}\n");
     let positions = "Replica recovered with log positions 0 -> 0 with 1 holes and 1 unlearned";
@@ -223,9 +223,9 @@ fn one_is_not_told_as_many() {
     }
 }
 
-/// A log that is truncated under its writer, and one of which a crash took a part: holes, larger than any disk.
+/// A log has holes if it is truncated while open for writing, or if a crash loses a part. These are larger than any disk.
 #[test]
-fn holes_are_skipped_and_said() {
+fn holes_in_sparse_files_are_skipped_and_reported() {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("s.log");
     let line = |text: &str| format!("I1122 15:35:34.175 [main, L] {text}\n").into_bytes();
@@ -252,13 +252,13 @@ fn holes_are_skipped_and_said() {
         "{host}"
     );
     assert!(host["zeros"].as_u64().unwrap() > 99 << 30, "{host}");
-    // Read one by one they would take minutes.
+    // Reading the zeros instead of skipping them would take minutes.
     assert!(began.elapsed().as_secs() < 60, "{:?}", began.elapsed());
 }
 
-/// Named for two hosts, one log would be two votes.
+/// One log that is given for two hosts would count as two votes.
 #[test]
-fn one_log_is_not_taken_for_those_of_two_hosts() {
+fn the_same_log_for_two_hosts_is_refused() {
     let dir = tempfile::tempdir().unwrap();
     let [one, copy, other] = [("1", "a"), ("1", "b"), ("3", "c")]
         .map(|(node, name)| lay(dir.path(), &format!("mesos/run3-I.node{node}.log"), name));
@@ -276,9 +276,9 @@ fn one_log_is_not_taken_for_those_of_two_hosts() {
     }
 }
 
-/// What a store of logs calls its events are long numbers, too.
+/// The event ids of a log store are long numbers, like timestamps.
 #[test]
-fn the_number_of_an_event_is_no_time() {
+fn long_event_ids_do_not_crash_the_scan() {
     let dir = tempfile::tempdir().unwrap();
     let lines = LOGS["aurora/12-s1-registration-timeout.log"]
         .lines()
@@ -297,7 +297,7 @@ fn the_number_of_an_event_is_no_time() {
 }
 
 #[test]
-fn a_rotated_set_is_one_story_in_its_order() {
+fn rotated_files_are_read_in_order_as_one_log() {
     let dir = tempfile::tempdir().unwrap();
     let text = &LOGS["aurora/12-s1-registration-timeout.log"];
     let lines: Vec<&str> = text.split_inclusive('\n').collect();
@@ -332,7 +332,7 @@ fn a_rotated_set_is_one_story_in_its_order() {
 }
 
 #[test]
-fn what_cannot_be_read_is_said() {
+fn unreadable_input_and_bad_options_are_reported() {
     let dir = tempfile::tempdir().unwrap();
     let at = |name: &str| dir.path().join(name).display().to_string();
     let code = |args: &[&str]| scan(args).status.code();
@@ -354,7 +354,7 @@ fn what_cannot_be_read_is_said() {
             "{bad:?}"
         );
     }
-    // A bomb ends where no log would be; a cut file is read up to there.
+    // Reading stops at a compression ratio that no log reaches. A truncated file is read up to the cut.
     let bomb: Vec<u8> = std::iter::repeat_with(|| squeezed(&vec![b'x'; 8 << 20]))
         .take(24)
         .flatten()
@@ -377,18 +377,18 @@ fn what_cannot_be_read_is_said() {
             .unwrap()
             .contains("damaged")
     );
-    // What is known begins in the second half.
+    // The known lines begin in the second half, so only the number of lines is checked.
     assert!(value["hosts"]["cut"]["lines"].as_u64().unwrap() > 100);
-    // A log that tells of nothing bad up to its damage does not tell that nothing was.
+    // A log that shows no problem up to its damage does not count as healthy.
     let mut cut = squeezed(LOGS["aurora/06-s2-standby-bypass-commit.log"].as_bytes());
     cut.truncate(cut.len() - 20);
     fs::write(at("well.log.gz"), cut).unwrap();
     assert_eq!(code(&[&at("well.log.gz")]), Some(13));
 }
 
-/// What the programs make that `logrotate` may be told to compress with.
+/// The formats that `logrotate` can be configured to compress with.
 #[test]
-fn logs_of_other_compressors_are_read_by_their_own_programs() {
+fn xz_bzip2_and_zstd_logs_are_read_with_external_programs() {
     let dir = tempfile::tempdir().unwrap();
     let plain = lay(
         dir.path(),
@@ -416,7 +416,7 @@ fn logs_of_other_compressors_are_read_by_their_own_programs() {
             "{got}"
         );
         assert_eq!(host["notes"], serde_json::json!([]));
-        // Cut off: what is missing is said.
+        // A truncated file is reported as incomplete.
         fs::write(&path, packed.stdout.get(..packed.stdout.len() / 2).unwrap()).unwrap();
         let (_, got) = json(&[&path]);
         let host = &got["hosts"][format!("s-{program}")];
@@ -432,7 +432,7 @@ fn logs_of_other_compressors_are_read_by_their_own_programs() {
 }
 
 #[test]
-fn a_compressed_log_that_nothing_here_unpacks_is_said() {
+fn a_log_that_cannot_be_decompressed_is_reported() {
     let dir = tempfile::tempdir().unwrap();
     for program in ["sh", "head"] {
         let found = ["/bin", "/usr/bin"].map(|bin| Path::new(bin).join(program));
@@ -469,7 +469,7 @@ fn a_compressed_log_that_nothing_here_unpacks_is_said() {
 }
 
 #[test]
-fn own_patterns_standard_input_and_the_journal() {
+fn scan_accepts_custom_patterns_stdin_and_the_systemd_journal() {
     let dir = tempfile::tempdir().unwrap();
     let own = dir.path().join("own.tsv");
     fs::write(
@@ -507,7 +507,7 @@ fn own_patterns_standard_input_and_the_journal() {
         .arg(&own);
     let value = run(&mut piped);
     assert_eq!(value["hosts"]["h1"]["counts"]["disk-full"]["count"], 1);
-    // A journal of its own, asked through a command of that name.
+    // A fake `journalctl` supplies the journal.
     let fake = dir.path().join("journalctl");
     let said = r#"{"__REALTIME_TIMESTAMP":"1795361734175000","_HOSTNAME":"h7","MESSAGE":"Elected as leading scheduler!"}"#;
     fs::write(&fake, format!("#!/bin/sh\necho '{said}'\n")).unwrap();
@@ -524,9 +524,9 @@ fn own_patterns_standard_input_and_the_journal() {
     assert_eq!(value["leaderships"][0]["started_ms"], 1_795_361_734_175_i64);
 }
 
-/// A journal as systemd writes it, read by the real `journalctl`: the same counts as from the file.
+/// The real `journalctl` reads a journal that systemd wrote. The counts must equal those from the file.
 #[test]
-fn a_real_journal_tells_what_the_file_tells() {
+fn a_real_systemd_journal_gives_the_same_counts_as_a_file() {
     const REMOTE: &str = "/lib/systemd/systemd-journal-remote";
     if !Path::new(REMOTE).exists() {
         assert!(
@@ -542,7 +542,7 @@ fn a_real_journal_tells_what_the_file_tells() {
         .find(|name| name.contains("empty-cluster"))
         .unwrap();
     let file = lay(dir.path(), log, "scheduler.log");
-    // The journal's own format for carrying entries: a member a line, or its length and bytes.
+    // The journal export format: one field per line, or a field's length and bytes.
     let mut entries = Vec::new();
     for (at, line) in LOGS[log]
         .as_bytes()
@@ -563,7 +563,7 @@ fn a_real_journal_tells_what_the_file_tells() {
         .arg(dir.path().join("entries"))
         .output();
     assert!(made.unwrap().status.success());
-    // The machine's own journal is nobody's business here.
+    // The wrapper keeps the test away from the machine's own journal.
     let program = dir.path().join("journalctl");
     fs::write(
         &program,
@@ -609,7 +609,7 @@ fn a_real_journal_tells_what_the_file_tells() {
 }
 
 #[test]
-fn a_followed_file_survives_rotation_and_truncation_and_ends_at_its_limit() {
+fn follow_survives_rotation_and_truncation_and_stops_at_its_limit() {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("s.log");
     let line = |text: &str| format!("I1122 15:35:34.175 [main, L] {text}\n");
@@ -645,7 +645,7 @@ fn a_followed_file_survives_rotation_and_truncation_and_ends_at_its_limit() {
         .write_all(line("Framework disconnected.").as_bytes())
         .unwrap();
     until("disconnected.");
-    // Copied and truncated under its writer, which at once writes more than there was.
+    // The file is copied and truncated while open. Its writer immediately writes more than the old length.
     fs::copy(&path, dir.path().join("s.log.2")).unwrap();
     writer.set_len(0).unwrap();
     let more = line("Nobody knows this line.").repeat(20) + &line("Notifying quit listener.");
@@ -657,9 +657,9 @@ fn a_followed_file_survives_rotation_and_truncation_and_ends_at_its_limit() {
     assert_eq!(child.wait().unwrap().code(), Some(0));
 }
 
-/// What was collected from a site has a directory for each host, with the replica's own files beside the logs.
+/// Files collected from a site: one directory per host, with the replica's files next to the logs.
 #[test]
-fn a_directory_of_hosts_is_read_whole() {
+fn a_directory_with_one_subdirectory_per_host_is_scanned() {
     let dir = tempfile::tempdir().unwrap();
     fs::write(dir.path().join("README.md"), "what this is").unwrap();
     for (host, log) in [

@@ -1,5 +1,5 @@
-//! Logs of a whole site, as they were collected: clocks that differ, directories called after days, links that lead nowhere,
-//! zones by their short names.
+//! Logs collected from a whole site: clock skew, directories named after dates, dangling links, and time zone
+//! abbreviations.
 #![expect(
     clippy::unwrap_used,
     reason = "helpers of tests, beside the tests themselves"
@@ -55,7 +55,7 @@ fn hosts(value: &Value) -> Vec<&str> {
         .collect()
 }
 
-/// Who led, and when by UTC.
+/// Each leader's host, and its start in UTC.
 fn led(value: &Value) -> Vec<String> {
     let one = |led: &Value| {
         let at = jiff::Timestamp::from_millisecond(led["started_ms"].as_i64().unwrap()).unwrap();
@@ -85,7 +85,7 @@ fn told<'v>(value: &'v Value, code: &str) -> Vec<&'v str> {
         .collect()
 }
 
-/// A line of this minute after midnight.
+/// A log line, `minute` minutes after midnight.
 fn at(minute: u32, thread: &str, message: &str) -> String {
     format!(
         "I20261122 {:02}:{:02}:07.175 [{thread}, L] {message}\n",
@@ -98,7 +98,7 @@ const ELECTED: &str = "Elected as leading scheduler!";
 const REGISTERED: &str = "Registered with ID x";
 const DEAD: &str = "SchedulerLifecycle state machine transition ACTIVE -> DEAD";
 
-/// One leader after the other on three hosts, an hour each, of which each writes down what the log is asked for.
+/// The logs of three hosts that lead in turn, one hour each. With `shared`, every host logs the same write requests.
 fn site(ahead: [u32; 3], shared: bool) -> [String; 3] {
     let mut logs = [const { String::new() }; 3];
     for minute in 600..780 {
@@ -118,7 +118,7 @@ fn site(ahead: [u32; 3], shared: bool) -> [String; 3] {
             }
         }
     }
-    // No log of hours is without a warning.
+    // A real log that spans hours always has a warning.
     for (log, ahead) in logs.iter_mut().zip(ahead) {
         log.push_str(&at(779 + ahead, "main", "a warning").replacen('I', "W", 1));
     }
@@ -126,7 +126,7 @@ fn site(ahead: [u32; 3], shared: bool) -> [String; 3] {
 }
 
 #[test]
-fn a_clock_that_is_ahead_is_told_and_does_not_change_the_story() {
+fn clock_skew_is_reported_and_does_not_reorder_the_leaders() {
     let dir = tempfile::tempdir().unwrap();
     let story = ["s1 22 10:00", "s2 22 11:00", "s3 22 12:00"];
     let scanned = |logs: &[String]| {
@@ -166,11 +166,11 @@ fn a_clock_that_is_ahead_is_told_and_does_not_change_the_story() {
             "{ahead:?}"
         );
     }
-    // Of two nobody knows which is right; the order is.
+    // With two hosts it is unknown which clock is right, but the order is still correct.
     let (_, value) = scanned(&site([90, 0, 0], true)[..2]);
     assert_eq!(led(&value), story[..2]);
     assert_eq!(value["hosts"]["s1"]["clock_ahead_ms"], json!(5_400_000));
-    // Nothing that both wrote down: two leaders at once tell that something is wrong.
+    // The logs share no event. Only the overlap of two leaders shows that a clock is wrong.
     let (_, value) = scanned(&site([30, 0, 0], false));
     let found = told(&value, "clocks-unsure");
     assert!(
@@ -180,7 +180,7 @@ fn a_clock_that_is_ahead_is_told_and_does_not_change_the_story() {
 }
 
 #[test]
-fn a_directory_of_days_is_none_of_hosts() {
+fn directories_named_after_dates_are_not_taken_for_hosts() {
     let [one, two, _] = site([0, 0, 0], true);
     for days in [
         ["2026-11-22", "2026-11-23"],
@@ -242,7 +242,7 @@ fn a_directory_of_days_is_none_of_hosts() {
             "{days:?}"
         );
     }
-    // They were written at the same time, so they are hosts, whatever they are called.
+    // These logs cover the same time, so the directories are hosts despite their names.
     let dir = tempfile::tempdir().unwrap();
     laid(dir.path(), "day1/current", &one);
     laid(dir.path(), "day2/current", &two);
@@ -253,7 +253,7 @@ fn a_directory_of_days_is_none_of_hosts() {
 }
 
 #[test]
-fn what_was_to_be_read_and_was_not_is_in_the_result() {
+fn dangling_links_are_reported_as_not_read() {
     let dir = tempfile::tempdir().unwrap();
     let [one, two, _] = site([0, 0, 0], true);
     laid(dir.path(), "flat/aurora1.log", &one);
@@ -289,7 +289,7 @@ fn what_was_to_be_read_and_was_not_is_in_the_result() {
             "{page}"
         );
     }
-    // Named by itself there is no result.
+    // If the dangling link is the only argument, there is no result.
     let (code, page, error) = run(
         &[&dir.path().join("flat/aurora2.log").display().to_string()],
         "UTC",
@@ -299,7 +299,7 @@ fn what_was_to_be_read_and_was_not_is_in_the_result() {
         error.contains("a link to /nowhere/aurora2.log, which does not exist"),
         "{error}"
     );
-    // A link to a directory is read as that.
+    // A link to a directory is followed.
     laid(dir.path(), "elsewhere/current", &two);
     symlink("../elsewhere", dir.path().join("deep/aurora3")).unwrap();
     fs::remove_file(dir.path().join("deep/aurora2/log/current")).unwrap();
@@ -307,9 +307,9 @@ fn what_was_to_be_read_and_was_not_is_in_the_result() {
     assert_eq!((code, hosts(&value)), (Some(0), vec!["aurora1", "aurora3"]));
 }
 
-/// What lies beside logs and is none is told with what reads it.
+/// The error names the command that reads such a file.
 #[test]
-fn a_replica_or_a_backup_is_no_log() {
+fn scan_refuses_replicas_and_backups() {
     let dir = tempfile::tempdir().unwrap();
     let at = |name: &str| dir.path().join(name).display().to_string();
     let made = Command::new(env!("CARGO_BIN_EXE_firstlight"))
@@ -331,7 +331,7 @@ fn a_replica_or_a_backup_is_no_log() {
         assert_eq!((code, page.as_str()), (Some(13), ""), "{path}");
         assert!(error.contains(&format!("`firstlight {reads}")), "{error}");
     }
-    // Beside a log it is left out.
+    // Next to a log, the replica's files are skipped.
     let [one, ..] = site([0, 0, 0], true);
     laid(dir.path(), "db/aurora1.log", one);
     let (code, value) = scan(&[&at("db")]);
@@ -340,7 +340,7 @@ fn a_replica_or_a_backup_is_no_log() {
 
 /// `CST` is one zone in Chicago and another one in Shanghai.
 #[test]
-fn a_zone_that_means_several_is_not_guessed() {
+fn an_ambiguous_time_zone_is_not_guessed() {
     let dir = tempfile::tempdir().unwrap();
     let lines = |zone: &str| {
         let line = |(minute, said): (usize, &str)| {
@@ -382,7 +382,7 @@ fn a_zone_that_means_several_is_not_guessed() {
             (Some(0), wanted),
             "{zone:?} {machine}: {error}"
         );
-        // What this machine decides is said.
+        // The output says so if this machine's time zone was used.
         assert_eq!(
             out.contains("CST was read as this machine's time zone"),
             zone.is_none(),
@@ -399,7 +399,7 @@ fn a_zone_that_means_several_is_not_guessed() {
         let (code, out, _) = run(&["--json", "--zone", "UTC", &log], "UTC");
         assert_eq!((code, started(&out).as_str()), (Some(0), wanted), "{word}");
     }
-    // In a table, and beside lines that have a time of their own.
+    // The abbreviation is in a CSV column, or in a prefix before lines that have their own time.
     let own = [at(600, "main", ELECTED), at(601, "main", REGISTERED)];
     let table = own
         .each_ref()
@@ -427,9 +427,9 @@ fn a_zone_that_means_several_is_not_guessed() {
     assert_eq!(run(&["--zone", "CST", &log], "UTC").0, Some(2));
 }
 
-/// When a process died nobody wrote down: it had by the time that another host led.
+/// No line records when a process died. It was dead at the latest when another host became the leader.
 #[test]
-fn nobody_leads_beside_the_next_leader() {
+fn a_dead_leaders_term_ends_when_the_next_leader_is_elected() {
     let dir = tempfile::tempdir().unwrap();
     let starts = "SchedulerLifecycle state machine transition IDLE -> PREPARING_STORAGE";
     let died = [

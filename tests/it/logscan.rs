@@ -1,4 +1,4 @@
-//! The recorded logs of schedulers and replicas, and the story that each tells.
+//! Scans recorded logs of schedulers and replicas, and checks the diagnoses.
 #![expect(
     clippy::unwrap_used,
     clippy::indexing_slicing,
@@ -47,8 +47,8 @@ fn scan(name: &str) -> Scan {
 }
 
 #[test]
-fn schedulers_tell_who_led_and_why_it_ended() {
-    // Registered, end, empty state, for every leadership.
+fn scheduler_logs_show_each_leadership_and_why_it_ended() {
+    // For each leadership: whether it registered, how it ended, and whether its state was empty.
     let check = |name: &str, want: &[(bool, Option<End>, bool)]| {
         let scan = scan(&format!("aurora/{name}"));
         let got: Vec<_> = scan
@@ -105,7 +105,7 @@ fn schedulers_tell_who_led_and_why_it_ended() {
 }
 
 #[test]
-fn a_leadership_has_times_and_counts_in_a_window() {
+fn leaderships_have_times_and_frequent_ones_count_as_flapping() {
     let scan = scan("aurora/12-s1-registration-timeout.log");
     let election = &scan.elections[0];
     assert_eq!(
@@ -138,7 +138,7 @@ fn leads(scans: &[&Scan]) -> Leadership {
     .0
 }
 
-/// A log of lines that come a second apart.
+/// Scans a log whose lines are one second apart.
 fn log(messages: &[&str]) -> Scan {
     timed(
         &messages
@@ -149,12 +149,12 @@ fn log(messages: &[&str]) -> Scan {
     )
 }
 
-/// A log of lines, each so many seconds after 15:00.
+/// Scans a log. Each message has its time in seconds after 15:00.
 fn timed(messages: &[(usize, &str)]) -> Scan {
     let mut scanner = Scanner::new(clock());
     scanner.file("s.log", None);
     for (at, message) in messages {
-        // Messages with a level of their own are whole lines.
+        // A prefix of `E ` or `F ` sets the level, and `= ` marks a complete line.
         let prefix = format!(
             "1122 {:02}:{:02}:{:02}.000",
             15 + at / 3600,
@@ -179,7 +179,7 @@ const REGISTERED: &str = "Registered with ID x";
 const TOO_LATE: &str = "Framework has not been registered within the tolerated delay.";
 
 #[test]
-fn leaders_do_not_register_by_one_rule_for_every_command() {
+fn all_commands_use_one_rule_for_leaders_that_do_not_register() {
     let says = |logs: &[&[&str]]| {
         let scans: BTreeMap<String, Scan> = logs
             .iter()
@@ -201,12 +201,12 @@ fn leaders_do_not_register_by_one_rule_for_every_command() {
     ];
     assert_eq!(says(&[late]), Leadership::NotRegistering);
     assert_eq!(says(&[late, refused]), Leadership::NotRegistering);
-    // The next one still waits.
+    // The next leader is still waiting for its registration.
     assert_eq!(
         says(&[late, &["", "", "", ELECTED]]),
         Leadership::NotRegistering
     );
-    // One that was stopped before it registered says nothing of that.
+    // A leader that was stopped before it registered does not change the result.
     assert_eq!(
         says(&[
             late,
@@ -214,14 +214,14 @@ fn leaders_do_not_register_by_one_rule_for_every_command() {
         ]),
         Leadership::NotRegistering
     );
-    // On another host one has registered since, and leads.
+    // A scheduler on another host has registered since, and leads.
     assert_eq!(
         says(&[late, &["", "", "", ELECTED, REGISTERED]]),
         Leadership::Stable
     );
     let no_log: &[&str] = &[ELECTED, "Timeout performing log append", DEAD];
     assert_eq!(says(&[no_log, late]), Leadership::Unknown);
-    // Who has just been elected may end as the one before. Who has registered has read the whole log.
+    // A newly elected leader may still fail like the previous one. A registered leader has read the whole log.
     assert_eq!(says(&[no_log, &["", "", "", ELECTED]]), Leadership::Unknown);
     assert_eq!(
         says(&[no_log, &["", "", "", ELECTED, REGISTERED]]),
@@ -230,7 +230,7 @@ fn leaders_do_not_register_by_one_rule_for_every_command() {
 }
 
 #[test]
-fn a_process_that_died_is_told_with_the_line_that_says_so() {
+fn a_dead_process_is_reported_with_its_fatal_line() {
     let led: &[&str] = &[START, ELECTED, REGISTERED];
     let check = |then: &[&str], died: Option<&str>| {
         let scan = log(&[led, then].concat());
@@ -272,7 +272,7 @@ fn a_process_that_died_is_told_with_the_line_that_says_so() {
     check(&[&format!("= {signal}")], Some(signal));
     let aborted = "I1122 15:00:03.000 [main, L] ABORTING PROCESS IMMEDIATELY!";
     check(&["ABORTING PROCESS IMMEDIATELY!"], Some(aborted));
-    // It ended in order, or runs again.
+    // The process shut down cleanly, or runs again.
     check(
         &[
             DEAD,
@@ -292,7 +292,7 @@ fn a_process_that_died_is_told_with_the_line_that_says_so() {
 }
 
 #[test]
-fn replicas_tell_what_is_wrong() {
+fn recorded_replica_logs_get_the_right_diagnoses() {
     let check = |name: &str, status: Option<&str>, codes: &[&str]| {
         let scan = scan(&format!("mesos/{name}"));
         let diagnoses = scan.diagnoses();
@@ -350,7 +350,7 @@ fn every_recording_is_read_to_its_end() {
 
 proptest! {
     #[test]
-    fn no_text_panics(lines in proptest::collection::vec(".{0,80}", 0..20), cut in 0_usize..4000, name in 0_usize..30) {
+    fn arbitrary_text_does_not_panic_the_scanner(lines in proptest::collection::vec(".{0,80}", 0..20), cut in 0_usize..4000, name in 0_usize..30) {
         let mut scanner = Scanner::new(clock());
         for line in &lines {
             scanner.line(line);
@@ -365,12 +365,12 @@ proptest! {
 }
 
 #[test]
-fn every_line_of_every_release_of_mesos_is_known() {
+fn the_messages_of_every_mesos_release_are_recognized() {
     let table = Table::embedded();
     let rows = include_str!("../data/logscan/mesos-lines.tsv");
     for row in rows.lines().skip(1) {
         let text = row.split('\t').nth(3).unwrap();
-        // A block is matched by its first line that says something.
+        // A message of several lines is matched by its first meaningful line.
         let mut text = text
             .split(" / ")
             .find(|line| line.contains("initialized"))
@@ -393,7 +393,7 @@ fn every_line_of_every_release_of_mesos_is_known() {
 }
 
 #[test]
-fn bytes_in_any_portions_are_the_same_lines() {
+fn chunk_size_and_line_endings_do_not_change_the_result() {
     let text = &LOGS["mesos/run3-I.node2.log"];
     let want = scan("mesos/run3-I.node2.log");
     for size in [1, 7, 100, 4096] {
@@ -413,7 +413,7 @@ fn bytes_in_any_portions_are_the_same_lines() {
 }
 
 #[test]
-fn prefixes_do_not_change_what_is_said() {
+fn syslog_and_container_prefixes_do_not_change_the_result() {
     let text = &LOGS["aurora/12-s1-registration-timeout.log"];
     let want = scan("aurora/12-s1-registration-timeout.log");
     let short = |line: &str| format!("Nov 22 16:10:00 h1 aurora[17]: {line}");
@@ -459,9 +459,9 @@ fn prefixes_do_not_change_what_is_said() {
     }
 }
 
-/// A crash leaves zeros where the end of a file was not written; a log that was truncated under its writer begins with them.
+/// A crash leaves zeros in the unwritten end of a file. A log that was truncated while open begins with zeros.
 #[test]
-fn zeros_hide_no_line() {
+fn nul_bytes_do_not_hide_lines() {
     let line = |second: u32, text: &str| format!("I1122 15:35:{second:02}.000 [main, L] {text}\n");
     let zeros = "\0".repeat(300_000);
     let torn = "I1122 15:35:01.000 [main, L] Framework discon";
@@ -483,14 +483,14 @@ fn zeros_hide_no_line() {
             .for_each(|portion| scanner.feed(portion));
         let scan = scanner.finish();
         assert_eq!((scan.matched, scan.cut), (3, 0), "{size}");
-        // As an editor counts them.
+        // Line numbers match those in an editor.
         assert_eq!(scan.counts["disconnected"].samples[0].line, 3, "{size}");
     }
 }
 
-/// A log that goes on over New Year, read in January.
+/// A log that spans New Year, read in January.
 #[test]
-fn the_year_changes_within_a_log_that_names_none() {
+fn a_log_without_years_can_span_new_year() {
     let mut scanner = Scanner::new(Clock::fixed(1_799_000_000_000, 0));
     scanner.file("s.log", Some(1_798_900_000_000));
     scanner.line("I1231 23:59:59.000 [main, L] Elected as leading scheduler!");
@@ -502,7 +502,7 @@ fn the_year_changes_within_a_log_that_names_none() {
 }
 
 #[test]
-fn long_lines_and_odd_bytes_end_where_they_should() {
+fn long_lines_and_invalid_bytes_do_not_affect_other_lines() {
     let mut scanner = Scanner::new(clock());
     let mut bytes =
         b"I1122 15:35:34.175158 1 recover.cpp:1] Replica is in VOTING status\n".to_vec();
@@ -522,7 +522,7 @@ fn long_lines_and_odd_bytes_end_where_they_should() {
 }
 
 #[test]
-fn only_the_time_that_is_asked_for_is_counted() {
+fn only_lines_in_the_time_range_are_counted() {
     let whole = scan("aurora/12-s1-registration-timeout.log");
     let middle = whole.elections[0].started_ms.unwrap();
     let part = |from, to| {
@@ -547,7 +547,7 @@ fn hosts(names: &[(&str, &str)]) -> BTreeMap<String, Scan> {
 }
 
 #[test]
-fn several_hosts_tell_more_than_each() {
+fn logs_of_several_hosts_give_a_combined_diagnosis() {
     let check = |names: &[(&str, &str)], want: &[&str]| {
         let found = across(&hosts(names));
         let codes: Vec<&str> = found.iter().map(|one| one.code.as_str()).collect();
@@ -583,10 +583,10 @@ fn several_hosts_tell_more_than_each() {
     );
 }
 
-/// Each recorded run of a group of three: what its logs add up to, and of each node the status it said last, the positions
-/// it came up with last, and how often it joined, could write and crashed.
+/// For each recorded run of three nodes: the diagnosis across hosts. For each node: its last status, the positions at its
+/// last start, and how often it joined, started a writer and crashed.
 #[test]
-fn each_run_tells_its_story() {
+fn each_recorded_run_gets_the_right_diagnosis_and_counts() {
     type Node = (&'static str, Option<&'static str>, &'static str, [u64; 3]);
     type Run = (&'static str, &'static str, [Node; 3]);
     let (blank, voting, empty) = (
@@ -595,7 +595,7 @@ fn each_run_tells_its_story() {
         Some("EMPTY"),
     );
     let runs: [Run; 6] = [
-        // Initialized by themselves; node 2 wiped, killed in its catch-up and joined in the end; two writers.
+        // Initialized automatically. Node 2 was wiped, was killed during its catch-up, and finally joined. Two writers.
         (
             "run1-A-E",
             "all-voting",
@@ -630,7 +630,7 @@ fn each_run_tells_its_story() {
                 ("node3", empty, blank, [0, 0, 0]),
             ],
         ),
-        // Nobody initialized, and none does it by itself.
+        // No replica was initialized, and automatic initialization is off.
         (
             "run1-G",
             "all-uninitialized",
@@ -650,7 +650,7 @@ fn each_run_tells_its_story() {
                 ("node3", voting, blank, [0, 1, 0]),
             ],
         ),
-        // A quorum stops voting under the leader, which crashes in its next write.
+        // A quorum stops voting, and the leader crashes in its next write.
         (
             "run3-H",
             "survivor",
@@ -660,7 +660,7 @@ fn each_run_tells_its_story() {
                 ("node3", empty, blank, [0, 0, 0]),
             ],
         ),
-        // One that votes and two that are empty ask each other for ever.
+        // One voting and two empty replicas query each other forever.
         (
             "run3-I",
             "survivor",
@@ -699,7 +699,7 @@ fn each_run_tells_its_story() {
         let got: Vec<&str> = found.iter().map(|one| one.code.as_str()).collect();
         assert_eq!(got, [code], "{run}: {found:#?}");
     }
-    // Wiped, and back by itself from the two that vote; initializing a directory that is in use is refused.
+    // A wiped replica catches up from the two voting ones. Initializing a directory that is in use is refused.
     let wiped = scan("mesos/run2-zk.node2.wiped.log");
     assert_eq!(
         (
@@ -720,7 +720,7 @@ fn each_run_tells_its_story() {
 }
 
 #[test]
-fn each_signature_of_damage_is_told_with_its_lines() {
+fn each_kind_of_damage_is_reported_with_its_lines() {
     let check = |logs: &[&[&str]], want: &[&str]| {
         let hosts = logs
             .iter()
@@ -791,14 +791,14 @@ fn each_signature_of_damage_is_told_with_its_lines() {
         &["positions-differ"],
     );
     check(&[&[&recovered(9000)], &[&recovered(8990)]], &[]);
-    // An empty state is said of its own host.
+    // An empty state is a diagnosis of a single host.
     let found =
         log(&["Did not find a persisted framework ID, connecting as a new framework."]).diagnoses();
     assert_eq!(found[0].code, "state-empty");
 }
 
-/// Leaders in turn on three hosts: each is elected so many seconds after the one before, and says this, so many seconds
-/// after its election.
+/// Leaders that take turns on three hosts. Each is elected `every` seconds after the previous one, and logs each message of
+/// `says` the given number of seconds after its election.
 fn in_turn(every: usize, leaders: usize, says: &[(usize, &str)]) -> BTreeMap<String, Scan> {
     let mut logs = vec![Vec::new(); 3];
     for turn in 0..leaders {
@@ -827,7 +827,7 @@ fn only(hosts: &BTreeMap<String, Scan>) -> (String, Vec<String>) {
 }
 
 #[test]
-fn leaders_that_come_and_go_in_order_are_told_by_what_they_could_not_do() {
+fn rotating_leaders_are_diagnosed_by_the_step_that_failed() {
     const EXITED: &str = "Application run() exited.";
     const REFUSED: &str = "Could not start the writer, but can be retried";
     const FAILED: &str =
@@ -853,7 +853,7 @@ fn leaders_that_come_and_go_in_order_are_told_by_what_they_could_not_do() {
             );
         }
     };
-    // No quorum: the log lets nobody write. The fewer lines tell of it, the less is said, and it is told still.
+    // No quorum: no leader can write. With fewer lines there is less evidence, but the diagnosis is the same.
     let ends = [(298, DEAD), (299, EXITED)];
     let quorum = "no-quorum-rotation";
     let retries: Vec<(usize, &str)> = (1..20).map(|at| (at * 14, REFUSED)).collect();
@@ -873,7 +873,7 @@ fn leaders_that_come_and_go_in_order_are_told_by_what_they_could_not_do() {
     check(300, &[&[(297, FAILED)], &ends[..]].concat(), quorum, FAILED);
     check(300, &ends, quorum, DEAD);
     check(300, &ends[1..], quorum, EXITED);
-    // The content: they die as soon as they read it.
+    // Corrupt content: each leader dies as soon as it reads the log.
     let ends = [(5, DEAD), (6, EXITED)];
     check(
         40,
@@ -893,14 +893,14 @@ fn leaders_that_come_and_go_in_order_are_told_by_what_they_could_not_do() {
         "dies-on-content",
         DEAD,
     );
-    // Mesos.
+    // The leaders cannot register with Mesos.
     check(
         90,
         &[(2, SNAPSHOT), (62, TOO_LATE), (63, DEAD)],
         "mesos-side",
         TOO_LATE,
     );
-    // What the log says once the writer works is no matter of the quorum.
+    // An error after the writer has started is not a quorum problem.
     let started = [
         (1, REFUSED),
         (9, "Writer started with ending position 7"),
@@ -908,7 +908,7 @@ fn leaders_that_come_and_go_in_order_are_told_by_what_they_could_not_do() {
         (11, DEAD),
     ];
     check(40, &started, "dies-on-content", REPLAY);
-    // Stopped by hand, whether they had registered or not: nobody's fault.
+    // Leaders that were stopped by hand are not failures, whether they had registered or not.
     let stopped = [
         (20, "Stopping scheduler services."),
         (21, DEAD),
@@ -933,9 +933,9 @@ fn leaders_that_come_and_go_in_order_are_told_by_what_they_could_not_do() {
     );
 }
 
-/// A month of order does not hide the trouble of the last hour.
+/// A long healthy history does not hide the failures of the last hour.
 #[test]
-fn the_last_hour_tells_how_things_stand() {
+fn the_last_hour_decides_the_diagnosis() {
     let mut lines = Vec::new();
     for day in 0..60 {
         lines.extend([
@@ -957,7 +957,7 @@ fn the_last_hour_tells_how_things_stand() {
     assert_eq!(only(&hosts).0, "no-quorum-rotation");
 }
 
-/// What the hosts' logs add up to, by codes.
+/// The codes of the diagnoses across these hosts.
 fn codes(hosts: &[Scan]) -> Vec<String> {
     let hosts = hosts
         .iter()
@@ -975,9 +975,9 @@ fn codes(hosts: &[Scan]) -> Vec<String> {
 const VOTING: &str = "Replica is in VOTING status";
 const EMPTY: &str = "Replica is in EMPTY status";
 
-/// A log of which the lines of the start are gone tells a replica's status still.
+/// A log still shows a replica's status if the lines from its start are gone.
 #[test]
-fn who_votes_is_told_by_any_line_that_says_so() {
+fn replica_status_is_inferred_from_any_line_that_shows_it() {
     let asked = |status: &str| {
         log(&[&format!(
             "Replica in {status} status received a broadcasted recover request"
@@ -992,7 +992,7 @@ fn who_votes_is_told_by_any_line_that_says_so() {
     );
     assert_eq!(codes(&[promises.clone(), promises.clone()]), ["all-voting"]);
     assert_eq!(codes(&[promises, asked("EMPTY"), ignores]), ["survivor"]);
-    // The one that votes is not among those that were read.
+    // The log of the voting replica is not among the scanned logs.
     let answer =
         |status: &str| format!("Received a recover response from a replica in {status} status");
     let block = "Replicated log has not been initialized. Did you";
@@ -1003,7 +1003,7 @@ fn who_votes_is_told_by_any_line_that_says_so() {
 }
 
 #[test]
-fn damaged_directories_do_not_vote_and_may_be_mended() {
+fn damaged_replicas_do_not_count_as_voting_until_repaired() {
     let broken: &[&str] = &["E EXIT with status 1: Failed to recover the log: Corruption"];
     let (voting, empty, damaged) = (log(&[VOTING]), log(&[EMPTY]), log(broken));
     assert_eq!(
@@ -1018,7 +1018,7 @@ fn damaged_directories_do_not_vote_and_may_be_mended() {
         codes(&[voting.clone(), damaged.clone(), damaged]),
         ["survivor", "some-damaged"]
     );
-    // Wiped since, and back; initialized since.
+    // The replica was wiped and initialized since, and votes again.
     let positions = "Replica recovered with log positions 0 -> 0 with 1 holes and 0 unlearned";
     let block = "Replicated log has not been initialized. Did you";
     let mended = log(&[broken, &[positions, block, VOTING]].concat());
@@ -1030,9 +1030,9 @@ fn damaged_directories_do_not_vote_and_may_be_mended() {
     assert_eq!(codes(&[voting, mended]), ["all-voting"]);
 }
 
-/// Each replica tells its positions when it starts, and goes on from there.
+/// Each replica logs its positions only at its start, and advances from there.
 #[test]
-fn only_positions_of_one_time_are_compared() {
+fn positions_are_compared_with_regard_to_their_time() {
     let at = |second: usize, end: u64| {
         timed(&[(
             second,
@@ -1050,8 +1050,8 @@ fn only_positions_of_one_time_are_compared() {
 }
 
 #[test]
-fn replicas_that_do_not_vote_are_unusual_messages() {
-    // One that said so once is told, too.
+fn non_voting_replicas_count_as_unusual_messages() {
+    // A single line with that status is enough.
     assert_eq!(
         scan("mesos/run1-F.node2.log").diagnoses()[0].code,
         "replica-not-voting"
@@ -1073,9 +1073,9 @@ fn replicas_that_do_not_vote_are_unusual_messages() {
     );
 }
 
-/// What an exception says may stand on its first line, wrapped in others, or in its trace.
+/// The cause of an exception may be on its first line, wrapped in other exceptions, or in its stack trace.
 #[test]
-fn exceptions_are_known_by_what_they_wrap() {
+fn exceptions_are_classified_by_their_cause() {
     let first = "Caught unchecked exception: a.StorageException: b.LogStorage$RecoveryFailedException: boom";
     let trace: &[&str] = &[
         "Caught unchecked exception: a.StorageException: failed",
@@ -1093,7 +1093,7 @@ fn exceptions_are_known_by_what_they_wrap() {
         let scan = log(&[&[ELECTED], says, &[DEAD]].concat());
         assert_eq!(scan.elections[0].end, Some(end), "{says:?}");
     }
-    // Too little memory is nothing that the log holds.
+    // Running out of memory is not caused by the log's content.
     let memory = [
         (2, "Applying snapshot taken on x"),
         (3, "= java.lang.OutOfMemoryError: Java heap space"),
@@ -1103,7 +1103,7 @@ fn exceptions_are_known_by_what_they_wrap() {
 }
 
 #[test]
-fn zeros_are_counted_whether_they_are_read_or_not() {
+fn nul_bytes_are_counted_whether_read_or_skipped() {
     let line = "I1122 15:35:00.000 [main, L] Elected as leading scheduler!\n";
     let mut read = Scanner::new(clock());
     let mut skipped = Scanner::new(clock());
@@ -1127,9 +1127,9 @@ fn zeros_are_counted_whether_they_are_read_or_not() {
     }
 }
 
-/// The Java machine may have a zone of its own: two hours ahead of the replicated log's lines here.
+/// The JVM may have its own time zone. Here it is two hours ahead of the replicated log's lines.
 #[test]
-fn one_process_with_two_clocks_is_no_mixed_log() {
+fn one_process_with_two_time_zones_is_not_a_mixed_log() {
     let line = |at: usize| match at % 2 {
         0 => format!("= I1122 17:00:{at:02}.000 [main, L] Said so"),
         _ => format!("= I1122 15:00:{at:02}.000000 17 replica.cpp:1] Replica is in VOTING status"),

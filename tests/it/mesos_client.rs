@@ -1,4 +1,4 @@
-//! Fetching the master's state, from masters and from what is none.
+//! Fetching the master's state, from masters and from servers that are not masters.
 
 use crate::aurora_client::{Script, Server, http, run};
 use firstlight::{
@@ -35,7 +35,7 @@ fn state() -> Script {
 }
 
 #[test]
-fn the_leading_master_is_followed_to_and_said() {
+fn a_redirect_to_the_leading_master_is_followed_and_reported() {
     let leader = Server::start(vec![state()]);
     let at = leader.url.trim_start_matches("http:").to_owned();
     let follower = Server::start(vec![sent_to(&format!("{at}/state"))]);
@@ -54,7 +54,7 @@ fn the_leading_master_is_followed_to_and_said() {
 }
 
 #[test]
-fn a_master_that_is_gone_does_not_hide_the_others() {
+fn the_next_master_is_tried_if_one_is_unreachable() {
     let leader = Server::start(vec![state()]);
     let found = run(master_state(
         &format!("http://127.0.0.1:1, {}", leader.url),
@@ -73,7 +73,7 @@ fn a_master_that_is_gone_does_not_hide_the_others() {
     );
 }
 
-/// What a master of an old release says while another one leads, `leader` as it names it.
+/// The response of a standby master of an old release. `leader` is its JSON member that names the leader.
 fn standby(leader: &str) -> Script {
     let body = format!(
         r#"{{"version":"0.28.2","id":"m-2","pid":"master@10.0.0.2:5050",{leader}"frameworks":[],"completed_frameworks":[],"slaves":[]}}"#
@@ -82,7 +82,7 @@ fn standby(leader: &str) -> Script {
 }
 
 #[test]
-fn a_master_that_does_not_lead_is_never_believed_that_nothing_runs() {
+fn the_empty_state_of_a_standby_master_is_never_accepted() {
     let leader = Server::start(vec![state()]);
     let at = leader.url.trim_start_matches("http://");
     let follower = Server::start(vec![standby(&format!(r#""leader":"master@{at}","#))]);
@@ -108,14 +108,14 @@ fn a_master_that_does_not_lead_is_never_believed_that_nothing_runs() {
 }
 
 #[test]
-fn an_old_master_has_another_page() {
+fn fetch_falls_back_to_state_json_for_old_masters() {
     let server = Server::start(vec![Script::Say(http("404 Not Found", "", "")), state()]);
     let fetched = run(fetch_state(&server.url, &quick())).unwrap();
     assert!(fetched.url.ends_with("/master/state.json") && fetched.sent_on_by.is_empty());
 }
 
 #[test]
-fn nothing_but_a_master_is_followed_or_believed() {
+fn foreign_redirects_and_invalid_responses_are_refused() {
     let refused = |scripts: Vec<Script>| {
         let server = Server::start(scripts);
         run(fetch_state(&server.url, &quick())).unwrap_err()

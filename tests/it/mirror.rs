@@ -1,4 +1,4 @@
-//! A second place for the journal: what changes something begins after its record is there, and not without.
+//! The journal's mirror: a change starts only after its record has been mirrored.
 
 use std::sync::{
     Arc,
@@ -48,7 +48,7 @@ phases:
         do: [{ command: { argv: [change] } }]
 "#;
 
-/// What the other place says of the journal.
+/// The mirror's response about the journal.
 #[derive(Debug, Clone, PartialEq)]
 enum Place {
     Silent,
@@ -91,7 +91,7 @@ impl Mirror for Fake {
     }
 }
 
-/// Says what it was asked to do.
+/// Reports each step that it is asked to run.
 pub struct World(pub mpsc::UnboundedSender<StepId>);
 
 #[async_trait]
@@ -120,7 +120,7 @@ struct Setting {
 }
 
 impl Setting {
-    /// A session at its second step, which waits for its record to be in the other place.
+    /// A session whose second step waits for its record to be mirrored.
     async fn at_a_change() -> (Self, Head) {
         let state = State::open(opened(RUNBOOK), system_clock()).unwrap();
         let journal = Journal::on(Box::new(MemoryDisk::default()), Head::EMPTY);
@@ -140,7 +140,7 @@ impl Setting {
             done,
         };
         setting.handle.ask(Command::Begin).await.unwrap();
-        // Looking is not waited for.
+        // A read-only step does not wait for the mirror.
         setting.run("look").await;
         assert_eq!(setting.done.recv().await.unwrap(), StepId::from("look"));
         let ready = |state: &State| state.has_its_turn(&StepId::from("change"));
@@ -174,7 +174,7 @@ impl Setting {
 }
 
 #[tokio::test]
-async fn a_change_begins_after_its_record_is_elsewhere() {
+async fn a_change_starts_after_its_record_is_mirrored() {
     let (mut setting, head) = Setting::at_a_change().await;
     assert!(head.seq <= setting.handle.snapshots.borrow().state.seq);
     setting.fake.place.send_replace(Place::Has);
@@ -192,7 +192,7 @@ async fn a_change_begins_after_its_record_is_elsewhere() {
 }
 
 #[tokio::test]
-async fn a_change_without_a_record_elsewhere_is_not_begun_and_can_be_run_again() {
+async fn a_change_is_refused_if_mirroring_fails_and_can_be_retried() {
     let (mut setting, _) = Setting::at_a_change().await;
     setting.fake.place.send_replace(Place::HasNot);
     let (step, host) = (StepId::from("change"), HostName::from("local"));

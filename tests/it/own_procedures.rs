@@ -1,4 +1,4 @@
-//! Procedures that people write for themselves: dry runs that a script can rely on, what is missing, and what stays after an abort.
+//! Custom runbooks: dry runs that a script can rely on, missing programs, and changes that remain after an abort.
 
 use std::{
     fmt::Write as _, fs, os::unix::fs::PermissionsExt as _, path::PathBuf, process::Command,
@@ -16,7 +16,7 @@ use crate::{
     session::sim::{Fine, Sim},
 };
 
-/// A service of one host that only runs, and a place for files.
+/// One host with a dummy service and a data directory.
 struct Shop {
     home: tempfile::TempDir,
 }
@@ -80,7 +80,7 @@ impl Shop {
         (ended.status.code(), said.into_owned())
     }
 
-    /// Walks steps, each with this `do` and these lines; `DIR` stands for the place for files.
+    /// Runs a runbook with these steps, each given as its `do` and further keys. `DIR` stands for the data directory.
     fn walk(&self, steps: &[(&str, &str)], more: &[&str]) -> (Option<i32>, String) {
         let mut text = "format: 1\nid: own\ntitle: Own\nsummary: s\nneeds: { groups: { all: { vars: [dir] } }, services: [search] }\n\
                         phases:\n  - id: work\n    title: Work\n    steps:\n"
@@ -110,9 +110,9 @@ impl Shop {
 
 const NONE: &str = "idempotent: true, undo: { none: n }";
 
-/// What a dry run says of the last step, after those before it.
+/// Checks the dry run's prediction for the last step, given the steps before it.
 #[test]
-fn a_dry_run_takes_earlier_steps_into_account_and_its_exit_code_tells() {
+fn a_dry_run_accounts_for_earlier_steps_in_its_output_and_exit_code() {
     let shop = Shop::new();
     for (name, text) in [("data/list", "old"), ("data/new", "new")] {
         fs::write(shop.at(name), text).unwrap();
@@ -120,7 +120,7 @@ fn a_dry_run_takes_earlier_steps_into_account_and_its_exit_code_tells() {
     let copy = "files: { copy: { from: DIR/new, to: DIR/list } }";
     let copy_it = format!("{{ {copy} }}");
     for (before, then, code, says) in [
-        // Renamed, in the same step or in an earlier one; taken away by a command that says so.
+        // The target is renamed in the same step or an earlier one, or removed by a command that names it.
         (
             vec![],
             "{ files: { move_aside: { path: DIR/list } } }, { files: { copy: { from: DIR/new, to: DIR/list } } }",
@@ -146,7 +146,7 @@ fn a_dry_run_takes_earlier_steps_into_account_and_its_exit_code_tells() {
             "already exists with other content",
         ),
         (vec![], &copy_it, 22, "already exists with other content"),
-        // Copied, moved or made by a command, and then needed.
+        // A file is copied, moved or created by a command, and then needed.
         (
             vec!["{ files: { copy: { from: DIR/new, to: DIR/x } } }"],
             "{ files: { copy: { from: DIR/x, to: DIR/y } } }",
@@ -177,7 +177,7 @@ fn a_dry_run_takes_earlier_steps_into_account_and_its_exit_code_tells() {
             22,
             "does not exist",
         ),
-        // Taken away, and then needed.
+        // A file is moved away, and then needed.
         (
             vec!["{ files: { move_aside: { path: DIR/new } } }"],
             &copy_it,
@@ -203,9 +203,10 @@ fn a_dry_run_takes_earlier_steps_into_account_and_its_exit_code_tells() {
     assert!(shop.service("status"), "a dry run stopped it");
 }
 
-/// A program that only a later check needs is missed before anything is stopped. Whoever runs it again goes on without it.
+/// Firstlight detects a missing program before it stops anything, even if only a later check needs it. Running it again
+/// continues without the program.
 #[test]
-fn a_program_that_a_later_step_needs_is_missed_before_anything_is_stopped() {
+fn a_missing_program_is_detected_before_anything_is_stopped() {
     let shop = Shop::new();
     let stop = ("{ service: { stop: search } }", "undo: inverse");
     for check in [
@@ -230,7 +231,7 @@ fn a_program_that_a_later_step_needs_is_missed_before_anything_is_stopped() {
         );
         assert!(shop.service("status"), "{check}: it was stopped");
     }
-    // One that an earlier step installs is not missed.
+    // A program that an earlier step installs does not count as missing.
     let install = "printf '#!/bin/sh\\n' > DIR/no-such-tool; chmod +x DIR/no-such-tool";
     let lines =
         format!("{NONE}, gates: [ {{ command: {{ argv: [DIR/no-such-tool], reads: true }} }} ]");
@@ -248,7 +249,7 @@ fn a_program_that_a_later_step_needs_is_missed_before_anything_is_stopped() {
     assert_eq!(code, Some(0), "{said}");
 }
 
-/// What `new` writes can be run again and again, and whoever leaves out what it takes is told.
+/// The runbook that `new` writes can run repeatedly. `lint` warns if the `settles` line that allows this is removed.
 #[test]
 fn a_new_runbook_runs_twice() {
     let shop = Shop::new();
@@ -321,9 +322,9 @@ phases:
         undo: { none: a switch does no harm }
 ";
 
-/// A change without a way back is told before and after an abort, wherever somebody may read of it.
+/// Before and after an abort, every summary mentions a change that has no undo.
 #[test]
-fn what_no_undo_takes_back_is_said() {
+fn changes_without_an_undo_are_reported_before_and_after_an_abort() {
     let mut sim = Sim::new(BY_PERSON, Mode::Recovery, Fine);
     sim.begin();
     assert!(abandon_text(&sim.state, 100).contains("Nothing was changed"));
@@ -368,7 +369,7 @@ fn what_no_undo_takes_back_is_said() {
 }
 
 #[test]
-fn after_a_session_that_reached_its_end_nothing_is_said_to_stay() {
+fn a_completed_session_lists_no_leftover_changes() {
     let mut sim = Sim::new(BY_PERSON, Mode::Recovery, Fine);
     sim.begin();
     for _ in 0..3 {

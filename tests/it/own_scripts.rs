@@ -1,4 +1,5 @@
-//! A runbook of somebody's own with scripts beside it, walked to its end: what is sent along, refused and taken back.
+//! Runs a custom runbook with scripts next to it: the scripts are sent to the hosts, invalid answers are refused, and
+//! changes are undone.
 
 use std::{
     fs,
@@ -25,7 +26,7 @@ fn copied(from: &Path, to: &Path) {
 }
 
 #[test]
-fn scripts_go_along_and_unfit_answers_are_refused() {
+fn scripts_are_sent_to_hosts_and_invalid_answers_are_refused() {
     let home = tempfile::tempdir().unwrap();
     copied(Path::new(RUNBOOK), home.path());
     let mut hosts = Vec::new();
@@ -118,7 +119,7 @@ fn scripts_go_along_and_unfit_answers_are_refused() {
         code == Some(0) && said.contains("b: not needed: "),
         "{said}"
     );
-    // It ended well, and everything was taken back, since no step says that it is to stay.
+    // The session succeeded, and everything was undone, because no step says that its change should stay.
     assert!(
         home.path().join("a/taken-back").exists() && !home.path().join("a/drained").exists(),
         "{said}"
@@ -127,7 +128,7 @@ fn scripts_go_along_and_unfit_answers_are_refused() {
         !home.path().join("b/taken-back").exists(),
         "that one did not serve before"
     );
-    // Another script makes another plan, and one that is missing is named.
+    // Changing a script changes the plan's digest, and `lint` names a missing script.
     fs::write(home.path().join("mark.sh"), "exit 1\n").unwrap();
     assert_ne!(digest(), plan);
     fs::remove_file(home.path().join("mark.sh")).unwrap();
@@ -138,9 +139,9 @@ fn scripts_go_along_and_unfit_answers_are_refused() {
     );
 }
 
-/// A script that changes something and then fails is taken back like one that did not.
+/// A script that changes something and then fails is undone like one that succeeded.
 #[test]
-fn what_failed_half_way_is_undone() {
+fn a_script_that_failed_halfway_is_undone() {
     let home = tempfile::tempdir().unwrap();
     let write = |name: &str, text: &str| fs::write(home.path().join(name), text).unwrap();
     write(
@@ -221,7 +222,7 @@ fn what_failed_half_way_is_undone() {
     drop(typed);
     let said = String::from_utf8(plain.wait_with_output().unwrap().stdout).unwrap();
     assert_eq!(key(), "old\n", "{said}");
-    // One that never ends in its time is not repeated for ever.
+    // A script that always times out is not retried forever.
     write(
         "keys.yaml",
         &step(

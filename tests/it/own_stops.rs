@@ -1,5 +1,5 @@
-//! Stops that a session makes speak against nothing: the logs of three real schedulers, whose session stopped all of them
-//! four times within two minutes.
+//! A session's own stops do not count as failures. The logs are from three real schedulers, which a session stopped four
+//! times within two minutes.
 
 use std::{
     collections::BTreeMap,
@@ -38,7 +38,7 @@ const LOGS: [(&str, &[u8]); 3] = [
 ];
 /// When the newest of these lines was written.
 const WRITTEN_S: u64 = 1_797_776_334;
-/// From and to, after 14:15 UTC, as the record of the session has them, in milliseconds.
+/// The start and end of each stop in the session's journal, in milliseconds after 14:15 UTC.
 const STOPS: [(i64, i64); 4] = [
     (18_252, 22_352),
     (37_982, 41_092),
@@ -63,7 +63,7 @@ async fn seen(world: &World, host: &str, kind: Value, known: &EarlierOutputs) ->
     }
 }
 
-/// What a scheduler says while it ends. One that is killed has no last words.
+/// Messages that a scheduler logs during its shutdown. A killed scheduler logs none of them.
 const LAST_WORDS: [&str; 3] = [
     "[ShutdownHook",
     "Executing 3 shutdown",
@@ -71,7 +71,7 @@ const LAST_WORDS: [&str; 3] = [
 ];
 
 #[tokio::test]
-async fn stops_that_the_session_made_are_no_flapping() {
+async fn the_sessions_own_stops_do_not_count_as_flapping() {
     assert_eq!(
         told(&|_| true).await,
         [(json!("stable"), json!(1)), (json!("stable"), json!(1))],
@@ -85,7 +85,7 @@ async fn stops_that_the_session_made_are_no_flapping() {
     );
 }
 
-/// Leadership by these lines of the logs: without what the session knows of its stops, and with it.
+/// Diagnoses the leadership from the kept log lines: first without the session's list of stops, then with it.
 async fn told(kept: &dyn Fn(&str) -> bool) -> [(Value, Value); 2] {
     let dir = tempfile::tempdir().unwrap();
     let hosts: Vec<Value> = LOGS
@@ -100,7 +100,7 @@ async fn told(kept: &dyn Fn(&str) -> bool) -> [(Value, Value); 2] {
     let world = World::with_stub(Arc::new(inventory), Secrets::default(), Some(stub));
     let mut logs = BTreeMap::new();
     for (name, bytes) in LOGS {
-        // Lines without a year are of the one in which their file was written.
+        // Lines without a year take it from the file's modification time.
         let log = dir.path().join(format!("{name}.log"));
         let mut text = String::new();
         GzDecoder::new(bytes).read_to_string(&mut text).unwrap();

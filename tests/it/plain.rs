@@ -1,4 +1,4 @@
-//! The walk line by line, answered as a person does who only hears what is said.
+//! Plain mode, driven like a user who only has the printed lines.
 
 use std::{
     io::{Read as _, Write as _},
@@ -24,15 +24,15 @@ use crate::{
     wizard::{Home, begin, is_whole, stands_at},
 };
 
-/// Longest walk.
+/// The time limit for a session.
 const WALK: Duration = Duration::from_mins(4);
 
-/// Answers with an empty line, or with the phrase that is asked for, until the program ends; returns all that was said.
+/// Answers with an empty line, or with the requested phrase, until the program ends. Returns its exit code and output.
 pub fn answered(command: &mut Command) -> (Option<i32>, String) {
     answered_with(command, |_| None)
 }
 
-/// The same, where some questions, known by their last line, have another answer.
+/// Like `answered`, but `other` can choose a different answer from the question's last line.
 pub fn answered_with(
     command: &mut Command,
     other: impl Fn(&str) -> Option<&'static str>,
@@ -40,7 +40,7 @@ pub fn answered_with(
     answered_seeing(command, |said| other(said.lines().last()?))
 }
 
-/// The same, but `other` sees everything that was printed so far.
+/// Like `answered_with`, but `other` sees everything that was printed so far.
 pub fn answered_seeing(
     command: &mut Command,
     other: impl Fn(&str) -> Option<&'static str>,
@@ -78,7 +78,7 @@ pub fn answered_seeing(
             _ if other(&now).is_some() => other(&now).map(str::to_owned),
             Some(phrase) => Some(phrase.to_owned()),
             None if last.ends_with(']') => Some(String::new()),
-            // Nothing is advised: the first answer goes on.
+            // No answer is recommended. The first one continues the session.
             None if last.ends_with("Choose a number") => Some("1".to_owned()),
             None => None,
         };
@@ -126,7 +126,7 @@ async fn an_immediate_answer_is_accepted() {
 }
 
 #[test]
-fn a_recovery_line_by_line() {
+fn plain_mode_completes_a_recovery() {
     let home = Home::new();
     let dir = home.cluster().display().to_string();
     let args = [
@@ -150,14 +150,14 @@ fn a_recovery_line_by_line() {
         "{said}"
     );
     assert!(!said.contains('\u{1b}'), "nothing moves a cursor");
-    // Each step is said once.
+    // Each step is printed once.
     assert_eq!(said.matches("== Commit the backup\n").count(), 1, "{said}");
     is_whole(&home, None);
 }
 
 #[test]
 #[ignore = "long"]
-fn an_abort_line_by_line_is_asked_for_once() {
+fn plain_mode_asks_only_once_to_confirm_an_abort() {
     let home = Home::new();
     let dir = home.cluster().display().to_string();
     let args = [
@@ -198,12 +198,12 @@ fn an_abort_line_by_line_is_asked_for_once() {
 
 #[test]
 #[ignore = "long"]
-fn what_the_whole_screen_began_goes_on_line_by_line() {
+fn plain_mode_resumes_a_session_that_the_wizard_started() {
     let home = Home::new();
     let mut terminal = home.open((24, 80));
     begin(&mut terminal);
     terminal.walk(|text| stands_at(text, "Reinitialize the replicated log"));
-    // Whoever leaves stops the practice cluster with it; the line breaks here.
+    // Quitting would also stop the practice cluster, so simulate a lost connection.
     terminal.signal(Signal::KILL);
     terminal.code();
     let (code, said) = answered(
@@ -213,7 +213,7 @@ fn what_the_whole_screen_began_goes_on_line_by_line() {
     );
     assert_eq!(code, Some(0), "{said}");
     is_whole(&home, None);
-    // The same command on a terminal that can do more is the wizard again.
+    // On a capable terminal, the same command opens the wizard again.
     let mut terminal = Terminal::run(program(&["resume", "last"], &home.state()), (24, 80));
     terminal.wait("is over");
 }

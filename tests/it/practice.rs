@@ -1,5 +1,5 @@
-//! The practice cluster as real processes: it comes up, answers as the recordings of a real
-//! scheduler do, survives a commit, and leaves nothing behind.
+//! The practice cluster as real processes: it starts, responds like the recordings of a real scheduler, survives a commit,
+//! and leaves nothing behind.
 
 #![expect(
     clippy::unwrap_used,
@@ -28,13 +28,13 @@ use firstlight::{
 
 /// Long enough for a machine with one busy core.
 const PATIENCE: Duration = Duration::from_mins(1);
-/// Longer than a session with the practice cluster's ZooKeeper lives without a word.
+/// Longer than the session timeout of the practice cluster's ZooKeeper.
 const SESSION_ENDS: Duration = Duration::from_secs(8);
 const BYPASS: &str = "Bypass-Leader-Redirect: true\r\n";
 
-/// A cluster that goes down with the test.
+/// A cluster that is stopped when the test ends.
 pub struct Up {
-    /// It.
+    /// The running cluster.
     pub cluster: Cluster,
     _dir: tempfile::TempDir,
 }
@@ -70,7 +70,7 @@ impl Up {
         &self.cluster.plan().schedulers
     }
 
-    /// Waits for what holds sooner or later; its logs if it does not.
+    /// Waits until `check` returns a value. On a timeout, prints the schedulers' logs and panics.
     pub fn wait<T>(&self, what: &str, mut check: impl FnMut() -> Option<T>) -> T {
         let until = Instant::now() + PATIENCE;
         loop {
@@ -107,7 +107,7 @@ impl Up {
         })
     }
 
-    /// Ids of what really runs, as the master says.
+    /// The ids of the running tasks, according to the master.
     pub fn running(&self) -> BTreeSet<String> {
         let (_, body) = get(&master_of(&self.cluster), "/state").unwrap();
         let state: serde_json::Value = serde_json::from_slice(&body).unwrap();
@@ -148,7 +148,7 @@ impl Up {
         );
     }
 
-    /// What stands in the flags with Mesos, and in its place where a leader is to wait without it.
+    /// Pairs of normal flags and their replacements, which make a leader wait without Mesos.
     fn flags_without_mesos(&self) -> [(String, String); 2] {
         let plan = self.cluster.plan();
         let master = match plan.zookeeper_port {
@@ -191,7 +191,7 @@ impl Up {
             .for_each(|scheduler| self.set_flags(scheduler, &edits));
     }
 
-    /// A leader that waits for Mesos, and what runs by its state.
+    /// Returns a leader that waits for Mesos, and the tasks that are running according to its state.
     pub fn unregistered_leader(&self) -> (PlannedScheduler, BTreeSet<String>) {
         self.wait("an unregistered leader", || {
             let waits = |scheduler: &PlannedScheduler| {
@@ -207,7 +207,7 @@ impl Up {
         })
     }
 
-    /// Stages the newest backup, and asks what is in it.
+    /// Stages the newest backup, and queries its tasks.
     pub fn stage(&self, leader: &PlannedScheduler) -> Struct {
         let backup = newest_backup(self);
         let name = backup.file_name().unwrap().to_str().unwrap();
@@ -374,13 +374,13 @@ fn healthy(zookeeper: bool) {
 
 #[test]
 #[ignore = "long"]
-fn a_healthy_cluster_without_zookeeper() {
+fn a_healthy_cluster_elects_one_leader_without_zookeeper() {
     healthy(false);
 }
 
 #[test]
 #[ignore = "long"]
-fn a_healthy_cluster_with_zookeeper() {
+fn a_healthy_cluster_elects_one_leader_with_zookeeper() {
     if zookeeper_installed() {
         healthy(true);
     } else {
@@ -392,10 +392,10 @@ fn a_healthy_cluster_with_zookeeper() {
     }
 }
 
-/// A master that nobody finds any more lets every scheduler give up.
+/// If the master could not be found again, every scheduler would give up.
 #[test]
 #[ignore = "long"]
-fn the_master_is_found_again_after_zookeeper_was_away() {
+fn the_master_is_found_again_after_a_zookeeper_outage() {
     if !zookeeper_installed() {
         assert!(
             std::env::var_os("CI").is_none(),
@@ -483,7 +483,8 @@ fn recovery(zookeeper: bool) {
         ),
         (1, 1, 1, 1)
     );
-    // What the backup does not know; and what waits there, is launched again and refused, and so is ended there.
+    // Aurora kills the tasks that the backup does not know. A task that is pending in the backup is launched again and
+    // refused, so it ends too.
     let doomed: BTreeSet<String> = running
         .iter()
         .filter(|id| !known.contains(*id))
@@ -526,7 +527,7 @@ fn recovery(zookeeper: bool) {
         .collect();
     up.wait("the sweep", || {
         let now = up.running();
-        // In place of those that wait, drain, and are gone; that which was assigned runs.
+        // The pending, draining and missing tasks are replaced, and the assigned task runs.
         let whole =
             now.len() == wanted.len() + 3 && running_of(&leader.http_at()).as_ref() == Some(&now);
         (now.is_disjoint(&doomed) && whole).then_some(())
@@ -564,13 +565,13 @@ fn recovery(zookeeper: bool) {
 
 #[test]
 #[ignore = "long"]
-fn a_recovery_without_zookeeper() {
+fn a_manual_recovery_works_without_zookeeper() {
     recovery(false);
 }
 
 #[test]
 #[ignore = "long"]
-fn a_recovery_with_zookeeper() {
+fn a_manual_recovery_works_with_zookeeper() {
     if zookeeper_installed() {
         recovery(true);
     } else {
@@ -583,7 +584,7 @@ fn a_recovery_with_zookeeper() {
 }
 
 #[test]
-fn a_killed_supervisor_leaves_nothing() {
+fn down_stops_all_processes_after_the_supervisor_was_killed() {
     let up = up(Scenario::Healthy, 2, false);
     let before = up.cluster.status();
     let (_, supervisor) = before
@@ -637,7 +638,7 @@ fn a_framework_that_was_removed_never_registers() {
 
 #[test]
 #[ignore = "long"]
-fn flags_are_refused_and_traffic_is_blocked() {
+fn invalid_flags_are_refused_and_outside_traffic_can_be_blocked() {
     let up = up(Scenario::Healthy, 1, false);
     let leader = up.leader();
     let outside = || TcpStream::connect((firstlight::practice::OUTSIDE, leader.http_port)).is_ok();
@@ -668,7 +669,7 @@ fn flags_are_refused_and_traffic_is_blocked() {
 }
 
 #[test]
-fn each_damaged_scenario_has_no_leader_and_says_why() {
+fn each_damaged_scenario_has_no_leader_and_logs_the_cause() {
     let table = [
         (Scenario::CorruptLog, "Could not start the writer"),
         (

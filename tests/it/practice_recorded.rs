@@ -1,7 +1,7 @@
-//! Every recorded exchange with a real scheduler, sent again to a practice scheduler in the same situation.
+//! Replays every recorded exchange with a real scheduler against a practice scheduler in the same situation.
 //!
-//! Compared are the status, the headers that a client acts on, and the answer: whole where the practice scheduler holds
-//! the very state of the recording, else by code, texts and members of the result.
+//! The tests compare the status, the headers that a client acts on, and the body. The body is compared completely if the
+//! practice scheduler has the exact state of the recording, and otherwise by its code, texts and result fields.
 
 #![expect(
     clippy::unwrap_used,
@@ -24,12 +24,12 @@ use firstlight::{
 
 use super::practice::{Up, create, send, up, vars};
 
-/// How much of an answer must be the recorded one's.
+/// How much of a response must match the recording.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Depth {
     /// Everything, in any order.
     Whole,
-    /// Code, texts, and which members there are.
+    /// The code, the texts, and which fields are present.
     Shape,
 }
 
@@ -44,16 +44,16 @@ const HEADERS: [&str; 7] = [
     "set-cookie",
 ];
 const BYPASS: &str = "Bypass-Leader-Redirect: true\r\n";
-/// The backup of the very state in which the reads were recorded.
+/// The backup of the exact state in which the reads were recorded.
 const POPULATED: &str = "scheduler-backup-2026-11-22-16-04";
-/// Who was where in the recordings.
+/// The leader's address in the recordings.
 const RECORDED_LEADER: &str = "127.0.0.1:18081";
 
 fn data() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data/aurora")
 }
 
-/// Names of recordings that begin so, sorted; `.bin` stands before `.json`.
+/// The sorted names of the recordings with this prefix. `.bin` comes before `.json`.
 fn named(begin: &str) -> Vec<String> {
     let mut names: Vec<String> = std::fs::read_dir(data().join("http"))
         .unwrap()
@@ -119,7 +119,7 @@ fn unpacked(body: &[u8]) -> Vec<u8> {
     }
 }
 
-/// The same for the same meaning: order does not count, nor when a cron job runs next.
+/// Normalizes a value for comparison: ignores order, and the time of a cron job's next run.
 fn normal(value: &Value) -> Value {
     let struct_of = |of: &Struct| {
         let summary = matches!(
@@ -174,7 +174,7 @@ fn comparable(body: &[u8], depth: Depth, dirs: &[String]) -> Option<String> {
     )
 }
 
-/// A place to send recordings to, and what did not come back as it was recorded.
+/// Replays recordings against a cluster, and collects the responses that differ.
 struct Replay<'a> {
     up: &'a Up,
     leader: &'a str,
@@ -292,7 +292,7 @@ fn leader_and_standby(up: &Up) -> (PlannedScheduler, PlannedScheduler) {
 }
 
 #[test]
-fn pages_of_a_leader_and_of_a_standby() {
+fn leader_and_standby_pages_match_the_recordings() {
     let up = up(Scenario::Healthy, 2, false);
     let (leader, standby) = leader_and_standby(&up);
     let at = leader.http_at();
@@ -304,7 +304,7 @@ fn pages_of_a_leader_and_of_a_standby() {
             &leader
         };
         if name.starts_with("200-leader-GET-mname_") {
-            // Whose host and port are in the answer is the cluster's own affair.
+            // The host and port in the response depend on the cluster.
             let (status, head, _) = send(
                 &to.http_at(),
                 b"GET /mname/search/prod/frontend/0 HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n",
@@ -328,13 +328,13 @@ fn pages_of_a_leader_and_of_a_standby() {
 }
 
 #[test]
-fn administration() {
+fn admin_calls_match_the_recordings() {
     let up = up(Scenario::Healthy, 2, false);
     let (leader, standby) = leader_and_standby(&up);
     for scheduler in [&leader, &standby] {
         put_backups(&up.cluster, &scheduler.name);
         let dir = up.cluster.layout().home(&scheduler.name).backup_dir();
-        // What the recorded name with dots leads to, and files of the recordings that were made at random.
+        // Create the target of the recorded path with `..`, and the files that were random in the recordings.
         let beside = dir.parent().unwrap().join("backups-first");
         std::fs::create_dir_all(&beside).unwrap();
         std::fs::copy(
@@ -389,9 +389,9 @@ fn administration() {
     replay.done(90);
 }
 
-/// Schedulers that nobody lets register, and the state of the recordings in their log.
+/// The schedulers cannot register with Mesos, and their log has the state of the recordings.
 #[test]
-fn nobody_leads_and_the_recorded_state_is_read() {
+fn an_unregistered_leader_matches_the_recordings() {
     let up = create(Scenario::WipedLog, 2, false);
     let plan = up.cluster.plan().clone();
     let master = format!("MESOS_MASTER=\"127.0.0.1:{}\"", plan.master_port);
@@ -465,8 +465,8 @@ fn nobody_leads_and_the_recorded_state_is_read() {
         .unwrap();
     let next = waits(Some(&first.name));
     for name in ["01", "02", "03"].iter().flat_map(|begin| named(begin)) {
-        // Tasks of the recorded cluster came and went between the backup and these answers; and which tasks are on a
-        // page is not said by the order of anything.
+        // Tasks of the recorded cluster changed between the backup and these responses. Also, no defined order decides
+        // which tasks are on a page.
         let moved = ["010", "011", "021", "022", "030"]
             .iter()
             .any(|begin| name.starts_with(begin));
@@ -480,7 +480,7 @@ fn nobody_leads_and_the_recorded_state_is_read() {
 }
 
 #[test]
-fn authentication() {
+fn authentication_matches_the_recordings() {
     let up = create(Scenario::Healthy, 1, false);
     let only = up.schedulers()[0].clone();
     let ini = up.cluster.dir().join("shiro.ini");
@@ -503,7 +503,7 @@ fn authentication() {
 }
 
 #[test]
-fn the_ends() {
+fn quit_and_abort_endpoints_match_the_recordings() {
     let up = up(Scenario::Healthy, 1, false);
     let leader = up.leader();
     let mut replay = Replay::new(&up, "nobody");

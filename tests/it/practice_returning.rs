@@ -1,4 +1,5 @@
-//! A dead host comes back with its old log after the others were restored: the fault, and the log that is safe from it.
+//! A dead host returns with its old log after the others were restored. The tests show the resulting fault, and the kind of
+//! log that prevents it.
 
 use std::collections::BTreeSet;
 
@@ -14,8 +15,8 @@ use crate::{
     replog_disk::laid_out,
 };
 
-/// Restores the newest backup on the first two hosts while the third is dead, which comes back then and leads first.
-/// What runs by the state of the first leader, by the old state, and by the backup.
+/// Restores the newest backup on the first two hosts while the third is dead. The third then returns and leads first.
+/// Returns the running tasks according to that leader, to the old state, and to the backup.
 fn returning(begins_beyond: bool) -> [BTreeSet<String>; 3] {
     let up = up(Scenario::Healthy, 3, false);
     up.leader();
@@ -29,7 +30,7 @@ fn returning(begins_beyond: bool) -> [BTreeSet<String>; 3] {
         .for_each(|scheduler| up.serve(scheduler, Verb::Stop));
     up.keep_from_mesos();
     let dir = |name: &str| up.cluster.layout().home(name).log_dir();
-    // A cluster that lived for a while has written more than a restore does; else the states may mix.
+    // A cluster that has run for a while has written more positions than a restore does. Otherwise the states may mix.
     let (mut store, found) = ReplicaStore::open(&dir(&dead.name)).unwrap();
     for position in found.end + 1..found.end + 50 {
         let (promised, kind) = (found.promised, Some(ActionKind::Nop { tombstone: false }));
@@ -43,7 +44,7 @@ fn returning(begins_beyond: bool) -> [BTreeSet<String>; 3] {
         store.write_action(&action, &[]).unwrap();
     }
     drop(store);
-    // The logs of the living hosts say where that of the dead one ends.
+    // The logs of the living hosts show where the dead host's log ends.
     let read = living.iter().map(|host| {
         (
             host.name.as_str(),
@@ -80,7 +81,7 @@ fn returning(begins_beyond: bool) -> [BTreeSet<String>; 3] {
         "{seen}"
     );
     living.iter().for_each(|host| up.serve(host, Verb::Stop));
-    // With both of them it is left to chance who answers first, and the states may mix.
+    // With both other hosts running, chance decides which answers first, and the states may mix.
     let others = if begins_beyond {
         living
     } else {
@@ -89,13 +90,14 @@ fn returning(begins_beyond: bool) -> [BTreeSet<String>; 3] {
     [comes_back_first(&up, dead, others), old, backup]
 }
 
-/// The old replica is back and leads before the others are there. What runs by the state of the leader then.
+/// Starts the old replica so that it leads before the others are up. Returns the running tasks according to the leader's
+/// state.
 fn comes_back_first(
     up: &Up,
     dead: &PlannedScheduler,
     others: &[PlannedScheduler],
 ) -> BTreeSet<String> {
-    // It is to wait for the others for as long as they take.
+    // It must wait for the others, however long they take.
     let delay = "-max_registration_delay=360mins ";
     up.set_flags(
         dead,
@@ -140,8 +142,8 @@ pub fn cut(name: &str, last: u64) -> Files {
     Files::new(name, files.collect())
 }
 
-/// Two hosts serve a log that was recovered from a replica that stopped early. The third one has entries beyond it, and comes
-/// back. What runs by the recovered state, and after its return.
+/// Two hosts serve a log that was recovered from a replica that stopped early. The third host has later entries, and
+/// returns. Returns the running tasks according to the recovered state, and after the host's return.
 fn recovered(begins_beyond: bool) -> [BTreeSet<String>; 2] {
     let up = up(Scenario::Healthy, 3, false);
     let schedulers = up.schedulers().to_vec();
@@ -186,7 +188,7 @@ fn recovered(begins_beyond: bool) -> [BTreeSet<String>; 2] {
     [first, comes_back_first(&up, dead, living)]
 }
 
-/// What a check-up of the cluster says of the log of this host.
+/// The result of `doctor` for this host's log.
 fn doctor(up: &Up, host: &str) -> String {
     let program = std::process::Command::new(env!("CARGO_BIN_EXE_firstlight"))
         .args(["doctor", "--json"])
@@ -202,14 +204,14 @@ fn doctor(up: &Up, host: &str) -> String {
 }
 
 #[test]
-fn an_old_replica_brings_its_state_back_over_a_blank_log() {
+fn an_old_replica_undoes_a_restore_into_a_blank_log() {
     let [now, old, backup] = returning(false);
     assert_eq!(now, old);
     assert_ne!(now, backup);
 }
 
 #[test]
-fn an_old_replica_cannot_bring_its_state_back_over_a_log_that_begins_beyond_it() {
+fn an_old_replica_cannot_undo_a_restore_that_begins_beyond_its_log() {
     let [now, old, backup] = returning(true);
     assert_eq!(now, backup);
     assert_ne!(now, old);
@@ -222,9 +224,9 @@ fn a_newer_replica_cannot_replace_a_recovered_log_that_begins_beyond_it() {
     assert_eq!(now, recovered);
 }
 
-/// After its return a replica goes on at the same positions as the others, with other values: only these tell.
+/// A replica that has returned continues at the same positions as the others. Only its values show the difference.
 #[test]
-fn a_replica_with_other_values_than_the_others_is_told() {
+fn doctor_reports_a_replica_whose_values_differ_from_the_others() {
     let up = up(Scenario::Healthy, 3, false);
     let schedulers = up.schedulers().to_vec();
     for (at, scheduler) in schedulers.iter().enumerate() {

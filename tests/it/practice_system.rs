@@ -1,4 +1,4 @@
-//! Practice systems of users: what happens if their scripts fail, and that nothing is left running.
+//! Custom practice systems: failures of their scripts are handled, and nothing is left running.
 
 use std::{fs, os::unix::fs::PermissionsExt as _, path::PathBuf};
 
@@ -48,7 +48,7 @@ fn runs(pid: Pid) -> bool {
 #[test]
 fn a_failed_script_is_explained_and_leaves_nothing_running() {
     let system = System::new();
-    // `down` knows nothing of this process, which also ignores a polite request.
+    // `down` does not know this process, which also ignores SIGTERM.
     system.write(
         "up",
         "#!/bin/sh\nsetsid sh -c 'trap \"\" TERM; while :; do sleep 1; done' >/dev/null 2>&1 &\necho $! >rest\necho no \
@@ -93,7 +93,7 @@ fn a_system_without_a_session_runs_until_it_is_stopped() {
         .expect(3);
 }
 
-/// Ctrl-C while `up` still works.
+/// Ctrl-C while `up` is still running.
 #[test]
 fn an_interrupted_start_is_undone() {
     let system = System::new();
@@ -140,7 +140,7 @@ fn mistakes_are_found_before_anything_starts() {
 
 /// The session is killed after the repair began, the next person continues it, and another clock stops meanwhile.
 #[test]
-fn a_drill_has_surprises_of_its_own() {
+fn a_drill_applies_custom_surprises() {
     let system = System::new();
     let surprises = system.rig.file(
         "monday.yaml",
@@ -195,7 +195,7 @@ fn a_new_cluster_closes_the_session_of_the_old_one() {
 
 /// The system was stopped meanwhile. Its damage is still there when it starts again.
 #[test]
-fn a_session_goes_on_where_it_was_left() {
+fn resume_restarts_the_system_and_continues_the_session() {
     let system = System::new();
     let path = PathBuf::from(&system.dir).join("answers.yaml");
     let answers = fs::read_to_string(&path).unwrap();
@@ -209,7 +209,7 @@ fn a_session_goes_on_where_it_was_left() {
         .expect(4);
     let clock = |server: &str| system.copy().join(server).join("pid").exists();
     assert!(!clock("a") && !clock("b"));
-    // A new session would take its cluster away.
+    // A new session is refused, because it would replace the unfinished session's cluster.
     system
         .rig
         .run(&["practice", &system.dir, "--headless"])

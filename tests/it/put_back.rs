@@ -1,4 +1,4 @@
-//! What was moved aside comes back over what its session left in the place, and over nothing else.
+//! Undoing a move replaces only the files that the session itself left at the original path.
 
 use std::{
     fs,
@@ -41,7 +41,7 @@ async fn done(world: &World, kind: Kind) -> Report {
     done_on(world, LOCAL, kind).await
 }
 
-/// What the session tells of the action that makes logs in this place.
+/// The earlier outputs that name the action that initializes logs at this path.
 fn keeper(host: &str, log: &Path) -> EarlierOutputs {
     let keeper = json!({ "initialize_log": { "path": log, "with": "none", "user": "aurora" } });
     [(
@@ -78,7 +78,7 @@ fn lay_out(log: &str, dir: &Path) {
     }
 }
 
-/// What somebody does in the place of a log that a session moved aside.
+/// What someone does at the path of a log after a session has moved the log aside.
 enum Since {
     /// This log is written into the directory that the session left.
     Written(&'static str),
@@ -89,10 +89,10 @@ enum Since {
 }
 
 #[tokio::test]
-async fn a_log_that_somebody_restored_is_not_replaced_by_the_old_one() {
+async fn undo_does_not_replace_a_log_that_someone_restored() {
     let world = world();
     for (since, theirs) in [
-        // What a session leaves.
+        // A session leaves an initialized log.
         (Since::Written("replicated-log/initialized"), None),
         (Since::Replaced("replicated-log/initialized"), None),
         (
@@ -131,7 +131,7 @@ async fn a_log_that_somebody_restored_is_not_replaced_by_the_old_one() {
         match since {
             Since::Written(name) => lay_out(name, &log),
             Since::Replaced(name) => {
-                // The first one stays, so that its number is not given to the second.
+                // Keep the first directory, so that the second does not reuse its inode number.
                 fs::rename(&log, dir.path().join("db.first")).unwrap();
                 lay_out(name, &log);
             }
@@ -193,7 +193,7 @@ async fn a_log_that_somebody_restored_is_not_replaced_by_the_old_one() {
     }
 }
 
-/// A cluster of three whose logs were moved aside, and initialized anew.
+/// A cluster of three whose logs were moved aside and reinitialized.
 struct Moved {
     _dir: tempfile::TempDir,
     world: World,
@@ -239,7 +239,7 @@ impl Moved {
         }
     }
 
-    /// Takes everything back, newest first; what each host says.
+    /// Undoes all moves, newest first. Returns each host's report.
     async fn put_back(&self) -> Vec<Report> {
         let mut said = Vec::new();
         for (at, back) in self.back.iter().enumerate().rev() {
@@ -252,9 +252,9 @@ impl Moved {
     }
 }
 
-/// Old logs beside one that was restored could win an election, and blank ones outvote it.
+/// Next to a restored log, old logs could win an election, and blank logs could outvote it.
 #[tokio::test]
-async fn beside_a_log_that_somebody_restored_nothing_old_is_put_back() {
+async fn undo_restores_no_old_log_if_someone_restored_any_replica() {
     for restored in [&[0][..], &[2], &[0, 1]] {
         let moved = Moved::new().await;
         for at in restored {
@@ -285,7 +285,7 @@ async fn beside_a_log_that_somebody_restored_nothing_old_is_put_back() {
 }
 
 #[tokio::test]
-async fn where_nobody_restored_anything_every_old_log_comes_back() {
+async fn undo_restores_every_old_log_if_nobody_restored_a_replica() {
     let moved = Moved::new().await;
     let said = moved.put_back().await;
     assert!(
@@ -294,7 +294,7 @@ async fn where_nobody_restored_anything_every_old_log_comes_back() {
     );
 }
 
-/// A place on a host, in a session that notes what it leaves there.
+/// A directory on a host, and a session that records which files it leaves there.
 struct Place {
     dir: tempfile::TempDir,
     world: World,
@@ -344,10 +344,10 @@ impl Place {
     }
 }
 
-/// No content is read to tell whose it is: a directory may hold anything, and as much as it likes.
+/// The content is not read to decide who created a file, because a directory may contain anything, of any size.
 #[tokio::test]
-async fn what_the_session_made_in_a_place_gives_way_and_what_somebody_else_put_there_stays() {
-    // What the session does after the move, what somebody else does then, and whether that stays.
+async fn undo_replaces_the_sessions_files_and_keeps_those_of_others() {
+    // The session's command after the move, someone else's command after that, and whether the result stays.
     for (own, others, stays) in [
         ("true", "", false),
         (
@@ -360,7 +360,7 @@ async fn what_the_session_made_in_a_place_gives_way_and_what_somebody_else_put_t
             "",
             false,
         ),
-        // What it has started may go on writing.
+        // A process that the session started may keep writing.
         ("echo new > data/file", "echo more >> data/file", false),
         (
             "echo new > data/file",
@@ -403,7 +403,7 @@ async fn what_the_session_made_in_a_place_gives_way_and_what_somebody_else_put_t
 }
 
 #[tokio::test]
-async fn where_nothing_was_nothing_is_made_and_nothing_is_left() {
+async fn moving_a_missing_path_creates_nothing_and_undo_cleans_up() {
     for (own, others, stays) in [
         ("", "", false),
         ("echo new > data", "", false),
@@ -434,9 +434,9 @@ async fn where_nothing_was_nothing_is_made_and_nothing_is_left() {
     }
 }
 
-/// What the session does afterwards does not make it its own.
+/// A later action of the session does not make the file count as the session's own.
 #[tokio::test]
-async fn what_somebody_put_there_between_two_actions_stays() {
+async fn undo_keeps_a_file_that_someone_added_between_two_actions() {
     let place = Place::new();
     fs::write(place.at("data"), "old").unwrap();
     place.aside().await;
@@ -449,9 +449,8 @@ async fn what_somebody_put_there_between_two_actions_stays() {
     assert_eq!(fs::read_to_string(place.at("data")).unwrap(), "theirs");
 }
 
-/// A file that somebody has changed since it was copied is not removed with the copy.
 #[tokio::test]
-async fn only_what_was_copied_is_removed() {
+async fn undoing_a_copy_keeps_a_file_that_has_changed_since() {
     let place = Place::new();
     fs::write(place.at("new"), "new").unwrap();
     let copy = json!({ "files": { "copy": { "from": place.at("new"), "to": place.at("data") } } });

@@ -253,7 +253,7 @@ async fn replaces(case: &Case<'_>) {
         changed
     );
     assert_eq!(fs::read(&path).unwrap(), b"new\0\n");
-    // The same if the file was removed, but a missing file can be created.
+    // A file that was removed since it was read is not replaced either, but a missing file can be created.
     fs::remove_file(&path).unwrap();
     assert_eq!(
         host.replace(&path, &change(Some(b"old\n")))
@@ -1155,12 +1155,12 @@ async fn logs(case: &Case<'_>) {
 
 #[tokio::test]
 #[ignore = "long"]
-async fn this_machine_keeps_every_promise() {
+async fn local_host_meets_the_host_contract() {
     keeps_every_promise(&LocalHost::new(name(), Some(stub()))).await;
 }
 
 #[tokio::test]
-async fn a_shell_keeps_every_promise() {
+async fn shell_host_meets_the_host_contract() {
     keeps_every_promise(&ShellHost::new(
         name(),
         Arc::new(LocalLine::new(Some(stub()))),

@@ -157,7 +157,7 @@ impl Line for Meddling {
 }
 
 #[tokio::test]
-async fn what_happens_between_a_guard_and_the_change_keeps_the_change_from_being_made() {
+async fn a_change_is_refused_if_its_guard_fails_at_the_last_moment() {
     let dir = tempfile::tempdir().unwrap();
     let at = |name: &str| dir.path().join(name).display().to_string();
     let mark = format!("scheduler-{}", fastrand::u64(..));
@@ -230,7 +230,7 @@ async fn what_happens_between_a_guard_and_the_change_keeps_the_change_from_being
 
 /// The log of an excluded host was not checked, and may contain the data that the others lost.
 #[tokio::test]
-async fn a_host_that_was_left_out_and_runs_again_is_not_passed_over() {
+async fn absent_everywhere_fails_if_an_excluded_host_runs_again() {
     let mark = format!("scheduler-{}", fastrand::u64(..));
     let text = format!(
         "format: 1\ncluster: {{ name: west }}\ngroups:\n  schedulers:\n    hosts: [{{ name: a, reach: local, vars: {{ mark: none-of-them }} }}, \

@@ -14,7 +14,7 @@ use firstlight::{
 
 use super::contract::{WITHIN, stub};
 
-/// Runs scripts as the user nobody, with such a `/proc`.
+/// Runs scripts as the user `nobody`, with `/proc` mounted with `hidepid`.
 #[derive(Debug)]
 struct Hiding {
     line: LocalLine,
@@ -57,7 +57,7 @@ fn host(mode: u8) -> ShellHost {
 }
 
 #[tokio::test]
-async fn that_nobody_is_seen_says_nothing() {
+async fn process_checks_fail_if_processes_are_hidden() {
     if !possible() {
         return;
     }
@@ -88,7 +88,7 @@ async fn that_nobody_is_seen_says_nothing() {
 
 /// With sudo, the program belongs to another user than the script.
 #[tokio::test]
-async fn a_program_that_cannot_be_seen_goes_on_being_waited_for() {
+async fn exec_waits_for_a_hidden_program() {
     if !possible() {
         return;
     }

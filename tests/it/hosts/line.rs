@@ -39,7 +39,7 @@ pub async fn ran(line: &dyn Line, script: &str, input: &str) -> (String, String,
     heard(line.open(script).await.unwrap(), input).await
 }
 
-/// Does the same for a script without input.
+/// Runs a script without input. Returns both outputs and how it ended.
 pub async fn ran_plain(line: &dyn Line, script: &str) -> (String, String, ScriptEnd) {
     heard(line.open_plain(script).await.unwrap(), "").await
 }
@@ -72,7 +72,7 @@ pub async fn carries_scripts(line: &dyn Line) {
 }
 
 #[tokio::test]
-async fn this_machine_carries_scripts() {
+async fn the_local_connection_runs_scripts() {
     let line = LocalLine::new(Some(Path::new(env!("CARGO_BIN_EXE_firstlight"))));
     carries_scripts(&line).await;
     assert_eq!(
@@ -82,7 +82,7 @@ async fn this_machine_carries_scripts() {
 }
 
 #[tokio::test]
-async fn a_script_that_is_given_up_is_killed_with_what_it_started() {
+async fn dropping_a_script_kills_its_children() {
     let line = LocalLine::new(Some(Path::new(env!("CARGO_BIN_EXE_firstlight"))));
     let mut open = line.open("sleep 600 & echo $!; wait").await.unwrap();
     let mut pid = [0; 32];

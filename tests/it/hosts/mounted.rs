@@ -56,7 +56,7 @@ fn log() -> Option<TempDir> {
 }
 
 #[tokio::test]
-async fn what_is_in_a_mounted_directory_is_moved_within_it() {
+async fn the_contents_of_a_mount_point_are_moved_aside_within_it() {
     let Some(dir) = log() else { return };
     let directory = dir.path().join("db").display().to_string();
     let line = Mounted {

@@ -1,5 +1,5 @@
-//! A machine that is dead while the others are restored over ssh, and comes back with what it had. What counts is who leads then,
-//! and with which state.
+//! A machine is dead while the others are restored over ssh, and then returns with its old files. The tests check which
+//! scheduler leads afterwards, and with which state.
 
 use std::{fs, thread::sleep, time::Duration};
 
@@ -24,15 +24,15 @@ pub fn unmark(rig: &Rig) {
     .expect(0);
 }
 
-/// Whether its scheduler has ended its work since its last start.
+/// Whether this host's scheduler has shut down since its last start.
 fn gave_up(rig: &Rig, name: &str) -> bool {
     let log = fs::read(rig.cluster().layout().home(name).log_file()).unwrap();
     let log = String::from_utf8_lossy(&log);
     log.rfind("Application run() exited.") > log.rfind("Fetching build properties")
 }
 
-/// The power of the machine that leads goes, so that the others elect another one, together with the one that came back; then
-/// all are there.
+/// Powers off the leader's machine, so that the other machines, including the one that returned, elect a new leader. Then
+/// boots it again, and waits for all schedulers.
 pub fn elect_with_it(site: &mut Site, rig: &Rig) {
     let led = leader(rig);
     let schedulers = rig.cluster().plan().schedulers.clone();
@@ -43,10 +43,11 @@ pub fn elect_with_it(site: &mut Site, rig: &Rig) {
         .name
         .clone();
     site.machine(&name).crash();
-    // If it is the one that came back, it fills the gap between its old log and the new one first, one position after the other.
+    // If the returned scheduler is elected, it first fills the gap between its old log and the new one, position by
+    // position.
     wait_for("another leader", WALK, || {
-        // On a busy machine this may take longer than a scheduler waits for its registration. Its process stays then, as a real
-        // one does, until somebody starts it again.
+        // On a busy machine this may exceed the scheduler's registration timeout. Like a real scheduler, its process then
+        // stays until someone restarts it.
         for other in schedulers
             .iter()
             .filter(|other| other.name != name && gave_up(rig, &other.name))
@@ -70,7 +71,7 @@ pub fn elect_with_it(site: &mut Site, rig: &Rig) {
 
 #[test]
 #[ignore = "long"]
-fn dead_from_the_beginning_over_ssh_and_back_with_its_old_log() {
+fn a_dead_host_that_returns_with_its_old_log_does_not_undo_a_restore() {
     let Some((mut site, rig)) = Site::up(Init::Runit, Scenario::DeadHost, 3) else {
         return;
     };
@@ -96,7 +97,7 @@ fn dead_from_the_beginning_over_ssh_and_back_with_its_old_log() {
 
 #[test]
 #[ignore = "long"]
-fn dead_in_the_middle_over_ssh_and_back_held_down() {
+fn a_host_that_dies_during_a_restore_returns_with_its_start_blocked() {
     let Some((mut site, rig)) = Site::up(Init::Runit, Scenario::WipedLog, 3) else {
         return;
     };
@@ -113,7 +114,7 @@ fn dead_in_the_middle_over_ssh_and_back_held_down() {
     });
     site.machine(DEAD).crash();
     let home = rig.cluster().layout().home(DEAD);
-    // What lies on a machine that is off is not looked at.
+    // The files of a machine that is off must not be read.
     let off = [
         home.off_file(),
         rig.path("site").join(DEAD).join("machine.off"),
@@ -137,15 +138,15 @@ fn dead_in_the_middle_over_ssh_and_back_held_down() {
         listed.contains("when s3 returns: (1) undo this change"),
         "{listed}"
     );
-    // It boots, and its manager does not start a scheduler with prepared flags over the old log.
+    // The machine boots. Its service manager must not start a scheduler with prepared flags on the old log.
     off.iter().for_each(|file| fs::remove_file(file).unwrap());
     site.machine(DEAD).boot();
     site.machine(DEAD).is_up();
     let at = rig.cluster().plan().schedulers[2].http_at();
-    // A manager starts what it starts within a second.
+    // A service manager starts its services within a second.
     sleep(Duration::from_secs(5));
     assert_eq!(get(&at, "/vars"), None, "it is held down");
-    // What the session says is to be done there.
+    // Carry out the session's follow-up tasks on that host.
     before.put_flags_back(home.dir());
     fs::rename(home.log_dir(), home.log_dir().with_extension("old")).unwrap();
     let held = home.log_dir().with_extension("held");

@@ -1,5 +1,5 @@
-//! etcd as real hosts have it: members that talk TLS only and want to know who asks, as the service of Debian's package or as static
-//! pods of a kubelet. Firstlight finds them out by itself and restores them over ssh.
+//! etcd as on real hosts: the members require TLS and client certificates, and run as the service of Debian's package or as
+//! static pods of a kubelet. Firstlight discovers them and restores them over ssh.
 
 use std::{fmt::Write as _, fs, path::Path, process::Command};
 
@@ -12,19 +12,20 @@ use super::{
 use crate::e2e::rig::{Rig, WALK, wait_for};
 
 const MEMBERS: usize = 3;
-/// Written before two members lose their data.
+/// The number of keys that are written before two members lose their data.
 const KEYS: usize = 60;
-/// Where Debian's package has its service.
+/// The unit file of Debian's package.
 const UNIT: &str = "/lib/systemd/system/etcd.service";
 /// An image of etcd, as containerd unpacks it.
 const IMAGE: &str = "containerd/io.containerd.snapshotter.v1.overlayfs/snapshots/7/fs";
 /// Where certificates are on each host.
 const PKI: &str = "/etc/kubernetes/pki/etcd";
 
-/// With authentication on nobody is served without this.
+/// The login that every request needs once authentication is enabled.
 const LOGIN: &str = "root:secret";
 
-/// Runs what the manifests say while they are there, and shows who runs in a pod as control groups do.
+/// A fake kubelet. It runs each manifest's command while the manifest exists, and lists the pods' processes in a control
+/// group.
 const KUBELET: &str = r#"image=$1 pods=/sys/fs/cgroup/kubepods.slice; mkdir -p $pods /run/pods
 for dir in lib lib64 usr/lib usr/bin dev proc etc/kubernetes/pki; do mkdir -p $image/$dir; mount --rbind /$dir $image/$dir; done
 data=$image/var/lib/etcd; mkdir -p $data $image/fast; mount --bind /var/lib/disk $image/fast
@@ -58,7 +59,7 @@ struct Members {
 }
 
 impl Members {
-    /// Three of them with a leader and with keys. `None` where a program is missing, which is said.
+    /// Starts three members with a leader and keys. If a program is missing, prints that and returns `None`.
     fn up(runs: As) -> Option<Self> {
         if !possible(Init::Systemd, &[UNIT, "/usr/bin/etcd", "/usr/bin/etcdctl"]) {
             return None;
@@ -97,7 +98,7 @@ impl Members {
         Some(members)
     }
 
-    /// Runs a line on a machine over ssh.
+    /// Runs a shell command on a machine over ssh.
     fn on(&self, name: &str, line: &str) -> (bool, String) {
         let config = self.site.ssh().display().to_string();
         let ran = Command::new("ssh")
@@ -111,7 +112,7 @@ impl Members {
         )
     }
 
-    /// Runs a line here that asks a member with its certificates.
+    /// Runs a local shell command, with `etcdctl` set up for a member and its certificates.
     fn etcdctl(&self, name: &str, line: &str) -> (bool, String) {
         let machine = self
             .site
@@ -148,7 +149,7 @@ impl Members {
         )
     }
 
-    /// Every member serves what was written.
+    /// Asserts that every member returns all keys.
     fn are_whole(&self) {
         for machine in &self.site.machines {
             let count = "etcdctl get /orders/ --prefix --keys-only | grep -c .";
@@ -161,7 +162,7 @@ impl Members {
         }
     }
 
-    /// Finds the cluster out, which writes its inventory.
+    /// Runs `discover`, and returns the path of the inventory that it wrote.
     fn discovered(&self) -> String {
         let config = self.site.ssh().display().to_string();
         let inventory = self.rig.path("west.yaml").display().to_string();
@@ -182,7 +183,7 @@ impl Members {
         inventory
     }
 
-    /// Walks a procedure with these phrases.
+    /// Runs a runbook with these confirmation phrases.
     fn walk(&self, runbook: &str, inventory: &str, phrases: &str) {
         let digest = self
             .rig
@@ -219,7 +220,7 @@ impl Members {
         self.are_whole();
     }
 
-    /// Two of three lose their data and start again, as whoever starts them does.
+    /// Stops these members, deletes their data, and starts them again with the given commands.
     fn lose(&self, names: &[&str], stop: &str, start: &str) {
         for line in [stop, "rm -rf /var/lib/etcd/*", start] {
             for name in names {
@@ -230,7 +231,7 @@ impl Members {
     }
 }
 
-/// A machine has its own settings and its own state.
+/// Gives a machine its own `/etc` and `/var/lib`.
 fn own_files(machine: &mut Machine) {
     let (etc, lib) = (machine.dir.join("etc"), machine.dir.join("lib"));
     assert!(
@@ -296,7 +297,7 @@ fn certificates(machine: &Machine, (authority, issuer): &(String, Issuer<'static
     }
 }
 
-/// What a member is started with, by the names of its flags.
+/// A member's flags and their values.
 fn settings(machine: &Machine, all: &str) -> Vec<(&'static str, String)> {
     let at = |port: u16| format!("https://{}:{port}", machine.address);
     let pki = |name: &str| format!("{PKI}/{name}");
@@ -321,7 +322,7 @@ fn settings(machine: &Machine, all: &str) -> Vec<(&'static str, String)> {
     ]
 }
 
-/// Debian's own unit, without the units that it waits for and that no machine here has.
+/// Installs Debian's unit, without its dependencies, which these machines lack.
 fn service(machine: &Machine, all: &str) {
     let unit = fs::read_to_string(UNIT).unwrap();
     let unit: Vec<&str> = unit
@@ -347,7 +348,7 @@ fn service(machine: &Machine, all: &str) {
     fs::write(machine.dir.join("etc/default/etcd"), text).unwrap();
 }
 
-/// A manifest as kubeadm writes it, beside that of an API server. Of etcd nothing is on the host but its image.
+/// Writes a manifest like kubeadm's, next to that of an API server. The host has etcd's programs only in the image.
 fn pod(machine: &mut Machine, all: &str) {
     let image = machine.dir.join("lib").join(IMAGE);
     fs::create_dir_all(image.join("usr/local/bin")).unwrap();
@@ -371,7 +372,7 @@ fn pod(machine: &mut Machine, all: &str) {
                     --wal-dir=/fast/log\n"
             .to_owned();
     for (name, value) in settings(machine, all) {
-        // Each host has a certificate of its own name.
+        // Each host's certificate is named after the host.
         writeln!(
             text,
             "    - --{name}={}",
@@ -395,7 +396,7 @@ fn pod(machine: &mut Machine, all: &str) {
 
 #[test]
 #[ignore = "long"]
-fn members_with_tls_as_services_of_systemd() {
+fn tls_members_under_systemd_are_restored_and_replaced() {
     let Some(members) = Members::up(As::Service) else {
         return;
     };
@@ -422,10 +423,10 @@ fn members_with_tls_as_services_of_systemd() {
     );
 }
 
-/// As with kubeadm, and with what careful admins add: another disk for the log, and users.
+/// A kubeadm setup, with what careful admins add: a separate disk for the write-ahead log, and users.
 #[test]
 #[ignore = "long"]
-fn members_with_tls_as_static_pods() {
+fn tls_members_in_static_pods_are_restored_and_replaced() {
     let Some(mut members) = Members::up(As::Pod) else {
         return;
     };

@@ -1,4 +1,4 @@
-//! What a machine begins with: runit, or systemd itself. Both start its services, and start them again when they end.
+//! A machine's init system: runit or the real systemd. Both start its services, and restart them when they exit.
 
 use std::{fs, os::unix::fs::PermissionsExt as _, path::Path, process::Command};
 
@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 /// Where Debian has systemd.
 const SYSTEMD: &str = "/lib/systemd/systemd";
-/// What systemd starts on a machine.
+/// The target that systemd starts on a machine.
 const TARGET: &str = "machine.target";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -16,7 +16,7 @@ pub enum Init {
 }
 
 impl Init {
-    /// Whether machines can begin with it here, which is said where not.
+    /// Whether this init system can run here. Prints the reason if not.
     pub fn possible(self) -> bool {
         let installed = match self {
             Self::Runit => ["/usr/bin/runsvdir", "/usr/sbin/runsvdir"]
@@ -32,7 +32,7 @@ impl Init {
             eprintln!("SKIPPED: {self:?} is not installed");
             return false;
         }
-        // A kernel without it has no systemd either.
+        // systemd needs a kernel with cgroup v2.
         let groups = "mount -t cgroup2 cgroup2 /mnt";
         let mounts = || {
             Command::new("unshare")
@@ -50,7 +50,7 @@ impl Init {
         able
     }
 
-    /// A service of the machine whose files are in this directory.
+    /// Adds a service to the machine whose files are in `dir`.
     pub fn serve(self, dir: &Path, name: &str, run: &str) {
         let own = dir.join("service").join(name);
         fs::create_dir_all(&own).unwrap();
@@ -58,7 +58,7 @@ impl Init {
         fs::write(&path, format!("#!/bin/sh\n{run}\n")).unwrap();
         fs::set_permissions(&path, fs::Permissions::from_mode(0o755)).unwrap();
         if self == Self::Systemd {
-            // What an ssh server leaves behind when it is started again are the sessions of others.
+            // Restarting the ssh server must not kill the open sessions.
             Self::starts(
                 dir,
                 name,
@@ -72,7 +72,7 @@ impl Init {
         }
     }
 
-    /// A unit of systemd that starts with the machine whose files are in this directory.
+    /// Adds a systemd unit that starts at boot to the machine whose files are in `dir`.
     pub fn starts(dir: &Path, name: &str, unit: &str) {
         let wanted = dir.join("units").join(format!("{TARGET}.wants"));
         fs::create_dir_all(&wanted).unwrap();
@@ -83,7 +83,7 @@ impl Init {
         );
     }
 
-    /// The scheduler's service says where its flags are, as the packages' units do.
+    /// Names the flags file in the scheduler's unit, as the packaged units do.
     pub fn names_flags(self, dir: &Path, file: &Path) {
         if self == Self::Systemd {
             let own = dir.join("units/aurora-scheduler.service.d");
@@ -96,12 +96,13 @@ impl Init {
         }
     }
 
-    /// The line that becomes the machine's first process, in namespaces of its own.
+    /// The shell command that becomes the machine's first process, in its own namespaces.
     pub fn begins(self, dir: &Path, space: &str) -> String {
         let dir = dir.display();
         match self {
             Self::Runit => format!("exec runsvdir -P {dir}/service"),
-            // It has to be in a control group of its own before it is shown nothing else. A test that was killed left one behind.
+            // systemd must be in its own control group before it enters a cgroup namespace. A killed test may have left
+            // that group behind.
             Self::Systemd => format!(
                 "mount -t cgroup2 cgroup2 /mnt && {{ [ ! -d /mnt/{space} ] || find /mnt/{space} -depth -type d -exec rmdir {{}} +; }}\n\
                  mkdir /mnt/{space} && echo 0 > /mnt/{space}/cgroup.procs && umount /mnt || exit 1\n\
@@ -114,8 +115,8 @@ impl Init {
         }
     }
 
-    /// Takes away what a machine that is gone left of itself. A process leaves its control group last, so that this may take a
-    /// moment; the next boot needs one that is new.
+    /// Removes the control group of a stopped machine, because the next boot needs a new one. This may take a moment, since
+    /// a process leaves its control group last.
     pub fn gone(self, space: &str) {
         if self == Self::Systemd {
             let line = format!(

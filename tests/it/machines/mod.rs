@@ -1,5 +1,6 @@
-//! Machines of their own: network, processes, name and id, each with an ssh server and runit or systemd. They run ZooKeeper and the
-//! schedulers of the practice cluster, or etcd. On them the whole recovery is walked as on a real cluster.
+//! Simulated machines, each with its own network, processes, name and id, an ssh server, and runit or systemd. They run
+//! ZooKeeper and the schedulers of the practice cluster, or etcd. The tests run complete recoveries on them, as on a real
+//! cluster.
 
 mod dead;
 mod etcd;

@@ -1,6 +1,6 @@
-//! Machines made of namespaces on one bridge. Their files are one directory of the test; everything else is their own.
+//! Machines made of namespaces on one bridge. They share the test's directory; everything else is separate.
 //!
-//! A machine's first process is ended with the test, and everything on the machine with it.
+//! A machine's first process ends with the test, and so does everything on the machine.
 
 use std::{
     fmt::Write as _,
@@ -25,21 +25,21 @@ use crate::{
     zk::ensemble,
 };
 
-/// Bridges that are tried before no number is free.
+/// How many bridge numbers are tried before giving up.
 const NUMBERS: u8 = 250;
 const ZOOKEEPER: &str = "/usr/share/java/zookeeper.jar";
 /// Ports of ZooKeeper: for clients, between members, for its elections.
 const ZOOKEEPER_PORTS: (u16, u16, u16) = (2181, 2888, 3888);
-/// Longest time in which a machine's processes end with it.
+/// How long to wait for the processes of a crashed machine to end.
 const ENDING: Duration = Duration::from_secs(30);
-/// The machine from which the world outside looks.
+/// The machine that checks access from outside the cluster.
 pub const PROBE: &str = "probe";
 
 /// A machine.
 pub struct Machine {
     pub name: String,
     pub address: String,
-    /// What its first process does before anything else is started.
+    /// Shell commands that its first process runs before anything else starts.
     pub prepares: String,
     /// Its files.
     pub dir: PathBuf,
@@ -49,7 +49,7 @@ pub struct Machine {
     first: Option<Child>,
 }
 
-/// A bridge with machines, and this one at its first address.
+/// A bridge with machines. The host that runs the test has the first address.
 pub struct Site {
     dir: PathBuf,
     bridge: String,
@@ -59,13 +59,13 @@ pub struct Site {
 }
 
 impl Site {
-    /// The practice cluster on machines of its own, which all run, with an inventory as a real cluster has it. `None`
-    /// where machines cannot be made, which is said.
+    /// Starts the practice cluster on separate machines, with an inventory like a real cluster's. If machines cannot be
+    /// created, prints that and returns `None`.
     pub fn up(init: Init, scenario: Scenario, schedulers: usize) -> Option<(Self, Rig)> {
         Self::over(init, scenario, schedulers, |_| ())
     }
 
-    /// The same over what is put on the cluster's disks before anything starts.
+    /// Like `up`, but `prepare` can write to the cluster's disks before anything starts.
     pub fn over(
         init: Init,
         scenario: Scenario,
@@ -112,7 +112,7 @@ impl Site {
         Some((site, rig))
     }
 
-    /// The bridge, and the machines' cables; nothing runs on them.
+    /// Creates the bridge and the machines' network links, but starts nothing.
     pub fn cabled(init: Init, dir: &Path, schedulers: usize) -> Self {
         sweep();
         fs::create_dir_all("/run/sshd").unwrap();
@@ -153,7 +153,7 @@ impl Site {
         site
     }
 
-    /// What runs on each machine.
+    /// Installs the services of each machine.
     fn furnish(&self, layout: &Layout) {
         let (client, between, elections) = ZOOKEEPER_PORTS;
         let members = self
@@ -202,7 +202,7 @@ impl Site {
         }
     }
 
-    /// The practice cluster's own inventory, with the schedulers' hosts as they are reached from here.
+    /// Rewrites the practice cluster's inventory, so that the schedulers' hosts are reached over ssh.
     fn write_inventory(&self, cluster: &Cluster) {
         let path = cluster.inventory_path();
         let mut inventory: Value = serde_yaml::from_slice(&fs::read(&path).unwrap()).unwrap();
@@ -226,17 +226,17 @@ impl Site {
         fs::write(path, serde_json::to_vec_pretty(&inventory).unwrap()).unwrap();
     }
 
-    /// Where its files are.
+    /// The directory with the site's files.
     pub fn dir(&self) -> &Path {
         &self.dir
     }
 
-    /// Where the engineer's own configuration of ssh is.
+    /// The path of the engineer's ssh configuration.
     pub fn ssh(&self) -> PathBuf {
         self.dir.join("ssh_config")
     }
 
-    /// Writes it, with every host's key known.
+    /// Writes the ssh configuration, and adds every host's key to the known hosts.
     pub fn ssh_config(&self) -> PathBuf {
         let (dir, config) = (self.dir.display(), self.ssh());
         let (mut text, mut known) = (String::new(), String::new());
@@ -271,7 +271,7 @@ impl Site {
     }
 }
 
-/// Whether machines can be made here that begin with this and have these files, which is said where not.
+/// Whether this init system and these files are available, and machines can be created. Prints the reason if not.
 pub fn possible(init: Init, files: &[&str]) -> bool {
     let missing = ["/usr/sbin/sshd"]
         .iter()
@@ -287,7 +287,7 @@ pub fn possible(init: Init, files: &[&str]) -> bool {
     false
 }
 
-/// Removes the networks of tests that were killed: a bridge says whose it is.
+/// Removes the networks of tests that were killed. A bridge's alias is the process id of its test.
 fn sweep() {
     let alive = |alias: &str| alias.is_empty() || Path::new("/proc").join(alias).exists();
     for link in fs::read_dir("/sys/class/net").unwrap().flatten() {
@@ -332,7 +332,7 @@ impl Machine {
         let dir = site.dir.join(name);
         fs::create_dir_all(dir.join("service")).unwrap();
         fs::create_dir_all(dir.join("home")).unwrap();
-        // `ip netns exec` lays these over the machine's own.
+        // `ip netns exec` mounts these files over those in `/etc`.
         let etc = Path::new("/etc/netns").join(&space);
         fs::create_dir_all(&etc).unwrap();
         fs::write(
@@ -341,7 +341,7 @@ impl Machine {
         )
         .unwrap();
         fs::write(etc.join("hostname"), format!("{name}.example\n")).unwrap();
-        // Named for the bridge and the machine; names of links are short.
+        // Named after the bridge and the machine. Interface names must be short.
         let wire = format!("{}-{}", site.bridge, address.rsplit('.').next().unwrap());
         net::ip(&["netns", "add", &space]);
         net::ip(&["-n", &space, "link", "set", "lo", "up"]);
@@ -390,7 +390,7 @@ impl Machine {
         );
     }
 
-    /// Starts it: another boot each time.
+    /// Starts the machine, with a new boot id each time.
     pub fn boot(&mut self) {
         let boot_id = self.dir.join("boot_id");
         fs::write(&boot_id, format!("{:032x}\n", fastrand::u128(..))).unwrap();
@@ -434,14 +434,15 @@ impl Machine {
         self.first = Some(child.unwrap());
     }
 
-    /// Waits until it lets somebody in.
+    /// Waits until the ssh port accepts connections.
     pub fn is_up(&self) {
         wait_for("a machine is up", WALK, || {
             TcpStream::connect((self.address.as_str(), 22)).ok()
         });
     }
 
-    /// The power goes. What ran there ends a moment after the first process, and would answer for the next boot.
+    /// Simulates a power failure. Waits for all processes, because they briefly outlive the first one and could answer
+    /// after the next boot.
     pub fn crash(&mut self) {
         if let Some(mut first) = self.first.take() {
             let _ = first.kill();
@@ -454,7 +455,7 @@ impl Machine {
         self.init.gone(&self.space);
     }
 
-    /// Their numbers, as this machine counts them.
+    /// The ids of the machine's processes, as the test's host sees them.
     fn processes(&self) -> Vec<u8> {
         Command::new("ip")
             .args(["netns", "pids", &self.space])
@@ -463,7 +464,7 @@ impl Machine {
             .stdout
     }
 
-    /// Runs a line on its network; what it printed.
+    /// Runs a shell command in the machine's network namespace, and returns its output.
     pub fn shell(&self, line: &str) -> String {
         let ran = Command::new("ip")
             .args(["netns", "exec", &self.space, "sh", "-c", line])
@@ -481,14 +482,14 @@ impl Machine {
 impl Drop for Machine {
     fn drop(&mut self) {
         self.crash();
-        // A network lives on for a moment after its last process, with its cable.
+        // A network namespace and its link briefly outlive the last process.
         let _ = Command::new("ip")
             .args(["link", "del", &self.wire])
             .output();
         let _ = Command::new("ip")
             .args(["netns", "del", &self.space])
             .output();
-        // What is above it stays: another test may be about to use it.
+        // The parent directory stays, because another test may be about to use it.
         let _ = fs::remove_dir_all(Path::new("/etc/netns").join(&self.space));
     }
 }

@@ -1,4 +1,4 @@
-//! The recovery over ssh, over what a real site held: the replicas of three real schedulers, their last backup and their logs.
+//! Recovery over ssh with data from a real site: the replicas of three real schedulers, their last backup and their logs.
 
 use std::{
     fs,
@@ -30,7 +30,7 @@ fn plain(packed: &Path) -> Vec<u8> {
     bytes
 }
 
-/// Puts what the site held in the place of the practice cluster's own history. Of the replicas the first `left` are there.
+/// Replaces the practice cluster's data with the site's. Only the first `left` replicas survive.
 fn lay(cluster: &Cluster, left: usize) {
     let logs = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data/own-stops");
     let backups = directory("site/backups");
@@ -58,7 +58,7 @@ fn lay(cluster: &Cluster, left: usize) {
     knows(&cluster.layout().master_state(), backup);
 }
 
-/// The master knows the site's framework, and runs what the site ran.
+/// Gives the master the framework and the running tasks of this backup.
 pub fn knows(master: &Path, backup: &[u8]) {
     let mut state: Value = serde_json::from_slice(&fs::read(master).unwrap()).unwrap();
     let framework = read_backup(backup).framework_id.unwrap();
@@ -91,12 +91,12 @@ fn site(left: usize) -> Option<(Site, Rig, Before)> {
 }
 
 #[test]
-fn a_real_log_that_survived_is_brought_back_over_ssh() {
+fn a_real_surviving_log_is_recovered_over_ssh() {
     let Some((_site, rig, before)) = site(1) else {
         return;
     };
     let text = answers_text(Scenario::LostQuorum);
-    // It ends before its last phase, as was decided.
+    // The session ends before its last phase, as the answers chose.
     rig.walk(&rig.file("answers.yaml", &text))
         .wait(WALK)
         .expect(9);

@@ -1,5 +1,5 @@
-//! What went wrong on a real site, with the replicas that it had, and the whole procedure over ssh. What counts is which tasks run
-//! at the end.
+//! Incidents from a real site, with its replicas, and the complete procedure over ssh. The tests check which tasks run at
+//! the end.
 
 use std::{collections::BTreeMap, fs, path::Path};
 
@@ -39,7 +39,7 @@ const HOSTS: [&str; 3] = ["s1", "s2", "s3"];
 const BACKUP_MS: i64 = 1_797_955_200_000;
 const BACKUP: &str = "scheduler-backup-2026-12-22-16-00";
 
-/// Puts a replica's files where a scheduler has its log.
+/// Replaces a scheduler's log directory with a replica's files.
 fn lay(dir: &Path, files: &Files) {
     fs::remove_dir_all(dir).unwrap();
     fs::create_dir(dir).unwrap();
@@ -49,7 +49,7 @@ fn lay(dir: &Path, files: &Files) {
         .for_each(|(name, bytes)| fs::write(dir.join(name), bytes).unwrap());
 }
 
-/// The state that all of these replicas hold together, as a backup has it: from the middle of their log, and from its end.
+/// Two backups of the combined state of these replicas: from the middle of their log, and from its end.
 fn states(replicas: &[&Files]) -> [Vec<u8>; 2] {
     let parts: Vec<Part<'_>> = replicas
         .iter()
@@ -76,7 +76,7 @@ fn states(replicas: &[&Files]) -> [Vec<u8>; 2] {
     })
 }
 
-/// What a scheduler knows of its tasks after these entries.
+/// A scheduler's tasks after it has replayed these entries.
 fn replayed(entries: impl Iterator<Item = LogEntry>) -> Snapshot {
     let (mut state, mut tasks) = (Snapshot::default(), BTreeMap::new());
     let keep = |task: ScheduledTask| (task.id().to_owned(), task);
@@ -109,8 +109,8 @@ fn replayed(entries: impl Iterator<Item = LogEntry>) -> Snapshot {
     state
 }
 
-/// The replicas of a story in the place of the practice cluster's own, with a backup from the middle of their log. The master
-/// runs what stands at its end.
+/// Starts the practice cluster with an incident's replicas, and a backup from the middle of their log. The master runs the
+/// tasks that exist at the end of the log.
 fn story(
     scenario: Scenario,
     replicas: [Option<&Files>; 3],
@@ -155,7 +155,7 @@ fn is_reconciled(rig: &Rig) {
     });
 }
 
-/// The log is recovered from the damaged replicas, and everything that ran still does.
+/// Recovers the log from the damaged replicas, and asserts that all tasks still run.
 fn recovers_everything(rig: &Rig, before: &Before, from: &str) {
     recover(rig, &answers_text(Scenario::LostQuorum)).expect(9);
     let rebuilt = outputs(rig, "rebuilt");
@@ -176,15 +176,15 @@ fn recovers_everything(rig: &Rig, before: &Before, from: &str) {
     rig.verify();
 }
 
-/// The recovered log is older than that of a dead host, which comes back, is elected, and undoes nothing.
+/// The recovered log is older than that of a dead host. The host returns and takes part in an election, but undoes nothing.
 #[test]
 #[ignore = "long"]
-fn an_old_copy_over_a_newer_one() {
+fn a_returning_newer_replica_does_not_undo_a_recovered_older_log() {
     let (older, newer) = (
         cut("site-2/older/aurora1", 7),
         cut("site-2/older/aurora3", 14),
     );
-    // The dead host gets its log once it is dead: else the others would copy it.
+    // The dead host gets its log only after it is dead. Otherwise the others would copy it.
     let Some((mut site, rig, _)) = story(Scenario::DeadHost, [Some(&older), None, None], &[&newer])
     else {
         return;
@@ -231,7 +231,7 @@ fn an_old_copy_over_a_newer_one() {
     for said in [refused, checked] {
         assert!(said.contains("before the others begin"), "{said}");
     }
-    // Nobody moves its log aside: its scheduler starts over the old one.
+    // Nobody moves its log aside, so its scheduler starts on the old log.
     fs::remove_file(service.join("down")).unwrap();
     site.machine("s3")
         .shell(&format!("sv up {}", service.display()));
@@ -239,7 +239,7 @@ fn an_old_copy_over_a_newer_one() {
     wait_for("its scheduler answers", WALK, || get(&at, "/vars"));
     elect_with_it(&mut site, &rig);
     assert_eq!(running(&rig).unwrap(), recovered);
-    // What it is said to need: its old log is renamed and kept, and its scheduler copies that of the others.
+    // The recommended repair: rename and keep the old log, so that the scheduler copies the log from the others.
     site.machine("s3")
         .shell(&format!("sv -w 30 stop {}", service.display()));
     fs::rename(home.log_dir(), home.log_dir().with_extension("old")).unwrap();
@@ -254,7 +254,7 @@ fn an_old_copy_over_a_newer_one() {
 /// The MANIFEST of every replica was cut to 20 bytes.
 #[test]
 #[ignore = "long"]
-fn manifests_cut_to_20_bytes() {
+fn a_log_is_recovered_from_replicas_with_truncated_manifests() {
     let replicas =
         ["aurora1", "aurora2", "aurora3"].map(|host| directory(&format!("site-2/cut/{host}")));
     let all = replicas.each_ref();
@@ -267,7 +267,7 @@ fn manifests_cut_to_20_bytes() {
 /// Of three replicas one was wiped, one opens and has ten holes, and one does not open and has every position.
 #[test]
 #[ignore = "long"]
-fn ten_holes_on_one() {
+fn a_log_is_recovered_from_a_replica_with_holes_and_a_damaged_one() {
     let replicas =
         ["aurora1", "aurora2", "aurora3"].map(|host| directory(&format!("site-2/holes/{host}")));
     let all = replicas.each_ref();
@@ -280,7 +280,7 @@ fn ten_holes_on_one() {
 /// A host died while the backup was chosen, and comes back with flags that isolate its scheduler from the Mesos master.
 #[test]
 #[ignore = "long"]
-fn a_host_that_returned_with_prepared_flags() {
+fn settle_refuses_a_returned_host_that_runs_with_prepared_flags() {
     let Some((mut site, rig)) = Site::up(Init::Runit, Scenario::WipedLog, 3) else {
         return;
     };
@@ -292,7 +292,7 @@ fn a_host_that_returned_with_prepared_flags() {
         .expect(4);
     site.machine("s3").crash();
     let home = rig.cluster().layout().home("s3");
-    // What lies on a machine that is off is not looked at.
+    // The files of a machine that is off must not be read.
     let off = [home.off_file(), rig.path("site").join("s3/machine.off")];
     off.iter().for_each(|file| fs::write(file, "").unwrap());
     let known = text.replace("inputs:\n", "leave_out: { s3: its disk died }\ninputs:\n");
@@ -326,7 +326,8 @@ fn a_host_that_returned_with_prepared_flags() {
         );
     };
     isolated("with the flags of the restore");
-    // The original is put back as it is told. The file alone changes nothing, and neither does a start of what runs.
+    // Restore the original flags file as instructed. Neither the file alone nor starting the running service has any
+    // effect.
     let flags = home.flags_file();
     let original = leftovers(&rig)
         .into_iter()
@@ -347,16 +348,18 @@ fn a_host_that_returned_with_prepared_flags() {
     before.is_whole(&rig);
 }
 
-/// A scheduler deadlocked, and ignores SIGTERM. It is named, and keeps nobody from an abort: it is ended where the answers say so.
+/// A scheduler has deadlocked, and ignores SIGTERM. Firstlight names its process, and kills it if the answers say so. It
+/// does not prevent an abort.
 #[test]
 #[ignore = "long"]
-fn a_scheduler_that_ignores_term() {
+fn a_scheduler_that_ignores_sigterm_is_killed_only_on_request() {
     let Some((site, rig)) = Site::up(Init::Runit, Scenario::Healthy, 3) else {
         return;
     };
     let before = Before::of(&rig);
-    // runit asks these programs before it sends TERM, and after it has sent CONT. It sends no TERM if the first one has seen to it.
-    // The first process that is told to stop hangs: on a busy machine the scheduler may have been started again by then.
+    // runit runs these programs before it sends TERM, and after it has sent CONT. It sends no TERM if the first one
+    // succeeds. The first process that is told to stop hangs: on a busy machine the scheduler may have been restarted by
+    // then.
     let service = site.dir().join("s2/service/aurora-scheduler");
     let read = |file: &str| {
         fs::read_to_string(service.join(file))

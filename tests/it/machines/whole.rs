@@ -1,4 +1,4 @@
-//! The whole recovery over ssh, on machines of their own.
+//! The complete recovery over ssh, on separate machines.
 
 use std::{sync::Arc, time::Duration};
 
@@ -29,7 +29,7 @@ use crate::{
 const UP: &str = "\u{1b}[A";
 const DOWN: &str = "\u{1b}[B";
 
-/// The cluster is what it was, with the backup's tasks, and no machine keeps anybody out.
+/// Asserts that the cluster is restored with the backup's tasks, and that no machine has firewall rules left.
 fn is_whole(site: &Site, rig: &Rig, before: &Before) {
     before.is_whole(rig);
     rig.verify();
@@ -51,7 +51,7 @@ fn a_cluster_is_restored_over_ssh() {
     is_whole(&site, &rig, &before);
 }
 
-/// Has traffic from outside blocked, and goes back up from that question.
+/// Chooses to block outside traffic, and moves the cursor back up from that question.
 fn block_traffic(terminal: &mut Terminal) {
     let press_until = |terminal: &mut Terminal, key: &str, seen: &str| {
         for _ in 0..12 {
@@ -71,11 +71,11 @@ fn block_traffic(terminal: &mut Terminal) {
     press_until(terminal, UP, "▸ [ ]");
 }
 
-/// While every log is moved aside, the power of one machine goes. Its firewall's rules are gone with it and are set again,
-/// its scheduler is still held down, and the recovery goes on.
+/// One machine loses power while all logs are moved aside. Its firewall rules are lost and are set again, its scheduler is
+/// still blocked from starting, and the recovery continues.
 #[test]
 #[ignore = "long"]
-fn a_machine_that_reboots_does_not_end_a_recovery_in_the_wizard() {
+fn a_recovery_in_the_wizard_survives_a_reboot_of_a_host() {
     let Some((mut site, rig)) = Site::up(Init::Systemd, Scenario::WipedLog, 3) else {
         return;
     };
@@ -90,12 +90,12 @@ fn a_machine_that_reboots_does_not_end_a_recovery_in_the_wizard() {
     let rules = |site: &mut Site| site.machine("s2").shell("nft list ruleset");
     assert!(rules(&mut site).contains("table inet firstlight_"));
     site.machine("s2").crash();
-    // Whoever goes on meanwhile is refused on every host, and tries again.
+    // While the machine is down, the step is refused on every host, and the user retries it.
     let refused = terminal.walk(|text| text.contains("FAILED: "));
     assert!(refused.contains("nothing was done"), "{refused}");
     site.machine("s2").boot();
     site.machine("s2").is_up();
-    // A network outlives its machine here; the rules of a real one do not.
+    // Here the network namespace survives a reboot, but a real machine loses its rules.
     site.machine("s2").shell("nft flush ruleset");
     terminal.walk(|text| stands_at(text, "The cluster goes back to the moment of a backup"));
     assert!(rules(&mut site).contains("table inet firstlight_"));
@@ -106,10 +106,10 @@ fn a_machine_that_reboots_does_not_end_a_recovery_in_the_wizard() {
     is_whole(&site, &rig, &before);
 }
 
-/// From the names of the machines alone, with systemd as real hosts have it.
+/// Discovery gets only the names of the machines, which run systemd like real hosts.
 #[test]
 #[ignore = "long"]
-fn a_cluster_on_machines_is_found_out() {
+fn discover_finds_a_cluster_over_ssh() {
     let Some((site, rig)) = Site::up(Init::Systemd, Scenario::Healthy, 3) else {
         return;
     };
@@ -132,7 +132,7 @@ fn a_cluster_on_machines_is_found_out() {
         "--out",
         &out,
     ]);
-    // Their directories differ in practice, and that is all that is odd.
+    // In the practice cluster each host has different directories. That is the only anomaly.
     assert!(
         ran.err.contains("log_dir differs") && !ran.err.contains("UNSEEN"),
         "{}",
@@ -166,7 +166,7 @@ fn a_cluster_on_machines_is_found_out() {
     assert!(checked.out.contains("practice: healthy"), "{}", checked.out);
 }
 
-/// Variables as people write them where systemd reads the file, and no shell.
+/// Variables as people write them in a file that systemd reads, rather than a shell.
 const VARIABLES: &str = "\
 # -no=1
 ARGS=-first=1
@@ -177,11 +177,11 @@ ARGS = -cluster_name=west -x=a:1,b=2 \\
 LAST=\"z\"
 ";
 
-/// A unit that was edited is the old one to systemd until it is told. What counts is the command line that runs. A file of
-/// variables is read as systemd reads it.
+/// systemd uses the old version of an edited unit until it reloads, so the test checks the running command line. Firstlight
+/// must also parse an environment file as systemd does.
 #[test]
 #[ignore = "long"]
-fn flags_in_a_unit_are_those_of_the_next_start() {
+fn flags_edited_in_a_unit_apply_at_the_next_start() {
     let Some((_site, rig)) = Site::up(Init::Systemd, Scenario::Healthy, 1) else {
         return;
     };
@@ -284,10 +284,10 @@ fn flags_in_a_unit_are_those_of_the_next_start() {
     );
 }
 
-/// Its programs are gone with it, and its disk still knows of them.
+/// A reboot ends the machine's programs, but its disk still lists them as started.
 #[test]
 #[ignore = "long"]
-fn what_ran_on_a_machine_that_reboots_is_in_doubt() {
+fn a_reboot_leaves_a_running_command_in_doubt() {
     let Some((mut site, rig)) = Site::up(Init::Runit, Scenario::Healthy, 1) else {
         return;
     };
