@@ -1,5 +1,5 @@
-//! Sessions of the released versions, and of real clusters, replayed: their state and the facts of their reports stay the
-//! same. Wording may change.
+//! Replays sessions of the released versions and of real clusters. Their state and the facts of their reports must stay
+//! the same. Wording may change.
 
 use std::{collections::HashMap, fmt::Write as _, fs, io::Read as _, path::PathBuf};
 
@@ -51,7 +51,7 @@ fn replayed(records: &[Record]) -> State {
     state
 }
 
-/// A short name for a value: it differs if the value does.
+/// Returns a short hash of a value.
 fn short(value: &impl serde::Serialize) -> String {
     let text = serde_json::to_value(value).unwrap().to_string();
     LineHash::of(text.as_bytes()).hex()[..8].to_owned()
@@ -130,7 +130,7 @@ fn state_facts(state: &State, out: &mut String) {
     );
 }
 
-/// The numbers, the yes and no, and the length of each list. Texts are wording, unless they are one word.
+/// Writes the numbers, the booleans and the length of each list. Texts count as wording, unless they are one word.
 fn report_facts(name: &str, value: &Value, out: &mut String) {
     match value {
         Value::Object(members) => {
@@ -165,7 +165,7 @@ fn numbers(value: &Value) -> Value {
     }
 }
 
-/// The outputs of finished actions that their kind does not name any more.
+/// Returns the outputs of finished actions that their kind no longer declares.
 fn lost_outputs(records: &[Record]) -> Vec<String> {
     let mut started = HashMap::new();
     let mut lost = Vec::new();
@@ -194,7 +194,7 @@ fn lost_outputs(records: &[Record]) -> Vec<String> {
 }
 
 #[test]
-fn recorded_sessions_still_mean_the_same() {
+fn recorded_sessions_replay_to_the_same_state_and_report() {
     assert_eq!(FORMAT, 1);
     let mut out = String::new();
     let mut files: Vec<PathBuf> = fs::read_dir(dir())

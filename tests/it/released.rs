@@ -1,4 +1,4 @@
-//! What the released version (0.1.0) wrote and took goes on working: sessions, answers, a runbook and inventories.
+//! Sessions, answers, runbooks and inventories of the released version (0.1.0) must keep working.
 
 use std::{collections::BTreeSet, fs, io::Read as _};
 
@@ -18,11 +18,11 @@ use crate::e2e::{
 
 const RECOVERY: &[u8] = include_bytes!("../data/released/corrupt-log.jsonl.gz");
 const TRAINING: &[u8] = include_bytes!("../data/released/healthy.jsonl.gz");
-/// Left when the prepared schedulers had been started over new logs.
+/// This session was left after the prepared schedulers had been started with new logs.
 const UNFINISHED: &[u8] = include_bytes!("../data/released/unfinished.jsonl.gz");
 const RUNBOOK: &[u8] = include_bytes!("../data/released/aurora-restore-from-backup.yaml.gz");
 const ANSWERS: &str = include_str!("../data/released/corrupt-log.answers.yaml");
-/// Where the cluster of the unfinished session was, and the program.
+/// The paths of the cluster and of the program in the unfinished session.
 const PLACES: [&str; 2] = [
     "/home/engineer/.local/state/firstlight/practice/corrupt-log",
     "/usr/local/bin/firstlight",
@@ -50,7 +50,7 @@ fn opened(records: &[Record]) -> &Opened {
 }
 
 #[test]
-fn its_sessions_open_and_are_told() {
+fn old_sessions_are_verified_reported_and_listed() {
     let rig = Rig::bare();
     for (packed, says) in [
         (
@@ -84,7 +84,7 @@ fn its_sessions_open_and_are_told() {
 const OPTIONS: &str = include_str!("../data/released/options.txt");
 
 #[test]
-fn its_commands_take_the_same_options() {
+fn old_options_are_still_accepted() {
     let rig = Rig::bare();
     // An unknown option is refused before the help is printed.
     let refuses = |command: &str, option: &str| {
@@ -116,7 +116,7 @@ fn members(schema: &Value, found: &mut BTreeSet<String>) {
 }
 
 #[test]
-fn its_files_and_json_have_the_same_members() {
+fn schemas_still_have_all_old_members() {
     let rig = Rig::bare();
     for line in MEMBERS.lines() {
         let (schema, names) = line.split_once(':').unwrap();
@@ -132,7 +132,7 @@ fn its_files_and_json_have_the_same_members() {
 }
 
 #[test]
-fn its_inventories_and_runbooks_make_a_plan() {
+fn old_inventories_and_runbooks_still_make_a_plan() {
     let rig = Rig::bare();
     let runbook = rig.file("released.yaml", &unpacked(RUNBOOK));
     let inventory = rig.file(
@@ -155,10 +155,10 @@ fn its_inventories_and_runbooks_make_a_plan() {
         .expect(0);
 }
 
-/// Its own runbook with its own answers, killed in the middle and taken up again.
+/// The run is killed in the middle, and resumed.
 #[test]
 #[ignore = "long"]
-fn its_runbook_is_walked_with_its_answers() {
+fn the_old_runbook_runs_with_the_old_answers() {
     let rig = Rig::up(Scenario::CorruptLog, 3);
     let (runbook, answers) = (
         rig.file("released.yaml", &unpacked(RUNBOOK)),
@@ -183,14 +183,14 @@ fn its_runbook_is_walked_with_its_answers() {
     before.is_whole(&rig);
 }
 
-/// The places and addresses of one cluster, each with that which stands for it in another one.
+/// Pairs each path and address of the old cluster with its counterpart in the new one.
 fn moved(old: &Inventory, new: &Inventory, dir: &str) -> Vec<(String, String)> {
     let text = |value: Option<Value>| value.unwrap().to_string().trim_matches('"').to_owned();
     let mut pairs = vec![
         (PLACES[0].to_owned(), dir.to_owned()),
         (PLACES[1].to_owned(), PROGRAM.to_owned()),
     ];
-    // The second one stands in the first.
+    // The first value contains the second one, so the order matters.
     for var in ["master_url", "mesos_master_address"] {
         pairs.push((text(old.cluster_var(var)), text(new.cluster_var(var))));
     }
@@ -203,7 +203,7 @@ fn moved(old: &Inventory, new: &Inventory, dir: &str) -> Vec<(String, String)> {
     pairs
 }
 
-/// What a session calls things that it leaves on hosts, by the action that makes them, the newest first.
+/// Returns the names that a session gives to its files on hosts, with the action that creates each, newest first.
 fn names(session: &str, events: &[Event]) -> Vec<((StepId, HostName, usize), String)> {
     let started = events.iter().rev().filter_map(|event| match event {
         Event::AttemptStarted {
@@ -221,10 +221,10 @@ fn names(session: &str, events: &[Event]) -> Vec<((StepId, HostName, usize), Str
     started.collect()
 }
 
-/// A session that stopped after its schedulers were started, prepared, over new logs. The cluster is brought to the same
-/// point, and then has the released session's record in place of the one that brought it there.
+/// The old session stopped after its prepared schedulers were started with new logs. A new session brings the cluster
+/// to the same point, and its journal is then replaced with the old one.
 #[test]
-fn its_unfinished_session_is_taken_up() {
+fn an_old_unfinished_session_can_be_resumed() {
     let rig = Rig::up(Scenario::CorruptLog, 3);
     let before = Before::of(&rig);
     let (runbook, answers) = (
@@ -270,7 +270,7 @@ fn its_unfinished_session_is_taken_up() {
     let mut journal = None;
     for record in old {
         let mut text = serde_json::to_string(&record.event).unwrap();
-        // By way of a sign that stands for each: what one is replaced with may hold what another stands for.
+        // Replace through placeholders, because a new value may contain another old one.
         let signs = || ('\u{e000}'..).zip(&pairs);
         signs().for_each(|(sign, (old, _))| text = text.replace(old, &sign.to_string()));
         signs().for_each(|(sign, (_, new))| text = text.replace(sign, new));

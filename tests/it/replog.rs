@@ -1,4 +1,4 @@
-//! Every recorded replica directory against what the real programs said of it.
+//! Compares the inspection of every recorded replica directory with the results of the real programs.
 #![expect(
     clippy::unwrap_used,
     clippy::indexing_slicing,
@@ -16,8 +16,9 @@ use serde::Deserialize;
 static SITE: LazyLock<(Index, Vec<u8>)> =
     LazyLock::new(|| unpack(include_bytes!("../data/replog/site.pack.gz")));
 
-/// Replicas of the same site after three failures: every manifest cut (`cut`), ten positions missing on one of two that are left
-/// (`holes`), and a log that was copied beside a replica with a newer one, which then came back (`older`).
+/// Replicas of the same site after three failures: every manifest is truncated (`cut`); one of the two remaining
+/// replicas lacks ten positions (`holes`); and a log was copied while a replica with a newer log was away, which then
+/// came back (`older`).
 static SITE_2: LazyLock<(Index, Vec<u8>)> =
     LazyLock::new(|| unpack(include_bytes!("../data/replog/site-2.pack.gz")));
 
@@ -28,7 +29,7 @@ type Index = BTreeMap<String, BTreeMap<String, Vec<(usize, usize)>>>;
 static PACK: LazyLock<(Index, Vec<u8>)> =
     LazyLock::new(|| unpack(include_bytes!("../data/replog/directories.pack.gz")));
 
-/// The same of a group that was restored while one host was away, and of that host's old log.
+/// The directories of a group that was restored while one host was away, and that host's old log.
 static RETURNING: LazyLock<(Index, Vec<u8>)> =
     LazyLock::new(|| unpack(include_bytes!("../data/replog/returning.pack.gz")));
 
@@ -153,7 +154,7 @@ fn mesos_view_equals_the_real_replica() {
 }
 
 #[test]
-fn the_other_library_differs_where_it_did() {
+fn the_view_of_leveldb_1_23_differs_as_recorded() {
     let mut seen = 0;
     for row in expected() {
         let Some(other) = row.leveldb_1_23 else {
@@ -180,10 +181,10 @@ fn the_other_library_differs_where_it_did() {
     assert_eq!(seen, 2);
 }
 
-/// What LevelDB 1.2 and 1.5, which are to be had, both showed of these directories, whose tables were named as they name
-/// them. Mesos up to 1.2 has the release between them.
+/// Mesos up to 1.2 has LevelDB 1.4. The expected values come from LevelDB 1.2 and 1.5, which are available and agree.
+/// The tables are renamed to `.sst`, as those releases name them.
 #[test]
-fn the_old_library_differs_only_where_it_did() {
+fn the_view_of_leveldb_1_4_differs_only_as_recorded() {
     let mut seen = 0;
     for row in expected()
         .into_iter()
@@ -232,7 +233,7 @@ fn codes(inspection: &Inspection) -> Vec<&str> {
 }
 
 #[test]
-fn damage_is_named_and_health_is_not() {
+fn damage_is_reported_only_for_damaged_directories() {
     let check = |dir: &str, damage: &[&str]| {
         let name = format!("replicated-log/{dir}");
         let inspection = inspect(&directory(&name));
@@ -283,9 +284,9 @@ fn damage_is_named_and_health_is_not() {
     check("overflow-1.11", &["key-overflow"; 4]);
 }
 
-/// Of such a table the real library showed 134 actions; by the order of keys it would have been 298.
+/// The real library showed 134 actions of this table. By the order of the keys, there would be 298.
 #[test]
-fn zeros_within_a_table_leave_it_to_chance_what_is_seen() {
+fn zeros_inside_a_table_are_reported_as_block_damage() {
     let mut files = directory("replicated-log/sst-names");
     files.get_mut("000020.sst").unwrap()[28_346..31_886].fill(0);
     for profile in [Profile::Leveldb14, Profile::Leveldb119] {
@@ -299,11 +300,11 @@ fn zeros_within_a_table_leave_it_to_chance_what_is_seen() {
     }
 }
 
-/// What LevelDB 1.19 and 1.23 both showed of directories that were damaged on purpose.
+/// The expected values come from LevelDB 1.19 and 1.23, which agree on these deliberately damaged directories.
 #[test]
-fn damage_costs_what_it_costs_the_real_library() {
-    // One bit of a table's first key, which then sorts behind all others: the tables are read one after another, and
-    // everything after that key is taken for older.
+fn damage_loses_the_same_data_as_in_the_real_leveldb() {
+    // One flipped bit makes a table's first key sort after all others. The tables are read one after another, so
+    // everything after that key counts as older.
     let mut files = directory("replicated-log/corrupt-table-crc");
     files.get_mut("000020.ldb").unwrap()[8] ^= 8;
     let view = inspect(&files).summary.mesos_view;
@@ -312,7 +313,7 @@ fn damage_costs_what_it_costs_the_real_library() {
         (Some(0), Some(108), Some(100), 9)
     );
 
-    // A write-ahead log is opened by the name that its number has.
+    // LevelDB derives the file name of a write-ahead log from its number.
     let files = directory("replicated-log/small-healthy");
     let renamed = files
         .files()
@@ -325,7 +326,7 @@ fn damage_costs_what_it_costs_the_real_library() {
         summary.findings
     );
 
-    // The first record of a write-ahead log, changed and given a right checksum.
+    // Changes the first record of a write-ahead log, and corrects its checksum.
     let with = |name: &str, log: &str, at: usize, byte: u8| {
         let mut files = directory(name);
         let log = files.get_mut(log).unwrap();
@@ -335,7 +336,7 @@ fn damage_costs_what_it_costs_the_real_library() {
         log[..4].copy_from_slice(&crc.to_le_bytes());
         inspect(&files).summary.mesos_view
     };
-    // A sequence number beyond all, by itself or by a count below zero.
+    // The sequence number is out of range, either directly or because of a negative count.
     for (at, byte) in [(14, 230), (18, 255)] {
         let view = with("replicated-log/initialized", "000004.log", at, byte);
         assert_eq!(
@@ -344,7 +345,7 @@ fn damage_costs_what_it_costs_the_real_library() {
             "{at}"
         );
     }
-    // The library's own sign for the end of a file as the type of a record.
+    // The record's type is LevelDB's internal marker for the end of a file.
     let view = with("replicated-log/initialized", "000004.log", 6, 5);
     assert_eq!(
         (view.opens, view.status, view.actions),
@@ -359,7 +360,7 @@ fn damage_costs_what_it_costs_the_real_library() {
 }
 
 #[test]
-fn aurora_content_as_recorded() {
+fn aurora_content_matches_the_recordings() {
     use firstlight::replog::content::Replay;
     let check = |dir: &str,
                  replay: Replay,
@@ -451,9 +452,9 @@ fn aurora_content_as_recorded() {
     assert_eq!(codes(&bad), ["frame-md5"]);
 }
 
-/// What is gone without a word, by directory: the finding that names it, where, and which positions.
+/// Each row has a directory, the code of the finding, its file, and the lost positions.
 #[test]
-fn silent_losses_name_what_is_lost() {
+fn findings_name_the_positions_that_are_silently_lost() {
     type Row = (
         &'static str,
         &'static str,
@@ -510,7 +511,7 @@ fn silent_losses_name_what_is_lost() {
             Some("000020.ldb"),
             &[(198, 208)],
         ),
-        // The block is whole but for its type, so what was in it can still be read.
+        // Only the block's type is damaged, so its contents can still be read.
         ("corrupt-table-type", "positions-lost", None, &[(198, 208)]),
         (
             "corrupt-table-footer",
@@ -579,7 +580,7 @@ fn silent_losses_name_what_is_lost() {
             found.in_words()
         );
     }
-    // Of the table that was cut to two thirds, some blocks are left.
+    // Some blocks remain of the table that was truncated to two thirds.
     let cut = inspect(&directory("replicated-log/truncated-table"));
     let left = cut
         .findings
@@ -604,7 +605,7 @@ struct Position {
 }
 
 #[test]
-fn every_position_is_of_the_class_that_was_recorded() {
+fn every_position_has_its_recorded_class() {
     let all: BTreeMap<String, Vec<Position>> =
         serde_json::from_str(include_str!("../data/replog/positions.json")).unwrap();
     assert_eq!(all.len(), 6);
@@ -690,7 +691,7 @@ struct Replayed {
 }
 
 #[test]
-fn what_a_scheduler_holds_is_what_a_real_one_held() {
+fn the_replayed_state_equals_that_of_a_real_scheduler() {
     let all: BTreeMap<String, Option<Replayed>> =
         serde_json::from_str(include_str!("../data/replog/replay.json")).unwrap();
     assert_eq!(all.len(), 6);

@@ -1,4 +1,4 @@
-//! Replicas beside each other: values, ends, survivors, and what a restart of the group does.
+//! Compares replicas: their values and ends, survivors, and what a restart of the group does.
 
 use firstlight::replog::{
     ComparedReplica, Comparison, Files, Inspection, ReplicaGroup, Restart, Severity, Span, compare,
@@ -7,7 +7,7 @@ use firstlight::replog::{
 
 use crate::replog::directory;
 
-/// Names of recorded directories; `?` is one that nobody could look at, `-` one that is not there.
+/// Compares recorded directories by name. `?` is a directory that could not be read, `-` a missing one.
 fn compared(names: &[&str], group: ReplicaGroup) -> Comparison {
     let read: Vec<Option<Inspection>> = names
         .iter()
@@ -99,7 +99,7 @@ fn replicas_of_one_group_agree() {
 }
 
 #[test]
-fn a_value_that_differs_is_found_though_every_checksum_may_be_right() {
+fn a_differing_value_is_found_even_if_checksums_are_right() {
     let sound = "replicated-log/voting-healthy";
     let all = of(&[sound, "replicated-log/corrupt-table", sound]);
     let at = Span {
@@ -116,7 +116,7 @@ fn a_value_that_differs_is_found_though_every_checksum_may_be_right() {
         "{values:?}"
     );
     assert_eq!(damage(&all), ["values-differ"]);
-    // The frame whose digest is wrong: Mesos and LevelDB are content, and the sound replica tells.
+    // A frame has a wrong digest. Mesos and LevelDB accept it, but it differs from the healthy replica.
     let all = of(&[
         "aurora-log/aurora-framed/r1",
         "aurora-log/aurora-bad-md5/r1",
@@ -134,7 +134,7 @@ fn a_value_that_differs_is_found_though_every_checksum_may_be_right() {
 fn the_last_good_copy_must_not_be_touched() {
     let empty = "replicated-log/empty-dir";
     let initialized = "replicated-log/initialized";
-    // One votes and two are empty: for ever.
+    // One replica votes and two are empty: they are stuck forever.
     for other in [empty, "-"] {
         let all = of(&[other, R1, other]);
         assert_eq!(all.do_not_touch, [R1], "{other}");
@@ -149,7 +149,7 @@ fn the_last_good_copy_must_not_be_touched() {
         );
         assert!(damage(&all).contains(&"below-quorum"));
     }
-    // Two were initialized: a quorum without any position outvotes the survivor in silence.
+    // Two replicas were initialized: a quorum without any position silently outvotes the survivor.
     let all = of(&[initialized, R1, initialized]);
     assert_eq!(all.do_not_touch, [R1]);
     assert!(
@@ -157,7 +157,7 @@ fn the_last_good_copy_must_not_be_touched() {
         "{:?}",
         all.findings
     );
-    // With two that nobody could look at, nothing of that can be said.
+    // If two replicas could not be read, none of this can be concluded.
     let all = of(&["?", R1, "?"]);
     assert_eq!((all.unknown, damage(&all)), (2, Vec::new()));
     assert_eq!(all.below_quorum_count, 0);
@@ -168,7 +168,7 @@ fn the_last_good_copy_must_not_be_touched() {
 }
 
 #[test]
-fn one_that_is_older_than_the_restore_is_compared_with_nobody() {
+fn a_replica_older_than_the_restore_is_not_compared() {
     let old = "returning/old";
     for (log, severity) in [("blank", Severity::Damage), ("begun", Severity::Warning)] {
         let restored = ["r1", "r2"].map(|host| format!("returning/{log}/{host}"));
@@ -195,7 +195,8 @@ fn one_that_is_older_than_the_restore_is_compared_with_nobody() {
         );
         assert!(all.ends_apart <= 1, "{all:#?}");
     }
-    // Begun anew beyond the third, and not restored yet: what that holds is kept, and does not come back.
+    // Two logs were reinitialized beyond the end of the third, and not restored yet. The third log is kept, and its
+    // state does not come back.
     let all = of(&["returning/new", "returning/new", old]);
     assert_eq!(all.do_not_touch, [old]);
     let blanks = all
@@ -253,14 +254,14 @@ fn the_recovery_protocol_decides_what_a_restart_does() {
 }
 
 #[test]
-fn ends_and_sizes_are_weighed() {
+fn different_ends_and_a_wrong_group_size_are_reported() {
     let (long, short) = (
         "replicated-log/voting-healthy",
         "replicated-log/truncated-wal",
     );
     let all = of(&[long, short, short]);
     assert_eq!(all.ends_apart, 2001 - 1955);
-    // A learned position was accepted by a quorum; here one replica is left that holds it.
+    // A quorum accepted each learned position, but only one replica still has these.
     assert_eq!(
         all.below_quorum,
         [Span {

@@ -1,4 +1,4 @@
-//! Directories on a real disk: nothing in them is changed, and what means harm is named and bounded.
+//! Inspects directories on a real disk. Nothing in them changes, and hostile files are reported and read within limits.
 #![expect(
     clippy::unwrap_used,
     reason = "helpers of tests, beside the tests themselves"
@@ -30,7 +30,7 @@ fn look(dir: &Path) -> Summary {
 }
 
 #[test]
-fn nothing_changes_by_looking() {
+fn inspection_changes_no_bytes_and_no_timestamps() {
     for name in [
         "replicated-log/small-healthy",
         "replicated-log/missing-current",
@@ -74,7 +74,7 @@ fn nothing_changes_by_looking() {
         assert_eq!(times(&dir), before, "{name}");
         assert_eq!(lines, inspection.actions().len(), "{name}");
         assert_eq!(around.files.len(), before.len());
-        // And no byte: against what was laid out.
+        // The contents still equal the recording.
         for (file, bytes) in directory(name).files() {
             assert_eq!(&fs::read(dir.join(file)).unwrap(), bytes, "{name}/{file}");
         }
@@ -102,7 +102,7 @@ impl At for firstlight::replog::MesosView {
 }
 
 #[test]
-fn what_is_no_directory_is_said_to_be_that() {
+fn a_path_that_is_not_a_directory_is_reported() {
     let temp = tempfile::tempdir().unwrap();
     let at = |name: &str| temp.path().join(name);
     fs::write(at("file"), b"x").unwrap();
@@ -136,7 +136,7 @@ fn what_is_no_directory_is_said_to_be_that() {
     assert!(look(&at("absent")).has("directory-missing"));
     let deep = at("absent").join("log");
     let found = look(&deep);
-    // A scheduler makes the directories above, too.
+    // A scheduler creates the parent directories too.
     assert_eq!(
         (found.mesos_view.opens, found.mesos_view.status),
         (true, Some(Status::Empty))
@@ -158,7 +158,7 @@ fn what_is_no_directory_is_said_to_be_that() {
 }
 
 #[test]
-fn a_file_that_is_none_is_named_and_not_opened() {
+fn a_special_file_is_reported_and_not_opened() {
     type Put = fn(&Path);
     let puts: [(&str, Put, FileSort); 4] = [
         (
@@ -217,7 +217,7 @@ fn a_file_that_is_none_is_named_and_not_opened() {
 }
 
 #[test]
-fn a_sparse_file_of_a_hundred_gigabytes_is_bounded() {
+fn a_sparse_file_of_100_gb_is_inspected_in_limited_time() {
     for victim in [
         "000020.ldb",
         "000028.log",
@@ -243,7 +243,7 @@ fn a_sparse_file_of_a_hundred_gigabytes_is_bounded() {
             began.elapsed()
         );
         match victim {
-            // The library looks at the size in the manifest, and finds everything where it was.
+            // LevelDB takes the size from the manifest, and finds everything at its old offset.
             "000020.ldb" | "000099.ldb" => {
                 assert_eq!(summary.mesos_view.end, Some(420), "{:?}", summary.findings);
             }
@@ -254,7 +254,7 @@ fn a_sparse_file_of_a_hundred_gigabytes_is_bounded() {
                     .unwrap()
                     .ends_with("does not end with newline")
             ),
-            // Holes are blocks of zeros to the library, which steps over them.
+            // LevelDB reads holes as blocks of zeros, and skips them.
             _ => {
                 let view = summary.mesos_view;
                 assert_eq!(
@@ -275,9 +275,9 @@ fn a_sparse_file_of_a_hundred_gigabytes_is_bounded() {
     }
 }
 
-/// Whoever moved the tables to a larger disk left links behind: a replica follows them.
+/// Someone may have moved the tables to a larger disk and left links. A replica follows them.
 #[test]
-fn links_are_followed_to_files_and_nowhere_else() {
+fn links_are_followed_and_broken_links_count_as_missing() {
     for victim in ["CURRENT", "MANIFEST-000025", "000020.ldb", "000028.log"] {
         let temp = tempfile::tempdir().unwrap();
         let (dir, away) = (temp.path().join("log"), temp.path().join("away"));
@@ -292,7 +292,7 @@ fn links_are_followed_to_files_and_nowhere_else() {
             (found[0].code.as_str(), found[0].severity),
             ("file-link", Severity::Info)
         );
-        // The library asks for what a link leads to, and is as silent about it as about any file that is gone.
+        // LevelDB opens the link's target, and treats a broken link like any missing file.
         fs::remove_file(&away).unwrap();
         let summary = look(&dir);
         let view = &summary.mesos_view;
@@ -311,9 +311,9 @@ fn links_are_followed_to_files_and_nowhere_else() {
     }
 }
 
-/// Closing any descriptor of it would free a lock of this process, whatever the name was.
+/// Closing any descriptor of the file would release this process's lock, whichever name opened it.
 #[test]
-fn the_lock_is_not_opened_by_another_name() {
+fn the_lock_file_is_not_opened_through_a_link() {
     let temp = tempfile::tempdir().unwrap();
     let dir = temp.path().join("log");
     drop(ReplicaStore::open(&dir).unwrap());
@@ -328,10 +328,10 @@ fn the_lock_is_not_opened_by_another_name() {
 }
 
 const UNREADABLE: &str = "FIRSTLIGHT_TEST_UNREADABLE_DIR";
-/// Whom no file of a test belongs to.
+/// A user who owns no file of a test.
 const NOBODY: u32 = 65_534;
 
-/// Not a test by itself: the reader of the test below, who may not read everything.
+/// Not a test by itself: the unprivileged reader for the test below.
 #[test]
 fn reader_without_rights() {
     if let Some(dir) = std::env::var_os(UNREADABLE) {
@@ -340,7 +340,7 @@ fn reader_without_rights() {
 }
 
 #[test]
-fn what_may_not_be_read_is_unknown() {
+fn files_without_read_permission_count_as_unknown() {
     use std::os::unix::process::CommandExt as _;
     let temp = tempfile::tempdir().unwrap();
     fs::set_permissions(temp.path(), fs::Permissions::from_mode(0o755)).unwrap();
@@ -348,7 +348,7 @@ fn what_may_not_be_read_is_unknown() {
     let mode = |path: &Path, mode: u32| {
         fs::set_permissions(path, fs::Permissions::from_mode(mode)).unwrap();
     };
-    // Root may read everything, so somebody else has to look; reached by a way that needs no right to the build directory.
+    // Root can read everything, so another user has to read. `/proc/self/exe` needs no access to the build directory.
     let looked = || -> Summary {
         let mut reader = Command::new("/proc/self/exe");
         reader
@@ -386,7 +386,7 @@ fn what_may_not_be_read_is_unknown() {
             "{victim}: {:?}",
             summary.findings
         );
-        // What may not be read is neither lost nor missing.
+        // An unreadable file is neither lost nor missing.
         assert_eq!(
             summary.worst(),
             Some(Severity::Warning),
@@ -432,7 +432,7 @@ fn lock_holder() {
 }
 
 #[test]
-fn who_holds_the_lock_is_said_and_it_stays_held() {
+fn the_lock_holder_is_reported_and_keeps_the_lock() {
     use std::io::{BufRead as _, BufReader};
     let temp = tempfile::tempdir().unwrap();
     let dir = temp.path().join("log");
@@ -471,7 +471,7 @@ fn who_holds_the_lock_is_said_and_it_stays_held() {
 }
 
 #[test]
-fn owners_and_modes_are_judged_for_the_scheduler() {
+fn owners_and_modes_are_checked_for_the_scheduler_user() {
     let temp = tempfile::tempdir().unwrap();
     laid_out("replicated-log/initialized", temp.path());
     let own = rustix::process::geteuid().as_raw();
@@ -483,14 +483,14 @@ fn owners_and_modes_are_judged_for_the_scheduler() {
             .collect()
     };
     assert_eq!(codes(&own.to_string()), Vec::<String>::new());
-    // Nobody is an owner here; the directory of a test is closed to others.
+    // The user `nobody` owns nothing here, and a test's directory is closed to other users.
     let other = codes("65534");
     assert!(
         other.contains(&"owner-directory".to_owned()) && other.contains(&"owner-files".to_owned()),
         "{other:?}"
     );
     assert_eq!(codes("no-such-user-here"), ["user-unknown"]);
-    // A user of every Debian, whose group has the number 60; only root can give it anything.
+    // Every Debian has the user `games`, whose group id is 60. Only root can give files to that group.
     if own == 0 {
         let set = |path: &Path, mode| {
             std::os::unix::fs::chown(path, None, Some(60)).unwrap();
@@ -520,7 +520,7 @@ struct Moving {
     before: Files,
     after: Files,
     lists: AtomicU32,
-    /// The listing from which on the later files are there; `u32::MAX` alternates for ever.
+    /// The listing after which the files of `after` appear. `u32::MAX` alternates forever.
     from: u32,
 }
 
@@ -550,7 +550,7 @@ impl Source for Moving {
 }
 
 #[test]
-fn a_live_directory_is_read_again_until_it_holds_still() {
+fn a_live_directory_is_read_again_until_it_stops_changing() {
     let moving = |from| Moving {
         before: directory("replicated-log/ensemble-healthy/r1"),
         after: directory("replicated-log/ensemble-healthy/r3"),
@@ -571,7 +571,7 @@ fn a_live_directory_is_read_again_until_it_holds_still() {
         summary.findings
     );
     assert_eq!(summary.worst(), Some(Severity::Warning));
-    // A log that only grows is as good as it was, and its last record may be half written.
+    // If a log only grows, the first read stays valid, and its last record may be half written.
     let whole = directory("replicated-log/small-healthy");
     let mut before = whole.clone();
     let log = before.get_mut("000028.log").unwrap();

@@ -1,4 +1,4 @@
-//! One log from what several replicas still hold, over replicas of a real site that were damaged there.
+//! Rebuilds one log from the remains of several replicas. The replicas come from a real site, and were damaged there.
 
 use std::collections::BTreeMap;
 
@@ -51,7 +51,7 @@ fn spans(spans: &[Span]) -> Vec<(u64, u64)> {
     spans.iter().map(|span| (span.first, span.last)).collect()
 }
 
-/// The same state, whether the positions stay or all of it begins beyond the old log.
+/// Asserts that two logs have the same state, even if one begins beyond the end of the other.
 fn same_state(one: &Inspection, other: &Inspection) {
     assert_eq!(one.content.held, other.content.held);
     assert_eq!(one.tasks(), other.tasks());
@@ -68,7 +68,7 @@ fn same_state(one: &Inspection, other: &Inspection) {
 }
 
 #[test]
-fn a_log_without_a_manifest_anywhere_is_whole() {
+fn a_log_is_rebuilt_completely_without_any_manifest() {
     let from = of("site-2/cut");
     let whole = built(&from, None, None).unwrap();
     let report = &whole.report;
@@ -77,7 +77,7 @@ fn a_log_without_a_manifest_anywhere_is_whole() {
         (2, 16, 0),
         "{report:#?}"
     );
-    // Only one of three has position 11 not.
+    // One of the three replicas lacks position 11.
     assert_eq!(
         report.replicas.iter().map(|one| one.count).sum::<u64>(),
         15 + 15 + 14
@@ -123,7 +123,7 @@ fn each_position_is_taken_from_any_replica_that_has_it() {
         ("aurora2", vec![(3, 12)])
     );
     assert_eq!(read(&all).content.transactions, 54);
-    // Alone, the replica that opens has ten positions less.
+    // Alone, the replica that opens lacks ten positions.
     let alone = built(&from[1..2], None, None).unwrap();
     assert_eq!(spans(&alone.report.missing), [(3, 12)]);
 }
@@ -144,7 +144,7 @@ fn two_logs_are_not_mixed() {
 }
 
 #[test]
-fn a_healthy_log_is_rebuilt_as_it_is() {
+fn a_healthy_log_is_rebuilt_unchanged() {
     for name in [
         "site/aurora1",
         "aurora-log/aurora-framed/r1",
@@ -171,7 +171,7 @@ fn a_healthy_log_is_rebuilt_as_it_is() {
     }
 }
 
-/// What a log holds after its last truncation is no state without the snapshot that has to stand there.
+/// The entries after the last truncation are no valid state without the snapshot that precedes them.
 #[test]
 fn a_log_without_its_snapshot_is_not_recovered() {
     let mut from = of("site-2/cut");
@@ -227,9 +227,8 @@ fn verdict(from: Vec<(String, Files)>) -> Verdict {
     })
 }
 
-/// Data that can still be read is not called lost.
 #[test]
-fn the_verdict_counts_what_can_be_rebuilt() {
+fn the_verdict_does_not_call_rebuildable_data_lost() {
     let cut = verdict(of("site-2/cut"));
     assert_eq!(cut.decision.word(), "survivor", "{cut:#?}");
     assert!(

@@ -1,4 +1,4 @@
-//! What the practice store writes, read back by the reader, by a whole LevelDB library, and byte for byte.
+//! Checks the files of the practice store: with our reader, with a complete LevelDB library, and byte for byte.
 #![expect(
     clippy::unwrap_used,
     reason = "helpers of tests, beside the tests themselves"
@@ -43,7 +43,7 @@ fn truncate(position: u64, to: u64) -> Action {
     }
 }
 
-/// A voting replica with positions 1..=count, opened twice so that tables exist beside a write-ahead log.
+/// A voting replica with positions 1..=count. It is opened twice, so that it has both tables and a write-ahead log.
 fn filled(dir: &Path, count: u64, len: usize) {
     initialize(dir).unwrap();
     let (mut store, _) = ReplicaStore::open(dir).unwrap();
@@ -96,7 +96,7 @@ fn initialized_log_is_byte_for_byte_the_real_one() {
 }
 
 #[test]
-fn what_is_written_is_restored_and_a_library_agrees() {
+fn the_store_and_a_leveldb_library_read_back_all_writes() {
     let temp = tempfile::tempdir().unwrap();
     let dir = temp.path().join("log");
     initialize(&dir).unwrap();
@@ -168,7 +168,7 @@ fn what_is_written_is_restored_and_a_library_agrees() {
 }
 
 #[test]
-fn a_recorded_log_survives_a_practice_open() {
+fn the_practice_store_opens_a_recorded_log_without_loss() {
     for name in [
         "replicated-log/ensemble-healthy/r1",
         "replicated-log/voting-with-holes",
@@ -237,7 +237,7 @@ fn damage_is_deterministic_and_found() {
 }
 
 #[test]
-fn a_broken_frame_kills_schedulers_only() {
+fn a_broken_frame_is_fatal_for_aurora_but_not_for_mesos() {
     let temp = tempfile::tempdir().unwrap();
     for (file, bytes) in directory("aurora-log/aurora-framed/r1").files() {
         fs::write(temp.path().join(file), bytes).unwrap();
@@ -274,10 +274,10 @@ fn an_incomplete_only_snapshot_starts_an_empty_cluster() {
 }
 
 #[test]
-fn an_entry_that_inflates_without_end_is_left_at_its_limit() {
+fn a_decompression_bomb_is_stopped_at_the_size_limit() {
     use firstlight::aurora::log_entry::LogEntry;
     use std::io::Read as _;
-    // A transaction with a member of 200 MB that nobody knows, in 200 kB.
+    // A transaction with an unknown member of 200 MB, compressed to 200 kB.
     let zeros = 200 << 20_u32;
     let head = [&[0x0c, 0, 2, 0x0b, 0, 99][..], &u32::to_be_bytes(zeros)].concat();
     let whole = head
@@ -342,10 +342,10 @@ fn another_process_is_locked_out() {
     assert!(said.contains(&expected), "{said}");
 }
 
-/// A position that stands under its own key learned, and under a damaged one unlearned, is both to a replica: it goes by
-/// the record, not by the key.
+/// A position is learned under its own key, and unlearned under a damaged key. A replica counts it as both, because it
+/// takes the position from the record, not from the key.
 #[test]
-fn a_position_under_two_keys_counts_for_both() {
+fn a_position_under_two_keys_is_learned_and_unlearned() {
     let mut source = directory("replicated-log/unlearned-tail");
     let view = inspect(&source).summary.mesos_view;
     assert_eq!(
@@ -384,7 +384,7 @@ fn a_position_under_two_keys_counts_for_both() {
 }
 
 #[test]
-fn a_current_that_names_no_file_is_answered_as_the_system_does() {
+fn a_bad_current_file_gives_the_errors_of_leveldb() {
     for (current, error) in [
         ("\n", "IO error: @DIR@/: Is a directory"),
         (".\n", "IO error: @DIR@/.: Is a directory"),
@@ -406,7 +406,7 @@ fn a_current_that_names_no_file_is_answered_as_the_system_does() {
             Some(error),
             "{current:?}"
         );
-        // What it may cost is everything that is in the files.
+        // Everything in the files may be lost.
         let damage = &summary.findings[0];
         assert_eq!(
             damage.positions, summary.salvage.hidden_spans,

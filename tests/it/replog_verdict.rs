@@ -1,4 +1,4 @@
-//! Verdicts over recorded replicas, and arbitrary bytes through every decoder.
+//! Checks the verdicts for recorded replicas, and feeds arbitrary bytes to every decoder.
 #![expect(
     clippy::unwrap_used,
     reason = "helpers of tests, beside the tests themselves"
@@ -49,7 +49,7 @@ const NO_CURRENT: &str = "replicated-log/missing-current";
 const NO_MANIFEST: &str = "replicated-log/missing-manifest";
 
 #[test]
-fn three_replicas_quorum_two() {
+fn three_replicas_with_quorum_two_get_the_right_verdict() {
     let host = |n: u32| format!("h{n}");
     let check = |replicas: [&str; 3], want: Decision| {
         let verdict = judge(&evidence(replicas));
@@ -63,7 +63,7 @@ fn three_replicas_quorum_two() {
     };
     check(GOOD, Decision::Healthy);
     for bad in [EMPTY, BLANK, NO_CURRENT, NO_MANIFEST, BAD_MD5, "absent"] {
-        // What a damaged directory has beyond the end of all others is nowhere else.
+        // These damaged directories have positions beyond the end of all others, which exist nowhere else.
         let third = host(3);
         let ahead = [NO_CURRENT, NO_MANIFEST].contains(&bad);
         let wanted = if ahead {
@@ -79,7 +79,7 @@ fn three_replicas_quorum_two() {
             [bad, GOOD[0], bad],
             Decision::DoNotTouchSurvivor { host: host(2) },
         );
-        // Three hosts do not lose the same file: that is what a copy lacks.
+        // Three hosts do not lose the same file. It is more likely that the file is missing from a copy.
         check(
             [bad, bad, bad],
             if ahead {
@@ -89,7 +89,7 @@ fn three_replicas_quorum_two() {
             },
         );
     }
-    // One that was copying from a quorum goes on by itself, and helps nobody without one.
+    // A recovering replica catches up from a quorum by itself. Without a quorum, it is of no use.
     let recovering = "replicated-log/recovering";
     check([GOOD[0], GOOD[1], recovering], Decision::Healthy);
     let headline = judge(&evidence([GOOD[0], GOOD[1], recovering])).headline();
@@ -113,7 +113,7 @@ fn three_replicas_quorum_two() {
 }
 
 #[test]
-fn answers_leadership_and_mode() {
+fn the_verdict_weighs_answers_leadership_and_mode() {
     let mut survivor = evidence([EMPTY, GOOD[1], EMPTY]);
     for answer in [Answer::Yes, Answer::No, Answer::Unsure] {
         survivor.answers = Answers {
@@ -164,7 +164,7 @@ fn answers_leadership_and_mode() {
             .find(|reason| reason.text.contains("4 elections"))
             .unwrap();
         assert_eq!(reason.evidence[0].code, "leadership");
-        // Evidence of leaders that come and go does not make a damaged log a good one.
+        // A flapping leader does not make a damaged log healthy.
         let mut damaged = evidence([GOOD[0], NO_MANIFEST, NO_MANIFEST]);
         damaged.leadership = leadership;
         assert_eq!(
@@ -177,7 +177,7 @@ fn answers_leadership_and_mode() {
     assert_eq!(judge(&Evidence::default()).decision, Decision::CannotTell);
 }
 
-/// A replica that missed a position learns a blank for it from one that has cut it off.
+/// A replica that missed a position learns an empty value for it from a replica that has truncated it.
 #[test]
 fn values_before_the_beginning_do_not_count() {
     let mut healthy = evidence(GOOD);
@@ -206,7 +206,7 @@ fn values_before_the_beginning_do_not_count() {
 
 /// Real replicas after a restore on two hosts of three, and the log with which the third comes back.
 #[test]
-fn one_that_was_away_when_the_others_were_restored_is_no_survivor() {
+fn a_replica_that_missed_the_restore_is_not_a_survivor() {
     let third = Decision::OneReplicaOnly {
         host: "h3".to_owned(),
         then: Vec::new(),
@@ -259,7 +259,7 @@ fn one_that_was_away_when_the_others_were_restored_is_no_survivor() {
                 .contains("ends at position 97, before the others begin"),
             "{verdict:#?}"
         );
-        // It takes part already, and does no harm.
+        // The old replica already runs in the group, and does no harm.
         assert_eq!(
             judged("begun", true, with_values).decision,
             Decision::Healthy
@@ -273,7 +273,7 @@ fn one_that_was_away_when_the_others_were_restored_is_no_survivor() {
             "{old:#?}"
         );
     }
-    // Two from before the restore elect a leader without the one that holds it, wherever its log begins.
+    // Two replicas from before the restore elect a leader without the restored replica, wherever its log begins.
     let (lags, restored) = (
         "Either h1 was down while the others continued",
         "restored on h1, but not on h2, h3",
@@ -290,7 +290,7 @@ fn one_that_was_away_when_the_others_were_restored_is_no_survivor() {
         );
         assert!(verdict.reasons[0].text.contains(said), "{verdict:#?}");
     }
-    // Nothing is restored yet. What is from before is kept, and does not become the state of the others again.
+    // Nothing is restored yet. The old log is kept, but must not be copied to the other replicas.
     let begun = judge(&evidence([
         "returning/new",
         "returning/new",
@@ -322,9 +322,9 @@ fn one_that_was_away_when_the_others_were_restored_is_no_survivor() {
     );
 }
 
-/// What schedulers write that were started over nothing is whole, and votes.
+/// Schedulers that were started with an empty log write a valid log, and their replicas vote.
 #[test]
-fn a_log_without_a_task_is_none_while_tasks_run() {
+fn a_log_without_tasks_is_bad_if_tasks_are_running() {
     let judged = |forgets: &[usize], running: Option<u64>| {
         let mut evidence = Evidence {
             running,
@@ -344,7 +344,7 @@ fn a_log_without_a_task_is_none_while_tasks_run() {
     };
     for (forgets, running, wanted) in [
         (&[0, 1, 2][..], Some(44), Decision::Reinitialize),
-        // An empty cluster is none that lost its tasks, and without the master nobody can tell.
+        // An empty cluster has not lost its tasks. Without the master, the two cases cannot be told apart.
         (&[0, 1, 2], Some(0), Decision::Healthy),
         (&[0, 1, 2], None, Decision::Healthy),
         (&[], Some(44), Decision::Healthy),
@@ -391,10 +391,9 @@ fn a_log_without_a_task_is_none_while_tasks_run() {
     }
 }
 
-/// An hour after the restore its mark is gone with the first snapshot that a scheduler writes, and times decide.
-/// A dead host is no replica that is gone: its disk may hold all of it.
+/// The disk of a dead host may still have the complete log.
 #[test]
-fn who_was_left_out_may_hold_what_the_others_lost() {
+fn the_verdict_warns_that_an_excluded_host_may_have_the_log() {
     let of = |names: [&str; 3]| {
         let mut evidence = evidence(names);
         evidence.replicas.truncate(2);
@@ -409,7 +408,7 @@ fn who_was_left_out_may_hold_what_the_others_lost() {
             .contains("h3 (excluded) MAY STILL HAVE THE LOG"),
         "{lost:#?}"
     );
-    // One that the inventory does not name is no replica that is gone, either.
+    // The same applies to a replica that is missing from the inventory.
     let mut unnamed = evidence([EMPTY; 3]);
     unnamed.replicas.truncate(2);
     let lost = judge(&unnamed);
@@ -424,7 +423,8 @@ fn who_was_left_out_may_hold_what_the_others_lost() {
             .contains("1 more MAY STILL HAVE THE LOG"),
         "{lost:#?}"
     );
-    // Two that agree are a quorum without it, and one may lack what only the dead one has beside the other.
+    // Two replicas that agree are a quorum without the dead host. One of them may lack entries that only the other and
+    // the dead host have.
     let well = of(["returning/blank/r1", "returning/blank/r2", "?"]);
     assert_eq!(well.decision, Decision::Healthy, "{well:#?}");
     assert!(
@@ -440,9 +440,9 @@ fn who_was_left_out_may_hold_what_the_others_lost() {
     );
 }
 
-/// A snapshot that is newer stands further on in one log.
+/// Within one log, a newer snapshot has a higher position.
 #[test]
-fn a_newer_state_beside_a_quorum_is_not_given_away() {
+fn a_replica_with_a_newer_state_than_the_quorum_is_not_wiped() {
     let mut two = evidence([
         "returning/blank/r1",
         "returning/blank/r2",
@@ -472,8 +472,9 @@ fn a_newer_state_beside_a_quorum_is_not_given_away() {
     );
 }
 
+/// An hour after the restore, the first snapshot of a scheduler replaces the restored one. Then timestamps decide.
 #[test]
-fn what_a_quorum_lives_on_is_newer_than_what_one_replica_kept() {
+fn a_quorum_with_a_newer_nonempty_snapshot_beats_an_old_replica() {
     let mut later = evidence(["returning/blank/r1", "returning/blank/r2", "returning/old"]);
     let own = later.replicas[2]
         .summary
@@ -506,7 +507,8 @@ fn what_a_quorum_lives_on_is_newer_than_what_one_replica_kept() {
             then: Vec::new()
         }
     );
-    // Schedulers that were started over nothing write an empty state; and what is older restores nothing.
+    // Schedulers that were started with an empty log write an empty state. An older snapshot is no sign of a restore
+    // either.
     assert_eq!(
         judged(&mut later, 3_600_000, 0),
         Decision::DoNotTouchSurvivor {
@@ -519,8 +521,8 @@ fn what_a_quorum_lives_on_is_newer_than_what_one_replica_kept() {
     );
 }
 
-/// Its newest snapshot is a committed backup, and the others begin beyond it with a later one: they went on from that restore, or they
-/// never had it.
+/// The newest snapshot of h3 is a committed backup. The others begin beyond it, with a later snapshot: they either
+/// continued from that restore, or never had it.
 #[test]
 fn a_restored_log_is_not_called_old() {
     let mut evidence = evidence(["returning/begun/r1", "returning/begun/r2", "returning/old"]);
@@ -551,7 +553,7 @@ fn a_restored_log_is_not_called_old() {
         assert_eq!(verdict.contrary(), Vec::<&str>::new(), "{verdict:#?}");
         assert!(!verdict.headline().contains("OLDER"), "{verdict:#?}");
     }
-    // Without any mark it may just have been away.
+    // If no snapshot is marked as restored, the host may just have been away.
     mark(&mut evidence, 2, false);
     let old = older_than_restore(&evidence.replicas, 2);
     assert!(
@@ -595,7 +597,7 @@ fn a_position_that_every_replica_lost_is_damage() {
         "{verdict:#?}"
     );
     assert_eq!(verdict.answers[2].evidence, Answer::Yes);
-    // The log was brought back without it, knowingly.
+    // The engineer knowingly recovered the log without this position.
     assert_eq!(
         judge(&Evidence {
             given_up: vec![lost],
@@ -604,7 +606,7 @@ fn a_position_that_every_replica_lost_is_damage() {
         .decision,
         Decision::Healthy
     );
-    // It is there still, or it may be.
+    // One replica still has the position, or may have it.
     holed.replicas[2]
         .summary
         .as_mut()
@@ -617,9 +619,8 @@ fn a_position_that_every_replica_lost_is_damage() {
     assert_eq!(judge(&holed).decision, Decision::Healthy);
 }
 
-/// What the engineer saw counts where the evidence has no word of it.
 #[test]
-fn an_engineers_yes_is_not_passed_over() {
+fn an_engineers_yes_counts_if_evidence_is_missing() {
     let mut well = Evidence {
         leadership: Leadership::Unknown,
         ..evidence(GOOD)
@@ -640,7 +641,7 @@ fn an_engineers_yes_is_not_passed_over() {
 }
 
 #[test]
-fn several_replicas_are_treated_one_after_another() {
+fn several_bad_replicas_are_repaired_one_after_another() {
     let names = [GOOD[0], EMPTY, GOOD[1], BLANK, GOOD[2]];
     let replica = |(at, name): (usize, &&str)| Replica::new(format!("h{}", at + 1), summary(name));
     let replicas = names.iter().enumerate().map(replica).collect();
@@ -666,9 +667,9 @@ fn several_replicas_are_treated_one_after_another() {
     );
 }
 
-/// LevelDB opens a log whose end is torn off, so nobody can say that nothing is lost.
+/// LevelDB opens a log with a torn end, so data may be lost without any error.
 #[test]
-fn a_torn_log_does_not_contradict_who_calls_it_corrupt() {
+fn a_torn_log_does_not_contradict_the_answer_corrupt() {
     let mut torn = directory(GOOD[0]);
     let log = torn.get_mut("000029.log").unwrap();
     log.truncate(log.len() - 5);
@@ -697,7 +698,7 @@ fn a_torn_log_does_not_contradict_who_calls_it_corrupt() {
 }
 
 #[test]
-fn who_cannot_tell_says_what_is_missing() {
+fn an_undecided_verdict_lists_the_missing_evidence() {
     let mut unknown = evidence([GOOD[0], "?", "?"]);
     unknown.leadership = Leadership::Unknown;
     let verdict = judge(&unknown);
@@ -793,7 +794,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(64))]
 
     #[test]
-    fn no_bytes_panic(bytes in proptest::collection::vec(any::<u8>(), 0..600)) {
+    fn arbitrary_bytes_cause_no_panic(bytes in proptest::collection::vec(any::<u8>(), 0..600)) {
         let _ = decode(&bytes);
         key(&bytes);
         for name in ["CURRENT", "MANIFEST-000002", "000004.log", "000005.ldb"] {
@@ -804,7 +805,7 @@ proptest! {
     }
 
     #[test]
-    fn no_mutation_panics(
+    fn mutated_files_cause_no_panic(
         dir in any::<prop::sample::Index>(),
         edits in proptest::collection::vec((any::<prop::sample::Index>(), any::<prop::sample::Index>(), any::<u8>()), 1..6),
         cut in proptest::option::of((any::<prop::sample::Index>(), any::<prop::sample::Index>())),
@@ -827,9 +828,9 @@ proptest! {
         everything(&source);
     }
 
-    /// A checksum that is right over bytes that are wrong: mutations that reach the decoders behind it.
+    /// The checksums are corrected, so that the mutations reach the decoders.
     #[test]
-    fn no_sealed_mutation_panics(seed in any::<u64>(), edits in 1_usize..8) {
+    fn mutations_with_valid_checksums_cause_no_panic(seed in any::<u64>(), edits in 1_usize..8) {
         let mut source = directory("replicated-log/small-healthy");
         let mut rng = fastrand::Rng::with_seed(seed);
         for name in ["MANIFEST-000025", "000028.log"] {

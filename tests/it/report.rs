@@ -1,4 +1,4 @@
-//! A session with everything in it: its journal must always be read, and its report says what happened.
+//! A session with many kinds of trouble: its journal must stay readable, and its report must say what happened.
 #![expect(
     clippy::unwrap_used,
     reason = "helpers of tests, beside the tests themselves"
@@ -188,7 +188,7 @@ fn troubled() -> Sim<Troubled> {
             pid: 7,
         },
     );
-    // What cannot be seen is looked at again for ever.
+    // A check with an unknown result is repeated forever.
     for _ in 0..30 {
         sim.answer_one();
     }
@@ -307,9 +307,9 @@ fn gist(state: &State) -> String {
     )
 }
 
-/// A journal of format 1 is read for ever: its events keep their bytes, and lead to the same state.
+/// Journals of format 1 must stay readable forever.
 #[test]
-fn the_journal_of_format_1() {
+fn a_journal_of_format_1_keeps_its_bytes_and_its_state() {
     if std::env::var_os("BLESS_JOURNAL").is_some() {
         fs::write(data("v1.jsonl"), journal_of(&troubled())).unwrap();
     }
@@ -356,7 +356,7 @@ fn the_journal_of_format_1() {
 }
 
 #[test]
-fn what_is_read_folds_like_what_was_written() {
+fn a_journal_that_is_read_back_gives_the_same_state() {
     let sim = troubled();
     let (records, _) = read(journal_of(&sim).as_slice(), &data("none")).unwrap();
     assert!(gist(&fold(&records)) == gist(&sim.refold()));
@@ -364,7 +364,7 @@ fn what_is_read_folds_like_what_was_written() {
 }
 
 #[test]
-fn the_report_of_a_session_with_everything_in_it() {
+fn the_markdown_report_shows_everything_that_happened() {
     let (records, state) = golden();
     let text = markdown(&tell(&records, &state));
     check_file("v1.report.md", text.as_bytes());
@@ -396,9 +396,9 @@ fn the_report_of_a_session_with_everything_in_it() {
     );
 }
 
-/// Whoever takes a session over writes that down before driving it.
+/// A takeover writes a note before the session is resumed.
 #[test]
-fn how_long_nobody_drove_a_session_counts_from_whoever_drove_it_last() {
+fn a_takeover_note_does_not_shorten_the_unattended_time() {
     let (mut records, state) = golden();
     let at = records
         .iter()
@@ -424,7 +424,7 @@ fn how_long_nobody_drove_a_session_counts_from_whoever_drove_it_last() {
         markdown(&tell(&records, &state))
             .contains("**Resumed the session on laptop**: nobody had driven it for 1h 2m")
     );
-    // Nor was a decision waited for meanwhile.
+    // The unattended time does not count as waiting for a decision.
     assert!(
         after
             .steps
@@ -436,9 +436,9 @@ fn how_long_nobody_drove_a_session_counts_from_whoever_drove_it_last() {
     );
 }
 
-/// Whatever a host or a person has written, it stays text; and the file needs no other.
+/// Texts from hosts and users never become markup, and the file loads no other file.
 #[test]
-fn the_report_as_one_html_file() {
+fn the_html_report_is_escaped_and_self_contained() {
     let (records, state) = golden();
     let page = html(&tell(&records, &state));
     for part in [
@@ -485,9 +485,9 @@ fn recovery() -> Vec<Record> {
     read(journal.as_slice(), &data("released")).unwrap().0
 }
 
-/// Whoever was not there learns in each phase what runs, what is decided next and what that costs.
+/// The brief tells a newcomer what runs, which decision comes next, and what it costs.
 #[test]
-fn a_brief_says_in_each_phase_what_matters() {
+fn the_brief_shows_status_decision_and_risk_in_each_phase() {
     let records = recovery();
     let at = |step: &str| {
         let turn = |record: &Record| matches!(&record.event, Event::StepReady { step: one } if one.as_str() == step);
@@ -540,9 +540,10 @@ fn a_brief_says_in_each_phase_what_matters() {
     );
 }
 
-/// A whole recovery of the version before: what it was about stands on the first page, and the rest does not repeat itself.
+/// The journal is a complete recovery by the released version. The first page has the essentials, and the rest does not
+/// repeat itself.
 #[test]
-fn the_report_of_a_recovery_is_read_in_a_minute() {
+fn the_report_of_a_recovery_is_short_and_starts_with_a_summary() {
     let records = recovery();
     let text = markdown(&tell(&records, &fold(&records)));
     let first = text.split("\n## Tasks").next().unwrap();
@@ -558,7 +559,7 @@ fn the_report_of_a_recovery_is_read_in_a_minute() {
 }
 
 #[test]
-fn the_report_as_json() {
+fn the_json_report_has_all_entries() {
     let (records, state) = golden();
     let report = json(&tell(&records, &state));
     let count = |member: &str| report[member].as_array().map(Vec::len);
@@ -596,7 +597,7 @@ fn the_report_as_json() {
 
 /// A report can be asked for at any moment.
 #[test]
-fn every_beginning_of_a_session_has_a_report() {
+fn every_prefix_of_a_journal_has_a_report() {
     let (records, _) = golden();
     for len in 1..=records.len() {
         let state = fold(&records[..len]);
@@ -625,7 +626,7 @@ fn every_beginning_of_a_session_has_a_report() {
 }
 
 #[test]
-fn a_practice_run_is_unmistakable() {
+fn the_report_title_marks_practice_and_training() {
     let (mut records, _) = golden();
     for (practice, mode, expected) in [
         (true, Mode::Recovery, "# PRACTICE: "),
@@ -642,9 +643,9 @@ fn a_practice_run_is_unmistakable() {
     }
 }
 
-/// Programs read the texts of the JSON form too: they stay as they are, however times are said to people.
+/// Programs read the texts in the JSON too, so these must not change with the format of times for people.
 #[test]
-fn texts_in_json_say_times_as_ever() {
+fn json_texts_keep_their_format_of_durations() {
     let (mut records, _) = golden();
     let mut times = [999, 1_250, 61_000, 3_723_000].into_iter();
     for record in &mut records {
@@ -672,7 +673,7 @@ fn texts_in_json_say_times_as_ever() {
 }
 
 #[test]
-fn sessions_on_the_command_line() {
+fn commands_list_report_show_and_verify_a_session() {
     let temp = tempfile::tempdir().unwrap();
     let root = temp.path().join("sessions");
     assert!(
@@ -745,7 +746,7 @@ fn sessions_on_the_command_line() {
             "{what}"
         );
     }
-    // Damage: shown up to the place, refused by everything else.
+    // `journal show` prints a damaged journal up to the damage. The other commands refuse it.
     let file = path.join("journal.jsonl");
     let damaged = fs::read_to_string(&file)
         .unwrap()
@@ -759,7 +760,8 @@ fn sessions_on_the_command_line() {
     assert!(
         journal_verify(&root, "last").is_err() && cli::report::markdown(&root, "last").is_err()
     );
-    // A list reads of what is over its beginning and its end only, and the rest where that end is none.
+    // For an ended session, the list reads only the beginning and the end of the journal. It reads the rest if the end
+    // is invalid.
     assert!(
         sessions::sessions(&root, false)
             .unwrap()

@@ -1,4 +1,4 @@
-//! What a brief and a report say of things that a later look has answered.
+//! The brief and the report must not show facts that later steps have outdated.
 
 use crate::session::sim::{Sim, World, report};
 use firstlight::{
@@ -97,7 +97,7 @@ fn told(sim: &Sim<Late>) -> String {
 }
 
 #[test]
-fn what_a_later_look_has_answered_is_said_anew() {
+fn brief_and_report_reflect_later_checks_and_removals() {
     let mut sim = Sim::new(RUNBOOK, Mode::Recovery, Late::default());
     sim.begin();
     sim.run().unwrap();
@@ -122,7 +122,7 @@ fn what_a_later_look_has_answered_is_said_anew() {
     assert_eq!(sim.current().as_deref(), Some("purge"));
     assert!(!told(&sim).contains("unknown"), "{}", told(&sim));
 
-    // What is removed on some hosts is gone there, whatever became of the others.
+    // A successful removal counts, even if it failed on other hosts.
     assert_eq!(kept_aside(&sim.state).len(), 3);
     sim.run().unwrap();
     while sim.answer_one() {}
@@ -139,7 +139,7 @@ fn what_a_later_look_has_answered_is_said_anew() {
     );
 }
 
-/// The first renames of each host have no result, and had not happened.
+/// The first rename on each host has an unknown result, and did not happen.
 #[derive(Default)]
 struct Interrupted {
     tried: Vec<HostName>,
@@ -167,7 +167,7 @@ impl World for Interrupted {
 }
 
 #[test]
-fn a_rename_that_was_interrupted_and_ran_again_is_kept_once() {
+fn an_interrupted_and_repeated_rename_is_listed_once() {
     let runbook = RUNBOOK.replace("undo: inverse", "undo: inverse\n        idempotent: true");
     let mut sim = Sim::new(&runbook, Mode::Recovery, Interrupted::default());
     sim.begin();

@@ -1,4 +1,4 @@
-//! Runbooks and inventories as files: what loads, what is refused and how, what the schema and the plan say.
+//! Loads runbook and inventory files, and checks the error messages, the lint rules and the plan.
 
 use std::{collections::BTreeMap, path::Path};
 
@@ -18,7 +18,7 @@ use serde_json::{Value, json};
 const ROLLING: &str = include_str!("../data/runbooks/rolling-restart.yaml");
 const ROLLING_INVENTORY: &str = include_str!("../data/runbooks/rolling-restart.inventory.yaml");
 
-/// Compares with a file beside the test's data; with `FIRSTLIGHT_BLESS` set it is written instead.
+/// Compares a text with a file of the test data. With `FIRSTLIGHT_BLESS` set, writes the file instead.
 fn golden(path: &Path, found: &str) {
     if std::env::var_os("FIRSTLIGHT_BLESS").is_some() {
         assert!(
@@ -44,7 +44,7 @@ fn data(path: &str) -> std::path::PathBuf {
 }
 
 #[test]
-fn a_runbook_of_another_kind_loads_and_keeps_the_safety_rules() {
+fn the_rolling_restart_runbook_loads_and_passes_lint() {
     let runbook = load_runbook("rolling-restart.yaml", ROLLING.as_bytes())
         .unwrap_or_else(|error| panic!("{error}"));
     let inventory = load_inventory("inventory.yaml", ROLLING_INVENTORY.as_bytes())
@@ -85,10 +85,10 @@ fn bad_files_are_refused_with_all_their_problems_at_once() {
     assert!(seen >= 10, "only {seen} files");
 }
 
-/// Each key of a good file misspelt in its turn: one problem, at that place, with what was meant, and
-/// nothing that only follows from it.
+/// Misspells each key of a valid file in turn. The one problem must point to that key, and no follow-up errors may
+/// appear.
 #[test]
-fn a_misspelt_key_is_one_problem_with_what_was_meant() {
+fn a_misspelt_key_gives_one_problem_with_a_suggestion() {
     let lines: Vec<&str> = ROLLING.lines().collect();
     let mut tried = 0;
     for (at, line) in lines.iter().enumerate() {
@@ -118,7 +118,7 @@ fn a_misspelt_key_is_one_problem_with_what_was_meant() {
 }
 
 #[test]
-fn limits_refuse_before_anything_is_built() {
+fn oversized_and_binary_files_are_refused() {
     let deep = format!("format: 1\nid: {}x{}", "[".repeat(40), "]".repeat(40));
     let wide = format!("format: 1\nid: [{}]", "a,".repeat(60_000));
     let long = format!("format: 1\n# {}\n", "x".repeat(1024 * 1024));
@@ -153,7 +153,7 @@ fn one_step(lines: &str) -> String {
 }
 
 #[test]
-fn scalars_without_quotes_are_the_texts_they_look_like() {
+fn unquoted_scalars_keep_their_exact_text() {
     let yaml = one_step(
         "danger: changes\nconfirm: key\ndo:\n  - flags: { edit: { file: 0123, set: { a: 360mins, b: 8081, c: 1e3, d: \
          true, e: no, f: 0x1F, g: 1.50, h: ~x } } }\ngates:\n  - port: { open: 'a:1' }",
@@ -167,7 +167,7 @@ fn scalars_without_quotes_are_the_texts_they_look_like() {
 }
 
 #[test]
-fn variables_keep_what_they_are_unless_json_would_write_them_otherwise() {
+fn variables_keep_their_type_unless_json_would_respell_them() {
     let yaml = "format: 1\ncluster:\n  name: c\n  vars: { a: 12, b: 1e3, c: 0123, d: true, e: no, f: 1.5, g: x }\ngroups: \
                 {}\n";
     let inventory =
@@ -183,7 +183,7 @@ fn variables_keep_what_they_are_unless_json_would_write_them_otherwise() {
 }
 
 #[test]
-fn a_placeholder_in_a_shell_line_stands_where_a_word_stays_a_word() {
+fn shell_placeholders_are_refused_where_quoting_is_unsafe() {
     let refused = [
         ("echo '{{ host.port }}'", "within single quotes"),
         ("echo \"{{ host.port }}\"", "within double quotes"),
@@ -256,7 +256,7 @@ fn a_placeholder_in_a_shell_line_stands_where_a_word_stays_a_word() {
 }
 
 #[test]
-fn the_safety_rules_refuse_what_destroys_without_care() {
+fn lint_reports_unsafe_steps() {
     let remove = "  - files: { remove: { path: /x } }";
     let cases = [
         (
@@ -299,7 +299,7 @@ fn the_safety_rules_refuse_what_destroys_without_care() {
 }
 
 #[test]
-fn a_clean_up_that_undoes_everything_is_told_what_is_final() {
+fn lint_asks_for_settles_if_a_cleanup_undoes_everything() {
     let runbook = |settles: &str| {
         format!(
             "format: 1\nid: x\ntitle: X\nsummary: s\nphases:\n  - id: a\n    title: A\n    steps:\n\
@@ -319,7 +319,7 @@ fn a_clean_up_that_undoes_everything_is_told_what_is_final() {
 }
 
 #[test]
-fn an_inventory_is_held_against_what_a_runbook_needs() {
+fn an_inventory_is_checked_against_the_needs_of_a_runbook() {
     let runbook = load_runbook("r.yaml", ROLLING.as_bytes()).unwrap();
     let yaml = "format: 1\ncluster: { name: c, vars: { release: /r } }\nservices:\n  webs: { start: [a], stop: [a], \
                 status: [a] }\ngroups:\n  web:\n    hosts:\n      - { name: w1, reach: local, vars: { port: 1, hom: /x } }\n";
@@ -337,7 +337,7 @@ fn an_inventory_is_held_against_what_a_runbook_needs() {
 }
 
 #[test]
-fn a_plan_names_every_command_on_every_host_and_its_digest_can_be_taken_again() {
+fn a_plan_lists_every_command_and_has_a_reproducible_digest() {
     let runbook = load_runbook("r.yaml", ROLLING.as_bytes()).unwrap();
     let text = ROLLING_INVENTORY
         .replace("ROOT", "/srv/web")
@@ -375,7 +375,7 @@ fn a_plan_names_every_command_on_every_host_and_its_digest_can_be_taken_again() 
 }
 
 #[test]
-fn every_shipped_runbook_keeps_the_safety_rules() {
+fn every_shipped_runbook_passes_lint() {
     for runbook in firstlight::shipped::RUNBOOKS {
         let problems = lint_source(runbook.file, &runbook.whole());
         assert!(problems.0.is_empty(), "{problems}");

@@ -38,7 +38,7 @@ const HEAD: &str = "# Reference: every key and kind of a runbook
 ";
 
 #[test]
-fn the_reference_is_that_of_the_types() {
+fn the_committed_reference_matches_the_types() {
     committed("assets/manual/kinds.md", &page(&runbook()));
 }
 

@@ -1,4 +1,4 @@
-//! Templates in texts and commands: what a value becomes there, and how two are compared.
+//! Templates in texts and commands: how values are rendered, quoted and compared.
 
 use std::{cmp::Ordering, collections::BTreeMap, process::Command};
 
@@ -41,7 +41,7 @@ fn values(pairs: &[(&str, Value)]) -> Values {
     )
 }
 
-/// What a person pastes into a shell is what a value says, wherever it stands.
+/// A command that the user pastes into a shell gets the exact value, inside or outside of quotes.
 #[test]
 fn typed_commands_keep_a_value_one_word() {
     struct Host(&'static str);
@@ -94,7 +94,7 @@ fn typed_commands_keep_a_value_one_word() {
 }
 
 #[test]
-fn texts_are_taken_apart_and_put_together() {
+fn templates_are_rendered_or_refused_with_a_reason() {
     let lookup = values(&[
         ("a.b", json!("{{ a.c }}")),
         ("a.c", json!(8081)),
@@ -155,7 +155,7 @@ fn texts_are_taken_apart_and_put_together() {
 }
 
 #[test]
-fn a_condition_is_decided_by_what_is_known() {
+fn an_unknown_value_matters_only_if_it_decides_a_condition() {
     let lookup = values(&[("a.b", json!("yes"))]);
     let is = |name: &str, value: &str| Condition::Is {
         text: Text(format!("{{{{ a.{name} }}}}")),
@@ -246,13 +246,13 @@ proptest! {
     }
 
     #[test]
-    fn any_text_is_taken_apart_or_refused(text in "([{}\\\\ .a-b]|\\{\\{|\\}\\}){0,20}") {
+    fn any_text_is_parsed_or_refused(text in "([{}\\\\ .a-b]|\\{\\{|\\}\\}){0,20}") {
         let _ = parse(&text);
     }
 }
 
 #[test]
-fn values_of_one_kind_have_an_order_and_others_have_none() {
+fn only_values_of_the_same_kind_can_be_ordered() {
     use Ordering::{Equal, Greater, Less};
     for (found, than, wanted) in [
         ("2", "10", Some(Less)),
@@ -274,7 +274,7 @@ fn values_of_one_kind_have_an_order_and_others_have_none() {
 }
 
 #[test]
-fn a_script_becomes_a_part_of_the_runbook_and_runs_as_it_is() {
+fn a_script_is_embedded_in_the_runbook_and_runs_unchanged() {
     let yaml = "\
 format: 1
 id: small

@@ -15,7 +15,7 @@ use firstlight::{
 };
 
 #[test]
-fn the_committed_schemas_are_those_of_the_types() {
+fn the_committed_schemas_match_the_types() {
     for (name, schema) in [
         ("runbook", runbook()),
         ("inventory", inventory()),

@@ -1,4 +1,4 @@
-//! The program on a real terminal: typed at as a person does, and read off the screen.
+//! Runs the program in a real terminal, types keys as a user does, and reads the screen.
 
 use std::{
     io::{Read as _, Write},
@@ -11,22 +11,22 @@ use portable_pty::{Child, CommandBuilder, MasterPty, PtySize, native_pty_system}
 use rustix::process::{Pid, Signal, kill_process};
 
 pub const PROGRAM: &str = env!("CARGO_BIN_EXE_firstlight");
-/// Longest wait for one thing to stand on the screen.
+/// Longest wait for a text to appear on the screen.
 const WAIT: Duration = Duration::from_secs(90);
-/// Longest walk.
+/// Time limit for running a session.
 const WALK: Duration = Duration::from_mins(5);
-/// Between looks at the screen; longer than what the wizard takes for a key that is held down.
+/// Pause between two reads of the screen. Keys at this interval do not count as a key that is held down.
 const LOOK: Duration = Duration::from_millis(200);
-/// Until a typed phrase stands on the screen.
+/// Longest wait for a typed phrase to appear on the screen.
 const PHRASE: Duration = Duration::from_secs(2);
-/// What the wizard says to a confirmation that came too close to another key, or before its question was drawn.
+/// The wizard's messages for a confirmation that came too soon after another key, or before its question was drawn.
 const REFUSED: [&str; 3] = [
     "read it, then press it again",
     "a key that is held down",
     "an action is running or has an unknown result",
 ];
 
-/// Stands below a warning that the wizard would cover. On a shared machine other tests can be the reason for it.
+/// Appears below a warning that the wizard would cover. On a shared machine, other tests can cause such a warning.
 pub const ANYWAY: &str = "[Enter] to continue anyway";
 
 pub struct Terminal {
@@ -43,7 +43,7 @@ pub struct Terminal {
 
 impl Drop for Terminal {
     fn drop(&mut self) {
-        // After a failed test the program is still there; after a good one this finds nobody.
+        // After a failed test, the program still runs. Otherwise this does nothing.
         drop(self.child.kill());
         drop(self.child.wait());
     }
@@ -62,7 +62,7 @@ fn size((rows, cols): (u16, u16)) -> PtySize {
     }
 }
 
-/// The program with these arguments, its state kept there.
+/// Returns the command for the program, with these arguments and this state directory.
 pub fn program(args: &[&str], state: &Path) -> CommandBuilder {
     let mut command = CommandBuilder::new(PROGRAM);
     command.args(args);
@@ -75,7 +75,7 @@ pub fn program(args: &[&str], state: &Path) -> CommandBuilder {
     command
 }
 
-/// What Enter does where something is to be decided: it answers, or it runs what is told there.
+/// Returns the hint for Enter if the screen shows a decision: Enter then answers it, or runs the step.
 pub fn decides(text: &str) -> Option<&'static str> {
     let keys = text.lines().rev().find(|line| !line.trim().is_empty())?;
     ["Enter choose", "Enter continue", "Enter run  "]
@@ -84,7 +84,7 @@ pub fn decides(text: &str) -> Option<&'static str> {
 }
 
 impl Terminal {
-    /// Starts a program on a terminal of so many rows and columns.
+    /// Starts a program in a terminal of the given size.
     pub fn run(command: CommandBuilder, rows_cols: (u16, u16)) -> Self {
         let pair = native_pty_system().openpty(size(rows_cols)).unwrap();
         let before = format!("{:?}", pair.master.get_termios().unwrap());
@@ -122,8 +122,7 @@ impl Terminal {
         self.screen.lock().unwrap().screen().contents()
     }
 
-    /// Waits for a screen; a confirmation that is refused meanwhile is given again: on a slow machine keys come
-    /// together.
+    /// Waits for a screen. Repeats a refused confirmation, because keys can arrive together on a slow machine.
     #[track_caller]
     pub fn until(&mut self, what: &str, holds: impl Fn(&str) -> bool) -> String {
         let end = Instant::now() + WAIT;
@@ -156,7 +155,7 @@ impl Terminal {
         std::thread::sleep(LOOK);
     }
 
-    /// Types into a dialog and confirms once what was typed can be read.
+    /// Types into a dialog, and confirms once the text is visible.
     #[track_caller]
     pub fn confirm(&mut self, typed: &str) {
         self.press(typed);
@@ -164,7 +163,7 @@ impl Terminal {
         self.press("\r");
     }
 
-    /// Does what the screen asks for until `stop` says that it is far enough.
+    /// Does what the screen asks for, until `stop` returns true.
     pub fn walk(&mut self, stop: impl Fn(&str) -> bool) -> String {
         let end = Instant::now() + WALK;
         loop {
@@ -180,8 +179,8 @@ impl Terminal {
                 .lines()
                 .find_map(|line| line.split_once("type to confirm: "));
             if let Some((_, phrase)) = phrase {
-                // Keys that come before the dialog is drawn are refused: what was typed is cleared, and confirmed
-                // once it stands there.
+                // Keys that arrive before the dialog is drawn are refused. So clear the input, type the phrase, and
+                // confirm once it is visible.
                 let typed = format!("> {}", phrase.trim());
                 self.press("\u{15}");
                 self.press(phrase.trim());
@@ -204,7 +203,7 @@ impl Terminal {
                 // The first item is the selected one.
                 self.press(" ");
             } else if text.contains("no answer is recommended here") {
-                // A person chooses: the first answer goes on.
+                // The user has to choose. The first answer continues the session.
                 self.press("1");
                 self.wait_until_gone("no answer is recommended here");
             } else if text.contains("PgDn shows it") {
@@ -229,7 +228,7 @@ impl Terminal {
                     .last()
                     .is_some_and(|keys| keys.contains("R run again"))
             {
-                // What was refused because a host was away for a moment.
+                // Retry an action that was refused because a host was briefly unreachable.
                 self.press("R");
                 std::thread::sleep(LOOK);
             }
@@ -237,7 +236,8 @@ impl Terminal {
         }
     }
 
-    /// A key that is pressed for what is no longer there would mean something else. What stays is seen by whoever walks.
+    /// Waits briefly for a text to disappear, because the same key would mean something else on the next screen. If the
+    /// text stays, the caller sees it again.
     fn wait_until_gone(&self, words: &str) {
         let late = Instant::now() + PHRASE;
         while Instant::now() < late && self.text().contains(words) {
@@ -253,13 +253,13 @@ impl Terminal {
             .unwrap();
     }
 
-    /// Begins with an empty screen. The stand-in for a terminal does not survive a storm of sizes itself.
+    /// Starts over with an empty screen, because the terminal emulator itself does not survive many quick resizes.
     pub fn renew(&self, rows_cols: (u16, u16)) {
         *self.screen.lock().unwrap() = parser(rows_cols);
         self.resize(rows_cols);
     }
 
-    /// The line breaks: what reads from the terminal finds nobody.
+    /// Closes the terminal and sends SIGHUP, as if the connection were lost.
     pub fn hang_up(&mut self) {
         drop(self.writer.take());
         drop(self.master.take());
@@ -276,7 +276,7 @@ impl Terminal {
         kill_process(pid, signal).unwrap();
     }
 
-    /// The exit code, once it has ended by itself.
+    /// Waits for the program to exit, and returns its exit code.
     #[track_caller]
     pub fn code(&mut self) -> u32 {
         let end = Instant::now() + WAIT;
@@ -293,7 +293,7 @@ impl Terminal {
         }
     }
 
-    /// The terminal is as it was before the program.
+    /// Asserts that the terminal's modes are the same as before the program started.
     #[track_caller]
     pub fn is_restored(&self) {
         let end = Instant::now() + WAIT;

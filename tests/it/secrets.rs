@@ -1,4 +1,4 @@
-//! Passwords that a runbook asks for, through the program: asked for without being shown, corrected, and never written down.
+//! Passwords that a runbook asks for: the program hides them, lets the user correct them, and never stores them.
 
 use std::{
     fs,
@@ -14,7 +14,7 @@ use tempfile::TempDir;
 use crate::{plain::answered_with, screen::PROGRAM};
 
 const PASSWORD: &str = "open@sesame/4711";
-/// Prints it as programs do, in lines of their own.
+/// Prints the password on separate lines, in the forms that programs use.
 const PRINTS: &str = r#"echo "as it is $PASSWORD"; echo "amqp://shop:$(echo "$PASSWORD" | sed 's/@/%40/; s|/|%2f|')@queue"; printf "shop:%s" "$PASSWORD" | base64; printf %s "${PASSWORD%ame*}"; sleep 0.2; echo "ame${PASSWORD#*ame}""#;
 
 /// A directory with a cluster and a runbook whose step `script` is given the password.
@@ -66,9 +66,10 @@ fn written(home: &Path, text: &str) -> String {
 
 const ASKED: &str = "{ id: password, title: The password, type: secret }";
 
-/// Asked for before it begins and by a step; mistyped at first; and with a first letter that begins a command elsewhere.
+/// The password is asked for at the start, or by a step. It is mistyped at first, and begins with the colon that
+/// otherwise starts a command.
 #[test]
-fn a_password_is_asked_for_line_by_line_and_can_be_corrected() {
+fn plain_mode_asks_for_a_password_and_accepts_a_correction() {
     for (inputs, own) in [
         (format!("inputs: [ {ASKED} ]\n"), ""),
         (String::new(), "        inputs: [ PASSWORD ]\n"),
@@ -113,9 +114,9 @@ fn a_password_is_asked_for_line_by_line_and_can_be_corrected() {
     }
 }
 
-/// Neither the record nor a dry run has it in any form.
+/// Neither the journal nor a dry run contains the password in any form.
 #[test]
-fn a_password_that_a_program_prints_is_not_kept() {
+fn a_password_that_a_program_prints_is_masked() {
     let home = shop(&format!("inputs: [ {ASKED} ]\n"), "", PRINTS);
     let args = [
         "run",
@@ -152,9 +153,8 @@ fn a_password_that_a_program_prints_is_not_kept() {
     }
 }
 
-/// Where core files are kept, the memory of whoever knows a password is in none.
 #[test]
-fn a_password_is_in_no_core_file() {
+fn a_process_that_knows_a_password_dumps_no_core() {
     let home = shop(
         &format!("inputs: [ {ASKED} ]\n"),
         "",

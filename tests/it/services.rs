@@ -1,5 +1,5 @@
-//! Services under their managers. runit, supervisord and Debian's `service` are the real ones, each with a directory of its
-//! own; systemd and Upstart are programs that write down what they are told and answer with texts of the real ones.
+//! Controls services through their managers. runit, supervisord and Debian's `service` are real, each with its own
+//! directory. systemd and Upstart are fakes that record their commands and answer with the texts of the real ones.
 
 use std::{
     fs,
@@ -34,7 +34,7 @@ struct Bench {
 }
 
 impl Bench {
-    /// With services, as YAML below `services:`; `DIR` stands for the directory.
+    /// Takes the YAML below `services:`. `DIR` is replaced with the directory.
     fn new(dir: TempDir, services: &str) -> Self {
         let services = services.replace("DIR", &dir.path().display().to_string());
         let yaml = format!(
@@ -108,7 +108,7 @@ impl Bench {
         report.finding == Finding::Holds
     }
 
-    /// Until a service runs, or is stopped.
+    /// Waits until a service runs, or is stopped.
     async fn until(&self, verb: &str, service: &str) {
         let started = Instant::now();
         while !self.holds(verb, service).await {
@@ -153,7 +153,8 @@ pub fn script(path: &Path, text: &str) {
     fs::set_permissions(path, fs::Permissions::from_mode(0o755)).unwrap();
 }
 
-/// A program of Debian's packages; a test without it is loud, and fails where all of them must run.
+/// Returns whether a program from Debian's packages is installed. If not, prints that the test is skipped; in CI, that
+/// is an error.
 pub fn installed(program: &str) -> bool {
     let there = ["/usr/bin", "/bin", "/usr/sbin"]
         .iter()
@@ -168,7 +169,7 @@ pub fn installed(program: &str) -> bool {
     there
 }
 
-/// A manager that is ended with the test, and its services with it.
+/// A service manager that ends with the test, together with its services.
 pub struct Manager {
     child: Child,
     signal: rustix::process::Signal,
@@ -200,16 +201,16 @@ impl Drop for Manager {
     }
 }
 
-/// runit, over the services in `sv` of a directory.
+/// Starts runit for the services in the subdirectory `sv`.
 pub fn runit(dir: &Path) -> Manager {
-    // A hangup has it end its services before itself.
+    // On SIGHUP, it stops its services before it exits.
     Manager::start(
         Command::new("runsvdir").arg("-P").arg(dir.join("sv")),
         rustix::process::Signal::HUP,
     )
 }
 
-/// The process that `runsv` looks after at the moment.
+/// Returns the process that `runsv` currently supervises.
 fn pid_of(dir: &Path) -> Option<i32> {
     fs::read_to_string(dir.join("sv/scheduler/supervise/pid"))
         .ok()?
@@ -218,7 +219,7 @@ fn pid_of(dir: &Path) -> Option<i32> {
         .ok()
 }
 
-/// Waits for a `runsv` to have ended: what it looks after is gone by then.
+/// Waits until `runsv` has exited. Its service has ended by then.
 fn supervise_is_free(dir: &Path) {
     let started = Instant::now();
     let free = || {
@@ -241,7 +242,7 @@ fn supervise_is_free(dir: &Path) {
 
 #[tokio::test]
 #[ignore = "long"]
-async fn a_service_under_runit() {
+async fn runit_stops_blocks_and_starts_a_service() {
     if !installed("runsvdir") {
         return;
     }
@@ -265,7 +266,7 @@ async fn a_service_under_runit() {
         tokio::time::sleep(Duration::from_millis(10)).await;
     }
     bench.until("running", "scheduler").await;
-    // Killed, it is started again, and is never taken for stopped in between.
+    // A killed service is restarted, and never counts as stopped in between.
     let before = pid_of(bench.dir.path()).expect("it runs");
     rustix::process::kill_process(
         rustix::process::Pid::from_raw(before).unwrap(),
@@ -285,7 +286,7 @@ async fn a_service_under_runit() {
             "it is not started again"
         );
     }
-    // Stopped between two of its starts, it stays down.
+    // A service that is stopped between two restarts stays down.
     assert!(
         bench
             .done(told("stop", "crasher"))
@@ -293,7 +294,7 @@ async fn a_service_under_runit() {
             .contains("stays down")
     );
     assert!(bench.holds("stopped", "crasher").await);
-    // What does not come up is no start that is done.
+    // A start fails if the service does not come up.
     assert!(matches!(
         bench
             .attempt_with(told("start", "nobody"), Vec::new())
@@ -362,7 +363,7 @@ async fn a_service_under_runit() {
             .await
             .contains("it was not removed")
     );
-    // Not even a manager that starts anew, as after a reboot, starts it.
+    // The service stays down even if the manager restarts, as after a reboot.
     manager.end();
     supervise_is_free(bench.dir.path());
     let mut manager = runit(bench.dir.path());
@@ -399,7 +400,7 @@ async fn a_service_under_runit() {
 
 #[tokio::test]
 #[ignore = "long"]
-async fn a_service_under_supervisord() {
+async fn supervisord_stops_and_starts_a_service() {
     if !installed("supervisord") {
         return;
     }
@@ -470,7 +471,7 @@ async fn a_service_under_supervisord() {
             .await
             .contains("no such process")
     );
-    // It has nothing to hold a program down with: the mark is all there is, and that is said.
+    // supervisord cannot block a start. Only the marker file is written, and the message says so.
     assert!(
         bench
             .done(bench.hold("scheduler", OURS))
@@ -490,8 +491,8 @@ async fn a_service_under_supervisord() {
     bench.until("running", "scheduler").await;
 }
 
-/// Answers as `systemctl` does, and writes down what it is told. A drop-in of ours counts once it was told to read it. Where
-/// `old` is there it is the one of Debian 8, which knows no assertions and passes over them.
+/// A fake `systemctl` that records its commands. Our drop-in takes effect after `daemon-reload`. If the file `old`
+/// exists, it acts like systemd in Debian 8, which ignores assertions.
 const SYSTEMCTL: &str = r#"#!/bin/sh
 home=$(dirname "$0")
 echo "$*" >> "$home/told"
@@ -525,7 +526,7 @@ fn systemd() -> Bench {
     Bench::new(dir, services)
 }
 
-/// What a manager was told that changes something.
+/// Returns the commands that a manager got, except the read-only ones.
 fn orders(bench: &Bench) -> Vec<String> {
     let told = fs::read_to_string(bench.path("told")).unwrap();
     fs::remove_file(bench.path("told")).unwrap();
@@ -540,15 +541,15 @@ fn orders(bench: &Bench) -> Vec<String> {
 }
 
 #[tokio::test]
-async fn what_systemd_is_told() {
+async fn systemd_gets_the_right_commands_and_drop_in() {
     let bench = systemd();
-    // Down for twenty seconds by `RestartSec`, and neither running nor stopped.
+    // The unit waits twenty seconds for `RestartSec`, so it is neither running nor stopped.
     assert!(
         !bench.holds("stopped", "scheduler").await && !bench.holds("running", "scheduler").await
     );
     bench.done(told("stop", "scheduler")).await;
     assert!(bench.holds("stopped", "scheduler").await);
-    // A drop-in that systemd has not read holds nothing; whoever holds again makes it read.
+    // A drop-in that systemd has not loaded blocks nothing. Blocking again reloads it.
     fs::write(bench.path("broken"), "").unwrap();
     bench.not_done(bench.hold("scheduler", OURS)).await;
     assert_eq!(
@@ -598,7 +599,7 @@ async fn what_systemd_is_told() {
 }
 
 #[tokio::test]
-async fn an_old_systemd_is_held_by_what_it_knows() {
+async fn an_old_systemd_blocks_the_start_with_a_condition() {
     let bench = systemd();
     fs::write(bench.path("old"), "").unwrap();
     bench.done(told("stop", "scheduler")).await;
@@ -607,13 +608,13 @@ async fn an_old_systemd_is_held_by_what_it_knows() {
         bench.check(bench.held("scheduler")).await.finding,
         Finding::Holds
     );
-    // It passes over the start without a word.
+    // The old systemd silently skips the start.
     bench.done(told("start", "scheduler")).await;
     assert!(
         bench.holds("stopped", "scheduler").await,
         "it was started all the same"
     );
-    // A drop-in that an earlier version wrote holds nothing there.
+    // A drop-in from an earlier version of Firstlight blocks nothing on this systemd.
     let drop_in = bench.path("units/aurora-scheduler.service.d/zz-firstlight-hold.conf");
     let text = fs::read_to_string(&drop_in).unwrap();
     fs::write(
@@ -633,7 +634,7 @@ async fn an_old_systemd_is_held_by_what_it_knows() {
 }
 
 #[tokio::test]
-async fn what_was_masked_before_stays_masked() {
+async fn a_masked_unit_stays_masked_after_unblocking() {
     let bench = systemd();
     fs::write(bench.path("load"), "masked").unwrap();
     bench.done(bench.hold("scheduler", OURS)).await;
@@ -651,7 +652,7 @@ async fn what_was_masked_before_stays_masked() {
 }
 
 #[tokio::test]
-async fn what_upstart_is_told() {
+async fn upstart_gets_the_right_commands_and_override() {
     let dir = TempDir::new().unwrap();
     script(
         &dir.path().join("initctl"),
@@ -694,7 +695,7 @@ async fn what_upstart_is_told() {
     );
     bench.done(bench.release("scheduler", OURS)).await;
     assert_eq!(fs::read_to_string(&file).unwrap(), "env GLOG_v=1\n");
-    // A link stays one, and what it leads to keeps its mode.
+    // A symbolic link stays a link, and its target keeps its mode.
     let real = bench.path("aurora.override");
     fs::rename(&file, &real).unwrap();
     std::os::unix::fs::symlink(&real, &file).unwrap();
@@ -715,7 +716,7 @@ async fn what_upstart_is_told() {
     bench.done(bench.hold("scheduler", OURS)).await;
     bench.done(bench.release("scheduler", OURS)).await;
     assert!(!file.exists(), "what was not there is not there again");
-    // The one of CentOS 6 reads no overrides: nothing holds it down but the mark, and that is said.
+    // Upstart in CentOS 6 reads no overrides. Only the marker file is written, and the message says so.
     fs::write(bench.path("release"), "0.6.5").unwrap();
     assert!(
         bench
@@ -730,7 +731,7 @@ async fn what_upstart_is_told() {
     );
 }
 
-/// As Debian's packages write them. What runs is found by its number alone.
+/// An init script as in Debian's packages. It finds the process by its id alone.
 const INIT_SCRIPT: &str = r#"#!/bin/sh
 . /lib/lsb/init-functions
 case $1 in
@@ -743,7 +744,7 @@ esac
 
 #[tokio::test]
 #[ignore = "long"]
-async fn a_service_with_an_init_script() {
+async fn an_init_script_stops_and_starts_a_service() {
     if !installed("service") || !installed("start-stop-daemon") {
         return;
     }
@@ -753,7 +754,7 @@ async fn a_service_with_an_init_script() {
         &dir.path().join("init.d/aurora"),
         &INIT_SCRIPT.replace("DIR", &home),
     );
-    // A machine whose only script it is, and that no systemd has begun.
+    // Simulate a machine that has only this init script, and was not booted by systemd.
     let begun = format!(
         "mount --bind {home}/init.d /etc/init.d && mount -t tmpfs tmpfs /run && exec /usr/sbin/service \"$@\""
     );
@@ -779,7 +780,7 @@ async fn a_service_with_an_init_script() {
             .contains("stays down")
     );
     assert!(bench.holds("stopped", "scheduler").await);
-    // One that died by itself left the file behind that says it runs.
+    // A service that crashed leaves its pid file behind.
     bench.done(told("restart", "scheduler")).await;
     bench.until("running", "scheduler").await;
     let pid = fs::read_to_string(bench.path("pid"))
@@ -796,7 +797,7 @@ async fn a_service_with_an_init_script() {
             .await
             .contains("stays down")
     );
-    // A service that is not there is no stopped one.
+    // A service that does not exist does not count as stopped.
     assert_eq!(
         bench.check(told("stopped", "nobody")).await.finding,
         Finding::Unknown
@@ -811,7 +812,7 @@ async fn a_service_with_an_init_script() {
 }
 
 #[test]
-fn managers_are_checked_like_everything_else_in_an_inventory() {
+fn the_inventory_validates_service_managers() {
     let load = |service: &str| {
         let yaml = format!(
             "format: 1\ncluster: {{ name: west }}\nservices:\n  scheduler:\n    {service}\ngroups:\n  all:\n    hosts: [{{ name: s1, reach: local }}]\n"
@@ -879,7 +880,7 @@ fn managers_are_checked_like_everything_else_in_an_inventory() {
 }
 
 #[tokio::test]
-async fn sigkill_ends_a_service_that_ignores_its_stop_command_and_nothing_else() {
+async fn sigkill_ends_only_the_service_that_ignores_its_stop() {
     let dir = tempfile::tempdir().unwrap();
     let loops =
         |name: &str| format!("#!/bin/sh\n: {name}\ntrap '' TERM\nwhile :; do sleep 0.1; done\n");

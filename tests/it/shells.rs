@@ -1,11 +1,11 @@
-//! Completions and manual pages are made from the arguments, and are what shells and `man` take.
+//! Completions and manual pages are generated from the arguments, and must be valid for the shells and `man`.
 
 use std::process::{Command, Stdio};
 
 use crate::screen::PROGRAM;
 
 #[test]
-fn completions_are_taken_by_their_shells() {
+fn completions_are_valid_in_their_shells() {
     for (shell, checks) in [
         ("bash", vec!["bash", "-n"]),
         ("fish", vec!["fish", "--no-execute"]),

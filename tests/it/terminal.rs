@@ -1,5 +1,5 @@
-//! The real program on a real terminal, where things do not go as planned: a gate that stays shut, a step done
-//! by hand, a storm of sizes while something runs, no colour, SIGTERM, a line that breaks.
+//! Runs the real program in a real terminal, with trouble: a failing gate, a step done by hand, many resizes during an
+//! action, no colour, SIGTERM, and a lost connection.
 
 use std::{
     fs,
@@ -92,7 +92,7 @@ impl Place {
         self.0.path().join(name)
     }
 
-    /// The program on a terminal, in this place.
+    /// Starts the program in a terminal, in this directory.
     pub fn open(&self, args: &[&str], env: &[(&str, &str)]) -> Terminal {
         let mut command = program(args, &self.path("state"));
         command.cwd(self.path(""));
@@ -124,7 +124,7 @@ fn last_of_journal(place: &Place) -> String {
 
 #[test]
 #[ignore = "long"]
-fn what_goes_wrong_on_a_terminal_is_overcome_and_nothing_is_lost() {
+fn a_session_survives_overrides_resizes_and_signals() {
     let place = Place::new();
     let args = ["start", "trouble.yaml", "--cluster", "attic.yaml"];
     let mut terminal = place.open(&args, &[("NO_COLOR", "1")]);
@@ -181,7 +181,7 @@ fn what_goes_wrong_on_a_terminal_is_overcome_and_nothing_is_lost() {
     }
 }
 
-/// As `kill -STOP` and `kill -CONT` from another terminal do; meanwhile somebody else has written to this one.
+/// Simulates `kill -STOP` and `kill -CONT` from another terminal. In between, something else writes to this terminal.
 #[test]
 #[ignore = "long"]
 fn a_wizard_that_was_stopped_and_continued_draws_itself_again() {
@@ -203,9 +203,9 @@ fn a_wizard_that_was_stopped_and_continued_draws_itself_again() {
     terminal.is_restored();
 }
 
-/// A serial console never tells its background, and a distant terminal tells it late.
+/// A serial console never reports its background colour, and a remote terminal reports it late.
 #[test]
-fn keys_work_at_once_and_the_background_may_be_told_later() {
+fn keys_work_before_the_terminal_reports_its_background() {
     let place = Place::new();
     let args = ["start", "trouble.yaml", "--cluster", "attic.yaml"];
     let mut terminal = place.open(&args, &[("FIRSTLIGHT_THEME", "")]);
@@ -222,7 +222,7 @@ fn keys_work_at_once_and_the_background_may_be_told_later() {
     assert!(terminal.text().contains("Start the session?"));
 }
 
-/// A terminal that hangs up continues its programs, too: there is nothing left to draw on.
+/// A terminal that hangs up also sends SIGCONT to its programs, which then have no screen to draw on.
 #[test]
 #[ignore = "long"]
 fn a_wizard_whose_terminal_hangs_up_ends() {
@@ -274,12 +274,12 @@ fn resized_while_it_runs(terminal: &mut Terminal, go: &Path) {
     for round in 0..80u16 {
         terminal.resize((1 + round * 7 % 50, 1 + round * 13 % 150));
     }
-    // What counts is what is sent after the storm.
+    // Only the output after the resizes is checked.
     terminal.renew((30, 100));
     terminal.until("a whole frame", |text| {
         text.contains("runs  ") && text.contains("q leave") && text.contains("attic")
     });
-    // A key that comes with a change of the size is taken as any other.
+    // A key that arrives together with a resize works like any other.
     for cols in 101..109 {
         terminal.renew((30, cols));
         terminal.press("?");

@@ -1,4 +1,5 @@
-//! Rules that no compiler keeps. Each rule is a row of a table. Which part may use which other stands in their manifests.
+//! Rules that the compiler cannot enforce. Each rule is a row of a table. The manifests define which package may use
+//! which.
 #![expect(
     clippy::unwrap_used,
     reason = "helpers of tests, beside the tests themselves"
@@ -64,13 +65,13 @@ const LINES_MAX: usize = 910;
 const FOREIGN: &[(&str, &str)] = &[("/wo", "rk/"), ("/ro", "ot/")];
 
 struct Source {
-    /// Below the directory that was listed, with slashes.
+    /// Relative to the listed directory, with slashes.
     path: String,
     text: String,
 }
 
 impl Source {
-    /// Without comments, contents of strings, and tests at its end.
+    /// Returns the code without comments, contents of strings, and the tests at its end.
     fn code(&self) -> String {
         let code = stripped(&self.text);
         let end = code.find("#[cfg(test)]\nmod ").unwrap_or(code.len());
@@ -117,7 +118,7 @@ fn src() -> Vec<Source> {
     found
 }
 
-/// Rust without comments and without what stands in strings; every line stays a line.
+/// Removes comments and the contents of strings from Rust code. Line breaks are kept.
 fn stripped(text: &str) -> String {
     let bytes: Vec<char> = text.chars().collect();
     let at = |n: usize| bytes.get(n).copied().unwrap_or('\0');
@@ -196,7 +197,7 @@ fn comments_and_strings_are_not_code() {
     }
 }
 
-/// True if code names this, and not only something that holds it.
+/// Returns whether the code contains this name, other than as part of a longer name.
 fn names(code: &str, wanted: &str) -> bool {
     let part = |c: char| c.is_alphanumeric() || c == '_';
     code.match_indices(wanted).any(|(at, _)| {
@@ -214,14 +215,14 @@ fn names_in_code_are_found() {
     assert!(names("println!(\"\")", "println!") && !names("eprintln!(\"\")", "println!"));
 }
 
-/// Every complaint at once.
+/// Fails with all violations at once.
 fn report(mut wrong: Vec<String>) {
     wrong.dedup();
     assert!(wrong.is_empty(), "\n{}\n", wrong.join("\n"));
 }
 
 #[test]
-fn some_names_stay_in_their_place() {
+fn restricted_names_appear_only_in_their_files() {
     let mut wrong = Vec::new();
     for source in src() {
         let code = source.code();
@@ -241,7 +242,7 @@ fn some_names_stay_in_their_place() {
 
 /// Packages that work for every procedure. Without these dependencies, they cannot name a kind or a system.
 #[test]
-fn generic_packages_know_no_kind_and_no_system() {
+fn generic_packages_depend_on_no_kind_and_no_system() {
     for package in ["engine", "hosts", "runbook", "session", "ui"] {
         let manifest = fs::read_to_string(format!("src/{package}/Cargo.toml")).unwrap();
         let needed = manifest.split("[dev-dependencies]").next().unwrap();
@@ -253,7 +254,7 @@ fn generic_packages_know_no_kind_and_no_system() {
 
 /// `session/outdated.rs` decides which results are no longer valid. Nothing else reopens a step.
 #[test]
-fn one_place_reopens_steps() {
+fn only_one_file_reopens_steps() {
     let reopens = src()
         .into_iter()
         .filter(|source| source.code().contains("emit(Event::StepReopened"));
@@ -262,7 +263,7 @@ fn one_place_reopens_steps() {
 }
 
 #[test]
-fn what_is_pure_stays_pure() {
+fn pure_files_use_no_clock_randomness_or_io() {
     let mut wrong = Vec::new();
     for place in PURE {
         let mut any = false;
@@ -292,7 +293,7 @@ fn what_is_pure_stays_pure() {
 }
 
 #[test]
-fn files_are_short_and_say_what_they_are() {
+fn files_are_short_and_start_with_a_module_comment() {
     let mut wrong = Vec::new();
     for source in src() {
         let lines = source.code().lines().count();
@@ -314,7 +315,7 @@ fn files_are_short_and_say_what_they_are() {
 
 /// Nothing builds the unit tests of a package whose manifest says `test = false`.
 #[test]
-fn no_test_is_left_out() {
+fn packages_with_test_false_have_no_unit_tests() {
     let packages = fs::read_dir("src").unwrap().map(|dir| dir.unwrap().path());
     let mut wrong = Vec::new();
     for package in packages {
@@ -391,7 +392,7 @@ fn is_rust(path: &Path) -> bool {
 }
 
 #[test]
-fn nothing_names_one_machine() {
+fn no_file_contains_a_machine_specific_path() {
     let ends = [".rs", ".md", ".yaml", ".toml", ".json", ".sh"];
     let mut all = Vec::new();
     for dir in ["src", "tests/it", "tests/bench", "runbooks", "assets"] {

@@ -1,5 +1,5 @@
-//! The real program on a real terminal, through the whole recovery: typed wrong, killed, taken up at
-//! another size, walked to the end; then the cluster is looked at, not the tool's word.
+//! Runs a complete recovery with the real program in a real terminal: with a typo, a kill, and a resume at another
+//! size. The tests then check the cluster itself, not the program's messages.
 
 use std::{
     collections::BTreeSet,
@@ -20,12 +20,12 @@ impl Home {
         Self(tempfile::tempdir().unwrap())
     }
 
-    /// The practice run on a terminal.
+    /// Starts the practice run in a terminal.
     pub fn open(&self, rows_cols: (u16, u16)) -> Terminal {
         self.practise("corrupt-log", rows_cols)
     }
 
-    /// The same with another damage.
+    /// The same with another scenario.
     pub fn practise(&self, scenario: &str, rows_cols: (u16, u16)) -> Terminal {
         let dir = self.cluster().display().to_string();
         let args = [
@@ -65,7 +65,7 @@ impl Home {
             .collect()
     }
 
-    /// What each scheduler wrote into its log.
+    /// Returns each scheduler's log file.
     pub fn logs(&self) -> impl Iterator<Item = String> {
         let cluster = Cluster::open(&self.cluster()).unwrap();
         let names: Vec<String> = cluster
@@ -121,13 +121,13 @@ impl Home {
 impl Drop for Home {
     fn drop(&mut self) {
         if let Ok(cluster) = Cluster::open(&self.cluster()) {
-            // Also after a failed test nothing is left running.
+            // Leave nothing running, even after a failed test.
             drop(cluster.down());
         }
     }
 }
 
-/// Whether this is what is to be decided.
+/// Returns whether the screen shows the decision with this headline.
 pub fn stands_at(text: &str, headline: &str) -> bool {
     let heading = |line: &str| {
         line.rsplit('│')
@@ -137,7 +137,7 @@ pub fn stands_at(text: &str, headline: &str) -> bool {
     decides(text).is_some() && text.lines().any(heading)
 }
 
-/// Every log was moved aside, a moment ago or by the time that the next question stands there.
+/// Returns whether the screen shows that every log was renamed, or already shows the next question.
 fn is_moved(text: &str) -> bool {
     text.contains("✓ Rename the log")
         || stands_at(text, "The cluster goes back to the moment of a backup")
@@ -148,7 +148,8 @@ pub fn begin(terminal: &mut Terminal) {
     terminal.press("\r");
 }
 
-/// The cluster was restored once and nothing is left of it; its flags are these, if they are known.
+/// Asserts that the cluster was restored once, that none of its processes is left, and that it has these flags, if
+/// given.
 pub fn is_whole(home: &Home, flags: Option<&[(String, Vec<u8>)]>) {
     if let Some(flags) = flags {
         assert_eq!(
@@ -186,13 +187,13 @@ fn read(path: &Path) -> String {
 
 #[test]
 #[ignore = "long"]
-fn the_whole_recovery_on_a_terminal() {
+fn a_recovery_in_the_wizard_survives_a_typo_and_a_kill() {
     let home = Home::new();
     let mut terminal = home.open((24, 80));
     begin(&mut terminal);
     let flags = home.flags();
-    // Until then everything is only looked at.
-    // The answer to the diagnosis leads to this phrase, so it is asked for at once.
+    // Everything before this phrase is read-only. The answer to the diagnosis leads to the phrase, so it is asked for
+    // at once.
     terminal.walk(|text| text.contains("type to confirm: stop practice"));
     terminal.confirm("stop east");
     terminal.wait("is not the phrase");
@@ -227,7 +228,7 @@ fn the_whole_recovery_on_a_terminal() {
 
 #[test]
 #[ignore = "long"]
-fn an_abort_on_a_terminal_puts_everything_back() {
+fn an_abort_in_the_wizard_undoes_all_changes() {
     let home = Home::new();
     let mut terminal = home.open((24, 80));
     begin(&mut terminal);
@@ -236,7 +237,7 @@ fn an_abort_on_a_terminal_puts_everything_back() {
     assert_ne!(home.flags(), flags);
     terminal.signal(Signal::KILL);
     terminal.code();
-    // The cluster outlives whoever started it; the next one stops it in the end.
+    // The cluster outlives the process that started it. The next process stops it at the end.
     let mut terminal = Terminal::run(program(&["resume", "last"], &home.state()), (24, 80));
     terminal.wait("resumed: ");
     let names: Vec<String> = flags.iter().map(|(name, _)| name.clone()).collect();
@@ -246,7 +247,7 @@ fn an_abort_on_a_terminal_puts_everything_back() {
         .collect();
     assert!(damaged.iter().any(|(_, tables)| !tables.is_empty()));
     terminal.walk(is_moved);
-    // Whoever holds starts nothing new, and whoever abandons then goes on with that.
+    // A pause starts nothing new. An abort then continues the session.
     terminal.press("p");
     assert!(
         names.iter().all(|name| home.is_aside(name)),
@@ -256,11 +257,11 @@ fn an_abort_on_a_terminal_puts_everything_back() {
     terminal.wait("Type “abort”");
     terminal.press("abort\t");
     terminal.confirm("it was the wrong cluster");
-    // What runs is waited for.
+    // The abort waits for running actions.
     terminal.wait("aborted: it was the wrong cluster");
-    // That the cluster is down is said before anything else.
+    // The outcome first says that the cluster is down.
     terminal.walk(|text| text.contains("practice is DOWN") && !text.contains("DOWN since"));
-    // No scheduler was started over a log that no quorum holds: it is there as it was found.
+    // The log has no quorum, so no scheduler was started, and the log is unchanged.
     for (name, tables) in damaged {
         assert_eq!(home.tables(&name), tables, "the log of {name}");
     }
@@ -279,10 +280,10 @@ fn an_abort_on_a_terminal_puts_everything_back() {
     );
 }
 
-/// More than these nobody reads half asleep.
+/// The most words that a tired engineer can be expected to read.
 const WORDS_MAX: usize = 700;
 
-/// Whoever has never seen it and takes what is advised gets there with few decisions, keys and words.
+/// Simulates a new user who follows every recommendation.
 #[test]
 fn a_recovery_takes_few_decisions_keys_and_words() {
     let home = Home::new();
@@ -293,16 +294,15 @@ fn a_recovery_takes_few_decisions_keys_and_words() {
     loop {
         let text = terminal.text();
         assert!(Instant::now() < end, "{text}");
-        // A line counts when it is first seen; numbers that only count up do not make another one.
+        // A line counts when it first appears. A changed number does not make a new line.
         let body = text.lines().count().saturating_sub(1);
-        // What a slow machine waits for says so.
-        // And what is being done passes by: how much of that is seen is up to the machine.
+        // Skip the lines for waiting and progress, because their number depends on the speed of the machine.
         let passes = |line: &&str| {
             line.trim().starts_with(['◐', '◓', '◑', '◒', '✓', '·'])
                 || line.trim().starts_with("waits for: ")
         };
         for line in text.lines().take(body).skip(3).filter(|line| !passes(line)) {
-            // Nor do signs, and how much of a thing is done.
+            // Symbols and progress figures do not make a new line either.
             let signs = |char: char| char.is_ascii_digit() || "◐◓◑◒✓·▸[x ]".contains(char);
             let same = line
                 .trim_matches(signs)

@@ -1,4 +1,5 @@
-//! Every other damage of the practice cluster, walked by what is advised, in the wizard and line by line; then the cluster is looked at.
+//! Runs the other practice scenarios with the recommended answers, in the wizard and in plain mode, and then checks the
+//! cluster.
 
 use std::process::Command;
 
@@ -8,7 +9,7 @@ use crate::{
     wizard::{Home, begin},
 };
 
-/// Commits of a backup that schedulers took, by their own logs.
+/// Counts the commits of a backup in the schedulers' log files.
 fn commits(home: &Home) -> usize {
     home.logs()
         .map(|log| {
@@ -19,7 +20,7 @@ fn commits(home: &Home) -> usize {
         .sum()
 }
 
-/// Walks by what is advised: the session ends with this code, and so many backups were committed.
+/// Runs a scenario with the recommended answers, and checks the exit code and the number of committed backups.
 fn walk(scenario: &str, code: i32, committed: usize) {
     let home = Home::new();
     let mut terminal = home.practise(scenario, (24, 80));
@@ -68,37 +69,37 @@ fn walk(scenario: &str, code: i32, committed: usize) {
 
 #[test]
 #[ignore = "long"]
-fn a_lost_quorum() {
-    // The log that is left is copied: no backup is needed.
+fn a_lost_quorum_is_recovered_without_a_backup() {
+    // The surviving log is copied, so no backup is needed.
     walk("lost-quorum", 9, 0);
 }
 
 #[test]
 #[ignore = "long"]
-fn flapping() {
+fn a_flapping_cluster_is_restored() {
     walk("flapping", 0, 1);
 }
 
 #[test]
 #[ignore = "long"]
-fn a_wiped_log() {
+fn a_wiped_log_is_restored() {
     walk("wiped-log", 0, 1);
 }
 
 #[test]
 #[ignore = "long"]
-fn a_stale_backup() {
+fn a_cluster_with_a_stale_backup_is_restored() {
     walk("stale-backup", 0, 1);
 }
 
 #[test]
 #[ignore = "long"]
-fn a_dead_host() {
+fn a_cluster_with_a_dead_host_is_restored() {
     walk("dead-host", 0, 1);
 }
 
 #[test]
 #[ignore = "long"]
-fn a_training() {
+fn a_training_restores_a_healthy_cluster() {
     walk("healthy", 0, 1);
 }

@@ -1,5 +1,5 @@
-//! A kept table in the real program on a real terminal: opened, filtered, marked, taken as the answer; changed on the
-//! disk, and refused.
+//! A saved table in the real program in a real terminal. The user opens it, filters it, and marks rows as the answer. A
+//! table that was changed on disk is refused.
 
 use std::path::Path;
 
@@ -86,7 +86,7 @@ fn staged() -> Vec<u8> {
     bytes
 }
 
-/// A session whose first step kept the table, at its second step.
+/// Creates a session at its second step. The first step has saved the table.
 fn session(place: &Path) {
     let sessions = Sessions::at(place.join("firstlight/sessions"));
     let opened = Opened {
@@ -160,7 +160,7 @@ fn session(place: &Path) {
     journal.append(now, &list).unwrap();
 }
 
-/// The session, taken up on a terminal.
+/// Resumes the session in a terminal.
 fn resume(place: &Path) -> Terminal {
     Terminal::run(program(&["resume", SESSION], place), (24, 80))
 }
@@ -174,7 +174,7 @@ fn answer(place: &Path) -> Option<Answer> {
 }
 
 #[test]
-fn rows_of_a_kept_table_become_the_answer() {
+fn marked_rows_of_a_saved_table_become_the_answer() {
     let place = tempfile::tempdir().unwrap();
     session(place.path());
     let mut terminal = resume(place.path());
@@ -190,7 +190,7 @@ fn rows_of_a_kept_table_become_the_answer() {
     terminal.wait("500 MARKED");
     terminal.press("t");
     terminal.wait("process will be KILLED");
-    // Not yet: back to the rows, then once more.
+    // Cancel, go back to the rows, and try again.
     terminal.press("\x1b");
     terminal.wait("space mark");
     assert_eq!(answer(place.path()), None);

@@ -1,4 +1,4 @@
-//! One case each: refusals, doubts, overrides, abandon, drift.
+//! Single cases of refusals, unknown results, overrides, abandon and drift.
 
 use super::sim::{INVENTORY, Sim, World, report};
 use firstlight::{
@@ -67,7 +67,7 @@ phases:
           - command: { argv: [tell], reads: true }
 "#;
 
-/// Answers as the test says, else that everything works.
+/// Answers as the test specifies. Everything else succeeds.
 #[derive(Default)]
 pub struct Scripted {
     pub attempt: Option<fn(&ActionRequest) -> Option<Outcome>>,
@@ -98,7 +98,7 @@ fn sim(world: Scripted) -> Sim<Scripted> {
 }
 
 #[test]
-fn a_phrase_that_is_not_the_phrase_starts_nothing() {
+fn a_wrong_phrase_starts_nothing() {
     let mut sim = sim(Scripted::default());
     let seen_seq = sim.state.seq;
     let run = |typed: &str| Command::Run {
@@ -147,7 +147,7 @@ fn a_step_waits_for_its_answers_and_refuses_wrong_ones() {
 }
 
 #[test]
-fn a_gate_that_fails_blocks_with_its_own_words_until_it_holds_or_is_overridden() {
+fn a_gate_blocks_with_its_reason_until_it_is_overridden() {
     let check = |check: &CheckRequest| {
         (check.host.as_str() == "s3" && matches!(typed(&check.kind), Typed::Port(_)))
             .then(|| Report::unknown("s3 does not answer"))
@@ -187,7 +187,7 @@ fn a_gate_that_fails_blocks_with_its_own_words_until_it_holds_or_is_overridden()
 }
 
 #[test]
-fn a_guard_that_refuses_has_done_nothing_and_can_be_tried_again() {
+fn an_action_that_a_guard_refused_can_be_retried() {
     let attempt = |order: &ActionRequest| {
         matches!(typed(&order.kind), Typed::Command(_)).then(|| Outcome::Refused {
             why: "the port is open".to_owned(),
@@ -217,7 +217,7 @@ fn a_guard_that_refuses_has_done_nothing_and_can_be_tried_again() {
 }
 
 #[test]
-fn a_timeout_is_a_doubt_and_only_a_person_settles_what_nobody_can_see() {
+fn a_timed_out_command_is_in_doubt_until_the_user_decides() {
     let attempt = |order: &ActionRequest| {
         matches!(typed(&order.kind), Typed::Command(_)).then(|| Outcome::InDoubt {
             why: "timed out".to_owned(),
@@ -263,9 +263,9 @@ fn a_timeout_is_a_doubt_and_only_a_person_settles_what_nobody_can_see() {
     );
 }
 
-/// A service that is down at one moment may be between two starts: a look does not show that it was stopped.
+/// A service that is down may be between two restarts, so a check cannot prove that it was stopped.
 #[test]
-fn a_lost_service_stop_is_given_again_or_asked_about_and_never_settled_by_a_look() {
+fn a_lost_stop_is_repeated_if_idempotent_or_stays_in_doubt() {
     let attempt = |order: &ActionRequest| {
         let lost = order.host.as_str() == "s2" && order.attempt == AttemptId(2);
         lost.then(|| Outcome::InDoubt {
@@ -311,7 +311,7 @@ fn a_lost_service_stop_is_given_again_or_asked_about_and_never_settled_by_a_look
 }
 
 #[test]
-fn an_abandon_puts_everything_back_newest_first() {
+fn abandon_undoes_all_changes_newest_first() {
     let mut sim = sim(Scripted::default());
     sim.run().unwrap();
     sim.settle(100);
@@ -342,7 +342,7 @@ fn an_abandon_puts_everything_back_newest_first() {
 }
 
 #[test]
-fn what_drifted_while_nobody_looked_has_to_be_done_again() {
+fn resume_reopens_a_step_that_has_drifted() {
     let mut sim = sim(Scripted::default());
     sim.run().unwrap();
     sim.settle(100);
@@ -367,9 +367,9 @@ fn what_drifted_while_nobody_looked_has_to_be_done_again() {
     );
 }
 
-/// A host may be away at a resume, and answer later.
+/// A host may be unreachable at a resume, and answer later.
 #[test]
-fn what_could_not_be_seen_is_looked_at_until_it_can_be() {
+fn a_drift_check_is_repeated_until_the_host_answers() {
     let mut sim = sim(Scripted::default());
     sim.run().unwrap();
     sim.settle(100);
@@ -386,7 +386,7 @@ fn what_could_not_be_seen_is_looked_at_until_it_can_be() {
     };
     looks(&mut sim);
     assert_eq!(sim.state.drift_that_counts().count(), 1);
-    // The same answer again is nothing to write down.
+    // An unchanged result is not written to the journal.
     let written = sim.state.seq;
     looks(&mut sim);
     assert_eq!(sim.state.seq, written);
@@ -396,7 +396,7 @@ fn what_could_not_be_seen_is_looked_at_until_it_can_be() {
     assert_eq!(sim.current().as_deref(), Some("change"));
 }
 
-/// The change is started; its guard refuses as long as something listens, which stopping cures.
+/// Returns a session at the step `change`, whose guard refuses because a port is open. Running `stop` again fixes that.
 fn refused_change() -> Sim<Scripted> {
     let attempt = |order: &ActionRequest| {
         matches!(typed(&order.kind), Typed::Command(_)).then(|| Outcome::Refused {
@@ -420,9 +420,10 @@ fn resume() -> Command {
     }
 }
 
-/// A host that is another machine keeps what was begun there: it is asked before anybody doubts, and begins nothing.
+/// Actions on a remote host survive a crash. The host is asked before a result counts as unknown, and nothing new is
+/// started.
 #[test]
-fn what_a_host_keeps_is_gone_on_with_after_a_crash() {
+fn resume_reattaches_to_actions_on_remote_hosts() {
     let reattach = |order: &ActionRequest| match order.host.as_str() {
         "s2" => Outcome::InDoubt {
             why: "the host was restarted".to_owned(),
@@ -465,7 +466,7 @@ fn what_a_host_keeps_is_gone_on_with_after_a_crash() {
     assert!(
         matches!(status(&sim, "s2"), RowStatus::InDoubt { why, .. } if why == "the host was restarted")
     );
-    // Nobody else could look: the host is asked again when the engineer wants it.
+    // No check can find the result, so the host is asked again at the engineer's request.
     sim.world.reattach = Some(|_| Outcome::Done(Report::holds("exit code 0")));
     sim.say(&Command::LookAgain {
         attempt: AttemptId(2),
@@ -487,8 +488,8 @@ fn what_a_host_keeps_is_gone_on_with_after_a_crash() {
     assert_eq!(sim.done, []);
 }
 
-/// A stop that may have happened is not sent again to a host that nobody can look at. Once it answers it says what came of it;
-/// only where it knows nothing is the stop given once more.
+/// A stop that may have happened is not sent again to an unreachable host. Once the host answers, it reports the
+/// result. The stop is repeated only if the host does not know it.
 #[test]
 fn a_lost_stop_is_not_sent_again_before_its_host_was_asked() {
     let far = INVENTORY.replace("s2, reach: local", "s2, reach: { ssh: { to: s2 } }");
@@ -547,7 +548,7 @@ fn a_lost_stop_is_not_sent_again_before_its_host_was_asked() {
         sim.world.check = None;
         while !matches!(status(&sim), RowStatus::Done { .. }) {
             assert!(sim.answer_one(), "{:?}", status(&sim));
-            // So much later its phrase is too old to send anything by itself.
+            // By now the phrase has expired, so nothing is sent automatically.
             if matches!(status(&sim), RowStatus::Stopped { .. }) {
                 sim.say(&Command::Retry {
                     step: "stop".into(),
@@ -560,9 +561,9 @@ fn a_lost_stop_is_not_sent_again_before_its_host_was_asked() {
     }
 }
 
-/// A phrase stands for some minutes: what a crash left undone is not begun by itself after that.
+/// A phrase is valid for some minutes. After that, actions that a crash left undone do not start automatically.
 #[test]
-fn an_old_phrase_begins_nothing_after_a_resume() {
+fn an_expired_phrase_starts_nothing_after_a_resume() {
     let text = RUNBOOK.replacen(
         "        undo: inverse\n",
         "        idempotent: true\n        undo: inverse\n",
@@ -616,15 +617,15 @@ fn an_old_phrase_begins_nothing_after_a_resume() {
             sim.say(&run("stop west", sim.state.seq)).unwrap();
             sim.answer_one();
             assert_eq!(sim.done.len(), 1);
-            // What fails from then on is run again with one key, as before.
+            // From now on, one key retries a failed action, as before.
             assert!(!sim.state.step(&"stop".into()).unwrap().asks_again());
         }
     }
 }
 
-/// What was judged is judged again after something ran in between; what was answered about it is asked again.
+/// If a step has to run again, the checks and questions that depend on it are repeated too.
 #[test]
-fn what_was_seen_before_a_step_had_to_be_run_again_is_seen_anew() {
+fn a_reopened_step_repeats_later_checks_and_questions() {
     let judged = "      - { id: look, title: Look, why: w, expect: e, by_hand: b, danger: reads, do: [{ command: { argv: [look], reads: true } }] }\n      - id: change\n";
     let text = RUNBOOK.replacen(
         "        holds_until: change\n",
@@ -639,7 +640,7 @@ fn what_was_seen_before_a_step_had_to_be_run_again_is_seen_anew() {
         sim.settle(100);
         sim.give("how", "well").unwrap();
         if changed {
-            // The change is made, and does not come true.
+            // The change runs, but its gate fails.
             sim.world.check = Some(|check| {
                 matches!(check.purpose, Purpose::Gate { .. })
                     .then(|| Report::fails("it is not there"))
@@ -665,7 +666,7 @@ fn what_was_seen_before_a_step_had_to_be_run_again_is_seen_anew() {
             sim.answer_one();
         }
         if changed {
-            // The change relied on it, and has acted: nothing is judged again.
+            // The change has already used the earlier result, so nothing is checked again.
             assert_eq!(sim.current().as_deref(), Some("change"));
             continue;
         }
@@ -690,7 +691,7 @@ fn what_was_seen_before_a_step_had_to_be_run_again_is_seen_anew() {
     }
 }
 
-/// What a person sees of a step: a word, and what is in its way.
+/// Returns what the user sees of a step: its condition, and what blocks it.
 fn seen(sim: &Sim<Scripted>, step: &str) -> (StepCondition, Vec<String>) {
     let state = sim.state.step(&step.into()).unwrap();
     let reasons = blocks(&sim.state, &step.into(), sim.now);
@@ -700,7 +701,7 @@ fn seen(sim: &Sim<Scripted>, step: &str) -> (StepCondition, Vec<String>) {
     )
 }
 
-/// Runs the reopened step in a world that is well again, and the later one after it, to the end.
+/// Makes the world healthy again, and runs the reopened step and the later ones to the end.
 fn goes_on_after_running_again(mut sim: Sim<Scripted>, again: bool) {
     assert_eq!(sim.current().as_deref(), Some("stop"));
     let why = sim.state.current().unwrap().reopened.clone().unwrap();
@@ -761,7 +762,7 @@ fn goes_on_after_running_again(mut sim: Sim<Scripted>, again: bool) {
             step: "change".into(),
             host: "local".into(),
         });
-        // Whoever takes a session up types the phrase anew.
+        // After a resume, the phrase must be typed again.
         if sim
             .events
             .iter()
@@ -786,7 +787,7 @@ const OPEN_AGAIN: fn(&CheckRequest) -> Option<Report> = |check| {
 };
 
 #[test]
-fn a_guard_that_refuses_has_looked_back_and_the_earlier_step_is_run_again() {
+fn a_refusing_guard_reopens_an_earlier_step_that_drifted() {
     let mut sim = refused_change();
     sim.world.check = Some(OPEN_AGAIN);
     sim.run().unwrap();
@@ -795,7 +796,7 @@ fn a_guard_that_refuses_has_looked_back_and_the_earlier_step_is_run_again() {
 }
 
 #[test]
-fn what_drifted_under_a_started_step_is_run_again_after_a_resume() {
+fn resume_reopens_a_drifted_step_after_a_later_one_started() {
     let mut sim = refused_change();
     sim.run().unwrap();
     while sim.answer_one() {}
@@ -807,13 +808,13 @@ fn what_drifted_under_a_started_step_is_run_again_after_a_resume() {
 }
 
 #[test]
-fn what_drifted_under_a_doubt_is_run_again_once_the_doubt_is_settled() {
+fn a_drifted_step_is_reopened_once_a_later_doubt_is_settled() {
     for happened in [true, false] {
         let mut sim = refused_change();
         sim.world.attempt = None;
         sim.world.check = Some(OPEN_AGAIN);
         sim.run().unwrap();
-        // The process dies with the change handed out.
+        // The process dies after it has started the change.
         sim.pending.clear();
         sim.say(&resume()).unwrap();
         while sim.answer_one() {}
@@ -841,14 +842,14 @@ fn what_drifted_under_a_doubt_is_run_again_once_the_doubt_is_settled() {
 }
 
 #[test]
-fn what_drifted_is_not_run_again_where_nothing_relies_on_it_any_more() {
+fn a_drifted_step_is_not_reopened_after_an_abandon() {
     let mut sim = refused_change();
     sim.world.check = Some(OPEN_AGAIN);
     sim.run().unwrap();
     let abandon = Command::Abandon {
         reason: "wrong cluster".to_owned(),
     };
-    // The refusal is in, the looks back are not: the engineer gives up first.
+    // The engineer abandons after the refusal, before the drift checks have answered.
     sim.answer_one();
     sim.say(&abandon).unwrap();
     for _ in 0..20 {
@@ -864,7 +865,7 @@ fn what_drifted_is_not_run_again_where_nothing_relies_on_it_any_more() {
 }
 
 #[test]
-fn nothing_starts_while_held() {
+fn nothing_starts_while_paused() {
     let mut sim = sim(Scripted::default());
     sim.say(&Command::Pause).unwrap();
     assert!(matches!(sim.run(), Err(Refusal::NotYet(_))));
@@ -873,7 +874,7 @@ fn nothing_starts_while_held() {
 }
 
 #[test]
-fn what_may_not_be_skipped_is_not_skipped() {
+fn a_required_step_cannot_be_skipped() {
     let mut sim = sim(Scripted::default());
     let skip = Command::Skip {
         step: "stop".into(),
@@ -883,7 +884,7 @@ fn what_may_not_be_skipped_is_not_skipped() {
 }
 
 #[test]
-fn done_by_hand_is_still_looked_at() {
+fn gates_are_checked_for_a_step_done_by_hand() {
     let mut sim = sim(Scripted::default());
     sim.say(&Command::ByHand {
         step: "stop".into(),
@@ -911,7 +912,7 @@ fn done_by_hand_is_still_looked_at() {
 }
 
 #[test]
-fn what_was_not_done_by_hand_after_all_is_run_only_when_that_is_confirmed() {
+fn a_step_wrongly_marked_as_done_by_hand_needs_its_phrase() {
     let is_open = |check: &CheckRequest| {
         matches!(typed(&check.kind), Typed::Port(_)).then(|| Report::fails("the port is open"))
     };
@@ -960,7 +961,7 @@ fn what_was_not_done_by_hand_after_all_is_run_only_when_that_is_confirmed() {
             .iter()
             .all(|row| row.by_hand.is_none())
     );
-    // From here on it is like every step that was confirmed.
+    // From here on, it behaves like any confirmed step.
     assert!(matches!(sim.run(), Err(Refusal::NotYet(_))));
     sim.say(&Command::Retry {
         step: "stop".into(),
@@ -996,9 +997,9 @@ phases:
           - files: { exists: { path: "{{ outputs.aside.to }}" } }
 "#;
 
-/// What one host did by hand begins nothing on the others, and what they found says nothing of it.
+/// Marking one host as done by hand starts nothing on the others, and their outputs are not used for it.
 #[test]
-fn by_hand_on_one_host_is_said_of_that_host_alone() {
+fn done_by_hand_on_one_host_applies_only_to_that_host() {
     let fails_on_s2 = |order: &ActionRequest| {
         (order.host.as_str() == "s2").then(|| Outcome::Failed {
             why: "it is not as it was judged".to_owned(),
@@ -1111,7 +1112,7 @@ fn go_back(step: &str) -> Command {
 }
 
 #[test]
-fn a_choice_is_taken_back_while_nothing_has_changed() {
+fn the_user_can_go_back_to_a_choice_until_the_first_change() {
     let mut sim = Sim::new(CHOICE, Mode::Recovery, Scripted::default());
     sim.begin();
     assert!(
@@ -1138,7 +1139,7 @@ fn a_choice_is_taken_back_while_nothing_has_changed() {
     ));
     sim.say(&go_back("choose")).unwrap();
 
-    // As if their turn had not come: no answer, nothing found, nothing ticked.
+    // The steps are reset: they have no answers, outputs or ticks.
     assert_eq!(sim.current().as_deref(), Some("choose"));
     assert!(sim.state.answers.is_empty() && sim.state.outputs.is_empty());
     assert!(
@@ -1162,7 +1163,7 @@ fn a_choice_is_taken_back_while_nothing_has_changed() {
         sim.state.current().map(|step| &step.id)
     );
 
-    // From the first change on, what was decided is put back, not unsaid.
+    // After the first change, going back is refused. Only an undo is possible.
     sim.run().unwrap();
     sim.settle(10);
     assert_eq!(sim.current().as_deref(), Some("tell"));
@@ -1185,7 +1186,7 @@ fn a_choice_is_taken_back_while_nothing_has_changed() {
 }
 
 #[test]
-fn what_is_seen_after_the_end_changes_nothing() {
+fn a_check_result_after_the_end_is_ignored() {
     let mut sim = Sim::new(CHOICE, Mode::Recovery, Scripted::default());
     sim.begin();
     sim.give("which", "newest").unwrap();
@@ -1211,9 +1212,9 @@ fn what_is_seen_after_the_end_changes_nothing() {
     assert!(matches!(sim.say(&go_back("choose")), Err(Refusal::Over)));
 }
 
-/// A later step that has not begun may find something under the same name.
+/// A later step that has not started may use the same register.
 #[test]
-fn what_earlier_steps_found_outlives_going_back() {
+fn going_back_keeps_the_outputs_of_earlier_steps() {
     let again = "        do:\n          - command: { argv: [look, again], reads: true }\n            register: looked\n";
     let mut sim = Sim::new(
         &format!("{CHOICE}{again}"),
@@ -1279,7 +1280,7 @@ phases:
           - undo: everything
 "#;
 
-/// What was moved aside lies there until it is put back, which fails once on one host.
+/// Renamed files exist until they are restored. The restore fails once on one host.
 #[derive(Default)]
 struct PutBack {
     back: Vec<HostName>,
@@ -1309,7 +1310,7 @@ impl World for PutBack {
     }
 }
 
-/// On one host somebody has put something else in the place of what was moved aside.
+/// On one host, someone has put other files at the original path.
 struct Replaced;
 
 impl World for Replaced {
@@ -1328,7 +1329,7 @@ impl World for Replaced {
 }
 
 #[test]
-fn what_others_have_put_there_is_left_and_told_and_holds_nothing_up() {
+fn undo_leaves_foreign_files_reports_them_and_continues() {
     let mut sim = Sim::new(PUT_BACK, Mode::Recovery, Replaced);
     sim.begin();
     sim.run().unwrap();
@@ -1352,7 +1353,7 @@ fn what_others_have_put_there_is_left_and_told_and_holds_nothing_up() {
 }
 
 #[test]
-fn what_the_session_has_put_back_is_not_taken_for_changed_by_others() {
+fn an_undone_change_does_not_count_as_drift() {
     let mut sim = Sim::new(PUT_BACK, Mode::Recovery, PutBack::default());
     sim.begin();
     sim.run().unwrap();
@@ -1427,7 +1428,7 @@ phases:
             register: led
 "#;
 
-/// Remembers which stops whoever judges the logs is told of.
+/// Records the stops that are passed to the `elections` action.
 #[derive(Default)]
 struct Judge {
     stops: Vec<(HostName, serde_json::Value)>,
@@ -1452,7 +1453,7 @@ impl World for Judge {
 }
 
 #[test]
-fn whoever_judges_the_logs_knows_what_the_session_stopped() {
+fn the_elections_action_gets_the_stops_of_the_session() {
     let mut sim = Sim::new(ELECTIONS, Mode::Recovery, Judge::default());
     sim.begin();
     sim.run().unwrap();
@@ -1470,7 +1471,7 @@ fn whoever_judges_the_logs_knows_what_the_session_stopped() {
     }
 }
 
-/// A step that looks by a command of its author's, and what depends on what that prints.
+/// A step runs a custom read-only command, and a condition depends on its output.
 const PRINTED: &str = r#"
 format: 1
 id: small
@@ -1505,7 +1506,7 @@ phases:
 "#;
 
 #[test]
-fn what_a_command_did_not_print_is_no_answer() {
+fn a_condition_on_a_missing_output_blocks_the_session() {
     let attempt = |order: &ActionRequest| {
         let printed = serde_json::json!({ "healthy": "yes" });
         matches!(typed(&order.kind), Typed::Command(command) if command.reads)
@@ -1536,9 +1537,9 @@ fn what_a_command_did_not_print_is_no_answer() {
     );
 }
 
-/// The digest of a large file takes its time.
+/// For example, hashing a large file takes long.
 #[test]
-fn a_look_may_take_as_long_as_its_gate_says() {
+fn a_check_gets_the_time_limit_of_its_gate() {
     let mut sim = Sim::new(
         &PRINTED.replace("ends:", "# ends:"),
         Mode::Recovery,

@@ -1,4 +1,5 @@
-//! A service that ignores its stop command: a person can end it with SIGKILL, or abandon the session, also while it is waited for.
+//! A service ignores its stop command. The user can end it with SIGKILL, or abandon the session, even while the stop is
+//! pending.
 
 use super::sim::{Sim, World, report};
 use firstlight::{
@@ -87,7 +88,7 @@ fn begun(verb: &str) -> Sim<Deadlocked> {
 }
 
 #[test]
-fn sigkill_ends_what_ignores_its_stop_command_and_the_step_goes_on() {
+fn sigkill_ends_a_stuck_service_and_the_step_continues() {
     for (verb, start) in [("stop", false), ("restart", true)] {
         let mut sim = begun(verb);
         while sim.answer_one() {}
@@ -119,9 +120,9 @@ fn sigkill_ends_what_ignores_its_stop_command_and_the_step_goes_on() {
 }
 
 #[test]
-fn a_session_can_be_abandoned_while_a_stop_is_waited_for() {
+fn a_session_can_be_abandoned_while_it_waits_for_a_stop() {
     let mut sim = begun("stop");
-    // s1 has ended, s2 has not been heard of, and nothing of s3 either.
+    // s1 has stopped. s2 and s3 have not answered yet.
     assert!(sim.answer_one());
     assert!(matches!(sim.pending.front(), Some(Effect::Attempt(_))));
     sim.say(&Command::Abandon {

@@ -1,4 +1,5 @@
-//! Moments between two steps at which somebody else acted: each was found by a walk through a world that interferes.
+//! Someone else changes the cluster between two steps. Each case was found by a run in a simulated world that
+//! interferes.
 
 use std::collections::BTreeMap;
 
@@ -15,7 +16,7 @@ use firstlight::{
     },
 };
 
-/// Schedulers of which nobody comes to lead once they were started for real.
+/// Schedulers that elect no leader after their normal start.
 struct Leaderless;
 
 impl World for Leaderless {
@@ -31,10 +32,9 @@ impl World for Leaderless {
     }
 }
 
-/// The gate that would have told who leads counts without evidence: the next step says that it does not know where it runs, and
-/// can be left out.
+/// The gate that finds the leader is overridden. The next step reports that its host is unknown, and can be skipped.
 #[test]
-fn a_step_whose_host_nobody_found_waits_and_says_so() {
+fn a_step_with_an_unknown_host_is_blocked_with_a_reason() {
     let mut sim = Sim::new(RUNBOOK, Mode::Recovery, Leaderless);
     sim.begin();
     comes_to(&mut sim, "registered");
@@ -81,7 +81,7 @@ impl World for Started {
             (self.up, self.stops) = (false, self.stops + 1);
         }
         match typed(&order.kind) {
-            // What was read of a log that a process had open.
+            // The log was read while a process had it open.
             Typed::Verdict(verdict) if self.up && verdict.replicas == "last" => Outcome::Failed {
                 why: "a replica was open in a process while it was read".to_owned(),
             },
@@ -97,9 +97,9 @@ impl World for Started {
     }
 }
 
-/// Started when its log is about to be judged for the last time: it is stopped again, and the logs are read anew.
+/// A scheduler is started just before the last verdict on its log. It is stopped, and the logs are read again.
 #[test]
-fn a_scheduler_started_before_the_last_judgement_is_stopped_and_the_logs_are_read_again() {
+fn a_start_before_the_last_verdict_repeats_stop_and_log_reads() {
     let mut sim = Sim::new(
         RUNBOOK,
         Mode::Recovery,
@@ -124,9 +124,9 @@ fn a_scheduler_started_before_the_last_judgement_is_stopped_and_the_logs_are_rea
     assert_eq!(reads.count(), 4, "as found, stopped, and twice at the end");
 }
 
-/// After an abandon the logs can be read anew as well: somebody may have mended one meanwhile.
+/// The logs can be read again after an abandon too, because someone may have fixed one in the meantime.
 #[test]
-fn what_is_always_walked_can_be_gone_back_to_while_the_session_ends() {
+fn the_user_can_go_back_to_cleanup_steps_after_an_abandon() {
     let mut sim = Sim::new(
         RUNBOOK,
         Mode::Recovery,
@@ -157,7 +157,7 @@ fn what_is_always_walked_can_be_gone_back_to_while_the_session_ends() {
     assert_eq!(sim.current().as_deref(), Some("logs-at-rest"));
 }
 
-/// The files that somebody puts in the place of others.
+/// Identifies the files with which someone replaces a replica.
 const REPLACED: u32 = 77;
 
 /// Replicas whose files somebody may replace. A scheduler that starts writes to its own.
@@ -178,7 +178,7 @@ impl Replaced {
         match typed(kind) {
             Typed::LogFits(fits) => {
                 let judged = &known[&fits.judged.as_str().into()][&host.into()]["state"];
-                // What a scheduler writes that was started over what was judged fits what the others write.
+                // If a scheduler was started with the checked log, its later writes agree with those of the others.
                 let own = *judged != files && self.files[host] < REPLACED;
                 Report::new(
                     if *judged == files || own {
@@ -219,10 +219,10 @@ impl World for Replaced {
     }
 }
 
-/// Replaced while a person reads what the last start means: that one is not started, and the clean-up can be done once more from
-/// its first step. What the scheduler itself has written since its start does not count.
+/// A log is replaced while the user reads about the last start. Its scheduler is not started, and the clean-up can be
+/// repeated from its first step. A scheduler's own writes since its start do not count as a replacement.
 #[test]
-fn no_scheduler_is_started_for_real_over_a_log_that_was_replaced_since_it_was_judged() {
+fn no_scheduler_starts_if_its_log_was_replaced_after_the_verdict() {
     let mut sim = Sim::new(RUNBOOK, Mode::Recovery, Replaced::default());
     sim.begin();
     comes_to(&mut sim, "start-normal");
@@ -242,7 +242,7 @@ fn no_scheduler_is_started_for_real_over_a_log_that_was_replaced_since_it_was_ju
         row(&sim, "s2")
     );
     assert_eq!(sim.world.files["s2"], REPLACED, "it was not started");
-    // One that was started is started again, whatever it has written.
+    // A scheduler that was already started is started again, whatever it has written.
     assert!(matches!(
         row(&sim, "s1"),
         Some(RowStatus::Done { .. } | RowStatus::Verifying { .. })
@@ -260,9 +260,9 @@ fn no_scheduler_is_started_for_real_over_a_log_that_was_replaced_since_it_was_ju
     );
 }
 
-/// Two hosts were done by hand, and the third takes part again: what destroys something there waits for its phrase.
+/// Two hosts were done by hand, and the third is included again. The destructive action on it waits for the phrase.
 #[test]
-fn a_host_that_takes_part_again_is_not_begun_by_a_claim() {
+fn done_by_hand_starts_nothing_on_a_host_that_is_included_again() {
     let mut sim = Sim::new(RUNBOOK, Mode::Recovery, Fine);
     sim.begin();
     comes_to(&mut sim, "move-aside");
@@ -304,9 +304,9 @@ fn a_host_that_takes_part_again_is_not_begun_by_a_claim() {
     assert!(moved(&sim) > 0);
 }
 
-/// Nobody leads, and a person lets that count: the end says what was seen, and not that the cluster serves.
+/// There is no leader, and the user overrides the gate. The outcome reports the evidence, not that the cluster is up.
 #[test]
-fn what_counts_without_evidence_does_not_make_a_cluster_serve() {
+fn an_override_does_not_make_the_cluster_count_as_up() {
     let mut sim = Sim::new(RUNBOOK, Mode::Recovery, Leaderless);
     sim.begin();
     comes_to(&mut sim, "decide");

@@ -1,4 +1,4 @@
-//! What a session keeps of answers and of output.
+//! How a session stores answers and output.
 
 use firstlight::{
     runbook::model::{HostName, InputKind, Pattern, Register},
@@ -6,7 +6,7 @@ use firstlight::{
 };
 
 #[test]
-fn answers_are_kept_in_one_form() {
+fn answers_are_normalized_or_refused() {
     let choice = InputKind::Choice(vec!["restore".into(), "leave".into()]);
     let port = InputKind::Text(Some(Pattern("[0-9]+".to_owned())));
     let rows = InputKind::Rows {
@@ -52,7 +52,7 @@ fn line(number: usize) -> OutputLine {
 }
 
 #[test]
-fn the_newest_lines_are_kept_as_they_came() {
+fn the_newest_output_lines_are_kept_unchanged() {
     let store = OutputStore::default();
     let all = LINES_MAX + 400;
     for number in 0..all {

@@ -1,4 +1,4 @@
-//! What a look ahead is told of later steps.
+//! What the gate `possible` learns about later steps.
 
 use super::{cases::Scripted, sim::Sim};
 use firstlight::{
@@ -109,8 +109,8 @@ fn ahead(sim: &Sim<Scripted>, host: &str) -> Vec<LaterAction> {
 }
 
 #[test]
-fn a_look_ahead_is_told_what_later_steps_do_on_its_host() {
-    // It never holds, so that the step stays.
+fn the_possible_gate_gets_the_later_actions_of_its_host() {
+    // The gate never passes, so that the step stays current.
     let check = |check: &CheckRequest| {
         matches!(typed(&check.kind), Typed::Possible(_))
             .then(|| Report::new(Finding::Fails, "in the way"))
@@ -147,7 +147,7 @@ fn a_look_ahead_is_told_what_later_steps_do_on_its_host() {
             "Copy to the leader (perhaps): copy /backup to /var/lib/aurora/scheduler/backups/s2",
         ]
     );
-    // The record says the same, and leads to the same state.
+    // Replaying the journal gives the same state.
     sim.events = serde_json::from_str(&serde_json::to_string(&sim.events).unwrap()).unwrap();
     let again = sim.refold();
     assert_eq!(

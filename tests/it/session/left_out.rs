@@ -1,4 +1,4 @@
-//! A dead host: the session goes on without it, and keeps what has to be done there.
+//! Excluding a dead host: the session continues without it, and records the follow-up tasks for it.
 
 use super::{
     cases::Scripted,
@@ -111,7 +111,7 @@ fn away(host: &HostName) -> bool {
     host.as_str() == "s3"
 }
 
-/// Nothing can be asked of s3.
+/// A world in which s3 does not answer.
 fn dead() -> Scripted {
     let refused = |order: &ActionRequest| {
         away(&order.host).then(|| Outcome::Refused {
@@ -153,7 +153,7 @@ fn ends(state: &State) -> Vec<String> {
 }
 
 #[test]
-fn everything_goes_on_without_a_host_that_is_left_out_and_says_so() {
+fn the_session_ends_without_an_excluded_host_and_reports_it() {
     let mut sim = begun(dead());
     assert!(matches!(
         status(&sim.state, "look", "s3"),
@@ -194,7 +194,7 @@ fn everything_goes_on_without_a_host_that_is_left_out_and_says_so() {
         ends(&sim.state),
         ["move /var/lib/aurora/scheduler/db aside"]
     );
-    // It is said to be done after the end, and once.
+    // The host can be marked as repaired after the end, but only once.
     let seen_to = Command::MarkRepaired {
         host: "s3".into(),
         how: "moved, and started".to_owned(),
@@ -213,7 +213,7 @@ fn everything_goes_on_without_a_host_that_is_left_out_and_says_so() {
 }
 
 #[test]
-fn a_step_that_destroys_names_a_host_that_is_still_away() {
+fn a_destructive_step_warns_about_an_excluded_host() {
     let mut sim = begun(dead());
     let said = |state: &State| {
         ["hold", "change"].map(|id| state.says_who_is_away(state.step_model(&id.into()).unwrap().1))
@@ -227,7 +227,7 @@ fn a_step_that_destroys_names_a_host_that_is_still_away() {
 }
 
 #[test]
-fn whoever_looks_at_a_group_is_told_who_was_left_out() {
+fn actions_get_the_list_of_excluded_hosts() {
     let mut sim = begun(dead());
     sim.say(&out("s3")).unwrap();
     sim.run().unwrap();
@@ -242,7 +242,7 @@ fn whoever_looks_at_a_group_is_told_who_was_left_out() {
 }
 
 #[test]
-fn enough_have_to_remain() {
+fn exclusion_is_refused_if_too_few_hosts_would_remain() {
     let mut sim = begun(dead());
     sim.say(&out("s3")).unwrap();
     let Err(Refusal::NotYet(why)) = sim.say(&out("s2")) else {
@@ -254,7 +254,7 @@ fn enough_have_to_remain() {
     );
     assert!(matches!(sim.say(&out("s3")), Err(Refusal::NotYet(why)) if why.contains(WHY)));
     assert!(matches!(sim.say(&out("s9")), Err(Refusal::NotYet(why)) if why.contains("no host s9")));
-    // A runbook that does not say how many have to remain keeps all of them.
+    // If a runbook does not say how many hosts must remain, none can be excluded.
     let silent = RUNBOOK.replace(", remain: \"{{ cluster.quorum }}\"", "");
     let mut sim = Sim::new(&silent, Mode::Recovery, dead());
     sim.begin();
@@ -265,7 +265,7 @@ fn enough_have_to_remain() {
 }
 
 #[test]
-fn an_abandon_does_not_wait_for_a_dead_host_and_keeps_what_is_changed_there() {
+fn abandon_skips_an_excluded_host_and_lists_its_changes() {
     let mut sim = begun(Scripted::default());
     sim.run().unwrap();
     sim.settle(100);
@@ -308,7 +308,7 @@ fn an_abandon_does_not_wait_for_a_dead_host_and_keeps_what_is_changed_there() {
 }
 
 #[test]
-fn what_was_not_done_there_settles_nothing_there() {
+fn a_step_settles_no_change_on_an_excluded_host() {
     let mut sim = begun(Scripted::default());
     sim.run().unwrap();
     sim.settle(100);
@@ -335,7 +335,7 @@ fn what_was_not_done_there_settles_nothing_there() {
 }
 
 #[test]
-fn another_leader_is_found_where_the_one_that_was_found_died() {
+fn a_new_leader_is_found_if_the_old_one_is_excluded() {
     let leads = |check: &CheckRequest| {
         let out = check.known.contains_key(&Register::from(LEFT_OUT));
         let name = if out { "s1" } else { "s3" };
@@ -387,7 +387,7 @@ fn another_leader_is_found_where_the_one_that_was_found_died() {
 }
 
 #[test]
-fn a_host_is_taken_in_again_while_nothing_rests_on_what_it_missed() {
+fn a_host_can_be_included_again_until_it_misses_a_change() {
     let again = || Command::IncludeHost {
         host: "s3".into(),
         reason: "it answers again".to_owned(),
@@ -396,7 +396,7 @@ fn a_host_is_taken_in_again_while_nothing_rests_on_what_it_missed() {
     assert!(sim.say(&again()).is_err());
     sim.say(&out("s3")).unwrap();
     assert_eq!(sim.current().as_deref(), Some("hold"));
-    // The others were only looked at: the walk goes back to there.
+    // The other hosts were only read, so the session goes back to that step.
     let mut well = sim.anew(Scripted::default());
     well.say(&again()).unwrap();
     well.settle(100);
@@ -405,7 +405,7 @@ fn a_host_is_taken_in_again_while_nothing_rests_on_what_it_missed() {
         RowStatus::Done { .. }
     ));
     assert_eq!(well.refold().left_out, Vec::new());
-    // Once something was done without it, it stays left out.
+    // After a change without the host, it stays excluded.
     sim.run().unwrap();
     sim.settle(100);
     assert!(
@@ -414,7 +414,7 @@ fn a_host_is_taken_in_again_while_nothing_rests_on_what_it_missed() {
 }
 
 #[test]
-fn what_runs_there_is_waited_for() {
+fn a_host_cannot_be_excluded_while_an_action_runs_on_it() {
     let mut sim = Sim::new(RUNBOOK, Mode::Recovery, Scripted::default());
     sim.begin();
     assert!(
@@ -424,7 +424,7 @@ fn what_runs_there_is_waited_for() {
     sim.say(&out("s3")).unwrap();
 }
 
-/// It answers again, and its service runs, over what nobody judged.
+/// A world in which s3 answers again, and its service runs with unchecked data.
 fn back() -> Scripted {
     let runs = |check: &CheckRequest| {
         let asked = matches!(typed(&check.kind), Typed::Process(_)) && away(&check.host);
@@ -437,7 +437,7 @@ fn back() -> Scripted {
 }
 
 #[test]
-fn a_host_that_comes_back_by_itself_is_seen_and_holds_up_what_changes_something() {
+fn an_excluded_host_that_runs_again_blocks_changes() {
     let mut sim = begun(dead());
     sim.say(&out("s3")).unwrap();
     for _ in 0..2 {
@@ -465,18 +465,18 @@ fn a_host_that_comes_back_by_itself_is_seen_and_holds_up_what_changes_something(
         "{why}"
     );
     assert_eq!(sim.refold().left_out, sim.state.left_out);
-    // It is stopped there: the session sees that by itself.
+    // If someone stops the service, the session notices that by itself.
     let mut stopped = sim.anew(Scripted::default());
     seen(&mut stopped);
     stopped.run().unwrap();
-    // Or it is as it has to be, and may run.
+    // Or the host is repaired, and may run.
     let seen_to = Command::MarkRepaired {
         host: "s3".into(),
         how: "log moved aside, started".to_owned(),
     };
     sim.say(&seen_to).unwrap();
     sim.run().unwrap();
-    // Before anything was made anew on the others, it cannot be: its log may be the good one.
+    // It cannot be marked as repaired before the others have new data, because its log may be the good one.
     let mut early = begun(dead());
     early.say(&out("s3")).unwrap();
     early.run().unwrap();
@@ -490,7 +490,7 @@ fn a_host_that_comes_back_by_itself_is_seen_and_holds_up_what_changes_something(
 }
 
 #[test]
-fn an_answer_takes_in_who_is_back() {
+fn an_answer_can_include_hosts_that_are_back() {
     let asks = "        inputs:\n          - { id: now, title: What now?, type: choice, choices: [{ choice: look again, takes_in: true, when: { not: { text: \"{{ session.back }}\", is: [none] } } }, go on] }\n";
     let runbook = RUNBOOK.replace("      - id: hold\n", &format!(
         "      - id: decide\n        title: Decide\n        why: w\n        expect: e\n        by_hand: b\n        danger: reads\n        confirm: key\n{asks}      - id: hold\n"
@@ -528,9 +528,9 @@ fn an_answer_takes_in_who_is_back() {
     );
 }
 
-/// What is held down once more has to be let go once more, also where that was done.
+/// If a start is blocked again, it must be unblocked again, even on a host where that was already done.
 #[test]
-fn what_is_done_again_is_settled_again() {
+fn reopening_a_step_reopens_the_step_that_settles_it() {
     let refused = |order: &ActionRequest| {
         let refused = away(&order.host) && order.step.as_str() == "let-go";
         refused.then(|| Outcome::Refused {

@@ -1,4 +1,5 @@
-//! An inventory that is mended while a session goes on: what was used to change something stays, what was only read by does not.
+//! Fixing the inventory during a session. A value that was used for a change must stay. A value that was only used for
+//! reading may change.
 
 use firstlight::{
     inventory::load_inventory,
@@ -36,7 +37,7 @@ phases:
 "#;
 
 #[test]
-fn what_a_change_only_read_by_can_be_mended() {
+fn inventory_values_can_be_fixed_unless_used_for_a_change() {
     let mut sim = Sim::new(RUNBOOK, Mode::Recovery, Fine);
     sim.begin();
     sim.run().unwrap();

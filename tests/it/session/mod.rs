@@ -1,4 +1,4 @@
-//! The session core against a world that is made up: no clock, no disk, no process.
+//! Tests the session core in a simulated world, without clock, disk or processes.
 
 mod cases;
 mod ignores_stop;

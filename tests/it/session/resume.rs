@@ -1,5 +1,5 @@
-//! Sessions that are taken up over a cluster on which something happened meanwhile: they go on at the action at which they
-//! were, and do again only what that needs.
+//! Resumes sessions after the cluster has changed. They continue at the same action, and repeat only the steps that it
+//! needs.
 
 use std::collections::BTreeMap;
 
@@ -27,16 +27,16 @@ struct Machine {
     /// The flags in its file, and those that its scheduler was started with.
     prepared: bool,
     runs_prepared: bool,
-    /// It is kept from being started.
+    /// Its start is blocked.
     held: bool,
 }
 
-/// Schedulers that run or do not, with the flags that they were started with. Guards are looked at as actions are.
+/// Simulates schedulers, with the flags that they were started with. It checks the guards of each action too.
 #[derive(Clone)]
 struct Cluster {
     machines: BTreeMap<&'static str, Machine>,
     committed: usize,
-    /// What was staged is gone with its process.
+    /// The staged backup was lost with its process.
     unstaged: bool,
 }
 
@@ -165,7 +165,7 @@ fn reopened(sim: &Sim<impl World>) -> Vec<String> {
     steps.collect()
 }
 
-/// Walks until so many effects were answered, and dies there.
+/// Runs a session until this many effects were answered, and simulates a crash.
 fn killed_after(fresh: &Sim<Cluster>, effects: usize) -> Option<Sim<Cluster>> {
     let mut sim = fresh.anew(Cluster::new());
     sim.begin();
@@ -184,10 +184,10 @@ fn killed_after(fresh: &Sim<Cluster>, effects: usize) -> Option<Sim<Cluster>> {
     Some(sim)
 }
 
-/// Whatever happened to the schedulers and their flags while nobody drove the session, it comes to its end, and they run with
-/// their own flags.
+/// Schedulers and their flags change while the session is unattended. It still ends, and they run with their original
+/// flags.
 #[test]
-fn it_ends_well_whatever_happened_to_the_schedulers_meanwhile() {
+fn resume_succeeds_whatever_happened_to_the_schedulers() {
     let meanwhile: [(&str, Change); 4] = [
         ("the real flags were put back", |machine| {
             machine.prepared = false;
@@ -235,9 +235,9 @@ fn it_ends_well_whatever_happened_to_the_schedulers_meanwhile() {
     }
 }
 
-/// Killed when the first original was back, and not on record: the clean-up goes on putting back.
+/// The session is killed after the first flags file was restored, but before that was recorded. The clean-up continues.
 #[test]
-fn what_is_being_put_back_is_not_prepared_again() {
+fn resume_during_the_cleanup_does_not_edit_the_flags_again() {
     let mut sim = Sim::new(RUNBOOK, Mode::Recovery, Cluster::new());
     sim.begin();
     comes_to(&mut sim, "put-back");
@@ -250,7 +250,7 @@ fn what_is_being_put_back_is_not_prepared_again() {
     assert_eq!(sim.state.still_changed().count(), 0);
 }
 
-/// Killed when it had started the schedulers over the new log; a colleague puts the real flags back.
+/// The session is killed after it started the schedulers with the new log. A colleague restores the original flags.
 #[test]
 fn schedulers_that_had_to_be_stopped_again_are_started_again() {
     let mut sim = Sim::new(RUNBOOK, Mode::Recovery, Cluster::new());
@@ -279,7 +279,7 @@ fn schedulers_that_had_to_be_stopped_again_are_started_again() {
 
 /// The same scheduler leads again, as a new process.
 #[test]
-fn a_backup_that_was_staged_in_a_process_that_is_gone_is_staged_anew() {
+fn the_backup_is_staged_again_after_the_leader_restarts() {
     let mut sim = Sim::new(RUNBOOK, Mode::Recovery, Cluster::new());
     sim.begin();
     comes_to(&mut sim, "commit");
@@ -306,7 +306,7 @@ fn comes_to_again(sim: &mut Sim<Cluster>, step: &str) {
     );
 }
 
-/// One of three ended after the last start: that one is started again, and the others go on.
+/// One of three schedulers exits after the last start. The other two keep running.
 #[test]
 fn only_the_scheduler_that_ended_is_started_again() {
     let mut sim = Sim::new(RUNBOOK, Mode::Recovery, Cluster::new());
@@ -391,9 +391,9 @@ fn asked() -> Sim<Tests> {
     sim
 }
 
-/// Nothing but looks rests on it: the step begins anew with the other answer.
+/// Only checks have used the answer, so the step restarts with the new one.
 #[test]
-fn a_wrong_answer_is_changed_while_nothing_was_done_with_it() {
+fn an_answer_can_be_changed_until_it_is_acted_on() {
     let mut sim = asked();
     assert!(matches!(
         sim.state.current().unwrap().rows[0].status,
@@ -403,7 +403,7 @@ fn a_wrong_answer_is_changed_while_nothing_was_done_with_it() {
     sim.give("file", "broken").unwrap();
     assert_eq!(sim.state.seq, seq, "the same answer changes nothing");
     sim.give("file", "good").unwrap();
-    // A look that is under way still tells of the first one.
+    // A pending check still reports on the first answer.
     sim.run().unwrap();
     sim.settle(20);
     assert_eq!(sim.current().as_deref(), Some("use"));
@@ -412,7 +412,7 @@ fn a_wrong_answer_is_changed_while_nothing_was_done_with_it() {
     );
 }
 
-/// A secret goes with the process that was told. Where a step needs it, it is asked for again.
+/// A secret is lost with the process that knew it. It is asked for again if a step needs it.
 #[test]
 fn a_secret_is_asked_for_again_after_a_resume() {
     let mut sim = asked();
@@ -460,7 +460,8 @@ phases:
         undo: [ { command: { argv: [follow] } } ]
 "#;
 
-/// Nothing is done with an empty password where one was given before, and what it is needed for follows once it is known.
+/// If a password was given before, nothing runs with an empty one. The check that needs it runs once it is entered
+/// again.
 #[test]
 fn a_doubt_is_settled_once_its_secret_is_given_again() {
     let mut sim = Sim::new(DOUBT, Mode::Recovery, Tests);
@@ -484,7 +485,7 @@ fn a_doubt_is_settled_once_its_secret_is_given_again() {
     assert!(sim.done.is_empty(), "it had happened");
 }
 
-/// One that was mistyped is given again at any time, and what it is used for is said.
+/// A mistyped secret can be entered again at any time, and the session knows which steps use it.
 #[test]
 fn a_secret_can_be_corrected_after_it_was_used() {
     let mut sim = asked();

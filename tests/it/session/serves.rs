@@ -1,4 +1,4 @@
-//! What is said first at the end: whether the cluster serves, whatever ended the session.
+//! The outcome of a session first says whether the cluster is up, however the session ended.
 
 use super::sim::{Sim, World, report};
 use firstlight::{
@@ -47,7 +47,7 @@ phases:
         gates: [ { http: { url: "http://127.0.0.1:1/leader" }, say: one leads, within: 5min } ]
 "#;
 
-/// Which hosts are up, and whether one leads once so many looks were made.
+/// The hosts that are up, and the number of checks after which a leader is elected.
 struct After {
     up: &'static [&'static str],
     leads_after: Option<usize>,
@@ -99,7 +99,7 @@ fn ended(up: &'static [&'static str], leads_after: Option<usize>, abandoned: boo
     }
     sim.settle(5_000);
     if abandoned {
-        // What was changed is put back first: nothing.
+        // The undo step comes first, although there is nothing to undo.
         sim.run().unwrap();
         sim.settle(5_000);
     }
@@ -108,11 +108,11 @@ fn ended(up: &'static [&'static str], leads_after: Option<usize>, abandoned: boo
 }
 
 #[test]
-fn whatever_ended_it_the_outcome_says_first_whether_it_serves() {
+fn every_outcome_starts_with_whether_the_cluster_is_up() {
     let all: &[&str] = &["s1", "s2", "s3"];
     let cases = [
         (all, Some(0), Serves::Yes, "west is UP; ", [0, 10]),
-        // It takes its time from the start to the election.
+        // The election takes some time after the start.
         (all, Some(40), Serves::Yes, "west is UP; ", [0, 10]),
         (
             &["s2", "s3"],
@@ -148,7 +148,7 @@ fn whatever_ended_it_the_outcome_says_first_whether_it_serves() {
     }
 }
 
-/// All but one host, which does not answer.
+/// The same world, except that one host does not answer.
 struct Silent(After);
 
 impl World for Silent {
@@ -166,7 +166,7 @@ impl World for Silent {
 }
 
 #[test]
-fn a_host_that_is_not_known_does_not_hide_that_it_serves() {
+fn a_cluster_with_a_silent_host_is_up_but_partly_unknown() {
     let world = Silent(After {
         up: &["s2", "s3"],
         leads_after: Some(0),
@@ -187,17 +187,16 @@ fn a_host_that_is_not_known_does_not_hide_that_it_serves() {
     );
 }
 
-/// Nobody can lead where nothing runs: that is not waited for.
 #[test]
-fn it_is_not_waited_for_in_vain() {
+fn no_leader_is_awaited_if_all_hosts_are_down() {
     let sim = ended(&[], None, true);
     assert_eq!(sim.state.service().unwrap().serves, Serves::No);
     assert_eq!(sim.world.looks, 1);
 }
 
-/// Three hosts on which the same is wrong are one line of the report's first page, not three.
+/// The report's first page has one line for it, not three.
 #[test]
-fn what_is_the_same_on_several_hosts_is_reported_once() {
+fn the_same_problem_on_several_hosts_is_reported_once() {
     let sim = ended(&[], None, true);
     let text = firstlight::report::markdown(&firstlight::report::tell(
         &crate::report::records_of(&sim),
@@ -213,9 +212,8 @@ fn what_is_the_same_on_several_hosts_is_reported_once() {
     );
 }
 
-/// Whoever does not wait for a look gets no verdict of it.
 #[test]
-fn what_was_not_waited_for_is_not_known() {
+fn skipping_a_final_check_leaves_the_cluster_status_unknown() {
     let mut sim = Sim::new(
         RUNBOOK,
         Mode::Recovery,
@@ -246,7 +244,7 @@ fn what_was_not_waited_for_is_not_known() {
 }
 
 #[test]
-fn a_phase_that_tells_whether_it_serves_is_the_last_and_only_looks() {
+fn a_serves_phase_must_be_last_and_only_check() {
     assert_eq!(lint_source("serves.yaml", RUNBOOK.as_bytes()).0, []);
     let asks = RUNBOOK.replacen(
         "confirm: none\n        may_skip: true\n        gates: [ { http",

@@ -1,4 +1,4 @@
-//! A single-threaded stand-in for engine and world: effects are answered by a script, time is counted.
+//! A single-threaded simulation of engine and cluster. A script answers the effects, and the clock is simulated.
 
 use std::collections::VecDeque;
 
@@ -68,11 +68,11 @@ pub struct Sim<W> {
     pub world: W,
     pub now: Stamp,
     pub pending: VecDeque<Effect>,
-    /// Every action that was handed out, in order.
+    /// Every action that was started, in order.
     pub done: Vec<(AttemptId, HostName, Kind)>,
 }
 
-/// What a session over these hosts begins with.
+/// Returns the first event's data for a session with these hosts.
 pub fn opened(runbook: &str) -> Opened {
     opened_over(INVENTORY, runbook, Mode::Recovery)
 }
@@ -115,7 +115,7 @@ impl<W: World> Sim<W> {
         }
     }
 
-    /// A session that begins as this one is.
+    /// Returns a copy of this session in another world.
     pub fn anew<V: World>(&self, world: V) -> Sim<V> {
         let (state, events) = (self.state.clone(), self.events.clone());
         Sim {
@@ -128,8 +128,8 @@ impl<W: World> Sim<W> {
         }
     }
 
-    /// A session whose record breaks off after so many events of this one, taken up again by another engineer. `opened` is
-    /// the state after the first of them: to read a runbook takes longer than most of what is done with it.
+    /// Returns this session as if it had crashed after `cut` events, and another engineer had resumed it. `opened` is
+    /// the state after the first event. It is passed in because parsing the runbook takes longer than most of the rest.
     pub fn broken_off<V: World>(&self, opened: &State, cut: usize, world: V) -> Sim<V> {
         let events: Vec<_> = self.events.iter().take(cut).cloned().collect();
         let mut state = opened.clone();
@@ -175,7 +175,7 @@ impl<W: World> Sim<W> {
         };
         let command = match effect {
             Effect::Attempt(order) => {
-                // Nothing is handed out that is not written down.
+                // No action starts before it is in the journal.
                 assert!(self.events.iter().any(|(_, event)| {
                     matches!(event, Event::AttemptStarted { attempt, .. } if *attempt == order.attempt)
                 }));
@@ -324,7 +324,7 @@ impl World for Fine {
     }
 }
 
-/// What a kind reports where everything works.
+/// Returns a kind's report if everything works.
 pub fn report(kind: &Kind, host: &str) -> Report {
     use serde_json::json;
     let outputs = match typed(kind) {
@@ -350,7 +350,7 @@ pub fn report(kind: &Kind, host: &str) -> Report {
             "kills_text": "No running task will be killed", "killed_jobs": [],
         }),
         Typed::LogBegin(_) => json!({ "at": "none", "old": "nowhere", "sure": "yes" }),
-        // The last look, before schedulers are started for real.
+        // The last verdict, before the schedulers are started normally.
         Typed::Verdict(verdict) if verdict.replicas == "last" => json!({
             "decision": "healthy", "headline": "healthy", "host": "", "initialize": "no", "reason": "every replica votes",
             "reasons": [], "missing": [], "contrary": "none", "contradicted": "no", "challenge": "", "copy_first": [], "verdict": null,

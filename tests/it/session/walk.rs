@@ -1,4 +1,4 @@
-//! The shipped runbook, walked in a world where everything works, and broken off at every point.
+//! Runs the shipped runbook in a world where everything works, and with a crash at every point.
 
 use super::sim::{Fine, Sim, World, report};
 use firstlight::{
@@ -12,7 +12,7 @@ use firstlight::{
 
 pub(crate) const RUNBOOK: &str = include_str!("../../../runbooks/aurora-restore-from-backup.yaml");
 
-/// Ticks and says what a person does at the step whose turn it is.
+/// Ticks the checklist of the current step and runs it, as a user does.
 fn person(sim: &mut Sim<Fine>) {
     sim.tick_all();
     sim.run()
@@ -34,7 +34,7 @@ fn walk(sim: &mut Sim<Fine>) {
 }
 
 #[test]
-fn everything_works_and_nothing_is_left_changed() {
+fn a_successful_run_leaves_nothing_to_undo() {
     let mut sim = Sim::new(RUNBOOK, Mode::Recovery, Fine);
     let left_stopped = |sim: &Sim<Fine>| sim.state.left_stopped().map(|step| step.id.0.clone());
     assert_eq!(left_stopped(&sim), None);
@@ -45,7 +45,7 @@ fn everything_works_and_nothing_is_left_changed() {
     assert_eq!(left_stopped(&sim), None);
     assert!(matches!(&sim.state.life, Life::Ended { why: None, .. }));
     assert_eq!(sim.state.still_changed().count(), 0);
-    // The log that was moved aside is not put back after a commit; the flags of every host are.
+    // After a commit, the renamed log is not restored. The flags of every host are.
     let settled = sim
         .state
         .undo
@@ -68,7 +68,7 @@ fn everything_works_and_nothing_is_left_changed() {
 }
 
 #[test]
-fn the_record_folds_to_the_same_state() {
+fn replaying_the_journal_gives_the_same_state() {
     let mut sim = Sim::new(RUNBOOK, Mode::Recovery, Fine);
     walk(&mut sim);
     let folded = sim.refold();
@@ -83,13 +83,13 @@ fn the_record_folds_to_the_same_state() {
     );
 }
 
-/// Breaks the record off after each of its events, as a crash does, resumes, and walks to the end.
+/// Truncates the journal after each event, as a crash does, resumes, and runs to the end.
 #[test]
-fn broken_off_anywhere_it_ends_the_same_and_destroys_nothing_twice() {
+fn resume_after_any_crash_ends_and_destroys_nothing_twice() {
     let mut whole = Sim::new(RUNBOOK, Mode::Recovery, Fine);
     let opened = whole.state.clone();
     walk(&mut whole);
-    // Every cut right after something was handed out or came back, and a part of the others.
+    // Cut after every start and end of an action, and after some of the other events.
     let counts = |event: &Event| {
         matches!(
             event,
@@ -102,7 +102,7 @@ fn broken_off_anywhere_it_ends_the_same_and_destroys_nothing_twice() {
         let mut sim = whole.broken_off(&opened, cut, Fine);
         walk(&mut sim);
         assert_eq!(sim.state.still_changed().count(), 0, "cut {cut}");
-        // In this world every look says that the action had happened: nothing that changes runs again.
+        // In this world, every check says that the action has happened, so no change runs again.
         let before: Vec<String> = whole
             .events
             .iter()
@@ -116,13 +116,13 @@ fn broken_off_anywhere_it_ends_the_same_and_destroys_nothing_twice() {
             .collect();
         for (_, host, kind) in &sim.done {
             let again = format!("{host} {kind:?}");
-            // The runbook says of these that they may be repeated.
+            // The runbook marks these as idempotent.
             let repeatable = matches!(
                 typed(kind),
                 Typed::Service(_) | Typed::Aurora(Aurora::Backup { .. })
             );
             let harmless = repeatable || kind.looks();
-            // Putting an original back tolerates that it is back: only undoing is repeated unasked.
+            // Restoring an original succeeds if it is already restored. Only an undo is repeated without asking.
             let undo = matches!(typed(kind), Typed::Flags(_)) && again.contains("Restore");
             assert!(
                 harmless || undo || !before.contains(&again),
@@ -132,8 +132,8 @@ fn broken_off_anywhere_it_ends_the_same_and_destroys_nothing_twice() {
     }
 }
 
-/// Schedulers that somebody starts again while nobody watches: whatever must find none refuses, until they
-/// are stopped.
+/// Someone starts the schedulers again while the session is unattended. Guards and checks that require their absence
+/// fail until they are stopped.
 struct StartedAgain {
     up: bool,
     refused: usize,
@@ -167,10 +167,10 @@ fn finds_none(kind: &Kind) -> bool {
     )
 }
 
-/// Breaks the record off wherever something was handed out, has the schedulers run again, resumes: nobody is
-/// ever stuck, and where a step relies on their absence they are stopped again first.
+/// Truncates the journal at the start of each change, starts the schedulers, and resumes. The session never gets stuck.
+/// If a step needs stopped schedulers, they are stopped again first.
 #[test]
-fn schedulers_that_run_again_after_a_crash_are_stopped_again_and_the_walk_ends() {
+fn schedulers_that_run_again_after_a_crash_are_stopped_again() {
     let mut whole = Sim::new(RUNBOOK, Mode::Recovery, Fine);
     let opened = whole.state.clone();
     walk(&mut whole);
@@ -208,9 +208,9 @@ fn schedulers_that_run_again_after_a_crash_are_stopped_again_and_the_walk_ends()
                 .iter()
                 .find(|row| matches!(row.status, RowStatus::Stopped { .. }))
             {
-                // Refused: the looks back are on their way, and a person tries again.
+                // The action was refused. Answer the pending drift checks, and retry as a user would.
                 while sim.answer_one() {}
-                // What was typed before the crash is typed again.
+                // A phrase from before the crash must be typed again.
                 if sim.state.step(&step.id).is_some_and(StepState::asks_again) {
                     drop(sim.run_step(&step.id));
                 } else {
@@ -235,7 +235,7 @@ fn schedulers_that_run_again_after_a_crash_are_stopped_again_and_the_walk_ends()
     );
 }
 
-/// Schedulers of which one leads. What is staged lives in the memory of one of them, and goes with its process.
+/// Schedulers with one leader. The staged backup is in the memory of one scheduler, and is lost with its process.
 struct Elects {
     leader: &'static str,
     staged: bool,
@@ -315,7 +315,7 @@ impl World for Elects {
     }
 }
 
-/// Lets everything happen until it is a step's turn.
+/// Runs the session until this step is current.
 pub(super) fn comes_to<W: World>(sim: &mut Sim<W>, step: &str) {
     let turn = |sim: &Sim<W>| sim.current().as_deref() == Some(step);
     let mut rounds = 0;
@@ -342,7 +342,7 @@ pub(super) fn comes_to<W: World>(sim: &mut Sim<W>, step: &str) {
     }
 }
 
-/// A person who goes on with whatever the session asks, and tries again what did not succeed; false at the end.
+/// Acts as a user who confirms every step, and retries what failed. Returns false at the end of the session.
 pub(super) fn goes_on<W: World>(sim: &mut Sim<W>) -> bool {
     sim.settle(500);
     let Some(step) = sim
@@ -380,8 +380,8 @@ pub(super) fn goes_on<W: World>(sim: &mut Sim<W>) -> bool {
     true
 }
 
-/// From the moment that the leader is known to the commit it can die, and another one leads, or the same one again: what was
-/// staged is gone. The steps follow, and what had been done for the old one is done for the new one.
+/// The leader can die at any time before the commit. Another scheduler or the same one then leads, and the staged
+/// backup is lost. The steps that ran for the old leader are repeated for the new one.
 #[test]
 fn the_restore_follows_the_leader_until_the_commit() {
     let steps = [
@@ -403,7 +403,7 @@ fn the_restore_follows_the_leader_until_the_commit() {
                 committed: 0,
             });
             sim.begin();
-            // Dies when the step's turn comes, or while it is under way.
+            // The leader dies when the step becomes current, or while it runs.
             comes_to(&mut sim, at);
             if late > 0 && sim.state.current().unwrap().status == StepStatus::Ready {
                 sim.tick_all();
@@ -431,8 +431,8 @@ fn the_restore_follows_the_leader_until_the_commit() {
     }
 }
 
-/// The process dies with the commit sent, and by the resume another scheduler leads, as after every commit: nothing is done
-/// again for that one.
+/// Firstlight dies after it has sent the commit. At the resume, another scheduler leads, as after every commit. Nothing
+/// is repeated for the new leader.
 #[test]
 fn a_commit_whose_answer_was_lost_is_not_done_again_for_the_next_leader() {
     let mut sim = Sim::new(
@@ -470,7 +470,8 @@ fn a_commit_whose_answer_was_lost_is_not_done_again_for_the_next_leader() {
     );
 }
 
-/// Schedulers that gave up for want of a master: each process lives on with its port shut until it is started anew.
+/// Schedulers that gave up because they found no master. Each process stays alive with a closed port until it is
+/// restarted.
 struct GaveUp {
     given_up: bool,
 }
@@ -495,13 +496,13 @@ impl World for GaveUp {
 }
 
 #[test]
-fn schedulers_that_gave_up_at_the_end_are_started_anew() {
+fn schedulers_that_gave_up_at_the_end_are_restarted() {
     let mut sim = Sim::new(RUNBOOK, Mode::Recovery, GaveUp { given_up: false });
     sim.begin();
     let turn = |sim: &Sim<GaveUp>, step: &str| sim.current().as_deref() == Some(step);
     comes_to(&mut sim, "registered");
     sim.world.given_up = true;
-    // A gate that stays shut for longer than its time has what it rests on looked at.
+    // If a gate still fails after its time limit, the steps that it depends on are checked again.
     sim.settle(500);
     assert!(turn(&sim, "start-normal"), "{:?}", sim.current());
     let step = sim.state.current().unwrap();

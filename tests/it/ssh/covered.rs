@@ -12,7 +12,7 @@ use tempfile::TempDir;
 use super::rig::Rig;
 use crate::{screen::ANYWAY, terminal::Place};
 
-/// What a host keeps of a program that another session has started there. The rig's hosts are this machine.
+/// Creates the files of a program that another session has started. The rig's hosts are this machine.
 fn left_by_somebody() -> TempDir {
     let own = format!("/var/tmp/firstlight-{}", rustix::process::getuid().as_raw());
     let made = DirBuilder::new().recursive(true).mode(0o700).create(&own);
@@ -42,7 +42,7 @@ fn the_wizard_opens_when_the_warning_is_read() {
     assert_eq!(terminal.code(), 11, "{}", terminal.heard());
 
     let mut terminal = place.open(&["resume", "last"], &[]);
-    // It presses [Enter] below the warning.
+    // `wait` presses [Enter] below the warning.
     terminal.wait("Look for what never comes");
     assert!(terminal.heard().contains(ANYWAY), "{}", terminal.heard());
     terminal.signal(Signal::TERM);

@@ -60,7 +60,7 @@ const FIREWALL: &str = r#"firewall:
   status: [sh, -c, "[ -e DIR/done ] || exit 3"]
 "#;
 
-/// How much of an action there is to see.
+/// How much of an action has happened.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Seen {
     Nothing,
@@ -219,7 +219,7 @@ async fn story_on(rig: &Rig, run: &str, firewall: &str, case: Case<'_>) {
 }
 
 #[tokio::test]
-async fn a_start_is_true_to_what_happened() {
+async fn an_interrupted_start_reports_the_true_result() {
     let kind = |_: &Path| json!({ "service": { "start": "web" } });
     story(Case {
         kind: &kind,
@@ -231,7 +231,7 @@ async fn a_start_is_true_to_what_happened() {
 /// runit would restart the service.
 #[tokio::test]
 #[ignore = "long"]
-async fn a_stop_under_runit_is_true_to_what_happened() {
+async fn interrupted_runit_actions_report_the_true_result() {
     if !installed("runsvdir") {
         return;
     }
@@ -321,7 +321,7 @@ async fn a_stop_under_runit_is_true_to_what_happened() {
 
 /// The host's commands run in a separate network namespace with nftables.
 #[tokio::test]
-async fn rules_of_nftables_are_true_to_what_happened() {
+async fn interrupted_nftables_changes_report_the_true_result() {
     if !possible() {
         return;
     }
@@ -377,7 +377,7 @@ async fn rules_of_nftables_are_true_to_what_happened() {
 }
 
 #[tokio::test]
-async fn a_block_is_true_to_what_happened() {
+async fn an_interrupted_firewall_block_reports_the_true_result() {
     let kind = |_: &Path| json!({ "firewall": { "block": { "port": "8081", "peers_var": "at", "session": "s-1" } } });
     story(Case {
         kind: &kind,
@@ -387,7 +387,7 @@ async fn a_block_is_true_to_what_happened() {
 }
 
 #[tokio::test]
-async fn a_move_is_true_to_what_happened() {
+async fn an_interrupted_move_aside_reports_the_true_result() {
     let prepare = |dir: &Path| {
         fs::create_dir(dir.join("log")).unwrap();
         fs::write(dir.join("log/CURRENT"), "x").unwrap();
@@ -410,7 +410,7 @@ async fn a_move_is_true_to_what_happened() {
 
 /// Restores a renamed log in place of an empty directory.
 #[tokio::test]
-async fn a_move_back_is_true_to_what_happened() {
+async fn an_interrupted_move_back_reports_the_true_result() {
     let prepare = |dir: &Path| {
         fs::create_dir(dir.join("log")).unwrap();
         fs::create_dir(dir.join("aside")).unwrap();
@@ -433,7 +433,7 @@ async fn a_move_back_is_true_to_what_happened() {
 }
 
 #[tokio::test]
-async fn a_copy_and_its_removal_are_true_to_what_happened() {
+async fn an_interrupted_copy_or_removal_reports_the_true_result() {
     let prepare = |dir: &Path| fs::write(dir.join("backup"), "state").unwrap();
     let seen =
         |dir: &Path| of(&[fs::read_to_string(dir.join("copy")).is_ok_and(|text| text == "state")]);
@@ -458,7 +458,7 @@ async fn a_copy_and_its_removal_are_true_to_what_happened() {
 }
 
 #[tokio::test]
-async fn an_edit_of_flags_and_its_way_back_are_true_to_what_happened() {
+async fn an_interrupted_flags_edit_or_undo_reports_the_true_result() {
     let Some(rig) = start() else { return };
     let original = fs::read_to_string(format!(
         "{}/tests/data/flags/aurora-scheduler.service",
@@ -532,7 +532,7 @@ async fn an_edit_of_flags_and_its_way_back_are_true_to_what_happened() {
 }
 
 #[tokio::test]
-async fn a_new_log_is_true_to_what_happened() {
+async fn an_interrupted_log_initialization_reports_the_true_result() {
     let seen = |dir: &Path| {
         of(&["LOCK", "CURRENT", "000004.log"].map(|name| dir.join("log").join(name).exists()))
     };
@@ -557,7 +557,7 @@ exec /bin/mv "$@"
 
 /// Between two renames, there is no log directory. If the connection is lost then, the second rename still happens.
 #[tokio::test]
-async fn what_a_broken_line_leaves_in_the_middle_comes_to_its_end() {
+async fn renames_complete_after_the_connection_is_lost() {
     let Some(rig) = Rig::start(1, "") else { return };
     let host = rig.host("a");
     host.program("mv", MIDDLE);

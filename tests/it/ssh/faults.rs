@@ -105,7 +105,7 @@ async fn there(path: &Path) {
 }
 
 #[tokio::test]
-async fn a_line_that_is_cut_leaves_a_script_in_doubt() {
+async fn a_lost_connection_leaves_a_script_in_doubt() {
     let Some(rig) = Rig::start(1, "") else { return };
     let line = line_to(&rig, "a");
     let mut open = line.open("echo begun; sleep 60; echo done").await.unwrap();
@@ -130,7 +130,7 @@ async fn a_line_that_is_cut_leaves_a_script_in_doubt() {
 }
 
 #[tokio::test]
-async fn what_was_cut_is_in_doubt_as_an_action_and_unknown_as_a_look() {
+async fn a_lost_connection_makes_action_and_check_results_unknown() {
     let Some(rig) = Rig::start(1, "") else { return };
     let hosts = rig.reached();
     let world = World::over(
@@ -189,7 +189,7 @@ async fn what_was_cut_is_in_doubt_as_an_action_and_unknown_as_a_look() {
 }
 
 #[tokio::test]
-async fn a_file_that_is_cut_off_is_not_written() {
+async fn an_interrupted_upload_keeps_the_old_file() {
     let Some(rig) = Rig::start(1, "") else { return };
     let hosts = rig.reached();
     let a = hosts.get(&name()).unwrap();
@@ -219,7 +219,7 @@ async fn a_file_that_is_cut_off_is_not_written() {
 }
 
 #[tokio::test]
-async fn a_host_that_hangs_is_unknown_within_the_time_of_the_look() {
+async fn a_check_of_a_hanging_host_times_out_as_unknown() {
     let Some(rig) = Rig::start(1, "") else { return };
     let hosts = rig.reached();
     let world = World::over(
@@ -249,7 +249,7 @@ async fn a_host_that_hangs_is_unknown_within_the_time_of_the_look() {
 
 #[tokio::test]
 #[ignore = "long"]
-async fn a_master_that_hangs_is_replaced() {
+async fn a_hanging_ssh_master_is_replaced() {
     let Some(rig) = Rig::start(1, "") else { return };
     let hosts = rig.reached();
     let a = hosts.get(&name()).unwrap();
@@ -267,7 +267,7 @@ async fn a_master_that_hangs_is_replaced() {
 }
 
 #[tokio::test]
-async fn host_keys_are_never_accepted_by_themselves() {
+async fn host_keys_are_never_accepted_automatically() {
     let Some(mut rig) = Rig::start(2, "") else {
         return;
     };
@@ -299,7 +299,7 @@ async fn host_keys_are_never_accepted_by_themselves() {
 }
 
 #[tokio::test]
-async fn a_key_that_does_not_log_in_says_what_to_do() {
+async fn a_failed_login_says_what_to_do() {
     let Some(rig) = Rig::start(1, "") else { return };
     let config = fs::read_to_string(&rig.config)
         .unwrap()
@@ -315,7 +315,7 @@ async fn a_key_that_does_not_log_in_says_what_to_do() {
 }
 
 #[tokio::test]
-async fn two_names_for_one_machine_are_said() {
+async fn two_names_for_one_machine_are_reported() {
     let Some(rig) = Rig::start(2, "") else { return };
     let text = rig.inventory_yaml("").replace(", same_machine: true", "");
     let inventory = load_inventory("west.yaml", text.as_bytes()).unwrap();
@@ -339,7 +339,7 @@ async fn two_names_for_one_machine_are_said() {
 }
 
 #[tokio::test]
-async fn a_change_is_refused_on_another_machine_than_the_one_that_was_reached() {
+async fn a_change_is_refused_if_the_host_is_another_machine_now() {
     let Some(mut rig) = Rig::start(1, "") else {
         return;
     };
@@ -391,7 +391,7 @@ const FORGETFUL: &str = "#!/bin/sh\nwhile [ \"$1\" != -- ]; do shift; done; shif
 
 /// The host does not know the address of the engineer, who could be blocked by a firewall rule.
 #[tokio::test]
-async fn a_block_is_refused_where_nobody_knows_whom_to_let_in() {
+async fn a_firewall_block_is_refused_if_the_users_address_is_unknown() {
     let Some(rig) = Rig::start(1, "") else { return };
     rig.host("a").program("sudo", FORGETFUL);
     let dir = rig.dir.path().join("work");

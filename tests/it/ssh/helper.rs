@@ -121,7 +121,7 @@ fn laid_out(rig: &Rig, log: &str) -> PathBuf {
 }
 
 #[tokio::test]
-async fn files_are_the_same_wherever_they_are_read() {
+async fn the_helper_returns_the_same_results_as_the_shell() {
     let Some(rig) = Rig::start(1, "") else { return };
     // Every directory that is created on a host is recorded here.
     let made = rig.dir.path().join("made");
@@ -195,7 +195,7 @@ async fn files_are_the_same_wherever_they_are_read() {
 }
 
 #[tokio::test]
-async fn a_log_too_large_for_the_line_is_read_on_the_host() {
+async fn a_log_too_large_to_copy_is_read_on_the_host() {
     let Some(rig) = Rig::start(1, "") else { return };
     let brought = Brought::new(&rig);
     let (there, here) = (
@@ -221,7 +221,7 @@ async fn a_log_too_large_for_the_line_is_read_on_the_host() {
 }
 
 #[tokio::test]
-async fn only_what_was_brought_is_run() {
+async fn a_changed_or_deleted_helper_is_uploaded_again() {
     let Some(rig) = Rig::start(1, "") else { return };
     let brought = Brought::new(&rig);
     let world = world(&rig, &brought.path.display().to_string());
@@ -263,7 +263,7 @@ async fn only_what_was_brought_is_run() {
 }
 
 #[tokio::test]
-async fn nothing_reads_on_for_a_look_that_is_over() {
+async fn a_cancelled_check_ends_its_processes_on_the_host() {
     let Some(rig) = Rig::start(1, "") else { return };
     let brought = Brought::new(&rig);
     let world = world(&rig, &brought.path.display().to_string());
@@ -285,7 +285,7 @@ async fn nothing_reads_on_for_a_look_that_is_over() {
 }
 
 #[tokio::test]
-async fn where_it_cannot_run_the_shell_reads_and_says_why() {
+async fn the_shell_reads_and_says_why_if_the_helper_cannot_run() {
     let Some(rig) = Rig::start(1, "") else { return };
     let kind = json!({ "replica": { "path": laid_out(&rig, "replicated-log/small-healthy") } });
     let here = world(&rig, "never");

@@ -53,7 +53,7 @@ fn end(mut terminal: Terminal) {
     terminal.code();
 }
 
-/// Types an answer when ssh has asked so many times.
+/// Types an answer once ssh has asked this many times.
 fn answer(terminal: &mut Terminal, question: &str, times: usize, typed: &str) {
     terminal.until(question, |text| text.matches(question).count() >= times);
     terminal.press(&format!("{typed}\r"));
@@ -243,7 +243,7 @@ async fn a_host_that_is_down_behind_a_jump_host_is_named() {
     hosts.close().await;
 }
 
-/// What is found out over ssh first is not known from an inventory: the search connects several times.
+/// `discover` has no inventory yet, and connects several times.
 #[test]
 fn discover_asks_once_for_all_hosts_behind_a_jump_host() {
     for (way, what) in [

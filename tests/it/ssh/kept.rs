@@ -162,7 +162,7 @@ impl Output for Taken {
     }
 }
 
-/// Waits for a condition, with a bound, and lets everything else go on.
+/// Waits for a condition, up to a time limit, without blocking other tasks.
 async fn soon(what: &str, holds: impl Fn() -> bool) {
     for _ in 0..1500 {
         if holds() {
@@ -182,7 +182,7 @@ fn done(outcome: Outcome) -> Report {
 }
 
 #[tokio::test]
-async fn an_action_goes_on_when_its_line_is_cut() {
+async fn an_action_survives_a_lost_connection() {
     let Some(rig) = Rig::start(1, "") else { return };
     let (hosts, session, waiting) = (rig.reached(), Session::new(&rig), Waiting::new(&rig));
     let (world, order) = (session.world(&rig, &hosts), order(&waiting.line()));
@@ -228,13 +228,13 @@ async fn an_action_goes_on_when_its_line_is_cut() {
 }
 
 #[tokio::test]
-async fn another_process_finds_what_was_begun() {
+async fn another_process_reattaches_to_a_program() {
     found_again("").await;
 }
 
 /// The real sudo, which may start other processes in between.
 #[tokio::test]
-async fn another_process_finds_what_was_begun_through_sudo() {
+async fn another_process_reattaches_to_a_program_through_sudo() {
     if sudo_lets_pass() {
         found_again("sudo: root").await;
     }
@@ -314,7 +314,7 @@ async fn found_again(reach: &str) {
 }
 
 #[tokio::test]
-async fn a_secret_that_is_forgotten_stays_on_the_host() {
+async fn output_is_not_fetched_if_its_secret_is_no_longer_known() {
     let Some(rig) = Rig::start(1, "") else { return };
     let (hosts, session) = (rig.reached(), Session::new(&rig));
     let command = |capture| Command {
@@ -360,7 +360,7 @@ async fn a_secret_that_is_forgotten_stays_on_the_host() {
 }
 
 #[tokio::test]
-async fn a_restart_that_was_left_in_the_middle_is_not_finished_unasked() {
+async fn reattach_does_not_finish_an_interrupted_restart() {
     let Some(rig) = Rig::start(1, "") else { return };
     let (hosts, session, waiting) = (rig.reached(), Session::new(&rig), Waiting::new(&rig));
     let started = rig.dir.path().join("started");
@@ -400,7 +400,7 @@ async fn a_restart_that_was_left_in_the_middle_is_not_finished_unasked() {
 }
 
 #[tokio::test]
-async fn what_a_host_cannot_tell_is_in_doubt_with_its_reason() {
+async fn a_reboot_or_kill_leaves_a_program_in_doubt_with_a_reason() {
     let Some(rig) = Rig::start(1, "") else { return };
     let (hosts, session, waiting) = (rig.reached(), Session::new(&rig), Waiting::new(&rig));
     let a = hosts.get(&name()).unwrap();
@@ -455,7 +455,7 @@ async fn what_a_host_cannot_tell_is_in_doubt_with_its_reason() {
 }
 
 #[tokio::test]
-async fn a_kept_program_is_run_like_any_other() {
+async fn a_detached_program_behaves_like_any_other() {
     let Some(rig) = Rig::start(1, "") else { return };
     fs::write(
         rig.host("a").home.join(".bashrc"),
@@ -536,7 +536,7 @@ async fn a_kept_program_is_run_like_any_other() {
 }
 
 #[tokio::test]
-async fn a_kept_program_is_ended_with_its_group() {
+async fn stopping_a_detached_program_ends_its_process_group() {
     let Some(rig) = Rig::start(1, "") else { return };
     let (hosts, session, waiting) = (rig.reached(), Session::new(&rig), Waiting::new(&rig));
     let a = hosts.get(&name()).unwrap();
@@ -558,7 +558,7 @@ async fn a_kept_program_is_ended_with_its_group() {
 
 /// Some servers allow only one command per connection (`MaxSessions 1`).
 #[tokio::test]
-async fn a_host_that_takes_one_command_a_connection_can_be_looked_at_while_a_program_runs() {
+async fn checks_work_during_a_program_with_max_sessions_1() {
     let Some(rig) = Rig::start(1, "MaxSessions 1") else {
         return;
     };
@@ -590,7 +590,7 @@ async fn a_host_that_takes_one_command_a_connection_can_be_looked_at_while_a_pro
 
 /// Many inventories use `pgrep -f` and `pkill -f`, which must not find our scripts.
 #[tokio::test]
-async fn a_program_that_looks_for_words_of_command_lines_does_not_find_its_own_shell() {
+async fn pgrep_does_not_find_the_shell_that_runs_it() {
     if !installed("pgrep") {
         return;
     }
@@ -628,7 +628,7 @@ async fn elsewhere(rig: &Rig, mounts: &str) -> Option<Arc<dyn Host>> {
 }
 
 #[tokio::test]
-async fn a_directory_of_somebody_else_is_neither_used_nor_in_the_way() {
+async fn a_program_avoids_a_directory_that_others_control() {
     let Some(rig) = Rig::start(1, "ForceCommand wrapped") else {
         return;
     };
@@ -671,7 +671,7 @@ async fn a_directory_of_somebody_else_is_neither_used_nor_in_the_way() {
 }
 
 #[tokio::test]
-async fn a_program_is_kept_where_there_is_room_and_not_begun_where_there_is_none() {
+async fn a_program_starts_only_if_a_temporary_directory_has_space() {
     let Some(rig) = Rig::start(1, "ForceCommand wrapped") else {
         return;
     };
@@ -758,7 +758,7 @@ pub fn walk_through(
 }
 
 #[test]
-fn who_else_is_at_work_on_a_host_is_said() {
+fn another_session_on_the_same_host_is_reported() {
     let Some(rig) = Rig::start(1, "") else { return };
     let waiting = Waiting::new(&rig);
     let (ada, ben) = (program::Rig::bare(), program::Rig::bare());
@@ -781,7 +781,7 @@ fn who_else_is_at_work_on_a_host_is_said() {
 }
 
 #[test]
-fn a_session_that_was_killed_finds_its_action() {
+fn a_killed_session_reattaches_to_its_action_on_resume() {
     let Some(rig) = Rig::start(1, "") else { return };
     let waiting = Waiting::new(&rig);
     let own = program::Rig::bare();

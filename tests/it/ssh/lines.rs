@@ -44,7 +44,7 @@ pub fn line_to(rig: &Rig, to: &str) -> SshLine {
 }
 
 #[tokio::test]
-async fn a_host_over_ssh_keeps_every_promise_whatever_its_account_prints() {
+async fn an_ssh_host_meets_the_contract_despite_login_noise() {
     let Some(rig) = Rig::start(1, "Banner /etc/passwd") else {
         return;
     };
@@ -56,7 +56,7 @@ async fn a_host_over_ssh_keeps_every_promise_whatever_its_account_prints() {
 
 #[tokio::test]
 #[ignore = "long"]
-async fn a_host_keeps_every_promise_through_sudo() {
+async fn a_host_meets_the_contract_through_sudo() {
     let Some(rig) = Rig::start(1, "").filter(|_| sudo_lets_pass()) else {
         return;
     };
@@ -67,7 +67,7 @@ async fn a_host_keeps_every_promise_through_sudo() {
 
 #[tokio::test]
 #[ignore = "long"]
-async fn a_host_that_has_busybox_keeps_every_promise() {
+async fn a_host_with_busybox_meets_the_contract() {
     let Some(rig) = Rig::start(1, "") else { return };
     // busybox replaces the system's programs, including the shell.
     let applets = std::process::Command::new("busybox")
@@ -85,7 +85,7 @@ async fn a_host_that_has_busybox_keeps_every_promise() {
 }
 
 #[tokio::test]
-async fn what_vanishes_while_it_is_listed_is_left_out_and_nothing_else() {
+async fn a_listing_omits_only_files_that_vanish_during_it() {
     let Some(rig) = Rig::start(1, "") else { return };
     let dir = rig.dir.path().join("db");
     fs::create_dir(&dir).unwrap();
@@ -182,7 +182,7 @@ async fn scripts_survive_a_wrapper_that_prints() {
 }
 
 #[tokio::test]
-async fn scripts_are_carried_as_they_are() {
+async fn scripts_are_transferred_unchanged() {
     let Some(rig) = Rig::start(1, "") else { return };
     let master = master(&rig, "a");
     let line = SshLine::new(Arc::clone(&master), None);
@@ -315,7 +315,7 @@ async fn each_call_is_one_script_however_far_away_the_host_is() {
 }
 
 #[tokio::test]
-async fn a_full_disk_leaves_what_stood_there() {
+async fn a_write_to_a_full_disk_keeps_the_old_file() {
     let Some(rig) = Rig::start(1, "") else { return };
     let small = rig.dir.path().join("small");
     fs::create_dir(&small).unwrap();
@@ -361,7 +361,7 @@ async fn a_full_disk_leaves_what_stood_there() {
 }
 
 #[tokio::test]
-async fn what_a_killed_process_left_open_is_closed_by_the_next() {
+async fn connections_of_a_killed_process_are_closed_by_the_next() {
     let Some(rig) = Rig::start(1, "") else { return };
     // The process must live until its connection is open, because connections of ended processes are closed.
     let mut owner = std::process::Command::new("sleep")
@@ -397,7 +397,7 @@ async fn what_a_killed_process_left_open_is_closed_by_the_next() {
 }
 
 #[tokio::test]
-async fn nothing_is_left_behind() {
+async fn close_leaves_no_connection_open() {
     let Some(rig) = Rig::start(2, "") else { return };
     let hosts = rig.reached();
     let reached = hosts.connect(Person::Away, &|_| ()).await;
@@ -416,7 +416,7 @@ async fn nothing_is_left_behind() {
 
 /// Many hosts on one server, each with its own connection.
 #[tokio::test]
-async fn many_hosts_are_begun_a_few_at_a_time() {
+async fn commands_on_many_hosts_start_a_few_at_a_time() {
     const MANY: usize = 24;
     const AT_ONCE: i32 = 3;
     let Some(rig) = Rig::start(

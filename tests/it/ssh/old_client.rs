@@ -10,7 +10,7 @@ const RUNBOOK: &str = "format: 1\nid: say\ntitle: Say\nsummary: One look.\nphase
                        do: [{ command: { argv: [uname], reads: true } }] }\n";
 
 #[test]
-fn it_is_not_given_what_it_refuses() {
+fn an_old_ssh_client_works_without_remote_command() {
     let Some(rig) = Rig::start(1, "") else { return };
     let own = program::Rig::bare();
     let ssh = rig.dir.path().join("ssh");

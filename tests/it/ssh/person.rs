@@ -59,7 +59,7 @@ fn an_unknown_key_is_shown_and_asked_about_before_the_wizard_opens() {
 }
 
 #[test]
-fn a_host_that_is_not_reached_does_not_keep_the_session_from_opening() {
+fn the_session_opens_despite_an_unreachable_host() {
     let Some(mut rig) = Rig::start(1, "") else {
         return;
     };
@@ -78,7 +78,7 @@ fn a_host_that_is_not_reached_does_not_keep_the_session_from_opening() {
 
 /// Another machine gets the name or the address of a host before the session is resumed.
 #[test]
-fn a_session_is_not_taken_up_on_other_machines() {
+fn resume_is_refused_if_a_host_is_another_machine_now() {
     let Some(mut rig) = Rig::start(1, "") else {
         return;
     };
@@ -107,7 +107,7 @@ fn a_session_is_not_taken_up_on_other_machines() {
 }
 
 #[test]
-fn a_secret_is_typed_before_the_wizard_opens_and_a_jump_host_is_passed() {
+fn passphrases_for_jump_host_and_host_precede_the_wizard() {
     let Some(rig) = Rig::start(2, "") else { return };
     let key = rig.dir.path().join("client");
     let locked = Command::new("ssh-keygen")

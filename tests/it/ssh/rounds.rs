@@ -22,7 +22,7 @@ use super::{
 
 #[tokio::test]
 #[ignore = "long"]
-async fn an_action_looks_once_and_changes_once() {
+async fn each_action_needs_the_expected_number_of_round_trips() {
     let Some(rig) = Rig::start(1, "") else { return };
     let host = rig.host("a");
     let port = far_away(&host.address, host.port, Duration::from_millis(100));

@@ -118,7 +118,7 @@ fn copy(mark: &Path) -> String {
 }
 
 #[test]
-fn whoever_drove_a_session_that_is_taken_over_changes_nothing_more() {
+fn the_old_process_changes_nothing_after_a_takeover() {
     let Some(setting) = Setting::new(2, "") else {
         return;
     };
@@ -180,7 +180,7 @@ fn whoever_drove_a_session_that_is_taken_over_changes_nothing_more() {
 
 /// The second machine has only the ssh configuration for one of the hosts.
 #[test]
-fn a_session_is_taken_up_from_a_destination_of_ssh() {
+fn a_session_is_taken_over_with_only_an_ssh_destination() {
     let Some(setting) = Setting::new(1, "ForceCommand wrapped") else {
         return;
     };
@@ -254,7 +254,7 @@ fn a_session_is_taken_up_from_a_destination_of_ssh() {
 }
 
 #[test]
-fn a_session_whose_machine_is_lost_goes_on_elsewhere() {
+fn a_session_of_a_lost_machine_is_resumed_on_another() {
     let Some(mut setting) = Setting::new(2, "") else {
         return;
     };

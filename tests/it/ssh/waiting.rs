@@ -26,7 +26,7 @@ fn gone(pid: i32) -> bool {
 }
 
 #[tokio::test]
-async fn one_shell_runs_scripts_that_find_nothing_of_each_other() {
+async fn scripts_share_one_shell_but_no_state() {
     let Some(rig) = Rig::start(1, "") else { return };
     let line = line_to(&rig, "a");
     let first = shell(&line).await;
@@ -68,7 +68,7 @@ async fn one_shell_runs_scripts_that_find_nothing_of_each_other() {
 }
 
 #[tokio::test]
-async fn a_shell_that_is_gone_or_busy_is_not_missed() {
+async fn a_dead_or_busy_shell_is_replaced() {
     let Some(rig) = Rig::start(1, "") else { return };
     let line = line_to(&rig, "a");
     let first = shell(&line).await;
@@ -111,7 +111,7 @@ async fn a_shell_that_is_gone_or_busy_is_not_missed() {
 }
 
 #[test]
-fn a_shell_is_left_alone_by_other_runtimes() {
+fn a_shell_is_not_shared_between_runtimes() {
     let Some(rig) = Rig::start(1, "") else { return };
     let line = line_to(&rig, "a");
     let runtime = |_| {
@@ -129,7 +129,7 @@ fn a_shell_is_left_alone_by_other_runtimes() {
 }
 
 #[tokio::test]
-async fn a_shell_that_waits_gives_its_place_to_whoever_needs_it() {
+async fn an_idle_shell_is_closed_if_its_channel_is_needed() {
     let Some(rig) = Rig::start(1, "MaxSessions 1") else {
         return;
     };

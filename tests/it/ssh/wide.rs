@@ -78,7 +78,7 @@ fn most_at_once(signs: &Path) -> usize {
 
 #[test]
 #[ignore = "long"]
-fn two_hundred_hosts_run_at_once_and_the_wizard_goes_on() {
+fn the_wizard_stays_responsive_while_200_hosts_run() {
     let Some(rig) = Rig::start(1, "ForceCommand sh ~/turn") else {
         return;
     };

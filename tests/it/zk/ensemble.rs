@@ -1,8 +1,8 @@
 //! A real ZooKeeper ensemble of three on loopback ports, started once for all tests of the process.
 //!
-//! They are children of one thread that lives as long as the process, and the kernel ends them with it: nothing is
-//! left behind, however the tests end. Tests that only read share the ensemble; a test that takes members away has it
-//! alone, and gives it back whole.
+//! The servers are children of one thread that lives as long as the process. The kernel ends them with it, so nothing
+//! is left behind, however the tests end. Tests that only read share the ensemble. A test that stops members has it
+//! exclusively, and restarts them afterwards.
 
 use std::{
     fs,
@@ -22,20 +22,20 @@ use zookeeper_client as zk;
 
 /// Where Debian's package puts it.
 const JAR: &str = "/usr/share/java/zookeeper.jar";
-/// Members.
+/// The number of members.
 pub const MEMBERS: usize = 3;
 /// Long enough for three Java programs on one busy core.
 pub const PATIENCE: Duration = Duration::from_mins(1);
 /// The shortest session that a tick of 500 ms allows is one second.
 pub const SESSION: Duration = Duration::from_secs(1);
 
-/// What the keeping thread is asked for.
+/// A request to the thread that owns the servers.
 enum Order {
     Start(usize),
     Kill(usize),
     Freeze(usize),
     Thaw(usize),
-    /// Brings back whom a test that failed took away.
+    /// Restarts or continues the members that a failed test has stopped.
     Whole,
 }
 
@@ -46,7 +46,7 @@ pub struct Ensemble {
     use_of: RwLock<()>,
 }
 
-/// The ensemble of this process. Says so where ZooKeeper is not installed, and fails where it must be.
+/// Returns the ensemble of this process. Without ZooKeeper, prints that the test is skipped; in CI, that is an error.
 pub fn shared() -> Option<&'static Ensemble> {
     static SHARED: OnceLock<Option<Ensemble>> = OnceLock::new();
     SHARED.get_or_init(start).as_ref()
@@ -61,7 +61,7 @@ fn start() -> Option<Ensemble> {
         eprintln!("SKIPPED: ZooKeeper is not installed");
         return None;
     }
-    // Held until all are chosen, so that none is given twice.
+    // Keep the listeners open until all ports are chosen, so that no port is chosen twice.
     let held: Vec<TcpListener> = (0..MEMBERS * 3)
         .map(|_| TcpListener::bind("127.0.0.1:0").unwrap())
         .collect();
@@ -101,7 +101,7 @@ fn start() -> Option<Ensemble> {
     Some(ensemble)
 }
 
-/// A directory of this process; those of processes that are gone go.
+/// Creates a directory for this process, and deletes those of ended processes.
 fn own_dir() -> PathBuf {
     let all = Path::new(env!("CARGO_TARGET_TMPDIR")).join("zookeepers");
     for old in fs::read_dir(&all).into_iter().flatten().flatten() {
@@ -114,7 +114,7 @@ fn own_dir() -> PathBuf {
     own
 }
 
-/// Carries out orders for as long as the process lives.
+/// Handles requests for as long as the process lives.
 fn keep(dir: &Path, orders: &Receiver<(Order, Sender<()>)>) {
     let mut children: Vec<Option<Child>> = (0..MEMBERS).map(|_| None).collect();
     for (order, done) in orders {
@@ -186,7 +186,7 @@ fn signal(child: Option<&Child>, signal: rustix::process::Signal) {
 }
 
 impl Ensemble {
-    /// For tests that take nobody away.
+    /// Shared access, for tests that stop no member.
     pub fn with_others(&self) -> RwLockReadGuard<'_, ()> {
         let guard = self.use_of.read().unwrap_or_else(PoisonError::into_inner);
         self.order(Order::Whole);
@@ -194,7 +194,7 @@ impl Ensemble {
         guard
     }
 
-    /// For tests that take members away. They put them back.
+    /// Exclusive access, for tests that stop members. They must restart them.
     pub fn alone(&self) -> RwLockWriteGuard<'_, ()> {
         let guard = self.use_of.write().unwrap_or_else(PoisonError::into_inner);
         self.order(Order::Whole);
@@ -207,7 +207,7 @@ impl Ensemble {
         format!("127.0.0.1:{}", self.ports[n])
     }
 
-    /// All members, as clients are told.
+    /// Returns the connect string with all members.
     pub fn connect(&self) -> String {
         (0..MEMBERS)
             .map(|n| self.member(n))
@@ -223,7 +223,7 @@ impl Ensemble {
         self.order(Order::Kill(n));
     }
 
-    /// Stops a member without ending it: it holds its connections and answers nothing.
+    /// Suspends a member: it keeps its connections, but does not answer.
     pub fn freeze(&self, n: usize) {
         self.order(Order::Freeze(n));
     }
@@ -266,7 +266,7 @@ impl Ensemble {
         mode(&self.member(n))
     }
 
-    /// A session that may write, for what schedulers would do. It ends, with its nodes, when it is dropped.
+    /// Returns a session that can write, to act as a scheduler. Dropping it ends the session and deletes its nodes.
     pub async fn writer(&self) -> zk::Client {
         self.writer_with(zk::Client::connector()).await
     }
@@ -286,7 +286,7 @@ impl Ensemble {
     }
 }
 
-/// Makes a path for everybody, and everything above it.
+/// Creates a path and its parents, open to everyone.
 pub async fn make(client: &zk::Client, path: &str) {
     client
         .mkdir(
@@ -297,7 +297,7 @@ pub async fn make(client: &zk::Client, path: &str) {
         .unwrap();
 }
 
-/// Makes a node that goes with the session, numbered by ZooKeeper as schedulers' are; its whole path.
+/// Creates an ephemeral sequential node, as schedulers do. Returns its full path.
 pub async fn announce(client: &zk::Client, prefix: &str, data: &str) -> String {
     let options = zk::CreateMode::EphemeralSequential.with_acls(zk::Acls::anyone_all());
     let (_, sequence) = client
@@ -314,7 +314,7 @@ pub fn endpoint(host: &str, port: u16, status: &str) -> String {
     )
 }
 
-/// What the server at `address:port` is in its ensemble, if there is a quorum.
+/// Returns the role of the server at `address:port` in its ensemble, if there is a quorum.
 pub fn mode(at: &str) -> Option<String> {
     use std::io::{Read as _, Write as _};
     let mut stream =

@@ -1,4 +1,4 @@
-//! Following a serverset on a real ensemble: real sessions that end, members that go, and what is told of it.
+//! Follows a serverset on a real ensemble while sessions expire and members fail, and checks what is reported.
 
 use std::time::Duration;
 
@@ -19,7 +19,7 @@ use super::{
     run,
 };
 
-/// Longer than a session of the follower lives, and than an ensemble takes to notice.
+/// Longer than the follower's session timeout, plus the time that the ensemble needs to notice it.
 const STILL: Duration = Duration::from_secs(10);
 
 fn roster() -> Roster {
@@ -44,7 +44,7 @@ fn now() -> Stamp {
     }
 }
 
-/// Somebody who follows a path, and what was seen.
+/// A task that follows a path, and its observations.
 struct Follower {
     history: History,
     seen: UnboundedReceiver<Sighting>,
@@ -71,7 +71,7 @@ impl Follower {
         }
     }
 
-    /// Waits until things stand so.
+    /// Waits until the leader's status meets a condition.
     async fn until(&mut self, what: &str, so: impl Fn(&LeaderStanding) -> bool) {
         let wait = async {
             while !self.history.now().is_some_and(|span| so(&span.standing)) {
@@ -104,7 +104,7 @@ fn advertised(name: &str) -> LeaderStanding {
     LeaderStanding::Advertised(name.to_owned())
 }
 
-/// A session of a scheduler that dies without a word: its nodes go when the ensemble gives it up.
+/// Returns the session of a scheduler that dies silently. Its nodes are deleted when the session expires.
 async fn mortal(zk: &Ensemble) -> zk::Client {
     let connector = zk::Client::connector()
         .with_session_timeout(SESSION)
@@ -114,7 +114,7 @@ async fn mortal(zk: &Ensemble) -> zk::Client {
 
 #[test]
 #[ignore = "long"]
-fn leaders_come_and_go_and_each_is_seen() {
+fn the_follower_sees_every_change_of_leader() {
     let Some(zk) = ensemble::shared() else { return };
     let _guard = zk.with_others();
     run(async {
@@ -134,7 +134,7 @@ fn leaders_come_and_go_and_each_is_seen() {
         follower.until_is(advertised("s1")).await;
         let second = zk.writer().await;
         announce(&second, "/flapping/scheduler/_c_a0-lock-", "s2").await;
-        // It stands behind the leader, which changes nothing, until the leader's session expires.
+        // The second candidate waits behind the leader. Nothing changes until the leader's session expires.
         drop(first);
         follower.until_is(elected("s2")).await;
         let member = announce(
@@ -178,7 +178,7 @@ fn leaders_come_and_go_and_each_is_seen() {
 
 #[test]
 #[ignore = "long"]
-fn a_watch_outlives_members_and_says_what_it_did_not_see() {
+fn a_watch_survives_member_failures_and_reports_its_gaps() {
     let Some(zk) = ensemble::shared() else { return };
     let _guard = zk.alone();
     run(async {
@@ -192,7 +192,7 @@ fn a_watch_outlives_members_and_says_what_it_did_not_see() {
         drop(keeper);
         let mut follower = Follower::of(zk, "/gaps");
         follower.until_is(elected("s1")).await;
-        // One member after the other is started anew: whichever it was connected to, it goes on.
+        // Restart one member after the other. The follower continues, whichever member it was connected to.
         for n in 0..ensemble::MEMBERS {
             zk.kill(n);
             zk.start(n);
@@ -211,7 +211,7 @@ fn a_watch_outlives_members_and_says_what_it_did_not_see() {
             .unwrap();
         drop(writer);
         follower.until_is(elected("s2")).await;
-        // Frozen for longer than the session is: what happens meanwhile nobody sees.
+        // Freeze the ensemble for longer than the session timeout. The follower sees nothing during that time.
         (0..ensemble::MEMBERS).for_each(|n| zk.freeze(n));
         follower.until_blind().await;
         let before = follower.history.elections();
@@ -229,7 +229,7 @@ fn a_watch_outlives_members_and_says_what_it_did_not_see() {
             "the same node leads: nothing is made of a gap"
         );
         zk.wait_serving();
-        // No quorum: unknown, and never nobody.
+        // Without a quorum, the status is unknown, and never "no leader".
         let leader = zk.leader();
         let other = (leader + 1) % ensemble::MEMBERS;
         zk.kill(leader);
@@ -252,10 +252,10 @@ fn a_watch_outlives_members_and_says_what_it_did_not_see() {
     });
 }
 
-/// As one whose machine slept: nobody answers the ensemble meanwhile, which gives the session up.
+/// Simulates a suspended machine: the follower does not answer the ensemble, which expires its session.
 #[test]
 #[ignore = "long"]
-fn a_process_that_stood_still_for_longer_than_its_session_finds_who_leads_now() {
+fn a_follower_finds_the_new_leader_after_its_session_expired() {
     let Some(zk) = ensemble::shared() else { return };
     let _guard = zk.with_others();
     let lasting = zk::CreateMode::Persistent.with_acls(zk::Acls::anyone_all());
@@ -283,7 +283,7 @@ fn a_process_that_stood_still_for_longer_than_its_session_finds_who_leads_now() 
                     .unwrap();
             });
         };
-        // Everything of the follower runs on this thread, which waits for the other one.
+        // The follower runs entirely on this thread, so waiting for the other thread suspends it.
         std::thread::scope(|scope| scope.spawn(meanwhile).join().unwrap());
         follower.until_blind().await;
         follower.until_is(elected("s2")).await;

@@ -1,5 +1,5 @@
-//! Who leads, asked three ways with a real ensemble among them: ballots of every library, names of every form, and
-//! what one watches for a while.
+//! Finds the leader in three ways, one of them a real ensemble. Covers the election nodes of every library, every form
+//! of host name, and watching the leadership over time.
 
 use std::{fs, time::Duration};
 
@@ -12,7 +12,7 @@ use super::{
 };
 use crate::actions_aurora::{held, see, server, world};
 
-/// The part of a library's ballot before its number.
+/// Returns the name of a library's election node, without its sequence number.
 fn ballot(library: &str, salt: &str) -> String {
     match library {
         "commons" => "singleton_candidate_".to_owned(),
@@ -37,11 +37,11 @@ fn by_zookeeper(seen: &Report) -> String {
         .to_owned()
 }
 
-/// A name, ballots as library and data, what the election nodes say, what the look says.
+/// A name, the election nodes as library and data, the leader according to them, and the result of the check.
 type Case<'a> = (&'a str, &'a [(&'a str, &'a str)], String, Finding);
 
 #[test]
-fn ballots_of_every_library_and_names_of_every_form() {
+fn the_leader_is_found_for_every_library_and_form_of_name() {
     let Some(zk) = ensemble::shared() else { return };
     let _guard = zk.with_others();
     run(async {
@@ -81,7 +81,7 @@ fn ballots_of_every_library_and_names_of_every_form() {
                 unknown("_c_9"),
                 Finding::Holds,
             ),
-            // Each library counts its own ballots: the same host leads both, or two lead.
+            // Each library has its own election: either the same host wins both, or there are two leaders.
             (
                 "mixed-same",
                 &[("commons", "127.0.0.1"), ("lock", "SCHED-1.example.")],
@@ -94,7 +94,7 @@ fn ballots_of_every_library_and_names_of_every_form() {
                 "several: s2, s1".to_owned(),
                 Finding::Fails,
             ),
-            // `localhost` is nobody's name here, but its address is.
+            // No host is called `localhost`, but one has its address.
             (
                 "resolved",
                 &[("lock", "localhost")],
@@ -150,7 +150,7 @@ fn ballots_of_every_library_and_names_of_every_form() {
 }
 
 #[test]
-fn three_ways_side_by_side() {
+fn the_leader_check_compares_vars_logs_and_zookeeper() {
     let Some(zk) = ensemble::shared() else { return };
     let _guard = zk.with_others();
     run(async {
@@ -205,7 +205,7 @@ fn three_ways_side_by_side() {
             (Finding::Holds, &json!("s1, s1")),
             "{seen:?}"
         );
-        // After a commit: another leads and the old one answers still.
+        // After a commit, another scheduler leads while the old leader still answers.
         vars(&other, "LEADER_AWAITING_REGISTRATION");
         let next = zk.writer().await;
         announce(&next, "/three/_c_a-lock-", "sched-2").await;
@@ -264,7 +264,7 @@ fn three_ways_side_by_side() {
 }
 
 #[test]
-fn who_is_advertised_and_which_nodes_there_are() {
+fn checks_find_serverset_members_and_nodes() {
     let Some(zk) = ensemble::shared() else { return };
     let _guard = zk.with_others();
     run(async {
@@ -332,10 +332,10 @@ fn who_is_advertised_and_which_nodes_there_are() {
     });
 }
 
-/// A scheduler that is started without a master gives up: that ZooKeeper answers is not enough.
+/// A scheduler that is started without a master gives up, so it is not enough that ZooKeeper answers.
 #[test]
 #[ignore = "long"]
-fn a_master_leads_where_it_has_a_node() {
+fn the_master_check_passes_only_if_a_master_has_a_node() {
     let Some(zk) = ensemble::shared() else { return };
     let _guard = zk.with_others();
     run(async {
@@ -370,7 +370,7 @@ fn a_master_leads_where_it_has_a_node() {
 
 #[test]
 #[ignore = "long"]
-fn watching_a_while_says_whether_the_leadership_changes() {
+fn the_leadership_watch_detects_a_flapping_leader() {
     let Some(zk) = ensemble::shared() else { return };
     let _guard = zk.with_others();
     run(async {
@@ -421,7 +421,7 @@ fn watching_a_while_says_whether_the_leadership_changes() {
             seen.seen.contains("the leader keeps changing") && seen.details.len() > 3,
             "{seen:?}"
         );
-        // What was watched stands beside the logs, and weighs where they know of nothing.
+        // The result of the watch is shown next to the logs, and decides if they contain no elections.
         let known: EarlierOutputs = [(
             "watched".into(),
             [("s1".into(), seen.outputs.clone())].into(),

@@ -1,4 +1,4 @@
-//! Reading a real ZooKeeper ensemble of three: what is read, what is refused, and what is unknown when members go.
+//! Reads a real ZooKeeper ensemble of three: results, refusals, and unknown results when members fail.
 
 pub mod ensemble;
 mod following;
@@ -18,10 +18,10 @@ use zookeeper_client::{Acl, AuthId, CreateMode, Permission};
 
 use ensemble::{Ensemble, announce, make};
 
-/// Time for a look, on a machine with one busy core.
+/// Time limit for a read, on a machine with one busy core.
 const LOOK: Duration = Duration::from_secs(8);
 
-/// Runs a test's own part; guards are held outside of it.
+/// Runs the async part of a test. Lock guards stay outside of it.
 pub fn run(part: impl Future<Output = ()>) {
     tokio::runtime::Builder::new_current_thread()
         .enable_all()
@@ -57,7 +57,7 @@ async fn candidates(
 }
 
 #[test]
-fn paths_chroots_and_limits() {
+fn the_reader_handles_chroots_bad_paths_and_large_nodes() {
     let Some(zk) = ensemble::shared() else { return };
     let _guard = zk.with_others();
     run(async {
@@ -118,7 +118,7 @@ fn paths_chroots_and_limits() {
                 "{path}"
             );
         }
-        // A node of 100 kB is not read, whatever its name promises; one without a part in the election does not matter.
+        // A node of 100 kB is not read, whatever its name. A large node that is not part of the election is ignored.
         let large = vec![b'x'; 100_000];
         writer
             .create(&format!("{under}/other"), &large, &options)
@@ -146,14 +146,14 @@ fn paths_chroots_and_limits() {
 
 #[test]
 #[ignore = "long"]
-fn nodes_that_are_closed_to_the_world_need_credentials() {
+fn protected_nodes_need_credentials() {
     let Some(zk) = ensemble::shared() else { return };
     let _guard = zk.with_others();
     run(async {
         let owner = zk.writer_as("aurora:sesame").await;
         make(&owner, "/closed").await;
         make(&owner, "/usual").await;
-        // What schedulers with credentials make: all for themselves, reading for the world.
+        // Schedulers with credentials set these ACLs: all rights for themselves, and reading for everyone.
         let own = Acl::new(Permission::ALL, AuthId::authed());
         let usual = [own.clone(), Acl::new(Permission::READ, AuthId::anyone())];
         for (path, acls) in [
@@ -191,7 +191,7 @@ fn nodes_that_are_closed_to_the_world_need_credentials() {
     });
 }
 
-/// A server that takes connections, and does this with each.
+/// Starts a server that calls `each` for every connection.
 fn server(each: impl Fn(std::net::TcpStream) + Send + 'static) -> String {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let at = listener.local_addr().unwrap().to_string();
@@ -201,7 +201,7 @@ fn server(each: impl Fn(std::net::TcpStream) + Send + 'static) -> String {
 
 #[test]
 #[ignore = "long"]
-fn servers_that_are_silent_or_something_else_do_not_hide_the_others() {
+fn silent_or_foreign_servers_do_not_hide_a_working_one() {
     let Some(zk) = ensemble::shared() else { return };
     let _guard = zk.with_others();
     run(async {
@@ -218,7 +218,7 @@ fn servers_that_are_silent_or_something_else_do_not_hide_the_others() {
             .to_string();
         let writer = zk.writer().await;
         make(&writer, "/beside").await;
-        // Whichever is asked first.
+        // The order of the servers does not matter.
         for others in [
             vec![&silent],
             vec![&silent, &web, &closed],
@@ -253,10 +253,10 @@ fn servers_that_are_silent_or_something_else_do_not_hide_the_others() {
     });
 }
 
-/// A lost member is nothing, a lost quorum is unknown, and what comes back is read again.
+/// Losing one member has no effect. Without a quorum the result is unknown, and reads work again when members return.
 #[test]
 #[ignore = "long"]
-fn members_go_and_come_back() {
+fn reads_work_as_long_as_the_ensemble_has_a_quorum() {
     let Some(zk) = ensemble::shared() else { return };
     let _guard = zk.alone();
     run(async {
@@ -307,7 +307,7 @@ fn members_go_and_come_back() {
     });
 }
 
-/// As schedulers are looked for: again, while the ensemble elects a leader of its own.
+/// Reads the candidates as the search for schedulers does: it retries while the ensemble elects its own leader.
 async fn candidates_of(zk: &Ensemble, path: &str) -> Result<Option<Vec<String>>, String> {
     let until = std::time::Instant::now() + ensemble::PATIENCE;
     loop {
