@@ -8,7 +8,7 @@ use super::{
     drills::story,
     locate,
     output::{print, print_exact},
-    sessions::{load, load_and_warn},
+    sessions::load_and_warn,
 };
 
 #[derive(clap::Args)]
@@ -43,7 +43,7 @@ pub fn markdown(root: &Path, id: &str) -> Result<String> {
 }
 
 pub fn json(root: &Path, id: &str) -> Result<String> {
-    let (records, state) = load(root, id)?;
+    let (records, state, _) = load_and_warn(root, id)?;
     Ok(format!(
         "{:#}\n",
         ui::report::json(&story(root, &records, &state))

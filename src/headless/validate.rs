@@ -96,6 +96,7 @@ pub fn gaps(state: &State, answers: &Answers) -> Gaps {
                 }
                 let is_needed = match known.applies(item.when.as_ref()) {
                     Some(true) => is_needed,
+                    _ if is_needed == Some(false) => is_needed,
                     other => other,
                 };
                 gaps.lacks(

@@ -170,6 +170,9 @@ impl State {
         for (model, step) in steps {
             match &step.status {
                 StepStatus::Closed(Closing::NotNeeded { .. }) => {}
+                StepStatus::Closed(Closing::Done)
+                    if !step.rows.is_empty()
+                        && step.rows.iter().all(|row| needs_no_check(model, row)) => {}
                 StepStatus::Closed(Closing::Done) => {
                     step_results.push(step_result(model, step));
                     checks.extend(step.rows.iter().flat_map(|row| looks_of(model, row)));
@@ -285,7 +288,10 @@ fn unchecked(model: &Step, step: &StepState) -> ServiceLook {
 
 /// Combines the findings of a step on all included hosts.
 pub(super) fn step_result(model: &Step, step: &StepState) -> Serves {
-    let rows = step.rows.iter().filter(|row| !row.status.is_left_out());
+    let rows = step
+        .rows
+        .iter()
+        .filter(|row| !row.status.is_left_out() && !needs_no_check(model, row));
     let findings: Vec<Finding> = rows.map(|row| worst_of(model, row)).collect();
     if findings.iter().all(|finding| *finding == Finding::Holds) {
         Serves::Yes
@@ -296,6 +302,13 @@ pub(super) fn step_result(model: &Step, step: &StepState) -> Serves {
     } else {
         Serves::Unknown
     }
+}
+
+/// Returns whether a step has only gates, and none of them applies to this host. Such a row says nothing about the cluster.
+fn needs_no_check(model: &Step, row: &Row) -> bool {
+    model.actions.is_empty()
+        && !row.gates.is_empty()
+        && row.gates.iter().all(|gate| gate.order.not_needed.is_some())
 }
 
 /// The worst finding of the checks on a host.

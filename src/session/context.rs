@@ -364,7 +364,11 @@ impl<'a> Context<'a> {
             .ok_or(LookupError::Undefined)?;
         match (self.answer(input), rest) {
             (Some(Answer::Text(text)), []) => Ok(Value::String(text)),
-            (Some(Answer::Picked { value, .. }), []) => Ok(Value::String(value)),
+            // The recorded answer may be `first`.
+            (Some(Answer::Picked { value, entry }), []) => Ok(Value::String(match &input.kind {
+                InputKind::Pick { value: key, .. } => member(&entry, key).unwrap_or(value),
+                _ => value,
+            })),
             (Some(Answer::Picked { entry, .. }), rest) => dig(&entry, rest),
             (Some(Answer::Secret), []) => Ok(Value::String(secret_mark(id.as_str()))),
             (Some(Answer::Text(_) | Answer::Secret), _) => Err(LookupError::Undefined),

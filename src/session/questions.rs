@@ -84,11 +84,12 @@ impl State {
             .still_changed()
             .filter(|_| model.runs_undo())
             .map(|entry| &entry.kind);
-        let in_doubt_check = model.in_doubt.as_ref().map(|rule| &rule.happened);
+        let in_doubt_checks = (model.in_doubt.iter())
+            .flat_map(|rule| std::iter::once(&rule.happened).chain(&rule.did_not));
         model
             .kinds()
             .chain(&model.guard)
-            .chain(in_doubt_check)
+            .chain(in_doubt_checks)
             .chain(model.undo.actions().iter().map(|action| &action.kind))
             .chain(pending_undo)
             .any(|kind| names(kind, secret))

@@ -262,9 +262,15 @@ async fn set(context: &Context<'_>, file: &Text, lines: &Lines, backup: &str) ->
 async fn restore(context: &Context<'_>, file: &Text, lines: &Lines, backup: &str) -> ActionResult {
     let [current, saved] = read_files(context, [file.as_str(), backup]).await?;
     let Some(saved) = saved else {
-        return Ok(Report::holds(format!(
-            "{file} was not edited: {backup} does not exist"
-        )));
+        let text = current.map(|current| String::from_utf8_lossy(&current.bytes).into_owned());
+        let has_lines = text.is_some_and(|text| edited(&text, lines).is_ok_and(|new| new == text));
+        return Ok(Report::holds(if has_lines {
+            format!(
+                "nothing was restored, because {backup} does not exist: {file} had these lines before, or someone deleted its original"
+            )
+        } else {
+            format!("{file} was not edited: {backup} does not exist")
+        }));
     };
     let original = text_of(file, &saved).map_err(ActionError::Failed)?;
     let current = current.map(|current| current.bytes).unwrap_or_default();

@@ -43,7 +43,8 @@ impl Probe for Possible {
         if self.steps.is_empty() {
             let missing = missing.join("; ");
             return Ok(if missing.is_empty() {
-                Report::holds("the programs for the later steps are installed")
+                // A host that does not answer must not block the others. Its own steps report it.
+                Report::holds("no program for the later steps is known to be missing")
             } else {
                 Report::fails(format!(
                     "{MISSING_PROGRAMS}: {missing}. To continue without them, run this step again"

@@ -78,7 +78,11 @@ pub(super) fn impact(args: &ImpactArgs) -> anyhow::Result<Exit> {
     let live = ask(&backup, &addresses, args.installed.clone())?;
     let mut impact = impact::assess(&backup, &live);
     // A scheduler accepts damaged backups. Standard input cannot be read a second time.
-    if args.file != "-" {
+    if args.file == "-" {
+        tell!(
+            "firstlight: standard input is not checked for damage; `firstlight backup verify` does that"
+        );
+    } else {
         let file = open::open_or_end(&args.file)?;
         for problem in read_backup_from(file).problems() {
             impact.stop(&verdict::code(Code::Inside(problem.code)), &problem.message);

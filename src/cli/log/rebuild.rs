@@ -48,10 +48,21 @@ pub(super) fn run(args: &RebuildArgs) -> anyhow::Result<Exit> {
         .map(|dir| without_end_slashes(dir))
         .collect();
     for dir in &dirs {
-        if let Lock::Held { .. } = surround(Path::new(dir), None).lock {
+        if Path::new(dir).try_exists().is_ok_and(|exists| !exists) {
             return Err(bad_input(format!(
-                "a process has {dir} open: stop its scheduler first, or name a copy"
+                "{dir} does not exist. Correct the name, or leave it out if this replica has lost its log. Nothing was written"
             )));
+        }
+        match surround(Path::new(dir), None).lock {
+            Lock::Held { .. } => {
+                return Err(bad_input(format!(
+                    "a process has {dir} open: stop its scheduler first, or name a copy"
+                )));
+            }
+            Lock::Unknown { why } => {
+                tell!("firstlight: it is unknown whether a process has {dir} open: {why}")
+            }
+            _ => {}
         }
     }
     let disks: Vec<Disk> = dirs.iter().map(|dir| Disk::new(Path::new(dir))).collect();

@@ -126,7 +126,7 @@ fn plain(head: &[u8], reader: &mut dyn Read, inflated: bool) -> Result<Decoded, 
         .map_err(|error| LogEntryError::Inflate(error.to_string()))?;
     if bytes.len() as u64 > WHOLE_BYTES_MAX {
         return Err(Refusal::Limit(format!(
-            "an entry that is neither a snapshot nor a transaction has more than {WHOLE_BYTES_MAX} bytes"
+            "an entry that is not a snapshot has more than {WHOLE_BYTES_MAX} bytes"
         )));
     }
     match LogEntry::decode(&bytes)? {

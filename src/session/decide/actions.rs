@@ -177,6 +177,9 @@ impl Draft<'_> {
         }
         self.record_start(&request, action_index, Some(entry.id), None, None)?;
         request.known = self.known_on(&request.host, &request.kind);
+        for guard in &request.guards {
+            request.known.extend(self.known_for(guard));
+        }
         self.effect(Effect::Attempt(request));
         Ok(())
     }

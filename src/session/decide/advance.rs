@@ -1,6 +1,6 @@
 //! Advances the session after each command: unlocks steps, starts actions, completes steps, ends the session.
 
-use super::{Decided, Draft, Refusal};
+use super::{Decided, Draft, Refusal, changes_are};
 use crate::{
     Context, Event, SEE_TO_IT,
     outdated::Cause,
@@ -140,7 +140,8 @@ impl Draft<'_> {
             .map(|follow_up| follow_up.host.to_string())
             .collect();
         let remarks = [
-            (change_count > 0).then(|| format!("{change_count} changes are still on the cluster")),
+            (change_count > 0)
+                .then(|| format!("{} still on the cluster", changes_are(change_count))),
             (!not_undone.is_empty()).then(|| {
                 format!(
                     "not undone on {}, because someone else put something in its place",

@@ -269,3 +269,10 @@ fn no_step(id: &StepId) -> Refusal {
 fn no_row(step: &StepId, host: &HostName) -> Refusal {
     Refusal::NoSuch(format!("host {host} in step {step}"))
 }
+
+fn changes_are(count: usize) -> String {
+    match count {
+        1 => "1 change is".to_owned(),
+        _ => format!("{count} changes are"),
+    }
+}

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::{Decided, Draft, Refusal, cannot_render, no_row, not_yet, require_reason};
+use super::{Decided, Draft, Refusal, cannot_render, changes_are, no_row, not_yet, require_reason};
 use crate::{
     Answer, AttemptId, BY_WORD, Command, Context, Event, Given, UndoId,
     context::{is_fit, member, why_unfit},
@@ -436,7 +436,8 @@ impl Draft<'_> {
         let change_count = self.state.changes();
         if change_count > 0 && model.runs_undo() {
             return not_yet(format!(
-                "{change_count} changes are still on the list (u): undo each by hand and confirm it there, then run this step"
+                "{} still on the list (u): undo each by hand and confirm it there, then run this step",
+                changes_are(change_count)
             ));
         }
         let step = self.step(id)?;

@@ -62,7 +62,7 @@ impl Draft<'_> {
         let Some(attempt) = self.state.attempts.get(&id) else {
             return Ok(());
         };
-        let rule = self.in_doubt_rule(&attempt.step);
+        let rule = self.in_doubt_rule(attempt);
         let has_did_not_check = rule.as_ref().is_some_and(|rule| rule.did_not.is_some());
         match report.finding {
             Finding::Holds => {
@@ -197,7 +197,7 @@ impl Draft<'_> {
         let Some(attempt) = self.state.attempts.get(&id) else {
             return Ok(());
         };
-        let rule = self.in_doubt_rule(&attempt.step);
+        let rule = self.in_doubt_rule(attempt);
         if rule.is_some() || attempt.kind.did_it_happen().is_some() {
             return self.check_if_it_happened(id);
         }
@@ -233,11 +233,7 @@ impl Draft<'_> {
         if attempt.doubt.is_none() {
             return not_yet("it is still running");
         }
-        let runbook_check = if attempt.undoes.is_some() {
-            None
-        } else {
-            self.in_doubt_rule(&attempt.step).map(|rule| rule.happened)
-        };
+        let runbook_check = self.in_doubt_rule(attempt).map(|rule| rule.happened);
         let Some(kind) = runbook_check.or_else(|| attempt.kind.did_it_happen()) else {
             if attempt.asked {
                 return Ok(());
@@ -274,9 +270,9 @@ impl Draft<'_> {
         }
     }
 
-    fn in_doubt_rule(&self, step: &StepId) -> Option<InDoubt> {
-        self.state
-            .model(step)
-            .and_then(|model| model.in_doubt.clone())
+    /// Returns the runbook's rule for an unknown result. It describes the step's own actions, not an undo.
+    fn in_doubt_rule(&self, attempt: &Attempt) -> Option<InDoubt> {
+        let model = self.state.model(&attempt.step)?;
+        model.in_doubt.clone().filter(|_| attempt.undoes.is_none())
     }
 }

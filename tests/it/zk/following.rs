@@ -198,7 +198,6 @@ fn a_watch_survives_member_failures_and_reports_its_gaps() {
             zk.start(n);
             zk.wait_serving();
         }
-        follower.until("blind once", |_| true).await;
         follower.until_is(elected("s1")).await;
         let writer = zk.writer().await;
         writer

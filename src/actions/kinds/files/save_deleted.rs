@@ -51,6 +51,9 @@ pub(super) async fn save(context: &Context<'_>, path: &str, to: &str) -> ActionR
         0 => format!("no running process has deleted files of {path} open: nothing to save"),
         count => format!("saved {count} deleted files that a running process had open to {to}"),
     };
+    if names.is_empty() && !is_root(context).await {
+        summary += " (without root, processes of other users cannot be checked)";
+    }
     if !closed.is_empty() {
         let names = closed
             .iter()
@@ -61,6 +64,11 @@ pub(super) async fn save(context: &Context<'_>, path: &str, to: &str) -> ActionR
     Ok(Report::holds(summary)
         .with_details(names)
         .with_outputs(json!({ "to": saved })))
+}
+
+async fn is_root(context: &Context<'_>) -> bool {
+    let identity = context.host.identity().await;
+    identity.is_ok_and(|identity| identity.user == "root")
 }
 
 pub(super) async fn predict(context: &Context<'_>, path: &str) -> PredictResult {

@@ -627,7 +627,7 @@ async fn stop(context: &Context<'_>, templates: &ServiceTemplates, name: &Text) 
         }
         Ok(_) => {
             stopping.ended(context, name).await?;
-            format!("stop {name}: done")
+            format!("stop {name}: done{}", stopping.unchecked_remark())
         }
         Err(why) => {
             if stopping.has_waited() {

@@ -40,19 +40,22 @@ kill -KILL "$1""#;
 /// The processes that ran before a stop, and its start time.
 pub(super) struct Stopping {
     before: Vec<Proc>,
+    /// Why the processes could not be listed.
+    unlisted: Option<String>,
     since: Instant,
     said: Instant,
 }
 
 impl Stopping {
-    /// Lists the running processes; none if the inventory does not describe them.
+    /// Lists the running processes; none if that fails, or if the inventory does not describe them.
     pub(super) async fn of(context: &Context<'_>, name: &Text) -> Self {
-        let before = processes_of(context, context.name, name)
-            .await
-            .map(|processes| processes.alive)
-            .unwrap_or_default();
+        let (before, unlisted) = match processes_of(context, context.name, name).await {
+            Ok(processes) => (processes.alive, None),
+            Err(why) => (Vec::new(), Some(why)),
+        };
         Self {
             before,
+            unlisted,
             since: Instant::now(),
             said: Instant::now(),
         }
@@ -83,6 +86,11 @@ impl Stopping {
         self.left(context)
             .await
             .is_none_or(|remaining| !remaining.is_empty())
+    }
+
+    /// Returns a remark if the processes could not be listed, so that nobody has seen them end.
+    pub(super) fn unchecked_remark(&self) -> String {
+        phrase("; its processes were not checked: ", &self.unlisted, "")
     }
 
     /// Returns whether the stop command took some time. One that fails immediately has not told the service
@@ -161,6 +169,9 @@ pub(super) async fn kill(context: &Context<'_>, name: &Text) -> Result<String, A
         .map_err(ActionError::Refused)?
         .unwrap_or_default();
     let stopping = Stopping::of(context, name).await;
+    if let Some(why) = stopping.unlisted {
+        return refused(format!("the processes of {name} cannot be listed: {why}"));
+    }
     if stopping.before.is_empty() {
         return Ok(format!("{name} has no running process"));
     }
