@@ -6,7 +6,7 @@ pub enum Exit {
     /// Success.
     Done = 0,
     /// A bug in Firstlight, or an error without a code of its own.
-    Defect = 1,
+    Bug = 1,
     /// The command line is wrong.
     Usage = 2,
     /// A runbook, an inventory, an answers file or another input is wrong.
@@ -28,27 +28,27 @@ pub enum Exit {
     /// You left before the end; the session can be resumed.
     Left = 11,
     /// A backup can be read, but must not be restored.
-    Unfit = 12,
+    UnusableBackup = 12,
     /// A backup or log cannot be read completely.
     Unreadable = 13,
     /// Two things that were compared differ.
     Differs = 14,
     /// Restoring the backup would kill running tasks.
-    Kills = 15,
+    KillsTasks = 15,
     /// The answer is unknown.
-    NotKnown = 16,
+    Unknown = 16,
     /// A replica's log is damaged, does not open, or does not vote.
-    NotSound = 17,
+    BadReplica = 17,
     /// The replicated log is lost and has to be reinitialized on all replicas.
     Reinitialize = 18,
     /// Too few replicas are good, but the log can be recovered.
     Survivor = 19,
     /// A quorum of replicas is good, and one or more others are bad.
-    OneReplica = 20,
+    QuorumIntact = 20,
     /// The replicated log is healthy, and something else is wrong.
-    NotTheLog = 21,
+    LogHealthy = 21,
     /// A health check or a dry run found something to fix.
-    NotWell = 22,
+    Unhealthy = 22,
     /// The session is over, but its cluster is not fully up.
     NotServing = 23,
 }
@@ -58,7 +58,7 @@ impl Exit {
     pub const ALL: [(Self, &str); 24] = [
         (Self::Done, "done"),
         (
-            Self::Defect,
+            Self::Bug,
             "a bug in Firstlight, or an error without its own code",
         ),
         (Self::Usage, "the command line is wrong"),
@@ -90,7 +90,7 @@ impl Exit {
             "you left before the end: `firstlight resume` continues",
         ),
         (
-            Self::Unfit,
+            Self::UnusableBackup,
             "a backup can be read, but must not be restored",
         ),
         (
@@ -98,13 +98,16 @@ impl Exit {
             "a file is cut off, missing or not readable, or is no backup or log",
         ),
         (Self::Differs, "the compared things differ"),
-        (Self::Kills, "restoring the backup would kill running tasks"),
         (
-            Self::NotKnown,
+            Self::KillsTasks,
+            "restoring the backup would kill running tasks",
+        ),
+        (
+            Self::Unknown,
             "unknown: a server does not answer, or a file cannot be read",
         ),
         (
-            Self::NotSound,
+            Self::BadReplica,
             "a replica's log is damaged, does not open, or does not vote",
         ),
         (
@@ -116,15 +119,15 @@ impl Exit {
             "the log can be recovered from what is left: initialize no replica",
         ),
         (
-            Self::OneReplica,
+            Self::QuorumIntact,
             "a quorum is good: rename the bad replica's log directory, initialize none",
         ),
         (
-            Self::NotTheLog,
+            Self::LogHealthy,
             "the log is healthy: check Mesos, the registration and ZooKeeper",
         ),
         (
-            Self::NotWell,
+            Self::Unhealthy,
             "a health check or a dry run found something to fix",
         ),
         (

@@ -8,7 +8,9 @@ fn main() -> ExitCode {
         Some(first) if first == firstlight::hosts::EXEC_STUB => {
             ExitCode::from(u8::try_from(firstlight::hosts::exec_stub(args)).unwrap_or(u8::MAX))
         }
-        Some(first) if first == firstlight::hosts::helper::ANSWER => firstlight::cli::helper(),
+        Some(first) if first == firstlight::hosts::helper::HELPER_COMMAND => {
+            firstlight::cli::run_remote_helper()
+        }
         _ => firstlight::cli::main(),
     }
 }

@@ -4,10 +4,10 @@ use async_trait::async_trait;
 
 use super::{
     context::{ActionError, ActionResult, CheckResult, Context, failed},
-    left_behind::Standing,
+    left_behind::DataOwner,
 };
 use hosts::Precondition;
-use session::{Prediction, Report};
+use session::{ActionPrediction, Report};
 
 /// Refuses to run a change as a check.
 pub(crate) fn not_a_check() -> CheckResult {
@@ -21,7 +21,7 @@ pub(crate) fn not_an_action() -> ActionResult {
 
 /// Implements a kind that can change something. The `Kind` knows whether it is read-only.
 #[async_trait]
-pub(crate) trait Action: Sync {
+pub(crate) trait ActionImpl: Sync {
     /// Checks once.
     async fn check(&self, _: &Context<'_>) -> CheckResult {
         not_a_check()
@@ -32,7 +32,8 @@ pub(crate) trait Action: Sync {
 
     /// Predicts what it would do, without changing anything. `None` for kinds that only check: a preview runs the
     /// check itself.
-    async fn predict(&self, context: &Context<'_>) -> Result<Option<Prediction>, ActionError>;
+    async fn predict(&self, context: &Context<'_>)
+    -> Result<Option<ActionPrediction>, ActionError>;
 
     /// After this passed as a safety check: conditions that the host tests again in the command that changes
     /// something. Empty if a short shell command cannot test them, for example who leads or what a log contains.
@@ -42,13 +43,13 @@ pub(crate) trait Action: Sync {
 
     /// Reports who owns the data at `to`, from which something was moved to `from`. For actions that know what they create
     /// there.
-    async fn standing(
+    async fn data_owner(
         &self,
         _: &Context<'_>,
         _from: &str,
         _to: &str,
-    ) -> Result<Standing, ActionError> {
-        Ok(Standing::Unknown)
+    ) -> Result<DataOwner, ActionError> {
+        Ok(DataOwner::Unknown)
     }
 }
 
@@ -64,13 +65,13 @@ pub(crate) trait Probe: Sync {
     }
 
     /// The text of a preview, if the check itself would only take time.
-    fn predict(&self) -> Option<Prediction> {
+    fn predict(&self) -> Option<ActionPrediction> {
         None
     }
 }
 
 #[async_trait]
-impl<P: Probe> Action for P {
+impl<P: Probe> ActionImpl for P {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         Probe::check(self, context).await
     }
@@ -79,7 +80,7 @@ impl<P: Probe> Action for P {
         not_an_action()
     }
 
-    async fn predict(&self, _: &Context<'_>) -> Result<Option<Prediction>, ActionError> {
+    async fn predict(&self, _: &Context<'_>) -> Result<Option<ActionPrediction>, ActionError> {
         Ok(Probe::predict(self))
     }
 

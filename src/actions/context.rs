@@ -12,42 +12,46 @@ use std::{
 use serde_json::Value;
 use tokio::time::Instant;
 
-use super::{EvidenceError, Kept, Sink, Tag, World, predicted_host::Before};
-use hosts::{DetachedId, Host, HostError, Output, Ran, Run, Stat, Stop};
+use super::{
+    Environment, EvidenceError, EvidenceTag, SavedEvidence, Sink, predicted_host::EarlierActions,
+};
+use hosts::{DetachedId, Host, HostError, OutputSink, Run, RunResult, Stat, StopSignal};
 use runbook::{
     model::{GroupName, HostName, Register},
     text::Text,
 };
-use session::{EarlierOutputs, Finding, LEFT_OUT, Outcome, Prediction, Report};
+use session::{
+    ActionPrediction, EXCLUDED_HOSTS_REGISTER, EarlierOutputs, Finding, Outcome, Report,
+};
 
 /// Everything that one action or check can use.
 pub(super) struct Context<'a> {
-    pub world: &'a World,
-    pub name: &'a HostName,
+    pub env: &'a Environment,
+    pub host_name: &'a HostName,
     pub host: Arc<dyn Host>,
-    pub known: &'a EarlierOutputs,
+    pub earlier_outputs: &'a EarlierOutputs,
     pub sink: Sink,
-    pub stop: Stop,
+    pub stop: StopSignal,
     pub deadline: Instant,
     /// Prefix for the names of saved files; without it, nothing is saved.
-    pub tag: Option<Tag>,
-    pub programs: Programs,
+    pub evidence_tag: Option<EvidenceTag>,
+    pub programs: AttemptPrograms,
     /// The earlier actions, for a prediction.
-    pub before: Option<&'a Arc<Before>>,
+    pub earlier_actions: Option<&'a Arc<EarlierActions>>,
 }
 
 /// The programs of one attempt. The host keeps each under the attempt's name and a number.
 #[derive(Debug, Default)]
-pub(super) struct Programs {
+pub(super) struct AttemptPrograms {
     /// Whether an earlier process may have started them.
-    pub begun: bool,
+    pub is_reattached: bool,
     count: AtomicU32,
 }
 
-impl Programs {
-    pub fn begun_before() -> Self {
+impl AttemptPrograms {
+    pub fn reattached() -> Self {
         Self {
-            begun: true,
+            is_reattached: true,
             ..Self::default()
         }
     }
@@ -61,42 +65,42 @@ impl Programs {
 impl<'a> Context<'a> {
     /// Creates a context that shows no output, saves nothing and cannot be stopped.
     pub fn new(
-        env: &'a World,
+        env: &'a Environment,
         name: &'a HostName,
         host: Arc<dyn Host>,
         earlier_outputs: &'a EarlierOutputs,
         timeout: Duration,
     ) -> Self {
         Self {
-            world: env,
-            name,
+            env,
+            host_name: name,
             host,
-            known: earlier_outputs,
+            earlier_outputs,
             sink: Sink::none(),
-            stop: Stop::never(),
+            stop: StopSignal::never(),
             deadline: Instant::now() + timeout,
-            tag: None,
-            programs: Programs::default(),
-            before: None,
+            evidence_tag: None,
+            programs: AttemptPrograms::default(),
+            earlier_actions: None,
         }
     }
 
     /// Returns the context for a check of another host. It saves nothing.
-    pub fn on(&self, name: &'a HostName, host: Arc<dyn Host>) -> Self {
+    pub fn for_host(&self, name: &'a HostName, host: Arc<dyn Host>) -> Self {
         Self {
-            name,
+            host_name: name,
             host,
             sink: self.sink.clone(),
             stop: self.stop.clone(),
-            tag: None,
-            programs: Programs::default(),
+            evidence_tag: None,
+            programs: AttemptPrograms::default(),
             ..*self
         }
     }
 
     /// Returns the outputs of an earlier step, by host; `None` if it has no result.
     pub fn register(&self, name: &str) -> Option<&'a BTreeMap<HostName, Value>> {
-        self.known.get(&Register::from(name))
+        self.earlier_outputs.get(&Register::from(name))
     }
 
     /// Returns each host of a register with its outputs.
@@ -119,10 +123,10 @@ impl<'a> Context<'a> {
 
     /// Returns all hosts of the groups that have a result in a register, in the order of the inventory, and then the
     /// other hosts with a result.
-    pub fn hosts_around(&self, register: &str) -> Vec<HostName> {
+    pub fn hosts_for_register(&self, register: &str) -> Vec<HostName> {
         let mut with_result: Vec<&HostName> =
             self.results(register).map(|(host, _)| host).collect();
-        let groups = self.world.inventory.groups.values();
+        let groups = self.env.inventory.groups.values();
         let groups = groups.filter(|group| {
             group
                 .hosts
@@ -140,39 +144,40 @@ impl<'a> Context<'a> {
 
     /// Returns all hosts of a group in order, including the excluded ones.
     pub fn all_hosts_of(&self, group: &str) -> Vec<HostName> {
-        self.world.inventory.hosts_of(&GroupName::from(group))
+        self.env.inventory.hosts_of(&GroupName::from(group))
     }
 
     /// Returns the hosts of a group that take part in the session, in order.
     pub fn hosts_of(&self, group: &str) -> Vec<HostName> {
         let mut hosts = self.all_hosts_of(group);
-        hosts.retain(|host| !self.is_left_out(host));
+        hosts.retain(|host| !self.is_excluded(host));
         hosts
     }
 
     /// Returns another host; for a prediction, as it will be.
     pub fn host_named(&self, name: &HostName) -> Result<Arc<dyn Host>, String> {
-        match self.before {
-            Some(before) => before.host(name),
-            None => self.world.host(name),
+        match self.earlier_actions {
+            Some(before) => before.predicted_host(name),
+            None => self.env.host(name),
         }
     }
 
     /// Returns the names of the excluded hosts.
-    pub fn left_out(&self) -> Vec<String> {
-        self.results(LEFT_OUT)
+    pub fn excluded_hosts(&self) -> Vec<String> {
+        self.results(EXCLUDED_HOSTS_REGISTER)
             .map(|(host, _)| host.0.clone())
             .collect()
     }
 
-    pub fn is_left_out(&self, host: &HostName) -> bool {
-        self.results(LEFT_OUT).any(|(excluded, _)| excluded == host)
+    pub fn is_excluded(&self, host: &HostName) -> bool {
+        self.results(EXCLUDED_HOSTS_REGISTER)
+            .any(|(excluded, _)| excluded == host)
     }
 
     /// Returns a remark about excluded hosts, for the result of a check of a whole group; empty if there are
     /// none.
-    pub fn but_for(&self) -> String {
-        self.results(LEFT_OUT)
+    pub fn excluded_hosts_note(&self) -> String {
+        self.results(EXCLUDED_HOSTS_REGISTER)
             .map(|(host, reason)| {
                 format!(
                     "; {host} was excluded: {}",
@@ -184,7 +189,7 @@ impl<'a> Context<'a> {
 
     /// Expands a text of the inventory for this host.
     pub fn render(&self, text: &Text) -> Result<String, String> {
-        self.world.render(self.name, text)
+        self.env.render(self.host_name, text)
     }
 
     /// Expands a command of the inventory for this host.
@@ -194,7 +199,7 @@ impl<'a> Context<'a> {
 
     /// Inserts the secrets into a text.
     pub fn reveal(&self, text: &Text) -> Result<String, String> {
-        let revealed = self.world.secrets.reveal(text.as_str());
+        let revealed = self.env.secrets.reveal(text.as_str());
         revealed.map_err(|input| {
             format!("this process does not know the secret {input}: enter it again")
         })
@@ -206,7 +211,7 @@ impl<'a> Context<'a> {
     }
 
     /// Runs a program on this host.
-    pub async fn exec(&self, run: &Run, output: &dyn Output) -> Result<Ran, HostError> {
+    pub async fn exec(&self, run: &Run, output: &dyn OutputSink) -> Result<RunResult, HostError> {
         self.host.exec(run, output, &self.stop).await
     }
 
@@ -226,14 +231,15 @@ impl<'a> Context<'a> {
     }
 
     /// Returns the remaining time, but at most `limit`.
-    pub fn at_most(&self, limit: Duration) -> Duration {
+    pub fn time_left_capped(&self, limit: Duration) -> Duration {
         self.time_left().min(limit)
     }
 
     /// Returns the id for the next program that changes something. With it, the host keeps the program running
     /// if the connection is lost. `None` for a check and outside a session.
-    pub fn detached(&self) -> Option<DetachedId> {
-        let (Some(evidence), Some(Tag::Attempt(attempt))) = (&self.world.evidence, &self.tag)
+    pub fn next_detached_id(&self) -> Option<DetachedId> {
+        let (Some(evidence), Some(EvidenceTag::Attempt(attempt))) =
+            (&self.env.evidence, &self.evidence_tag)
         else {
             return None;
         };
@@ -242,29 +248,33 @@ impl<'a> Context<'a> {
             session: evidence.session_name()?,
             attempt: attempt.clone(),
             number,
-            begun: self.programs.begun,
+            may_have_started: self.programs.is_reattached,
         })
     }
 
     /// Saves data as an evidence file of the session, without secrets.
-    pub async fn keep(&self, name: &str, bytes: Vec<u8>) -> Result<Kept, EvidenceError> {
-        let (Some(evidence), Some(tag)) = (&self.world.evidence, &self.tag) else {
+    pub async fn save_evidence(
+        &self,
+        name: &str,
+        bytes: Vec<u8>,
+    ) -> Result<SavedEvidence, EvidenceError> {
+        let (Some(evidence), Some(tag)) = (&self.env.evidence, &self.evidence_tag) else {
             return Err(EvidenceError::NoSession);
         };
-        let bytes = self.world.secrets.redact_owned(bytes);
+        let bytes = self.env.secrets.redact_owned(bytes);
         let (evidence, tag, name) = (evidence.clone(), tag.clone(), name.to_owned());
-        on_blocking_thread("keeping", move || evidence.keep(&tag, &name, &bytes)).await
+        on_blocking_thread("keeping", move || evidence.save(&tag, &name, &bytes)).await
     }
 
     /// Saves data like [`Self::save_evidence`] and returns the output value: null if it could not be saved, with the
     /// reason in the details.
-    pub async fn keep_as_output(
+    pub async fn save_as_output(
         &self,
         name: &str,
         bytes: Vec<u8>,
         details: &mut Vec<String>,
     ) -> Value {
-        match self.keep(name, bytes).await {
+        match self.save_evidence(name, bytes).await {
             Ok(file) => {
                 details.push(format!(
                     "{name}: {} ({} bytes)",
@@ -281,12 +291,8 @@ impl<'a> Context<'a> {
     }
 
     /// Reads what an earlier action or check saved.
-    pub async fn kept(&self, evidence: &Value) -> Result<Vec<u8>, EvidenceError> {
-        let store = self
-            .world
-            .evidence
-            .clone()
-            .ok_or(EvidenceError::NoSession)?;
+    pub async fn read_evidence(&self, evidence: &Value) -> Result<Vec<u8>, EvidenceError> {
+        let store = self.env.evidence.clone().ok_or(EvidenceError::NoSession)?;
         let evidence = evidence.clone();
         on_blocking_thread("reading", move || store.read(&evidence)).await
     }
@@ -318,12 +324,12 @@ pub(super) enum ActionError {
     /// It was stopped before it changed anything.
     Cancelled(String),
     /// Necessary information could not be read; nothing was done.
-    Unseen(String),
+    Unreadable(String),
 }
 
 impl ActionError {
     /// Converts the error to a refusal, because nothing had been changed yet and nothing must be undone.
-    pub(super) fn before_it_began(self) -> Self {
+    pub(super) fn into_refusal(self) -> Self {
         match self {
             Self::Failed(why) | Self::InDoubt(why) => Self::Refused(why),
             _ => self,
@@ -331,17 +337,17 @@ impl ActionError {
     }
 
     /// Converts the error to a prediction, if it occurs while predicting.
-    pub(super) fn into_prediction(self) -> Prediction {
+    pub(super) fn into_prediction(self) -> ActionPrediction {
         let possible = match &self {
             Self::Refused(_) | Self::Failed(_) => Finding::Fails,
             _ => Finding::Unknown,
         };
-        Prediction::new(possible, String::from(self))
+        ActionPrediction::new(possible, String::from(self))
     }
 }
 
 pub(super) type ActionResult = Result<Report, ActionError>;
-pub(super) type PredictResult = Result<Prediction, ActionError>;
+pub(super) type PredictResult = Result<ActionPrediction, ActionError>;
 /// The result of a check. An error makes the result unknown, and says why.
 pub(super) type CheckResult = Result<Report, String>;
 
@@ -365,19 +371,19 @@ impl From<HostError> for ActionError {
     /// change happened.
     fn from(error: HostError) -> Self {
         match error {
-            HostError::Lost { .. } => {
+            HostError::ConnectionLost { .. } => {
                 Self::InDoubt(format!("{error}; it is unknown whether it happened"))
             }
-            HostError::NoLonger(_) => Self::Refused(error.to_string()),
+            HostError::PreconditionFailed(_) => Self::Refused(error.to_string()),
             HostError::NotFound(_)
             | HostError::Denied { .. }
             | HostError::TooLarge { .. }
             | HostError::OtherFileSystem { .. }
-            | HostError::AlreadyThere(_)
+            | HostError::AlreadyExists(_)
             | HostError::Changed(_)
             | HostError::Refused { .. }
-            | HostError::Digest { .. }
-            | HostError::NotReached { .. }
+            | HostError::DigestMismatch { .. }
+            | HostError::Unreachable { .. }
             | HostError::Io { .. } => Self::Failed(error.to_string()),
         }
     }
@@ -386,9 +392,11 @@ impl From<HostError> for ActionError {
 /// Converts an error that occurred while reading, before any change.
 pub(super) fn nothing_changed(error: HostError) -> ActionError {
     match error {
-        HostError::Lost { .. } => ActionError::Unseen(format!("{error}; nothing was changed")),
-        HostError::NotReached { .. } => ActionError::Unseen(error.to_string()),
-        _ => ActionError::from(error).before_it_began(),
+        HostError::ConnectionLost { .. } => {
+            ActionError::Unreadable(format!("{error}; nothing was changed"))
+        }
+        HostError::Unreachable { .. } => ActionError::Unreadable(error.to_string()),
+        _ => ActionError::from(error).into_refusal(),
     }
 }
 
@@ -409,7 +417,7 @@ impl From<ActionError> for String {
             | ActionError::Failed(why)
             | ActionError::InDoubt(why)
             | ActionError::Cancelled(why)
-            | ActionError::Unseen(why) => why,
+            | ActionError::Unreadable(why) => why,
         }
     }
 }
@@ -417,7 +425,7 @@ impl From<ActionError> for String {
 impl From<ActionError> for Outcome {
     fn from(error: ActionError) -> Self {
         match error {
-            ActionError::Refused(why) | ActionError::Unseen(why) => Self::Refused { why },
+            ActionError::Refused(why) | ActionError::Unreadable(why) => Self::Refused { why },
             ActionError::Failed(why) => Self::Failed { why },
             ActionError::InDoubt(why) => Self::InDoubt { why },
             ActionError::Cancelled(why) => Self::Cancelled { why },
@@ -426,7 +434,7 @@ impl From<ActionError> for Outcome {
 }
 
 /// Passes if the condition is true, otherwise fails.
-pub(super) fn finding(condition: bool) -> Finding {
+pub(super) fn finding_from_bool(condition: bool) -> Finding {
     if condition {
         Finding::Holds
     } else {
@@ -436,11 +444,11 @@ pub(super) fn finding(condition: bool) -> Finding {
 
 /// Creates the report of a check that passes if the condition is true, and otherwise fails.
 pub(super) fn passes_if(condition: bool, summary: impl Into<String>) -> Report {
-    Report::new(finding(condition), summary)
+    Report::new(finding_from_bool(condition), summary)
 }
 
 /// Combines two findings: a failure outweighs an unknown result, and both outweigh a pass.
-pub(super) fn worse(first: Finding, second: Finding) -> Finding {
+pub(super) fn worse_finding(first: Finding, second: Finding) -> Finding {
     if first == Finding::Fails || second == Finding::Holds {
         first
     } else {
@@ -449,6 +457,6 @@ pub(super) fn worse(first: Finding, second: Finding) -> Finding {
 }
 
 /// Creates the prediction of an action that is possible now.
-pub(super) fn feasible(would: impl Into<String>) -> Prediction {
-    Prediction::new(Finding::Holds, would)
+pub(super) fn feasible(would: impl Into<String>) -> ActionPrediction {
+    ActionPrediction::new(Finding::Holds, would)
 }

@@ -30,7 +30,7 @@ macro_rules! fields {
         )*}
 
         impl runbook::kind::Fields for $Kind {
-            fn fields(&mut self) -> Vec<(&'static str, &mut dyn runbook::kind::Field)> {
+            fn fields(&mut self) -> Vec<(&'static str, &mut dyn runbook::kind::KindField)> {
                 vec![$((stringify!($field), &mut self.$field)),*]
             }
         }
@@ -59,7 +59,7 @@ macro_rules! fields {
         )*}
 
         impl runbook::kind::Fields for $Kind {
-            fn fields(&mut self) -> Vec<(&'static str, &mut dyn runbook::kind::Field)> {
+            fn fields(&mut self) -> Vec<(&'static str, &mut dyn runbook::kind::KindField)> {
                 match self {$(
                     $(Self::$Variant(only) => vec![(stringify!($Only), only)],)?
                     $(Self::$Variant { $($field),* } => vec![$((stringify!($field), $field)),*],)?
@@ -86,24 +86,24 @@ macro_rules! outputs {
 
         impl $Name {
             $vis fn names() -> Vec<String> {
-                [$(<$Type as $crate::declare::Output>::members(stringify!($field))),*].concat()
+                [$(<$Type as $crate::declare::OutputField>::members(stringify!($field))),*].concat()
             }
         }
 
-        impl $crate::declare::Output for $Name {
+        impl $crate::declare::OutputField for $Name {
             fn members(_: &str) -> Vec<String> {
                 Self::names()
             }
 
             fn write(self, _: &str, to: &mut Map<String, Value>) {
-                $($crate::declare::Output::write(self.$field, stringify!($field), to);)*
+                $($crate::declare::OutputField::write(self.$field, stringify!($field), to);)*
             }
         }
 
         impl From<$Name> for Value {
             fn from(outputs: $Name) -> Self {
                 let mut members = Map::new();
-                $crate::declare::Output::write(outputs, "", &mut members);
+                $crate::declare::OutputField::write(outputs, "", &mut members);
                 members.into()
             }
         }
@@ -117,7 +117,7 @@ pub(crate) fn is_default<T: Default + PartialEq>(value: &T) -> bool {
 }
 
 /// A type that a field in `outputs!` can have.
-pub(crate) trait Output {
+pub(crate) trait OutputField {
     /// Returns the names of the members that a field with this name can add.
     fn members(name: &str) -> Vec<String> {
         vec![name.to_owned()]
@@ -127,30 +127,30 @@ pub(crate) trait Output {
 }
 
 /// An output that is written as it is.
-trait Plain: Serialize {}
+trait PlainOutput: Serialize {}
 
-impl Plain for Value {}
-impl Plain for String {}
-impl Plain for &str {}
-impl Plain for u32 {}
-impl Plain for u64 {}
-impl Plain for usize {}
-impl<T: Serialize> Plain for Vec<T> {}
-impl Plain for BTreeMap<String, u64> {}
+impl PlainOutput for Value {}
+impl PlainOutput for String {}
+impl PlainOutput for &str {}
+impl PlainOutput for u32 {}
+impl PlainOutput for u64 {}
+impl PlainOutput for usize {}
+impl<T: Serialize> PlainOutput for Vec<T> {}
+impl PlainOutput for BTreeMap<String, u64> {}
 
-impl<T: Plain> Output for T {
+impl<T: PlainOutput> OutputField for T {
     fn write(self, name: &str, to: &mut Map<String, Value>) {
         to.insert(name.to_owned(), json!(self));
     }
 }
 
-impl Output for bool {
+impl OutputField for bool {
     fn write(self, name: &str, to: &mut Map<String, Value>) {
         yes_no(self).write(name, to);
     }
 }
 
-impl<T: Output> Output for Option<T> {
+impl<T: OutputField> OutputField for Option<T> {
     fn members(name: &str) -> Vec<String> {
         T::members(name)
     }
@@ -170,13 +170,16 @@ pub(crate) fn add_member(object: &mut Value, name: &str, value: Value) {
 }
 
 /// Lists a required register and the optional ones that are given, for `Spec::registers`.
-pub(crate) fn registers<'a>(required: &'a str, optional: &[&'a Option<String>]) -> Vec<&'a str> {
+pub(crate) fn register_names<'a>(
+    required: &'a str,
+    optional: &[&'a Option<String>],
+) -> Vec<&'a str> {
     let present = optional.iter().filter_map(|name| name.as_deref());
     std::iter::once(required).chain(present).collect()
 }
 
 /// Passes on the group in the field `among`, and the variable of its hosts in the field `key`, for `Spec::references`.
-pub(crate) fn among<'a>(
+pub(crate) fn visit_group_references<'a>(
     group: &'a str,
     (key, var): (&str, &'a str),
     visit: &mut dyn FnMut(&[&str], Reference<'a>),

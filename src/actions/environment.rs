@@ -2,10 +2,10 @@
 
 use std::{path::Path, sync::Arc};
 
-use super::{Evidence, Secrets, http_client};
+use super::{EvidenceStore, Secrets, http_client};
 use hosts::{Host, Hosts};
 use runbook::{
-    inventory::{Firewall, Inventory, OnHost, ServiceTemplates},
+    inventory::{FirewallConfig, HostVars, Inventory, ServiceTemplates},
     model::HostName,
     template,
     text::Text,
@@ -13,7 +13,7 @@ use runbook::{
 
 /// The environment of all actions in a session.
 #[derive(Debug, Clone)]
-pub struct World {
+pub struct Environment {
     /// The inventory of the cluster.
     pub inventory: Arc<Inventory>,
     /// The connections to its hosts.
@@ -21,13 +21,13 @@ pub struct World {
     /// The secrets of the session.
     pub secrets: Secrets,
     /// The store for evidence files. A process without a session has none.
-    pub evidence: Option<Evidence>,
+    pub evidence: Option<EvidenceStore>,
     /// The session's journal, which must be writable for any change; none without a session.
-    pub record: Option<Arc<engine::journal::JournalFile>>,
+    pub journal: Option<Arc<engine::journal::JournalFile>>,
     pub(super) http: Result<reqwest::Client, String>,
 }
 
-impl World {
+impl Environment {
     /// Creates the environment of an inventory.
     pub fn new(inventory: Arc<Inventory>, secrets: Secrets) -> Self {
         Self::with_stub(inventory, secrets, None)
@@ -36,32 +36,32 @@ impl World {
     /// Like [`Self::new`], with another helper program for child processes.
     pub fn with_stub(inventory: Arc<Inventory>, secrets: Secrets, stub: Option<&Path>) -> Self {
         let hosts = Hosts::new(&inventory, stub);
-        Self::over(inventory, secrets, hosts)
+        Self::with_hosts(inventory, secrets, hosts)
     }
 
     /// Like [`Self::new`], with existing connections.
-    pub fn over(inventory: Arc<Inventory>, secrets: Secrets, hosts: Hosts) -> Self {
+    pub fn with_hosts(inventory: Arc<Inventory>, secrets: Secrets, hosts: Hosts) -> Self {
         Self {
             inventory,
             hosts,
             secrets,
             evidence: None,
-            record: None,
+            journal: None,
             http: http_client::plain_client(),
         }
     }
 
     /// Sets the store for evidence files.
     #[must_use]
-    pub fn keeping(mut self, evidence: Evidence) -> Self {
+    pub fn with_evidence(mut self, evidence: EvidenceStore) -> Self {
         self.evidence = Some(evidence);
         self
     }
 
     /// Sets the session's journal. If it disappears, changes are refused.
     #[must_use]
-    pub fn on_record(mut self, journal: Option<Arc<engine::journal::JournalFile>>) -> Self {
-        self.record = journal;
+    pub fn with_journal(mut self, journal: Option<Arc<engine::journal::JournalFile>>) -> Self {
+        self.journal = journal;
         self
     }
 
@@ -74,7 +74,7 @@ impl World {
 
     /// Returns the names of all hosts of the inventory.
     pub(super) fn host_names(&self) -> impl Iterator<Item = &HostName> {
-        all_hosts(&self.inventory)
+        all_host_names(&self.inventory)
     }
 
     /// Returns the configuration of a service.
@@ -84,14 +84,14 @@ impl World {
     }
 
     /// Returns the firewall configuration.
-    pub(super) fn firewall(&self) -> Result<&Firewall, String> {
+    pub(super) fn firewall(&self) -> Result<&FirewallConfig, String> {
         let firewall = self.inventory.firewall.as_ref();
         firewall.ok_or_else(|| "the inventory has no `firewall`, so none is changed".to_owned())
     }
 
     /// Expands a text of the inventory for a host.
     pub(super) fn render(&self, host: &HostName, text: &Text) -> Result<String, String> {
-        let names = OnHost {
+        let names = HostVars {
             inventory: &self.inventory,
             host,
         };
@@ -105,7 +105,7 @@ impl World {
 }
 
 /// Returns the names of all hosts of an inventory.
-pub(super) fn all_hosts(inventory: &Inventory) -> impl Iterator<Item = &HostName> {
+pub(super) fn all_host_names(inventory: &Inventory) -> impl Iterator<Item = &HostName> {
     inventory
         .groups
         .values()

@@ -30,13 +30,13 @@ const FILES_MAX: u64 = 20_000;
 /// Maximum length of a file name, in bytes.
 const NAME_MAX: usize = 160;
 /// Number of digest digits in the file names of checks.
-const DIGITS: usize = 12;
+const DIGEST_DIGITS: usize = 12;
 /// Name of the evidence directory in a session's directory.
-pub(super) const EVIDENCE: &str = "evidence";
+pub(super) const EVIDENCE_DIR: &str = "evidence";
 
 /// A saved evidence file.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Kept {
+pub struct SavedEvidence {
     /// Path of the file in the session's directory.
     pub file: String,
     /// Current absolute path.
@@ -46,7 +46,7 @@ pub struct Kept {
     pub bytes: u64,
 }
 
-impl Kept {
+impl SavedEvidence {
     /// Returns the output value: `file`, `path`, `sha256`, `bytes`.
     pub fn to_value(&self) -> Value {
         json!({
@@ -84,9 +84,9 @@ pub enum EvidenceError {
 
 /// The evidence of one session. Cheap to clone.
 #[derive(Debug, Clone)]
-pub struct Evidence {
+pub struct EvidenceStore {
     /// The session's directory.
-    session: PathBuf,
+    session_dir: PathBuf,
     usage: Arc<Mutex<Option<Usage>>>,
 }
 
@@ -96,7 +96,7 @@ struct Usage {
     bytes: u64,
 }
 
-fn doing(doing: &'static str, path: &Path) -> impl FnOnce(io::Error) -> EvidenceError {
+fn io_error(doing: &'static str, path: &Path) -> impl FnOnce(io::Error) -> EvidenceError {
     move |error| EvidenceError::Io {
         doing,
         path: path.display().to_string(),
@@ -104,28 +104,33 @@ fn doing(doing: &'static str, path: &Path) -> impl FnOnce(io::Error) -> Evidence
     }
 }
 
-impl Evidence {
+impl EvidenceStore {
     /// Creates the evidence of a session with this directory.
     pub fn in_session(session: impl Into<PathBuf>) -> Self {
         Self {
-            session: session.into(),
+            session_dir: session.into(),
             usage: Arc::default(),
         }
     }
 
     /// Returns the session's directory.
-    pub(super) fn session(&self) -> &Path {
-        &self.session
+    pub(super) fn session_dir(&self) -> &Path {
+        &self.session_dir
     }
 
     /// Returns the session's name, which is the name of its directory.
     pub(super) fn session_name(&self) -> Option<String> {
-        Some(self.session.file_name()?.to_string_lossy().into_owned())
+        Some(self.session_dir.file_name()?.to_string_lossy().into_owned())
     }
 
     /// Saves data in a file whose name begins with `tag`, and waits until it is on the disk. An identical file
     /// is kept.
-    pub fn keep(&self, tag: &Tag, name: &str, bytes: &[u8]) -> Result<Kept, EvidenceError> {
+    pub fn save(
+        &self,
+        tag: &EvidenceTag,
+        name: &str,
+        bytes: &[u8],
+    ) -> Result<SavedEvidence, EvidenceError> {
         let size = bytes.len() as u64;
         if size > FILE_BYTES_MAX {
             return Err(EvidenceError::OverLimit(format!(
@@ -133,21 +138,21 @@ impl Evidence {
             )));
         }
         let sha256 = sha256_hex(bytes);
-        let file = format!("{EVIDENCE}/{}", tag.file_name(name, &sha256));
-        let saved = Kept {
-            path: self.session.join(&file),
+        let file = format!("{EVIDENCE_DIR}/{}", tag.file_name(name, &sha256));
+        let saved = SavedEvidence {
+            path: self.session_dir.join(&file),
             file,
             sha256,
             bytes: size,
         };
-        let dir = self.session.join(EVIDENCE);
+        let dir = self.session_dir.join(EVIDENCE_DIR);
         // Locked during the whole function, because an action and a check may save files at the same time.
         let mut usage = lock(&self.usage);
         let used = match *usage {
             Some(used) => used,
-            None => self.open(&dir)?,
+            None => self.prepare_dir(&dir)?,
         };
-        if holds(&saved.path, bytes) {
+        if has_content(&saved.path, bytes) {
             *usage = Some(used);
             return Ok(saved);
         }
@@ -157,7 +162,7 @@ impl Evidence {
                 used.bytes, used.files
             )));
         }
-        write_whole(&dir, &saved.path, bytes)?;
+        write_atomically(&dir, &saved.path, bytes)?;
         *usage = Some(Usage {
             files: used.files + 1,
             bytes: used.bytes + size,
@@ -166,21 +171,24 @@ impl Evidence {
     }
 
     /// Adds a file that was saved on another machine, with the same name.
-    pub(super) fn take_in(&self, name: &str, bytes: &[u8]) -> Result<(), EvidenceError> {
-        let dir = self.session.join(EVIDENCE);
-        self.open(&dir)?;
-        write_whole(&dir, &dir.join(name), bytes)
+    pub(super) fn import(&self, name: &str, bytes: &[u8]) -> Result<(), EvidenceError> {
+        let dir = self.session_dir.join(EVIDENCE_DIR);
+        self.prepare_dir(&dir)?;
+        write_atomically(&dir, &dir.join(name), bytes)
     }
 
     /// Creates the directory, or counts the files of an earlier process.
-    fn open(&self, dir: &Path) -> Result<Usage, EvidenceError> {
+    fn prepare_dir(&self, dir: &Path) -> Result<Usage, EvidenceError> {
         match DirBuilder::new().mode(0o700).create(dir) {
-            Ok(()) => sync_dir(&self.session)?,
+            Ok(()) => sync_dir(&self.session_dir)?,
             Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {}
-            Err(error) => return Err(doing("making", dir)(error)),
+            Err(error) => return Err(io_error("making", dir)(error)),
         }
         let mut usage = Usage::default();
-        for entry in fs::read_dir(dir).map_err(doing("reading", dir))?.flatten() {
+        for entry in fs::read_dir(dir)
+            .map_err(io_error("reading", dir))?
+            .flatten()
+        {
             usage.files += 1;
             usage.bytes += entry.metadata().map_or(0, |metadata| metadata.len());
         }
@@ -195,22 +203,22 @@ impl Evidence {
         };
         // Only names in the evidence directory are valid.
         let (dir, name) = file.split_once('/').ok_or(EvidenceError::NotNamed)?;
-        if dir != EVIDENCE || name.contains('/') || name.starts_with('.') {
+        if dir != EVIDENCE_DIR || name.contains('/') || name.starts_with('.') {
             return Err(EvidenceError::NotNamed);
         }
-        let local_path = self.session.join(file);
+        let local_path = self.session_dir.join(file);
         // After a take-over on the same machine, the file is still in the session's first directory.
-        let suffix = Path::new(self.session.file_name().unwrap_or_default()).join(file);
+        let suffix = Path::new(self.session_dir.file_name().unwrap_or_default()).join(file);
         let original_path = text("path").map(PathBuf::from);
         let original_path = original_path
             .filter(|path| path.ends_with(&suffix) && !local_path.exists() && path.is_file());
         let path = original_path.unwrap_or(local_path);
         let mut bytes = Vec::new();
-        let reader = File::open(&path).map_err(doing("opening", &path))?;
+        let reader = File::open(&path).map_err(io_error("opening", &path))?;
         reader
             .take(FILE_BYTES_MAX)
             .read_to_end(&mut bytes)
-            .map_err(doing("reading", &path))?;
+            .map_err(io_error("reading", &path))?;
         let actual = sha256_hex(&bytes);
         if actual != expected {
             return Err(EvidenceError::Changed(format!(
@@ -222,14 +230,14 @@ impl Evidence {
 }
 
 /// Returns whether a file has exactly this content.
-fn holds(path: &Path, bytes: &[u8]) -> bool {
+fn has_content(path: &Path, bytes: &[u8]) -> bool {
     let same_size = fs::metadata(path)
         .is_ok_and(|existing| existing.is_file() && existing.len() == bytes.len() as u64);
     same_size && fs::read(path).is_ok_and(|existing| existing == bytes)
 }
 
 /// Writes a file of a session atomically and syncs it.
-pub fn write_whole(dir: &Path, path: &Path, bytes: &[u8]) -> Result<(), EvidenceError> {
+pub fn write_atomically(dir: &Path, path: &Path, bytes: &[u8]) -> Result<(), EvidenceError> {
     let name = path.file_name().unwrap_or_default().to_string_lossy();
     let temporary = dir.join(format!(".{name}.new"));
     let opened = OpenOptions::new()
@@ -238,36 +246,39 @@ pub fn write_whole(dir: &Path, path: &Path, bytes: &[u8]) -> Result<(), Evidence
         .truncate(true)
         .mode(0o600)
         .open(&temporary);
-    let mut file = opened.map_err(doing("making", &temporary))?;
+    let mut file = opened.map_err(io_error("making", &temporary))?;
     file.write_all(bytes)
-        .map_err(doing("writing", &temporary))?;
-    file.sync_all().map_err(doing("syncing", &temporary))?;
-    fs::rename(&temporary, path).map_err(doing("naming", path))?;
+        .map_err(io_error("writing", &temporary))?;
+    file.sync_all().map_err(io_error("syncing", &temporary))?;
+    fs::rename(&temporary, path).map_err(io_error("naming", path))?;
     sync_dir(dir)
 }
 
 fn sync_dir(dir: &Path) -> Result<(), EvidenceError> {
     File::open(dir)
         .and_then(|dir| dir.sync_all())
-        .map_err(doing("syncing", dir))
+        .map_err(io_error("syncing", dir))
 }
 
 /// The action or check that saved a file; the first part of its name.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Tag {
+pub enum EvidenceTag {
     /// An attempt of an action, which saves a file once.
     Attempt(String),
     /// A check, which may be repeated.
     Check(String),
 }
 
-impl Tag {
+impl EvidenceTag {
     /// Returns the file name: short, and safe for shells.
     fn file_name(&self, name: &str, sha256: &str) -> String {
         let full = match self {
             Self::Attempt(attempt) => format!("{attempt}-{name}"),
             Self::Check(check) => {
-                format!("{check}-{}-{name}", sha256.get(..DIGITS).unwrap_or(sha256))
+                format!(
+                    "{check}-{}-{name}",
+                    sha256.get(..DIGEST_DIGITS).unwrap_or(sha256)
+                )
             }
         };
         let full = full.replace(
@@ -289,16 +300,16 @@ mod tests {
 
     use super::*;
 
-    fn attempt(n: u64) -> Tag {
-        Tag::Attempt(format!("a{n}"))
+    fn attempt(n: u64) -> EvidenceTag {
+        EvidenceTag::Attempt(format!("a{n}"))
     }
 
     #[test]
     fn what_is_kept_can_be_read_again_and_is_private() {
         let dir = tempfile::tempdir().unwrap();
-        let evidence = Evidence::in_session(dir.path());
+        let evidence = EvidenceStore::in_session(dir.path());
         let kept = evidence
-            .keep(&attempt(3), "staged.jsonl", b"one\ntwo\n")
+            .save(&attempt(3), "staged.jsonl", b"one\ntwo\n")
             .unwrap();
         assert_eq!(
             (kept.file.as_str(), kept.bytes),
@@ -310,7 +321,7 @@ mod tests {
             0o600
         );
         assert_eq!(
-            fs::metadata(dir.path().join(EVIDENCE))
+            fs::metadata(dir.path().join(EVIDENCE_DIR))
                 .unwrap()
                 .permissions()
                 .mode()
@@ -319,20 +330,23 @@ mod tests {
         );
         assert_eq!(
             evidence
-                .keep(&attempt(3), "staged.jsonl", b"one\ntwo\n")
+                .save(&attempt(3), "staged.jsonl", b"one\ntwo\n")
                 .unwrap(),
             kept
         );
-        assert_eq!(fs::read_dir(dir.path().join(EVIDENCE)).unwrap().count(), 1);
+        assert_eq!(
+            fs::read_dir(dir.path().join(EVIDENCE_DIR)).unwrap().count(),
+            1
+        );
     }
 
     #[test]
     fn a_look_that_finds_something_else_leaves_what_it_found_before() {
         let dir = tempfile::tempdir().unwrap();
-        let evidence = Evidence::in_session(dir.path());
-        let check = Tag::Check("compare-local-g0".to_owned());
-        let first = evidence.keep(&check, "ids.json", b"1").unwrap();
-        let second = evidence.keep(&check, "ids.json", b"2").unwrap();
+        let evidence = EvidenceStore::in_session(dir.path());
+        let check = EvidenceTag::Check("compare-local-g0".to_owned());
+        let first = evidence.save(&check, "ids.json", b"1").unwrap();
+        let second = evidence.save(&check, "ids.json", b"2").unwrap();
         assert_ne!(first.file, second.file);
         assert_eq!(evidence.read(&first.to_value()).unwrap(), b"1");
     }
@@ -340,8 +354,8 @@ mod tests {
     #[test]
     fn a_changed_file_and_a_name_that_leads_elsewhere_are_refused() {
         let dir = tempfile::tempdir().unwrap();
-        let evidence = Evidence::in_session(dir.path());
-        let kept = evidence.keep(&attempt(1), "x", b"good").unwrap();
+        let evidence = EvidenceStore::in_session(dir.path());
+        let kept = evidence.save(&attempt(1), "x", b"good").unwrap();
         fs::write(&kept.path, b"evil").unwrap();
         assert!(matches!(
             evidence.read(&kept.to_value()),
@@ -364,9 +378,9 @@ mod tests {
     #[test]
     fn names_are_plain_whatever_they_are_made_of() {
         let dir = tempfile::tempdir().unwrap();
-        let evidence = Evidence::in_session(dir.path());
-        let tag = Tag::Check(format!("../{}\n", "h".repeat(400)));
-        let kept = evidence.keep(&tag, "a/b c.json", b"").unwrap();
+        let evidence = EvidenceStore::in_session(dir.path());
+        let tag = EvidenceTag::Check(format!("../{}\n", "h".repeat(400)));
+        let kept = evidence.save(&tag, "a/b c.json", b"").unwrap();
         assert!(
             kept.file.ends_with("-a_b_c.json") && kept.file.len() < 200,
             "{}",

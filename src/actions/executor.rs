@@ -4,36 +4,32 @@ use std::{fs::OpenOptions, os::unix::fs::OpenOptionsExt as _};
 
 use async_trait::async_trait;
 
-use crate::{Evidence, Sink, Stopper, World};
-use engine::{Perform, journal::SessionDir};
-use hosts::Stop;
+use crate::{Environment, EvidenceStore, Sink, Stopper};
+use engine::{Executor, journal::SessionDir};
+use hosts::StopSignal;
 use runbook::{kind::Kind, model::HostName};
 use session::{
-    ActionRequest, CheckRequest, EarlierOutputs, Outcome, OutputStore, Prediction, Report,
+    ActionPrediction, ActionRequest, CheckRequest, EarlierOutputs, Outcome, OutputStore, Report,
 };
 
 /// Executes a session's actions on the hosts of the inventory.
-pub struct Live {
-    world: World,
+pub struct HostExecutor {
+    env: Environment,
     dir: SessionDir,
     stopper: Stopper,
 }
 
-impl Live {
+impl HostExecutor {
     /// Creates the executor of an inventory; output files and evidence go to a session's directory.
-    pub fn new(env: World, dir: SessionDir) -> Self {
-        let (stopper, _) = Stop::pair();
-        let env = env.keeping(Evidence::in_session(dir.path()));
-        Self {
-            world: env,
-            dir,
-            stopper,
-        }
+    pub fn new(env: Environment, dir: SessionDir) -> Self {
+        let (stopper, _) = StopSignal::pair();
+        let env = env.with_evidence(EvidenceStore::in_session(dir.path()));
+        Self { env, dir, stopper }
     }
 
     /// If the output file of the attempt cannot be opened, the action continues: only its output is lost, not the
     /// evidence.
-    fn sink(&self, request: &ActionRequest, output: OutputStore) -> Sink {
+    fn open_sink(&self, request: &ActionRequest, output: OutputStore) -> Sink {
         let path = self.dir.output(request.attempt);
         let file = OpenOptions::new()
             .create(true)
@@ -46,7 +42,7 @@ impl Live {
             request.attempt,
             request.host.clone(),
             output,
-            self.world.secrets.clone(),
+            self.env.secrets.clone(),
             file,
         );
         if without_file {
@@ -59,12 +55,12 @@ impl Live {
 }
 
 #[async_trait]
-impl Perform for Live {
+impl Executor for HostExecutor {
     async fn attempt(&self, request: ActionRequest, output: OutputStore) -> Outcome {
         crate::attempt(
-            &self.world,
+            &self.env,
             &request,
-            &self.sink(&request, output),
+            &self.open_sink(&request, output),
             &self.stopper.subscribe(),
         )
         .await
@@ -72,25 +68,25 @@ impl Perform for Live {
 
     async fn reattach(&self, request: ActionRequest, output: OutputStore) -> Outcome {
         crate::reattach(
-            &self.world,
+            &self.env,
             &request,
-            &self.sink(&request, output),
+            &self.open_sink(&request, output),
             &self.stopper.subscribe(),
         )
         .await
     }
 
     async fn check(&self, check: CheckRequest) -> Report {
-        crate::check(&self.world, &check).await
+        crate::check(&self.env, &check).await
     }
 
-    async fn foresee(
+    async fn predict(
         &self,
         host: &HostName,
         kind: &Kind,
         before: &[(HostName, Kind)],
-    ) -> Prediction {
-        crate::predict(&self.world, host, kind, &EarlierOutputs::new(), before).await
+    ) -> ActionPrediction {
+        crate::predict(&self.env, host, kind, &EarlierOutputs::new(), before).await
     }
 
     fn stop(&self) {

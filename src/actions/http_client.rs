@@ -5,7 +5,7 @@ use std::time::Duration;
 use reqwest::{Client, ClientBuilder, RequestBuilder, redirect::Policy};
 
 use super::reach::read_pem;
-use crate::client::{Identity, Trust, http_builder, https_builder};
+use crate::client::{ClientCertificate, Trust, http_builder, https_builder};
 
 /// Longest time to connect.
 const CONNECT_MAX: Duration = Duration::from_secs(5);
@@ -15,7 +15,7 @@ pub(super) const BODY_BYTES_MAX: usize = 1024 * 1024;
 /// Creates the client for `http://` addresses.
 pub(super) fn plain_client() -> Result<Client, String> {
     http_builder()
-        .and_then(built)
+        .and_then(build_client)
         .map_err(|why| format!("cannot set up HTTP: {why}"))
 }
 
@@ -26,20 +26,20 @@ pub(super) fn tls_client(
     cert_and_key: Option<(&str, &str)>,
 ) -> Result<Client, String> {
     let trust = match ca {
-        Some(ca) => Trust::Authorities(read_file(ca)?),
+        Some(ca) => Trust::Authorities(read_pem_file(ca)?),
         None => Trust::Machine,
     };
     let identity = match cert_and_key {
-        Some((cert, key)) => Some(Identity {
-            certificates: read_file(cert)?,
-            key: read_file(key)?,
+        Some((cert, key)) => Some(ClientCertificate {
+            certificates: read_pem_file(cert)?,
+            key: read_pem_file(key)?,
         }),
         None => None,
     };
-    built(https_builder(&trust, identity.as_ref())?)
+    build_client(https_builder(&trust, identity.as_ref())?)
 }
 
-fn read_file(file: &str) -> Result<Vec<u8>, String> {
+fn read_pem_file(file: &str) -> Result<Vec<u8>, String> {
     read_pem(file).map_err(|why| format!("reading {file}: {why}"))
 }
 
@@ -47,7 +47,7 @@ pub(super) struct Response {
     pub status: u16,
     pub body: Vec<u8>,
     /// Whether the body was longer than the limit.
-    pub cut: bool,
+    pub is_truncated: bool,
     /// Target of a redirect.
     pub location: Option<String>,
 }
@@ -64,7 +64,7 @@ pub(super) enum HttpError {
 pub(super) async fn send(request: RequestBuilder) -> Result<Response, HttpError> {
     let (client, request) = request.build_split();
     let request = request.map_err(|error| HttpError::NotSent(root_cause(&error.without_url())))?;
-    let mut response = client.execute(request).await.map_err(http_error)?;
+    let mut response = client.execute(request).await.map_err(classify_error)?;
     let location = response
         .headers()
         .get("location")
@@ -73,7 +73,7 @@ pub(super) async fn send(request: RequestBuilder) -> Result<Response, HttpError>
     let mut result = Response {
         status: response.status().as_u16(),
         body: Vec::new(),
-        cut: false,
+        is_truncated: false,
         location,
     };
     while let Some(chunk) = response
@@ -84,14 +84,14 @@ pub(super) async fn send(request: RequestBuilder) -> Result<Response, HttpError>
         let space = BODY_BYTES_MAX.saturating_sub(result.body.len());
         result.body.extend(chunk.iter().take(space));
         if chunk.len() > space {
-            result.cut = true;
+            result.is_truncated = true;
             break;
         }
     }
     Ok(result)
 }
 
-fn built(builder: ClientBuilder) -> Result<Client, String> {
+fn build_client(builder: ClientBuilder) -> Result<Client, String> {
     let built = builder
         .no_proxy()
         .redirect(Policy::none())
@@ -103,7 +103,7 @@ fn built(builder: ClientBuilder) -> Result<Client, String> {
     built.map_err(|error| root_cause(&error))
 }
 
-fn http_error(error: reqwest::Error) -> HttpError {
+fn classify_error(error: reqwest::Error) -> HttpError {
     let connecting = error.is_connect();
     let timed_out = error.is_timeout();
     let why = root_cause(&error.without_url());

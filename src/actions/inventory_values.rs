@@ -9,36 +9,36 @@ use std::collections::{BTreeMap, BTreeSet};
 use reqwest::Url;
 
 use super::{
-    aurora::log_source::{JOURNAL, ZONE_VAR},
-    reach::{client_options, digest_of},
+    aurora::log_source::{JOURNAL_PREFIX, ZONE_VAR},
+    reach::{client_options, zookeeper_credentials},
 };
 use crate::{
-    environment::all_hosts,
+    environment::all_host_names,
     kinds::{
-        Backups, Files, Master, Port, Process, Service, Typed, Vars, port::address, typed,
+        Backups, Files, Master, Port, Process, Service, Typed, Vars, port::parse_address, typed,
         zookeeper::NO_ENSEMBLE,
     },
     wording::error_text,
 };
 use ::aurora::{
-    ensemble::{Ensemble, path_fault},
+    ensemble::{Ensemble, path_problem},
     flags::MasterAddress,
     version::AuroraVersion,
 };
 use hosts::Hosts;
 use runbook::{
     Mode,
-    inventory::{Inventory, OnHost, Password},
-    kind::{Format, Kind, file_name},
+    inventory::{HostVars, Inventory, PasswordSource},
+    kind::{Kind, ValueFormat, file_name},
     model::{Condition, GroupName, HostName, LOCAL, Runbook, Step, Target},
     problem::DocPath,
-    template::{self, Name},
+    template::{self, PlaceholderName},
     text::Text,
 };
 
 /// An unreadable value.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Unreadable {
+pub struct InvalidValue {
     /// Its path in the inventory.
     pub path: DocPath,
     /// The problem, and what to write instead.
@@ -47,7 +47,7 @@ pub struct Unreadable {
     pub step: Option<String>,
 }
 
-impl Unreadable {
+impl InvalidValue {
     fn new(path: DocPath, why: impl Into<String>, step: Option<&Step>) -> Self {
         Self {
             path,
@@ -58,52 +58,56 @@ impl Unreadable {
 }
 
 /// A step on one of the hosts where it may run.
-struct Row<'a> {
+struct StepOnHost<'a> {
     inventory: &'a Inventory,
     step: &'a Step,
     host: HostName,
 }
 
-impl Row<'_> {
-    fn names(&self) -> OnHost<'_> {
-        OnHost {
+impl StepOnHost<'_> {
+    fn lookup(&self) -> HostVars<'_> {
+        HostVars {
             inventory: self.inventory,
             host: &self.host,
         }
     }
 
     fn render(&self, text: &Text) -> Option<String> {
-        template::render(text, &self.names()).ok()
+        template::render(text, &self.lookup()).ok()
     }
 
     /// Returns whether a condition is true, or may still become true.
     fn applies(&self, when: Option<&Condition>, mode: Mode) -> bool {
-        when.is_none_or(|when| template::holds(when, mode, &self.names()).unwrap_or(true))
+        when.is_none_or(|when| template::evaluate(when, mode, &self.lookup()).unwrap_or(true))
     }
 
     /// Reports the first value in a text; `None` if parts of the text do not come from the inventory.
-    fn blame(&self, text: &str, why: &str) -> Option<Unreadable> {
+    fn problem_in(&self, text: &str, why: &str) -> Option<InvalidValue> {
         let names = template::names(text).ok()?;
         let paths = names
             .iter()
-            .map(|name| place_of(name, self.inventory, &self.host));
+            .map(|name| inventory_path(name, self.inventory, &self.host));
         let first = paths.collect::<Option<Vec<_>>>()?.into_iter().next()?;
-        Some(Unreadable::new(first, why, Some(self.step)))
+        Some(InvalidValue::new(first, why, Some(self.step)))
     }
 }
 
 /// Returns all values that the steps of a runbook or the scheduler client could not read.
-pub fn unreadable(runbook: &Runbook, inventory: &Inventory, mode: Mode) -> Vec<Unreadable> {
+pub fn find_invalid_values(
+    runbook: &Runbook,
+    inventory: &Inventory,
+    mode: Mode,
+) -> Vec<InvalidValue> {
     let mut rows = Vec::new();
-    for (_, step) in runbook.steps() {
-        let hosts = hosts_of(runbook, inventory, step).into_iter();
-        rows.extend(hosts.map(|host| Row {
+    for (_, step) in runbook.steps_with_phases() {
+        let hosts = possible_hosts(runbook, inventory, step).into_iter();
+        rows.extend(hosts.map(|host| StepOnHost {
             inventory,
             step,
             host,
         }));
     }
-    let mut problems = zones(inventory);
+    let mut problems = find_invalid_zones(inventory);
     let mut asks_zookeeper = false;
     for row in rows
         .iter()
@@ -120,31 +124,33 @@ pub fn unreadable(runbook: &Runbook, inventory: &Inventory, mode: Mode) -> Vec<U
             .filter(|(_, when)| row.applies(when.as_ref(), mode));
         for kind in kinds.map(|(kind, _)| kind).chain(&step.guard) {
             let mut rendered = kind.clone();
-            template::render_known_kind(&mut rendered, &row.names());
-            problems.extend(unseen_process(&rendered, inventory, step));
-            problems.extend(status_of_nothing(&rendered, inventory, step));
+            template::render_known_kind(&mut rendered, &row.lookup());
+            problems.extend(find_unidentifiable_process(&rendered, inventory, step));
+            problems.extend(find_useless_status_command(&rendered, inventory, step));
             let (before, after) = (texts_of(kind), texts_of(&rendered));
-            for (value, why) in wrong(&rendered, inventory, &mut asks_zookeeper) {
+            for (value, why) in find_invalid_texts(&rendered, inventory, &mut asks_zookeeper) {
                 let mut sources = before
                     .iter()
                     .zip(&after)
                     .filter(|(_, text)| **text == value.0);
-                problems.extend(sources.find_map(|(text, _)| row.blame(text, &why)));
+                problems.extend(sources.find_map(|(text, _)| row.problem_in(text, &why)));
             }
         }
     }
-    problems.extend(credentials(inventory, asks_zookeeper));
-    problems.extend(moved_with_backups(runbook, &rows));
-    problems.extend(real_masters(&rows));
-    problems.extend(shared_addresses(runbook, inventory));
+    problems.extend(find_unreadable_credentials(inventory, asks_zookeeper));
+    problems.extend(find_backups_in_moved_dirs(runbook, &rows));
+    problems.extend(find_real_master_addresses(&rows));
+    problems.extend(find_shared_addresses(runbook, inventory));
     let mut paths = BTreeSet::new();
     problems.retain(|problem| paths.insert(problem.path.clone()));
     problems
 }
 
 /// Finds backup directories inside a directory that a step renames: the backups would no longer be found.
-fn moved_with_backups(runbook: &Runbook, rows: &[Row<'_>]) -> Vec<Unreadable> {
-    let actions = runbook.steps().flat_map(|(_, step)| &step.actions);
+fn find_backups_in_moved_dirs(runbook: &Runbook, rows: &[StepOnHost<'_>]) -> Vec<InvalidValue> {
+    let actions = runbook
+        .steps_with_phases()
+        .flat_map(|(_, step)| &step.actions);
     let backups: Vec<&Backups> = actions.filter_map(|action| action.kind.get()).collect();
     let mut problems = Vec::new();
     for rows in rows.chunk_by(|first, second| first.step.id == second.step.id) {
@@ -153,7 +159,9 @@ fn moved_with_backups(runbook: &Runbook, rows: &[Row<'_>]) -> Vec<Unreadable> {
                 continue;
             };
             for row in rows {
-                let Some(moved) = row.render(path).filter(|moved| top(moved.trim()).is_none())
+                let Some(moved) = row
+                    .render(path)
+                    .filter(|moved| top_level_error(moved.trim()).is_none())
                 else {
                     continue;
                 };
@@ -167,7 +175,7 @@ fn moved_with_backups(runbook: &Runbook, rows: &[Row<'_>]) -> Vec<Unreadable> {
                         .render(dir)
                         .is_some_and(|dir| with_slash(&dir).starts_with(&moved))
                     {
-                        problems.extend(row.blame(dir.as_str(), &why));
+                        problems.extend(row.problem_in(dir.as_str(), &why));
                     }
                 }
             }
@@ -182,7 +190,7 @@ fn with_slash(directory: &str) -> String {
 
 /// Finds addresses that must have no master, but are those of the real master. Isolated schedulers would
 /// connect to it.
-fn real_masters(rows: &[Row<'_>]) -> Vec<Unreadable> {
+fn find_real_master_addresses(rows: &[StepOnHost<'_>]) -> Vec<InvalidValue> {
     let (mut must_be_unused, mut real) = (Vec::new(), BTreeSet::new());
     for row in rows {
         for kind in row
@@ -194,25 +202,29 @@ fn real_masters(rows: &[Row<'_>]) -> Vec<Unreadable> {
             match typed(kind) {
                 Typed::Port(Port::NoMasterAt(at)) => must_be_unused.push((row, at)),
                 Typed::Port(Port::MasterAt(at)) | Typed::Master(Master { url: at, .. }) => {
-                    real.extend(row.render(at).iter().flat_map(|at| masters_at(at.trim())));
+                    real.extend(
+                        row.render(at)
+                            .iter()
+                            .flat_map(|at| master_endpoints(at.trim())),
+                    );
                 }
                 _ => {}
             }
         }
     }
     let reached = must_be_unused.into_iter().filter_map(|(row, at)| {
-        let master = masters_at(row.render(at)?.trim()).into_iter().find(|master| real.contains(master))?;
+        let master = master_endpoints(row.render(at)?.trim()).into_iter().find(|master| real.contains(master))?;
         let why = format!(
             "{master} is the real Mesos master: a scheduler with an empty log would connect to it and kill every \
              task. Enter an address where nothing answers, such as zk://localhost:1111/mesos/master"
         );
-        row.blame(at.as_str(), &why)
+        row.problem_in(at.as_str(), &why)
     });
     reached.collect()
 }
 
 /// Returns each place where an address, or a comma-separated list, leads to a master.
-fn masters_at(text: &str) -> Vec<String> {
+fn master_endpoints(text: &str) -> Vec<String> {
     match MasterAddress::parse(text) {
         Ok(MasterAddress::ZooKeeper { hosts, path }) => hosts
             .iter()
@@ -237,9 +249,9 @@ fn masters_at(text: &str) -> Vec<String> {
 }
 
 /// Finds addresses that two hosts of a group share: a check of one host would describe the other.
-fn shared_addresses(runbook: &Runbook, inventory: &Inventory) -> Vec<Unreadable> {
+fn find_shared_addresses(runbook: &Runbook, inventory: &Inventory) -> Vec<InvalidValue> {
     let mut problems = Vec::new();
-    for (_, step) in runbook.steps() {
+    for (_, step) in runbook.steps_with_phases() {
         let Target::Group(group) = &step.on else {
             continue;
         };
@@ -251,7 +263,7 @@ fn shared_addresses(runbook: &Runbook, inventory: &Inventory) -> Vec<Unreadable>
             };
             let mut owners: BTreeMap<String, HostName> = BTreeMap::new();
             for host in inventory.hosts_of(group) {
-                let row = Row {
+                let row = StepOnHost {
                     inventory,
                     step,
                     host,
@@ -265,7 +277,7 @@ fn shared_addresses(runbook: &Runbook, inventory: &Inventory) -> Vec<Unreadable>
                 let why =
                     format!("`{value}` is also the address of {first}: each host needs its own");
                 // If the whole group has the same value, it is intentional.
-                let blamed = row.blame(at.as_str(), &why);
+                let blamed = row.problem_in(at.as_str(), &why);
                 problems
                     .extend(blamed.filter(|problem| problem.path.to_string().contains(".hosts[")));
             }
@@ -275,7 +287,11 @@ fn shared_addresses(runbook: &Runbook, inventory: &Inventory) -> Vec<Unreadable>
 }
 
 /// Finds a service whose process cannot be identified, although a step checks whether it runs.
-fn unseen_process(kind: &Kind, inventory: &Inventory, step: &Step) -> Option<Unreadable> {
+fn find_unidentifiable_process(
+    kind: &Kind,
+    inventory: &Inventory,
+    step: &Step,
+) -> Option<InvalidValue> {
     let Typed::Process(
         Process::Present(name)
         | Process::Absent(name)
@@ -289,11 +305,15 @@ fn unseen_process(kind: &Kind, inventory: &Inventory, step: &Step) -> Option<Unr
     let why = "nothing identifies its process: set `matches` to a text that only its command line contains, or set \
      `pid_file`";
     (service.matches.is_none() && service.pid_file.is_none())
-        .then(|| Unreadable::new(path, why, Some(step)))
+        .then(|| InvalidValue::new(path, why, Some(step)))
 }
 
 /// Finds a service whose status command always succeeds: after a stop it would still seem to run.
-fn status_of_nothing(kind: &Kind, inventory: &Inventory, step: &Step) -> Option<Unreadable> {
+fn find_useless_status_command(
+    kind: &Kind,
+    inventory: &Inventory,
+    step: &Step,
+) -> Option<InvalidValue> {
     let Typed::Service(Service::Running(name) | Service::Stopped(name)) = typed(kind) else {
         return None;
     };
@@ -310,7 +330,7 @@ fn status_of_nothing(kind: &Kind, inventory: &Inventory, step: &Step) -> Option<
         "`{}` exits with 0 whether {name} runs or not: enter a command that exits with 3 if it does not run",
         argv.join(" ")
     );
-    always_succeeds(&argv).then(|| Unreadable::new(path, why, Some(step)))
+    always_succeeds(&argv).then(|| InvalidValue::new(path, why, Some(step)))
 }
 
 /// Programs that always exit with 0.
@@ -350,7 +370,7 @@ fn always_succeeds(argv: &[&str]) -> bool {
 }
 
 /// Returns the hosts where a step may run. If the host is chosen during the session, all hosts are possible.
-fn hosts_of(runbook: &Runbook, inventory: &Inventory, step: &Step) -> Vec<HostName> {
+fn possible_hosts(runbook: &Runbook, inventory: &Inventory, step: &Step) -> Vec<HostName> {
     match &step.on {
         Target::Local => vec![HostName::from(LOCAL)],
         Target::Group(group) => inventory.hosts_of(group),
@@ -366,24 +386,31 @@ fn hosts_of(runbook: &Runbook, inventory: &Inventory, step: &Step) -> Vec<HostNa
 fn texts_of(kind: &Kind) -> Vec<String> {
     let mut texts = Vec::new();
     kind.clone()
-        .texts(&mut |slot| texts.push(slot.as_str().to_owned()));
+        .visit_texts(&mut |slot| texts.push(slot.as_str().to_owned()));
     texts
 }
 
-fn place_of(name: &Name, inventory: &Inventory, host: &HostName) -> Option<DocPath> {
+fn inventory_path(
+    name: &PlaceholderName,
+    inventory: &Inventory,
+    host: &HostName,
+) -> Option<DocPath> {
     match name.parts().as_slice() {
-        ["cluster", var] => inventory.vars.contains_key(*var).then(|| of_cluster(var)),
-        ["host", var] => place_of_var(inventory, host, var),
+        ["cluster", var] => inventory
+            .vars
+            .contains_key(*var)
+            .then(|| cluster_var_path(var)),
+        ["host", var] => host_var_path(inventory, host, var),
         _ => None,
     }
 }
 
-fn of_cluster(var: &str) -> DocPath {
+fn cluster_var_path(var: &str) -> DocPath {
     DocPath::root().key("cluster").key("vars").key(var)
 }
 
 /// Returns the path of a host's variable: at the host, its group or the cluster.
-fn place_of_var(inventory: &Inventory, host: &HostName, var: &str) -> Option<DocPath> {
+fn host_var_path(inventory: &Inventory, host: &HostName, var: &str) -> Option<DocPath> {
     if let Some((name, group, entry)) = inventory.host(host) {
         let path = DocPath::root().key("groups").key(name.as_str());
         if entry.vars.contains_key(var) {
@@ -394,15 +421,18 @@ fn place_of_var(inventory: &Inventory, host: &HostName, var: &str) -> Option<Doc
             return Some(path.key("vars").key(var));
         }
     }
-    inventory.vars.contains_key(var).then(|| of_cluster(var))
+    inventory
+        .vars
+        .contains_key(var)
+        .then(|| cluster_var_path(var))
 }
 
-fn zones(inventory: &Inventory) -> Vec<Unreadable> {
-    let problems = all_hosts(inventory).filter_map(|host| {
+fn find_invalid_zones(inventory: &Inventory) -> Vec<InvalidValue> {
+    let problems = all_host_names(inventory).filter_map(|host| {
         let text = inventory.host_text(host, ZONE_VAR)?;
-        let why = text::units::zone::read(&text).err()?;
-        Some(Unreadable::new(
-            place_of_var(inventory, host, ZONE_VAR)?,
+        let why = text::units::zone::parse(&text).err()?;
+        Some(InvalidValue::new(
+            host_var_path(inventory, host, ZONE_VAR)?,
             why,
             None,
         ))
@@ -411,26 +441,26 @@ fn zones(inventory: &Inventory) -> Vec<Unreadable> {
 }
 
 /// Finds credentials that cannot be read on this machine.
-fn credentials(inventory: &Inventory, asks_zookeeper: bool) -> Vec<Unreadable> {
+fn find_unreadable_credentials(inventory: &Inventory, asks_zookeeper: bool) -> Vec<InvalidValue> {
     let (cluster, mut problems) = (DocPath::root().key("cluster"), Vec::new());
     if let Err(error) = client_options(&inventory.api, &Hosts::new(inventory, None)) {
         let (key, hint) = match &inventory.api.password {
-            Some(Password::File(file)) if !file.starts_with('/') => {
+            Some(PasswordSource::File(file)) if !file.starts_with('/') => {
                 ("password", ": enter the complete path, starting with /")
             }
             Some(_) => ("password", ""),
             None => ("ca_file", ""),
         };
-        problems.push(Unreadable::new(
+        problems.push(InvalidValue::new(
             cluster.key("api").key(key),
             format!("{error}{hint}"),
             None,
         ));
     }
-    if let Err(error) = digest_of(inventory)
+    if let Err(error) = zookeeper_credentials(inventory)
         && asks_zookeeper
     {
-        problems.push(Unreadable::new(
+        problems.push(InvalidValue::new(
             cluster.key("zookeeper_auth"),
             error.to_string(),
             None,
@@ -440,7 +470,7 @@ fn credentials(inventory: &Inventory, asks_zookeeper: bool) -> Vec<Unreadable> {
 }
 
 /// Returns the values that a kind cannot read, each with the reason. Sets `asks_zookeeper` if it needs ZooKeeper.
-fn wrong<'k>(
+fn find_invalid_texts<'k>(
     kind: &'k Kind,
     inventory: &Inventory,
     asks_zookeeper: &mut bool,
@@ -454,41 +484,44 @@ fn wrong<'k>(
     for (text, format) in kind.formats() {
         let value = text.as_str().trim();
         match format {
-            Format::FlagsFile if by_commands => continue,
-            Format::ZooKeeper(_) if matches!(value, "" | NO_ENSEMBLE) => continue,
-            Format::ZooKeeper(_) => *asks_zookeeper = true,
+            ValueFormat::FlagsFile if by_commands => continue,
+            ValueFormat::ZooKeeper(_) if matches!(value, "" | NO_ENSEMBLE) => continue,
+            ValueFormat::ZooKeeper(_) => *asks_zookeeper = true,
             _ => {}
         }
-        faults.push((text, fault(value, format, inventory)));
-        if let Format::ZooKeeper(Some(path)) = format {
+        faults.push((text, format_error(value, format, inventory)));
+        if let ValueFormat::ZooKeeper(Some(path)) = format {
             let node = path.as_str().trim();
-            faults.push((path, path_fault(node).map(|why| format!("`{node}`: {why}"))));
+            faults.push((
+                path,
+                path_problem(node).map(|why| format!("`{node}`: {why}")),
+            ));
         }
     }
     faults
         .into_iter()
-        .filter_map(|(text, why)| Some((text, why.or_else(|| around(text.as_str()))?)))
+        .filter_map(|(text, why)| Some((text, why.or_else(|| whitespace_error(text.as_str()))?)))
         .collect()
 }
 
 /// Describes what is wrong with a text, if anything.
-fn fault(value: &str, format: Format<'_>, inventory: &Inventory) -> Option<String> {
+fn format_error(value: &str, format: ValueFormat<'_>, inventory: &Inventory) -> Option<String> {
     match format {
-        Format::Url => url(value),
-        Format::MasterUrls => masters(value),
-        Format::MasterAddress => MasterAddress::parse(value).err().map(error_text),
-        Format::Port => port(value),
-        Format::Log if value.starts_with(JOURNAL) => None,
-        Format::Path | Format::Log | Format::FlagsFile => path(value),
-        Format::OwnDirectory => path(value).or_else(|| top(value)),
-        Format::Release => release(value),
-        Format::Quorum(group) => count(value)
-            .or_else(|| no_quorum(value, inventory.hosts_of(&GroupName::from(group?)).len())),
-        Format::ZooKeeper(_) => value.parse::<Ensemble>().err().map(error_text),
+        ValueFormat::Url => url_error(value),
+        ValueFormat::MasterUrls => master_urls_error(value),
+        ValueFormat::MasterAddress => MasterAddress::parse(value).err().map(error_text),
+        ValueFormat::Port => port_error(value),
+        ValueFormat::Log if value.starts_with(JOURNAL_PREFIX) => None,
+        ValueFormat::Path | ValueFormat::Log | ValueFormat::FlagsFile => path_error(value),
+        ValueFormat::OwnDirectory => path_error(value).or_else(|| top_level_error(value)),
+        ValueFormat::Release => release_error(value),
+        ValueFormat::Quorum(group) => count_error(value)
+            .or_else(|| quorum_error(value, inventory.hosts_of(&GroupName::from(group?)).len())),
+        ValueFormat::ZooKeeper(_) => value.parse::<Ensemble>().err().map(error_text),
     }
 }
 
-fn count(text: &str) -> Option<String> {
+fn count_error(text: &str) -> Option<String> {
     let is_valid = text.parse::<usize>().is_ok_and(|count| count > 0);
     (!is_valid).then(|| {
         format!("`{text}` is not a number: enter how many replicas have to vote, for example 2")
@@ -496,7 +529,7 @@ fn count(text: &str) -> Option<String> {
 }
 
 /// Checks that the quorum can be reached and that there cannot be two.
-fn no_quorum(text: &str, hosts: usize) -> Option<String> {
+fn quorum_error(text: &str, hosts: usize) -> Option<String> {
     let quorum: usize = text.parse().ok()?;
     let majority = hosts / 2 + 1;
     let flag = "as in -native_log_quorum_size";
@@ -515,9 +548,8 @@ fn no_quorum(text: &str, hosts: usize) -> Option<String> {
     }
 }
 
-fn release(text: &str) -> Option<String> {
-    let Some(version) =
-        AuroraVersion::parse(text).filter(|version| !version.is_far_beyond_the_newest())
+fn release_error(text: &str) -> Option<String> {
+    let Some(version) = AuroraVersion::parse(text).filter(|version| !version.is_implausibly_new())
     else {
         return Some(format!(
             "`{text}` is not an Aurora release: enter it like 0.22.0"
@@ -527,7 +559,7 @@ fn release(text: &str) -> Option<String> {
         return Some(format!("`{text}` is the name of a tag: enter {release}"));
     }
     // Without quotes, 0.20 is a number and loses its last zero.
-    version.is_before_the_first().then(|| {
+    version.is_older_than_known().then(|| {
         format!(
             "`{text}` is not an Aurora release: enter it completely, for example 0.{}0.0",
             text.trim_start_matches("0.")
@@ -535,7 +567,7 @@ fn release(text: &str) -> Option<String> {
     })
 }
 
-fn path(text: &str) -> Option<String> {
+fn path_error(text: &str) -> Option<String> {
     if text.contains(['\u{201c}', '\u{201d}', '\u{201e}', '\u{2018}', '\u{2019}']) {
         return Some(format!(
             "`{text}` contains typographic quotation marks: remove them"
@@ -549,7 +581,7 @@ fn path(text: &str) -> Option<String> {
 }
 
 /// A renamed directory must belong to a single program.
-fn top(text: &str) -> Option<String> {
+fn top_level_error(text: &str) -> Option<String> {
     let parts = text.split('/').filter(|part| !part.is_empty()).count();
     (parts < 2).then(|| {
         format!(
@@ -559,32 +591,32 @@ fn top(text: &str) -> Option<String> {
 }
 
 /// Spaces and line ends around a path belong to it, but are invisible.
-fn around(text: &str) -> Option<String> {
+fn whitespace_error(text: &str) -> Option<String> {
     let inner = text.trim();
     let hidden = inner.starts_with('/') && inner != text;
     hidden
         .then(|| format!("`{inner}` has an invisible space or line end before or after it: enter it again, in quotes"))
 }
 
-fn port(text: &str) -> Option<String> {
-    address(text)
+fn port_error(text: &str) -> Option<String> {
+    parse_address(text)
         .is_none()
         .then(|| format!("`{text}` is not an address with a port: enter it like s1:8081"))
 }
 
-fn url(text: &str) -> Option<String> {
+fn url_error(text: &str) -> Option<String> {
     let is_valid = Url::parse(text)
         .is_ok_and(|url| matches!(url.scheme(), "http" | "https") && url.host_str().is_some());
     (!is_valid).then(|| format!("`{text}` is not a web address: enter it like http://s1:8081"))
 }
 
 /// Checks a comma-separated list of addresses.
-fn masters(text: &str) -> Option<String> {
+fn master_urls_error(text: &str) -> Option<String> {
     text.split(',').map(str::trim).find_map(|item| {
         let page = ["/state", "/state.json"]
             .into_iter()
             .find(|page| item.trim_end_matches('/').ends_with(page));
-        url(item)
+        url_error(item)
             .or_else(|| page.map(|page| format!("`{item}` is a page of the master: remove {page}")))
     })
 }

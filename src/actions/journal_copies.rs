@@ -28,34 +28,35 @@ use tokio::{
 use super::{
     prediction_copies::PredictionCopies,
     session_lock::{
-        FoundMark, JOURNAL, LockPlace, MarkPlaces, Marked, SessionMark, no_answer, stopped_by,
+        FoundLock, HostLockResult, JOURNAL, LockLocation, LockLocations, LockOwner,
+        describe_lost_lock, no_answer,
     },
 };
 
-use engine::{Mirror, journal::Head};
+use engine::{Mirror, journal::JournalHead};
 use hosts::{HostError, lock};
 
 /// Longest wait for a host that has answered before. A host that hangs costs this time once.
 const WRITE_MAX: Duration = Duration::from_secs(10);
 /// Transfer rate of a slow connection, in bytes per second, to calculate the time for a whole journal.
-const SLOWEST: u64 = 32 * 1024;
+const BYTES_PER_SECOND_MIN: u64 = 32 * 1024;
 /// Records within this time are sent together.
-const TOGETHER: Duration = Duration::from_secs(1);
+const BATCH_DELAY: Duration = Duration::from_secs(1);
 /// Time between heartbeats if there are no records.
-const SIGN_EVERY: Duration = Duration::from_secs(20);
+const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(20);
 
 /// Returns the longest wait for a transfer of this size.
-pub(super) fn time_for(bytes: u64) -> Duration {
-    WRITE_MAX + Duration::from_secs(bytes / SLOWEST)
+pub(super) fn transfer_timeout(bytes: u64) -> Duration {
+    WRITE_MAX + Duration::from_secs(bytes / BYTES_PER_SECOND_MIN)
 }
 
 /// Reason if a session no longer finds its locks.
-pub const MARK_GONE: &str = "its lock on the cluster's hosts is gone: someone has taken over the session and ended \
+pub const LOCK_GONE: &str = "its lock on the cluster's hosts is gone: someone has taken over the session and ended \
                              it, or has removed the lock. What this record says about the cluster is outdated";
 
 /// The records that the hosts should have.
 #[derive(Debug, Clone, Copy, Default)]
-struct Wanted {
+struct CopyTarget {
     /// Length of the journal to copy.
     bytes: u64,
     /// Number of callers that waited so far. It tells whether a failed host was already given a chance.
@@ -64,13 +65,13 @@ struct Wanted {
 
 /// State of one host's copy.
 #[derive(Debug, Clone)]
-enum Copy {
+enum CopyState {
     /// It has this many bytes of the journal.
-    Has(u64),
+    Copied(u64),
     /// It could not be written, when this many callers had waited.
-    Away { why: String, waits: u64 },
+    Unreachable { why: String, waits: u64 },
     /// Its directory cannot be written to.
-    NoPlace,
+    Unwritable,
     /// Somebody has taken over, or another session has the lock.
     TakenOver(String),
 }
@@ -79,8 +80,8 @@ enum Copy {
 #[derive(Debug)]
 pub struct JournalCopies {
     journal: PathBuf,
-    wanted: watch::Sender<Wanted>,
-    copies: watch::Sender<Vec<(String, Copy)>>,
+    target: watch::Sender<CopyTarget>,
+    copies: watch::Sender<Vec<(String, CopyState)>>,
     /// One task per host.
     writers: Mutex<JoinSet<()>>,
 }
@@ -88,42 +89,42 @@ pub struct JournalCopies {
 impl JournalCopies {
     /// Starts to copy a journal next to the session's locks, until [`Self::finish`]. With `must_be_locked`,
     /// the session has locked the hosts before, so a missing lock means that someone has removed it.
-    pub fn of(
+    pub fn start(
         journal: PathBuf,
-        places: &MarkPlaces,
-        owner: &SessionMark,
+        places: &LockLocations,
+        owner: &LockOwner,
         must_be_locked: bool,
     ) -> Self {
-        let target = watch::Sender::new(Wanted::default());
+        let target = watch::Sender::new(CopyTarget::default());
         let names = places
             .all
             .iter()
-            .map(|place| (place.name.to_string(), Copy::Has(0)));
+            .map(|place| (place.name.to_string(), CopyState::Copied(0)));
         let copies = watch::Sender::new(names.collect());
         let mut writers = JoinSet::new();
         for (index, place) in places.all.iter().cloned().enumerate() {
-            let writer = Writer {
+            let writer = CopyWriter {
                 place,
-                mark: owner.clone(),
+                owner: owner.clone(),
                 journal: journal.clone(),
-                has: None,
-                had: must_be_locked,
-                was_there: false,
+                copied_bytes: None,
+                must_be_locked,
+                has_written: false,
                 predictions: PredictionCopies::default(),
             };
             writers.spawn(writer.run(target.subscribe(), copies.clone(), index));
         }
         Self {
             journal,
-            wanted: target,
+            target,
             copies,
             writers: Mutex::new(writers),
         }
     }
 
     /// Returns who has taken over or works on the cluster instead.
-    pub fn taken(&self) -> Option<String> {
-        taken(&self.copies.borrow())
+    pub fn takeover_reason(&self) -> Option<String> {
+        find_takeover(&self.copies.borrow())
     }
 
     /// Copies the rest and stops. Returns the hosts with incomplete copies.
@@ -131,7 +132,7 @@ impl JournalCopies {
         let Ok(metadata) = std::fs::metadata(&self.journal) else {
             return Vec::new();
         };
-        let result = self.wait_for(metadata.len(), For::All).await;
+        let result = self.wait_for(metadata.len(), WaitFor::All).await;
         // Stopped first, so that no host gets its lock again after it was removed.
         lock(&self.writers).abort_all();
         if let Err(why) = result {
@@ -139,7 +140,7 @@ impl JournalCopies {
         }
         let mut incomplete = Vec::new();
         for (host, copy) in &*self.copies.borrow() {
-            if let Copy::Away { why, .. } = copy {
+            if let CopyState::Unreachable { why, .. } = copy {
                 incomplete.push(format!(
                     "{host} does not have the complete session record: {why}"
                 ));
@@ -148,16 +149,16 @@ impl JournalCopies {
         incomplete
     }
 
-    async fn wait_for(&self, bytes: u64, hosts: For) -> Result<(), String> {
+    async fn wait_for(&self, bytes: u64, hosts: WaitFor) -> Result<(), String> {
         let mut copies = self.copies.subscribe();
         let mut waits = 0;
-        self.wanted.send_modify(|target| {
+        self.target.send_modify(|target| {
             target.waits += 1;
             target.bytes = target.bytes.max(bytes);
             waits = target.waits;
         });
         loop {
-            if let Some(result) = enough(&copies.borrow_and_update(), bytes, waits, hosts) {
+            if let Some(result) = wait_result(&copies.borrow_and_update(), bytes, waits, hosts) {
                 return result;
             }
             if copies.changed().await.is_err() {
@@ -167,42 +168,42 @@ impl JournalCopies {
     }
 }
 
-fn taken(copies: &[(String, Copy)]) -> Option<String> {
+fn find_takeover(copies: &[(String, CopyState)]) -> Option<String> {
     copies.iter().find_map(|(_, copy)| match copy {
-        Copy::TakenOver(why) => Some(why.clone()),
+        CopyState::TakenOver(why) => Some(why.clone()),
         _ => None,
     })
 }
 
 /// The hosts to wait for.
 #[derive(Clone, Copy, PartialEq)]
-enum For {
+enum WaitFor {
     /// The hosts that answered before, while there is one.
-    Present,
+    Reachable,
     /// All hosts, once more.
     All,
 }
 
 /// Decides whether there are enough copies to continue; `None` if that is still open.
-fn enough(
-    copies: &[(String, Copy)],
+fn wait_result(
+    copies: &[(String, CopyState)],
     bytes: u64,
     waits: u64,
-    hosts: For,
+    hosts: WaitFor,
 ) -> Option<Result<(), String>> {
     let (mut any_complete, mut any_pending, mut any_to_retry, mut errors) =
         (false, false, false, Vec::new());
     for (host, copy) in copies {
         match copy {
-            Copy::TakenOver(why) => return Some(Err(why.clone())),
-            Copy::Has(length) if *length >= bytes => any_complete = true,
-            Copy::Has(_) => any_pending = true,
-            Copy::Away { waits: tried, .. } if *tried < waits => any_to_retry = true,
-            Copy::Away { why, .. } => errors.push(format!("{host}: {why}")),
-            Copy::NoPlace => {}
+            CopyState::TakenOver(why) => return Some(Err(why.clone())),
+            CopyState::Copied(length) if *length >= bytes => any_complete = true,
+            CopyState::Copied(_) => any_pending = true,
+            CopyState::Unreachable { waits: tried, .. } if *tried < waits => any_to_retry = true,
+            CopyState::Unreachable { why, .. } => errors.push(format!("{host}: {why}")),
+            CopyState::Unwritable => {}
         }
     }
-    if any_pending || any_to_retry && (!any_complete || hosts == For::All) {
+    if any_pending || any_to_retry && (!any_complete || hosts == WaitFor::All) {
         return None;
     }
     if any_complete || errors.is_empty() {
@@ -216,19 +217,19 @@ fn enough(
 
 #[async_trait]
 impl Mirror for JournalCopies {
-    async fn holds(&self, head: Head) -> Result<(), String> {
-        self.wait_for(head.bytes, For::Present).await
+    async fn wait_until_copied(&self, head: JournalHead) -> Result<(), String> {
+        self.wait_for(head.bytes, WaitFor::Reachable).await
     }
 
-    fn more(&self, head: Head) {
-        self.wanted
+    fn notify_appended(&self, head: JournalHead) {
+        self.target
             .send_modify(|target| target.bytes = target.bytes.max(head.bytes));
     }
 
-    async fn taken_over(&self) -> String {
+    async fn wait_for_takeover(&self) -> String {
         let mut copies = self.copies.subscribe();
         loop {
-            if let Some(why) = taken(&copies.borrow_and_update()) {
+            if let Some(why) = find_takeover(&copies.borrow_and_update()) {
                 return why;
             }
             if copies.changed().await.is_err() {
@@ -239,86 +240,86 @@ impl Mirror for JournalCopies {
 }
 
 /// Why a host's copy is not up to date.
-enum Behind {
-    Away(String),
-    NoPlace,
+enum CopyError {
+    Unreachable(String),
+    Unwritable,
     TakenOver(String),
 }
 
-impl From<HostError> for Behind {
+impl From<HostError> for CopyError {
     fn from(error: HostError) -> Self {
-        Self::Away(error.to_string())
+        Self::Unreachable(error.to_string())
     }
 }
 
 /// Writes the copy of one host.
-struct Writer {
-    place: LockPlace,
-    mark: SessionMark,
+struct CopyWriter {
+    place: LockLocation,
+    owner: LockOwner,
     journal: PathBuf,
     /// Length of the copy; `None` if it must be read first.
-    has: Option<u64>,
+    copied_bytes: Option<u64>,
     /// Whether the host must already have the lock.
-    had: bool,
+    must_be_locked: bool,
     /// Whether this process has written a copy there.
-    was_there: bool,
+    has_written: bool,
     predictions: PredictionCopies,
 }
 
-impl Writer {
+impl CopyWriter {
     async fn run(
         mut self,
-        mut target: watch::Receiver<Wanted>,
-        copies: watch::Sender<Vec<(String, Copy)>>,
+        mut target: watch::Receiver<CopyTarget>,
+        copies: watch::Sender<Vec<(String, CopyState)>>,
         index: usize,
     ) {
         loop {
-            let Wanted { bytes, waits } = *target.borrow_and_update();
-            let time_limit = time_for(bytes.saturating_sub(self.has.unwrap_or(0)));
+            let CopyTarget { bytes, waits } = *target.borrow_and_update();
+            let time_limit = transfer_timeout(bytes.saturating_sub(self.copied_bytes.unwrap_or(0)));
             let written = timeout(time_limit, self.write(bytes))
                 .await
                 .unwrap_or_else(|_| {
-                    self.has = None;
-                    Err(Behind::Away(no_answer(time_limit)))
+                    self.copied_bytes = None;
+                    Err(CopyError::Unreachable(no_answer(time_limit)))
                 });
             let copy = match written {
                 Ok(()) => {
                     self.predictions
-                        .renew(&self.journal, &self.place, &self.mark)
+                        .update(&self.journal, &self.place, &self.owner)
                         .await;
-                    Copy::Has(self.has.unwrap_or(0))
+                    CopyState::Copied(self.copied_bytes.unwrap_or(0))
                 }
-                Err(Behind::Away(why)) => Copy::Away { why, waits },
-                Err(Behind::NoPlace) => Copy::NoPlace,
-                Err(Behind::TakenOver(why)) => Copy::TakenOver(why),
+                Err(CopyError::Unreachable(why)) => CopyState::Unreachable { why, waits },
+                Err(CopyError::Unwritable) => CopyState::Unwritable,
+                Err(CopyError::TakenOver(why)) => CopyState::TakenOver(why),
             };
-            let is_final = matches!(copy, Copy::TakenOver(_) | Copy::NoPlace);
+            let is_final = matches!(copy, CopyState::TakenOver(_) | CopyState::Unwritable);
             copies.send_modify(|copies| {
                 if let Some((_, state)) = copies.get_mut(index) {
                     *state = copy;
                 }
             });
-            if is_final || !next(&mut target, waits).await {
+            if is_final || !wait_for_work(&mut target, waits).await {
                 return;
             }
         }
     }
 
     /// Extends the copy to this length. If it is already complete, this is a heartbeat.
-    async fn write(&mut self, bytes: u64) -> Result<(), Behind> {
-        let path = self.place.copy(&self.mark);
+    async fn write(&mut self, bytes: u64) -> Result<(), CopyError> {
+        let path = self.place.journal_path(&self.owner);
         loop {
-            let copied = match self.has {
+            let copied = match self.copied_bytes {
                 Some(copied) => copied,
-                None => self.compare().await?,
+                None => self.verify_copy().await?,
             };
-            let missing = self.read(copied, bytes.max(copied)).await?;
+            let missing = self.read_journal(copied, bytes.max(copied)).await?;
             // Unknown until the host confirms the write.
-            self.has = None;
+            self.copied_bytes = None;
             match self.place.host.append(&path, copied, &missing).await {
                 Ok(()) => {
-                    self.has = Some(copied + missing.len() as u64);
-                    self.was_there = true;
+                    self.copied_bytes = Some(copied + missing.len() as u64);
+                    self.has_written = true;
                     return Ok(());
                 }
                 Err(HostError::Changed(_) | HostError::NotFound(_)) => {}
@@ -328,61 +329,67 @@ impl Writer {
     }
 
     /// Checks the lock, and returns how much of the journal the host has.
-    async fn compare(&self) -> Result<u64, Behind> {
-        let (existing, is_earlier) = match self.place.mark(&self.mark).await {
-            Marked::New if self.had => {
-                self.place.let_go(&self.mark).await?;
-                return Err(Behind::TakenOver(MARK_GONE.to_owned()));
+    async fn verify_copy(&self) -> Result<u64, CopyError> {
+        let (existing, is_earlier) = match self.place.acquire(&self.owner).await {
+            HostLockResult::Acquired if self.must_be_locked => {
+                self.place.release(&self.owner).await?;
+                return Err(CopyError::TakenOver(LOCK_GONE.to_owned()));
             }
-            Marked::New => return Ok(0),
-            Marked::Before(existing) => (existing, false),
-            Marked::Earlier(existing) => (existing, true),
-            Marked::Others(existing) => {
-                return Err(Behind::TakenOver(stopped_by(&existing.mark, &self.mark)));
+            HostLockResult::Acquired => return Ok(0),
+            HostLockResult::AlreadyOwned(existing) => (existing, false),
+            HostLockResult::EarlierClaim(existing) => (existing, true),
+            HostLockResult::HeldByOther(existing) => {
+                return Err(CopyError::TakenOver(describe_lost_lock(
+                    &existing.owner,
+                    &self.owner,
+                )));
             }
-            Marked::NoPlace(_) if !self.was_there => return Err(Behind::NoPlace),
-            Marked::NoPlace(why) | Marked::NotNow(why) => return Err(Behind::Away(why)),
+            HostLockResult::Unwritable(_) if !self.has_written => {
+                return Err(CopyError::Unwritable);
+            }
+            HostLockResult::Unwritable(why) | HostLockResult::Unavailable(why) => {
+                return Err(CopyError::Unreachable(why));
+            }
         };
-        let journal = self.read(0, u64::MAX).await?;
+        let journal = self.read_journal(0, u64::MAX).await?;
         // An incomplete record is ignored.
-        let complete_len = memchr::memrchr(b'\n', &existing.copy).map_or(0, |end| end + 1);
+        let complete_len = memchr::memrchr(b'\n', &existing.journal_copy).map_or(0, |end| end + 1);
         let is_prefix = existing
-            .copy
+            .journal_copy
             .get(..complete_len)
             .is_some_and(|copy| journal.starts_with(copy));
         if is_earlier {
             if !is_prefix {
-                return Err(Behind::TakenOver(went_on(&existing)));
+                return Err(CopyError::TakenOver(describe_divergence(&existing)));
             }
-            self.place.rename(&existing, &self.mark).await?;
+            self.place.rename_claim(&existing, &self.owner).await?;
         }
-        if is_prefix && complete_len == existing.copy.len() {
+        if is_prefix && complete_len == existing.journal_copy.len() {
             return Ok(complete_len as u64);
         }
-        let existing = FoundMark {
-            mark: self.mark.clone(),
+        let existing = FoundLock {
+            owner: self.owner.clone(),
             ..*existing
         };
-        self.place.rewrite(&existing, &journal).await?;
+        self.place.replace_journal(&existing, &journal).await?;
         Ok(journal.len() as u64)
     }
 
     /// Reads this part of the journal from the local disk.
-    async fn read(&self, from: u64, to: u64) -> Result<Vec<u8>, Behind> {
+    async fn read_journal(&self, from: u64, to: u64) -> Result<Vec<u8>, CopyError> {
         let path = self.journal.clone();
-        let read = tokio::task::spawn_blocking(move || part(&path, from, to)).await;
+        let read = tokio::task::spawn_blocking(move || read_range(&path, from, to)).await;
         let read = read.unwrap_or_else(|error| Err(io::Error::other(error)));
-        read.map_err(|error| Behind::Away(format!("reading {}: {error}", self.journal.display())))
+        read.map_err(|error| {
+            CopyError::Unreachable(format!("reading {}: {error}", self.journal.display()))
+        })
     }
 }
 
 /// Describes that somebody continued the session on a host that did not learn of the takeover.
-fn went_on(existing: &FoundMark) -> String {
-    let FoundMark {
-        host,
-        path,
-        mark: owner,
-        ..
+fn describe_divergence(existing: &FoundLock) -> String {
+    let FoundLock {
+        host, path, owner, ..
     } = existing;
     format!(
         "{} on {} continued this session on {host} after it was taken over, and this record does not contain what \
@@ -391,7 +398,7 @@ fn went_on(existing: &FoundMark) -> String {
     )
 }
 
-fn part(path: &Path, from: u64, to: u64) -> io::Result<Vec<u8>> {
+fn read_range(path: &Path, from: u64, to: u64) -> io::Result<Vec<u8>> {
     let mut file = File::open(path)?;
     file.seek(SeekFrom::Start(from))?;
     let mut bytes = Vec::new();
@@ -401,14 +408,14 @@ fn part(path: &Path, from: u64, to: u64) -> io::Result<Vec<u8>> {
 
 /// Waits until there is something to write, somebody waits for the copies, or a heartbeat is due. False if
 /// the copies are no longer needed.
-async fn next(target: &mut watch::Receiver<Wanted>, waits: u64) -> bool {
-    match timeout(SIGN_EVERY, target.changed()).await {
+async fn wait_for_work(target: &mut watch::Receiver<CopyTarget>, waits: u64) -> bool {
+    match timeout(HEARTBEAT_INTERVAL, target.changed()).await {
         Err(_) => true,
         Ok(Err(_)) => false,
         Ok(Ok(())) => {
             tokio::select! {
                 waiter = target.wait_for(|target| target.waits > waits) => waiter.is_ok(),
-                () = sleep(TOGETHER) => true,
+                () = sleep(BATCH_DELAY) => true,
             }
         }
     }
@@ -420,17 +427,17 @@ mod tests {
 
     #[test]
     fn one_copy_is_enough_and_a_host_that_is_away_is_not_waited_for() {
-        let has = |bytes| Copy::Has(bytes);
-        let away = |waits| Copy::Away {
+        let has = |bytes| CopyState::Copied(bytes);
+        let away = |waits| CopyState::Unreachable {
             why: "gone".to_owned(),
             waits,
         };
-        let of = |copies: &[Copy]| {
+        let of = |copies: &[CopyState]| {
             let copies: Vec<_> = copies
                 .iter()
                 .map(|copy| ("s".to_owned(), copy.clone()))
                 .collect();
-            enough(&copies, 10, 3, For::Present).map(|answer| answer.is_ok())
+            wait_result(&copies, 10, 3, WaitFor::Reachable).map(|answer| answer.is_ok())
         };
         for (copies, answer) in [
             (&[has(10), has(12)][..], Some(true)),
@@ -439,16 +446,19 @@ mod tests {
             (&[has(9), away(3)], None),
             (&[away(3), away(2)], None),
             (&[away(3), away(3)], Some(false)),
-            (&[away(3), Copy::NoPlace], Some(false)),
-            (&[Copy::NoPlace, Copy::NoPlace], Some(true)),
+            (&[away(3), CopyState::Unwritable], Some(false)),
+            (&[CopyState::Unwritable, CopyState::Unwritable], Some(true)),
             (&[], Some(true)),
-            (&[has(10), Copy::TakenOver("ben".to_owned())], Some(false)),
+            (
+                &[has(10), CopyState::TakenOver("ben".to_owned())],
+                Some(false),
+            ),
         ] {
             assert_eq!(of(copies), answer, "{copies:?}");
         }
         let copies = [has(10), away(2)].map(|copy| ("s".to_owned(), copy));
         assert!(
-            enough(&copies, 10, 3, For::All).is_none(),
+            wait_result(&copies, 10, 3, WaitFor::All).is_none(),
             "at the end it is tried once more"
         );
     }

@@ -38,25 +38,25 @@ mod slow_host;
 mod wording;
 
 pub use self::aurora::{
-    backups::{paths_in as backup_paths_in, read_and_digest, report_of as backup_report_of},
+    backups::{list_paths as backup_paths_in, read_and_digest, read_report as backup_report_of},
     cluster_watch::ClusterWatch,
-    flags::handed::handed as handed_to_the_scheduler,
-    leader::advertised,
+    flags::handed::evaluate_flags_file as handed_to_the_scheduler,
+    leader::advertised_scheduler,
     leadership::LeaderWatch,
     master::master_state,
 };
-pub use environment::World;
-pub use evidence::{Evidence, EvidenceError, Kept, Tag, write_whole};
-pub use executor::Live;
-pub use hosts::{Stop, Stopper};
-pub use inventory_values::{Unreadable, unreadable};
-pub use journal_copies::{JournalCopies, MARK_GONE};
-pub use kinds::service::block_start::{Mark, held_by};
-pub use prediction_copies::bring_predictions;
-pub use reach::{client_options, ensemble_access, tool};
-pub use remote_check::{answer, compared};
+pub use environment::Environment;
+pub use evidence::{EvidenceError, EvidenceStore, EvidenceTag, SavedEvidence, write_atomically};
+pub use executor::HostExecutor;
+pub use hosts::{StopSignal, Stopper};
+pub use inventory_values::{InvalidValue, find_invalid_values};
+pub use journal_copies::{JournalCopies, LOCK_GONE};
+pub use kinds::service::block_start::{StartBlock, read_start_block};
+pub use prediction_copies::fetch_predictions;
+pub use reach::{admin_tool, client_options, ensemble_access};
+pub use remote_check::{read_replica_with_digests, serve_helper_request};
 pub use run::{attempt, check, predict, predict_within, reattach};
 pub use secrets::{Secrets, keep_memory_private};
-pub use session_lock::{Begun, FoundMark, MarkPlaces, SessionMark, mark_paths};
+pub use session_lock::{ClusterLockResult, FoundLock, LockLocations, LockOwner, lock_paths};
 pub use sink::Sink;
-pub use slow_host::late_commands;
+pub use slow_host::slow_start_warning;

@@ -2,7 +2,7 @@
 //! early.
 
 use crate::{prelude::*, program::sh};
-use hosts::{End, Quiet, Run};
+use hosts::{DiscardOutput, ProgramEnd, Run};
 
 /// Prints a line for each unmet need. The arguments are pairs of type and value.
 const SCRIPT: &str = r#"while [ $# -gt 1 ]; do case $1 in
@@ -19,9 +19,9 @@ pub(super) enum Need<'a> {
     /// This directory is writable.
     Write(&'a str),
     /// Files can be created for this user id.
-    Give(u32),
+    Chown(u32),
     /// Programs can run as this user.
-    As(&'a str),
+    RunAs(&'a str),
 }
 
 /// Returns the needs for these programs.
@@ -30,13 +30,13 @@ pub(super) fn programs<'a>(names: impl IntoIterator<Item = &'a String>) -> Vec<N
 }
 
 /// Returns the message for a missing program.
-pub(super) fn no_program(name: &str) -> String {
+pub(super) fn missing_program_message(name: &str) -> String {
     format!("there is no program {name}")
 }
 
 /// Refuses with a list of everything that is missing.
-pub(super) async fn met(context: &Context<'_>, needs: &[Need<'_>]) -> Result<(), ActionError> {
-    let missing = missing(context, needs).await?;
+pub(super) async fn require(context: &Context<'_>, needs: &[Need<'_>]) -> Result<(), ActionError> {
+    let missing = find_missing(context, needs).await?;
     if missing.is_empty() {
         Ok(())
     } else {
@@ -45,13 +45,13 @@ pub(super) async fn met(context: &Context<'_>, needs: &[Need<'_>]) -> Result<(),
 }
 
 /// Returns everything that is missing and that no earlier action may provide.
-pub(super) async fn missing(
+pub(super) async fn find_missing(
     context: &Context<'_>,
     needs: &[Need<'_>],
 ) -> Result<Vec<String>, ActionError> {
     let to_check: Vec<_> = needs
         .iter()
-        .filter(|need| !is_brought(context, need))
+        .filter(|need| !is_provided_earlier(context, need))
         .collect();
     if to_check.is_empty() {
         return Ok(Vec::new());
@@ -61,26 +61,31 @@ pub(super) async fn missing(
         let (need_type, value) = match need {
             Need::Program(name) => ("program", (*name).to_owned()),
             Need::Write(directory) => ("write", (*directory).to_owned()),
-            Need::Give(uid) => ("give", uid.to_string()),
-            Need::As(user) => ("as", (*user).to_owned()),
+            Need::Chown(uid) => ("give", uid.to_string()),
+            Need::RunAs(user) => ("as", (*user).to_owned()),
         };
         argv.extend([need_type.to_owned(), value]);
     }
     let run = Run::new(argv, context.time_left());
-    let ran = context.exec(&run, &Quiet).await.map_err(nothing_changed)?;
-    if ran.end != End::Exited(0) {
-        return Err(ActionError::Unseen(format!(
+    let ran = context
+        .exec(&run, &DiscardOutput)
+        .await
+        .map_err(nothing_changed)?;
+    if ran.end != ProgramEnd::Exited(0) {
+        return Err(ActionError::Unreadable(format!(
             "the requirements there are unknown: {}",
-            ended(&ran, &run)
+            describe_exit(&ran, &run)
         )));
     }
     Ok(clean::lines(&ran.stdout, needs.len()))
 }
 
 /// Returns whether an earlier action installs a program, or may do so.
-fn is_brought(context: &Context<'_>, need: &Need<'_>) -> bool {
-    let (Need::Program(program), Some(before)) = (need, context.before) else {
+fn is_provided_earlier(context: &Context<'_>, need: &Need<'_>) -> bool {
+    let (Need::Program(program), Some(before)) = (need, context.earlier_actions) else {
         return false;
     };
-    before.on(context.name).any(|kind| kind.may_bring(program))
+    before
+        .on_host(context.host_name)
+        .any(|kind| kind.may_install_program(program))
 }

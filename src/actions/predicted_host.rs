@@ -15,32 +15,33 @@ use tokio::io::AsyncRead;
 
 use crate::{kinds::Files, prelude::*};
 use hosts::{
-    Answer, Aside, Attributes, Claim, Entry, FileContent, FileKind, Host, HostError, Hosts,
-    Identity, Output, Proc, Ran, Replacement, Run, Stat, Stop, Written, above, lock,
+    AsidePlan, Attributes, FileContent, Host, HostError, HostIdentity, Hosts, LockDir, OutputSink,
+    PathKind, PortState, ProcessInfo, Replacement, Run, RunResult, Stat, StopSignal, TreeEntry,
+    WrittenFile, lock, parent_dir,
 };
-use runbook::kind::{Command, file_name, words_in};
+use runbook::kind::{Command, file_name, shell_words};
 
-const ONLY_FORESEEN: &str = "a preview changes nothing";
+const READ_ONLY_REASON: &str = "a preview changes nothing";
 /// Programs that remove or rename files.
-const TAKES_AWAY: [&str; 5] = ["rm", "rmdir", "mv", "unlink", "rename"];
+const REMOVING_PROGRAMS: [&str; 5] = ["rm", "rmdir", "mv", "unlink", "rename"];
 
 /// The earlier actions, in order.
 #[derive(Debug)]
-pub(super) struct Before {
+pub(super) struct EarlierActions {
     hosts: Hosts,
     actions: Vec<(HostName, Kind)>,
     /// Paths that an earlier command may change.
-    open: Mutex<Vec<Open>>,
+    uncertain_paths: Mutex<Vec<UncertainPath>>,
 }
 
 /// A path that an earlier command may change.
 #[derive(Debug)]
-struct Open {
+struct UncertainPath {
     path: String,
-    by: String,
-    is_there: bool,
+    command: String,
+    exists: bool,
     /// Whether the command names the path, so that it probably changes it on purpose.
-    is_meant: bool,
+    is_named: bool,
 }
 
 /// Where the future content of a path is now.
@@ -51,32 +52,32 @@ enum Origin {
     At(HostName, String),
 }
 
-impl Before {
+impl EarlierActions {
     pub fn new(hosts: &Hosts, actions: Vec<(HostName, Kind)>) -> Arc<Self> {
         Arc::new(Self {
             hosts: hosts.clone(),
             actions,
-            open: Mutex::default(),
+            uncertain_paths: Mutex::default(),
         })
     }
 
     /// Returns the prediction, but as unknown if it fails because of something that an earlier command may
     /// change.
-    pub fn judge(&self, kind: &Kind, prediction: Prediction) -> Prediction {
-        let paths = lock(&self.open);
+    pub fn adjust_prediction(&self, kind: &Kind, prediction: ActionPrediction) -> ActionPrediction {
+        let paths = lock(&self.uncertain_paths);
         if prediction.possible != Finding::Fails {
             return prediction;
         }
-        let affected: Vec<&Open> = paths
+        let affected: Vec<&UncertainPath> = paths
             .iter()
-            .filter(|uncertain| prediction.would.contains(&uncertain.path))
+            .filter(|uncertain| prediction.summary.contains(&uncertain.path))
             .collect();
-        if let Some(Open {
+        if let Some(UncertainPath {
             path,
-            by: command,
-            is_there,
+            command,
+            exists: is_there,
             ..
-        }) = affected.iter().find(|path| path.is_meant)
+        }) = affected.iter().find(|path| path.is_named)
         {
             let effect = if *is_there {
                 "has removed"
@@ -89,20 +90,20 @@ impl Before {
             );
             return feasible(would);
         }
-        match affected.iter().find(|path| !path.is_there) {
-            Some(Open { by: command, .. }) => {
+        match affected.iter().find(|path| !path.exists) {
+            Some(UncertainPath { command, .. }) => {
                 let would = format!(
                     "{}, unless \u{201c}{command}\u{201d} creates it, which is unknown",
-                    prediction.would
+                    prediction.summary
                 );
-                Prediction::new(Finding::Unknown, would)
+                ActionPrediction::new(Finding::Unknown, would)
             }
             None => prediction,
         }
     }
 
     /// Returns the actions on a host.
-    pub fn on(&self, host: &HostName) -> impl Iterator<Item = &Kind> {
+    pub fn on_host(&self, host: &HostName) -> impl Iterator<Item = &Kind> {
         self.actions
             .iter()
             .filter(move |(name, _)| name == host)
@@ -110,7 +111,7 @@ impl Before {
     }
 
     /// Returns the host as it will be, or as it is if no action comes first.
-    pub fn host(self: &Arc<Self>, name: &HostName) -> Result<Arc<dyn Host>, String> {
+    pub fn predicted_host(self: &Arc<Self>, name: &HostName) -> Result<Arc<dyn Host>, String> {
         let host = self
             .hosts
             .get(name)
@@ -118,15 +119,15 @@ impl Before {
         if self.actions.is_empty() {
             return Ok(host);
         }
-        Ok(Arc::new(HostAhead {
+        Ok(Arc::new(PredictedHost {
             host,
-            before: Arc::clone(self),
+            earlier_actions: Arc::clone(self),
         }))
     }
 
     /// Traces a path back through the first `count` actions. Also returns the index of the first action from which on
     /// nothing moves it any more.
-    async fn place(
+    async fn trace_origin(
         &self,
         host_name: &HostName,
         path: &str,
@@ -139,14 +140,16 @@ impl Before {
             };
             let from = match files {
                 Files::MoveAside { path: from, to } => {
-                    let moved = to.as_ref().and_then(|to| below(&path, to.as_str()));
-                    match (moved, below(&path, from.as_str())) {
-                        (Some(rest), _) => format!("{}{rest}", bare(from.as_str())),
+                    let moved = to
+                        .as_ref()
+                        .and_then(|to| strip_directory(&path, to.as_str()));
+                    match (moved, strip_directory(&path, from.as_str())) {
+                        (Some(rest), _) => format!("{}{rest}", trim_slashes(from.as_str())),
                         (None, Some("")) => {
                             let original =
                                 Box::pin(self.stat(&host_name, from.as_str(), index)).await?;
                             let emptied =
-                                original.filter(|original| original.kind == FileKind::Directory);
+                                original.filter(|original| original.kind == PathKind::Directory);
                             return Ok((
                                 emptied.map_or(Origin::Nothing, Origin::Emptied),
                                 index + 1,
@@ -158,13 +161,18 @@ impl Before {
                 }
                 Files::MoveBack {
                     from, to, absent, ..
-                } => match (below(&path, to.as_str()), below(&path, from.as_str())) {
+                } => match (
+                    strip_directory(&path, to.as_str()),
+                    strip_directory(&path, from.as_str()),
+                ) {
                     (Some(_), _) if *absent => return Ok((Origin::Nothing, index + 1)),
-                    (Some(rest), _) => format!("{}{rest}", bare(from.as_str())),
+                    (Some(rest), _) => format!("{}{rest}", trim_slashes(from.as_str())),
                     (None, Some(_)) => return Ok((Origin::Nothing, index + 1)),
                     (None, None) => continue,
                 },
-                Files::Remove { path: removed, .. } if below(&path, removed.as_str()).is_some() => {
+                Files::Remove { path: removed, .. }
+                    if strip_directory(&path, removed.as_str()).is_some() =>
+                {
                     return Ok((Origin::Nothing, index + 1));
                 }
                 Files::Copy {
@@ -178,13 +186,13 @@ impl Before {
                     from_host,
                     to,
                 } => {
-                    let Some(rest) = below(&path, to.as_str()) else {
+                    let Some(rest) = strip_directory(&path, to.as_str()) else {
                         continue;
                     };
                     if let Some(from_host) = from_host {
                         host_name = HostName::from(from_host.as_str());
                     }
-                    format!("{}{rest}", bare(from.as_str()))
+                    format!("{}{rest}", trim_slashes(from.as_str()))
                 }
                 _ => continue,
             };
@@ -200,11 +208,11 @@ impl Before {
         path: &str,
         count: usize,
     ) -> Result<Option<Stat>, HostError> {
-        let (origin, since) = self.place(name, path, count).await?;
+        let (origin, since) = self.trace_origin(name, path, count).await?;
         let stat = match origin {
             Origin::Nothing => None,
             Origin::Emptied(emptied) => Some(emptied),
-            Origin::At(host, path) => self.real(&host)?.stat(&path).await?,
+            Origin::At(host, path) => self.real_host(&host)?.stat(&path).await?,
         };
         let exists = stat.is_some();
         let later = self
@@ -215,41 +223,41 @@ impl Before {
             .filter(|(host, _)| host == name);
         let commands = later.filter_map(|(_, kind)| kind.get::<Command>());
         for command in commands.filter(|command| !command.reads) {
-            let words = words(command);
-            let is_named = names(&words, path);
-            if !exists || is_named && words.iter().any(|word| TAKES_AWAY.contains(word)) {
-                let uncertain = Open {
-                    path: bare(path).to_owned(),
-                    by: command.describe(),
-                    is_there: exists,
-                    is_meant: is_named,
+            let words = command_words(command);
+            let is_named = mentions_path(&words, path);
+            if !exists || is_named && words.iter().any(|word| REMOVING_PROGRAMS.contains(word)) {
+                let uncertain = UncertainPath {
+                    path: trim_slashes(path).to_owned(),
+                    command: command.describe(),
+                    exists,
+                    is_named,
                 };
-                lock(&self.open).push(uncertain);
+                lock(&self.uncertain_paths).push(uncertain);
             }
         }
         Ok(stat)
     }
 
-    fn real(&self, name: &HostName) -> Result<Arc<dyn Host>, HostError> {
-        self.hosts.get(name).ok_or_else(|| HostError::NotReached {
+    fn real_host(&self, name: &HostName) -> Result<Arc<dyn Host>, HostError> {
+        self.hosts.get(name).ok_or_else(|| HostError::Unreachable {
             why: format!("the inventory has no host {name}"),
         })
     }
 }
 
-fn bare(path: &str) -> &str {
+fn trim_slashes(path: &str) -> &str {
     path.trim_end_matches('/')
 }
 
 /// Returns the rest of a path below a directory; empty for the directory itself.
-fn below<'p>(path: &'p str, directory: &str) -> Option<&'p str> {
-    let rest = bare(path).strip_prefix(bare(directory))?;
+fn strip_directory<'p>(path: &'p str, directory: &str) -> Option<&'p str> {
+    let rest = trim_slashes(path).strip_prefix(trim_slashes(directory))?;
     (rest.is_empty() || rest.starts_with('/')).then_some(rest)
 }
 
 /// Returns the words of a command, with the program's name instead of its path.
-fn words(command: &Command) -> Vec<&str> {
-    let mut inputs = command.inputs();
+fn command_words(command: &Command) -> Vec<&str> {
+    let mut inputs = command.all_texts();
     let program = if command.shell.is_none() {
         inputs.next().map(file_name)
     } else {
@@ -257,46 +265,48 @@ fn words(command: &Command) -> Vec<&str> {
     };
     program
         .into_iter()
-        .chain(inputs.flat_map(words_in))
+        .chain(inputs.flat_map(shell_words))
         .collect()
 }
 
 /// Returns whether these words name a path or a directory above it.
-fn names(words: &[&str], path: &str) -> bool {
-    words
-        .iter()
-        .any(|word| word.starts_with('/') && bare(word).len() > 1 && below(path, word).is_some())
+fn mentions_path(words: &[&str], path: &str) -> bool {
+    words.iter().any(|word| {
+        word.starts_with('/')
+            && trim_slashes(word).len() > 1
+            && strip_directory(path, word).is_some()
+    })
 }
 
 /// A read-only view of a host after the earlier actions.
 #[derive(Debug)]
-struct HostAhead {
+struct PredictedHost {
     host: Arc<dyn Host>,
-    before: Arc<Before>,
+    earlier_actions: Arc<EarlierActions>,
 }
 
-impl HostAhead {
-    async fn place(&self, path: &str) -> Result<Origin, HostError> {
+impl PredictedHost {
+    async fn origin(&self, path: &str) -> Result<Origin, HostError> {
         Ok(self
-            .before
-            .place(self.host.name(), path, self.before.actions.len())
+            .earlier_actions
+            .trace_origin(self.host.name(), path, self.earlier_actions.actions.len())
             .await?
             .0)
     }
 
     /// Returns the host and path where the content of a file is now.
-    async fn content(&self, path: &str) -> Result<(Arc<dyn Host>, String), HostError> {
-        match self.place(path).await? {
-            Origin::At(host_name, path) => Ok((self.before.real(&host_name)?, path)),
+    async fn locate_content(&self, path: &str) -> Result<(Arc<dyn Host>, String), HostError> {
+        match self.origin(path).await? {
+            Origin::At(host_name, path) => Ok((self.earlier_actions.real_host(&host_name)?, path)),
             _ => Err(HostError::NotFound(path.to_owned())),
         }
     }
 
     /// Returns the paths below a directory that earlier actions change.
-    fn concerned(&self, path: &str) -> BTreeSet<&str> {
+    fn changed_paths_below(&self, path: &str) -> BTreeSet<&str> {
         let paths = self
-            .before
-            .on(self.host.name())
+            .earlier_actions
+            .on_host(self.host.name())
             .flat_map(|kind| match kind.get() {
                 Some(Files::MoveAside { path, to }) => std::iter::once(path).chain(to).collect(),
                 Some(Files::MoveBack { from, to, .. }) => vec![from, to],
@@ -308,29 +318,29 @@ impl HostAhead {
                 _ => Vec::new(),
             });
         paths
-            .map(|changed| bare(changed.as_str()))
-            .filter(|changed| below(changed, path).is_some_and(|rest| !rest.is_empty()))
+            .map(|changed| trim_slashes(changed.as_str()))
+            .filter(|changed| strip_directory(changed, path).is_some_and(|rest| !rest.is_empty()))
             .collect()
     }
 
     /// Adds the effect of earlier actions to a directory listing.
-    async fn with_earlier(
+    async fn apply_earlier_actions(
         &self,
         path: &str,
-        mut entries: Vec<Entry>,
+        mut entries: Vec<TreeEntry>,
         recursive: bool,
-    ) -> Result<Vec<Entry>, HostError> {
-        for changed in self.concerned(path) {
-            let name = below(changed, path)
+    ) -> Result<Vec<TreeEntry>, HostError> {
+        for changed in self.changed_paths_below(path) {
+            let name = strip_directory(changed, path)
                 .unwrap_or_default()
                 .trim_start_matches('/')
                 .to_owned();
-            entries.retain(|entry| below(&entry.name, &name).is_none());
+            entries.retain(|entry| strip_directory(&entry.name, &name).is_none());
             if !recursive && name.contains('/') {
                 continue;
             }
             if let Some(stat) = self.stat(changed).await? {
-                entries.push(Entry {
+                entries.push(TreeEntry {
                     name,
                     stat,
                     sha256: None,
@@ -341,25 +351,30 @@ impl HostAhead {
         Ok(entries)
     }
 
-    fn refused<T>(path: &str) -> Result<T, HostError> {
+    fn refuse_change<T>(path: &str) -> Result<T, HostError> {
         Err(HostError::Refused {
             path: path.to_owned(),
-            why: ONLY_FORESEEN,
+            why: READ_ONLY_REASON,
         })
     }
 }
 
 #[async_trait]
-impl Host for HostAhead {
+impl Host for PredictedHost {
     fn name(&self) -> &HostName {
         self.host.name()
     }
 
-    async fn identity(&self) -> Result<Identity, HostError> {
+    async fn identity(&self) -> Result<HostIdentity, HostError> {
         self.host.identity().await
     }
 
-    async fn exec(&self, run: &Run, output: &dyn Output, stop: &Stop) -> Result<Ran, HostError> {
+    async fn exec(
+        &self,
+        run: &Run,
+        output: &dyn OutputSink,
+        stop: &StopSignal,
+    ) -> Result<RunResult, HostError> {
         self.host.exec(run, output, stop).await
     }
 
@@ -367,24 +382,24 @@ impl Host for HostAhead {
         &self,
         question: &[u8],
         timeout: Duration,
-        output: &dyn Output,
-        stop: &Stop,
+        output: &dyn OutputSink,
+        stop: &StopSignal,
     ) -> Result<Option<Vec<u8>>, HostError> {
         self.host.ask_helper(question, timeout, output, stop).await
     }
 
     async fn read_file(&self, path: &str, limit: u64) -> Result<Vec<u8>, HostError> {
-        let (host, path) = self.content(path).await?;
+        let (host, path) = self.locate_content(path).await?;
         host.read_file(&path, limit).await
     }
 
-    async fn read_end(&self, path: &str, limit: u64) -> Result<Vec<u8>, HostError> {
-        let (host, path) = self.content(path).await?;
-        host.read_end(&path, limit).await
+    async fn read_tail(&self, path: &str, limit: u64) -> Result<Vec<u8>, HostError> {
+        let (host, path) = self.locate_content(path).await?;
+        host.read_tail(&path, limit).await
     }
 
     async fn reader(&self, path: &str) -> Result<Box<dyn AsyncRead + Send + Unpin>, HostError> {
-        let (host, path) = self.content(path).await?;
+        let (host, path) = self.locate_content(path).await?;
         host.reader(&path).await
     }
 
@@ -394,8 +409,8 @@ impl Host for HostAhead {
         _: &mut (dyn AsyncRead + Send + Unpin),
         _: &Attributes,
         _: Option<&str>,
-    ) -> Result<Written, HostError> {
-        Self::refused(path)
+    ) -> Result<WrittenFile, HostError> {
+        Self::refuse_change(path)
     }
 
     async fn read_files(
@@ -405,10 +420,10 @@ impl Host for HostAhead {
     ) -> Result<Vec<Option<FileContent>>, HostError> {
         let mut contents = Vec::new();
         for path in paths {
-            contents.extend(match self.place(path).await? {
+            contents.extend(match self.origin(path).await? {
                 Origin::At(host_name, path) => {
-                    self.before
-                        .real(&host_name)?
+                    self.earlier_actions
+                        .real_host(&host_name)?
                         .read_files(&[&path], limit)
                         .await?
                 }
@@ -419,18 +434,23 @@ impl Host for HostAhead {
     }
 
     async fn stat(&self, path: &str) -> Result<Option<Stat>, HostError> {
-        self.before
-            .stat(self.host.name(), path, self.before.actions.len())
+        self.earlier_actions
+            .stat(self.host.name(), path, self.earlier_actions.actions.len())
             .await
     }
 
-    async fn list(&self, path: &str, limit: usize) -> Result<Vec<Entry>, HostError> {
-        let entries = match self.place(path).await? {
-            Origin::At(host_name, path) => self.before.real(&host_name)?.list(&path, limit).await?,
+    async fn list(&self, path: &str, limit: usize) -> Result<Vec<TreeEntry>, HostError> {
+        let entries = match self.origin(path).await? {
+            Origin::At(host_name, path) => {
+                self.earlier_actions
+                    .real_host(&host_name)?
+                    .list(&path, limit)
+                    .await?
+            }
             Origin::Emptied(_) => Vec::new(),
             Origin::Nothing => return Err(HostError::NotFound(path.to_owned())),
         };
-        self.with_earlier(path, entries, false).await
+        self.apply_earlier_actions(path, entries, false).await
     }
 
     async fn tree(
@@ -438,46 +458,52 @@ impl Host for HostAhead {
         path: &str,
         limit: usize,
         digest_limit: u64,
-    ) -> Result<Vec<Entry>, HostError> {
-        let entries = match self.place(path).await? {
+    ) -> Result<Vec<TreeEntry>, HostError> {
+        let entries = match self.origin(path).await? {
             Origin::At(host_name, path) => {
-                self.before
-                    .real(&host_name)?
+                self.earlier_actions
+                    .real_host(&host_name)?
                     .tree(&path, limit, digest_limit)
                     .await?
             }
             Origin::Emptied(_) => Vec::new(),
             Origin::Nothing => return Err(HostError::NotFound(path.to_owned())),
         };
-        self.with_earlier(path, entries, true).await
+        self.apply_earlier_actions(path, entries, true).await
     }
 
     async fn rename(&self, from: &str, _: &str) -> Result<(), HostError> {
-        Self::refused(from)
+        Self::refuse_change(from)
     }
 
     async fn replace(&self, path: &str, _: &Replacement<'_>) -> Result<(), HostError> {
-        Self::refused(path)
+        Self::refuse_change(path)
     }
 
-    async fn set_aside(&self, path: &str, _: &Aside<'_>) -> Result<(), HostError> {
-        Self::refused(path)
+    async fn set_aside(&self, path: &str, _: &AsidePlan<'_>) -> Result<(), HostError> {
+        Self::refuse_change(path)
     }
 
-    async fn put_back(&self, from: &str, _: &str, _: &str, _: &str) -> Result<bool, HostError> {
-        Self::refused(from)
+    async fn restore_aside(
+        &self,
+        from: &str,
+        _: &str,
+        _: &str,
+        _: &str,
+    ) -> Result<bool, HostError> {
+        Self::refuse_change(from)
     }
 
     async fn remove(&self, path: &str) -> Result<bool, HostError> {
-        Self::refused(path)
+        Self::refuse_change(path)
     }
 
     async fn make_dir(&self, path: &str, _: &Attributes) -> Result<(), HostError> {
-        Self::refused(path)
+        Self::refuse_change(path)
     }
 
     async fn is_mount_point(&self, path: &str) -> Result<bool, HostError> {
-        match self.place(path).await? {
+        match self.origin(path).await? {
             Origin::At(host_name, path) if host_name == *self.host.name() => {
                 self.host.is_mount_point(&path).await
             }
@@ -485,20 +511,20 @@ impl Host for HostAhead {
         }
     }
 
-    async fn take(&self, claim: &Claim, _: &[(String, String)]) -> Result<(), HostError> {
-        Self::refused(&format!("{claim:?}"))
+    async fn acquire_lock(&self, claim: &LockDir, _: &[(String, String)]) -> Result<(), HostError> {
+        Self::refuse_change(&format!("{claim:?}"))
     }
 
-    async fn let_go(&self, claim: &Claim) -> Result<bool, HostError> {
-        Self::refused(&format!("{claim:?}"))
+    async fn release_lock(&self, claim: &LockDir) -> Result<bool, HostError> {
+        Self::refuse_change(&format!("{claim:?}"))
     }
 
     async fn append(&self, path: &str, _: u64, _: &[u8]) -> Result<(), HostError> {
-        Self::refused(path)
+        Self::refuse_change(path)
     }
 
     async fn sha256(&self, path: &str) -> Result<String, HostError> {
-        let (host, path) = self.content(path).await?;
+        let (host, path) = self.locate_content(path).await?;
         host.sha256(&path).await
     }
 
@@ -506,17 +532,17 @@ impl Host for HostAhead {
     async fn free_bytes(&self, path: &str) -> Result<u64, HostError> {
         let mut path = path;
         while path != "/" && self.host.stat(path).await?.is_none() {
-            path = above(path);
+            path = parent_dir(path);
         }
         self.host.free_bytes(path).await
     }
 
-    async fn processes(&self) -> Result<Vec<Proc>, HostError> {
+    async fn processes(&self) -> Result<Vec<ProcessInfo>, HostError> {
         self.host.processes().await
     }
 
     async fn lock_holder(&self, path: &str) -> Result<Option<i32>, HostError> {
-        match self.place(path).await? {
+        match self.origin(path).await? {
             Origin::At(host_name, path) if host_name == *self.host.name() => {
                 self.host.lock_holder(&path).await
             }
@@ -524,11 +550,11 @@ impl Host for HostAhead {
         }
     }
 
-    async fn connect(&self, address: &str, timeout: Duration) -> Answer {
-        self.host.connect(address, timeout).await
+    async fn probe_port(&self, address: &str, timeout: Duration) -> PortState {
+        self.host.probe_port(address, timeout).await
     }
 
-    fn log_source(&self, path: &str) -> Box<dyn logs::replog::Source + Send> {
-        self.host.log_source(path)
+    fn open_directory(&self, path: &str) -> Box<dyn logs::replog::DirSource + Send> {
+        self.host.open_directory(path)
     }
 }

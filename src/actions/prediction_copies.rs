@@ -13,14 +13,14 @@ use std::{
 use tokio::time::timeout;
 
 use super::{
-    evidence::{EVIDENCE, Evidence},
-    journal_copies::time_for,
-    session_lock::{FoundMark, LockPlace, MarkPlaces, SessionMark},
+    evidence::{EVIDENCE_DIR, EvidenceStore},
+    journal_copies::transfer_timeout,
+    session_lock::{FoundLock, LockLocation, LockLocations, LockOwner},
 };
-use hosts::{FileKind, HostError, above};
+use hosts::{HostError, PathKind, parent_dir};
 
 /// Ends of the file names with the prediction and with the owners of the tasks.
-const ENDS: [&str; 2] = ["prediction.json", "impact.json"];
+const SUFFIXES: [&str; 2] = ["prediction.json", "impact.json"];
 /// Maximum size of a copied file.
 const BYTES_MAX: u64 = 4 << 20;
 /// Maximum number of names to read next to a copy of the journal.
@@ -29,34 +29,37 @@ const NAMES_MAX: usize = 1000;
 /// The files that one host has.
 #[derive(Default)]
 pub(super) struct PredictionCopies {
-    there: BTreeSet<PathBuf>,
+    copied: BTreeSet<PathBuf>,
 }
 
 impl PredictionCopies {
     /// Copies the newest files of a session, unless the host has them.
-    pub(super) async fn renew(&mut self, journal: &Path, place: &LockPlace, owner: &SessionMark) {
-        let evidence = journal.with_file_name(EVIDENCE);
-        for newest in ENDS.iter().filter_map(|suffix| newest(&evidence, suffix)) {
-            if !self.there.contains(&newest)
+    pub(super) async fn update(&mut self, journal: &Path, place: &LockLocation, owner: &LockOwner) {
+        let evidence = journal.with_file_name(EVIDENCE_DIR);
+        for newest in SUFFIXES
+            .iter()
+            .filter_map(|suffix| newest_file(&evidence, suffix))
+        {
+            if !self.copied.contains(&newest)
                 && let Ok(bytes) = fs::read(&newest)
             {
                 let name = newest.file_name().unwrap_or_default().to_string_lossy();
-                let writing = written(place, owner, &name, &bytes);
-                if let Ok(Ok(())) = timeout(time_for(bytes.len() as u64), writing).await {
-                    self.there.insert(newest);
+                let writing = upload(place, owner, &name, &bytes);
+                if let Ok(Ok(())) = timeout(transfer_timeout(bytes.len() as u64), writing).await {
+                    self.copied.insert(newest);
                 }
             }
         }
     }
 }
 
-async fn written(
-    place: &LockPlace,
-    owner: &SessionMark,
+async fn upload(
+    place: &LockLocation,
+    owner: &LockOwner,
     name: &str,
     bytes: &[u8],
 ) -> Result<(), HostError> {
-    let journal = place.copy(owner);
+    let journal = place.journal_path(owner);
     let attributes = place
         .host
         .stat(&journal)
@@ -66,7 +69,7 @@ async fn written(
     place
         .host
         .write_atomic(
-            &place.beside_copy(owner, name),
+            &place.file_path(owner, name),
             &mut &*bytes,
             &attributes,
             None,
@@ -76,12 +79,12 @@ async fn written(
 }
 
 /// Returns the newest evidence file with this end of its name.
-fn newest(evidence: &Path, suffix: &str) -> Option<PathBuf> {
+fn newest_file(evidence: &Path, suffix: &str) -> Option<PathBuf> {
     fs::read_dir(evidence)
         .ok()?
         .flatten()
         // This runs with every record, and a session may have many files, so the name is tested first.
-        .filter(|entry| is_plain(&entry.file_name().to_string_lossy(), suffix))
+        .filter(|entry| is_visible_with_suffix(&entry.file_name().to_string_lossy(), suffix))
         .filter_map(|entry| {
             let metadata = entry
                 .metadata()
@@ -93,44 +96,46 @@ fn newest(evidence: &Path, suffix: &str) -> Option<PathBuf> {
         .map(|(_, path)| path)
 }
 
-fn is_plain(name: &str, suffix: &str) -> bool {
+fn is_visible_with_suffix(name: &str, suffix: &str) -> bool {
     name.ends_with(suffix) && !name.starts_with('.')
 }
 
 /// Copies the predictions from next to a copy of the journal to the local directory of the session.
-pub async fn bring_predictions(
-    places: &MarkPlaces,
-    lock: &FoundMark,
+pub async fn fetch_predictions(
+    places: &LockLocations,
+    lock: &FoundLock,
     session: &Path,
 ) -> Result<(), String> {
     let Some(place) = places.all.iter().find(|place| place.name == lock.host) else {
         return Ok(());
     };
-    let journal = place.copy(&lock.mark);
-    let directory = above(&journal);
-    let copied = bring(place, &lock.mark, directory, session).await;
+    let journal = place.journal_path(&lock.owner);
+    let directory = parent_dir(&journal);
+    let copied = download(place, &lock.owner, directory, session).await;
     copied.map_err(|why| format!("the preview cannot be copied from {directory}: {why}"))
 }
 
-async fn bring(
-    place: &LockPlace,
-    owner: &SessionMark,
+async fn download(
+    place: &LockLocation,
+    owner: &LockOwner,
     directory: &str,
     session: &Path,
 ) -> Result<(), String> {
-    let evidence = Evidence::in_session(session);
+    let evidence = EvidenceStore::in_session(session);
     for entry in place.host.list(directory, NAMES_MAX).await? {
-        let is_prediction = entry.stat.kind == FileKind::File
-            && ENDS.iter().any(|suffix| is_plain(&entry.name, suffix));
-        if !is_prediction || session.join(EVIDENCE).join(&entry.name).exists() {
+        let is_prediction = entry.stat.kind == PathKind::File
+            && SUFFIXES
+                .iter()
+                .any(|suffix| is_visible_with_suffix(&entry.name, suffix));
+        if !is_prediction || session.join(EVIDENCE_DIR).join(&entry.name).exists() {
             continue;
         }
         let bytes = place
             .host
-            .read_file(&place.beside_copy(owner, &entry.name), BYTES_MAX)
+            .read_file(&place.file_path(owner, &entry.name), BYTES_MAX)
             .await?;
         evidence
-            .take_in(&entry.name, &bytes)
+            .import(&entry.name, &bytes)
             .map_err(|error| error.to_string())?;
     }
     Ok(())

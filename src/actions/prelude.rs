@@ -4,21 +4,21 @@ pub(crate) use async_trait::async_trait;
 pub(crate) use serde_json::{Map, Value, json};
 
 pub(crate) use crate::{
-    action::{Action, Probe, not_a_check, not_an_action},
+    action::{ActionImpl, Probe, not_a_check, not_an_action},
     context::{
-        ActionError, ActionResult, CheckResult, Context, PredictResult, failed, feasible, finding,
-        in_doubt, nothing_changed, partly_done, passes_if, refused,
+        ActionError, ActionResult, CheckResult, Context, PredictResult, failed, feasible,
+        finding_from_bool, in_doubt, nothing_changed, partly_done, passes_if, refused,
     },
     declare::{add_member, fields, outputs},
-    program::{ended, ended_saying, last_words, output_lines, quoted},
-    wording::{Joined, error_text, parse_number, phrase, text_if, time_text, yes_no},
+    program::{describe_exit, describe_exit_and_output, last_line_suffix, output_lines, quoted},
+    wording::{JoinExt, error_text, parse_number, phrase, text_if, time_text, yes_no},
 };
 pub(crate) use hosts::clean;
 pub(crate) use runbook::{
     checker::Checker,
-    kind::{Change, Format, Kind, Reference, Role, Spec, Told},
+    kind::{ChangeSpec, Kind, Reference, ReportRole, Role, Spec, ValueFormat},
     model::HostName,
     problem::DocPath,
     text::Text,
 };
-pub(crate) use session::{Finding, Prediction, Report};
+pub(crate) use session::{ActionPrediction, Finding, Report};

@@ -2,8 +2,8 @@
 
 use std::borrow::Cow;
 
-use crate::wording::{Joined, phrase, text_if, time_text};
-use hosts::{End, Ran, Run, clean};
+use crate::wording::{JoinExt, phrase, text_if, time_text};
+use hosts::{ProgramEnd, Run, RunResult, clean};
 
 /// Maximum number of lines of each stream in a report's details.
 const DETAIL_LINES: usize = 20;
@@ -27,42 +27,46 @@ pub(crate) fn command_line(argv: &[String]) -> String {
 }
 
 /// Describes how a program ended.
-pub(crate) fn ended(ran: &Ran, run: &Run) -> String {
+pub(crate) fn describe_exit(ran: &RunResult, run: &Run) -> String {
     let description = match ran.end {
-        End::Exited(code) => format!("exit code {code}"),
-        End::Signalled(signal) => format!("killed by signal {signal}"),
-        End::TimedOut => format!("stopped after {}: it took too long", time_text(run.timeout)),
-        End::Stopped => "stopped on request".to_owned(),
+        ProgramEnd::Exited(code) => format!("exit code {code}"),
+        ProgramEnd::Signalled(signal) => format!("killed by signal {signal}"),
+        ProgramEnd::TimedOut => {
+            format!("stopped after {}: it took too long", time_text(run.timeout))
+        }
+        ProgramEnd::Stopped => "stopped on request".to_owned(),
     };
     description
         + &text_if(
-            ran.held,
+            ran.output_left_open,
             "; a process that it started still keeps its output open",
         )
 }
 
 /// Describes how a program ended, with the last line that it printed.
-pub(crate) fn ended_saying(ran: &Ran, run: &Run) -> String {
-    ended(ran, run) + &last_words(ran)
+pub(crate) fn describe_exit_and_output(ran: &RunResult, run: &Run) -> String {
+    describe_exit(ran, run) + &last_line_suffix(ran)
 }
 
 /// Returns the lines of standard error, or else those of standard output.
-pub(crate) fn messages(ran: &Ran) -> Vec<String> {
+pub(crate) fn message_lines(ran: &RunResult) -> Vec<String> {
     let is_blank = ran.stderr.iter().all(u8::is_ascii_whitespace);
     clean::lines(if is_blank { &ran.stdout } else { &ran.stderr }, usize::MAX)
 }
 
 /// Returns the last line that a program printed, after a colon.
-pub(crate) fn last_words(ran: &Ran) -> String {
+pub(crate) fn last_line_suffix(ran: &RunResult) -> String {
     phrase(
         ": ",
-        messages(ran).iter().rfind(|line| !line.trim().is_empty()),
+        message_lines(ran)
+            .iter()
+            .rfind(|line| !line.trim().is_empty()),
         "",
     )
 }
 
 /// Returns the beginning of a program's output, for a report's details.
-pub(crate) fn output_lines(ran: &Ran) -> Vec<String> {
+pub(crate) fn output_lines(ran: &RunResult) -> Vec<String> {
     [&ran.stdout, &ran.stderr]
         .map(|bytes| clean::lines(bytes, DETAIL_LINES))
         .concat()

@@ -6,22 +6,22 @@
 use std::io::Read as _;
 
 use crate::client::{
-    AdminTool, CA_BYTES_MAX, ClientError, ClientOptions, Credentials, EnsembleAccess,
-    EnsembleError, Login, Trust, read_secret,
+    AdminTool, BasicLogin, CA_BYTES_MAX, ClientError, ClientOptions, Credentials, EnsembleAccess,
+    EnsembleError, Trust, read_secret,
 };
 use aurora::secret::Secret;
 use hosts::Hosts;
 use runbook::{
-    inventory::{Api, Inventory, Via},
+    inventory::{ApiConfig, ApiTransport, Inventory},
     model::LOCAL,
 };
 
 /// Returns the client options with the inventory's credentials and certificates.
-pub fn client_options(api: &Api, hosts: &Hosts) -> Result<ClientOptions, ClientError> {
+pub fn client_options(api: &ApiConfig, hosts: &Hosts) -> Result<ClientOptions, ClientError> {
     let credentials = match (&api.user, &api.password) {
         (Some(user), Some(password)) => {
             let password = read_secret(password).map_err(ClientError::Credentials)?;
-            Credentials::Basic(Login {
+            Credentials::Basic(BasicLogin {
                 user: user.clone(),
                 password,
             })
@@ -39,8 +39,8 @@ pub fn client_options(api: &Api, hosts: &Hosts) -> Result<ClientOptions, ClientE
         })?;
         options.trust = Trust::Authorities(pem);
     }
-    if api.via == Via::AuroraAdmin {
-        options.command = Some(tool(
+    if api.via == ApiTransport::AuroraAdmin {
+        options.admin_tool = Some(admin_tool(
             api.command.clone(),
             api.auth_mechanism.clone(),
             hosts,
@@ -58,12 +58,14 @@ pub fn ensemble_access(
 ) -> Result<EnsembleAccess, EnsembleError> {
     Ok(EnsembleAccess {
         ensemble: connect.parse()?,
-        digest: digest_of(inventory)?,
+        digest: zookeeper_credentials(inventory)?,
     })
 }
 
 /// Reads the inventory's credentials for ZooKeeper.
-pub(super) fn digest_of(inventory: &Inventory) -> Result<Option<Secret>, EnsembleError> {
+pub(super) fn zookeeper_credentials(
+    inventory: &Inventory,
+) -> Result<Option<Secret>, EnsembleError> {
     let Some(source) = &inventory.zookeeper_auth else {
         return Ok(None);
     };
@@ -77,7 +79,7 @@ pub(super) fn digest_of(inventory: &Inventory) -> Result<Option<Secret>, Ensembl
 }
 
 /// Returns `aurora_admin` on the operator's machine.
-pub fn tool(
+pub fn admin_tool(
     program: Vec<String>,
     auth_mechanism: Option<String>,
     hosts: &Hosts,

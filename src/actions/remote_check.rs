@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 use tokio::time::timeout_at;
 
 use super::{
-    Secrets, Sink, World,
+    Environment, Secrets, Sink,
     aurora::{backup, backups, log_lines, log_source, rebuilt_log, replica, unknown_tasks},
 };
 use crate::{
@@ -23,21 +23,21 @@ use crate::{
     prelude::*,
 };
 use ::aurora::backups::BackupReport;
-use hosts::{Host, LocalHost, Output, Quiet, Stop, lock};
+use hosts::{DiscardOutput, Host, LocalHost, OutputSink, StopSignal, lock};
 use runbook::{
-    inventory::{Group, Host as Entry, Inventory, Reach},
+    inventory::{HostGroup, Inventory, InventoryHost as Entry, Reach},
     model::{GroupName, LOCAL},
 };
 use session::{AttemptId, EarlierOutputs, OutputStore, Stream};
 
 /// Name of the file with digests of a replica's values, for comparison with other replicas.
-const VALUES: &str = "replica-values.bin";
+const VALUES_FILE: &str = "replica-values.bin";
 /// Longest time for one backup.
 const BACKUP_MAX: Duration = Duration::from_mins(10);
 /// Reason if the answer cannot be parsed.
-const OTHERWISE: &str = "the Firstlight program on the host answers in a different format";
+const FORMAT_DIFFERS: &str = "the Firstlight program on the host answers in a different format";
 /// Prefix of Firstlight's own lines in an output file.
-const NOTE: &[u8] = b"# ";
+const NOTE_PREFIX: &[u8] = b"# ";
 /// Maximum length of an incomplete line.
 const NOTE_BYTES_MAX: usize = 4096;
 
@@ -79,15 +79,15 @@ impl From<Report> for FileReport {
 
 /// The request to the program on the host: one JSON text on its standard input.
 #[derive(Serialize, Deserialize)]
-struct Question {
+struct HelperRequest {
     /// Both sides must have the same release, because they exchange internal types.
     version: String,
-    about: About,
+    about: HelperTask,
 }
 
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-enum About {
+enum HelperTask {
     /// Runs a check of a runbook.
     Look {
         host: HostName,
@@ -103,7 +103,7 @@ enum About {
 /// The first line of the answer. Data to save follows after it.
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-enum Answer {
+enum HelperResponse {
     Seen {
         report: Report,
         values: bool,
@@ -120,7 +120,7 @@ pub(super) async fn check(context: &Context<'_>, probe: FileProbe) -> Report {
         members.insert(
             "values".to_owned(),
             context
-                .keep_as_output(VALUES, bytes, &mut report.details)
+                .save_as_output(VALUES_FILE, bytes, &mut report.details)
                 .await,
         );
     }
@@ -142,8 +142,8 @@ pub(super) async fn read(context: &Context<'_>, probe: FileProbe) -> FileReport 
 }
 
 /// Reads a replica outside a session, with digests of its values to compare several replicas.
-pub async fn compared(
-    env: &World,
+pub async fn read_replica_with_digests(
+    env: &Environment,
     name: &HostName,
     replica: Replica,
     timeout: Duration,
@@ -164,19 +164,19 @@ pub async fn compared(
 /// Runs the check on the host of the context.
 async fn check_here(context: &Context<'_>, probe: &FileProbe) -> FileReport {
     let result = match probe {
-        FileProbe::Replica(replica) => replica::check_here(context, replica).await,
-        FileProbe::LogLines(lines) => log_lines::check_here(context, lines)
+        FileProbe::Replica(replica) => replica::check_on_host(context, replica).await,
+        FileProbe::LogLines(lines) => log_lines::check_on_host(context, lines)
             .await
             .map(FileReport::from),
-        FileProbe::Backups(kind) => backups::check_here(context, kind)
+        FileProbe::Backups(kind) => backups::check_on_host(context, kind)
             .await
             .map(FileReport::from),
-        FileProbe::Backup(kind) => backup::check_here(context, kind)
+        FileProbe::Backup(kind) => backup::check_on_host(context, kind)
             .await
             .map(FileReport::from),
-        FileProbe::HeldTasks { path } => unknown_tasks::held_here(context, path).await,
-        FileProbe::Readable { path } => rebuilt_log::readable_here(context, path).await,
-        FileProbe::Compared(replica) => replica::compared_here(context, replica).await,
+        FileProbe::HeldTasks { path } => unknown_tasks::read_tasks_on_host(context, path).await,
+        FileProbe::Readable { path } => rebuilt_log::read_entries_on_host(context, path).await,
+        FileProbe::Compared(replica) => replica::check_with_values_on_host(context, replica).await,
     };
     result.unwrap_or_else(|why| Report::unknown(why).into())
 }
@@ -190,19 +190,19 @@ async fn ask_helper(
     if matches!(probe, FileProbe::Replica(replica) if replica.owner.is_some()) {
         return Ok(None);
     }
-    let task = About::Look {
-        host: context.name.clone(),
-        zone: log_source::zone_name(&context.world.inventory, context.name),
+    let task = HelperTask::Look {
+        host: context.host_name.clone(),
+        zone: log_source::zone_name(&context.env.inventory, context.host_name),
         timeout_ms: context.time_left().as_millis() as u64,
         kind: Box::new(probe.clone()),
     };
-    let notes = Notes {
+    let notes = NoteForwarder {
         sink: &context.sink,
-        rest: Mutex::default(),
+        partial_line: Mutex::default(),
     };
     let timeout = context.time_left();
-    match ask(&*context.host, task, timeout, &notes, &context.stop).await? {
-        Some((Answer::Seen { mut report, values }, rest)) => {
+    match send_request(&*context.host, task, timeout, &notes, &context.stop).await? {
+        Some((HelperResponse::Seen { mut report, values }, rest)) => {
             // This text comes from the host, so control characters are removed.
             report.seen = clean::line(&report.seen);
             report.details = report.details.iter().map(clean::line).collect();
@@ -211,31 +211,31 @@ async fn ask_helper(
                 values: values.then_some(rest),
             }))
         }
-        Some((Answer::Cannot(why), _)) => Err(why),
-        Some((Answer::Backup(_), _)) => Err(OTHERWISE.to_owned()),
+        Some((HelperResponse::Cannot(why), _)) => Err(why),
+        Some((HelperResponse::Backup(_), _)) => Err(FORMAT_DIFFERS.to_owned()),
         None => Ok(None),
     }
 }
 
 /// Reads a backup with the program on its host; `None` if it must be transferred instead.
 pub(super) async fn backup_report(host: &dyn Host, path: &str) -> Option<BackupReport> {
-    let task = About::Backup {
+    let task = HelperTask::Backup {
         path: path.to_owned(),
     };
-    match ask(host, task, BACKUP_MAX, &Quiet, &Stop::never()).await {
-        Ok(Some((Answer::Backup(report), _))) => Some(*report),
+    match send_request(host, task, BACKUP_MAX, &DiscardOutput, &StopSignal::never()).await {
+        Ok(Some((HelperResponse::Backup(report), _))) => Some(*report),
         _ => None,
     }
 }
 
-async fn ask(
+async fn send_request(
     host: &dyn Host,
-    task: About,
+    task: HelperTask,
     timeout: Duration,
-    output: &dyn Output,
-    stop: &Stop,
-) -> Result<Option<(Answer, Vec<u8>)>, String> {
-    let request = Question {
+    output: &dyn OutputSink,
+    stop: &StopSignal,
+) -> Result<Option<(HelperResponse, Vec<u8>)>, String> {
+    let request = HelperRequest {
         version: env!("CARGO_PKG_VERSION").to_owned(),
         about: task,
     };
@@ -246,25 +246,26 @@ async fn ask(
     };
     let line_end = memchr::memchr(b'\n', &line).map_or(line.len(), |at| at + 1);
     let rest = line.split_off(line_end);
-    let answer = serde_json::from_slice(&line).map_err(|error| format!("{OTHERWISE}: {error}"))?;
+    let answer =
+        serde_json::from_slice(&line).map_err(|error| format!("{FORMAT_DIFFERS}: {error}"))?;
     Ok(Some((answer, rest)))
 }
 
 /// Answers a request from another machine by checking this one. Progress messages go to `notes`.
-pub async fn answer(request: &[u8], notes: Option<File>) -> Vec<u8> {
-    let (answer, values) = answered(request, notes)
+pub async fn serve_helper_request(request: &[u8], notes: Option<File>) -> Vec<u8> {
+    let (answer, values) = handle_request(request, notes)
         .await
-        .unwrap_or_else(|why| (Answer::Cannot(why), None));
+        .unwrap_or_else(|why| (HelperResponse::Cannot(why), None));
     let mut bytes = serde_json::to_vec(&answer).unwrap_or_default();
     bytes.push(b'\n');
     bytes.extend(values.unwrap_or_default());
     bytes
 }
 
-async fn answered(
+async fn handle_request(
     request: &[u8],
     notes: Option<File>,
-) -> Result<(Answer, Option<Vec<u8>>), String> {
+) -> Result<(HelperResponse, Option<Vec<u8>>), String> {
     let own_version = env!("CARGO_PKG_VERSION");
     let text: Value = serde_json::from_slice(request).map_err(error_text)?;
     let version = text
@@ -276,30 +277,30 @@ async fn answered(
             "the program there is Firstlight {own_version}, but this one is {version}"
         ));
     }
-    let Question { about: task, .. } = serde_json::from_value(text).map_err(error_text)?;
+    let HelperRequest { about: task, .. } = serde_json::from_value(text).map_err(error_text)?;
     let (name, zone, timeout_ms, kind) = match task {
-        About::Look {
+        HelperTask::Look {
             host,
             zone,
             timeout_ms,
             kind,
         } => (host, zone, timeout_ms, kind),
-        About::Backup { path } => {
+        HelperTask::Backup { path } => {
             let host = LocalHost::new(HostName::from(LOCAL), None);
-            let report = backups::report_of(&host, &path).await?;
-            return Ok((Answer::Backup(Box::new(report)), None));
+            let report = backups::read_report(&host, &path).await?;
+            return Ok((HelperResponse::Backup(Box::new(report)), None));
         }
     };
     if matches!(*kind, FileProbe::LogLines(_)) {
-        text::units::zone::read(
+        text::units::zone::parse(
             zone.as_deref()
                 .ok_or("the time zone of this machine has no name that the host would know")?,
         )?;
     }
     let FileReport { report, values } =
-        look_at_this_machine(&name, zone, timeout_ms, &kind, notes).await;
+        check_this_machine(&name, zone, timeout_ms, &kind, notes).await;
     Ok((
-        Answer::Seen {
+        HelperResponse::Seen {
             report,
             values: values.is_some(),
         },
@@ -308,7 +309,7 @@ async fn answered(
 }
 
 /// Runs the check with this machine as the only host.
-async fn look_at_this_machine(
+async fn check_this_machine(
     name: &HostName,
     zone: Option<String>,
     timeout_ms: u64,
@@ -324,12 +325,12 @@ async fn look_at_this_machine(
         reach: Reach::Local,
         vars,
     };
-    let group = Group {
+    let group = HostGroup {
         vars: BTreeMap::new(),
         hosts: vec![host],
     };
     let groups = [(GroupName::from("hosts"), group)].into();
-    let env = World::new(
+    let env = Environment::new(
         Arc::new(Inventory {
             groups,
             ..Inventory::default()
@@ -358,22 +359,22 @@ async fn look_at_this_machine(
 }
 
 /// Shows the messages of the program on the host as our own.
-struct Notes<'a> {
+struct NoteForwarder<'a> {
     sink: &'a Sink,
-    rest: Mutex<Vec<u8>>,
+    partial_line: Mutex<Vec<u8>>,
 }
 
-impl Output for Notes<'_> {
-    fn take(&self, stream: Stream, bytes: &[u8]) {
+impl OutputSink for NoteForwarder<'_> {
+    fn receive(&self, stream: Stream, bytes: &[u8]) {
         if stream != Stream::Err {
             return;
         }
-        let mut rest = lock(&self.rest);
+        let mut rest = lock(&self.partial_line);
         rest.extend_from_slice(bytes);
         while let Some(end) = memchr::memchr(b'\n', &rest) {
             let line: Vec<u8> = rest.drain(..=end).collect();
             self.sink.note(&String::from_utf8_lossy(
-                line.strip_prefix(NOTE).unwrap_or(&line),
+                line.strip_prefix(NOTE_PREFIX).unwrap_or(&line),
             ));
         }
         rest.truncate(NOTE_BYTES_MAX);

@@ -6,16 +6,16 @@ use futures_util::future::pending;
 use tokio::time::{Instant, sleep, timeout_at};
 
 use super::{
-    Secrets, Sink, Tag, World, context::Programs, left_behind, predicted_host::Before,
-    slow_host::late_commands,
+    Environment, EvidenceTag, Secrets, Sink, context::AttemptPrograms, left_behind,
+    predicted_host::EarlierActions, slow_host::slow_start_warning,
 };
 use crate::{
     kinds::{action_of, check_once},
     prelude::*,
 };
-use hosts::{Host, Stop};
-use runbook::text::Slot;
-use session::{ActionRequest, CheckRequest, EarlierOutputs, Outcome, Purpose};
+use hosts::{Host, StopSignal};
+use runbook::text::TextSlot;
+use session::{ActionRequest, CheckPurpose, CheckRequest, EarlierOutputs, Outcome};
 
 /// Longest time for one safety check, because it runs right before the action.
 const GUARD_MAX: Duration = Duration::from_secs(30);
@@ -23,34 +23,52 @@ const GUARD_MAX: Duration = Duration::from_secs(30);
 const PREDICT_MAX: Duration = Duration::from_secs(20);
 const NOT_STARTED: &str = "stopped before it started";
 /// Part of a prediction's time that is reserved for reporting.
-const SAYING: Duration = Duration::from_millis(300);
+const REPORT_MARGIN: Duration = Duration::from_millis(300);
 /// Time after the deadline in which an action can end its child processes.
-const ENDING: Duration = Duration::from_secs(8);
+const CLEANUP_GRACE: Duration = Duration::from_secs(8);
 
 /// Runs an action once, after its safety checks. Takes at most the given time and the time to end its child
 /// processes.
-pub async fn attempt(env: &World, request: &ActionRequest, sink: &Sink, stop: &Stop) -> Outcome {
-    finished(env, sink, guarded(env, request, sink, stop).await)
+pub async fn attempt(
+    env: &Environment,
+    request: &ActionRequest,
+    sink: &Sink,
+    stop: &StopSignal,
+) -> Outcome {
+    finish_attempt(env, sink, run_guarded(env, request, sink, stop).await)
 }
 
 /// Takes over an action that an earlier process may have started. Follows the same steps as [`attempt`], but
 /// only finds the programs on the host and never starts one that changes something. So the outcome is the same
 /// as without the interruption. Safety checks are not repeated, because the action has already happened or
 /// never will. Only for kinds that support this.
-pub async fn reattach(env: &World, request: &ActionRequest, sink: &Sink, stop: &Stop) -> Outcome {
+pub async fn reattach(
+    env: &Environment,
+    request: &ActionRequest,
+    sink: &Sink,
+    stop: &StopSignal,
+) -> Outcome {
     let Some(host) = env
         .hosts
         .get(&request.host)
         .filter(|_| request.kind.can_reattach())
     else {
-        return finished(env, sink, in_doubt("nothing recorded its result"));
+        return finish_attempt(env, sink, in_doubt("nothing recorded its result"));
     };
     sink.note("started by a process that has ended. This is the output that its host has kept, from the first line");
-    let result = act_on(env, request, host, Programs::begun_before(), sink, stop).await;
-    finished(env, sink, result)
+    let result = run_action(
+        env,
+        request,
+        host,
+        AttemptPrograms::reattached(),
+        sink,
+        stop,
+    )
+    .await;
+    finish_attempt(env, sink, result)
 }
 
-fn finished(env: &World, sink: &Sink, result: ActionResult) -> Outcome {
+fn finish_attempt(env: &Environment, sink: &Sink, result: ActionResult) -> Outcome {
     if let Err(error) = &result {
         sink.note(&String::from(error.clone()));
     }
@@ -59,16 +77,27 @@ fn finished(env: &World, sink: &Sink, result: ActionResult) -> Outcome {
         .redact_outcome(result.map_or_else(Outcome::from, Outcome::Done))
 }
 
-async fn guarded(env: &World, request: &ActionRequest, sink: &Sink, stop: &Stop) -> ActionResult {
+async fn run_guarded(
+    env: &Environment,
+    request: &ActionRequest,
+    sink: &Sink,
+    stop: &StopSignal,
+) -> ActionResult {
     check_secrets(&request.kind).map_err(ActionError::Failed)?;
     let host = env.host(&request.host).map_err(ActionError::Failed)?;
     let timeout = Duration::from_millis(request.timeout_ms).min(GUARD_MAX);
     let mut preconditions = Vec::new();
     for guard in &request.guards {
-        let mut context = Context::new(env, &request.host, host.clone(), &request.known, timeout);
+        let mut context = Context::new(
+            env,
+            &request.host,
+            host.clone(),
+            &request.earlier_outputs,
+            timeout,
+        );
         context.stop = stop.clone();
         context.cancel_if_stopped(NOT_STARTED)?;
-        let report = check_within(&context, guard).await;
+        let report = check_until_deadline(&context, guard).await;
         match report.finding {
             Finding::Holds => {
                 preconditions.extend(action_of(guard).preconditions(&context, &report));
@@ -86,42 +115,52 @@ async fn guarded(env: &World, request: &ActionRequest, sink: &Sink, stop: &Stop)
     if stop.is_stopped() {
         return Err(ActionError::Cancelled(NOT_STARTED.to_owned()));
     }
-    if let Some(journal) = env.record.as_ref().filter(|_| !request.kind.looks())
+    if let Some(journal) = env
+        .journal
+        .as_ref()
+        .filter(|_| !request.kind.is_read_only())
         && let Err(error) = journal.check()
     {
         return refused(error.to_string());
     }
-    let host = host.guarded(preconditions).unwrap_or(host);
-    act_on(env, request, host, Programs::default(), sink, stop).await
+    let host = host.with_guard(preconditions).unwrap_or(host);
+    run_action(env, request, host, AttemptPrograms::default(), sink, stop).await
 }
 
-async fn act_on(
-    env: &World,
+async fn run_action(
+    env: &Environment,
     request: &ActionRequest,
     host: Arc<dyn Host>,
-    programs: Programs,
+    programs: AttemptPrograms,
     sink: &Sink,
-    stop: &Stop,
+    stop: &StopSignal,
 ) -> ActionResult {
     let (kind, timeout) = (&request.kind, Duration::from_millis(request.timeout_ms));
     let context = Context {
         sink: sink.clone(),
         stop: stop.clone(),
-        tag: Some(Tag::Attempt(request.attempt.to_string())),
+        evidence_tag: Some(EvidenceTag::Attempt(request.attempt.to_string())),
         programs,
-        ..Context::new(env, &request.host, host, &request.known, timeout)
+        ..Context::new(env, &request.host, host, &request.earlier_outputs, timeout)
     };
-    if kind.looks() {
-        return from_look(&context, kind).await;
+    if kind.is_read_only() {
+        return run_check_as_action(&context, kind).await;
     }
-    left_behind::before(&context, kind).await;
-    let result = timeout_at(context.deadline + ENDING, action_of(kind).act(&context)).await;
-    left_behind::after(&context, kind).await;
+    left_behind::before_action(&context, kind).await;
+    let result = timeout_at(
+        context.deadline + CLEANUP_GRACE,
+        action_of(kind).act(&context),
+    )
+    .await;
+    left_behind::after_action(&context, kind).await;
     match result {
         // The host has the result, but it was not read.
-        Ok(Err(error)) if context.programs.begun && context.programs.count() == 0 => in_doubt(
-            format!("its result cannot be looked up: {}", String::from(error)),
-        ),
+        Ok(Err(error)) if context.programs.is_reattached && context.programs.count() == 0 => {
+            in_doubt(format!(
+                "its result cannot be looked up: {}",
+                String::from(error)
+            ))
+        }
         Ok(result) => result,
         Err(_) => in_doubt(format!(
             "no result within {}; it may have happened",
@@ -131,9 +170,9 @@ async fn act_on(
 }
 
 /// Runs a check as an action. Its result is never unknown, because it changes nothing.
-async fn from_look(context: &Context<'_>, kind: &Kind) -> ActionResult {
+async fn run_check_as_action(context: &Context<'_>, kind: &Kind) -> ActionResult {
     let report = tokio::select! {
-        report = check_within(context, kind) => report,
+        report = check_until_deadline(context, kind) => report,
         () = context.stop.stopped() => {
             return Err(ActionError::Cancelled("stopped; it only reads, so nothing was changed".to_owned()));
         }
@@ -149,27 +188,27 @@ async fn from_look(context: &Context<'_>, kind: &Kind) -> ActionResult {
 }
 
 /// Checks once. If the time is over, the result is unknown.
-pub async fn check(env: &World, request: &CheckRequest) -> Report {
+pub async fn check(env: &Environment, request: &CheckRequest) -> Report {
     let host = match env.host(&request.host) {
         Ok(host) => host,
         Err(why) => return Report::unknown(why),
     };
     let timeout = Duration::from_millis(request.timeout_ms);
-    let mut context = Context::new(env, &request.host, host, &request.known, timeout);
+    let mut context = Context::new(env, &request.host, host, &request.earlier_outputs, timeout);
     // Only the checks of steps save evidence; the others just ask whether something is true.
-    if let Purpose::Gate {
+    if let CheckPurpose::Gate {
         step, host, gate, ..
     } = &request.purpose
     {
-        context.tag = Some(Tag::Check(format!("{step}-{host}-g{gate}")));
+        context.evidence_tag = Some(EvidenceTag::Check(format!("{step}-{host}-g{gate}")));
     }
     env.secrets
-        .redact_report(check_within(&context, &request.kind).await)
+        .redact_report(check_until_deadline(&context, &request.kind).await)
 }
 
-async fn check_within(context: &Context<'_>, kind: &Kind) -> Report {
+async fn check_until_deadline(context: &Context<'_>, kind: &Kind) -> Report {
     // Kinds that change something are never run as a check.
-    if !kind.looks() {
+    if !kind.is_read_only() {
         return not_a_check().unwrap_or_else(Report::unknown);
     }
     if let Err(why) = check_secrets(kind) {
@@ -180,7 +219,7 @@ async fn check_within(context: &Context<'_>, kind: &Kind) -> Report {
     let mut slow_note = None;
     let measure = async {
         sleep(context.time_left() / 2).await;
-        slow_note = late_commands(&*context.host).await;
+        slow_note = slow_start_warning(&*context.host).await;
         pending().await
     };
     let result = tokio::select! {
@@ -193,77 +232,78 @@ async fn check_within(context: &Context<'_>, kind: &Kind) -> Report {
 
 /// Predicts what an action would do after the earlier ones, each given with its host. Only reads.
 pub async fn predict(
-    env: &World,
+    env: &Environment,
     host: &HostName,
     kind: &Kind,
     earlier_outputs: &EarlierOutputs,
     before: &[(HostName, Kind)],
-) -> Prediction {
+) -> ActionPrediction {
     predict_within(env, host, kind, earlier_outputs, before, PREDICT_MAX).await
 }
 
 /// Predicts with a given time limit, because a check needs as much time as in the session.
 pub async fn predict_within(
-    env: &World,
+    env: &Environment,
     host: &HostName,
     kind: &Kind,
     earlier_outputs: &EarlierOutputs,
     before: &[(HostName, Kind)],
     timeout: Duration,
-) -> Prediction {
-    let before = Before::new(&env.hosts, before.to_vec());
-    let mut context = match before.host(host) {
+) -> ActionPrediction {
+    let before = EarlierActions::new(&env.hosts, before.to_vec());
+    let mut context = match before.predicted_host(host) {
         Ok(predicted_host) => Context::new(env, host, predicted_host, earlier_outputs, timeout),
-        Err(why) => return Prediction::new(Finding::Fails, why),
+        Err(why) => return ActionPrediction::new(Finding::Fails, why),
     };
-    context.before = Some(&before);
-    let mut prediction = prediction_of(&context, kind).await;
-    prediction.would = env.secrets.redact(&prediction.would);
+    context.earlier_actions = Some(&before);
+    let mut prediction = predict_until_deadline(&context, kind).await;
+    prediction.summary = env.secrets.redact(&prediction.summary);
     env.secrets.redact_lines(&mut prediction.details);
     prediction
 }
 
 /// Predicts what an action would do. Ends shortly before the time is over, so that the result can still be
 /// reported.
-pub(super) async fn prediction_of(context: &Context<'_>, kind: &Kind) -> Prediction {
+pub(super) async fn predict_until_deadline(context: &Context<'_>, kind: &Kind) -> ActionPrediction {
     if let Err(why) = check_secrets(kind) {
-        return Prediction::new(Finding::Fails, why);
+        return ActionPrediction::new(Finding::Fails, why);
     }
-    let deadline = Instant::now() + context.time_left().saturating_sub(SAYING);
+    let deadline = Instant::now() + context.time_left().saturating_sub(REPORT_MARGIN);
     match (
-        timeout_at(deadline, predicted(context, kind)).await,
-        context.before,
+        timeout_at(deadline, predict_or_check(context, kind)).await,
+        context.earlier_actions,
     ) {
-        (Ok(prediction), Some(before)) => before.judge(kind, prediction),
+        (Ok(prediction), Some(before)) => before.adjust_prediction(kind, prediction),
         (Ok(prediction), None) => prediction,
-        (Err(_), _) => Prediction::new(
+        (Err(_), _) => ActionPrediction::new(
             Finding::Unknown,
             format!("{}: no answer in time", kind.name()),
         ),
     }
 }
 
-async fn predicted(context: &Context<'_>, kind: &Kind) -> Prediction {
+async fn predict_or_check(context: &Context<'_>, kind: &Kind) -> ActionPrediction {
     if let Some(predicted) = action_of(kind).predict(context).await.transpose() {
         return predicted.unwrap_or_else(ActionError::into_prediction);
     }
-    if !kind.looks() {
-        return Prediction::new(
+    if !kind.is_read_only() {
+        return ActionPrediction::new(
             Finding::Unknown,
             format!("it is unknown what {} would do", kind.name()),
         );
     }
     let report = check_once(context, kind).await;
     let would = format!("would check ({}); now: {}", kind.name(), report.seen);
-    Prediction::new(report.finding, would).with(report.details)
+    ActionPrediction::new(report.finding, would).with_details(report.details)
 }
 
 /// Secrets are only allowed in the headers and body of a request and in the environment of a program. Elsewhere
 /// they would appear in process lists, logs or on the screen.
 fn check_secrets(kind: &Kind) -> Result<(), String> {
     let mut misplaced = false;
-    kind.clone().texts(&mut |slot| {
-        misplaced |= !matches!(slot, Slot::Private(_)) && Secrets::marked(slot.as_str());
+    kind.clone().visit_texts(&mut |slot| {
+        misplaced |=
+            !matches!(slot, TextSlot::Private(_)) && Secrets::has_placeholder(slot.as_str());
     });
     if misplaced {
         return Err(format!(

@@ -6,10 +6,10 @@
 
 use std::borrow::Cow;
 
-use super::secret_notations::{Part, passed_over, written};
+use super::secret_notations::{Decoded, match_notations, match_skippable};
 
 /// Replacement for a secret.
-pub(super) const HIDDEN: &str = "***";
+pub(super) const REDACTED: &str = "***";
 /// Shorter secrets are not removed: they would match everywhere and make the journal useless.
 const CHARS_MIN: usize = 3;
 /// Shorter secrets are only removed if they are separate words.
@@ -18,18 +18,18 @@ const ANYWHERE_CHARS_MIN: usize = 4;
 const LINE_CHARS_MIN: usize = 12;
 /// Minimum number of characters between two line breaks inside a secret. Shorter lines are a list, not wrapped
 /// text.
-const BREAK_EVERY: usize = 16;
+const WRAP_WIDTH_MIN: usize = 16;
 /// Shorter forms are only searched within one line, because short words often match by chance.
-const BROKEN_CHARS_MIN: usize = 6;
+const WRAPPED_CHARS_MIN: usize = 6;
 /// Number of matching characters at the end of a line from which on the line is held back, until the next one
 /// shows whether the secret continues.
-const BREAKS_AFTER: usize = 2;
+const CHARS_BEFORE_WRAP_MIN: usize = 2;
 /// Minimum number of characters that count as the rest of a secret whose beginning is missing.
 const REST_MIN: usize = 4;
 
 /// One character of a pattern.
 #[derive(Clone, Copy, PartialEq)]
-enum Unit {
+enum PatternChar {
     /// This character in any notation.
     Char(char),
     /// A Base64 character with these bits where the mask is set. The other bits belong to text next to the
@@ -37,8 +37,8 @@ enum Unit {
     Base64 { mask: u8, bits: u8 },
 }
 
-impl Unit {
-    fn is(self, char: char) -> bool {
+impl PatternChar {
+    fn matches(self, char: char) -> bool {
         match self {
             Self::Char(expected) => char == expected,
             Self::Base64 { mask, bits } => {
@@ -63,16 +63,16 @@ fn base64_bits(char: char) -> Option<u8> {
 
 /// A secret as text, or in one of its three Base64 forms.
 #[derive(PartialEq)]
-struct Pattern {
-    units: Vec<Unit>,
+struct SecretPattern {
+    units: Vec<PatternChar>,
     /// Whether it only matches without letters or digits next to it.
-    own_word: bool,
+    whole_word_only: bool,
 }
 
 /// All patterns to search for.
 #[derive(Default)]
-pub(super) struct Spellings {
-    patterns: Vec<Pattern>,
+pub(super) struct SecretMatcher {
+    patterns: Vec<SecretPattern>,
     /// For every pair of bytes, whether a match can begin with it. Most of a text is skipped this way.
     pairs: Vec<bool>,
 }
@@ -85,7 +85,7 @@ fn is_special(byte: u8) -> bool {
     )
 }
 
-impl Spellings {
+impl SecretMatcher {
     /// Adds a secret; earlier ones remain.
     pub fn add(&mut self, secret: &str) {
         if secret.chars().count() < CHARS_MIN {
@@ -95,22 +95,22 @@ impl Spellings {
         if secret.trim() != secret {
             self.add(secret.trim());
         }
-        self.insert(Pattern::plain(secret));
+        self.insert(SecretPattern::plain(secret));
         for before in 0..3 {
-            self.insert(Pattern {
-                units: base64(secret.as_bytes(), before),
-                own_word: false,
+            self.insert(SecretPattern {
+                units: base64_pattern(secret.as_bytes(), before),
+                whole_word_only: false,
             });
         }
         for line in secret
             .lines()
             .filter(|line| *line != secret && line.chars().count() >= LINE_CHARS_MIN)
         {
-            self.insert(Pattern::plain(line));
+            self.insert(SecretPattern::plain(line));
         }
     }
 
-    fn insert(&mut self, pattern: Pattern) {
+    fn insert(&mut self, pattern: SecretPattern) {
         if self.patterns.contains(&pattern) {
             return;
         }
@@ -120,7 +120,7 @@ impl Spellings {
             for second in
                 (0..=u8::MAX).filter(|second| !is_plain || may_begin(pattern.units.get(1), *second))
             {
-                if let Some(may_begin) = self.pairs.get_mut(pair(first, second)) {
+                if let Some(may_begin) = self.pairs.get_mut(pair_index(first, second)) {
                     *may_begin = true;
                 }
             }
@@ -130,7 +130,7 @@ impl Spellings {
 
     /// Removes secrets from a text. Unless the text `is_last`, a possible beginning of a secret is left for
     /// the next call.
-    pub fn cleaned<'a>(&self, text: &'a [u8], in_line: bool, is_last: bool) -> Cleaned<'a> {
+    pub fn redact<'a>(&self, text: &'a [u8], in_line: bool, is_last: bool) -> Redacted<'a> {
         let mut out: Option<Vec<u8>> = None;
         let (mut from, mut at) = (0, 0);
         let mut pending_from = text.len();
@@ -139,22 +139,25 @@ impl Spellings {
                 .checked_sub(1)
                 .map_or(!in_line, |before| text.get(before) == Some(&b'\n'));
             let result = if begins_line || self.may_begin(text, at) {
-                self.at(text, at, begins_line)
+                self.match_at(text, at, begins_line)
             } else {
-                NOTHING
+                NO_MATCH
             };
             match result {
-                Found { is_open: true, .. } if !is_last => {
+                SecretMatch {
+                    is_incomplete: true,
+                    ..
+                } if !is_last => {
                     pending_from = at;
                     break;
                 }
-                Found { end: Some(end), .. } => {
+                SecretMatch { end: Some(end), .. } => {
                     let out = out.get_or_insert_default();
                     out.extend_from_slice(text.get(from..at).unwrap_or_default());
-                    out.extend_from_slice(HIDDEN.as_bytes());
+                    out.extend_from_slice(REDACTED.as_bytes());
                     (from, at) = (end, end);
                 }
-                Found { end: None, .. } => at += 1,
+                SecretMatch { end: None, .. } => at += 1,
             }
         }
         let rest = text.get(from..pending_from).unwrap_or_default();
@@ -165,52 +168,49 @@ impl Spellings {
             }
             None => Cow::Borrowed(rest),
         };
-        Cleaned {
-            text,
-            open: pending_from,
-        }
+        Redacted { text, pending_from }
     }
 
     fn may_begin(&self, text: &[u8], at: usize) -> bool {
         match text.get(at..) {
             Some([first, second, ..]) => self
                 .pairs
-                .get(pair(*first, *second))
+                .get(pair_index(*first, *second))
                 .copied()
                 .unwrap_or(true),
             _ => true,
         }
     }
 
-    fn at(&self, text: &[u8], at: usize, begins_line: bool) -> Found {
-        let mut result = NOTHING;
+    fn match_at(&self, text: &[u8], at: usize, begins_line: bool) -> SecretMatch {
+        let mut result = NO_MATCH;
         for pattern in &self.patterns {
-            let full = pattern.find(text, at);
+            let full = pattern.match_all(text, at);
             let rest = if begins_line {
-                pattern.rest_at(text, at)
+                pattern.match_after_wrap(text, at)
             } else {
-                NOTHING
+                NO_MATCH
             };
-            result = Found {
+            result = SecretMatch {
                 end: result.end.max(full.end).max(rest.end),
-                is_open: result.is_open || full.is_open || rest.is_open,
+                is_incomplete: result.is_incomplete || full.is_incomplete || rest.is_incomplete,
             };
         }
         result
     }
 
     /// Returns where the text continues after a secret whose beginning was cut off.
-    pub fn begun_before(&self, text: &[u8]) -> usize {
+    pub fn truncated_secret_end(&self, text: &[u8]) -> usize {
         let ends = self.patterns.iter().flat_map(|pattern| {
             let skipped = 1..pattern.units.len().saturating_sub(REST_MIN);
-            skipped.filter_map(|skipped| pattern.at(text, 0, skipped).end)
+            skipped.filter_map(|skipped| pattern.match_from(text, 0, skipped).end)
         });
         ends.max().unwrap_or(0)
     }
 }
 
 /// Returns the index of a pair of bytes.
-fn pair(first: u8, second: u8) -> usize {
+fn pair_index(first: u8, second: u8) -> usize {
     (usize::from(first) << 8) | usize::from(second)
 }
 
@@ -220,20 +220,20 @@ fn is_letter(text: &[u8], at: usize) -> bool {
 }
 
 /// Returns whether this byte may be the first one of a character, or of another notation of it.
-fn may_begin(unit: Option<&Unit>, byte: u8) -> bool {
+fn may_begin(unit: Option<&PatternChar>, byte: u8) -> bool {
     is_special(byte)
         || match unit {
-            Some(Unit::Char(char)) => {
+            Some(PatternChar::Char(char)) => {
                 char.encode_utf8(&mut [0; 4]).as_bytes().first() == Some(&byte)
             }
-            Some(base64) => base64.is(char::from(byte)),
+            Some(base64) => base64.matches(char::from(byte)),
             None => true,
         }
 }
 
 /// Returns the Base64 form of a secret that begins `before` bytes (modulo 3) after the start of the encoded
 /// text.
-fn base64(secret: &[u8], before: usize) -> Vec<Unit> {
+fn base64_pattern(secret: &[u8], before: usize) -> Vec<PatternChar> {
     let bits = std::iter::repeat_n(None, before * 8).chain(
         secret
             .iter()
@@ -247,70 +247,72 @@ fn base64(secret: &[u8], before: usize) -> Vec<Unit> {
             mask = (mask << 1) | u8::from(bit.is_some());
             value = (value << 1) | bit.unwrap_or(0);
         }
-        Unit::Base64 { mask, bits: value }
+        PatternChar::Base64 { mask, bits: value }
     });
-    all.skip_while(|unit| matches!(unit, Unit::Base64 { mask: 0, .. }))
+    all.skip_while(|unit| matches!(unit, PatternChar::Base64 { mask: 0, .. }))
         .collect()
 }
 
 /// The result of a comparison at one position.
 #[derive(Clone, Copy)]
-struct Found {
+struct SecretMatch {
     /// End of the match, if there is one.
     end: Option<usize>,
     /// Whether the text ends too early to decide.
-    is_open: bool,
+    is_incomplete: bool,
 }
 
-const NOTHING: Found = Found {
+const NO_MATCH: SecretMatch = SecretMatch {
     end: None,
-    is_open: false,
+    is_incomplete: false,
 };
 
 /// A position in a text, and the number of the pattern's character at the last skipped line break.
 type Position = (usize, Option<usize>);
 
-fn add(positions: &mut Vec<Position>, position: Position) {
+fn add_position(positions: &mut Vec<Position>, position: Position) {
     if !positions.iter().any(|(known, _)| *known == position.0) {
         positions.push(position);
     }
 }
 
-impl Pattern {
+impl SecretPattern {
     fn plain(text: &str) -> Self {
         Self {
-            units: text.chars().map(Unit::Char).collect(),
-            own_word: text.chars().count() < ANYWHERE_CHARS_MIN,
+            units: text.chars().map(PatternChar::Char).collect(),
+            whole_word_only: text.chars().count() < ANYWHERE_CHARS_MIN,
         }
     }
 
-    fn may_break(&self) -> bool {
-        self.units.len() >= BROKEN_CHARS_MIN
+    fn may_wrap(&self) -> bool {
+        self.units.len() >= WRAPPED_CHARS_MIN
     }
 
     /// Compares the pattern without its first `skipped` characters at a position.
-    fn at(&self, text: &[u8], start: usize, skipped: usize) -> Found {
-        let mut result = NOTHING;
+    fn match_from(&self, text: &[u8], start: usize, skipped: usize) -> SecretMatch {
+        let mut result = NO_MATCH;
         let mut positions: Vec<Position> = vec![(start, None)];
         for (number, unit) in self.units.iter().enumerate().skip(skipped) {
             let mut next = Vec::new();
-            let may_break = self.may_break() && number - skipped >= BREAKS_AFTER;
+            let may_break = self.may_wrap() && number - skipped >= CHARS_BEFORE_WRAP_MIN;
             let mut at = 0;
             while let Some((position, broken)) = positions.get(at).copied() {
                 at += 1;
-                result.is_open |= written(text, position, &|char| unit.is(char), &mut |end| {
-                    add(&mut next, (end, broken));
-                });
-                match passed_over(text, position) {
+                result.is_incomplete |=
+                    match_notations(text, position, &|char| unit.matches(char), &mut |end| {
+                        add_position(&mut next, (end, broken));
+                    });
+                match match_skippable(text, position) {
                     _ if number == skipped => {}
-                    Part::Is(false, end) => add(&mut positions, (end, broken)),
-                    Part::Is(true, end)
-                        if may_break && broken.is_none_or(|last| number - last >= BREAK_EVERY) =>
+                    Decoded::Value(false, end) => add_position(&mut positions, (end, broken)),
+                    Decoded::Value(true, end)
+                        if may_break
+                            && broken.is_none_or(|last| number - last >= WRAP_WIDTH_MIN) =>
                     {
-                        add(&mut positions, (end, Some(number)));
+                        add_position(&mut positions, (end, Some(number)));
                     }
-                    Part::Open => result.is_open = true,
-                    Part::Is(true, _) | Part::Other => {}
+                    Decoded::Incomplete => result.is_incomplete = true,
+                    Decoded::Value(true, _) | Decoded::NoMatch => {}
                 }
             }
             if next.is_empty() {
@@ -323,48 +325,48 @@ impl Pattern {
     }
 
     /// Compares the whole pattern at a position.
-    fn find(&self, text: &[u8], start: usize) -> Found {
-        let result = self.at(text, start, 0);
-        if !self.own_word {
+    fn match_all(&self, text: &[u8], start: usize) -> SecretMatch {
+        let result = self.match_from(text, start, 0);
+        if !self.whole_word_only {
             return result;
         }
         if start
             .checked_sub(1)
             .is_some_and(|before| is_letter(text, before))
         {
-            return NOTHING;
+            return NO_MATCH;
         }
-        let is_incomplete = result.is_open || result.end == Some(text.len());
-        Found {
+        let is_incomplete = result.is_incomplete || result.end == Some(text.len());
+        SecretMatch {
             end: result.end.filter(|end| !is_letter(text, *end)),
-            is_open: is_incomplete,
+            is_incomplete,
         }
     }
 
     /// Compares at the beginning of a line, if only the first character is on the line before.
-    fn rest_at(&self, text: &[u8], start: usize) -> Found {
-        if self.may_break() {
-            self.at(text, start, BREAKS_AFTER - 1)
+    fn match_after_wrap(&self, text: &[u8], start: usize) -> SecretMatch {
+        if self.may_wrap() {
+            self.match_from(text, start, CHARS_BEFORE_WRAP_MIN - 1)
         } else {
-            NOTHING
+            NO_MATCH
         }
     }
 }
 
 /// The result of removing secrets from a text.
-pub(super) struct Cleaned<'a> {
+pub(super) struct Redacted<'a> {
     /// The text without secrets.
     pub text: Cow<'a, [u8]>,
     /// The start of a possible beginning of a secret; otherwise the length of the text.
-    pub open: usize,
+    pub pending_from: usize,
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn known(secrets: &[&str]) -> Spellings {
-        let mut known = Spellings::default();
+    fn known(secrets: &[&str]) -> SecretMatcher {
+        let mut known = SecretMatcher::default();
         secrets.iter().for_each(|secret| known.add(secret));
         known
     }
@@ -372,7 +374,7 @@ mod tests {
     fn shown(secret: &str, text: &str) -> String {
         String::from_utf8(
             known(&[secret])
-                .cleaned(text.as_bytes(), false, true)
+                .redact(text.as_bytes(), false, true)
                 .text
                 .into_owned(),
         )
@@ -484,7 +486,7 @@ mod tests {
                         let whole = encoded(&format!("{user}{secret}{after}"), is_for_urls, 999);
                         let cleaned = shown(secret, &format!("Basic {whole}"));
                         assert!(
-                            cleaned.contains(HIDDEN),
+                            cleaned.contains(REDACTED),
                             "{secret} {user} {after}: {cleaned}"
                         );
                         let kept = cleaned.len() - "Basic ***".len();
@@ -495,10 +497,10 @@ mod tests {
             }
         }
         // Wherever the line ends.
-        for width in BREAK_EVERY..40 {
+        for width in WRAP_WIDTH_MIN..40 {
             let text = encoded("me:open@sesame/4711", false, width);
             let cleaned = shown("open@sesame/4711", &text);
-            let left: String = cleaned.split(HIDDEN).collect();
+            let left: String = cleaned.split(REDACTED).collect();
             assert!(left.len() < 12, "{width}: {text}: {cleaned}");
         }
     }
@@ -524,10 +526,7 @@ mod tests {
     fn a_secret_is_found_over_the_edge_of_a_buffer() {
         let known = known(&["open@sesame/4711", "open", "7"]);
         let text = "a open%40sesame%2F4711 b\nb3BlbkBzZXNhbWUvNDcxMQ== o\npen@sesame/4711 open@ses\\u0061me/47119 c op";
-        let whole = known
-            .cleaned(text.as_bytes(), false, true)
-            .text
-            .into_owned();
+        let whole = known.redact(text.as_bytes(), false, true).text.into_owned();
         assert_eq!(
             String::from_utf8_lossy(&whole),
             "a *** b\n***== o\n*** ***9 c op"
@@ -536,12 +535,11 @@ mod tests {
             let (mut out, mut open) = (Vec::new(), Vec::new());
             for part in text.as_bytes().chunks(size) {
                 open.extend_from_slice(part);
-                let cleaned =
-                    known.cleaned(&open, !matches!(out.last(), None | Some(b'\n')), false);
+                let cleaned = known.redact(&open, !matches!(out.last(), None | Some(b'\n')), false);
                 out.extend_from_slice(&cleaned.text);
-                open = open[cleaned.open..].to_vec();
+                open = open[cleaned.pending_from..].to_vec();
             }
-            out.extend_from_slice(&known.cleaned(&open, true, true).text);
+            out.extend_from_slice(&known.redact(&open, true, true).text);
             assert_eq!(
                 String::from_utf8_lossy(&out),
                 String::from_utf8_lossy(&whole),

@@ -9,15 +9,15 @@ use std::{
 
 use serde_json::Value;
 
-use super::secret_search::{Cleaned, HIDDEN, Spellings};
-use hosts::{Ran, STDERR_KEPT_BYTES};
+use super::secret_search::{REDACTED, Redacted, SecretMatcher};
+use hosts::{RunResult, STDERR_KEPT_BYTES};
 use runbook::model::InputId;
 use session::{Outcome, Report};
 
 /// Beginning of a placeholder for a secret, as in `session::Context`.
-const MARK: &str = "\u{27e6}secret:";
+const PLACEHOLDER_START: &str = "\u{27e6}secret:";
 /// End of a placeholder.
-const MARK_END: char = '\u{27e7}';
+const PLACEHOLDER_END: char = '\u{27e7}';
 
 /// The secrets of a session, by the input that asked for them. Cheap to clone. They cannot be printed.
 #[derive(Clone, Default)]
@@ -29,7 +29,7 @@ pub struct Secrets {
 struct KnownSecrets {
     by_input: BTreeMap<InputId, String>,
     /// Contains every secret that was ever entered, because a mistyped one is often almost right.
-    spellings: Spellings,
+    matcher: SecretMatcher,
 }
 
 /// Disables core files, and prevents other processes of the user from reading this process's memory. Does not
@@ -47,9 +47,9 @@ impl std::fmt::Debug for Secrets {
 
 impl Secrets {
     /// Saves a secret and replaces an earlier one of the same input.
-    pub fn put(&self, input: InputId, secret: String) {
+    pub fn insert(&self, input: InputId, secret: String) {
         let mut known = self.known.write().unwrap_or_else(PoisonError::into_inner);
-        known.spellings.add(&secret);
+        known.matcher.add(&secret);
         known.by_input.insert(input, secret);
     }
 
@@ -58,8 +58,8 @@ impl Secrets {
     }
 
     /// Returns whether a text has a placeholder for a secret.
-    pub(super) fn marked(text: &str) -> bool {
-        text.contains(MARK)
+    pub(super) fn has_placeholder(text: &str) -> bool {
+        text.contains(PLACEHOLDER_START)
     }
 
     /// Replaces all placeholders with their secrets. The error names an input whose secret is unknown.
@@ -67,8 +67,8 @@ impl Secrets {
         let known = self.known();
         let mut out = String::with_capacity(text.len());
         let mut rest = text;
-        while let Some((before, after)) = rest.split_once(MARK) {
-            let Some((name, after)) = after.split_once(MARK_END) else {
+        while let Some((before, after)) = rest.split_once(PLACEHOLDER_START) {
+            let Some((name, after)) = after.split_once(PLACEHOLDER_END) else {
                 break;
             };
             let input = InputId::from(name);
@@ -90,7 +90,7 @@ impl Secrets {
 
     /// Removes all secrets from the bytes; `None` if there were none.
     fn redact_bytes(&self, bytes: &[u8]) -> Option<Vec<u8>> {
-        match self.known().spellings.cleaned(bytes, false, true).text {
+        match self.known().matcher.redact(bytes, false, true).text {
             Cow::Owned(text) => Some(text),
             Cow::Borrowed(_) => None,
         }
@@ -102,9 +102,9 @@ impl Secrets {
     }
 
     /// Removes secrets from a part of a stream. A possible beginning of a secret at its end is left for the
-    /// next call. `in_line` is false at the beginning of a line.
-    pub(super) fn redact_part<'a>(&self, bytes: &'a [u8], in_line: bool) -> Cleaned<'a> {
-        self.known().spellings.cleaned(bytes, in_line, false)
+    /// next call. `entries_in_line` is false at the beginning of a line.
+    pub(super) fn redact_part<'a>(&self, bytes: &'a [u8], in_line: bool) -> Redacted<'a> {
+        self.known().matcher.redact(bytes, in_line, false)
     }
 
     /// Removes secrets from the beginning of a longer text, including a secret that was cut off at the end.
@@ -112,28 +112,25 @@ impl Secrets {
         if !is_cut {
             return self.redact_owned(bytes.to_vec());
         }
-        let Cleaned {
-            text,
-            open: pending_from,
-        } = self.redact_part(bytes, false);
+        let Redacted { text, pending_from } = self.redact_part(bytes, false);
         let mut text = text.into_owned();
         if pending_from < bytes.len() {
-            text.extend_from_slice(HIDDEN.as_bytes());
+            text.extend_from_slice(REDACTED.as_bytes());
         }
         text
     }
 
     /// Removes secrets from a program's output before it is shown. Outputs for later steps are read from the
     /// original and redacted with the report.
-    pub(super) fn redact_ran(&self, ran: &Ran) -> Ran {
+    pub(super) fn redact_program_output(&self, ran: &RunResult) -> RunResult {
         let start = if ran.stderr.len() < STDERR_KEPT_BYTES {
             0
         } else {
-            self.known().spellings.begun_before(&ran.stderr)
+            self.known().matcher.truncated_secret_end(&ran.stderr)
         };
         let stderr = ran.stderr.get(start..).unwrap_or_default();
-        let stdout = self.redact_beginning(&ran.stdout, ran.stdout_cut);
-        Ran {
+        let stdout = self.redact_beginning(&ran.stdout, ran.stdout_truncated);
+        RunResult {
             stdout,
             stderr: self.redact_beginning(stderr, false),
             ..ran.clone()
@@ -172,8 +169,8 @@ impl Secrets {
                 }
             }
             // A number that only contains the digits of a secret among others is not changed.
-            Value::Number(number) if self.redact(&number.to_string()) == HIDDEN => {
-                *value = Value::String(HIDDEN.to_owned());
+            Value::Number(number) if self.redact(&number.to_string()) == REDACTED => {
+                *value = Value::String(REDACTED.to_owned());
             }
             Value::Null | Value::Bool(_) | Value::Number(_) => {}
         }
@@ -207,8 +204,8 @@ mod tests {
     #[test]
     fn a_secret_goes_in_and_never_comes_out() {
         let secrets = Secrets::default();
-        secrets.put(InputId::from("password"), "hun\"ter2".to_owned());
-        secrets.put(InputId::from("short"), "hun".to_owned());
+        secrets.insert(InputId::from("password"), "hun\"ter2".to_owned());
+        secrets.insert(InputId::from("short"), "hun".to_owned());
         assert_eq!(
             secrets
                 .reveal("Bearer \u{27e6}secret:password\u{27e7}!")
@@ -226,7 +223,7 @@ mod tests {
             b"\xff***\xff"
         );
         assert_eq!(secrets.redact_bytes(b"nothing"), None);
-        let report = Report::holds("hun")
+        let report = Report::passes("hun")
             .with_outputs(json!({"a": ["hun"]}))
             .with_details(vec!["hun".to_owned()]);
         let clean = serde_json::to_string(&secrets.redact_report(report)).unwrap();

@@ -3,7 +3,7 @@
 //! It is next to the replicated log, because exactly those users can write there who may change the cluster,
 //! and files there survive a reboot. A home directory may be read-only or shared over NFS, and anybody could
 //! create a name in `/var/tmp` first. If the users who restore cannot write next to the log, the inventory sets
-//! another directory as `session_dir`. The lock is a claim ([`hosts::Claim`]): it is created in one atomic
+//! another directory as `session_dir`. The lock is a claim ([`hosts::LockDir`]): it is created in one atomic
 //! step, and contains a description of the session and a copy of its journal.
 //!
 //! All sessions lock the hosts in the same order, and the first host alone, so that only one of two
@@ -15,15 +15,15 @@ use std::{cmp::Ordering, slice::Iter, sync::Arc, time::Duration};
 use futures_util::future::join_all;
 use tokio::time::{sleep, timeout};
 
-use crate::environment::all_hosts;
-use hosts::{Attributes, Claim, FileKind, Host, HostError, Hosts, OPEN_TO_ALL, clean};
+use crate::environment::all_host_names;
+use hosts::{Attributes, Host, HostError, Hosts, LockDir, PARENT_WORLD_WRITABLE, PathKind, clean};
 use runbook::{inventory::Inventory, model::HostName};
 use text::words;
 
 /// Variable with another directory for the lock.
-const DIRECTORY: &str = "session_dir";
+const DIRECTORY_VAR: &str = "session_dir";
 /// Name of the file that describes the session.
-const WHO: &str = "who";
+const OWNER_FILE: &str = "who";
 /// Name of the copy of the journal.
 pub(super) const JOURNAL: &str = "journal.jsonl";
 /// Maximum number of names to read in a lock; there should be one.
@@ -39,7 +39,7 @@ const PAUSE: Duration = Duration::from_millis(100);
 
 /// The session that works on a cluster, as written on its hosts.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct SessionMark {
+pub struct LockOwner {
     pub cluster: String,
     pub session: String,
     /// Name of the claim: the session's id, and a number after a takeover.
@@ -51,7 +51,7 @@ pub struct SessionMark {
     pub since: String,
 }
 
-impl SessionMark {
+impl LockOwner {
     /// Returns the name of the claim for a takeover, with a higher number than all before. `random`
     /// distinguishes simultaneous takeovers.
     pub fn next_claim<'a>(
@@ -65,7 +65,7 @@ impl SessionMark {
         )
     }
 
-    fn text(&self) -> String {
+    fn to_file_text(&self) -> String {
         format!(
             "A Firstlight session is changing this cluster. Do not change anything at the same time.\n\
              \n\
@@ -84,8 +84,12 @@ impl SessionMark {
     }
 
     /// Parses the text for this claim. If the text still describes the previous owner, the values are unknown.
-    fn read(claim: &str, text: &str) -> Self {
-        let text = if speaks_of(text, claim) { text } else { "" };
+    fn parse(claim: &str, text: &str) -> Self {
+        let text = if describes_claim(text, claim) {
+            text
+        } else {
+            ""
+        };
         let claim = clean::line(claim);
         Self {
             cluster: read_or_unknown(text, "cluster"),
@@ -108,7 +112,7 @@ fn read_or_unknown(text: &str, name: &str) -> String {
     clean::line(read_value(text, name).unwrap_or("unknown"))
 }
 
-fn speaks_of(text: &str, claim: &str) -> bool {
+fn describes_claim(text: &str, claim: &str) -> bool {
     read_value(text, "claim") == Some(claim)
 }
 
@@ -122,118 +126,118 @@ fn generation(claim: &str) -> u32 {
 
 /// A lock that was found on a host.
 #[derive(Debug, Clone)]
-pub struct FoundMark {
+pub struct FoundLock {
     pub host: HostName,
     /// Path of the lock.
     pub path: String,
     /// Its owner.
-    pub mark: SessionMark,
+    pub owner: LockOwner,
     /// The copy of the journal; empty if nothing was started.
-    pub copy: Vec<u8>,
+    pub journal_copy: Vec<u8>,
     /// Time since the last heartbeat, by the clock of the host; none if unknown.
-    pub silent: Option<Duration>,
-    pub(super) like: Option<Attributes>,
+    pub silent_for: Option<Duration>,
+    pub(super) attributes: Option<Attributes>,
 }
 
 /// The result of locking a host.
-pub(super) enum Marked {
+pub(super) enum HostLockResult {
     /// It is locked now.
-    New,
+    Acquired,
     /// This claim had already locked it.
-    Before(Box<FoundMark>),
+    AlreadyOwned(Box<FoundLock>),
     /// It has an earlier claim of the same session, because it was unreachable during a takeover.
-    Earlier(Box<FoundMark>),
+    EarlierClaim(Box<FoundLock>),
     /// Another session has locked it.
-    Others(Box<FoundMark>),
+    HeldByOther(Box<FoundLock>),
     /// The directory cannot be written to.
-    NoPlace(String),
+    Unwritable(String),
     /// It could not be locked now.
-    NotNow(String),
+    Unavailable(String),
 }
 
 /// The location of one host's lock.
 #[derive(Debug, Clone)]
-pub(super) struct LockPlace {
+pub(super) struct LockLocation {
     pub name: HostName,
     pub host: Arc<dyn Host>,
     path: String,
 }
 
-impl LockPlace {
-    fn claim(&self, owner: &SessionMark) -> Claim {
-        Claim {
+impl LockLocation {
+    fn claim(&self, owner: &LockOwner) -> LockDir {
+        LockDir {
             path: self.path.clone(),
-            by: owner.claim.clone(),
+            owner: owner.claim.clone(),
         }
     }
 
     /// Returns the path of the journal's copy.
-    pub(super) fn copy(&self, owner: &SessionMark) -> String {
-        self.beside_copy(owner, JOURNAL)
+    pub(super) fn journal_path(&self, owner: &LockOwner) -> String {
+        self.file_path(owner, JOURNAL)
     }
 
     /// Returns the path of another file next to it.
-    pub(super) fn beside_copy(&self, owner: &SessionMark, name: &str) -> String {
+    pub(super) fn file_path(&self, owner: &LockOwner, name: &str) -> String {
         self.claim(owner).file(name)
     }
 
     /// Locks the host, or returns who has locked it.
-    pub(super) async fn mark(&self, owner: &SessionMark) -> Marked {
-        timeout(ANSWER_MAX, self.marked(owner))
+    pub(super) async fn acquire(&self, owner: &LockOwner) -> HostLockResult {
+        timeout(ANSWER_MAX, self.acquire_without_timeout(owner))
             .await
-            .unwrap_or_else(|_| Marked::NotNow(no_answer(ANSWER_MAX)))
+            .unwrap_or_else(|_| HostLockResult::Unavailable(no_answer(ANSWER_MAX)))
     }
 
-    async fn marked(&self, owner: &SessionMark) -> Marked {
+    async fn acquire_without_timeout(&self, owner: &LockOwner) -> HostLockResult {
         let files = [
-            (WHO.to_owned(), owner.text()),
+            (OWNER_FILE.to_owned(), owner.to_file_text()),
             (JOURNAL.to_owned(), String::new()),
         ];
         for _ in 0..TRIES {
-            match self.host.take(&self.claim(owner), &files).await {
-                Ok(()) => return Marked::New,
-                Err(HostError::AlreadyThere(_)) => {}
-                Err(error) => return not_marked(&error),
+            match self.host.acquire_lock(&self.claim(owner), &files).await {
+                Ok(()) => return HostLockResult::Acquired,
+                Err(HostError::AlreadyExists(_)) => {}
+                Err(error) => return classify_lock_error(&error),
             }
             match self.find_lock().await {
-                Ok(Some(lock)) if lock.mark.claim == owner.claim => {
-                    return Marked::Before(Box::new(lock));
+                Ok(Some(lock)) if lock.owner.claim == owner.claim => {
+                    return HostLockResult::AlreadyOwned(Box::new(lock));
                 }
-                Ok(Some(lock)) if is_earlier(&lock.mark, owner) => {
-                    return Marked::Earlier(Box::new(lock));
+                Ok(Some(lock)) if is_earlier_claim(&lock.owner, owner) => {
+                    return HostLockResult::EarlierClaim(Box::new(lock));
                 }
-                Ok(Some(lock)) => return Marked::Others(Box::new(lock)),
+                Ok(Some(lock)) => return HostLockResult::HeldByOther(Box::new(lock)),
                 // The lock was just removed.
                 Ok(None) => sleep(PAUSE).await,
-                Err(error) => return Marked::NotNow(error.to_string()),
+                Err(error) => return HostLockResult::Unavailable(error.to_string()),
             }
         }
-        Marked::NotNow(format!(
+        HostLockResult::Unavailable(format!(
             "{} is created and removed again and again",
             self.path
         ))
     }
 
     /// Returns the current lock, if there is one.
-    pub(super) async fn find_lock(&self) -> Result<Option<FoundMark>, HostError> {
+    pub(super) async fn find_lock(&self) -> Result<Option<FoundLock>, HostError> {
         for tries in 1..=TRIES {
             let names = match self.host.list(&self.path, NAMES_MAX).await {
                 Ok(names) => names,
                 Err(HostError::NotFound(_)) => return Ok(None),
-                Err(HostError::Denied { .. }) => return self.hidden().await,
+                Err(HostError::Denied { .. }) => return self.unreadable_lock().await,
                 Err(error) => return Err(error),
             };
             let Some(claim_dir) = names
                 .into_iter()
-                .find(|name| name.stat.kind == FileKind::Directory)
+                .find(|name| name.stat.kind == PathKind::Directory)
             else {
                 return Ok(None);
             };
-            let claim = Claim {
+            let claim = LockDir {
                 path: self.path.clone(),
-                by: claim_dir.name,
+                owner: claim_dir.name,
             };
-            let (who, journal) = (claim.file(WHO), claim.file(JOURNAL));
+            let (who, journal) = (claim.file(OWNER_FILE), claim.file(JOURNAL));
             let paths = [who.as_str(), journal.as_str()];
             let (contents, now) = tokio::join!(
                 self.host.read_files(&paths, COPY_BYTES_MAX),
@@ -245,7 +249,7 @@ impl LockPlace {
                 .as_ref()
                 .map(|who| String::from_utf8_lossy(&who.bytes).into_owned())
                 .unwrap_or_default();
-            if !speaks_of(&text, &claim.by) && tries < TRIES {
+            if !describes_claim(&text, &claim.owner) && tries < TRIES {
                 // The owner is just changing.
                 sleep(PAUSE).await;
                 continue;
@@ -254,119 +258,128 @@ impl LockPlace {
             let silent_for = now.zip(modified_ms).map(|(now, modified_ms)| {
                 Duration::from_millis(now.saturating_sub(modified_ms).max(0) as u64)
             });
-            return Ok(Some(FoundMark {
+            return Ok(Some(FoundLock {
                 host: self.name.clone(),
                 path: self.path.clone(),
-                mark: SessionMark::read(&claim.by, &text),
-                copy: copy.map(|copy| copy.bytes).unwrap_or_default(),
-                silent: silent_for,
-                like: who.map(|who| who.stat.attributes),
+                owner: LockOwner::parse(&claim.owner, &text),
+                journal_copy: copy.map(|copy| copy.bytes).unwrap_or_default(),
+                silent_for,
+                attributes: who.map(|who| who.stat.attributes),
             }));
         }
         Ok(None)
     }
 
     /// Describes a lock that this user cannot read.
-    async fn hidden(&self) -> Result<Option<FoundMark>, HostError> {
+    async fn unreadable_lock(&self) -> Result<Option<FoundLock>, HostError> {
         let Some(stat) = self.host.stat(&self.path).await? else {
             return Ok(None);
         };
-        let mut owner = SessionMark::read("unknown", "");
+        let mut owner = LockOwner::parse("unknown", "");
         owner.operator = format!("someone whose lock belongs to {}", clean::line(&stat.owner));
-        Ok(Some(FoundMark {
+        Ok(Some(FoundLock {
             host: self.name.clone(),
             path: self.path.clone(),
-            mark: owner,
-            copy: Vec::new(),
-            silent: None,
-            like: None,
+            owner,
+            journal_copy: Vec::new(),
+            silent_for: None,
+            attributes: None,
         }))
     }
 
-    pub(super) async fn let_go(&self, owner: &SessionMark) -> Result<bool, HostError> {
-        self.host.let_go(&self.claim(owner)).await
+    pub(super) async fn release(&self, owner: &LockOwner) -> Result<bool, HostError> {
+        self.host.release_lock(&self.claim(owner)).await
     }
 
     /// Renames a claim for a takeover. Only one of several simultaneous takeovers succeeds.
-    pub(super) async fn rename(
+    pub(super) async fn rename_claim(
         &self,
-        lock: &FoundMark,
-        owner: &SessionMark,
+        lock: &FoundLock,
+        owner: &LockOwner,
     ) -> Result<(), HostError> {
-        let [old, new] = [&lock.mark, owner].map(|owner| format!("{}/{}", self.path, owner.claim));
+        let [old, new] = [&lock.owner, owner].map(|owner| format!("{}/{}", self.path, owner.claim));
         self.host.rename(&old, &new).await?;
-        if let Some(attributes) = &lock.like {
-            let who = self.beside_copy(owner, WHO);
+        if let Some(attributes) = &lock.attributes {
+            let who = self.file_path(owner, OWNER_FILE);
             // The takeover counts even if the disk is full and the description cannot be written.
             let _ = self
                 .host
-                .write_atomic(&who, &mut owner.text().as_bytes(), attributes, None)
+                .write_atomic(&who, &mut owner.to_file_text().as_bytes(), attributes, None)
                 .await;
         }
         Ok(())
     }
 
     /// Replaces a copy of the journal that has different records.
-    pub(super) async fn rewrite(&self, lock: &FoundMark, journal: &[u8]) -> Result<(), HostError> {
-        let attributes = lock.like.as_ref().ok_or_else(|| HostError::Denied {
-            doing: "write",
+    pub(super) async fn replace_journal(
+        &self,
+        lock: &FoundLock,
+        journal: &[u8],
+    ) -> Result<(), HostError> {
+        let attributes = lock.attributes.as_ref().ok_or_else(|| HostError::Denied {
+            operation: "write",
             path: lock.path.clone(),
         })?;
         self.host
-            .write_atomic(&self.copy(&lock.mark), &mut &*journal, attributes, None)
+            .write_atomic(
+                &self.journal_path(&lock.owner),
+                &mut &*journal,
+                attributes,
+                None,
+            )
             .await
             .map(drop)
     }
 }
 
 pub(super) fn no_answer(time_limit: Duration) -> String {
-    format!("no answer within {}", words::span(time_limit))
+    format!("no answer within {}", words::std_duration(time_limit))
 }
 
-fn not_marked(error: &HostError) -> Marked {
+fn classify_lock_error(error: &HostError) -> HostLockResult {
     let why = error.to_string();
     let is_unwritable = matches!(
         error,
         HostError::Denied { .. } | HostError::NotFound(_) | HostError::Refused { .. }
-    ) || [OPEN_TO_ALL, "ead-only file system"]
+    ) || [PARENT_WORLD_WRITABLE, "ead-only file system"]
         .iter()
         .any(|text| why.contains(text));
     if is_unwritable {
-        Marked::NoPlace(why)
+        HostLockResult::Unwritable(why)
     } else {
-        Marked::NotNow(why)
+        HostLockResult::Unavailable(why)
     }
 }
 
 /// The result of locking a cluster.
 #[derive(Debug)]
-pub enum Begun {
+pub enum ClusterLockResult {
     /// This session has the lock.
-    Marked {
+    Acquired {
         /// Number of hosts that it had already locked.
-        before: usize,
+        already_locked: usize,
         /// Number of newly locked hosts.
-        new: usize,
+        newly_locked: usize,
         /// Hosts without the lock, with the reasons.
-        without: Vec<String>,
+        errors: Vec<String>,
     },
     /// Another session has the lock, and all locks of this one were removed.
-    Others(Box<FoundMark>),
+    HeldByOther(Box<FoundLock>),
 }
 
 /// The locations of a cluster's locks, in the same order for every session.
 #[derive(Debug, Clone, Default)]
-pub struct MarkPlaces {
-    pub(super) all: Vec<LockPlace>,
+pub struct LockLocations {
+    pub(super) all: Vec<LockLocation>,
 }
 
-impl MarkPlaces {
+impl LockLocations {
     /// Returns the paths on the hosts of an inventory. Hosts without a replicated log have no lock.
-    pub async fn of(inventory: &Inventory, hosts: &Hosts) -> Self {
-        let places = all_hosts(inventory).filter_map(|name| {
-            Some(LockPlace {
+    pub async fn from_inventory(inventory: &Inventory, hosts: &Hosts) -> Self {
+        let places = all_host_names(inventory).filter_map(|name| {
+            Some(LockLocation {
                 name: name.clone(),
-                path: path_on(inventory, name)?,
+                path: lock_path(inventory, name)?,
                 host: hosts.get(name)?,
             })
         });
@@ -393,9 +406,9 @@ impl MarkPlaces {
     }
 
     /// Returns the location of a single lock that was found without an inventory.
-    pub fn at(name: HostName, host: Arc<dyn Host>, path: String) -> Self {
+    pub fn single(name: HostName, host: Arc<dyn Host>, path: String) -> Self {
         Self {
-            all: vec![LockPlace { name, host, path }],
+            all: vec![LockLocation { name, host, path }],
         }
     }
 
@@ -404,29 +417,29 @@ impl MarkPlaces {
     }
 
     /// Locks the cluster for a session, or returns who has locked it.
-    pub async fn begin(&self, owner: &SessionMark) -> Begun {
+    pub async fn acquire(&self, owner: &LockOwner) -> ClusterLockResult {
         let (mut rest, mut results) = (self.all.iter(), Vec::new());
         // The session that locks the first host gets all of them.
         for place in rest.by_ref() {
-            match place.mark(owner).await {
-                Marked::Others(lock) => return Begun::Others(lock),
-                result @ (Marked::New | Marked::Before(_)) => {
+            match place.acquire(owner).await {
+                HostLockResult::HeldByOther(lock) => return ClusterLockResult::HeldByOther(lock),
+                result @ (HostLockResult::Acquired | HostLockResult::AlreadyOwned(_)) => {
                     results.push((place, result));
                     break;
                 }
                 result => results.push((place, result)),
             }
         }
-        results.extend(on_each(rest, |place| place.mark(owner)).await);
+        results.extend(on_each_host(rest, |place| place.acquire(owner)).await);
         let (mut without, mut new, mut before, mut conflict) = (Vec::new(), Vec::new(), 0, None);
         for (place, result) in results {
             match result {
-                Marked::New => new.push(place.clone()),
-                Marked::Before(_) => before += 1,
+                HostLockResult::Acquired => new.push(place.clone()),
+                HostLockResult::AlreadyOwned(_) => before += 1,
                 // The copying of the journal handles this case.
-                Marked::Earlier(_) => {}
-                Marked::Others(lock) => conflict = Some(lock),
-                Marked::NoPlace(why) | Marked::NotNow(why) => {
+                HostLockResult::EarlierClaim(_) => {}
+                HostLockResult::HeldByOther(lock) => conflict = Some(lock),
+                HostLockResult::Unwritable(why) | HostLockResult::Unavailable(why) => {
                     without.push(format!("{}: {why}", place.name));
                 }
             }
@@ -439,26 +452,26 @@ impl MarkPlaces {
                 } else {
                     Self { all: new }
                 };
-                to_release.let_go(owner).await;
-                Begun::Others(lock)
+                to_release.release(owner).await;
+                ClusterLockResult::HeldByOther(lock)
             }
-            None => Begun::Marked {
-                before,
-                new: new.len(),
-                without,
+            None => ClusterLockResult::Acquired {
+                already_locked: before,
+                newly_locked: new.len(),
+                errors: without,
             },
         }
     }
 
     /// Returns all locks, and an error for each host where they cannot be read.
-    pub async fn find_locks(&self) -> (Vec<FoundMark>, Vec<String>) {
+    pub async fn find_locks(&self) -> (Vec<FoundLock>, Vec<String>) {
         let (mut locks, mut errors) = (Vec::new(), Vec::new());
-        let results = on_each(self.all.iter(), |place| {
+        let results = on_each_host(self.all.iter(), |place| {
             timeout(ANSWER_MAX, place.find_lock())
         });
         for (place, result) in results.await {
             let why = no_answer(ANSWER_MAX);
-            match result.unwrap_or(Err(HostError::NotReached { why })) {
+            match result.unwrap_or(Err(HostError::Unreachable { why })) {
                 Ok(lock) => locks.extend(lock),
                 Err(error) => errors.push(format!("{}: {error}", place.name)),
             }
@@ -469,11 +482,11 @@ impl MarkPlaces {
 
     /// Takes over a session. The previous owner notices that before the next change. Returns the hosts where it
     /// failed, or the reason why it failed completely.
-    pub async fn take_over(&self, owner: &SessionMark) -> Result<Vec<String>, String> {
+    pub async fn take_over(&self, owner: &LockOwner) -> Result<Vec<String>, String> {
         let mut errors = Vec::new();
         let mut rest = self.all.iter();
         for place in rest.by_ref() {
-            match take_one_over(place, owner).await {
+            match take_over_host(place, owner).await {
                 Ok(()) => break,
                 Err(error) => errors.push(error.skip_host(place)?),
             }
@@ -481,7 +494,7 @@ impl MarkPlaces {
         if errors.len() == self.all.len() {
             return Err(errors.join("; "));
         }
-        for (place, result) in on_each(rest, |place| take_one_over(place, owner)).await {
+        for (place, result) in on_each_host(rest, |place| take_over_host(place, owner)).await {
             if let Err(error) = result {
                 errors.push(error.skip_host(place)?);
             }
@@ -490,10 +503,10 @@ impl MarkPlaces {
     }
 
     /// Removes the locks of a session. Returns the hosts where that failed.
-    pub async fn let_go(&self, owner: &SessionMark) -> Vec<String> {
+    pub async fn release(&self, owner: &LockOwner) -> Vec<String> {
         let mut errors = Vec::new();
-        let results = on_each(self.all.iter(), |place| {
-            timeout(ANSWER_MAX, place.let_go(owner))
+        let results = on_each_host(self.all.iter(), |place| {
+            timeout(ANSWER_MAX, place.release(owner))
         });
         for (place, result) in results.await {
             let why = match result {
@@ -510,51 +523,53 @@ impl MarkPlaces {
     }
 }
 
-enum Untaken {
+enum HostTakeoverError {
     /// Somebody else has the lock.
-    Others(String),
+    HeldByOther(String),
     /// The host does not answer.
-    NotNow(String),
+    Unavailable(String),
 }
 
-impl Untaken {
+impl HostTakeoverError {
     /// Returns a note about the host if the takeover can continue without it, and otherwise why it must end.
-    fn skip_host(self, place: &LockPlace) -> Result<String, String> {
+    fn skip_host(self, place: &LockLocation) -> Result<String, String> {
         match self {
-            Self::Others(why) => Err(why),
-            Self::NotNow(why) => Ok(format!("{}: {why}", place.name)),
+            Self::HeldByOther(why) => Err(why),
+            Self::Unavailable(why) => Ok(format!("{}: {why}", place.name)),
         }
     }
 }
 
-impl From<HostError> for Untaken {
+impl From<HostError> for HostTakeoverError {
     fn from(error: HostError) -> Self {
-        Self::NotNow(error.to_string())
+        Self::Unavailable(error.to_string())
     }
 }
 
-async fn take_one_over(place: &LockPlace, owner: &SessionMark) -> Result<(), Untaken> {
+async fn take_over_host(place: &LockLocation, owner: &LockOwner) -> Result<(), HostTakeoverError> {
     let result = timeout(ANSWER_MAX, place.find_lock())
         .await
-        .map_err(|_| Untaken::NotNow("it does not answer".to_owned()))?;
+        .map_err(|_| HostTakeoverError::Unavailable("it does not answer".to_owned()))?;
     let lock = match result? {
         Some(lock) => lock,
         // The host was unreachable when the others were locked.
-        None => match place.mark(owner).await {
-            Marked::New | Marked::Before(_) => return Ok(()),
-            Marked::Earlier(lock) | Marked::Others(lock) => *lock,
-            Marked::NoPlace(why) | Marked::NotNow(why) => return Err(Untaken::NotNow(why)),
+        None => match place.acquire(owner).await {
+            HostLockResult::Acquired | HostLockResult::AlreadyOwned(_) => return Ok(()),
+            HostLockResult::EarlierClaim(lock) | HostLockResult::HeldByOther(lock) => *lock,
+            HostLockResult::Unwritable(why) | HostLockResult::Unavailable(why) => {
+                return Err(HostTakeoverError::Unavailable(why));
+            }
         },
     };
-    if !is_earlier(&lock.mark, owner) {
-        return Err(Untaken::Others(format!(
+    if !is_earlier_claim(&lock.owner, owner) {
+        return Err(HostTakeoverError::HeldByOther(format!(
             "{} has had it since {}",
-            whose(&lock.mark),
-            lock.mark.since
+            describe_owner(&lock.owner),
+            lock.owner.since
         )));
     }
-    match place.rename(&lock, owner).await {
-        Err(HostError::NotFound(_)) => Err(Untaken::Others(
+    match place.rename_claim(&lock, owner).await {
+        Err(HostError::NotFound(_)) => Err(HostTakeoverError::HeldByOther(
             "someone else has just taken it over".to_owned(),
         )),
         other => Ok(other?),
@@ -562,7 +577,7 @@ async fn take_one_over(place: &LockPlace, owner: &SessionMark) -> Result<(), Unt
 }
 
 /// Describes who works on the cluster, and from where.
-fn whose(owner: &SessionMark) -> String {
+fn describe_owner(owner: &LockOwner) -> String {
     format!(
         "{} on {} (session {})",
         owner.operator, owner.machine, owner.session
@@ -570,12 +585,12 @@ fn whose(owner: &SessionMark) -> String {
 }
 
 /// Returns whether a lock belongs to the same session before a takeover.
-fn is_earlier(existing: &SessionMark, own: &SessionMark) -> bool {
+fn is_earlier_claim(existing: &LockOwner, own: &LockOwner) -> bool {
     existing.session == own.session && generation(&existing.claim) < generation(&own.claim)
 }
 
 /// Explains that a session stops because another lock has replaced its lock.
-pub(super) fn stopped_by(existing: &SessionMark, own: &SessionMark) -> String {
+pub(super) fn describe_lost_lock(existing: &LockOwner, own: &LockOwner) -> String {
     if existing.session == own.session {
         format!(
             "{} on {} took over this session at {}: nothing new is started here, and you can only read it",
@@ -584,30 +599,30 @@ pub(super) fn stopped_by(existing: &SessionMark, own: &SessionMark) -> String {
     } else {
         format!(
             "{} has been working on this cluster since {}: nothing new is started here",
-            whose(existing),
+            describe_owner(existing),
             existing.since
         )
     }
 }
 
 /// Runs a task on several hosts in parallel.
-async fn on_each<'a, W: Future>(
-    places: Iter<'a, LockPlace>,
-    work: impl Fn(&'a LockPlace) -> W,
-) -> impl Iterator<Item = (&'a LockPlace, W::Output)> {
+async fn on_each_host<'a, W: Future>(
+    places: Iter<'a, LockLocation>,
+    work: impl Fn(&'a LockLocation) -> W,
+) -> impl Iterator<Item = (&'a LockLocation, W::Output)> {
     places.clone().zip(join_all(places.map(work)).await)
 }
 
 /// Returns the paths of the locks, in the order of the inventory's hosts.
-pub fn mark_paths(inventory: &Inventory) -> Vec<Option<String>> {
-    all_hosts(inventory)
-        .map(|host| path_on(inventory, host))
+pub fn lock_paths(inventory: &Inventory) -> Vec<Option<String>> {
+    all_host_names(inventory)
+        .map(|host| lock_path(inventory, host))
         .collect()
 }
 
 /// Returns the path of the lock on a host.
-fn path_on(inventory: &Inventory, host: &HostName) -> Option<String> {
-    let [directory, log] = [DIRECTORY, "log_dir"]
+fn lock_path(inventory: &Inventory, host: &HostName) -> Option<String> {
+    let [directory, log] = [DIRECTORY_VAR, "log_dir"]
         .map(|name| inventory.host_var(host, name)?.as_str().map(str::to_owned));
     let base = match directory {
         Some(directory) => format!(
@@ -624,8 +639,8 @@ fn path_on(inventory: &Inventory, host: &HostName) -> Option<String> {
 mod tests {
     use super::*;
 
-    fn mark(claim: &str) -> SessionMark {
-        SessionMark {
+    fn mark(claim: &str) -> LockOwner {
+        LockOwner {
             cluster: "west".to_owned(),
             session: "20260301-040506-west-abcd".to_owned(),
             claim: claim.to_owned(),
@@ -641,16 +656,19 @@ mod tests {
             "20260301-040506-west-abcd",
             "20260301-040506-west-abcd.1-00ff00ff",
         ] {
-            assert_eq!(SessionMark::read(claim, &mark(claim).text()), mark(claim));
+            assert_eq!(
+                LockOwner::parse(claim, &mark(claim).to_file_text()),
+                mark(claim)
+            );
         }
-        let broken = SessionMark::read("s.x", "claim: s.x\noperator: a\u{1b}[2Jb\n");
+        let broken = LockOwner::parse("s.x", "claim: s.x\noperator: a\u{1b}[2Jb\n");
         assert_eq!(
             (broken.session.as_str(), broken.since.as_str()),
             ("s", "unknown")
         );
         assert!(broken.operator.starts_with('a') && !broken.operator.contains('\u{1b}'));
         assert_eq!(
-            SessionMark::read("s.y", "claim: s.x\noperator: ada\n").operator,
+            LockOwner::parse("s.y", "claim: s.x\noperator: ada\n").operator,
             "unknown"
         );
     }
@@ -658,8 +676,8 @@ mod tests {
     #[test]
     fn whoever_takes_over_has_the_higher_number() {
         let first = mark("s");
-        let second = SessionMark::next_claim("s", ["s"].into_iter(), 1);
-        let third = SessionMark::next_claim("s", ["s", &second].into_iter(), 0);
+        let second = LockOwner::next_claim("s", ["s"].into_iter(), 1);
+        let third = LockOwner::next_claim("s", ["s", &second].into_iter(), 0);
         assert_eq!(
             [first.claim.as_str(), &second, &third].map(generation),
             [0, 1, 2]
@@ -673,7 +691,7 @@ mod tests {
                 "format: 1\ncluster: {{ name: a/b }}\ngroups: {{ schedulers: {{ hosts: [{{ name: s, reach: local, vars: {vars} }}] }} }}\n"
             );
             let inventory = runbook::inventory::load_inventory("x.yaml", text.as_bytes()).unwrap();
-            path_on(&inventory, &HostName::from("s"))
+            lock_path(&inventory, &HostName::from("s"))
         };
         assert_eq!(of("{ log_dir: /a/db/ }").as_deref(), Some("/a/db.session"));
         assert_eq!(

@@ -8,7 +8,7 @@ use std::{
 };
 
 use super::Secrets;
-use hosts::{Output, clean, lock};
+use hosts::{OutputSink, clean, lock};
 use runbook::model::HostName;
 use session::{AttemptId, OutputLine, OutputStore, Stream};
 
@@ -20,11 +20,11 @@ const LINE_BYTES_MAX: usize = 64 * 1024;
 /// Receives the output of one attempt. Cheap to clone.
 #[derive(Debug, Clone, Default)]
 pub struct Sink {
-    inner: Option<Arc<Inner>>,
+    inner: Option<Arc<SharedSink>>,
 }
 
 #[derive(Debug)]
-struct Inner {
+struct SharedSink {
     attempt: AttemptId,
     host: HostName,
     store: OutputStore,
@@ -46,7 +46,7 @@ struct Unwritten {
     /// An incomplete line without secrets.
     line: Vec<u8>,
     /// A possible beginning of a secret.
-    open: Vec<u8>,
+    held_back: Vec<u8>,
 }
 
 impl Sink {
@@ -63,7 +63,7 @@ impl Sink {
             ..Pending::default()
         });
         Self {
-            inner: Some(Arc::new(Inner {
+            inner: Some(Arc::new(SharedSink {
                 attempt,
                 host,
                 store,
@@ -80,7 +80,7 @@ impl Sink {
 
     /// Adds a message of Firstlight itself.
     pub fn note(&self, text: &str) {
-        self.take(Stream::Note, text.as_bytes());
+        self.receive(Stream::Note, text.as_bytes());
     }
 
     /// Writes incomplete lines. Called when the attempt ends.
@@ -90,32 +90,35 @@ impl Sink {
         for stream in [Stream::Out, Stream::Err] {
             let Unwritten {
                 mut line,
-                open: held_back,
-            } = std::mem::take(pending.of(stream));
+                held_back,
+            } = std::mem::take(pending.unwritten(stream));
             line.extend(inner.secrets.redact_owned(held_back));
-            inner.lines(&mut pending, stream, &line);
+            inner.write_lines(&mut pending, stream, &line);
         }
     }
 }
 
-impl Output for Sink {
-    fn take(&self, stream: Stream, bytes: &[u8]) {
+impl OutputSink for Sink {
+    fn receive(&self, stream: Stream, bytes: &[u8]) {
         let Some(inner) = &self.inner else { return };
         let mut pending = lock(&inner.pending);
         if stream == Stream::Note {
             // Notes are always complete lines, and separate from the output of a program.
             let redacted = inner.secrets.redact_owned(bytes.to_vec());
-            inner.lines(&mut pending, stream, &redacted);
+            inner.write_lines(&mut pending, stream, &redacted);
             return;
         }
         let Unwritten {
             mut line,
-            open: mut held_back,
-        } = std::mem::take(pending.of(stream));
+            mut held_back,
+        } = std::mem::take(pending.unwritten(stream));
         held_back.extend_from_slice(bytes);
         let part = inner.secrets.redact_part(&held_back, !line.is_empty());
         line.extend_from_slice(&part.text);
-        let mut held_back = held_back.get(part.open..).unwrap_or_default().to_vec();
+        let mut held_back = held_back
+            .get(part.pending_from..)
+            .unwrap_or_default()
+            .to_vec();
         if held_back.len() > LINE_BYTES_MAX {
             // No secret is this long.
             line.extend(inner.secrets.redact_owned(held_back));
@@ -123,19 +126,19 @@ impl Output for Sink {
         }
         let complete_len = memchr::memrchr(b'\n', &line).map_or(0, |end| end + 1);
         let mut rest = line.split_off(complete_len);
-        inner.lines(&mut pending, stream, &line);
+        inner.write_lines(&mut pending, stream, &line);
         if rest.len() > LINE_BYTES_MAX {
-            inner.lines(&mut pending, stream, &std::mem::take(&mut rest));
+            inner.write_lines(&mut pending, stream, &std::mem::take(&mut rest));
         }
-        *pending.of(stream) = Unwritten {
+        *pending.unwritten(stream) = Unwritten {
             line: rest,
-            open: held_back,
+            held_back,
         };
     }
 }
 
 impl Pending {
-    fn of(&mut self, stream: Stream) -> &mut Unwritten {
+    fn unwritten(&mut self, stream: Stream) -> &mut Unwritten {
         match stream {
             Stream::Out | Stream::Note => &mut self.out,
             Stream::Err => &mut self.err,
@@ -162,9 +165,9 @@ impl Pending {
     }
 }
 
-impl Inner {
+impl SharedSink {
     /// Writes and shows each line of a text.
-    fn lines(&self, pending: &mut Pending, stream: Stream, text: &[u8]) {
+    fn write_lines(&self, pending: &mut Pending, stream: Stream, text: &[u8]) {
         let prefix: &[u8] = if stream == Stream::Note { b"# " } else { b"" };
         for line in text.split_inclusive(|byte| *byte == b'\n') {
             let file_line = [prefix, line.strip_suffix(b"\n").unwrap_or(line), b"\n"].concat();

@@ -49,7 +49,7 @@ pub(crate) fn parse_number<T: FromStr>(text: &str, what: &str) -> Result<T, Stri
 }
 
 /// Joins the items of an iterator to one text.
-pub(crate) trait Joined: Iterator<Item: Display> + Sized {
+pub(crate) trait JoinExt: Iterator<Item: Display> + Sized {
     fn joined(self, separator: &str) -> String {
         self.joined_or(separator, "")
     }
@@ -65,4 +65,4 @@ pub(crate) trait Joined: Iterator<Item: Display> + Sized {
     }
 }
 
-impl<I: Iterator<Item: Display>> Joined for I {}
+impl<I: Iterator<Item: Display>> JoinExt for I {}

@@ -22,7 +22,7 @@ pub const IDS_BYTES_MAX: usize = 100_000;
 /// Length of the random part of a task's id.
 const UUID_LEN: usize = 36;
 /// The start of the result line.
-const RESULT: &str = "Response from scheduler: ";
+const RESULT_PREFIX: &str = "Response from scheduler: ";
 /// Longest text that an error quotes.
 const QUOTED_MAX: usize = 600;
 
@@ -92,11 +92,11 @@ pub fn clusters_json(uri: &str, auth_mechanism: Option<&str>) -> String {
 
 /// The exit code and output of a command.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct AdminRan {
+pub struct AdminOutput {
     /// Exit code; none if it was ended.
-    pub code: Option<i32>,
-    pub out: String,
-    pub err: String,
+    pub exit_code: Option<i32>,
+    pub stdout: String,
+    pub stderr: String,
 }
 
 /// The parsed output of a command.
@@ -135,15 +135,15 @@ pub enum AdminError {
 }
 
 /// Interprets the output of a command.
-pub fn read(call: &AdminCall, output: &AdminRan) -> Result<AdminReply, AdminError> {
-    let Some(code) = output.code else {
+pub fn parse_output(call: &AdminCall, output: &AdminOutput) -> Result<AdminReply, AdminError> {
+    let Some(code) = output.exit_code else {
         return Err(AdminError::NoResult(
             "it was stopped before it answered".to_owned(),
         ));
     };
-    let lines: Vec<&str> = output.out.lines().chain(output.err.lines()).collect();
-    let Some((index, response)) = result_line(&lines) else {
-        return Err(failure(code, &lines));
+    let lines: Vec<&str> = output.stdout.lines().chain(output.stderr.lines()).collect();
+    let Some((index, response)) = parse_result_line(&lines) else {
+        return Err(classify_failure(code, &lines));
     };
     // The exit code is 1 unless the result is OK. Any other combination does not come from `aurora_admin`.
     if (response.code == ResponseCode::Ok) != (code == 0) {
@@ -160,19 +160,21 @@ pub fn read(call: &AdminCall, output: &AdminRan) -> Result<AdminReply, AdminErro
     match call {
         // A refusal has no list below it.
         _ if code != 0 => {}
-        AdminCall::ListBackups => reply.names = names(&output.out)?,
-        AdminCall::PrintTasks => reply.tasks = tasks(lines.get(index + 1..).unwrap_or_default())?,
+        AdminCall::ListBackups => reply.names = parse_backup_names(&output.stdout)?,
+        AdminCall::PrintTasks => {
+            reply.tasks = parse_tasks(lines.get(index + 1..).unwrap_or_default())?
+        }
         _ => {}
     }
     Ok(reply)
 }
 
 /// Parses the result, and returns it with the index of its last line.
-fn result_line(lines: &[&str]) -> Option<(usize, Response)> {
+fn parse_result_line(lines: &[&str]) -> Option<(usize, Response)> {
     let (index, rest) = lines
         .iter()
         .enumerate()
-        .find_map(|(index, line)| Some((index, line.split_once(RESULT)?.1)))?;
+        .find_map(|(index, line)| Some((index, line.split_once(RESULT_PREFIX)?.1)))?;
     let (code, text) = rest.split_once(" (message: ")?;
     let code = response_code(code)?;
     let mut text = text.to_owned();
@@ -205,7 +207,7 @@ fn response_code(name: &str) -> Option<ResponseCode> {
 }
 
 /// Parses `<n> available backups:` and that many names.
-fn names(stdout: &str) -> Result<Vec<String>, AdminError> {
+fn parse_backup_names(stdout: &str) -> Result<Vec<String>, AdminError> {
     let mut lines = stdout
         .lines()
         .skip_while(|line| !line.trim_end().ends_with("available backups:"));
@@ -231,7 +233,7 @@ fn bad_list(why: &str) -> AdminError {
     AdminError::NoResult(format!("its list of backups cannot be read: {why}"))
 }
 
-fn tasks(lines: &[&str]) -> Result<Vec<ScheduledTask>, AdminError> {
+fn parse_tasks(lines: &[&str]) -> Result<Vec<ScheduledTask>, AdminError> {
     let mut rows = lines
         .iter()
         .map(|line| line.split_once("INFO] ").map_or(*line, |(_, rest)| rest))
@@ -243,13 +245,13 @@ fn tasks(lines: &[&str]) -> Result<Vec<ScheduledTask>, AdminError> {
     }
     rows.filter(|row| !row.trim().is_empty())
         .map(|row| {
-            task(row)
-                .ok_or_else(|| AdminError::NoResult(format!("{:?} is not a task", quoted(row))))
+            parse_task(row)
+                .ok_or_else(|| AdminError::NoResult(format!("{:?} is not a task", excerpt(row))))
         })
         .collect()
 }
 
-fn task(row: &str) -> Option<ScheduledTask> {
+fn parse_task(row: &str) -> Option<ScheduledTask> {
     let cells: Vec<&str> = row.split('\t').collect();
     let [role, job, shard, status, id] = cells.as_slice() else {
         return None;
@@ -289,11 +291,11 @@ fn environment_of<'a>(id: &'a str, role: &str, job: &str, instance: i32) -> Opti
 }
 
 /// Interprets the output of a command without a result line.
-fn failure(code: i32, lines: &[&str]) -> AdminError {
+fn classify_failure(code: i32, lines: &[&str]) -> AdminError {
     let last = lines
         .iter()
         .rfind(|line| !line.trim().is_empty())
-        .map_or_else(String::new, |line| quoted(line));
+        .map_or_else(String::new, |line| excerpt(line));
     if matches!(code, 126 | 127)
         || last_line_with(lines, "Unknown command").is_some()
         || last_line_with(lines, "no such option").is_some()
@@ -330,7 +332,7 @@ fn failure(code: i32, lines: &[&str]) -> AdminError {
         if let Some(status) = status {
             return AdminError::Status {
                 status,
-                text: quoted(line),
+                text: excerpt(line),
             };
         }
     }
@@ -339,10 +341,10 @@ fn failure(code: i32, lines: &[&str]) -> AdminError {
 
 fn last_line_with(lines: &[&str], part: &str) -> Option<String> {
     let line = lines.iter().rfind(|line| line.contains(part))?;
-    Some(quoted(line))
+    Some(excerpt(line))
 }
 
-fn quoted(line: &str) -> String {
+fn excerpt(line: &str) -> String {
     let clean = line
         .trim()
         .chars()

@@ -3,7 +3,7 @@
 //! The client and the practice cluster's server both use this code.
 
 use super::types::{Response, ResponseCode, TaskQuery};
-use super::value::{Message, Struct, Value};
+use super::value::{Struct, ThriftMessage, Value};
 use super::version::Feature;
 
 /// Path of the API.
@@ -19,7 +19,7 @@ const BACKUP_NAME_MAX: usize = 255;
 
 /// The methods that a recovery calls.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Method {
+pub enum ApiMethod {
     /// Reads a backup of this host into the memory of this process.
     StageRecovery,
     /// Returns the tasks of the staged backup.
@@ -52,7 +52,7 @@ pub enum Method {
     MaintenanceStatus,
 }
 
-impl Method {
+impl ApiMethod {
     /// Every method.
     pub const ALL: [Self; 15] = [
         Self::StageRecovery,
@@ -115,7 +115,7 @@ impl Method {
     }
 
     /// Returns the feature that a release needs for this call; `None` if all releases have it.
-    pub const fn needs(self) -> Option<Feature> {
+    pub const fn required_feature(self) -> Option<Feature> {
         match self {
             Self::GetJobUpdateSummaries => Some(Feature::JobUpdates),
             _ => None,
@@ -124,22 +124,22 @@ impl Method {
 
     /// Returns the request. With `legacy_session`, it includes the argument of releases up to 0.10, which later ones
     /// ignore.
-    pub fn call(self, args: Struct, legacy_session: bool) -> Message {
+    pub fn call(self, args: Struct, legacy_session: bool) -> ThriftMessage {
         let args = match self.session_arg() {
-            Some(id) if legacy_session => args.with(id, session()),
+            Some(id) if legacy_session => args.with(id, legacy_session_key()),
             _ => args,
         };
-        Message::call(self.name(), 0, args)
+        ThriftMessage::call(self.name(), 0, args)
     }
 
     /// Returns the answer of a server.
-    pub fn reply(self, seqid: i32, response: &Response) -> Message {
-        Message::reply(self.name(), seqid, response.to_struct())
+    pub fn reply(self, seqid: i32, response: &Response) -> ThriftMessage {
+        ThriftMessage::reply(self.name(), seqid, response.to_struct())
     }
 }
 
 /// Returns the session of a client without authentication, as releases up to 0.9 need it.
-fn session() -> Struct {
+fn legacy_session_key() -> Struct {
     Struct::new()
         .with(4, "UNAUTHENTICATED")
         .with(5, Value::Binary(b"UNAUTHENTICATED".to_vec()))
@@ -151,8 +151,8 @@ pub fn query_arg(query: &TaskQuery) -> Struct {
 }
 
 /// Returns the query in argument 1 of a request, or an empty one if it is missing.
-pub fn query_of(args: &Struct) -> TaskQuery {
-    args.rec(1)
+pub fn query_from_args(args: &Struct) -> TaskQuery {
+    args.get_struct(1)
         .cloned()
         .map(TaskQuery::from_struct)
         .unwrap_or_default()
@@ -173,7 +173,7 @@ pub fn is_backup_name(name: &str) -> bool {
 
 /// The outcome of a commit.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Commit {
+pub enum CommitOutcome {
     /// The scheduler confirmed the commit, and is ending now.
     Committed,
     /// The log has not changed.
@@ -190,7 +190,7 @@ pub enum Commit {
 }
 
 /// Texts of an error after which the log is certainly untouched.
-const NOT_COMMITTED: &[&str] = &[
+const NOT_COMMITTED_MESSAGES: &[&str] = &[
     "No backup loaded.",
     "Failed to encode snapshot.",
     "Storage is not READY",
@@ -198,19 +198,19 @@ const NOT_COMMITTED: &[&str] = &[
 
 /// Interprets the answer to a commit. After an error while the log was written, it has a complete snapshot, a partial
 /// one that readers skip, or nothing.
-pub fn commit_outcome(response: &Response) -> Commit {
+pub fn commit_outcome(response: &Response) -> CommitOutcome {
     let text = response.text();
     match response.code {
-        ResponseCode::Ok => Commit::Committed,
-        ResponseCode::AuthFailed | ResponseCode::InvalidRequest => Commit::NotCommitted {
+        ResponseCode::Ok => CommitOutcome::Committed,
+        ResponseCode::AuthFailed | ResponseCode::InvalidRequest => CommitOutcome::NotCommitted {
             text: format!("{}: {text}", response.code),
         },
         ResponseCode::Error | ResponseCode::ErrorTransient
-            if NOT_COMMITTED.contains(&text.trim()) =>
+            if NOT_COMMITTED_MESSAGES.contains(&text.trim()) =>
         {
-            Commit::NotCommitted { text }
+            CommitOutcome::NotCommitted { text }
         }
-        _ => Commit::Unknown {
+        _ => CommitOutcome::Unknown {
             why: format!("the scheduler answered {}: {text}", response.code),
         },
     }

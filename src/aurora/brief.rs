@@ -42,7 +42,7 @@ pub struct TaskBrief<'a> {
 
 impl<'a> TaskBrief<'a> {
     /// Creates the view of a whole task.
-    pub fn of(task: &'a ScheduledTask) -> Self {
+    pub fn from_task(task: &'a ScheduledTask) -> Self {
         let assigned = &task.assigned_task;
         let config = assigned.task.as_ref();
         let (role, environment, name) = config.and_then(TaskConfig::job_parts).unwrap_or_default();

@@ -69,7 +69,7 @@ pub struct ClusterEntry {
 
 /// How to find a cluster's schedulers.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Way<'a> {
+pub enum SchedulerRoute<'a> {
     /// Through the serverset in ZooKeeper.
     ZooKeeper {
         /// `host:port,host:port`.
@@ -85,16 +85,16 @@ pub enum Way<'a> {
 
 impl ClusterEntry {
     /// Returns the route that Aurora's commands use: ZooKeeper if the entry has it, otherwise the address.
-    pub fn way(&self) -> Way<'_> {
+    pub fn route(&self) -> SchedulerRoute<'_> {
         match (
             self.zk.as_slice(),
             &self.scheduler_zk_path,
             &self.scheduler_uri,
         ) {
-            ([], _, Some(uri)) => Way::Direct(uri),
-            ([], _, None) => Way::Missing("it has neither zk nor scheduler_uri"),
-            (_, None, _) => Way::Missing("it has zk, but no scheduler_zk_path"),
-            (servers, Some(path), _) => Way::ZooKeeper {
+            ([], _, Some(uri)) => SchedulerRoute::Direct(uri),
+            ([], _, None) => SchedulerRoute::Missing("it has neither zk nor scheduler_uri"),
+            (_, None, _) => SchedulerRoute::Missing("it has zk, but no scheduler_zk_path"),
+            (servers, Some(path), _) => SchedulerRoute::ZooKeeper {
                 connect: servers.join(","),
                 path,
             },
@@ -109,23 +109,23 @@ pub struct ClustersFile {
     pub clusters: BTreeMap<String, ClusterEntry>,
     /// Unusable entries by name, with the reason. As in Aurora's commands, a bad entry matters only to those who ask
     /// for it.
-    pub odd: BTreeMap<String, ClustersError>,
+    pub invalid: BTreeMap<String, ClustersError>,
     /// The number of entries without a name, which are ignored.
     pub nameless: usize,
 }
 
 /// Returns the files to read, in order. If two entries have the same name, the one in the later file counts.
-/// `config_root` and `home` are the environment variables `AURORA_CONFIG_ROOT` and `HOME`.
+/// `config_root` and `home` are the environment variables `AURORA_CONFIG_ROOT` and `HOME_MARKER`.
 pub fn search_paths(config_root: Option<OsString>, home: Option<OsString>) -> Vec<PathBuf> {
-    let site = directory(config_root)
+    let site = dir_from_variable(config_root)
         .unwrap_or_else(|| PathBuf::from(CONFIG_ROOT))
         .join(FILE_NAME);
-    let user = directory(home).map(|home| home.join(".aurora").join(FILE_NAME));
+    let user = dir_from_variable(home).map(|home| home.join(".aurora").join(FILE_NAME));
     std::iter::once(site).chain(user).collect()
 }
 
 /// Returns the directory in an environment variable, unless it is empty.
-fn directory(variable: Option<OsString>) -> Option<PathBuf> {
+fn dir_from_variable(variable: Option<OsString>) -> Option<PathBuf> {
     variable.filter(|path| !path.is_empty()).map(PathBuf::from)
 }
 
@@ -134,7 +134,7 @@ pub fn parse(text: &[u8]) -> Result<ClustersFile, ClustersError> {
     if text.len() > CLUSTERS_BYTES_MAX {
         return Err(ClustersError::TooLong);
     }
-    let text = text::decode::whole(text);
+    let text = text::decode::to_utf8(text);
     let value: Value =
         serde_json::from_slice(&text).map_err(|error| ClustersError::Json(error.to_string()))?;
     let entries: Vec<Value> = match value {
@@ -149,24 +149,24 @@ pub fn parse(text: &[u8]) -> Result<ClustersFile, ClustersError> {
     for value in entries {
         // An entry of an object needs the key `name` too. Aurora's reader ignores it otherwise.
         let keys = value.as_object();
-        let Some((keys, Ok(Some(name)))) = keys.map(|keys| (keys, text_of(keys, "name", "")))
+        let Some((keys, Ok(Some(name)))) = keys.map(|keys| (keys, string_value(keys, "name", "")))
         else {
             file.nameless += 1;
             continue;
         };
         file.clusters.remove(&name);
-        file.odd.remove(&name);
-        match entry(name.clone(), keys) {
+        file.invalid.remove(&name);
+        match parse_entry(name.clone(), keys) {
             Ok(cluster) => drop(file.clusters.insert(name, cluster)),
-            Err(why) => drop(file.odd.insert(name, why)),
+            Err(why) => drop(file.invalid.insert(name, why)),
         }
     }
     Ok(file)
 }
 
-fn entry(name: String, keys: &Map<String, Value>) -> Result<ClusterEntry, ClustersError> {
-    let port = port_of(keys, &name)?;
-    let zk = text_of(keys, "zk", &name)?.unwrap_or_default();
+fn parse_entry(name: String, keys: &Map<String, Value>) -> Result<ClusterEntry, ClustersError> {
+    let port = zk_port(keys, &name)?;
+    let zk = string_value(keys, "zk", &name)?.unwrap_or_default();
     let zk = zk
         .split(',')
         .map(str::trim)
@@ -181,17 +181,18 @@ fn entry(name: String, keys: &Map<String, Value>) -> Result<ClusterEntry, Cluste
             }
         })
         .collect();
-    let path = text_of(keys, "scheduler_zk_path", &name)?.map(|path| node_path(&path));
-    let uri = text_of(keys, "scheduler_uri", &name)?;
+    let path =
+        string_value(keys, "scheduler_zk_path", &name)?.map(|path| normalize_node_path(&path));
+    let uri = string_value(keys, "scheduler_uri", &name)?;
     if let Some(uri) = uri.as_deref()
         && !uri.starts_with("http://")
         && !uri.starts_with("https://")
     {
         let why = "an address must begin with http:// or https://";
-        return Err(wrong(&name, "scheduler_uri", &uri.into(), why));
+        return Err(bad_key(&name, "scheduler_uri", &uri.into(), why));
     }
-    let auth_mechanism =
-        text_of(keys, "auth_mechanism", &name)?.filter(|mechanism| mechanism != UNAUTHENTICATED);
+    let auth_mechanism = string_value(keys, "auth_mechanism", &name)?
+        .filter(|mechanism| mechanism != UNAUTHENTICATED);
     Ok(ClusterEntry {
         zk,
         scheduler_zk_path: path,
@@ -202,7 +203,7 @@ fn entry(name: String, keys: &Map<String, Value>) -> Result<ClusterEntry, Cluste
 }
 
 /// Normalizes slashes like Aurora's client, which splits the path and skips empty parts.
-fn node_path(path: &str) -> String {
+fn normalize_node_path(path: &str) -> String {
     path.split('/')
         .filter(|part| !part.is_empty())
         .map(|part| format!("/{part}"))
@@ -210,7 +211,7 @@ fn node_path(path: &str) -> String {
 }
 
 /// Returns the text of a key; `None` if it is missing, null or empty.
-fn text_of(
+fn string_value(
     keys: &Map<String, Value>,
     key: &'static str,
     name: &str,
@@ -220,11 +221,11 @@ fn text_of(
         Some(Value::String(text)) => {
             Ok(Some(text.trim().to_owned()).filter(|text| !text.is_empty()))
         }
-        Some(other) => Err(wrong(name, key, other, "it must be a text")),
+        Some(other) => Err(bad_key(name, key, other, "it must be a text")),
     }
 }
 
-fn port_of(keys: &Map<String, Value>, name: &str) -> Result<u16, ClustersError> {
+fn zk_port(keys: &Map<String, Value>, name: &str) -> Result<u16, ClustersError> {
     let value = keys.get("zk_port").unwrap_or(&Value::Null);
     let port = match value {
         Value::Null => return Ok(ZK_PORT),
@@ -236,7 +237,7 @@ fn port_of(keys: &Map<String, Value>, name: &str) -> Result<u16, ClustersError> 
         .and_then(|port| u16::try_from(port).ok())
         .filter(|port| *port != 0);
     port.ok_or_else(|| {
-        wrong(
+        bad_key(
             name,
             "zk_port",
             value,
@@ -245,7 +246,7 @@ fn port_of(keys: &Map<String, Value>, name: &str) -> Result<u16, ClustersError> 
     })
 }
 
-fn wrong(cluster: &str, key: &'static str, value: &Value, why: &'static str) -> ClustersError {
+fn bad_key(cluster: &str, key: &'static str, value: &Value, why: &'static str) -> ClustersError {
     let value = value.to_string().chars().take(60).collect();
     ClustersError::Key {
         cluster: cluster.to_owned(),
@@ -269,17 +270,17 @@ mod tests {
         let (from_list, other) = (parse(list).unwrap(), parse(object).unwrap());
         assert_eq!(from_list, other);
         assert_eq!(from_list.nameless, 1);
-        let route = from_list.clusters["west"].way();
+        let route = from_list.clusters["west"].route();
         assert_eq!(
             route,
-            Way::ZooKeeper {
+            SchedulerRoute::ZooKeeper {
                 connect: "a:2182,b:2182".to_owned(),
                 path: "/aurora/scheduler"
             }
         );
         assert_eq!(
-            from_list.clusters["east"].way(),
-            Way::Direct("http://east:8081")
+            from_list.clusters["east"].route(),
+            SchedulerRoute::Direct("http://east:8081")
         );
         assert_eq!(
             from_list.clusters["east"].auth_mechanism.as_deref(),
@@ -294,17 +295,17 @@ mod tests {
             {"name": "quiet", "zk": "", "auth_mechanism": "UNAUTHENTICATED", "scheduler_uri": "https://x"}]"#;
         let parsed = parse(text).unwrap().clusters;
         assert_eq!(
-            parsed["both"].way(),
-            Way::ZooKeeper {
+            parsed["both"].route(),
+            SchedulerRoute::ZooKeeper {
                 connect: "a:2181".to_owned(),
                 path: "/s"
             }
         );
         assert!(
-            matches!(parsed["half"].way(), Way::Missing(why) if why.contains("scheduler_zk_path"))
+            matches!(parsed["half"].route(), SchedulerRoute::Missing(why) if why.contains("scheduler_zk_path"))
         );
-        assert!(matches!(parsed["none"].way(), Way::Missing(_)));
-        assert_eq!(parsed["quiet"].way(), Way::Direct("https://x"));
+        assert!(matches!(parsed["none"].route(), SchedulerRoute::Missing(_)));
+        assert_eq!(parsed["quiet"].route(), SchedulerRoute::Direct("https://x"));
         assert_eq!(parsed["quiet"].auth_mechanism, None);
     }
 
@@ -337,19 +338,19 @@ mod tests {
         ] {
             let parsed = parse(format!("[{invalid}, {east}]").as_bytes()).unwrap();
             assert!(
-                parsed.odd["w"].to_string().contains(expected),
+                parsed.invalid["w"].to_string().contains(expected),
                 "{invalid}: {parsed:?}"
             );
             assert_eq!(
-                parsed.clusters["east"].way(),
-                Way::Direct("http://east:8081"),
+                parsed.clusters["east"].route(),
+                SchedulerRoute::Direct("http://east:8081"),
                 "{invalid}"
             );
             // The later entry counts.
             let fixed =
                 parse(format!(r#"[{invalid},  {{"name": "w", "zk": "a"}}]"#).as_bytes()).unwrap();
             assert!(
-                fixed.odd.is_empty() && fixed.clusters.contains_key("w"),
+                fixed.invalid.is_empty() && fixed.clusters.contains_key("w"),
                 "{invalid}"
             );
         }
@@ -374,12 +375,12 @@ mod tests {
             let text = format!(
                 r#"[{{"name": "w", "zk": "a", "zk_port": "", "scheduler_zk_path": "{path}"}}]"#
             );
-            let route = Way::ZooKeeper {
+            let route = SchedulerRoute::ZooKeeper {
                 connect: "a:2181".to_owned(),
                 path: "/aurora/scheduler",
             };
             assert_eq!(
-                parse(text.as_bytes()).unwrap().clusters["w"].way(),
+                parse(text.as_bytes()).unwrap().clusters["w"].route(),
                 route,
                 "{path}"
             );

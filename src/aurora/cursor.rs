@@ -11,128 +11,128 @@ use super::value::{DEPTH_MAX, TType};
 
 /// The reason why the cursor cannot continue.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) enum Stop {
+pub(crate) enum CursorError {
     /// The available bytes end within a value.
-    More {
+    NeedsMore {
         /// Offset of the value.
         at: usize,
         /// The smallest number of missing bytes.
         needed: usize,
     },
     /// These bytes are not a value.
-    Bad(TBinaryError),
+    Invalid(TBinaryError),
 }
 
-impl From<Stop> for TBinaryError {
+impl From<CursorError> for TBinaryError {
     /// There are no more bytes.
-    fn from(stop: Stop) -> Self {
+    fn from(stop: CursorError) -> Self {
         match stop {
-            Stop::More { at, needed } => Self::Truncated { at, needed },
-            Stop::Bad(error) => error,
+            CursorError::NeedsMore { at, needed } => Self::Truncated { at, needed },
+            CursorError::Invalid(error) => error,
         }
     }
 }
 
-pub(crate) type Skimmed<T> = Result<T, Stop>;
+pub(crate) type CursorResult<T> = Result<T, CursorError>;
 
 /// Reads from the start of `rest`.
 #[derive(Clone, Debug)]
-pub(crate) struct Cursor<'a> {
+pub(crate) struct ThriftCursor<'a> {
     rest: &'a [u8],
     /// The number of available bytes at the start.
-    length: usize,
+    initial_len: usize,
     /// Offset of the first of them in the stream.
     base: usize,
-    not_utf8: u64,
+    invalid_texts: u64,
     /// True if skipped texts are also checked.
-    judges: bool,
+    checks_skipped_text: bool,
 }
 
-impl<'a> Cursor<'a> {
+impl<'a> ThriftCursor<'a> {
     pub fn new(bytes: &'a [u8], base: u64) -> Self {
         let base = usize::try_from(base).unwrap_or(usize::MAX);
         Self {
             rest: bytes,
-            length: bytes.len(),
+            initial_len: bytes.len(),
             base,
-            not_utf8: 0,
-            judges: true,
+            invalid_texts: 0,
+            checks_skipped_text: true,
         }
     }
 
     /// As [`Self::new`], but skipped texts are not checked.
-    pub const fn unjudged(mut self) -> Self {
-        self.judges = false;
+    pub const fn without_utf8_check(mut self) -> Self {
+        self.checks_skipped_text = false;
         self
     }
 
     /// Returns the number of bytes that were read.
-    pub const fn used(&self) -> usize {
-        self.length - self.rest.len()
+    pub const fn consumed(&self) -> usize {
+        self.initial_len - self.rest.len()
     }
 
     /// Returns the available bytes that were not read.
-    pub const fn left(&self) -> usize {
+    pub const fn remaining(&self) -> usize {
         self.rest.len()
     }
 
     /// Returns the offset of the next byte in the stream.
-    pub const fn at(&self) -> usize {
-        self.base.saturating_add(self.used())
+    pub const fn offset(&self) -> usize {
+        self.base.saturating_add(self.consumed())
     }
 
     /// Returns the number of texts so far that are not UTF-8.
-    pub const fn not_utf8(&self) -> u64 {
-        self.not_utf8
+    pub const fn invalid_texts(&self) -> u64 {
+        self.invalid_texts
     }
 
     #[cold]
-    const fn short(&self, count: usize) -> Stop {
-        Stop::More {
-            at: self.at(),
+    const fn needs_more(&self, count: usize) -> CursorError {
+        CursorError::NeedsMore {
+            at: self.offset(),
             needed: count.saturating_sub(self.rest.len()),
         }
     }
 
     #[inline]
-    fn array<const N: usize>(&mut self) -> Skimmed<[u8; N]> {
+    fn array<const N: usize>(&mut self) -> CursorResult<[u8; N]> {
         match self.rest.split_first_chunk::<N>() {
             Some((head, rest)) => {
                 self.rest = rest;
                 Ok(*head)
             }
-            None => Err(self.short(N)),
+            None => Err(self.needs_more(N)),
         }
     }
 
     #[inline]
-    pub fn u8(&mut self) -> Skimmed<u8> {
+    pub fn u8(&mut self) -> CursorResult<u8> {
         self.array().map(u8::from_be_bytes)
     }
 
     #[inline]
-    pub fn i16(&mut self) -> Skimmed<i16> {
+    pub fn i16(&mut self) -> CursorResult<i16> {
         self.array().map(i16::from_be_bytes)
     }
 
     #[inline]
-    pub fn i32(&mut self) -> Skimmed<i32> {
+    pub fn i32(&mut self) -> CursorResult<i32> {
         self.array().map(i32::from_be_bytes)
     }
 
     #[inline]
-    pub fn i64(&mut self) -> Skimmed<i64> {
+    pub fn i64(&mut self) -> CursorResult<i64> {
         self.array().map(i64::from_be_bytes)
     }
 
     #[inline]
-    pub fn f64(&mut self) -> Skimmed<f64> {
+    pub fn f64(&mut self) -> CursorResult<f64> {
         self.array().map(f64::from_be_bytes)
     }
 
     /// Head of the next field, or `None` at the end of the struct.
     #[inline]
-    pub fn field(&mut self) -> Skimmed<Option<(i16, TType)>> {
+    pub fn field(&mut self) -> CursorResult<Option<(i16, TType)>> {
         if let Some(([code, high, low], rest)) = self.rest.split_first_chunk::<3>()
             && let Some(ttype) = TType::from_code(*code)
         {
@@ -145,49 +145,49 @@ impl<'a> Cursor<'a> {
                 Ok(None)
             }
             Some((code, _)) if TType::from_code(*code).is_none() => Err(self.unknown_type(*code)),
-            _ => Err(self.short(3)),
+            _ => Err(self.needs_more(3)),
         }
     }
 
     #[cold]
-    const fn unknown_type(&self, code: u8) -> Stop {
-        Stop::Bad(TBinaryError::UnknownType {
-            at: self.at(),
+    const fn unknown_type(&self, code: u8) -> CursorError {
+        CursorError::Invalid(TBinaryError::UnknownType {
+            at: self.offset(),
             code,
         })
     }
 
     /// Reads the length of the next value.
     #[inline]
-    pub fn length(&mut self) -> Skimmed<usize> {
+    pub fn length(&mut self) -> CursorResult<usize> {
         let length = self.i32()?;
-        self.counted(length)
+        self.check_length(length)
     }
 
     /// Checks a length or count that was just read.
     #[inline]
-    fn counted(&self, length: i32) -> Skimmed<usize> {
-        usize::try_from(length).map_err(|_| self.negative(length))
+    fn check_length(&self, length: i32) -> CursorResult<usize> {
+        usize::try_from(length).map_err(|_| self.negative_length(length))
     }
 
     #[cold]
-    const fn negative(&self, length: i32) -> Stop {
-        Stop::Bad(TBinaryError::NegativeLength {
-            at: self.at().saturating_sub(size_of::<i32>()),
+    const fn negative_length(&self, length: i32) -> CursorError {
+        CursorError::Invalid(TBinaryError::NegativeLength {
+            at: self.offset().saturating_sub(size_of::<i32>()),
             length,
         })
     }
 
     /// Head of a list or set: type and number of the elements. An empty one may have no type.
     #[inline]
-    pub fn seq_head(&mut self) -> Skimmed<(TType, usize)> {
+    pub fn seq_head(&mut self) -> CursorResult<(TType, usize)> {
         let [code, count @ ..] = self.array::<5>()?;
         let count = i32::from_be_bytes(count);
         let elem = self.elem_type(code, count)?;
-        Ok((elem, self.counted(count)?))
+        Ok((elem, self.check_length(count)?))
     }
 
-    fn elem_type(&self, code: u8, count: i32) -> Skimmed<TType> {
+    fn elem_type(&self, code: u8, count: i32) -> CursorResult<TType> {
         match TType::from_code(code) {
             Some(elem) => Ok(elem),
             None if count == 0 => Ok(TType::Byte),
@@ -196,58 +196,58 @@ impl<'a> Cursor<'a> {
     }
 
     /// Head of a map: types and number of the pairs.
-    pub fn map_head(&mut self) -> Skimmed<(TType, TType, usize)> {
+    pub fn map_head(&mut self) -> CursorResult<(TType, TType, usize)> {
         let [key, value, count @ ..] = self.array::<6>()?;
         let count = i32::from_be_bytes(count);
         let (key, value) = (self.elem_type(key, count)?, self.elem_type(value, count)?);
-        Ok((key, value, self.counted(count)?))
+        Ok((key, value, self.check_length(count)?))
     }
 
     /// Reads this many bytes.
     #[inline]
-    pub fn take(&mut self, count: usize) -> Skimmed<&'a [u8]> {
+    pub fn read_exact(&mut self, count: usize) -> CursorResult<&'a [u8]> {
         match self.rest.split_at_checked(count) {
             Some((bytes, rest)) => {
                 self.rest = rest;
                 Ok(bytes)
             }
-            None => Err(self.short(count)),
+            None => Err(self.needs_more(count)),
         }
     }
 
     /// Reads bytes with their length before them.
     #[inline]
-    pub fn bytes(&mut self) -> Skimmed<&'a [u8]> {
+    pub fn bytes(&mut self) -> CursorResult<&'a [u8]> {
         let length = self.length()?;
-        self.take(length)
+        self.read_exact(length)
     }
 
     /// Reads a text. Returns `None` if it is not UTF-8.
     #[inline]
-    pub fn text(&mut self) -> Skimmed<Option<&'a str>> {
+    pub fn text(&mut self) -> CursorResult<Option<&'a str>> {
         let text = std::str::from_utf8(self.bytes()?).ok();
-        self.not_utf8 += u64::from(text.is_none());
+        self.invalid_texts += u64::from(text.is_none());
         Ok(text)
     }
 
     #[inline]
-    pub fn skip_text(&mut self) -> Skimmed<()> {
+    pub fn skip_text(&mut self) -> CursorResult<()> {
         let bytes = self.bytes()?;
-        if self.judges && !bytes.is_ascii() && std::str::from_utf8(bytes).is_err() {
-            self.not_utf8 += 1;
+        if self.checks_skipped_text && !bytes.is_ascii() && std::str::from_utf8(bytes).is_err() {
+            self.invalid_texts += 1;
         }
         Ok(())
     }
 
     #[inline]
-    fn skip_bytes(&mut self, count: usize) -> Skimmed<()> {
-        self.take(count)?;
+    fn skip_bytes(&mut self, count: usize) -> CursorResult<()> {
+        self.read_exact(count)?;
         Ok(())
     }
 
     /// Skips a value. `depth` is that of its container.
     #[inline]
-    pub fn skip(&mut self, ttype: TType, depth: usize) -> Skimmed<()> {
+    pub fn skip(&mut self, ttype: TType, depth: usize) -> CursorResult<()> {
         match ttype {
             TType::Bool | TType::Byte => self.skip_bytes(1),
             TType::I16 => self.skip_bytes(2),
@@ -273,7 +273,7 @@ impl<'a> Cursor<'a> {
     }
 
     /// Reads the bytes of a struct at that depth, with its closing byte.
-    pub fn of_struct(&mut self, depth: usize) -> Skimmed<&'a [u8]> {
+    pub fn struct_bytes(&mut self, depth: usize) -> CursorResult<&'a [u8]> {
         let before = self.rest;
         self.skip_struct(depth)?;
         Ok(before
@@ -282,7 +282,7 @@ impl<'a> Cursor<'a> {
     }
 
     /// Skips the rest of a struct.
-    pub fn skip_struct(&mut self, depth: usize) -> Skimmed<()> {
+    pub fn skip_struct(&mut self, depth: usize) -> CursorResult<()> {
         self.check_depth(depth)?;
         while let Some((_, ttype)) = self.field()? {
             self.skip(ttype, depth)?;
@@ -291,7 +291,7 @@ impl<'a> Cursor<'a> {
     }
 
     /// Skips elements.
-    pub fn skip_items(&mut self, elem: TType, count: usize, depth: usize) -> Skimmed<()> {
+    pub fn skip_items(&mut self, elem: TType, count: usize, depth: usize) -> CursorResult<()> {
         match elem {
             TType::Bool | TType::Byte | TType::I16 | TType::I32 | TType::I64 | TType::Double => {
                 self.skip_bytes(count.saturating_mul(elem.size_min()))
@@ -300,9 +300,11 @@ impl<'a> Cursor<'a> {
         }
     }
 
-    pub fn check_depth(&self, depth: usize) -> Skimmed<()> {
+    pub fn check_depth(&self, depth: usize) -> CursorResult<()> {
         if depth > DEPTH_MAX {
-            Err(Stop::Bad(TBinaryError::TooDeep { at: self.at() }))
+            Err(CursorError::Invalid(TBinaryError::TooDeep {
+                at: self.offset(),
+            }))
         } else {
             Ok(())
         }

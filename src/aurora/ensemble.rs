@@ -8,7 +8,7 @@ use thiserror::Error;
 
 pub use text::units::host::HostPort;
 
-const PORT: u16 = 2181;
+const DEFAULT_PORT: u16 = 2181;
 /// The largest number of servers. Real ensembles have three to nine, observers included.
 const SERVERS_MAX: usize = 16;
 /// Longest address, in bytes: sixteen long names and a path.
@@ -91,19 +91,19 @@ impl FromStr for Ensemble {
         let servers = servers
             .split(',')
             .enumerate()
-            .map(|(index, part)| server(index + 1, part.trim()));
+            .map(|(index, part)| parse_server(index + 1, part.trim()));
         let servers = servers.collect::<Result<Vec<_>, _>>()?;
         if servers.len() > SERVERS_MAX {
             return Err(EnsembleAddressError::TooLong);
         }
         Ok(Self {
             servers,
-            chroot: chroot(path)?,
+            chroot: parse_chroot(path)?,
         })
     }
 }
 
-fn server(number: usize, part: &str) -> Result<HostPort, EnsembleAddressError> {
+fn parse_server(number: usize, part: &str) -> Result<HostPort, EnsembleAddressError> {
     if !part.starts_with('[') && part.matches(':').count() > 1 {
         return Err(EnsembleAddressError::Brackets(part.to_owned()));
     }
@@ -123,7 +123,7 @@ fn server(number: usize, part: &str) -> Result<HostPort, EnsembleAddressError> {
         return Err(EnsembleAddressError::BadName(part.to_owned()));
     }
     let port = match port.map(str::parse) {
-        None => PORT,
+        None => DEFAULT_PORT,
         Some(Ok(port @ 1..)) => port,
         Some(_) => return Err(EnsembleAddressError::BadPort(part.to_owned())),
     };
@@ -138,7 +138,7 @@ fn is_ipv6(host: &str) -> bool {
     address.parse::<std::net::Ipv6Addr>().is_ok()
 }
 
-fn chroot(path: &str) -> Result<Option<String>, EnsembleAddressError> {
+fn parse_chroot(path: &str) -> Result<Option<String>, EnsembleAddressError> {
     // Some people write the slash of the root.
     if path.is_empty() || path == "/" {
         return Ok(None);
@@ -146,7 +146,7 @@ fn chroot(path: &str) -> Result<Option<String>, EnsembleAddressError> {
     let problem = path
         .contains(',')
         .then_some("write it only once, after the last server")
-        .or_else(|| path_fault(path));
+        .or_else(|| path_problem(path));
     match problem {
         None => Ok(Some(path.to_owned())),
         Some(why) => Err(EnsembleAddressError::BadChroot {
@@ -157,7 +157,7 @@ fn chroot(path: &str) -> Result<Option<String>, EnsembleAddressError> {
 }
 
 /// Returns the reason if a text is not the path of a node.
-pub fn path_fault(path: &str) -> Option<&'static str> {
+pub fn path_problem(path: &str) -> Option<&'static str> {
     if !path.starts_with('/') {
         return Some("it does not begin with /");
     }

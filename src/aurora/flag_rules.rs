@@ -21,7 +21,7 @@ pub use super::version::Support as FlagSupport;
 const JCOMMANDER: RangeInclusive<u16> = since(19);
 
 /// Options that are lists.
-const LISTS: [&str; 13] = [
+const LIST_FLAGS: [&str; 13] = [
     "allowed_container_types",
     "default_docker_parameters",
     "global_container_mounts",
@@ -53,7 +53,7 @@ enum ValueKind {
     /// A path in ZooKeeper.
     Path,
     /// A file or directory in a directory that another flag names.
-    FileBelow,
+    NestedPath,
     /// The address of the Mesos master.
     Master,
     /// `user:password`.
@@ -64,20 +64,22 @@ enum ValueKind {
     Text,
 }
 
-const ANY: RangeInclusive<u16> = since(0);
+const ALL_RELEASES: RangeInclusive<u16> = since(0);
 
 /// Returns the kind of a flag's value, and the releases that have the flag. This table has the flags that matter in a
 /// recovery, or that were added or removed in a release.
-fn rules(name: &str) -> Option<(ValueKind, RangeInclusive<u16>)> {
+fn rule_for(name: &str) -> Option<(ValueKind, RangeInclusive<u16>)> {
     Some(match name {
         "http_port"
         | "native_log_quorum_size"
         | "native_log_election_retries"
-        | "max_saved_backups" => (ValueKind::Number, ANY),
+        | "max_saved_backups" => (ValueKind::Number, ALL_RELEASES),
         "reconciliation_explicit_batch_size" => (ValueKind::Number, since(14)),
         "ip" | "framework_name" => (ValueKind::Text, since(14)),
         "hostname" => (ValueKind::Text, since(7)),
-        "cluster_name" | "backup_dir" | "framework_authentication_file" => (ValueKind::Text, ANY),
+        "cluster_name" | "backup_dir" | "framework_authentication_file" => {
+            (ValueKind::Text, ALL_RELEASES)
+        }
         "serverset_endpoint_name" => (ValueKind::Text, since(17)),
         "gc_executor_path" => (ValueKind::Text, 0..=8),
         "snapshot_hydrate_stores" => (ValueKind::Text, 17..=18),
@@ -85,14 +87,16 @@ fn rules(name: &str) -> Option<(ValueKind, RangeInclusive<u16>)> {
         "shiro_after_auth_filter" => (ValueKind::Text, since(12)),
         "auth_module" | "user_capabilities" => (ValueKind::Text, 0..=9),
         "vlog" | "vmodule" => (ValueKind::Text, 0..=11),
-        "zk_endpoints" => (ValueKind::Endpoints, ANY),
-        "zk_in_proc" => (ValueKind::Boolean, ANY),
+        "zk_endpoints" => (ValueKind::Endpoints, ALL_RELEASES),
+        "zk_in_proc" => (ValueKind::Boolean, ALL_RELEASES),
         "zk_use_curator" => (ValueKind::Boolean, 14..=18),
         "deflate_snapshots" | "logtostderr" => (ValueKind::Boolean, 0..=11),
         "deduplicate_snapshots" => (ValueKind::Boolean, 6..=11),
         "use_beta_db_task_store" => (ValueKind::Boolean, 9..=18),
-        "zk_chroot_path" | "serverset_path" | "native_log_zk_group_path" => (ValueKind::Path, ANY),
-        "zk_digest_credentials" => (ValueKind::Credentials, ANY),
+        "zk_chroot_path" | "serverset_path" | "native_log_zk_group_path" => {
+            (ValueKind::Path, ALL_RELEASES)
+        }
+        "zk_digest_credentials" => (ValueKind::Credentials, ALL_RELEASES),
         "zk_session_timeout"
         | "max_registration_delay"
         | "max_leading_duration"
@@ -102,7 +106,7 @@ fn rules(name: &str) -> Option<(ValueKind, RangeInclusive<u16>)> {
         | "native_log_write_timeout"
         | "dlog_snapshot_interval"
         | "backup_interval"
-        | "transient_task_state_timeout" => (ValueKind::Time, ANY),
+        | "transient_task_state_timeout" => (ValueKind::Time, ALL_RELEASES),
         "zk_connection_timeout" => (ValueKind::Time, since(19)),
         "dlog_shutdown_grace_period" => (ValueKind::Time, 0..=19),
         "executor_gc_interval" => (ValueKind::Time, 0..=8),
@@ -111,9 +115,9 @@ fn rules(name: &str) -> Option<(ValueKind, RangeInclusive<u16>)> {
         | "reconciliation_implicit_interval"
         | "reconciliation_schedule_spread" => (ValueKind::Time, since(9)),
         "reconciliation_explicit_batch_interval" => (ValueKind::Time, since(14)),
-        "mesos_master_address" => (ValueKind::Master, ANY),
-        "native_log_file_path" => (ValueKind::FileBelow, ANY),
-        "dlog_max_entry_size" => (ValueKind::Data, ANY),
+        "mesos_master_address" => (ValueKind::Master, ALL_RELEASES),
+        "native_log_file_path" => (ValueKind::NestedPath, ALL_RELEASES),
+        "dlog_max_entry_size" => (ValueKind::Data, ALL_RELEASES),
         "http_authentication_mechanism" => {
             (ValueKind::OneOf(&["NONE", "BASIC", "NEGOTIATE"]), since(8))
         }
@@ -126,10 +130,10 @@ fn rules(name: &str) -> Option<(ValueKind, RangeInclusive<u16>)> {
 }
 
 /// Returns whether this release has this flag.
-pub fn knows(version: &AuroraVersion, name: &str) -> FlagSupport {
-    match rules(name) {
+pub fn flag_support(version: &AuroraVersion, name: &str) -> FlagSupport {
+    match rule_for(name) {
         None => FlagSupport::Unknown,
-        Some((_, releases)) if releases == ANY => FlagSupport::Yes,
+        Some((_, releases)) if releases == ALL_RELEASES => FlagSupport::Yes,
         Some((_, releases)) => version.is_among(releases),
     }
 }
@@ -147,7 +151,7 @@ pub enum BadFlag {
     },
     /// The flag is given more than once.
     #[error("-{0} is given more than once, and a scheduler does not start with that")]
-    Twice(String),
+    Duplicate(String),
     /// The flag does not accept the value, which is shown without credentials.
     #[error("-{name}={value}: {why}")]
     Value {
@@ -169,16 +173,16 @@ pub fn check_value(
     // Up to 0.18, `-no_x` means that `x` is false.
     let negated = name
         .strip_prefix("no_")
-        .and_then(rules)
+        .and_then(rule_for)
         .filter(|(kind, _)| *kind == ValueKind::Boolean);
-    let Some((kind, _)) = rules(name).or(negated) else {
+    let Some((kind, _)) = rule_for(name).or(negated) else {
         return Ok(());
     };
     let text = value.unwrap_or_default();
     let why = match (kind, value) {
         (ValueKind::Time, Some(_)) => TimeAmount::parse(text).err().map(|why| why.to_string()),
         (ValueKind::Master, Some(_)) => MasterAddress::parse(text).err().map(|why| why.to_string()),
-        _ => takes_instead(version, kind, value).map(|expected| format!("it takes {expected}")),
+        _ => expected_instead(version, kind, value).map(|expected| format!("it takes {expected}")),
     };
     let Some(why) = why else { return Ok(()) };
     let value = match (kind, text.rsplit_once('@')) {
@@ -194,7 +198,7 @@ pub fn check_value(
 }
 
 /// Describes the values that a flag of this kind accepts, if this value is not one of them.
-fn takes_instead(
+fn expected_instead(
     version: &AuroraVersion,
     kind: ValueKind,
     value: Option<&str>,
@@ -215,7 +219,7 @@ fn takes_instead(
             "true or false",
         ),
         ValueKind::Path => (text.starts_with('/'), "a path that begins with /"),
-        ValueKind::FileBelow => (
+        ValueKind::NestedPath => (
             text.trim_end_matches('/').contains('/'),
             "a path with at least one directory",
         ),
@@ -226,7 +230,7 @@ fn takes_instead(
         ValueKind::Credentials => (text.contains(':'), "user:password"),
         ValueKind::OneOf(words) => (
             words.contains(&text)
-                || jcommander.may() && words.contains(&text.to_ascii_uppercase().as_str()),
+                || jcommander.is_possible() && words.contains(&text.to_ascii_uppercase().as_str()),
             "one of the words in its help",
         ),
         ValueKind::Time | ValueKind::Master | ValueKind::Text => return None,
@@ -245,17 +249,17 @@ fn is_endpoint(text: &str) -> bool {
 
 /// Checks a whole command line: names, repetitions, values. It skips values with an unresolved variable.
 pub fn check(version: &AuroraVersion, flags: &Flags) -> Vec<BadFlag> {
-    let lists_may_repeat = version.is_among(JCOMMANDER).may();
+    let lists_may_repeat = version.is_among(JCOMMANDER).is_possible();
     let duplicates = flags
         .duplicates()
         .into_iter()
-        .filter(|name| !(lists_may_repeat && LISTS.contains(name)));
+        .filter(|name| !(lists_may_repeat && LIST_FLAGS.contains(name)));
     let mut errors: Vec<BadFlag> = duplicates
-        .map(|name| BadFlag::Twice(name.to_owned()))
+        .map(|name| BadFlag::Duplicate(name.to_owned()))
         .collect();
     for flag in &flags.flags {
         let value = flag.value.as_deref();
-        if knows(version, &flag.name) == FlagSupport::No {
+        if flag_support(version, &flag.name) == FlagSupport::No {
             errors.push(BadFlag::UnknownName {
                 name: flag.name.clone(),
                 version: version.to_string(),
@@ -291,14 +295,21 @@ mod tests {
             ("zk_use_curator", "0.19.0", FlagSupport::No),
             ("of_a_build_of_ones_own", "0.19.0", FlagSupport::Unknown),
         ] {
-            assert_eq!(knows(&version(release), name), expected, "{name} {release}");
+            assert_eq!(
+                flag_support(&version(release), name),
+                expected,
+                "{name} {release}"
+            );
         }
         let between = AuroraVersion::Between {
             from: 7,
             to: 12,
-            by: Vec::new(),
+            hints: Vec::new(),
         };
-        assert_eq!(knows(&between, "gc_executor_path"), FlagSupport::Unknown);
+        assert_eq!(
+            flag_support(&between, "gc_executor_path"),
+            FlagSupport::Unknown
+        );
     }
 
     #[test]

@@ -53,7 +53,7 @@ impl Flags {
         Self::parse_args(line.split_whitespace())
     }
 
-    pub(crate) fn of_words(words: &[String]) -> Self {
+    pub(crate) fn from_words(words: &[String]) -> Self {
         Self::parse_args(words.iter().map(String::as_str))
     }
 
@@ -175,7 +175,7 @@ impl TimeUnit {
     }
 
     /// Returns the unit that somebody probably meant.
-    fn meant(text: &str) -> Option<Self> {
+    fn guess(text: &str) -> Option<Self> {
         let text = text.trim().to_ascii_lowercase();
         Some(match text.as_str() {
             "s" | "sec" | "second" | "seconds" => Self::Secs,
@@ -236,7 +236,7 @@ impl TimeAmount {
             None => Err(TimeAmountError::Unit {
                 value,
                 unit: unit.to_owned(),
-                meant: TimeUnit::meant(unit),
+                meant: TimeUnit::guess(unit),
             }),
         }
     }
@@ -311,7 +311,7 @@ impl MasterAddress {
             return Ok(Self::File(file.to_owned()));
         }
         let Some(rest) = text.strip_prefix("zk://") else {
-            return host_port(text).map(Self::Direct);
+            return parse_host_port(text).map(Self::Direct);
         };
         let (authority, path) = rest.split_once('/').ok_or(MasterAddressError::NoPath)?;
         if path.trim_matches('/').is_empty() {
@@ -320,7 +320,10 @@ impl MasterAddress {
         let hosts = authority
             .rsplit_once('@')
             .map_or(authority, |(_, hosts)| hosts);
-        let hosts = hosts.split(',').map(host_port).collect::<Result<_, _>>()?;
+        let hosts = hosts
+            .split(',')
+            .map(parse_host_port)
+            .collect::<Result<_, _>>()?;
         Ok(Self::ZooKeeper {
             hosts,
             path: format!("/{path}"),
@@ -341,6 +344,6 @@ impl fmt::Display for MasterAddress {
     }
 }
 
-fn host_port(text: &str) -> Result<HostPort, MasterAddressError> {
-    host::read(text).ok_or_else(|| MasterAddressError::HostPort(text.to_owned()))
+fn parse_host_port(text: &str) -> Result<HostPort, MasterAddressError> {
+    host::parse(text).ok_or_else(|| MasterAddressError::HostPort(text.to_owned()))
 }

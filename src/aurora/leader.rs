@@ -7,7 +7,7 @@
 //! ZooKeeper has the names that schedulers give themselves. A [`Roster`] translates them to the inventory's names. If
 //! several schedulers share a name, the port decides.
 
-use super::vars::{Lifecycle, LifecycleUnknown};
+use super::vars::{LifecycleUnknown, SchedulerLifecycle};
 use serde_json::Value as Json;
 use std::{collections::BTreeMap, fmt};
 use text::units::host;
@@ -24,7 +24,7 @@ pub struct RosterEntry {
 }
 
 impl RosterEntry {
-    fn is_called(&self, name: &str) -> bool {
+    fn has_name(&self, name: &str) -> bool {
         host::is_same(&self.host, name)
             || self.aliases.iter().any(|alias| host::is_same(alias, name))
     }
@@ -36,45 +36,43 @@ pub struct Roster(pub Vec<RosterEntry>);
 
 impl Roster {
     /// Adds a name for the schedulers that have one of these addresses. It comes from a resolver.
-    pub fn learn(&mut self, name: &str, addresses: &[String]) {
+    pub fn add_alias(&mut self, name: &str, addresses: &[String]) {
         for entry in &mut self.0 {
-            if addresses.iter().any(|address| entry.is_called(address)) && !entry.is_called(name) {
+            if addresses.iter().any(|address| entry.has_name(address)) && !entry.has_name(name) {
                 entry.aliases.push(name.to_owned());
             }
         }
     }
 
     /// Returns whether no scheduler has this name.
-    pub fn lacks(&self, name: &str) -> bool {
-        !self.0.iter().any(|entry| entry.is_called(name))
+    pub fn is_unknown_name(&self, name: &str) -> bool {
+        !self.0.iter().any(|entry| entry.has_name(name))
     }
 
-    fn sight_of(&self, name: &str, port: Option<u16>) -> Sight {
-        let by_name: Vec<_> = self
-            .0
-            .iter()
-            .filter(|entry| entry.is_called(name))
-            .collect();
+    fn identify(&self, name: &str, port: Option<u16>) -> LeaderObservation {
+        let by_name: Vec<_> = self.0.iter().filter(|entry| entry.has_name(name)).collect();
         let by_port: Vec<_> = by_name
             .iter()
             .filter(|entry| port.is_none() || entry.http_port.is_none() || entry.http_port == port)
             .collect();
         match (by_name.as_slice(), by_port.as_slice()) {
-            (_, [entry]) => Sight::Leader(entry.host.clone()),
-            ([], _) => Sight::Stranger(name.to_owned()),
-            (_, []) => Sight::Stranger(format!("{name}:{}", port.unwrap_or_default())),
-            _ => Sight::Unknown(format!("{name:?} is the name of several schedulers")),
+            (_, [entry]) => LeaderObservation::Leader(entry.host.clone()),
+            ([], _) => LeaderObservation::NotInInventory(name.to_owned()),
+            (_, []) => {
+                LeaderObservation::NotInInventory(format!("{name}:{}", port.unwrap_or_default()))
+            }
+            _ => LeaderObservation::Unknown(format!("{name:?} is the name of several schedulers")),
         }
     }
 }
 
 /// The leader according to one source.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Sight {
+pub enum LeaderObservation {
     /// This scheduler, by its inventory name.
     Leader(String),
     /// A scheduler that is not in the inventory.
-    Stranger(String),
+    NotInInventory(String),
     /// No scheduler leads.
     Nobody,
     /// More than one. Schedulers treat that like no leader.
@@ -85,7 +83,7 @@ pub enum Sight {
 
 /// The sources, with the most credible one during a recovery first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Source {
+pub enum LeaderSource {
     /// The life cycle gauges of every scheduler.
     Vars,
     /// Election nodes in ZooKeeper.
@@ -96,7 +94,7 @@ pub enum Source {
     Members,
 }
 
-impl fmt::Display for Source {
+impl fmt::Display for LeaderSource {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::Vars => "/vars",
@@ -109,11 +107,11 @@ impl fmt::Display for Source {
 
 /// The conclusion from all sources.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Agreement {
+pub enum LeaderAgreement {
     /// Every source that names a leader names this one.
     Agree(String),
     /// They contradict each other, or one contradicts itself.
-    Disagree(Vec<(Source, Sight)>),
+    Disagree(Vec<(LeaderSource, LeaderObservation)>),
     /// No source that answered names a leader, and all important sources answered.
     None,
     /// Unknown, with the reason.
@@ -122,37 +120,37 @@ pub enum Agreement {
 
 /// The result of reading one scheduler's `/vars`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum VarsSight {
-    Answered(Result<Lifecycle, LifecycleUnknown>),
+pub enum VarsObservation {
+    Answered(Result<SchedulerLifecycle, LifecycleUnknown>),
     /// No process listens there: it certainly does not lead through this port. A scheduler that is shutting down closes
     /// it early.
     Refused,
     /// It did not answer, for this reason.
-    Silent(String),
+    NoAnswer(String),
 }
 
 /// Finds the leader by life cycle gauges.
-pub fn by_vars(observations: &[(String, VarsSight)]) -> Sight {
+pub fn by_vars(observations: &[(String, VarsObservation)]) -> LeaderObservation {
     let leading: Vec<_> = observations
         .iter()
-        .filter(|(_, observation)| matches!(observation, VarsSight::Answered(Ok(state)) if state.leads()))
+        .filter(|(_, observation)| matches!(observation, VarsObservation::Answered(Ok(state)) if state.is_leading()))
         .map(|(host, _)| host.clone())
         .collect();
     let first_unknown = observations
         .iter()
         .find_map(|(host, observation)| match observation {
-            VarsSight::Answered(Ok(_)) | VarsSight::Refused => None,
-            VarsSight::Answered(Err(why)) => Some(format!("{host}: {why}")),
-            VarsSight::Silent(why) => Some(format!("{host}: {why}")),
+            VarsObservation::Answered(Ok(_)) | VarsObservation::Refused => None,
+            VarsObservation::Answered(Err(why)) => Some(format!("{host}: {why}")),
+            VarsObservation::NoAnswer(why) => Some(format!("{host}: {why}")),
         });
     match (leading.as_slice(), first_unknown) {
-        ([host], _) => Sight::Leader(host.clone()),
-        ([], Some(why)) => Sight::Unknown(why),
+        ([host], _) => LeaderObservation::Leader(host.clone()),
+        ([], Some(why)) => LeaderObservation::Unknown(why),
         ([], None) if observations.is_empty() => {
-            Sight::Unknown("no scheduler was asked".to_owned())
+            LeaderObservation::Unknown("no scheduler was asked".to_owned())
         }
-        ([], None) => Sight::Nobody,
-        _ => Sight::Several(leading),
+        ([], None) => LeaderObservation::Nobody,
+        _ => LeaderObservation::Several(leading),
     }
 }
 
@@ -174,7 +172,7 @@ impl Znode {
             .ok()
     }
 
-    pub fn named(name: &str) -> Self {
+    pub fn without_data(name: &str) -> Self {
         Self {
             name: name.to_owned(),
             data: Vec::new(),
@@ -182,15 +180,15 @@ impl Znode {
     }
 
     /// Returns the library that wrote it, if it is a vote.
-    pub fn library(&self) -> Option<Library> {
+    pub fn library(&self) -> Option<ElectionLibrary> {
         let library = if self.name.starts_with("singleton_candidate_") {
-            Library::Commons
+            ElectionLibrary::Commons
         } else if !self.name.starts_with("_c_") {
             return None;
         } else if self.name.contains("-latch-") {
-            Library::Latch
+            ElectionLibrary::Latch
         } else if self.name.contains("-lock-") {
-            Library::Selector
+            ElectionLibrary::Selector
         } else {
             return None;
         };
@@ -202,7 +200,7 @@ impl Znode {
         self.library().is_some()
     }
 
-    pub fn has_part(&self) -> bool {
+    pub fn is_ballot_or_member(&self) -> bool {
         self.is_ballot() || self.is_member()
     }
 
@@ -214,7 +212,7 @@ impl Znode {
 
 /// The library for the election. Each library counts only its own candidates.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Library {
+pub enum ElectionLibrary {
     /// Twitter commons, up to 0.13, and until 0.18 if Curator is switched off.
     Commons,
     /// Curator's `LeaderLatch`, 0.14 to 0.16.
@@ -237,8 +235,8 @@ pub(crate) fn members(nodes: &[Znode]) -> Vec<&Znode> {
 }
 
 /// Returns the leading election node of each library that has one.
-pub fn leading(nodes: &[Znode]) -> Vec<&Znode> {
-    let mut first: BTreeMap<Option<Library>, &Znode> = BTreeMap::new();
+pub fn leading_ballots(nodes: &[Znode]) -> Vec<&Znode> {
+    let mut first: BTreeMap<Option<ElectionLibrary>, &Znode> = BTreeMap::new();
     for node in ballots(nodes) {
         first.entry(node.library()).or_insert(node);
     }
@@ -262,26 +260,26 @@ pub fn ballot_host(node: &Znode) -> Result<&str, String> {
 
 /// Finds the leader by election nodes. If schedulers of different releases use different libraries, each library elects
 /// a leader. A host that matches no scheduler is unknown, and contradicts no other source.
-pub fn by_ballots(nodes: &[Znode], roster: &Roster) -> Sight {
+pub fn by_ballots(nodes: &[Znode], roster: &Roster) -> LeaderObservation {
     let mut names: Vec<String> = Vec::new();
-    for node in leading(nodes) {
+    for node in leading_ballots(nodes) {
         match by_ballot(node, roster) {
-            Sight::Leader(name) => names.push(name),
+            LeaderObservation::Leader(name) => names.push(name),
             other => return other,
         }
     }
     names.dedup();
     match names.as_slice() {
-        [] => Sight::Nobody,
-        [name] => Sight::Leader(name.clone()),
-        _ => Sight::Several(names),
+        [] => LeaderObservation::Nobody,
+        [name] => LeaderObservation::Leader(name.clone()),
+        _ => LeaderObservation::Several(names),
     }
 }
 
-fn by_ballot(node: &Znode, roster: &Roster) -> Sight {
-    match ballot_host(node).map(|name| roster.sight_of(name, None)) {
-        Err(why) => Sight::Unknown(why),
-        Ok(Sight::Stranger(name)) => Sight::Unknown(format!(
+fn by_ballot(node: &Znode, roster: &Roster) -> LeaderObservation {
+    match ballot_host(node).map(|name| roster.identify(name, None)) {
+        Err(why) => LeaderObservation::Unknown(why),
+        Ok(LeaderObservation::NotInInventory(name)) => LeaderObservation::Unknown(format!(
             "the leading election node names {name}, which is not a scheduler in the inventory"
         )),
         Ok(observation) => observation,
@@ -290,7 +288,7 @@ fn by_ballot(node: &Znode, roster: &Roster) -> Sight {
 
 /// The content of an advertisement.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Member {
+pub struct ServersetMember {
     /// The host's name for itself.
     pub host: String,
     /// HTTP port.
@@ -299,7 +297,7 @@ pub struct Member {
     pub status: Option<String>,
 }
 
-impl Member {
+impl ServersetMember {
     /// Reads the JSON of a `member_` node: the additional endpoint with this name (`http` by default), or else the
     /// service endpoint. Unknown keys are ignored.
     pub fn parse(data: &[u8], endpoint_name: &str) -> Option<Self> {
@@ -321,8 +319,8 @@ impl Member {
     }
 }
 
-fn usable_member(node: &Znode, endpoint_name: &str) -> Result<Member, String> {
-    match Member::parse(&node.data, endpoint_name) {
+fn usable_member(node: &Znode, endpoint_name: &str) -> Result<ServersetMember, String> {
+    match ServersetMember::parse(&node.data, endpoint_name) {
         Some(member) if member.is_alive() => Ok(member),
         Some(member) => Err(format!("{} has status {:?}", node.name, member.status)),
         None => Err(format!("{} has no endpoint", node.name)),
@@ -331,9 +329,9 @@ fn usable_member(node: &Znode, endpoint_name: &str) -> Result<Member, String> {
 
 /// The leader in a serverset, if the schedulers' names are unknown.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Advertised {
+pub enum AdvertisedLeader {
     /// This one leads.
-    Leader(Member),
+    Leader(ServersetMember),
     /// No leader is advertised. These are the candidates by their own names, the leading one first. This is normal
     /// while the schedulers are isolated from Mesos, or stopped.
     Nobody(Vec<String>),
@@ -342,19 +340,19 @@ pub enum Advertised {
 }
 
 /// Reads the nodes of a serverset.
-pub fn advertised(nodes: &[Znode], endpoint_name: &str) -> Advertised {
+pub fn advertised(nodes: &[Znode], endpoint_name: &str) -> AdvertisedLeader {
     match members(nodes).as_slice() {
         [] => {
             let names = ballots(nodes)
                 .into_iter()
                 .map(|node| String::from_utf8_lossy(&node.data).trim().to_owned());
-            Advertised::Nobody(names.collect())
+            AdvertisedLeader::Nobody(names.collect())
         }
         [node] => match usable_member(node, endpoint_name) {
-            Ok(member) => Advertised::Leader(member),
-            Err(why) => Advertised::Unclear(why),
+            Ok(member) => AdvertisedLeader::Leader(member),
+            Err(why) => AdvertisedLeader::Unclear(why),
         },
-        several => Advertised::Unclear(format!(
+        several => AdvertisedLeader::Unclear(format!(
             "{} are advertised, which schedulers treat as none",
             several.len()
         )),
@@ -362,33 +360,38 @@ pub fn advertised(nodes: &[Znode], endpoint_name: &str) -> Advertised {
 }
 
 /// Finds the leader by advertisement. A leader that is isolated from Mesos is not advertised either.
-pub fn by_members(nodes: &[Znode], roster: &Roster, endpoint_name: &str) -> Sight {
+pub fn by_members(nodes: &[Znode], roster: &Roster, endpoint_name: &str) -> LeaderObservation {
     match members(nodes).as_slice() {
-        [] => Sight::Nobody,
+        [] => LeaderObservation::Nobody,
         [node] => match usable_member(node, endpoint_name) {
-            Ok(member) => roster.sight_of(&member.host, Some(member.port)),
-            Err(why) => Sight::Unknown(why),
+            Ok(member) => roster.identify(&member.host, Some(member.port)),
+            Err(why) => LeaderObservation::Unknown(why),
         },
-        several => Sight::Several(several.iter().map(|node| node.name.clone()).collect()),
+        several => {
+            LeaderObservation::Several(several.iter().map(|node| node.name.clone()).collect())
+        }
     }
 }
 
 /// The state of one scheduler by its log. All hosts must use the same unit of time.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct LogSight {
+pub struct LogObservation {
     /// Newest `Elected as leading scheduler!`.
-    pub elected: Option<i64>,
+    pub elected_at: Option<i64>,
     /// Newest line that ends a leadership: lost, or shut down.
-    pub ended: Option<i64>,
+    pub ended_at: Option<i64>,
 }
 
 /// Finds the leader by logs: the scheduler with the newest election, unless a later line ended it.
-pub fn by_logs(observations: &[(String, Option<LogSight>)]) -> Sight {
+pub fn by_logs(observations: &[(String, Option<LogObservation>)]) -> LeaderObservation {
     let newest = observations
         .iter()
         .filter_map(|(host, observation)| {
-            observation
-                .and_then(|observation| observation.elected.map(|at| (at, host, observation.ended)))
+            observation.and_then(|observation| {
+                observation
+                    .elected_at
+                    .map(|at| (at, host, observation.ended_at))
+            })
         })
         .max_by_key(|(at, ..)| *at);
     let unread = observations
@@ -396,62 +399,70 @@ pub fn by_logs(observations: &[(String, Option<LogSight>)]) -> Sight {
         .find(|(_, observation)| observation.is_none());
     match (newest, unread) {
         (Some((at, host, ended)), _) if ended.is_none_or(|ended| ended < at) => {
-            Sight::Leader(host.clone())
+            LeaderObservation::Leader(host.clone())
         }
-        (_, Some((host, _))) => Sight::Unknown(format!("the log of {host} could not be read")),
-        _ if observations.is_empty() => Sight::Unknown("no log was read".to_owned()),
-        _ => Sight::Nobody,
+        (_, Some((host, _))) => {
+            LeaderObservation::Unknown(format!("the log of {host} could not be read"))
+        }
+        _ if observations.is_empty() => LeaderObservation::Unknown("no log was read".to_owned()),
+        _ => LeaderObservation::Nobody,
     }
 }
 
 /// Combines the answers of all sources.
-pub fn agreement(observations: &[(Source, Sight)]) -> Agreement {
-    if observations
-        .iter()
-        .any(|(_, observation)| matches!(observation, Sight::Several(_) | Sight::Stranger(_)))
-    {
+pub fn agreement(observations: &[(LeaderSource, LeaderObservation)]) -> LeaderAgreement {
+    if observations.iter().any(|(_, observation)| {
+        matches!(
+            observation,
+            LeaderObservation::Several(_) | LeaderObservation::NotInInventory(_)
+        )
+    }) {
         return disagreement(observations);
     }
     let mut named = observations
         .iter()
         .filter_map(|(_, observation)| match observation {
-            Sight::Leader(host) => Some(host),
+            LeaderObservation::Leader(host) => Some(host),
             _ => None,
         });
     if let Some(first) = named.next() {
         // Only a registered leader is advertised, and a log may already be deleted by the rotation.
         let denied = observations.iter().any(|(source, observation)| {
-            *observation == Sight::Nobody && matches!(source, Source::Vars | Source::Ballots)
+            *observation == LeaderObservation::Nobody
+                && matches!(source, LeaderSource::Vars | LeaderSource::Ballots)
         });
         let differ = named.any(|other| other != first);
         return if differ || denied {
             disagreement(observations)
         } else {
-            Agreement::Agree(first.clone())
+            LeaderAgreement::Agree(first.clone())
         };
     }
     match (
-        answer_of(Source::Vars, observations),
-        answer_of(Source::Ballots, observations),
+        observation_from(LeaderSource::Vars, observations),
+        observation_from(LeaderSource::Ballots, observations),
     ) {
-        (Some(Sight::Unknown(why)), _) | (_, Some(Sight::Unknown(why))) => {
-            Agreement::Unknown(why.clone())
+        (Some(LeaderObservation::Unknown(why)), _) | (_, Some(LeaderObservation::Unknown(why))) => {
+            LeaderAgreement::Unknown(why.clone())
         }
-        (None, None) => {
-            Agreement::Unknown("neither the schedulers nor the election were asked".to_owned())
-        }
-        _ => Agreement::None,
+        (None, None) => LeaderAgreement::Unknown(
+            "neither the schedulers nor the election were asked".to_owned(),
+        ),
+        _ => LeaderAgreement::None,
     }
 }
 
-fn disagreement(observations: &[(Source, Sight)]) -> Agreement {
+fn disagreement(observations: &[(LeaderSource, LeaderObservation)]) -> LeaderAgreement {
     let answers = observations
         .iter()
-        .filter(|(_, observation)| !matches!(observation, Sight::Unknown(_)));
-    Agreement::Disagree(answers.cloned().collect())
+        .filter(|(_, observation)| !matches!(observation, LeaderObservation::Unknown(_)));
+    LeaderAgreement::Disagree(answers.cloned().collect())
 }
 
-fn answer_of(source: Source, observations: &[(Source, Sight)]) -> Option<&Sight> {
+fn observation_from(
+    source: LeaderSource,
+    observations: &[(LeaderSource, LeaderObservation)],
+) -> Option<&LeaderObservation> {
     let (_, observation) = observations
         .iter()
         .find(|(candidate, _)| *candidate == source)?;

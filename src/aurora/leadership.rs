@@ -7,7 +7,8 @@
 use std::collections::{BTreeSet, VecDeque};
 
 use super::leader::{
-    Member, Roster, Sight, Znode, ballot_host, by_ballots, by_members, leading, members,
+    LeaderObservation, Roster, ServersetMember, Znode, ballot_host, by_ballots, by_members,
+    leading_ballots, members,
 };
 use text::units::Stamp;
 
@@ -18,27 +19,27 @@ const NAME_CHARS_MAX: usize = 60;
 
 /// One reading of a serverset.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Sighting {
+pub enum ServersetReading {
     /// The path exists, with these candidates and members.
     Nodes {
         /// The candidates and members.
         nodes: Vec<Znode>,
         /// The transaction that created the path. If it changes, the counter started again.
-        path_born: i64,
+        path_created: i64,
         /// The number of nodes that were created or deleted below the path since then.
         changes: i32,
     },
     /// The path does not exist.
     Missing,
     /// Nothing changed since the last reading.
-    Same,
+    Unchanged,
     /// ZooKeeper could not be read, for this reason.
-    Blind(String),
+    Failed(String),
 }
 
 /// The state of the leadership.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum LeaderStanding {
+pub enum LeaderStatus {
     /// One scheduler is advertised: it leads and is registered.
     Advertised(String),
     /// One scheduler leads by its election node, but is not advertised: it is isolated from Mesos, or not registered
@@ -54,13 +55,13 @@ pub enum LeaderStanding {
     Unknown(String),
 }
 
-impl LeaderStanding {
+impl LeaderStatus {
     fn is_unknown(&self) -> bool {
         matches!(self, Self::Unknown(_))
     }
 
     /// Describes the state for the timeline.
-    pub fn words(&self) -> String {
+    pub fn describe(&self) -> String {
         match self {
             Self::Advertised(name) => format!("{name} leads and is advertised"),
             Self::Elected(name) => {
@@ -74,32 +75,32 @@ impl LeaderStanding {
     }
 
     /// Describes the state in a few words.
-    pub fn brief(&self) -> String {
+    pub fn summary(&self) -> String {
         match self {
             Self::Advertised(name) => format!("{name} leads"),
             Self::Elected(name) => format!("{name} elected, not serving"),
             Self::Nobody => "nobody".to_owned(),
             Self::Unknown(why) => format!("unknown: {why}"),
-            Self::Several(_) | Self::Unclear(_) => self.words(),
+            Self::Several(_) | Self::Unclear(_) => self.describe(),
         }
     }
 }
 
 /// A period in which the leadership did not change.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Span {
-    pub standing: LeaderStanding,
+pub struct LeaderSpan {
+    pub status: LeaderStatus,
     /// The node that leads the election, if there is one.
-    pub leading: Option<String>,
+    pub leading_node: Option<String>,
     /// The time of the first reading with this state.
     pub from: Stamp,
     /// False if the state may have begun before the first reading: at the beginning, and after a gap.
-    pub began: bool,
+    pub is_start_known: bool,
     /// The time until which the state is certain.
     pub to: Stamp,
 }
 
-impl Span {
+impl LeaderSpan {
     /// Uses the monotonic clock, because someone may set the wall clock.
     fn duration_ms(&self) -> u64 {
         self.to.mono_ms.saturating_sub(self.from.mono_ms)
@@ -108,20 +109,20 @@ impl Span {
 
 /// The readings, oldest first.
 #[derive(Clone, Debug, Default)]
-pub struct History {
+pub struct LeaderHistory {
     roster: Roster,
     endpoint: String,
-    spans: VecDeque<Span>,
+    spans: VecDeque<LeaderSpan>,
     dropped: usize,
     /// The newest reading, to count changes: the path's creation, its counter, its nodes.
-    last: Option<(i64, i32, BTreeSet<String>)>,
-    leading: Option<String>,
+    last_reading: Option<(i64, i32, BTreeSet<String>)>,
+    leading_node: Option<String>,
     elections: u32,
-    unseen: u64,
-    blind: bool,
+    missed_changes: u64,
+    is_in_gap: bool,
 }
 
-impl History {
+impl LeaderHistory {
     /// Creates an empty history, with the schedulers' names and the endpoint that they advertise.
     pub fn new(roster: Roster, endpoint: &str) -> Self {
         Self {
@@ -132,74 +133,75 @@ impl History {
     }
 
     /// Adds a reading.
-    pub fn take(&mut self, reading: &Sighting, at: Stamp) {
+    pub fn record(&mut self, reading: &ServersetReading, at: Stamp) {
         match reading {
-            Sighting::Same => {
+            ServersetReading::Unchanged => {
                 if let Some(span) = self.spans.back_mut() {
                     span.to = at;
                 }
             }
-            Sighting::Blind(why) => {
-                self.blind = true;
+            ServersetReading::Failed(why) => {
+                self.is_in_gap = true;
                 let from = self.spans.back().map_or(at, |span| span.to);
-                self.push(Span {
-                    standing: LeaderStanding::Unknown(why.clone()),
-                    leading: None,
+                self.push(LeaderSpan {
+                    status: LeaderStatus::Unknown(why.clone()),
+                    leading_node: None,
                     from,
-                    began: true,
+                    is_start_known: true,
                     to: at,
                 });
             }
-            Sighting::Missing => {
-                self.last = None;
-                self.see(&[], at);
+            ServersetReading::Missing => {
+                self.last_reading = None;
+                self.record_nodes(&[], at);
             }
-            Sighting::Nodes {
+            ServersetReading::Nodes {
                 nodes,
-                path_born,
+                path_created: path_born,
                 changes,
             } => {
-                self.count(nodes, *path_born, *changes);
-                self.see(nodes, at);
+                self.count_missed_changes(nodes, *path_born, *changes);
+                self.record_nodes(nodes, at);
             }
         }
     }
 
-    fn see(&mut self, nodes: &[Znode], at: Stamp) {
-        let node = leading(nodes)
+    fn record_nodes(&mut self, nodes: &[Znode], at: Stamp) {
+        let node = leading_ballots(nodes)
             .into_iter()
             .chain(members(nodes))
             .next()
             .map(|node| node.name.clone());
-        let is_first = self.spans.iter().all(|span| span.standing.is_unknown());
-        if node.is_some() && node != self.leading {
+        let is_first = self.spans.iter().all(|span| span.status.is_unknown());
+        if node.is_some() && node != self.leading_node {
             if !is_first {
                 self.elections = self.elections.saturating_add(1);
             }
-            self.leading.clone_from(&node);
+            self.leading_node.clone_from(&node);
         }
-        let began = !(is_first || self.blind);
-        self.blind = false;
-        self.push(Span {
-            standing: standing(nodes, &self.roster, &self.endpoint),
-            leading: node,
+        let began = !(is_first || self.is_in_gap);
+        self.is_in_gap = false;
+        self.push(LeaderSpan {
+            status: leader_status(nodes, &self.roster, &self.endpoint),
+            leading_node: node,
             from: at,
-            began,
+            is_start_known: began,
             to: at,
         });
     }
 
-    fn push(&mut self, new: Span) {
+    fn push(&mut self, new: LeaderSpan) {
         if let Some(last) = self.spans.back_mut() {
-            let both_unknown = last.standing.is_unknown() && new.standing.is_unknown();
-            if both_unknown || (last.standing == new.standing && last.leading == new.leading) {
-                last.standing = new.standing;
+            let both_unknown = last.status.is_unknown() && new.status.is_unknown();
+            if both_unknown || (last.status == new.status && last.leading_node == new.leading_node)
+            {
+                last.status = new.status;
                 last.to = new.to;
                 return;
             }
             // The state lasted until the next different reading, not only until the last equal one. Before a gap, this
             // is unknown.
-            if new.began && !new.standing.is_unknown() {
+            if new.is_start_known && !new.status.is_unknown() {
                 last.to = new.from;
             }
         }
@@ -212,33 +214,35 @@ impl History {
 
     /// Counts created and deleted nodes that no reading saw. If the path was created again, the time before is
     /// unknown.
-    fn count(&mut self, nodes: &[Znode], created: i64, changes: i32) {
+    fn count_missed_changes(&mut self, nodes: &[Znode], created: i64, changes: i32) {
         let names: BTreeSet<String> = nodes.iter().map(|node| node.name.clone()).collect();
-        if let Some((old_created, old_changes, old_names)) = &self.last
+        if let Some((old_created, old_changes, old_names)) = &self.last_reading
             && *old_created == created
         {
             let observed = names.symmetric_difference(old_names).count() as u64;
             let total = u64::try_from(changes.wrapping_sub(*old_changes)).unwrap_or(0);
-            self.unseen = self.unseen.saturating_add(total.saturating_sub(observed));
+            self.missed_changes = self
+                .missed_changes
+                .saturating_add(total.saturating_sub(observed));
         }
-        self.last = Some((created, changes, names));
+        self.last_reading = Some((created, changes, names));
     }
 
     /// The newest span.
-    pub fn now(&self) -> Option<&Span> {
+    pub fn current(&self) -> Option<&LeaderSpan> {
         self.spans.back()
     }
 
-    pub fn spans(&self) -> impl Iterator<Item = &Span> {
+    pub fn spans(&self) -> impl Iterator<Item = &LeaderSpan> {
         self.spans.iter()
     }
 
     /// Returns the number of different leading nodes that were seen.
-    pub fn leaders(&self) -> usize {
+    pub fn leader_count(&self) -> usize {
         let leading: BTreeSet<&String> = self
             .spans
             .iter()
-            .filter_map(|span| span.leading.as_ref())
+            .filter_map(|span| span.leading_node.as_ref())
             .collect();
         leading.len()
     }
@@ -254,104 +258,110 @@ impl History {
     }
 
     /// Returns how many creations and deletions of nodes no reading showed.
-    pub fn unseen(&self) -> u64 {
-        self.unseen
+    pub fn missed_changes(&self) -> u64 {
+        self.missed_changes
     }
 
     /// Returns how long ZooKeeper did not answer, in milliseconds.
-    pub fn blind_ms(&self) -> u64 {
-        let gaps = self.spans.iter().filter(|span| span.standing.is_unknown());
-        gaps.map(Span::duration_ms).sum()
+    pub fn gap_ms(&self) -> u64 {
+        let gaps = self.spans.iter().filter(|span| span.status.is_unknown());
+        gaps.map(LeaderSpan::duration_ms).sum()
     }
 
     /// Returns a line for each span, the oldest first: when, who, how long.
-    pub fn story(&self) -> Vec<String> {
+    pub fn timeline(&self) -> Vec<String> {
         let mut lines = Vec::new();
         if self.dropped > 0 {
             lines.push(format!("{} earlier changes were dropped", self.dropped));
         }
-        lines.extend(self.spans.iter().map(told));
-        if self.unseen > 0 {
+        lines.extend(self.spans.iter().map(describe_span));
+        if self.missed_changes > 0 {
             lines.push(format!(
                 "{} times a node was created or deleted between two checks",
-                self.unseen
+                self.missed_changes
             ));
         }
         lines
     }
 }
 
-fn told(span: &Span) -> String {
+fn describe_span(span: &LeaderSpan) -> String {
     let time = jiff::Timestamp::from_millisecond(span.from.utc_ms);
     let time = time.map_or_else(
         |_| "at an unknown time".to_owned(),
         |time| time.strftime("%H:%M:%S%.3f UTC").to_string(),
     );
 
-    let prefix = if span.began { "" } else { "already " };
+    let prefix = if span.is_start_known { "" } else { "already " };
     let node = span
-        .leading
+        .leading_node
         .as_ref()
-        .map(|name| format!(" ({})", short(name)))
+        .map(|name| format!(" ({})", truncate_name(name)))
         .unwrap_or_default();
     format!(
         "{time} {prefix}{}{node}, for {}",
-        span.standing.words(),
+        span.status.describe(),
         text::words::duration(span.duration_ms())
     )
 }
 
 /// Returns a name from a node in a form that is safe to show.
-fn short(name: &str) -> String {
+fn truncate_name(name: &str) -> String {
     name.chars().take(NAME_CHARS_MAX).collect()
 }
 
 /// Returns the state that these nodes show. Names that the roster does not know stay unchanged.
-pub fn standing(nodes: &[Znode], roster: &Roster, endpoint: &str) -> LeaderStanding {
+pub fn leader_status(nodes: &[Znode], roster: &Roster, endpoint: &str) -> LeaderStatus {
     match members(nodes).as_slice() {
-        [] => elected(nodes, roster),
+        [] => election_status(nodes, roster),
         [node] => match (
             by_members(nodes, roster, endpoint),
-            Member::parse(&node.data, endpoint),
+            ServersetMember::parse(&node.data, endpoint),
         ) {
-            (Sight::Leader(name), _) => LeaderStanding::Advertised(name),
-            (Sight::Stranger(_), Some(member)) => LeaderStanding::Advertised(address(&member)),
-            // The name belongs to several schedulers, and the port is not known for all of them.
-            (Sight::Unknown(_), Some(member)) if member.is_alive() => {
-                LeaderStanding::Advertised(address(&member))
+            (LeaderObservation::Leader(name), _) => LeaderStatus::Advertised(name),
+            (LeaderObservation::NotInInventory(_), Some(member)) => {
+                LeaderStatus::Advertised(address(&member))
             }
-            (Sight::Unknown(why), _) => LeaderStanding::Unclear(why),
-            _ => LeaderStanding::Nobody,
+            // The name belongs to several schedulers, and the port is not known for all of them.
+            (LeaderObservation::Unknown(_), Some(member)) if member.is_alive() => {
+                LeaderStatus::Advertised(address(&member))
+            }
+            (LeaderObservation::Unknown(why), _) => LeaderStatus::Unclear(why),
+            _ => LeaderStatus::Nobody,
         },
         several => {
-            let names = several
-                .iter()
-                .map(|node| match Member::parse(&node.data, endpoint) {
-                    Some(member) => address(&member),
-                    None => short(&node.name),
-                });
-            LeaderStanding::Several(names.collect())
+            let names =
+                several
+                    .iter()
+                    .map(|node| match ServersetMember::parse(&node.data, endpoint) {
+                        Some(member) => address(&member),
+                        None => truncate_name(&node.name),
+                    });
+            LeaderStatus::Several(names.collect())
         }
     }
 }
 
-fn address(member: &Member) -> String {
-    format!("{}:{}", short(&member.host), member.port)
+fn address(member: &ServersetMember) -> String {
+    format!("{}:{}", truncate_name(&member.host), member.port)
 }
 
-fn elected(nodes: &[Znode], roster: &Roster) -> LeaderStanding {
+fn election_status(nodes: &[Znode], roster: &Roster) -> LeaderStatus {
     match by_ballots(nodes, roster) {
-        Sight::Leader(name) => LeaderStanding::Elected(name),
-        Sight::Nobody => LeaderStanding::Nobody,
-        Sight::Several(names) => LeaderStanding::Several(names),
-        Sight::Stranger(name) => LeaderStanding::Elected(short(&name)),
-        Sight::Unknown(_) => match leading(nodes).as_slice() {
-            [node] => {
-                LeaderStanding::Elected(ballot_host(node).map_or_else(|_| short(&node.name), short))
-            }
-            several => {
-                LeaderStanding::Several(several.iter().map(|node| short(&node.name)).collect())
-            }
+        LeaderObservation::Leader(name) => LeaderStatus::Elected(name),
+        LeaderObservation::Nobody => LeaderStatus::Nobody,
+        LeaderObservation::Several(names) => LeaderStatus::Several(names),
+        LeaderObservation::NotInInventory(name) => LeaderStatus::Elected(truncate_name(&name)),
+        LeaderObservation::Unknown(_) => match leading_ballots(nodes).as_slice() {
+            [node] => LeaderStatus::Elected(
+                ballot_host(node).map_or_else(|_| truncate_name(&node.name), truncate_name),
+            ),
+            several => LeaderStatus::Several(
+                several
+                    .iter()
+                    .map(|node| truncate_name(&node.name))
+                    .collect(),
+            ),
         },
     }
 }
@@ -394,68 +404,72 @@ mod tests {
             |number: u32, data: &str| node(&format!("singleton_candidate_{number:010}"), data);
         let name = |name: &str| name.to_owned();
         for (nodes, expected) in [
-            (vec![], LeaderStanding::Nobody),
+            (vec![], LeaderStatus::Nobody),
             (
                 vec![node("log", "x"), node("_c_1-lock-x", "s1")],
-                LeaderStanding::Nobody,
+                LeaderStatus::Nobody,
             ),
             (
                 vec![lock(7, "S2."), lock(12, "s1")],
-                LeaderStanding::Elected(name("s2")),
+                LeaderStatus::Elected(name("s2")),
             ),
             (
                 vec![old(9, "10.0.0.1"), old(10, "10.0.0.2")],
-                LeaderStanding::Elected(name("s1")),
+                LeaderStatus::Elected(name("s1")),
             ),
             (
                 vec![old(9, "<unknown>")],
-                LeaderStanding::Elected(name("singleton_candidate_0000000009")),
+                LeaderStatus::Elected(name("singleton_candidate_0000000009")),
             ),
             (
                 vec![latch(3), latch(4)],
-                LeaderStanding::Elected(name("_c_3e4-latch-0000000003")),
+                LeaderStatus::Elected(name("_c_3e4-latch-0000000003")),
             ),
             (
                 vec![lock(7, "elsewhere")],
-                LeaderStanding::Elected(name("elsewhere")),
+                LeaderStatus::Elected(name("elsewhere")),
             ),
             (
                 vec![lock(7, "s1"), old(3, "10.0.0.2")],
-                LeaderStanding::Several(vec![name("s2"), name("s1")]),
+                LeaderStatus::Several(vec![name("s2"), name("s1")]),
             ),
             (
                 vec![lock(7, "s1"), old(3, "10.0.0.1")],
-                LeaderStanding::Elected(name("s1")),
+                LeaderStatus::Elected(name("s1")),
             ),
             (
                 vec![lock(7, "s1"), member(8, "s1", 8081, "ALIVE")],
-                LeaderStanding::Advertised(name("s1")),
+                LeaderStatus::Advertised(name("s1")),
             ),
             (
                 vec![member(8, "10.0.0.2", 8081, "ALIVE")],
-                LeaderStanding::Advertised(name("s2")),
+                LeaderStatus::Advertised(name("s2")),
             ),
             (
                 vec![member(8, "s1", 99, "ALIVE")],
-                LeaderStanding::Advertised(name("s1:99")),
+                LeaderStatus::Advertised(name("s1:99")),
             ),
             (
                 vec![
                     member(8, "s1", 8081, "ALIVE"),
                     member(9, "s2", 8081, "ALIVE"),
                 ],
-                LeaderStanding::Several(vec![name("s1:8081"), name("s2:8081")]),
+                LeaderStatus::Several(vec![name("s1:8081"), name("s2:8081")]),
             ),
         ] {
-            assert_eq!(standing(&nodes, &roster(), "http"), expected, "{nodes:?}");
+            assert_eq!(
+                leader_status(&nodes, &roster(), "http"),
+                expected,
+                "{nodes:?}"
+            );
         }
         for unclear in [
             member(8, "s1", 8081, "STOPPING"),
             node("member_0000000001", "{"),
         ] {
             assert!(matches!(
-                standing(&[unclear], &roster(), "http"),
-                LeaderStanding::Unclear(_)
+                leader_status(&[unclear], &roster(), "http"),
+                LeaderStatus::Unclear(_)
             ));
         }
     }
@@ -467,43 +481,43 @@ mod tests {
         }
     }
 
-    fn nodes(nodes: Vec<Znode>, changes: i32) -> Sighting {
-        Sighting::Nodes {
+    fn nodes(nodes: Vec<Znode>, changes: i32) -> ServersetReading {
+        ServersetReading::Nodes {
             nodes,
-            path_born: 1,
+            path_created: 1,
             changes,
         }
     }
 
     #[test]
     fn the_timeline_has_changes_and_gaps() {
-        let mut history = History::new(roster(), "http");
-        let blind = |why: &str| Sighting::Blind(why.to_owned());
+        let mut history = LeaderHistory::new(roster(), "http");
+        let blind = |why: &str| ServersetReading::Failed(why.to_owned());
         let first = node("_c_f-lock-0000000001", "s1");
         let second_node = node("_c_a-lock-0000000003", "s2");
         for (reading, second) in [
             (nodes(vec![first.clone()], 1), 0),
-            (Sighting::Same, 2),
+            (ServersetReading::Unchanged, 2),
             (
                 nodes(vec![first.clone(), member(2, "s1", 8081, "ALIVE")], 2),
                 3,
             ),
-            (Sighting::Same, 5),
+            (ServersetReading::Unchanged, 5),
             (nodes(vec![second_node.clone()], 5), 6),
-            (Sighting::Same, 8),
+            (ServersetReading::Unchanged, 8),
             (blind("lost"), 9),
             (blind("refused"), 12),
             (nodes(vec![second_node], 9), 13),
-            (Sighting::Missing, 20),
+            (ServersetReading::Missing, 20),
         ] {
-            history.take(&reading, at(second));
+            history.record(&reading, at(second));
         }
         let spans: Vec<_> = history
             .spans()
             .map(|span| {
                 (
-                    span.standing.words(),
-                    span.began,
+                    span.status.describe(),
+                    span.is_start_known,
                     (span.from.mono_ms, span.to.mono_ms),
                 )
             })
@@ -542,10 +556,14 @@ mod tests {
             ]
         );
         assert_eq!(
-            (history.elections(), history.unseen(), history.blind_ms()),
+            (
+                history.elections(),
+                history.missed_changes(),
+                history.gap_ms()
+            ),
             (1, 4, 4_000)
         );
-        let timeline = history.story();
+        let timeline = history.timeline();
         assert_eq!(
             timeline[1],
             "22:13:23.000 UTC s1 leads and is advertised (_c_f-lock-0000000001), for 3s"
@@ -559,10 +577,10 @@ mod tests {
 
     #[test]
     fn a_new_node_of_the_same_host_is_another_leadership() {
-        let mut history = History::new(roster(), "http");
+        let mut history = LeaderHistory::new(roster(), "http");
         for number in 1..=4_u32 {
             let ballot = node(&format!("_c_f-lock-{number:010}"), "s1");
-            history.take(
+            history.record(
                 &nodes(vec![ballot], number as i32 * 2),
                 at(u64::from(number)),
             );
@@ -570,18 +588,18 @@ mod tests {
         assert_eq!(
             (
                 history.elections(),
-                history.unseen(),
+                history.missed_changes(),
                 history.spans().count()
             ),
             (3, 0, 4)
         );
         for number in 0..2_000_u32 {
-            history.take(
+            history.record(
                 &nodes(vec![node(&format!("_c_f-lock-{number:010}"), "s1")], 0),
                 at(u64::from(number)),
             );
         }
         assert_eq!(history.spans().count(), SPANS_MAX);
-        assert!(history.story()[0].contains("earlier changes were dropped"));
+        assert!(history.timeline()[0].contains("earlier changes were dropped"));
     }
 }

@@ -9,7 +9,7 @@
 //!
 //! Mesos's actions and positions, LevelDB, and the application of operations to a state are in other places.
 
-use super::schema::{SetOf, Thrift, seq_of, thrift_struct};
+use super::schema::{SetOf, Thrift, thrift_struct, to_seq};
 use super::tbinary::{self, TBinaryError};
 use super::types::{
     DeduplicatedScheduledTask, DeduplicatedSnapshot, HostAttributes, HostMaintenanceRequest,
@@ -84,7 +84,7 @@ pub enum LogEntry {
     /// An empty entry that every leader writes before it reads the log.
     Noop,
     /// Part of a larger entry.
-    Frame(Frame),
+    Frame(LogFrame),
     /// zlib data of another entry.
     Deflated(Vec<u8>),
     /// The whole state, with shared configurations.
@@ -93,7 +93,7 @@ pub enum LogEntry {
 
 /// A part of an entry that was too long.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Frame {
+pub enum LogFrame {
     /// The beginning.
     Header {
         /// Chunks that follow.
@@ -143,7 +143,7 @@ pub enum Op {
 
 impl Op {
     /// Aurora's name of the operation with this number, if a release up to 0.23 has one.
-    pub const fn name_of(id: i16) -> Option<&'static str> {
+    pub const fn name_for_id(id: i16) -> Option<&'static str> {
         Some(match id {
             1 => "saveFrameworkId",
             2 => "saveCronJob",
@@ -185,16 +185,16 @@ impl Op {
     }
 
     /// Reads the union. Returns `None` if it has no member, or one that is not a struct.
-    pub fn of(union: Struct) -> Option<Self> {
+    pub fn from_union(union: Struct) -> Option<Self> {
         let (id, value) = union.fields.into_iter().next()?;
         let Value::Struct(mut fields) = value else {
             return None;
         };
-        Some(Self::typed(id, &mut fields).unwrap_or(Self::Other { id, fields }))
+        Some(Self::extract_typed(id, &mut fields).unwrap_or(Self::Other { id, fields }))
     }
 
     /// Moves the declared fields out of the struct. If one of them has another type, all fields stay unchanged.
-    fn typed(id: i16, fields: &mut Struct) -> Option<Self> {
+    fn extract_typed(id: i16, fields: &mut Struct) -> Option<Self> {
         fn field<T: Thrift>(fields: &mut Struct, id: i16) -> Option<T> {
             let (_, slot) = fields
                 .fields
@@ -232,8 +232,8 @@ impl Op {
             | Self::RemoveHostMaintenanceRequest(text) => fields.with(1, text.as_str()),
             Self::SaveCronJob(job) => fields.with(2, job.to_struct()),
             Self::RemoveJob(key) => fields.with(2, key.to_struct()),
-            Self::SaveTasks(tasks) => fields.with(1, Value::Set(seq_of(tasks))),
-            Self::RemoveTasks(ids) => fields.with(1, Value::Set(seq_of(ids))),
+            Self::SaveTasks(tasks) => fields.with(1, Value::Set(to_seq(tasks))),
+            Self::RemoveTasks(ids) => fields.with(1, Value::Set(to_seq(ids))),
             Self::SaveQuota { role, quota } => {
                 fields.with(1, role.as_str()).with(2, quota.to_struct())
             }
@@ -246,7 +246,7 @@ impl Op {
 }
 
 impl Transaction {
-    pub fn of(ops: &[Op]) -> Self {
+    pub fn from_ops(ops: &[Op]) -> Self {
         Self {
             ops: ops.iter().map(Op::to_struct).collect(),
             schema_version: SCHEMA_VERSION,
@@ -256,12 +256,12 @@ impl Transaction {
 
     /// Returns the operations in order. `None` stands for an operation that is not a union of a struct.
     pub fn operations(&self) -> impl Iterator<Item = Option<Op>> {
-        self.ops.iter().cloned().map(Op::of)
+        self.ops.iter().cloned().map(Op::from_union)
     }
 
     /// As [`Self::operations`], without copying.
     pub fn into_operations(self) -> impl Iterator<Item = Option<Op>> {
-        self.ops.into_iter().map(Op::of)
+        self.ops.into_iter().map(Op::from_union)
     }
 }
 
@@ -282,8 +282,8 @@ impl LogEntry {
                 Ok(Self::Transaction(Transaction::from_struct(fields)))
             }
             Some((3, Value::Bool(_))) => Ok(Self::Noop),
-            Some((4, Value::Struct(fields))) => Frame::from_union(fields).map(Self::Frame),
-            Some((5, value)) => bytes_of(value)
+            Some((4, Value::Struct(fields))) => LogFrame::from_union(fields).map(Self::Frame),
+            Some((5, value)) => into_bytes(value)
                 .map(Self::Deflated)
                 .ok_or(LogEntryError::WrongType("deflated data")),
             Some((6, Value::Struct(fields))) => Ok(Self::Deduplicated(Box::new(
@@ -319,7 +319,7 @@ impl LogEntry {
     }
 
     /// Encodes a snapshot as releases from 0.12 do: deduplicated, then deflated.
-    pub fn of_snapshot(snapshot: &Snapshot) -> Self {
+    pub fn from_snapshot(snapshot: &Snapshot) -> Self {
         Self::Deduplicated(Box::new(deduplicate(snapshot))).deflate()
     }
 
@@ -344,7 +344,7 @@ impl LogEntry {
     }
 }
 
-impl Frame {
+impl LogFrame {
     fn from_union(union: Struct) -> Result<Self, LogEntryError> {
         let (id, fields) = match union.fields.into_iter().next() {
             Some((id, Value::Struct(fields))) => (id, fields),
@@ -354,7 +354,7 @@ impl Frame {
         let data = fields
             .get(2)
             .cloned()
-            .and_then(bytes_of)
+            .and_then(into_bytes)
             .ok_or(LogEntryError::WrongType("frame data"));
         match id {
             1 => Ok(Self::Header {
@@ -381,7 +381,7 @@ impl Frame {
     }
 }
 
-fn bytes_of(value: Value) -> Option<Vec<u8>> {
+fn into_bytes(value: Value) -> Option<Vec<u8>> {
     match value {
         Value::Str(text) => Some(text.into_bytes()),
         Value::Binary(bytes) => Some(bytes),
@@ -459,19 +459,19 @@ pub fn split_into_frames(entry: &[u8], entry_bytes_max: usize) -> Vec<Vec<u8>> {
         return vec![entry.to_vec()];
     }
     let chunks = entry.chunks(chunk_bytes);
-    let header = Frame::Header {
+    let header = LogFrame::Header {
         chunk_count: i32::try_from(chunks.len()).unwrap_or(i32::MAX),
         checksum: Md5::digest(entry).to_vec(),
     };
     std::iter::once(header)
-        .chain(chunks.map(|data| Frame::Chunk(data.to_vec())))
+        .chain(chunks.map(|data| LogFrame::Chunk(data.to_vec())))
         .map(|frame| LogEntry::Frame(frame).encode())
         .collect()
 }
 
 /// Frames that were ignored. A scheduler ignores them, too.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Skipped {
+pub enum SkippedFrames {
     /// A set that another entry, a new header or the end of the log cut short. If it held the only snapshot, a
     /// scheduler starts empty without any error.
     Aborted {
@@ -486,11 +486,11 @@ pub enum Skipped {
 
 /// The result of one more payload.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct Step {
+pub struct Reassembled {
     /// A whole entry, from this payload alone or with the ones before it; still deflated, if it was.
     pub entry: Option<LogEntry>,
     /// The ignored frames.
-    pub skipped: Option<Skipped>,
+    pub skipped: Option<SkippedFrames>,
 }
 
 /// Joins frames. Push only the payloads of APPEND actions: Mesos's own NOP and TRUNCATE do not interrupt a set.
@@ -514,10 +514,10 @@ impl Reassembler {
     }
 
     /// Adds the next payload. After an error the open frames are lost, and the next payload begins a new set.
-    pub fn push(&mut self, payload: &[u8]) -> Result<Step, LogEntryError> {
+    pub fn push(&mut self, payload: &[u8]) -> Result<Reassembled, LogEntryError> {
         match LogEntry::decode(payload).inspect_err(|_| self.open = None)? {
-            LogEntry::Frame(Frame::Chunk(data)) => self.chunk(&data),
-            LogEntry::Frame(Frame::Header {
+            LogEntry::Frame(LogFrame::Chunk(data)) => self.push_chunk(&data),
+            LogEntry::Frame(LogFrame::Header {
                 chunk_count,
                 checksum,
             }) => {
@@ -528,12 +528,12 @@ impl Reassembler {
                     checksum,
                     data: Vec::new(),
                 });
-                Ok(Step {
+                Ok(Reassembled {
                     entry: None,
                     skipped,
                 })
             }
-            entry => Ok(Step {
+            entry => Ok(Reassembled {
                 entry: Some(entry),
                 skipped: self.finish(),
             }),
@@ -541,19 +541,19 @@ impl Reassembler {
     }
 
     /// Ends the log. An open frame set is then incomplete.
-    pub fn finish(&mut self) -> Option<Skipped> {
+    pub fn finish(&mut self) -> Option<SkippedFrames> {
         let open = self.open.take()?;
-        Some(Skipped::Aborted {
+        Some(SkippedFrames::Aborted {
             required: open.required,
             found: open.found,
         })
     }
 
-    fn chunk(&mut self, data: &[u8]) -> Result<Step, LogEntryError> {
+    fn push_chunk(&mut self, data: &[u8]) -> Result<Reassembled, LogEntryError> {
         let Some(mut open) = self.open.take() else {
-            return Ok(Step {
+            return Ok(Reassembled {
                 entry: None,
-                skipped: Some(Skipped::ChunkWithoutHeader),
+                skipped: Some(SkippedFrames::ChunkWithoutHeader),
             });
         };
         if open.data.len().saturating_add(data.len()) > FRAMED_BYTES_MAX {
@@ -563,12 +563,12 @@ impl Reassembler {
         open.found = open.found.saturating_add(1);
         if open.found < open.required {
             self.open = Some(open);
-            return Ok(Step::default());
+            return Ok(Reassembled::default());
         }
         if Md5::digest(&open.data).as_slice() != open.checksum.as_slice() {
             return Err(LogEntryError::Checksum);
         }
-        Ok(Step {
+        Ok(Reassembled {
             entry: Some(LogEntry::decode(&open.data)?),
             skipped: None,
         })

@@ -19,14 +19,14 @@ pub trait Thrift: Sized {
 }
 
 /// A field of a struct: a [`Thrift`] type, or an `Option` of one for a field that may be unset.
-pub trait Slot {
+pub trait ThriftField {
     /// Fills the field. Returns the value unchanged if it has another type.
     fn fill(&mut self, value: Value) -> Result<(), Value>;
     /// The value to write, if any.
     fn emit(&self) -> Option<Value>;
 }
 
-impl<T: Thrift> Slot for T {
+impl<T: Thrift> ThriftField for T {
     fn fill(&mut self, value: Value) -> Result<(), Value> {
         *self = T::from_value(value)?;
         Ok(())
@@ -37,7 +37,7 @@ impl<T: Thrift> Slot for T {
     }
 }
 
-impl<T: Thrift> Slot for Option<T> {
+impl<T: Thrift> ThriftField for Option<T> {
     fn fill(&mut self, value: Value) -> Result<(), Value> {
         *self = Some(T::from_value(value)?);
         Ok(())
@@ -77,13 +77,13 @@ impl<T: Thrift> Thrift for Vec<T> {
 
     fn from_value(value: Value) -> Result<Self, Value> {
         match value {
-            Value::List(seq) => items(seq).map_err(Value::List),
+            Value::List(seq) => from_seq(seq).map_err(Value::List),
             other => Err(other),
         }
     }
 
     fn to_value(&self) -> Value {
-        Value::List(seq_of(self))
+        Value::List(to_seq(self))
     }
 }
 
@@ -128,17 +128,17 @@ impl<T: Thrift> Thrift for SetOf<T> {
 
     fn from_value(value: Value) -> Result<Self, Value> {
         match value {
-            Value::Set(seq) => items(seq).map(Self).map_err(Value::Set),
+            Value::Set(seq) => from_seq(seq).map(Self).map_err(Value::Set),
             other => Err(other),
         }
     }
 
     fn to_value(&self) -> Value {
-        Value::Set(seq_of(self))
+        Value::Set(to_seq(self))
     }
 }
 
-pub(crate) fn seq_of<T: Thrift>(items: &[T]) -> Seq {
+pub(crate) fn to_seq<T: Thrift>(items: &[T]) -> Seq {
     Seq {
         elem: T::TTYPE,
         items: items.iter().map(T::to_value).collect(),
@@ -146,7 +146,7 @@ pub(crate) fn seq_of<T: Thrift>(items: &[T]) -> Seq {
 }
 
 /// Returns all elements, or the unchanged sequence if one of them has another type.
-fn items<T: Thrift>(seq: Seq) -> Result<Vec<T>, Seq> {
+fn from_seq<T: Thrift>(seq: Seq) -> Result<Vec<T>, Seq> {
     if seq.items.is_empty() {
         return Ok(Vec::new());
     }
@@ -227,7 +227,7 @@ macro_rules! thrift_struct {
                 let mut out = Self::default();
                 for (id, value) in fields.fields {
                     let kept = match id {
-                        $($id => $crate::schema::Slot::fill(&mut out.$field, value),)*
+                        $($id => $crate::schema::ThriftField::fill(&mut out.$field, value),)*
                         _ => Err(value),
                     };
                     if let Err(value) = kept {
@@ -239,7 +239,7 @@ macro_rules! thrift_struct {
 
             /// Writes the declared fields, then the others.
             pub fn to_struct(&self) -> $crate::value::Struct {
-                let declared = [$(($id, $crate::schema::Slot::emit(&self.$field)),)*];
+                let declared = [$(($id, $crate::schema::ThriftField::emit(&self.$field)),)*];
                 let mut fields: Vec<_> =
                     declared.into_iter().filter_map(|(id, value)| value.map(|value| (id, value))).collect();
                 fields.extend(self.other.fields.iter().cloned());

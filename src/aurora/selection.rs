@@ -47,12 +47,12 @@ pub enum Selection {
     /// Tasks with these ids.
     Ids(BTreeSet<String>),
     /// Tasks that match every term.
-    Query(Vec<Term>),
+    Query(Vec<SelectionTerm>),
 }
 
 /// A term of a query.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Term {
+pub enum SelectionTerm {
     /// One of these ids.
     Id(Vec<String>),
     /// One of these roles.
@@ -70,7 +70,7 @@ pub enum Term {
 }
 
 /// Returns whether a value is one of the patterns, or begins like one that ends in `*`.
-fn fits_any(patterns: &[String], value: &str) -> bool {
+fn matches_any(patterns: &[String], value: &str) -> bool {
     patterns
         .iter()
         .any(|pattern| match pattern.strip_suffix('*') {
@@ -104,21 +104,21 @@ impl Selection {
         }
         terms
             .into_iter()
-            .map(term)
+            .map(parse_term)
             .collect::<Result<_, _>>()
             .map(Self::Query)
     }
 
     /// Returns whether the task is selected.
-    pub fn fits(&self, task: &ScheduledTask) -> bool {
+    pub fn matches(&self, task: &ScheduledTask) -> bool {
         match self {
             Self::Ids(ids) => ids.contains(task.id()),
-            Self::Query(terms) => !terms.is_empty() && terms.iter().all(|term| term.fits(task)),
+            Self::Query(terms) => !terms.is_empty() && terms.iter().all(|term| term.matches(task)),
         }
     }
 }
 
-fn term(word: &str) -> Result<Term, SelectionError> {
+fn parse_term(word: &str) -> Result<SelectionTerm, SelectionError> {
     let (name, value) = word.split_once('=').unwrap_or((word, ""));
     let values = value.split(',').filter(|item| !item.is_empty());
     let patterns: Vec<String> = values.clone().map(str::to_owned).collect();
@@ -126,18 +126,18 @@ fn term(word: &str) -> Result<Term, SelectionError> {
         return Err(SelectionError::NoValue(name.to_owned()));
     }
     Ok(match name {
-        "id" => Term::Id(patterns),
-        "role" => Term::Role(patterns),
-        "env" | "environment" => Term::Environment(patterns),
-        "job" | "name" => Term::Job(patterns),
-        "host" => Term::Host(values.map(str::to_ascii_lowercase).collect()),
-        "instance" => Term::Instance(values.map(range).collect::<Result<_, _>>()?),
-        "status" => Term::Status(values.map(status).collect::<Result<_, _>>()?),
+        "id" => SelectionTerm::Id(patterns),
+        "role" => SelectionTerm::Role(patterns),
+        "env" | "environment" => SelectionTerm::Environment(patterns),
+        "job" | "name" => SelectionTerm::Job(patterns),
+        "host" => SelectionTerm::Host(values.map(str::to_ascii_lowercase).collect()),
+        "instance" => SelectionTerm::Instance(values.map(parse_range).collect::<Result<_, _>>()?),
+        "status" => SelectionTerm::Status(values.map(parse_status).collect::<Result<_, _>>()?),
         other => return Err(SelectionError::NoSuchTerm(other.to_owned())),
     })
 }
 
-fn range(value: &str) -> Result<(i32, i32), SelectionError> {
+fn parse_range(value: &str) -> Result<(i32, i32), SelectionError> {
     let (first, last) = value.split_once('-').unwrap_or((value, value));
     match (first.parse(), last.parse()) {
         (Ok(first), Ok(last)) if 0 <= first && first <= last => Ok((first, last)),
@@ -145,23 +145,23 @@ fn range(value: &str) -> Result<(i32, i32), SelectionError> {
     }
 }
 
-fn status(value: &str) -> Result<ScheduleStatus, SelectionError> {
+fn parse_status(value: &str) -> Result<ScheduleStatus, SelectionError> {
     let mut all = ScheduleStatus::ALL.iter().copied();
     let selected = all.find(|status| status.name().eq_ignore_ascii_case(value));
     selected.ok_or_else(|| SelectionError::NoSuchStatus(value.to_owned()))
 }
 
-impl Term {
-    fn fits(&self, task: &ScheduledTask) -> bool {
+impl SelectionTerm {
+    fn matches(&self, task: &ScheduledTask) -> bool {
         let key = task.job_key();
         match self {
-            Self::Id(patterns) => fits_any(patterns, task.id()),
-            Self::Role(patterns) => key.is_some_and(|key| fits_any(patterns, &key.role)),
+            Self::Id(patterns) => matches_any(patterns, task.id()),
+            Self::Role(patterns) => key.is_some_and(|key| matches_any(patterns, &key.role)),
             Self::Environment(patterns) => {
-                key.is_some_and(|key| fits_any(patterns, &key.environment))
+                key.is_some_and(|key| matches_any(patterns, &key.environment))
             }
             Self::Job(patterns) => key.is_some_and(|key| {
-                fits_any(patterns, &key.name) || fits_any(patterns, &key.to_string())
+                matches_any(patterns, &key.name) || matches_any(patterns, &key.to_string())
             }),
             Self::Instance(ranges) => {
                 let instance = task.assigned_task.instance_id;
@@ -172,7 +172,7 @@ impl Term {
             Self::Status(states) => states.contains(&task.status),
             Self::Host(patterns) => {
                 let host = task.assigned_task.slave_host.as_deref();
-                host.is_some_and(|host| fits_any(patterns, &host.to_ascii_lowercase()))
+                host.is_some_and(|host| matches_any(patterns, &host.to_ascii_lowercase()))
             }
         }
     }
@@ -270,7 +270,7 @@ mod tests {
             let selection = Selection::parse(text).unwrap();
             let selected: String = tasks()
                 .iter()
-                .filter(|task| selection.fits(task))
+                .filter(|task| selection.matches(task))
                 .map(|task| task.id().to_owned())
                 .collect();
             assert_eq!(selected, expected, "{text}");

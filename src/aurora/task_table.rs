@@ -3,19 +3,19 @@
 //! The tasks of a backup, of a scheduler and of the Mesos master differ only in the type of their state, `S`.
 
 use crate::brief::TaskBrief;
-use crate::interner::{Amount, Amounts, Full, Names, Sym};
+use crate::interner::{Interner, InternerFull, ResourceInterner, Symbol, TaskResources};
 use crate::mesos::state::TaskState;
 use crate::types::{FlatAmounts, ScheduleStatus};
 
 /// One task of a table. A text is empty if the source does not have it.
 #[derive(Debug, Clone, Copy, Default)]
-pub struct Task<'a, S> {
+pub struct TaskView<'a, S> {
     pub id: &'a str,
     /// The job, as `role/environment/name`. Aurora gives its tasks this name in Mesos.
     pub name: &'a str,
     pub state: S,
     pub agent_id: &'a str,
-    pub amount: Amount,
+    pub resources: TaskResources,
     /// Only from Aurora, like the next three.
     pub host: &'a str,
     /// Contact e-mail, otherwise the user who created the job.
@@ -29,13 +29,13 @@ pub struct Task<'a, S> {
 
 /// A [`TaskView`] without its id, and with interned texts.
 #[derive(Debug, Clone, PartialEq)]
-struct Row<S> {
-    name: Sym,
+struct PackedTask<S> {
+    name: Symbol,
     state: S,
-    agent_id: Sym,
-    amount: Sym,
-    host: Sym,
-    owner: Sym,
+    agent_id: Symbol,
+    resources: Symbol,
+    host: Symbol,
+    owner: Symbol,
     instance: i32,
     is_service: bool,
     /// `i64::MIN` if there is none.
@@ -44,24 +44,24 @@ struct Row<S> {
 
 /// Tasks without duplicate ids, in the order of input.
 #[derive(Debug, Clone, Default, PartialEq)]
-pub struct Tasks<S> {
-    ids: Names,
-    rows: Vec<Row<S>>,
+pub struct PackedTasks<S> {
+    ids: Interner,
+    rows: Vec<PackedTask<S>>,
     /// The other texts; thousands of tasks share one.
-    shared: Names,
-    amounts: Amounts,
+    texts: Interner,
+    resources: ResourceInterner,
     /// Number of the master's tasks that were ignored, because their id is missing or a text is too long.
-    pub odd: u64,
+    pub ignored: u64,
     /// Number of duplicate ids.
-    pub twice: u64,
+    pub duplicates: u64,
 }
 
 /// The tasks of a backup or of a scheduler.
-pub type TaskTable = Tasks<ScheduleStatus>;
+pub type TaskTable = PackedTasks<ScheduleStatus>;
 /// The tasks of one framework at the master.
-pub type MasterTasks = Tasks<TaskState>;
+pub type MasterTasks = PackedTasks<TaskState>;
 
-impl<S: Copy> Tasks<S> {
+impl<S: Copy> PackedTasks<S> {
     pub fn len(&self) -> usize {
         self.rows.len()
     }
@@ -70,8 +70,8 @@ impl<S: Copy> Tasks<S> {
         self.rows.is_empty()
     }
 
-    pub fn find(&self, id: &str) -> Option<Task<'_, S>> {
-        self.at(self.position(id)?)
+    pub fn find(&self, id: &str) -> Option<TaskView<'_, S>> {
+        self.get(self.position(id)?)
     }
 
     pub fn position(&self, id: &str) -> Option<usize> {
@@ -79,43 +79,47 @@ impl<S: Copy> Tasks<S> {
     }
 
     #[inline]
-    pub fn at(&self, position: usize) -> Option<Task<'_, S>> {
+    pub fn get(&self, position: usize) -> Option<TaskView<'_, S>> {
         let row = self.rows.get(position)?;
-        Some(Task {
-            id: self.ids.get(Sym(position as u32)),
-            name: self.shared.get(row.name),
+        Some(TaskView {
+            id: self.ids.get(Symbol(position as u32)),
+            name: self.texts.get(row.name),
             state: row.state,
-            agent_id: self.shared.get(row.agent_id),
-            amount: self.amounts.get(row.amount),
-            host: self.shared.get(row.host),
-            owner: self.shared.get(row.owner),
+            agent_id: self.texts.get(row.agent_id),
+            resources: self.resources.get(row.resources),
+            host: self.texts.get(row.host),
+            owner: self.texts.get(row.owner),
             instance: row.instance,
             is_service: row.is_service,
             newest_status_ms: (row.newest_status_ms != i64::MIN).then_some(row.newest_status_ms),
         })
     }
 
-    pub fn iter(&self) -> impl Iterator<Item = Task<'_, S>> {
-        (0..self.len()).filter_map(|position| self.at(position))
+    pub fn iter(&self) -> impl Iterator<Item = TaskView<'_, S>> {
+        (0..self.len()).filter_map(|position| self.get(position))
     }
 
     /// Adds a task. If its id is known, the earlier task stays, unless `replaces` is true for that task's state.
-    fn insert(&mut self, task: &Task<'_, S>, replaces: impl Fn(S) -> bool) -> Result<(), Full> {
-        let row = Row {
-            name: self.shared.put(task.name)?,
+    fn insert(
+        &mut self,
+        task: &TaskView<'_, S>,
+        replaces: impl Fn(S) -> bool,
+    ) -> Result<(), InternerFull> {
+        let row = PackedTask {
+            name: self.texts.intern(task.name)?,
             state: task.state,
-            agent_id: self.shared.put(task.agent_id)?,
-            amount: self.amounts.put(task.amount)?,
-            host: self.shared.put(task.host)?,
-            owner: self.shared.put(task.owner)?,
+            agent_id: self.texts.intern(task.agent_id)?,
+            resources: self.resources.intern(task.resources)?,
+            host: self.texts.intern(task.host)?,
+            owner: self.texts.intern(task.owner)?,
             instance: task.instance,
             is_service: task.is_service,
             newest_status_ms: task.newest_status_ms.unwrap_or(i64::MIN),
         };
-        match self.rows.get_mut(self.ids.put(task.id)?.index()) {
+        match self.rows.get_mut(self.ids.intern(task.id)?.index()) {
             None => self.rows.push(row),
             Some(earlier) => {
-                self.twice += 1;
+                self.duplicates += 1;
                 if replaces(earlier.state) {
                     *earlier = row;
                 }
@@ -127,20 +131,20 @@ impl<S: Copy> Tasks<S> {
 
 impl TaskTable {
     /// Adds a task. Of two with the same id, the first counts.
-    pub fn add(&mut self, brief: &TaskBrief<'_>) -> Result<(), Full> {
-        self.insert(&Task::of(brief, &brief.job()), |_| false)
+    pub fn add(&mut self, brief: &TaskBrief<'_>) -> Result<(), InternerFull> {
+        self.insert(&TaskView::from_brief(brief, &brief.job()), |_| false)
     }
 }
 
-impl<'a> Task<'a, ScheduleStatus> {
+impl<'a> TaskView<'a, ScheduleStatus> {
     /// Converts a task that was just read. `job` is its [`TaskBrief::job`].
-    pub(crate) fn of(brief: &TaskBrief<'a>, job: &'a str) -> Self {
+    pub(crate) fn from_brief(brief: &TaskBrief<'a>, job: &'a str) -> Self {
         Self {
             id: brief.id,
             name: job,
             state: brief.status,
             agent_id: brief.agent_id.unwrap_or_default(),
-            amount: fractional((brief.cpus, brief.ram_mb, brief.disk_mb)),
+            resources: to_mesos_resources((brief.cpus, brief.ram_mb, brief.disk_mb)),
             host: brief.host.unwrap_or_default(),
             owner: brief.owner(),
             instance: brief.instance,
@@ -151,7 +155,7 @@ impl<'a> Task<'a, ScheduleStatus> {
 }
 
 /// Converts Aurora's amounts, which are whole MiB, to those of Mesos.
-pub(crate) fn fractional((cpus, ram_mb, disk_mb): FlatAmounts) -> Amount {
+pub(crate) fn to_mesos_resources((cpus, ram_mb, disk_mb): FlatAmounts) -> TaskResources {
     (
         cpus,
         ram_mb.map(|mb| mb as f64),
@@ -161,12 +165,12 @@ pub(crate) fn fractional((cpus, ram_mb, disk_mb): FlatAmounts) -> Amount {
 
 impl MasterTasks {
     /// Adds a task. Some releases list a task in two places; then the running one counts.
-    pub(crate) fn add(&mut self, task: &Task<'_, TaskState>) -> Result<(), Full> {
+    pub(crate) fn add(&mut self, task: &TaskView<'_, TaskState>) -> Result<(), InternerFull> {
         self.insert(task, |earlier| !earlier.is_alive() && task.state.is_alive())
     }
 
     /// Returns the tasks that run or are about to.
-    pub fn alive(&self) -> impl Iterator<Item = Task<'_, TaskState>> {
+    pub fn alive(&self) -> impl Iterator<Item = TaskView<'_, TaskState>> {
         self.iter().filter(|task| task.state.is_alive())
     }
 }

@@ -6,9 +6,9 @@
 //! the depth and the number of values are limited. An unknown wire type is an error here. Some Java readers skip it
 //! and then read wrong data.
 
-use super::cursor::{Cursor, Skimmed, Stop};
+use super::cursor::{CursorError, CursorResult, ThriftCursor};
 use super::value::{
-    DEPTH_MAX, Map, Message, MessageKind, NAME_BYTES_MAX, Seq, Struct, TType, Value,
+    DEPTH_MAX, Map, MessageKind, NAME_BYTES_MAX, Seq, Struct, TType, ThriftMessage, Value,
 };
 use thiserror::Error;
 
@@ -107,13 +107,13 @@ impl TBinaryError {
 
 /// Builds values from a slice.
 #[derive(Debug)]
-pub struct Reader<'a> {
-    cursor: Cursor<'a>,
+pub struct ThriftReader<'a> {
+    cursor: ThriftCursor<'a>,
     values: u64,
     values_max: u64,
 }
 
-impl<'a> Reader<'a> {
+impl<'a> ThriftReader<'a> {
     /// Starts at the first byte, with the limit [`VALUES_MAX`].
     pub fn new(bytes: &'a [u8]) -> Self {
         Self::with_limit(bytes, VALUES_MAX)
@@ -122,7 +122,7 @@ impl<'a> Reader<'a> {
     /// Starts at the first byte with another limit on the number of values.
     pub fn with_limit(bytes: &'a [u8], values_max: u64) -> Self {
         Self {
-            cursor: Cursor::new(bytes, 0),
+            cursor: ThriftCursor::new(bytes, 0),
             values: 0,
             values_max,
         }
@@ -130,21 +130,21 @@ impl<'a> Reader<'a> {
 
     /// Offset of the next byte.
     pub const fn offset(&self) -> usize {
-        self.cursor.at()
+        self.cursor.offset()
     }
 
     /// Reads a value of this type at the top level.
-    pub fn value(&mut self, ttype: TType) -> Result<Value, TBinaryError> {
+    pub fn read_value(&mut self, ttype: TType) -> Result<Value, TBinaryError> {
         Ok(self.value_at(ttype, 0)?)
     }
 
     /// Reads a struct at the top level, up to its closing byte.
-    pub fn structure(&mut self) -> Result<Struct, TBinaryError> {
+    pub fn read_struct(&mut self) -> Result<Struct, TBinaryError> {
         Ok(self.struct_at(0)?)
     }
 
-    fn end(&self) -> Result<(), TBinaryError> {
-        match self.cursor.left() {
+    fn expect_end(&self) -> Result<(), TBinaryError> {
+        match self.cursor.remaining() {
             0 => Ok(()),
             left => Err(TBinaryError::Trailing {
                 at: self.offset(),
@@ -153,10 +153,10 @@ impl<'a> Reader<'a> {
         }
     }
 
-    fn value_at(&mut self, ttype: TType, depth: usize) -> Skimmed<Value> {
+    fn value_at(&mut self, ttype: TType, depth: usize) -> CursorResult<Value> {
         self.values = self.values.saturating_add(1);
         if self.values > self.values_max {
-            return Err(Stop::Bad(TBinaryError::TooMany {
+            return Err(CursorError::Invalid(TBinaryError::TooMany {
                 at: self.offset(),
                 limit: self.values_max,
             }));
@@ -176,17 +176,17 @@ impl<'a> Reader<'a> {
         })
     }
 
-    fn string(&mut self) -> Skimmed<Value> {
+    fn string(&mut self) -> CursorResult<Value> {
         let length = self.cursor.length()?;
-        self.must_fit(length, 1)?;
-        let bytes = self.cursor.take(length)?;
+        self.check_fits(length, 1)?;
+        let bytes = self.cursor.read_exact(length)?;
         Ok(std::str::from_utf8(bytes).map_or_else(
             |_| Value::Binary(bytes.to_vec()),
             |text| Value::Str(text.to_owned()),
         ))
     }
 
-    fn struct_at(&mut self, depth: usize) -> Skimmed<Struct> {
+    fn struct_at(&mut self, depth: usize) -> CursorResult<Struct> {
         self.cursor.check_depth(depth)?;
         let mut fields = Vec::new();
         while let Some((id, ttype)) = self.cursor.field()? {
@@ -195,10 +195,10 @@ impl<'a> Reader<'a> {
         Ok(Struct { fields })
     }
 
-    fn seq_at(&mut self, depth: usize) -> Skimmed<Seq> {
+    fn seq_at(&mut self, depth: usize) -> CursorResult<Seq> {
         self.cursor.check_depth(depth)?;
         let (elem, count) = self.cursor.seq_head()?;
-        self.must_fit(count, elem.size_min())?;
+        self.check_fits(count, elem.size_min())?;
         let mut items = Vec::with_capacity(count.min(RESERVE_MAX));
         for _ in 0..count {
             items.push(self.value_at(elem, depth)?);
@@ -206,10 +206,10 @@ impl<'a> Reader<'a> {
         Ok(Seq { elem, items })
     }
 
-    fn map_at(&mut self, depth: usize) -> Skimmed<Map> {
+    fn map_at(&mut self, depth: usize) -> CursorResult<Map> {
         self.cursor.check_depth(depth)?;
         let (key, value, count) = self.cursor.map_head()?;
-        self.must_fit(count, key.size_min() + value.size_min())?;
+        self.check_fits(count, key.size_min() + value.size_min())?;
         let mut entries = Vec::with_capacity(count.min(RESERVE_MAX));
         for _ in 0..count {
             entries.push((self.value_at(key, depth)?, self.value_at(value, depth)?));
@@ -222,13 +222,13 @@ impl<'a> Reader<'a> {
     }
 
     /// Checks a length or count that was just read: no more bytes will come.
-    fn must_fit(&self, count: usize, item_size_min: usize) -> Skimmed<()> {
-        let left = self.cursor.left();
+    fn check_fits(&self, count: usize, item_size_min: usize) -> CursorResult<()> {
+        let left = self.cursor.remaining();
         if count.saturating_mul(item_size_min) <= left {
             return Ok(());
         }
         let at = self.offset().saturating_sub(size_of::<i32>());
-        Err(Stop::Bad(TBinaryError::LengthBeyondEnd {
+        Err(CursorError::Invalid(TBinaryError::LengthBeyondEnd {
             at,
             length: count as i32,
             left,
@@ -245,7 +245,7 @@ impl<'a> Reader<'a> {
             }
             (self.cursor.bytes()?, (word & 0xff) as u8)
         } else {
-            (self.cursor.take(first as usize)?, self.cursor.u8()?)
+            (self.cursor.read_exact(first as usize)?, self.cursor.u8()?)
         };
         if name.len() > NAME_BYTES_MAX {
             return Err(bad_message(at, "a method name that is too long"));
@@ -264,19 +264,19 @@ fn bad_message(at: usize, what: &'static str) -> TBinaryError {
 
 /// Decodes one whole struct. There must be no bytes after it.
 pub fn decode_struct(bytes: &[u8]) -> Result<Struct, TBinaryError> {
-    let mut reader = Reader::new(bytes);
-    let fields = reader.structure()?;
-    reader.end()?;
+    let mut reader = ThriftReader::new(bytes);
+    let fields = reader.read_struct()?;
+    reader.expect_end()?;
     Ok(fields)
 }
 
 /// Decodes one message, strict or in the old form. There must be no bytes after it.
-pub fn decode_message(bytes: &[u8]) -> Result<Message, TBinaryError> {
-    let mut reader = Reader::new(bytes);
+pub fn decode_message(bytes: &[u8]) -> Result<ThriftMessage, TBinaryError> {
+    let mut reader = ThriftReader::new(bytes);
     let (name, kind, seqid) = reader.message_head()?;
-    let body = reader.structure()?;
-    reader.end()?;
-    Ok(Message {
+    let body = reader.read_struct()?;
+    reader.expect_end()?;
+    Ok(ThriftMessage {
         name,
         kind,
         seqid,
@@ -298,7 +298,7 @@ pub(crate) fn encode_value(value: &Value) -> Vec<u8> {
 }
 
 /// Encodes a message in the strict form.
-pub fn encode_message(message: &Message) -> Vec<u8> {
+pub fn encode_message(message: &ThriftMessage) -> Vec<u8> {
     let mut out = Vec::new();
     out.extend((VERSION_1 | u32::from(message.kind as u8)).to_be_bytes());
     put_bytes(&mut out, message.name.as_bytes());

@@ -11,7 +11,7 @@
 //! [`base64_decode`] is for fields that are known to be binary.
 
 use super::value::{
-    DEPTH_MAX, Map, Message, MessageKind, NAME_BYTES_MAX, Seq, Struct, TType, Value,
+    DEPTH_MAX, Map, MessageKind, NAME_BYTES_MAX, Seq, Struct, TType, ThriftMessage, Value,
 };
 use base64::{
     Engine as _, alphabet,
@@ -53,7 +53,7 @@ pub enum TJsonEncodeError {
 }
 
 /// Decodes one message. Only white space may come after it.
-pub fn decode_message(bytes: &[u8]) -> Result<Message, TJsonError> {
+pub fn decode_message(bytes: &[u8]) -> Result<ThriftMessage, TJsonError> {
     let mut reader = serde_json::Deserializer::from_slice(bytes);
     let message = reader
         .deserialize_seq(MessageVisitor)
@@ -67,30 +67,31 @@ pub fn decode_message(bytes: &[u8]) -> Result<Message, TJsonError> {
 struct MessageVisitor;
 
 impl<'de> Visitor<'de> for MessageVisitor {
-    type Value = Message;
+    type Value = ThriftMessage;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("an array of version, name, kind, sequence number and body")
     }
 
-    fn visit_seq<A: SeqAccess<'de>>(self, mut seq: A) -> Result<Message, A::Error> {
-        let version: i64 = next(&mut seq, "version")?;
+    fn visit_seq<A: SeqAccess<'de>>(self, mut seq: A) -> Result<ThriftMessage, A::Error> {
+        let version: i64 = next_element(&mut seq, "version")?;
         if version != VERSION {
             return fail(format_args!("unknown protocol version {version}"));
         }
-        let name: String = next(&mut seq, "name")?;
+        let name: String = next_element(&mut seq, "name")?;
         if name.len() > NAME_BYTES_MAX {
             return fail("a method name that is too long");
         }
-        let kind: u8 = next(&mut seq, "kind")?;
+        let kind: u8 = next_element(&mut seq, "kind")?;
         let kind = MessageKind::from_code(kind)
             .ok_or_else(|| de::Error::custom(format_args!("unknown message type {kind}")))?;
-        let seqid: i32 = next(&mut seq, "sequence number")?;
-        let Some(Value::Struct(body)) = seq.next_element_seed(Typed::new(TType::Struct, 0))? else {
+        let seqid: i32 = next_element(&mut seq, "sequence number")?;
+        let Some(Value::Struct(body)) = seq.next_element_seed(TypedSeed::new(TType::Struct, 0))?
+        else {
             return fail("no body");
         };
-        end(&mut seq)?;
-        Ok(Message {
+        expect_end(&mut seq)?;
+        Ok(ThriftMessage {
             name,
             kind,
             seqid,
@@ -103,7 +104,7 @@ fn fail<T, E: de::Error>(why: impl fmt::Display) -> Result<T, E> {
     Err(E::custom(why))
 }
 
-fn next<'de, A: SeqAccess<'de>, T: de::Deserialize<'de>>(
+fn next_element<'de, A: SeqAccess<'de>, T: de::Deserialize<'de>>(
     seq: &mut A,
     what: &str,
 ) -> Result<T, A::Error> {
@@ -111,32 +112,32 @@ fn next<'de, A: SeqAccess<'de>, T: de::Deserialize<'de>>(
         .ok_or_else(|| de::Error::custom(format_args!("no {what}")))
 }
 
-fn end<'de, A: SeqAccess<'de>>(seq: &mut A) -> Result<(), A::Error> {
+fn expect_end<'de, A: SeqAccess<'de>>(seq: &mut A) -> Result<(), A::Error> {
     match seq.next_element::<de::IgnoredAny>()? {
         None => Ok(()),
         Some(_) => fail("more elements than announced"),
     }
 }
 
-fn tag<E: de::Error>(tag: &str) -> Result<TType, E> {
+fn parse_tag<E: de::Error>(tag: &str) -> Result<TType, E> {
     TType::from_tag(tag).ok_or_else(|| E::custom(format_args!("unknown type tag {tag:?}")))
 }
 
 /// A value whose type is known.
 #[derive(Clone, Copy)]
-struct Typed {
+struct TypedSeed {
     ttype: TType,
     /// The depth of its container.
     depth: usize,
 }
 
-impl Typed {
+impl TypedSeed {
     const fn new(ttype: TType, depth: usize) -> Self {
         Self { ttype, depth }
     }
 }
 
-impl<'de> DeserializeSeed<'de> for Typed {
+impl<'de> DeserializeSeed<'de> for TypedSeed {
     type Value = Value;
 
     fn deserialize<D: Deserializer<'de>>(self, d: D) -> Result<Value, D::Error> {
@@ -157,9 +158,9 @@ impl<'de> DeserializeSeed<'de> for Typed {
 }
 
 /// Reads a JSON object with this visitor.
-struct Object<V>(V);
+struct ObjectSeed<V>(V);
 
-impl<'de, V: Visitor<'de>> DeserializeSeed<'de> for Object<V> {
+impl<'de, V: Visitor<'de>> DeserializeSeed<'de> for ObjectSeed<V> {
     type Value = V::Value;
 
     fn deserialize<D: Deserializer<'de>>(self, d: D) -> Result<V::Value, D::Error> {
@@ -186,7 +187,7 @@ impl<'de> Visitor<'de> for StructVisitor {
             };
             fields.push((
                 id,
-                map.next_value_seed(Object(FieldVisitor { depth: self.depth }))?,
+                map.next_value_seed(ObjectSeed(FieldVisitor { depth: self.depth }))?,
             ));
         }
         Ok(Struct { fields })
@@ -209,7 +210,7 @@ impl<'de> Visitor<'de> for FieldVisitor {
         let Some(key) = map.next_key::<String>()? else {
             return fail("a field without a type tag");
         };
-        let value = map.next_value_seed(Typed::new(tag(&key)?, self.depth))?;
+        let value = map.next_value_seed(TypedSeed::new(parse_tag(&key)?, self.depth))?;
         match map.next_key::<de::IgnoredAny>()? {
             None => Ok(value),
             Some(_) => fail("a field with two type tags"),
@@ -292,14 +293,14 @@ impl<'de> Visitor<'de> for SeqVisitor {
     }
 
     fn visit_seq<A: SeqAccess<'de>>(self, mut seq: A) -> Result<Seq, A::Error> {
-        let elem = tag(&next::<_, String>(&mut seq, "element type")?)?;
-        let count: u32 = next(&mut seq, "count")?;
+        let elem = parse_tag(&next_element::<_, String>(&mut seq, "element type")?)?;
+        let count: u32 = next_element(&mut seq, "count")?;
         let mut items = Vec::with_capacity((count as usize).min(RESERVE_MAX));
         for _ in 0..count {
-            let item = seq.next_element_seed(Typed::new(elem, self.depth))?;
+            let item = seq.next_element_seed(TypedSeed::new(elem, self.depth))?;
             items.push(item.ok_or_else(|| de::Error::custom("fewer elements than announced"))?);
         }
-        end(&mut seq)?;
+        expect_end(&mut seq)?;
         Ok(Seq { elem, items })
     }
 }
@@ -317,16 +318,16 @@ impl<'de> Visitor<'de> for MapVisitor {
     }
 
     fn visit_seq<A: SeqAccess<'de>>(self, mut seq: A) -> Result<Map, A::Error> {
-        let key = tag(&next::<_, String>(&mut seq, "key type")?)?;
-        let value = tag(&next::<_, String>(&mut seq, "value type")?)?;
-        let count: u32 = next(&mut seq, "count")?;
+        let key = parse_tag(&next_element::<_, String>(&mut seq, "key type")?)?;
+        let value = parse_tag(&next_element::<_, String>(&mut seq, "value type")?)?;
+        let count: u32 = next_element(&mut seq, "count")?;
         let entries = seq
-            .next_element_seed(Object(EntriesVisitor {
+            .next_element_seed(ObjectSeed(EntriesVisitor {
                 key,
-                value: Typed::new(value, self.depth),
+                value: TypedSeed::new(value, self.depth),
             }))?
             .ok_or_else(|| de::Error::custom("a map without its object"))?;
-        end(&mut seq)?;
+        expect_end(&mut seq)?;
         if entries.len() != count as usize {
             return fail(format_args!(
                 "a map of {} entries that announces {count}",
@@ -343,7 +344,7 @@ impl<'de> Visitor<'de> for MapVisitor {
 
 struct EntriesVisitor {
     key: TType,
-    value: Typed,
+    value: TypedSeed,
 }
 
 impl<'de> Visitor<'de> for EntriesVisitor {
@@ -356,14 +357,14 @@ impl<'de> Visitor<'de> for EntriesVisitor {
     fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Self::Value, A::Error> {
         let mut entries = Vec::new();
         while let Some(text) = map.next_key::<String>()? {
-            let key = key_value(self.key, text)?;
+            let key = parse_key(self.key, text)?;
             entries.push((key, map.next_value_seed(self.value)?));
         }
         Ok(entries)
     }
 }
 
-fn key_value<E: de::Error>(ttype: TType, text: String) -> Result<Value, E> {
+fn parse_key<E: de::Error>(ttype: TType, text: String) -> Result<Value, E> {
     let scalar = ScalarVisitor { ttype };
     match ttype {
         TType::String => Ok(Value::Str(text)),
@@ -380,7 +381,7 @@ fn key_value<E: de::Error>(ttype: TType, text: String) -> Result<Value, E> {
 }
 
 /// Encodes a message.
-pub fn encode_message(message: &Message) -> Result<Vec<u8>, TJsonEncodeError> {
+pub fn encode_message(message: &ThriftMessage) -> Result<Vec<u8>, TJsonEncodeError> {
     let mut out = b"[1,".to_vec();
     put_text(&mut out, &message.name);
     put(

@@ -297,13 +297,13 @@ impl Struct {
     }
 
     /// Returns the field if it is a struct.
-    pub fn rec(&self, id: i16) -> Option<&Struct> {
+    pub fn get_struct(&self, id: i16) -> Option<&Struct> {
         self.get(id).and_then(Value::as_struct)
     }
 
     /// Removes the struct in the field and returns it; the last one if the field is repeated. For data that is too
     /// large to copy.
-    pub fn take_rec(self, id: i16) -> Option<Self> {
+    pub fn into_struct(self, id: i16) -> Option<Self> {
         match self.fields.into_iter().rfind(|(field, _)| *field == id)? {
             (_, Value::Struct(fields)) => Some(fields),
             _ => None,
@@ -391,7 +391,7 @@ impl MessageKind {
 
 /// One message: the body of a request or of an answer at `/api`.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Message {
+pub struct ThriftMessage {
     /// Bare name of the method.
     pub name: String,
     /// Request, answer or exception.
@@ -402,7 +402,7 @@ pub struct Message {
     pub body: Struct,
 }
 
-impl Message {
+impl ThriftMessage {
     /// A request.
     pub fn call(name: &str, seqid: i32, args: Struct) -> Self {
         Self {

@@ -41,7 +41,7 @@ impl VarValue {
         }
     }
 
-    fn of_text(text: &str) -> Self {
+    fn parse(text: &str) -> Self {
         if let Ok(number) = text.parse() {
             Self::Int(number)
         } else if text.starts_with(|c: char| c.is_ascii_digit() || c == '-')
@@ -101,7 +101,7 @@ pub struct Vars {
 
 /// State of the scheduler process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Lifecycle {
+pub enum SchedulerLifecycle {
     /// It has not begun.
     Idle,
     /// Opens its replica of the log.
@@ -116,7 +116,7 @@ pub enum Lifecycle {
     Dead,
 }
 
-impl Lifecycle {
+impl SchedulerLifecycle {
     /// Every state, in their order.
     pub const ALL: [Self; 6] = [
         Self::Idle,
@@ -145,12 +145,12 @@ impl Lifecycle {
     }
 
     /// Returns whether the process won the election.
-    pub const fn leads(self) -> bool {
+    pub const fn is_leading(self) -> bool {
         matches!(self, Self::LeaderAwaitingRegistration | Self::Active)
     }
 }
 
-impl fmt::Display for Lifecycle {
+impl fmt::Display for SchedulerLifecycle {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.name())
     }
@@ -167,7 +167,7 @@ pub enum LifecycleUnknown {
     NoneSet,
     /// More than one gauge is 1: they were read during a change.
     #[error("several scheduler_lifecycle metrics are 1: {0:?}")]
-    Several(Vec<Lifecycle>),
+    Several(Vec<SchedulerLifecycle>),
 }
 
 impl Vars {
@@ -191,9 +191,9 @@ impl Vars {
             if values.len() >= VARS_MAX {
                 return Err(VarsError::TooMany);
             }
-            values.insert(name.to_owned(), VarValue::of_text(value.trim_end()));
+            values.insert(name.to_owned(), VarValue::parse(value.trim_end()));
         }
-        Self::not_empty(values)
+        Self::from_values(values)
     }
 
     /// Reads `/vars.json`: one object. Values that are neither numbers nor texts stay as JSON text.
@@ -207,10 +207,10 @@ impl Vars {
             .into_iter()
             .map(|(name, value)| (name, json_value(value)))
             .collect();
-        Self::not_empty(values)
+        Self::from_values(values)
     }
 
-    fn not_empty(values: BTreeMap<String, VarValue>) -> Result<Self, VarsError> {
+    fn from_values(values: BTreeMap<String, VarValue>) -> Result<Self, VarsError> {
         if values.is_empty() {
             Err(VarsError::Empty)
         } else {
@@ -229,14 +229,14 @@ impl Vars {
     }
 
     /// Returns the state of the process.
-    pub fn lifecycle(&self) -> Result<Lifecycle, LifecycleUnknown> {
-        if Lifecycle::ALL
+    pub fn lifecycle(&self) -> Result<SchedulerLifecycle, LifecycleUnknown> {
+        if SchedulerLifecycle::ALL
             .iter()
             .all(|state| self.int(&state.gauge()).is_none())
         {
             return Err(LifecycleUnknown::Missing);
         }
-        let mut set = Lifecycle::ALL.to_vec();
+        let mut set = SchedulerLifecycle::ALL.to_vec();
         set.retain(|state| self.int(&state.gauge()) == Some(1));
         match set.as_slice() {
             [] => Err(LifecycleUnknown::NoneSet),

@@ -35,10 +35,10 @@ pub enum AuroraVersion {
         from: u16,
         /// The newest possible release.
         to: u16,
-        by: Vec<&'static str>,
+        hints: Vec<&'static str>,
     },
     /// The hints contradict each other. It may be a private build.
-    Contradictory { by: Vec<&'static str> },
+    Contradictory { hints: Vec<&'static str> },
     /// There is no hint.
     #[default]
     Unknown,
@@ -57,7 +57,7 @@ pub enum Support {
 
 impl Support {
     /// Returns true unless the feature is certainly missing. For additions that do no harm if they are not understood.
-    pub const fn may(self) -> bool {
+    pub const fn is_possible(self) -> bool {
         matches!(self, Self::Yes | Self::Unknown)
     }
 }
@@ -91,7 +91,7 @@ impl Feature {
 
 /// Flags on the command line and exported statistics, with the releases that show them. A missing hint has no meaning:
 /// a flag can be left out, and a statistic may not be exported yet.
-const SIGNS: &[(&str, RangeInclusive<u16>)] = &[
+const VERSION_HINTS: &[(&str, RangeInclusive<u16>)] = &[
     ("flag gc_executor_path", 0..=8),
     ("flag deduplicate_snapshots", 0..=11),
     ("flag deflate_snapshots", 0..=11),
@@ -112,12 +112,12 @@ pub(crate) const fn since(minor: u16) -> RangeInclusive<u16> {
 
 impl AuroraVersion {
     /// Finds the release from everything that a scheduler exports.
-    pub fn of(vars: &Vars) -> Self {
+    pub fn from_vars(vars: &Vars) -> Self {
         if let Some(version) = vars.build_version().and_then(|text| Self::parse(&text)) {
             return version;
         }
         let flags = vars.flags().unwrap_or_default();
-        let present = SIGNS
+        let present = VERSION_HINTS
             .iter()
             .filter(|(sign, _)| match sign.strip_prefix("flag ") {
                 Some(name) => flags.has(name),
@@ -134,16 +134,20 @@ impl AuroraVersion {
         if by.is_empty() {
             Self::Unknown
         } else if from > to {
-            Self::Contradictory { by }
+            Self::Contradictory { hints: by }
         } else {
-            Self::Between { from, to, by }
+            Self::Between {
+                from,
+                to,
+                hints: by,
+            }
         }
     }
 
     /// Finds the release from a build's own text or a package's: `0.23.0-SNAPSHOT`, `0.22.0-1`. Returns `None` for any
     /// other text. All releases of Aurora begin with `0.`.
     pub fn parse(text: &str) -> Option<Self> {
-        let release = release::read(text)?;
+        let release = release::parse(text)?;
         let text = text.trim().chars().take(TEXT_MAX).collect();
         (release.major == 0 && (1..=999).contains(&release.minor)).then_some(Self::Built {
             minor: release.minor,
@@ -166,17 +170,17 @@ impl AuroraVersion {
     }
 
     /// Returns true for a number below that of the first release.
-    pub fn is_before_the_first(&self) -> bool {
+    pub fn is_older_than_known(&self) -> bool {
         !self.is_unknown() && *self.range().end() < OLDEST
     }
 
     /// Returns true for a number that no release will have: `0.70` is `0.7.0`, perhaps.
-    pub fn is_far_beyond_the_newest(&self) -> bool {
+    pub fn is_implausibly_new(&self) -> bool {
         !self.is_unknown() && *self.range().start() > NEWEST + 10
     }
 
     /// Returns whether the release has the feature.
-    pub fn has(&self, feature: Feature) -> Support {
+    pub fn supports(&self, feature: Feature) -> Support {
         self.is_among(feature.releases())
     }
 
@@ -199,15 +203,15 @@ impl AuroraVersion {
     /// later, into both if the version is unknown. If a release ignored the only term, a delete would delete
     /// everything.
     #[must_use]
-    pub fn query(&self, mut query: TaskQuery) -> TaskQuery {
+    pub fn adapt_query(&self, mut query: TaskQuery) -> TaskQuery {
         let owner_role = query.owner_role().map(str::to_owned);
         let Some(role) = query.role.take().or(owner_role) else {
             return query;
         };
-        if self.has(Feature::QueryByRole) != Support::Yes {
+        if self.supports(Feature::QueryByRole) != Support::Yes {
             query.owner.get_or_insert_default().role = Some(role.clone());
         }
-        if self.has(Feature::QueryByRole).may() {
+        if self.supports(Feature::QueryByRole).is_possible() {
             query.role = Some(role);
         }
         query
@@ -221,15 +225,23 @@ impl fmt::Display for AuroraVersion {
             Self::Between {
                 from,
                 to: u16::MAX,
-                by,
+                hints: by,
             } => write!(f, "0.{from} or later (by {})", by.join(", ")),
-            Self::Between { from: 0, to, by } => {
+            Self::Between {
+                from: 0,
+                to,
+                hints: by,
+            } => {
                 write!(f, "0.{to} or earlier (by {})", by.join(", "))
             }
-            Self::Between { from, to, by } => {
+            Self::Between {
+                from,
+                to,
+                hints: by,
+            } => {
                 write!(f, "0.{from} to 0.{to} (by {})", by.join(", "))
             }
-            Self::Contradictory { by } => {
+            Self::Contradictory { hints: by } => {
                 write!(
                     f,
                     "unknown, because these signs contradict each other: {}",
@@ -265,13 +277,13 @@ mod tests {
             for minor in OLDEST..=NEWEST {
                 let has = minor >= first && last.is_none_or(|last| minor <= last);
                 assert_eq!(
-                    built(minor).has(feature),
+                    built(minor).supports(feature),
                     if has { Yes } else { No },
                     "{feature:?} in 0.{minor}"
                 );
             }
-            assert!(before.is_none_or(|before| built(before).has(feature) == No));
-            assert_eq!(AuroraVersion::Unknown.has(feature), Unknown);
+            assert!(before.is_none_or(|before| built(before).supports(feature) == No));
+            assert_eq!(AuroraVersion::Unknown.supports(feature), Unknown);
         }
     }
 
@@ -305,15 +317,15 @@ mod tests {
 
     #[test]
     fn hints_limit_the_version_and_contradictions_are_reported() {
-        let vars = |text: &str| AuroraVersion::of(&Vars::parse_lines(text).unwrap());
+        let vars = |text: &str| AuroraVersion::from_vars(&Vars::parse_lines(text).unwrap());
         let old =
             vars("jvm_prop_sun.java.command Main -cluster_name=w -gc_executor_path=/x -hostname=h");
         assert_eq!(
             old.to_string(),
             "0.7 to 0.8 (by flag gc_executor_path, flag hostname)"
         );
-        assert_eq!(old.has(F::SessionKey), Yes);
-        assert_eq!(old.has(F::BypassHeader), No);
+        assert_eq!(old.supports(F::SessionKey), Yes);
+        assert_eq!(old.supports(F::BypassHeader), No);
         let new = vars("mem_storage_attribute_size 6\nzk_connection_state_CONNECTED 1");
         assert_eq!(new.range(), 19..=u16::MAX);
         let contradictory =
@@ -337,7 +349,7 @@ mod tests {
             ..TaskQuery::default()
         };
         let fields = |version: &AuroraVersion| {
-            let query = version.query(by_role.clone());
+            let query = version.adapt_query(by_role.clone());
             (
                 query.role.is_some(),
                 query.owner.and_then(|owner| owner.role).is_some(),
@@ -350,9 +362,12 @@ mod tests {
         let between = AuroraVersion::Between {
             from: 0,
             to: 8,
-            by: vec!["x"],
+            hints: vec!["x"],
         };
         assert_eq!(fields(&between), (true, true));
-        assert_eq!(built(5).query(TaskQuery::ids(["a"])), TaskQuery::ids(["a"]));
+        assert_eq!(
+            built(5).adapt_query(TaskQuery::ids(["a"])),
+            TaskQuery::ids(["a"])
+        );
     }
 }

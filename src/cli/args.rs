@@ -11,7 +11,7 @@ use super::{
     schema, sessions, settle, start, static_binary, unused_options,
 };
 use crate::{exit::Exit, headless::ANSWERS_HELP};
-use actions::client::{ClientError, EnsembleError, tell_waits};
+use actions::client::{ClientError, EnsembleError, enable_wait_messages};
 use engine::journal::JournalError;
 use runbook::{Mode, Problems};
 
@@ -37,7 +37,7 @@ enum Command {
     /// Continue an unfinished session.
     Resume(resume::ResumeArgs),
     /// Practise a recovery on a small broken cluster.
-    #[command(after_help = practice::OWN_HELP)]
+    #[command(after_help = practice::OWN_SYSTEM_HELP)]
     Practice {
         #[command(flatten)]
         args: practice::PracticeArgs,
@@ -52,7 +52,7 @@ enum Command {
         id: Option<String>,
         /// The format of the list.
         #[arg(long, value_enum, default_value = "table", conflicts_with = "id")]
-        format: drills::Format,
+        format: drills::DrillListFormat,
         /// With an id: show the fault, even if the drill is not finished.
         #[arg(long, requires = "id")]
         reveal: bool,
@@ -128,7 +128,7 @@ enum Command {
     Schema {
         /// The kind of file that the schema describes.
         #[arg(default_value = "runbook")]
-        of: schema::SchemaOf,
+        of: schema::SchemaName,
     },
     /// Print the manual, or search it for a word.
     Manual {
@@ -149,11 +149,7 @@ enum Command {
 }
 
 fn after_help() -> String {
-    format!(
-        "{}\n{}",
-        Exit::help_table(&Exit::ALL),
-        appearance::VARIABLES
-    )
+    format!("{}\n{}", Exit::help_table(&Exit::ALL), appearance::ENV_HELP)
 }
 
 pub fn parse_mode(text: &str) -> Result<Mode, &'static str> {
@@ -169,7 +165,7 @@ pub fn main() -> ExitCode {
     let code = match parse() {
         Ok(cli) => dispatch(cli).unwrap_or_else(|error| {
             tell!("firstlight: {error:#}");
-            exit_of(&error).code()
+            exit_for_error(&error).code()
         }),
         Err(error) => print_usage(&error).code(),
     };
@@ -184,7 +180,7 @@ fn parse() -> Result<Cli, clap::Error> {
 }
 
 fn dispatch(cli: Cli) -> Result<u8> {
-    plain::ask_for(cli.plain);
+    plain::set_requested(cli.plain);
     let Some(command) = cli.command else {
         return Ok(start::offer_unfinished()?.code());
     };
@@ -199,7 +195,7 @@ fn dispatch(cli: Cli) -> Result<u8> {
     }
     // Other commands have a screen, or report their waits themselves.
     if let Command::Backup { .. } | Command::Cluster { .. } | Command::Discover(_) = command {
-        tell_waits(|text| tell!("firstlight: {text}"));
+        enable_wait_messages(|text| tell!("firstlight: {text}"));
     }
     let mut exit = Exit::Done;
     match command {
@@ -208,8 +204,10 @@ fn dispatch(cli: Cli) -> Result<u8> {
         Command::Practice { args, command } => {
             return Ok(practice::run(args, command)?.try_into().unwrap_or(u8::MAX));
         }
-        Command::Drill(args) => exit = drills::drill(&args)?,
-        Command::Drills { id, format, reveal } => drills::drills(id.as_deref(), format, reveal)?,
+        Command::Drill(args) => exit = drills::run_drill(&args)?,
+        Command::Drills { id, format, reveal } => {
+            drills::run_drills(id.as_deref(), format, reveal)?
+        }
         Command::Plan(args) => plan::run(&args)?,
         Command::Run(args) => exit = run::run(&args)?,
         Command::Settle(args) => settle::run(args)?,
@@ -249,55 +247,55 @@ pub fn print_usage(error: &clap::Error) -> Exit {
 
 /// An error with its own exit code.
 #[derive(Debug, thiserror::Error)]
-#[error("{why}")]
-pub struct EndsWith {
+#[error("{message}")]
+pub struct ExitError {
     /// The exit code.
     pub exit: Exit,
     /// The problem, and what to do next.
-    pub why: String,
+    pub message: String,
 }
 
-impl EndsWith {
+impl ExitError {
     pub fn new(exit: Exit, why: impl Into<String>) -> Self {
         Self {
             exit,
-            why: why.into(),
+            message: why.into(),
         }
     }
 }
 
 impl Exit {
     /// Returns an error that ends the program with this code.
-    pub(super) fn because(self, why: impl Into<String>) -> anyhow::Error {
-        EndsWith::new(self, why).into()
+    pub(super) fn error(self, why: impl Into<String>) -> anyhow::Error {
+        ExitError::new(self, why).into()
     }
 }
 
 /// An error in a file or a value that the user gave.
 pub fn bad_input(why: impl Into<String>) -> anyhow::Error {
-    Exit::BadInput.because(why)
+    Exit::BadInput.error(why)
 }
 
-fn exit_of(error: &anyhow::Error) -> Exit {
-    if let Some(own) = cause::<EndsWith>(error) {
+fn exit_for_error(error: &anyhow::Error) -> Exit {
+    if let Some(own) = find_cause::<ExitError>(error) {
         own.exit
-    } else if has::<Problems>(error) {
+    } else if has_cause::<Problems>(error) {
         Exit::BadInput
-    } else if has::<ClientError>(error) || has::<EnsembleError>(error) {
-        Exit::NotKnown
-    } else if has::<JournalError>(error) || has::<sessions::SessionsError>(error) {
+    } else if has_cause::<ClientError>(error) || has_cause::<EnsembleError>(error) {
+        Exit::Unknown
+    } else if has_cause::<JournalError>(error) || has_cause::<sessions::SessionsError>(error) {
         Exit::Journal
-    } else if has::<std::io::Error>(error) {
+    } else if has_cause::<std::io::Error>(error) {
         Exit::BadInput
     } else {
-        Exit::Defect
+        Exit::Bug
     }
 }
 
-fn cause<E: Error + 'static>(error: &anyhow::Error) -> Option<&E> {
+fn find_cause<E: Error + 'static>(error: &anyhow::Error) -> Option<&E> {
     error.chain().find_map(|cause| cause.downcast_ref())
 }
 
-fn has<E: Error + 'static>(error: &anyhow::Error) -> bool {
-    cause::<E>(error).is_some()
+fn has_cause<E: Error + 'static>(error: &anyhow::Error) -> bool {
+    find_cause::<E>(error).is_some()
 }

@@ -3,13 +3,13 @@
 use super::{
     locate,
     output::print,
-    sessions::{LOOKED_INTO, load_and_warn},
+    sessions::{RECENT_SESSIONS_MAX, load_and_warn},
 };
 use engine::system_clock;
 
 pub fn run(id: Option<String>) -> anyhow::Result<()> {
     let sessions = locate::sessions()?;
-    let id = id.or_else(|| Some(sessions.unfinished(LOOKED_INTO).ok()?.next()?.id));
+    let id = id.or_else(|| Some(sessions.unfinished(RECENT_SESSIONS_MAX).ok()?.next()?.id));
     let (_, state, listing) = load_and_warn(sessions.root(), id.as_deref().unwrap_or("last"))?;
     print(&ui::report::brief(
         &state,

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
-use runbook::inventory::{Host, Inventory, Reach};
+use runbook::inventory::{Inventory, InventoryHost, Reach};
 
 /// Returns false if the two inventories share no host, no ZooKeeper and no Mesos master.
 pub fn may_be_same(first: &Inventory, second: &Inventory) -> bool {
@@ -13,12 +13,14 @@ pub fn may_be_same(first: &Inventory, second: &Inventory) -> bool {
 }
 
 /// Describes the hosts, the ZooKeeper and the Mesos master in one line.
-pub fn words(inventory: &Inventory) -> String {
-    let names: Vec<&str> = hosts(inventory).map(|host| host.name.as_str()).collect();
+pub fn describe(inventory: &Inventory) -> String {
+    let names: Vec<&str> = all_hosts(inventory)
+        .map(|host| host.name.as_str())
+        .collect();
     [
         (!names.is_empty()).then(|| format!("hosts {}", names.join(", "))),
-        text(inventory, "zookeeper").map(|connect| format!("ZooKeeper {connect}")),
-        text(inventory, "master_url").map(|url| format!("Mesos master {url}")),
+        cluster_text(inventory, "zookeeper").map(|connect| format!("ZooKeeper {connect}")),
+        cluster_text(inventory, "master_url").map(|url| format!("Mesos master {url}")),
     ]
     .into_iter()
     .flatten()
@@ -28,24 +30,25 @@ pub fn words(inventory: &Inventory) -> String {
 
 /// Returns the addresses that identify a cluster. The local machine does not count, because every cluster may have it.
 fn addresses(inventory: &Inventory) -> BTreeSet<String> {
-    let path = text(inventory, "serverset_path").unwrap_or_default();
-    let ensemble = text(inventory, "zookeeper").map(|ensemble| format!("{ensemble} {path}"));
-    hosts(inventory)
+    let path = cluster_text(inventory, "serverset_path").unwrap_or_default();
+    let ensemble =
+        cluster_text(inventory, "zookeeper").map(|ensemble| format!("{ensemble} {path}"));
+    all_hosts(inventory)
         .filter_map(|host| match &host.reach {
             Reach::Ssh(reach) => Some(reach.to.rsplit('@').next().unwrap_or(&reach.to).to_owned()),
             Reach::Local => None,
         })
         .chain(ensemble)
-        .chain(text(inventory, "master_url"))
+        .chain(cluster_text(inventory, "master_url"))
         .collect()
 }
 
 /// Returns the hosts of all groups.
-pub fn hosts(inventory: &Inventory) -> impl Iterator<Item = &Host> {
+pub fn all_hosts(inventory: &Inventory) -> impl Iterator<Item = &InventoryHost> {
     inventory.groups.values().flat_map(|group| &group.hosts)
 }
 
-fn text(inventory: &Inventory, name: &str) -> Option<String> {
+fn cluster_text(inventory: &Inventory, name: &str) -> Option<String> {
     match inventory.cluster_var(name)? {
         Value::String(text) if !matches!(text.as_str(), "" | "none") => Some(text),
         _ => None,
@@ -76,8 +79,8 @@ mod tests {
             // It has no address to compare.
             (west("none", "local"), true),
         ] {
-            assert_eq!(may_be_same(&first, &other), same, "{}", words(&other));
+            assert_eq!(may_be_same(&first, &other), same, "{}", describe(&other));
         }
-        assert_eq!(words(&first), "hosts s1; ZooKeeper 10.0.0.1:2181");
+        assert_eq!(describe(&first), "hosts s1; ZooKeeper 10.0.0.1:2181");
     }
 }

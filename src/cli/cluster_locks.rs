@@ -6,13 +6,13 @@ use anyhow::Result;
 
 use super::{
     locate,
-    output::{after, tell_all},
-    sessions::{left_changes, state_of},
+    output::{prefixed, print_notices},
+    sessions::{remaining_changes, replay},
 };
 use crate::exit::Exit;
-use actions::{Begun, FoundMark, JournalCopies, MARK_GONE, MarkPlaces, SessionMark};
+use actions::{ClusterLockResult, FoundLock, JournalCopies, LOCK_GONE, LockLocations, LockOwner};
 use engine::{
-    journal::{JournalError, SessionDir, Sessions, read, utc_text},
+    journal::{JournalError, SessionDir, SessionStore, read, utc_text},
     system_clock,
 };
 use hosts::Hosts;
@@ -21,7 +21,7 @@ use session::{Event, State};
 use text::{clean, words};
 
 /// Maximum number of abandoned sessions of this user whose locks are removed before a new session begins.
-const PASSED_MAX: u32 = 16;
+const STALE_LOCKS_MAX: u32 = 16;
 
 /// The unfinished sessions of this user that do not prevent a new one.
 #[derive(Clone, Copy, PartialEq)]
@@ -34,106 +34,108 @@ pub enum UnfinishedPolicy {
 
 /// The locks of the session that this process drives.
 pub struct ClusterLocks {
-    places: MarkPlaces,
-    mark: SessionMark,
+    places: LockLocations,
+    lock: LockOwner,
     /// True if the session had locks before, and no host confirmed them.
-    had: bool,
+    is_unconfirmed: bool,
 }
 
 impl ClusterLocks {
     /// Locks the cluster for a session, unless another session has locked it.
-    pub fn begin(
-        sessions: &Sessions,
+    pub fn acquire(
+        sessions: &SessionStore,
         state: &State,
         hosts: &Hosts,
         dir: &SessionDir,
         policy: UnfinishedPolicy,
     ) -> Result<Self> {
         let runtime = super::runtime()?;
-        let places = runtime.block_on(MarkPlaces::of(state.inventory(), hosts));
-        let lock = mark_of(state.inventory(), dir)?;
+        let places = runtime.block_on(LockLocations::from_inventory(state.inventory(), hosts));
+        let lock = session_lock(state.inventory(), dir)?;
         let cluster = &state.session.opened.inventory_name;
         // False again once the locks are removed.
         let had_locks = dir.was_claimed();
-        for _ in 0..PASSED_MAX {
-            let holder = match runtime.block_on(places.begin(&lock)) {
-                Begun::Marked {
-                    before: 0,
-                    new: 1..,
+        for _ in 0..STALE_LOCKS_MAX {
+            let holder = match runtime.block_on(places.acquire(&lock)) {
+                ClusterLockResult::Acquired {
+                    already_locked: 0,
+                    newly_locked: 1..,
                     ..
                 } if had_locks => {
-                    runtime.block_on(places.let_go(&lock));
-                    dir.keep_went_on(MARK_GONE)?;
-                    return Err(gone(dir));
+                    runtime.block_on(places.release(&lock));
+                    dir.save_continued_elsewhere(LOCK_GONE)?;
+                    return Err(lock_gone_error(dir));
                 }
-                Begun::Marked {
-                    before,
-                    new,
-                    without,
+                ClusterLockResult::Acquired {
+                    already_locked: before,
+                    newly_locked: new,
+                    errors: without,
                 } => {
-                    tell_without(&without);
+                    warn_unlocked_hosts(&without);
                     if before + new > 0 {
-                        dir.keep_claim(&lock.claim)?;
+                        dir.save_claim(&lock.claim)?;
                     }
-                    dir.forget_went_on()?;
+                    dir.remove_continued_elsewhere()?;
                     return Ok(Self {
                         places,
-                        mark: lock,
-                        had: had_locks && before == 0,
+                        lock,
+                        is_unconfirmed: had_locks && before == 0,
                     });
                 }
-                Begun::Others(holder) => holder,
+                ClusterLockResult::HeldByOther(holder) => holder,
             };
             // Only the newest record of a session may be continued, wherever it is.
-            if holder.mark.session == lock.session {
-                let SessionMark {
+            if holder.owner.session == lock.session {
+                let LockOwner {
                     operator,
                     machine,
                     since,
                     ..
-                } = &holder.mark;
-                dir.keep_went_on(&format!("{operator} on {machine} took it over at {since}"))?;
-                return Err(refused(sessions, &holder, cluster));
+                } = &holder.owner;
+                dir.save_continued_elsewhere(&format!(
+                    "{operator} on {machine} took it over at {since}"
+                ))?;
+                return Err(locked_error(sessions, &holder, cluster));
             }
             let (mut held, _) = runtime.block_on(places.find_locks());
-            held.retain(|other| other.mark.session == holder.mark.session);
-            if is_past(&held) {
+            held.retain(|other| other.owner.session == holder.owner.session);
+            if is_stale(&held) {
                 tell!(
                     "firstlight: session {} is over; removing its lock",
-                    holder.mark.session
+                    holder.owner.session
                 );
-            } else if !may_ignore_lock(sessions, &holder, &lock, policy)? {
-                return Err(refused(sessions, &holder, cluster));
+            } else if !give_up_own_lock(sessions, &holder, &lock, policy)? {
+                return Err(locked_error(sessions, &holder, cluster));
             }
             for other in &held {
-                runtime.block_on(places.let_go(&other.mark));
+                runtime.block_on(places.release(&other.owner));
             }
         }
-        Err(Exit::Journal.because("other sessions keep locking this cluster; try again"))
+        Err(Exit::Journal.error("other sessions keep locking this cluster; try again"))
     }
 
     /// Keeps copies of the session's journal next to its locks from now on.
-    pub fn copies(&self, dir: &SessionDir) -> Arc<JournalCopies> {
-        Arc::new(JournalCopies::of(
+    pub fn journal_copies(&self, dir: &SessionDir) -> Arc<JournalCopies> {
+        Arc::new(JournalCopies::start(
             dir.journal(),
             &self.places,
-            &self.mark,
-            self.had,
+            &self.lock,
+            self.is_unconfirmed,
         ))
     }
 
     /// Returns whether someone else took this session over.
     async fn is_driven_elsewhere(&self) -> bool {
         let (held, _) = self.places.find_locks().await;
-        let mut locks = held.iter().map(|held_lock| &held_lock.mark);
-        locks.any(|lock| lock.session == self.mark.session && lock.claim != self.mark.claim)
+        let mut locks = held.iter().map(|held_lock| &held_lock.owner);
+        locks.any(|lock| lock.session == self.lock.session && lock.claim != self.lock.claim)
     }
 
     /// Removes the locks, or prints why they stay.
-    pub async fn end(&self, copies: &JournalCopies, dir: &SessionDir, state: &State) {
-        if let Some(why) = copies.taken() {
-            if why == MARK_GONE || self.is_driven_elsewhere().await {
-                dir.keep_went_on(&why)
+    pub async fn release(&self, copies: &JournalCopies, dir: &SessionDir, state: &State) {
+        if let Some(why) = copies.takeover_reason() {
+            if why == LOCK_GONE || self.is_driven_elsewhere().await {
+                dir.save_continued_elsewhere(&why)
                     .unwrap_or_else(|error| tell!("firstlight: {error}"));
             }
             return;
@@ -147,7 +149,7 @@ impl ClusterLocks {
             // removes it.
             None if state.is_over() && !messages.is_empty() => {}
             Some(work) => {
-                let id = &self.mark.session;
+                let id = &self.lock.session;
                 let advice = if is_over_without_changes(state) {
                     "the next session on this cluster takes it over".to_owned()
                 } else if state.is_over() {
@@ -163,18 +165,18 @@ impl ClusterLocks {
                 );
             }
             None => {
-                messages = self.places.let_go(&self.mark).await;
-                messages.extend(dir.forget_claim().err().map(|error| error.to_string()));
+                messages = self.places.release(&self.lock).await;
+                messages.extend(dir.remove_claim().err().map(|error| error.to_string()));
             }
         }
-        tell_all(messages);
+        print_notices(messages);
     }
 }
 
 /// Returns the lock for a session that this machine drives.
-pub fn mark_of(inventory: &Inventory, dir: &SessionDir) -> Result<SessionMark> {
+pub fn session_lock(inventory: &Inventory, dir: &SessionDir) -> Result<LockOwner> {
     let session = dir.path().file_name().unwrap_or_default();
-    Ok(SessionMark {
+    Ok(LockOwner {
         cluster: inventory.cluster.clone(),
         session: session.display().to_string(),
         claim: dir.claim()?,
@@ -184,17 +186,17 @@ pub fn mark_of(inventory: &Inventory, dir: &SessionDir) -> Result<SessionMark> {
     })
 }
 
-fn gone(dir: &SessionDir) -> anyhow::Error {
+fn lock_gone_error(dir: &SessionDir) -> anyhow::Error {
     let file = dir.claim_file();
     let why = format!(
-        "nothing was started: {MARK_GONE}. `firstlight report` prints the record. If the hosts were reinstalled and nobody continued the \
+        "nothing was started: {LOCK_GONE}. `firstlight report` prints the record. If the hosts were reinstalled and nobody continued the \
          session, remove {} and resume it again",
         file.display()
     );
-    Exit::Journal.because(why)
+    Exit::Journal.error(why)
 }
 
-fn tell_without(hosts: &[String]) {
+fn warn_unlocked_hosts(hosts: &[String]) {
     if !hosts.is_empty() {
         tell!(
             "firstlight: these hosts have no lock against other sessions and no copy of the record: {}. If nobody may write next to the log, \
@@ -207,16 +209,16 @@ fn tell_without(hosts: &[String]) {
 /// Describes what a session has left on its cluster: changes, actions without a result, or a procedure that is half
 /// done.
 pub fn unfinished_work(state: &State) -> Option<String> {
-    if let Some(changes) = left_changes(state) {
+    if let Some(changes) = remaining_changes(state) {
         return Some(changes);
     }
-    let count = open_actions(state);
+    let count = count_open_actions(state);
     if count > 0 {
         return Some(format!("{count} of its actions have no result"));
     }
     let has_acted = state.steps.iter().any(|step| {
         state
-            .model(&step.id)
+            .runbook_step(&step.id)
             .is_some_and(|step| step.danger != Danger::Reads)
             && step.rows.iter().any(|row| row.has_acted)
     });
@@ -225,52 +227,54 @@ pub fn unfinished_work(state: &State) -> Option<String> {
 
 /// Returns true if the lock's session is over and left nothing changed, so that a new session may take the lock. Uses
 /// the newest copy of the journal.
-fn is_past(locks: &[FoundMark]) -> bool {
-    newest(locks)
-        .and_then(|lock| state_of_copy(lock).ok())
+fn is_stale(locks: &[FoundLock]) -> bool {
+    with_newest_copy(locks)
+        .and_then(|lock| state_from_copy(lock).ok())
         .is_some_and(|state| is_over_without_changes(&state))
 }
 
 /// Returns true if a session is over and left no change that another one could take for the original. Stopped
 /// schedulers do not count: the next session is there to start them.
 fn is_over_without_changes(state: &State) -> bool {
-    state.is_over() && state.changes() == 0 && open_actions(state) == 0
+    state.is_over() && state.open_change_count() == 0 && count_open_actions(state) == 0
 }
 
 /// Counts the attempts that change something and have no result.
-fn open_actions(state: &State) -> usize {
+fn count_open_actions(state: &State) -> usize {
     let attempts = state.attempts.values();
-    attempts.filter(|attempt| !attempt.kind.looks()).count()
+    attempts
+        .filter(|attempt| !attempt.kind.is_read_only())
+        .count()
 }
 
 /// Returns the lock with the longest copy of the journal. Copies on hosts that were away are shorter, but never
 /// different.
-pub fn newest(locks: &[FoundMark]) -> Option<&FoundMark> {
+pub fn with_newest_copy(locks: &[FoundLock]) -> Option<&FoundLock> {
     locks
         .iter()
-        .max_by_key(|lock| lock.copy.iter().rposition(|byte| *byte == b'\n'))
+        .max_by_key(|lock| lock.journal_copy.iter().rposition(|byte| *byte == b'\n'))
 }
 
 /// Gives up the lock of a session of this machine if nobody drives it and `policy` allows it, and notes this in its
 /// record. Returns whether the lock may be removed from the hosts.
-fn may_ignore_lock(
-    sessions: &Sessions,
-    holder: &FoundMark,
-    new_lock: &SessionMark,
+fn give_up_own_lock(
+    sessions: &SessionStore,
+    holder: &FoundLock,
+    new_lock: &LockOwner,
     policy: UnfinishedPolicy,
 ) -> Result<bool> {
-    let id = &holder.mark.session;
-    let Some(dir) = driven_here(sessions, holder) else {
+    let id = &holder.owner.session;
+    let Some(dir) = local_session_dir(sessions, holder) else {
         return Ok(false);
     };
     let now = system_clock();
 
-    let (mut journal, records, _) = match sessions.open_for_writing(id, &locate::holder()) {
+    let (mut journal, records, _) = match sessions.open_for_writing(id, &locate::journal_holder()) {
         Ok(opened) => opened,
         Err(JournalError::Locked { .. }) => return Ok(false),
         Err(error) => return Err(error.into()),
     };
-    let state = state_of(records)?;
+    let state = replay(records)?;
     let work = unfinished_work(&state);
     if work.is_some() && policy == UnfinishedPolicy::AllowUnchanged {
         return Ok(false);
@@ -282,78 +286,78 @@ fn may_ignore_lock(
     );
     journal.append(now, &[Event::Noted { text: text.clone() }])?;
     // If it is resumed later, it must not expect its lock.
-    dir.forget_claim()?;
+    dir.remove_claim()?;
     tell!("firstlight: session {id}, which is not in use: {text}");
     Ok(true)
 }
 
 /// Returns the directory of a session that this machine drove last, if its record can be read.
-pub fn driven_here(sessions: &Sessions, lock: &FoundMark) -> Option<SessionDir> {
+pub fn local_session_dir(sessions: &SessionStore, lock: &FoundLock) -> Option<SessionDir> {
     let dir = sessions
-        .dir(&lock.mark.session)
+        .dir(&lock.owner.session)
         .ok()
         .filter(|dir| dir.path().is_dir())?;
-    let is_own = dir.claim().is_ok_and(|claim| claim == lock.mark.claim);
-    (is_own && sessions.open_read_only(&lock.mark.session).is_ok()).then_some(dir)
+    let is_own = dir.claim().is_ok_and(|claim| claim == lock.owner.claim);
+    (is_own && sessions.open_read_only(&lock.owner.session).is_ok()).then_some(dir)
 }
 
 /// Replaces the copy of the journal with the one on this machine if that is longer. A host that was away at the end has
 /// an old copy.
-pub fn with_local_copy(sessions: &Sessions, mut lock: FoundMark) -> FoundMark {
-    let local = driven_here(sessions, &lock).and_then(|dir| fs::read(dir.journal()).ok());
-    if let Some(copy) = local.filter(|local| local.len() > lock.copy.len()) {
-        lock.copy = copy;
+pub fn with_local_copy(sessions: &SessionStore, mut lock: FoundLock) -> FoundLock {
+    let local = local_session_dir(sessions, &lock).and_then(|dir| fs::read(dir.journal()).ok());
+    if let Some(copy) = local.filter(|local| local.len() > lock.journal_copy.len()) {
+        lock.journal_copy = copy;
     }
     lock
 }
 
 /// Returns the session's state from a copy of its journal.
-pub fn state_of_copy(lock: &FoundMark) -> Result<State, String> {
+pub fn state_from_copy(lock: &FoundLock) -> Result<State, String> {
     let path = format!(
         "{}:{}/{}/journal.jsonl",
-        lock.host, lock.path, lock.mark.claim
+        lock.host, lock.path, lock.owner.claim
     );
     let (records, _) =
-        read(lock.copy.as_slice(), Path::new(&path)).map_err(|error| error.to_string())?;
+        read(lock.journal_copy.as_slice(), Path::new(&path)).map_err(|error| error.to_string())?;
     if records.is_empty() {
         return Err("it has started nothing".to_owned());
     }
-    state_of(records).map_err(|error| format!("{path}: {error}"))
+    replay(records).map_err(|error| format!("{path}: {error}"))
 }
 
 /// Describes a lock: who has it, how far the session is, and when it was last active.
-pub fn words(lock: &FoundMark) -> String {
-    let SessionMark {
+pub fn describe_lock(lock: &FoundLock) -> String {
+    let LockOwner {
         operator,
         machine,
         since,
         session,
         ..
-    } = &lock.mark;
-    let status = clean::line(match state_of_copy(lock) {
-        Ok(state) => ui::report::outcome(&state) + &after("; ", unfinished_work(&state)),
+    } = &lock.owner;
+    let status = clean::line(match state_from_copy(lock) {
+        Ok(state) => ui::report::outcome(&state) + &prefixed("; ", unfinished_work(&state)),
         Err(why) => why,
     });
     let silent = lock
-        .silent
-        .map(|silent| format!("; last active {} ago", words::span(silent)))
+        .silent_for
+        .map(|silent| format!("; last active {} ago", words::std_duration(silent)))
         .unwrap_or_default();
     format!("{operator} on {machine}, since {since}: session {session}, {status}{silent}")
 }
 
 /// Returns what to do about a session that has locked a cluster.
-pub fn how_to_continue(sessions: &Sessions, holder: &FoundMark, cluster: &str) -> String {
-    let FoundMark {
-        host, mark: lock, ..
+pub fn how_to_continue(sessions: &SessionStore, holder: &FoundLock, cluster: &str) -> String {
+    let FoundLock {
+        host, owner: lock, ..
     } = holder;
     let id = &lock.session;
-    match state_of_copy(holder) {
+    match state_from_copy(holder) {
         Ok(state) if state.is_over() => {
             format!(
                 "It is over. When nobody has it open, remove its lock: `firstlight sessions --cluster {cluster} --unmark {id}`"
             )
         }
-        _ if driven_here(sessions, holder).is_some() => {
+        _ if local_session_dir(sessions, holder).is_some() => {
             format!("Continue it with `firstlight resume {id}`")
         }
         _ => format!(
@@ -363,12 +367,12 @@ pub fn how_to_continue(sessions: &Sessions, holder: &FoundMark, cluster: &str) -
     }
 }
 
-fn refused(sessions: &Sessions, holder: &FoundMark, cluster: &str) -> anyhow::Error {
+fn locked_error(sessions: &SessionStore, holder: &FoundLock, cluster: &str) -> anyhow::Error {
     let why = format!(
         "nothing was started, because ANOTHER SESSION is at work on {}: {}. {}",
-        holder.mark.cluster,
-        words(holder),
+        holder.owner.cluster,
+        describe_lock(holder),
         how_to_continue(sessions, holder, cluster)
     );
-    Exit::Journal.because(why)
+    Exit::Journal.error(why)
 }

@@ -8,47 +8,49 @@ use serde_json::json;
 
 use super::{
     args::bad_input,
-    cluster_locks::{how_to_continue, state_of_copy, unfinished_work, with_local_copy, words},
+    cluster_locks::{
+        describe_lock, how_to_continue, state_from_copy, unfinished_work, with_local_copy,
+    },
     connect, locate,
-    output::after,
+    output::prefixed,
 };
 use crate::exit::Exit;
-use actions::{FoundMark, MarkPlaces};
+use actions::{FoundLock, LockLocations};
 use engine::{
-    journal::{Elsewhere, Sessions},
+    journal::{RemoteSession, SessionStore},
     system_clock,
 };
 use session::{Event, State};
 use text::clean;
 
 /// The locks on the hosts of a cluster, and the hosts that could not be asked.
-struct Locks {
+struct LockSurvey {
     cluster: String,
-    places: MarkPlaces,
-    found: Vec<FoundMark>,
-    unknown: Vec<String>,
+    places: LockLocations,
+    held: Vec<FoundLock>,
+    unreachable: Vec<String>,
 }
 
 /// Reads the locks, and calls `then` while the hosts are still connected.
 fn with_locks(
-    sessions: &Sessions,
+    sessions: &SessionStore,
     cluster: &str,
-    then: impl FnOnce(&Locks) -> Result<String>,
+    then: impl FnOnce(&LockSurvey) -> Result<String>,
 ) -> Result<String> {
     let (_, inventory) = locate::inventory(cluster)?;
-    let hosts = connect::hosts(&inventory)?;
+    let hosts = connect::to_hosts(&inventory)?;
     let locks = super::runtime()?.block_on(async {
-        let places = MarkPlaces::of(&inventory, &hosts).await;
+        let places = LockLocations::from_inventory(&inventory, &hosts).await;
         let (held, unknown) = places.find_locks().await;
         let held = held
             .into_iter()
             .map(|lock| with_local_copy(sessions, lock))
             .collect();
-        Locks {
+        LockSurvey {
             cluster: inventory.cluster,
             places,
-            found: held,
-            unknown,
+            held,
+            unreachable: unknown,
         }
     });
     let result = then(&locks);
@@ -57,14 +59,14 @@ fn with_locks(
 }
 
 /// Returns each session once, with its longest copy and the hosts that know it.
-fn by_session(locks: &[FoundMark]) -> Vec<(&FoundMark, Vec<&str>)> {
-    let mut sessions: BTreeMap<&str, (&FoundMark, Vec<&str>)> = BTreeMap::new();
+fn group_by_session(locks: &[FoundLock]) -> Vec<(&FoundLock, Vec<&str>)> {
+    let mut sessions: BTreeMap<&str, (&FoundLock, Vec<&str>)> = BTreeMap::new();
     for lock in locks {
         let (newest, hosts) = sessions
-            .entry(&lock.mark.session)
+            .entry(&lock.owner.session)
             .or_insert((lock, Vec::new()));
         hosts.push(lock.host.as_str());
-        if lock.copy.len() > newest.copy.len() {
+        if lock.journal_copy.len() > newest.journal_copy.len() {
             *newest = lock;
         }
     }
@@ -72,17 +74,17 @@ fn by_session(locks: &[FoundMark]) -> Vec<(&FoundMark, Vec<&str>)> {
 }
 
 /// Lists the sessions that have locked a cluster.
-pub fn at_work(sessions: &Sessions, cluster: &str, as_json: bool) -> Result<String> {
+pub fn list_active(sessions: &SessionStore, cluster: &str, as_json: bool) -> Result<String> {
     with_locks(sessions, cluster, |locks| {
-        let held = by_session(&locks.found);
+        let held = group_by_session(&locks.held);
         if as_json {
             let list: Vec<_> = held
                 .iter()
-                .map(|(lock, hosts)| as_value(lock, hosts))
+                .map(|(lock, hosts)| lock_json(lock, hosts))
                 .collect();
             return Ok(format!(
                 "{:#}\n",
-                json!({ "sessions": list, "unknown": locks.unknown })
+                json!({ "sessions": list, "unknown": locks.unreachable })
             ));
         }
         let mut out = String::new();
@@ -90,12 +92,12 @@ pub fn at_work(sessions: &Sessions, cluster: &str, as_json: bool) -> Result<Stri
             writeln!(
                 out,
                 "{}\n  locks {}. {}",
-                words(lock),
+                describe_lock(lock),
                 hosts.join(", "),
                 how_to_continue(sessions, lock, cluster)
             )?;
         }
-        for why in &locks.unknown {
+        for why in &locks.unreachable {
             writeln!(out, "unknown: {why}")?;
         }
         if out.is_empty() {
@@ -105,15 +107,15 @@ pub fn at_work(sessions: &Sessions, cluster: &str, as_json: bool) -> Result<Stri
     })
 }
 
-fn as_value(lock: &FoundMark, hosts: &[&str]) -> serde_json::Value {
-    let state = state_of_copy(lock);
+fn lock_json(lock: &FoundLock, hosts: &[&str]) -> serde_json::Value {
+    let state = state_from_copy(lock);
     json!({
-        "id": lock.mark.session,
-        "operator": lock.mark.operator,
-        "machine": lock.mark.machine,
-        "since": lock.mark.since,
+        "id": lock.owner.session,
+        "operator": lock.owner.operator,
+        "machine": lock.owner.machine,
+        "since": lock.owner.since,
         "hosts": hosts,
-        "silent_seconds": lock.silent.map(|silent| silent.as_secs()),
+        "silent_seconds": lock.silent_for.map(|silent| silent.as_secs()),
         "stands_at": state.as_ref().ok().map(ui::report::outcome),
         "leaves": state.as_ref().ok().and_then(unfinished_work),
         "over": state.as_ref().ok().map(State::is_over),
@@ -122,15 +124,15 @@ fn as_value(lock: &FoundMark, hosts: &[&str]) -> serde_json::Value {
 
 /// Removes the locks of a session that is over or has begun nothing, or if somebody gives a reason why nobody will
 /// continue it. Anyone who still drives it is stopped before the next change. Its record is kept on this machine.
-pub fn unmark(
-    sessions: &Sessions,
+pub fn unlock(
+    sessions: &SessionStore,
     cluster: &str,
     id: &str,
     reason: Option<&str>,
 ) -> Result<String> {
     with_locks(sessions, cluster, |locks| {
-        let by_id = by_session(&locks.found);
-        let Some((newest, hosts)) = by_id.into_iter().find(|(lock, _)| lock.mark.session == id)
+        let by_id = group_by_session(&locks.held);
+        let Some((newest, hosts)) = by_id.into_iter().find(|(lock, _)| lock.owner.session == id)
         else {
             let why = format!(
                 "session {id} has no lock on {}; `firstlight sessions --cluster` lists the locks",
@@ -138,28 +140,28 @@ pub fn unmark(
             );
             return Err(bad_input(why));
         };
-        let state = state_of_copy(newest);
-        let is_over = newest.copy.is_empty() || state.as_ref().is_ok_and(State::is_over);
+        let state = state_from_copy(newest);
+        let is_over = newest.journal_copy.is_empty() || state.as_ref().is_ok_and(State::is_over);
         if !is_over && reason.is_none() {
             let why = format!(
                 "it is not over: {}. {}",
-                words(newest),
+                describe_lock(newest),
                 how_to_continue(sessions, newest, cluster)
             );
-            return Err(Exit::Journal.because(why));
+            return Err(Exit::Journal.error(why));
         }
-        let work = after("; ", state.ok().as_ref().and_then(unfinished_work));
-        let reason = after(": ", reason.map(clean::line));
+        let work = prefixed("; ", state.ok().as_ref().and_then(unfinished_work));
+        let reason = prefixed(": ", reason.map(clean::line));
         let (operator, machine) = (locate::operator(), locate::machine());
         let text = format!(
             "its lock on {} was removed by {operator} on {machine}{reason}{work}",
             locks.cluster
         );
-        record(sessions, newest, &text)?;
+        append_note(sessions, newest, &text)?;
         let runtime = super::runtime()?;
         let mut out = format!("session {id}: {text}; hosts: {}\n", hosts.join(", "));
-        for lock in locks.found.iter().filter(|lock| lock.mark.session == id) {
-            for message in runtime.block_on(locks.places.let_go(&lock.mark)) {
+        for lock in locks.held.iter().filter(|lock| lock.owner.session == id) {
+            for message in runtime.block_on(locks.places.release(&lock.owner)) {
                 writeln!(out, "{message}")?;
             }
         }
@@ -168,14 +170,14 @@ pub fn unmark(
 }
 
 /// Writes a note into the session's record. Copies the record from the hosts if it is not on this machine.
-fn record(sessions: &Sessions, lock: &FoundMark, text: &str) -> Result<()> {
-    if lock.copy.is_empty() {
+fn append_note(sessions: &SessionStore, lock: &FoundLock, text: &str) -> Result<()> {
+    if lock.journal_copy.is_empty() {
         return Ok(());
     }
-    let (id, now) = (&lock.mark.session, system_clock());
-    let holder = locate::holder();
+    let (id, now) = (&lock.owner.session, system_clock());
+    let holder = locate::journal_holder();
     let dir = sessions.dir(id)?;
-    if dir.path().is_dir() && dir.claim()? == lock.mark.claim {
+    if dir.path().is_dir() && dir.claim()? == lock.owner.claim {
         let (mut journal, ..) = sessions.open_for_writing(id, &holder)?;
         journal.append(
             now,
@@ -183,14 +185,14 @@ fn record(sessions: &Sessions, lock: &FoundMark, text: &str) -> Result<()> {
                 text: text.to_owned(),
             }],
         )?;
-        dir.forget_claim()?;
+        dir.remove_claim()?;
         return Ok(());
     }
     let from = format!("the copy on {}", lock.host);
-    let remote = Elsewhere {
-        copy: &lock.copy,
-        from: Path::new(&from),
-        claim: &lock.mark.claim,
+    let remote = RemoteSession {
+        journal: &lock.journal_copy,
+        path: Path::new(&from),
+        claim: &lock.owner.claim,
         why: text,
     };
     sessions.adopt(&remote, &holder, now)?;

@@ -10,39 +10,39 @@ use std::{
 use anyhow::{Context as _, Result};
 use serde::{Deserialize, Serialize};
 
-use super::{args::bad_input, output::after, session::at_a_terminal};
-use actions::{keep_memory_private, write_whole};
+use super::{args::bad_input, output::prefixed, session::has_terminal};
+use actions::{keep_memory_private, write_atomically};
 use engine::journal::SessionDir;
-use hosts::{Hosts, Login, Person, ReachEvent, Reached, Trouble, clean};
+use hosts::{ConnectEvent, ConnectResult, Hosts, LoginMode, LoginPrompt, SshErrorKind, clean};
 use runbook::inventory::Inventory;
 
 /// Connects to the hosts of an inventory. Reports a host that cannot be reached. Two names for one machine are an
 /// error.
-pub fn hosts(inventory: &Inventory) -> Result<Hosts> {
-    more_hosts(inventory, None)
+pub fn to_hosts(inventory: &Inventory) -> Result<Hosts> {
+    to_more_hosts(inventory, None)
 }
 
 /// Connects to hosts that are discovered later. The user does not log in to a jump host again.
-pub fn more_hosts(inventory: &Inventory, earlier: Option<&Hosts>) -> Result<Hosts> {
+pub fn to_more_hosts(inventory: &Inventory, earlier: Option<&Hosts>) -> Result<Hosts> {
     // From now on, this process may learn passwords.
     keep_memory_private();
     let hosts = earlier.map_or_else(
         || Hosts::new(inventory, None),
-        |earlier| earlier.and_of(inventory),
+        |earlier| earlier.for_other_inventory(inventory),
     );
-    if !hosts.are_far() {
+    if !hosts.has_remote_hosts() {
         return Ok(hosts);
     }
     // ssh's control processes continue without this runtime.
     let runtime = super::runtime()?;
-    let person = if at_a_terminal() {
-        Person::AtTheTerminal
+    let person = if has_terminal() {
+        LoginMode::Interactive
     } else {
-        Person::Away
+        LoginMode::Batch
     };
     let duplicates = runtime.block_on(async {
-        let reached = hosts.connect(person, &tell).await;
-        let duplicates = hosts.doubles(&reached);
+        let reached = hosts.connect(person, &print_progress).await;
+        let duplicates = hosts.duplicate_warnings(&reached);
         if !duplicates.is_empty() {
             hosts.close().await;
         }
@@ -56,8 +56,8 @@ pub fn more_hosts(inventory: &Inventory, earlier: Option<&Hosts>) -> Result<Host
 
 /// Refuses a resumed session if a host is another machine than before, because its changes are on the old one.
 /// Remembers machines that are reached for the first time.
-pub fn same_machines(hosts: &Hosts, dir: &SessionDir) -> Result<()> {
-    let path = dir.machines();
+pub fn ensure_same_machines(hosts: &Hosts, dir: &SessionDir) -> Result<()> {
+    let path = dir.machines_file();
     let mut known = read_machines(&path).with_context(|| {
         format!(
             "reading {}, which identifies the session's machines",
@@ -65,8 +65,8 @@ pub fn same_machines(hosts: &Hosts, dir: &SessionDir) -> Result<()> {
         )
     })?;
     let (mut mismatches, known_before) = (Vec::new(), known.len());
-    for (name, machine) in hosts.machines() {
-        let machine = Machine {
+    for (name, machine) in hosts.known_identities() {
+        let machine = RecordedMachine {
             host_name: machine.host_name.clone(),
             machine_id: machine.machine_id.clone(),
         };
@@ -84,13 +84,13 @@ pub fn same_machines(hosts: &Hosts, dir: &SessionDir) -> Result<()> {
         return Err(bad_input(mismatches.join("\n")));
     }
     if known.len() > known_before {
-        write_whole(dir.path(), &path, &serde_json::to_vec_pretty(&known)?)?;
+        write_atomically(dir.path(), &path, &serde_json::to_vec_pretty(&known)?)?;
     }
     Ok(())
 }
 
 /// Reads the machines by the names of their hosts. There is no file before the first one is known.
-fn read_machines(path: &Path) -> Result<BTreeMap<String, Machine>> {
+fn read_machines(path: &Path) -> Result<BTreeMap<String, RecordedMachine>> {
     match std::fs::read(path) {
         Ok(bytes) => Ok(serde_json::from_slice(&bytes)?),
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(BTreeMap::new()),
@@ -100,12 +100,12 @@ fn read_machines(path: &Path) -> Result<BTreeMap<String, Machine>> {
 
 /// Identifies a machine across reboots.
 #[derive(PartialEq, Serialize, Deserialize)]
-struct Machine {
+struct RecordedMachine {
     host_name: String,
     machine_id: String,
 }
 
-impl Display for Machine {
+impl Display for RecordedMachine {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         write!(
             f,
@@ -124,17 +124,20 @@ pub fn close(hosts: &Hosts) -> Result<()> {
 
 /// Connects to the hosts of an inventory for one task.
 pub fn with_hosts<T>(inventory: &Inventory, task: impl AsyncFnOnce(&Hosts) -> T) -> Result<T> {
-    let hosts = hosts(inventory)?;
+    let hosts = to_hosts(inventory)?;
     let runtime = super::runtime()?;
     let result = runtime.block_on(task(&hosts));
     close(&hosts)?;
     Ok(result)
 }
 
-/// Explains which machine asks for what, because ssh's own question may be only `Password:`.
-fn question(login: &Login<'_>) -> String {
-    let Login { hosts, why, .. } = login;
-    let destination = login.to.rsplit_once('@').map_or(login.to, |(_, host)| host);
+/// Explains which machine asks for what, because ssh's own question may be only `PasswordSource:`.
+fn login_prompt(login: &LoginPrompt<'_>) -> String {
+    let LoginPrompt { hosts, why, .. } = login;
+    let destination = login
+        .destination
+        .rsplit_once('@')
+        .map_or(login.destination, |(_, host)| host);
     let (machine, jump_note) = if login.is_jump_host {
         (
             format!("the jump host {destination}"),
@@ -143,14 +146,14 @@ fn question(login: &Login<'_>) -> String {
     } else {
         (destination.to_owned(), String::new())
     };
-    let account = after(" as ", login.user);
+    let account = prefixed(" as ", login.user);
     match login.trouble {
-        Trouble::Login => {
+        SshErrorKind::LoginRefused => {
             format!(
                 "\nLOG IN to {machine}{account}: none of your keys is accepted there.{jump_note}\nssh asks for {destination} now:"
             )
         }
-        Trouble::UnknownKey => {
+        SshErrorKind::UnknownKey => {
             format!(
                 "\nThe host key of {machine} is unknown on this machine. Compare it.{jump_note}\nssh asks for {destination} now:"
             )
@@ -159,13 +162,13 @@ fn question(login: &Login<'_>) -> String {
     }
 }
 
-fn tell(event: ReachEvent<'_>) {
+fn print_progress(event: ConnectEvent<'_>) {
     match event {
-        ReachEvent::Asks(login) => tell!("{}", question(&login)),
-        ReachEvent::Settled(Reached {
+        ConnectEvent::Prompting(login) => tell!("{}", login_prompt(&login)),
+        ConnectEvent::Finished(ConnectResult {
             name,
-            to,
-            found: identity,
+            destination: to,
+            identity,
         }) => match identity {
             Ok(identity) => {
                 let (host, user) = (

@@ -6,53 +6,54 @@
 use anyhow::Result;
 
 use super::{
-    args::bad_input, cluster_locks::mark_of, connect, locate, output::tell_all, session::Ready,
+    args::bad_input, cluster_locks::session_lock, connect, locate, output::print_notices,
+    session::OpenSession,
 };
-use actions::{MarkPlaces, mark_paths};
+use actions::{LockLocations, lock_paths};
 use engine::system_clock;
 use runbook::inventory::Inventory;
 use session::{Command, State, decide, inventory_differences};
 
 /// A corrected inventory for a session.
-pub struct Corrected {
+pub struct CorrectedInventory {
     /// Descriptions of the differences from the session's inventory.
-    pub differs: Vec<String>,
-    take: Command,
+    pub differences: Vec<String>,
+    command: Command,
     inventory: Inventory,
 }
 
 /// Reads an inventory for a session, and checks that it fits what the session has done.
-pub fn load_corrected(state: &State, cluster: &str) -> Result<Corrected> {
+pub fn load_corrected(state: &State, cluster: &str) -> Result<CorrectedInventory> {
     let (name, inventory) = locate::inventory(cluster)?;
     let opened = &state.session.opened;
-    locate::usable(state.runbook(), &name, &inventory, opened.mode)?;
+    locate::ensure_usable(state.runbook(), &name, &inventory, opened.mode)?;
     let differences = inventory_differences(state.inventory(), &inventory);
-    let command = Command::TakeInventory {
+    let command = Command::ReplaceInventory {
         operator: locate::operator(),
         name,
         inventory: Box::new(inventory.clone()),
     };
     decide(state, system_clock(), &command)
         .map_err(|why| bad_input(format!("the session cannot use {cluster}: {why}")))?;
-    Ok(Corrected {
-        differs: differences,
-        take: command,
+    Ok(CorrectedInventory {
+        differences,
+        command,
         inventory,
     })
 }
 
 /// Returns the session with another inventory. It must not run yet.
-pub fn with_inventory(mut session: Ready, cluster: &str) -> Result<Ready> {
-    let Corrected {
-        differs: differences,
-        take: command,
+pub fn replace_inventory(mut session: OpenSession, cluster: &str) -> Result<OpenSession> {
+    let CorrectedInventory {
+        differences,
+        command,
         inventory,
     } = load_corrected(&session.state, cluster)?;
     if differences.is_empty() {
         tell!("firstlight: the session already has this version of {cluster}");
         return Ok(session);
     }
-    if mark_paths(session.state.inventory()) != mark_paths(&inventory) {
+    if lock_paths(session.state.inventory()) != lock_paths(&inventory) {
         remove_locks(&session)?;
     }
     session.record(&command)?;
@@ -64,11 +65,14 @@ pub fn with_inventory(mut session: Ready, cluster: &str) -> Result<Ready> {
 }
 
 /// Removes the locks from the old directories. `run_session` sets them again.
-fn remove_locks(session: &Ready) -> Result<()> {
+fn remove_locks(session: &OpenSession) -> Result<()> {
     let old = session.state.inventory();
-    let lock = mark_of(old, &session.dir)?;
-    tell_all(connect::with_hosts(old, async |hosts| {
-        MarkPlaces::of(old, hosts).await.let_go(&lock).await
+    let lock = session_lock(old, &session.dir)?;
+    print_notices(connect::with_hosts(old, async |hosts| {
+        LockLocations::from_inventory(old, hosts)
+            .await
+            .release(&lock)
+            .await
     })?);
-    Ok(session.dir.forget_claim()?)
+    Ok(session.dir.remove_claim()?)
 }

@@ -6,15 +6,15 @@ use serde_json::Value;
 
 use super::{
     connect,
-    headless::{check_binding, check_gaps, read_secrets},
+    headless::{ensure_complete, ensure_same_plan, read_secrets},
     locate,
     output::print,
-    predict::{self, Before},
-    session::Setup,
+    predict::{self, PrecedingActions},
+    session::SessionSetup,
 };
-use crate::{exit::Exit, headless::Answers};
+use crate::{exit::Exit, headless::AnswersFile};
 use actions::{
-    World, check,
+    Environment, check,
     kinds::{Typed, typed},
     predict_within,
 };
@@ -24,26 +24,26 @@ use runbook::{
     model::{HostName, Input, InputKind, Step},
 };
 use session::{
-    Answer, AttemptId, CheckRequest, Command, Context, EarlierOutputs, Event, Finding, Given,
-    Prediction, Purpose, State, decide, kept_answer,
+    ActionPrediction, AttemptId, CheckPurpose, CheckRequest, Command, EarlierOutputs, Event,
+    Finding, GivenAnswer, RecordedAnswer, RenderContext, State, decide, normalize_answer,
 };
 
-pub fn dry_run(setup: Setup, answers: &Answers) -> anyhow::Result<Exit> {
-    let loaded = locate::loaded(&setup.source)?;
-    locate::usable(&loaded, &setup.inventory_name, &setup.inventory, setup.mode)?;
-    if let Err(why) = check_binding(answers, &setup) {
+pub fn dry_run(setup: SessionSetup, answers: &AnswersFile) -> anyhow::Result<Exit> {
+    let loaded = locate::parse_runbook(&setup.source)?;
+    locate::ensure_usable(&loaded, &setup.inventory_name, &setup.inventory, setup.mode)?;
+    if let Err(why) = ensure_same_plan(answers, &setup) {
         tell!("firstlight: warning: without --dry-run, this would be refused: {why}");
     }
     let mut state = setup.initial_state()?;
-    check_gaps(&state, answers)?;
+    ensure_complete(&state, answers)?;
     // Unlike the loaded one, it has the phase that undoes the changes.
     let runbook = state.runbook().clone();
-    for (_, input) in runbook.inputs() {
+    for (_, input) in runbook.all_inputs() {
         if !is_pick(input)
             && let Some(text) = answers.inputs.get(&input.id)
-            && let Ok(text) = kept_answer(&input.kind, text)
+            && let Ok(text) = normalize_answer(&input.kind, text)
         {
-            let (input, answer) = (input.id.clone(), Some(Answer::Text(text)));
+            let (input, answer) = (input.id.clone(), Some(RecordedAnswer::Text(text)));
             state.apply(system_clock(), &Event::Answered { input, answer })?;
         }
     }
@@ -52,19 +52,19 @@ pub fn dry_run(setup: Setup, answers: &Answers) -> anyhow::Result<Exit> {
     }
     let secrets = read_secrets(answers)?;
     for input in answers.secrets.keys().cloned() {
-        let answer = Some(Answer::Secret);
+        let answer = Some(RecordedAnswer::Secret);
         state.apply(system_clock(), &Event::Answered { input, answer })?;
     }
     let runtime = super::runtime()?;
-    let hosts = connect::hosts(&setup.inventory)?;
-    let world = World::over(Arc::new(setup.inventory), secrets, hosts.clone());
+    let hosts = connect::to_hosts(&setup.inventory)?;
+    let world = Environment::with_hosts(Arc::new(setup.inventory), secrets, hosts.clone());
     print(&format!(
         "DRY RUN of {}: nothing is changed.\n",
         runbook.title
     ))?;
-    let mut earlier = Before::new();
+    let mut earlier = PrecedingActions::new();
     let (mut answers_valid, mut possible, mut has_ended) = (true, Finding::Holds, false);
-    for (phase, step) in runbook.steps() {
+    for (phase, step) in runbook.steps_with_phases() {
         print(&format!(
             "\n{} / {} [{:?}]\n",
             phase.title, step.title, step.danger
@@ -73,7 +73,7 @@ pub fn dry_run(setup: Setup, answers: &Answers) -> anyhow::Result<Exit> {
             print(&format!("  skipped by the answers file: {why}\n"))?;
             continue;
         }
-        answers_valid &= pick(&mut state, step, answers)?;
+        answers_valid &= apply_picks(&mut state, step, answers)?;
         let (predicted, check_outputs) =
             runtime.block_on(predict_step(&world, &state, step, &mut earlier));
         for line in predicted.lines {
@@ -84,10 +84,11 @@ pub fn dry_run(setup: Setup, answers: &Answers) -> anyhow::Result<Exit> {
             possible = predict::worse(possible, predicted.possible);
         }
         store_outputs(&mut state, step, check_outputs);
-        has_ended |= step
-            .ends
-            .as_ref()
-            .is_some_and(|end| Context::here(&state).applies(&end.when).unwrap_or(false));
+        has_ended |= step.ends.as_ref().is_some_and(|end| {
+            RenderContext::local(&state)
+                .evaluate(&end.when)
+                .unwrap_or(false)
+        });
     }
     connect::close(&hosts)?;
     Ok(match possible {
@@ -97,30 +98,30 @@ pub fn dry_run(setup: Setup, answers: &Answers) -> anyhow::Result<Exit> {
             tell!(
                 "firstlight: some actions would fail: see \u{201c}could not\u{201d} above, and fix them before the run"
             );
-            Exit::NotWell
+            Exit::Unhealthy
         }
         Finding::Unknown => {
             tell!(
                 "firstlight: it is unknown whether all actions would work: see \u{201c}cannot tell\u{201d} above"
             );
-            Exit::NotKnown
+            Exit::Unknown
         }
     })
 }
 
 /// Applies the answers of a step that choose from a list. Returns false if one is not in the list.
-fn pick(state: &mut State, step: &Step, answers: &Answers) -> anyhow::Result<bool> {
+fn apply_picks(state: &mut State, step: &Step, answers: &AnswersFile) -> anyhow::Result<bool> {
     let mut is_valid = true;
     for input in step.inputs.iter().filter(|input| is_pick(input)) {
         let Some(text) = answers.inputs.get(&input.id) else {
             continue;
         };
-        if Context::here(state).choices(input).is_empty() {
+        if RenderContext::local(state).pick_entries(input).is_empty() {
             continue;
         }
         let command = Command::Answer {
             input: input.id.clone(),
-            given: Given::Pick(text.clone()),
+            given: GivenAnswer::Pick(text.clone()),
         };
         match decide(state, system_clock(), &command) {
             Ok(decision) => *state = decision.next,
@@ -138,33 +139,33 @@ fn is_pick(input: &Input) -> bool {
 }
 
 /// Outputs of checks, for later steps.
-type Found = Vec<(HostName, Kind, Value)>;
+type CheckOutputs = Vec<(HostName, Kind, Value)>;
 
 /// Predicts the actions of a step after those before it. Some checks really run, and their outputs are returned.
 async fn predict_step(
-    world: &World,
+    world: &Environment,
     state: &State,
     step: &Step,
-    earlier: &mut Before,
-) -> (predict::Foreseen, Found) {
+    earlier: &mut PrecedingActions,
+) -> (predict::StepPrediction, CheckOutputs) {
     let check_outputs = RefCell::new(Vec::new());
-    let predicted = predict::step(state, step, earlier, async |host, kind, earlier| {
-        if !passes_outputs_on(kind) {
+    let predicted = predict::for_step(state, step, earlier, async |host, kind, earlier| {
+        if !provides_outputs(kind) {
             let timeout = Duration::from_millis(step.timeout_ms);
             return predict_within(world, host, kind, &EarlierOutputs::new(), earlier, timeout)
                 .await;
         }
         let outputs = state.outputs.iter();
         let request = CheckRequest {
-            purpose: Purpose::Happened {
+            purpose: CheckPurpose::Happened {
                 attempt: AttemptId(0),
             },
             host: host.clone(),
             kind: kind.clone(),
-            known: outputs
+            earlier_outputs: outputs
                 .map(|(register, hosts)| (register.clone(), (**hosts).clone()))
                 .collect(),
-            after_ms: 0,
+            delay_ms: 0,
             timeout_ms: step.timeout_ms,
         };
         let report = check(world, &request).await;
@@ -172,7 +173,7 @@ async fn predict_step(
         check_outputs
             .borrow_mut()
             .push((request.host, request.kind, report.outputs));
-        Prediction::new(report.finding, description).with(report.details)
+        ActionPrediction::new(report.finding, description).with_details(report.details)
     })
     .await;
     (predicted, check_outputs.into_inner())
@@ -180,8 +181,8 @@ async fn predict_step(
 
 /// Returns whether a dry run passes the outputs of this check to later steps. Checks of Aurora need files that only a
 /// session has.
-fn passes_outputs_on(kind: &Kind) -> bool {
-    kind.looks()
+fn provides_outputs(kind: &Kind) -> bool {
+    kind.is_read_only()
         && matches!(
             typed(kind),
             Typed::Command(_) | Typed::Http(_) | Typed::Tally(_)
@@ -189,11 +190,11 @@ fn passes_outputs_on(kind: &Kind) -> bool {
 }
 
 /// Stores the outputs of a step's checks under the names that later steps use.
-fn store_outputs(state: &mut State, step: &Step, check_outputs: Found) {
+fn store_outputs(state: &mut State, step: &Step, check_outputs: CheckOutputs) {
     for (host, kind, outputs) in check_outputs {
         let action = step.actions.iter().find(|action| {
-            Context::new(state, &host)
-                .kind(&action.kind)
+            RenderContext::new(state, &host)
+                .render_kind(&action.kind)
                 .is_ok_and(|rendered| rendered == kind)
         });
         if let Some(register) = action.and_then(|action| action.register.clone())

@@ -5,31 +5,39 @@ use std::{fs, os::unix::fs::PermissionsExt as _, path::Path};
 use anyhow::{Context as _, Result, ensure};
 
 use super::{
-    output::{after, print, print_exact, tell_all},
-    plan::plan_of,
-    session::{Front, Ready, Running, Setup, serve_and_tell},
-    sessions::{left_changes, repairs_on_return},
+    output::{prefixed, print, print_exact, print_notices},
+    plan::initial_plan,
+    session::{Frontend, OpenSession, RunningSession, SessionSetup, run_and_print_paths},
+    sessions::{remaining_changes, repairs_on_return},
 };
 use crate::{
     exit::Exit,
-    headless::{Answers, Gaps, PRACTICE_PLAN, SecretPlace, drive, event_line, gaps, load_answers},
-    plain::not_undone,
+    headless::{
+        AnswerProblems, AnswersFile, PRACTICE_PLAN, SecretSource, drive, event_line, load_answers,
+        validate_answers,
+    },
+    plain::describe_not_undone,
 };
 use actions::{Secrets, keep_memory_private};
-use engine::journal::Sessions;
+use engine::journal::SessionStore;
 use session::State;
 
 /// Permissions of everybody but the file's owner.
-const OTHERS: u32 = 0o077;
+const GROUP_AND_OTHERS: u32 = 0o077;
 
 /// Runs a session with answers, and prints the path of its record.
-pub fn walk(sessions: &Sessions, session: Ready, answers: Answers, json: bool) -> Result<Exit> {
+pub fn run_with_answers(
+    sessions: &SessionStore,
+    session: OpenSession,
+    answers: AnswersFile,
+    json: bool,
+) -> Result<Exit> {
     let answers = Box::new(answers);
-    serve_and_tell(sessions, session, Front::Headless { answers, json })
+    run_and_print_paths(sessions, session, Frontend::Headless { answers, json })
 }
 
 /// Answers and prints the events until the session is over or cannot continue.
-pub async fn run(running: &Running, answers: &Answers, json: bool) -> Exit {
+pub async fn run(running: &RunningSession, answers: &AnswersFile, json: bool) -> Exit {
     let driving = drive(
         running.handle.clone(),
         answers,
@@ -47,13 +55,13 @@ pub async fn run(running: &Running, answers: &Answers, json: bool) -> Exit {
     let (exit, why) = ended.unwrap_or_else(|why| (Exit::Left, why));
     let state = running.state();
     tell!("firstlight: {why}");
-    tell_all(not_undone(&state));
-    tell_all(repairs_on_return(&state));
+    print_notices(describe_not_undone(&state));
+    print_notices(repairs_on_return(&state));
     if !state.is_over() {
         running.leave(&why).await;
         tell!(
             "firstlight: the session is not finished{}. Continue it with `firstlight resume {}`, without a terminal add `--answers FILE`",
-            after(": ", left_changes(&state)),
+            prefixed(": ", remaining_changes(&state)),
             state.session.opened.session
         );
     }
@@ -61,7 +69,7 @@ pub async fn run(running: &Running, answers: &Answers, json: bool) -> Exit {
 }
 
 /// Reads an answers file.
-pub fn read_answers(path: &Path) -> Result<Answers> {
+pub fn read_answers(path: &Path) -> Result<AnswersFile> {
     let name = path.display().to_string();
     let bytes = fs::read(path).with_context(|| format!("reading the answers {name}"))?;
     let answers = load_answers(&name, &bytes)?;
@@ -71,30 +79,30 @@ pub fn read_answers(path: &Path) -> Result<Answers> {
 }
 
 /// Reads the secrets that the answers file names.
-pub fn read_secrets(answers: &Answers) -> Result<Secrets> {
+pub fn read_secrets(answers: &AnswersFile) -> Result<Secrets> {
     keep_memory_private();
     let secrets = Secrets::default();
     for (input, source) in &answers.secrets {
         let secret = read_secret(source).map_err(|error| {
-            Exit::MissingAnswer.because(format!("the secret `{input}`: {error:#}"))
+            Exit::MissingAnswer.error(format!("the secret `{input}`: {error:#}"))
         })?;
-        secrets.put(input.clone(), secret);
+        secrets.insert(input.clone(), secret);
     }
     Ok(secrets)
 }
 
-fn read_secret(source: &SecretPlace) -> Result<String> {
+fn read_secret(source: &SecretSource) -> Result<String> {
     let secret = match source {
-        SecretPlace::Env(name) => {
+        SecretSource::Env(name) => {
             std::env::var(name).with_context(|| format!("the environment variable {name}"))?
         }
-        SecretPlace::File(path) => {
+        SecretSource::File(path) => {
             let mode = fs::metadata(path)
                 .with_context(|| format!("reading {path}"))?
                 .permissions()
                 .mode();
             ensure!(
-                mode & OTHERS == 0,
+                mode & GROUP_AND_OTHERS == 0,
                 "other users can read {path}: chmod 600 {path}"
             );
             let text = fs::read_to_string(path).with_context(|| format!("reading {path}"))?;
@@ -106,8 +114,8 @@ fn read_secret(source: &SecretPlace) -> Result<String> {
 }
 
 /// Refuses answers for another runbook or plan. Phrases count only for the plan that they were written for.
-pub fn check_binding(answers: &Answers, setup: &Setup) -> Result<()> {
-    let (runbook, inventory) = (setup.checked()?, &setup.inventory);
+pub fn ensure_same_plan(answers: &AnswersFile, setup: &SessionSetup) -> Result<()> {
+    let (runbook, inventory) = (setup.checked_runbook()?, &setup.inventory);
     let why = if runbook.id != answers.runbook {
         format!(
             "the answers are for the runbook {}, not for {}",
@@ -124,7 +132,7 @@ pub fn check_binding(answers: &Answers, setup: &Setup) -> Result<()> {
         )
     } else {
         let [plan, any_mode_plan] =
-            [Some(answers.mode), None].map(|mode| plan_of(&runbook, Some(inventory), mode));
+            [Some(answers.mode), None].map(|mode| initial_plan(&runbook, Some(inventory), mode));
         if plan.digest() == answers.plan || any_mode_plan.digest() == answers.plan {
             return Ok(());
         }
@@ -134,23 +142,23 @@ pub fn check_binding(answers: &Answers, setup: &Setup) -> Result<()> {
             answers.plan,
             setup.source.name,
             setup.inventory_name,
-            answers.mode.word(),
+            answers.mode.as_str(),
             plan.digest()
         )
     };
-    Err(Exit::MissingAnswer.because(why))
+    Err(Exit::MissingAnswer.error(why))
 }
 
 /// Refuses answers that are incomplete before anything begins.
-pub fn check_gaps(state: &State, answers: &Answers) -> Result<()> {
-    let Gaps { certain, possible } = gaps(state, answers);
+pub fn ensure_complete(state: &State, answers: &AnswersFile) -> Result<()> {
+    let AnswerProblems { certain, possible } = validate_answers(state, answers);
     for problem in possible {
         tell!("firstlight: warning: the session stops if this is asked: {problem}");
     }
     if certain.is_empty() {
         return Ok(());
     }
-    Err(Exit::MissingAnswer.because(format!(
+    Err(Exit::MissingAnswer.error(format!(
         "nothing was started, because answers are missing or do not fit:\n  {}",
         certain.join("\n  ")
     )))

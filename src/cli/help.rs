@@ -24,7 +24,8 @@ const GROUPS: [(&str, &[&str]); 5] = [
 ];
 
 /// The commands that can ask line by line.
-const ASKING: [&str; 6] = ["firstlight", "start", "resume", "practice", "etcd", "drill"];
+const INTERACTIVE_COMMANDS: [&str; 6] =
+    ["firstlight", "start", "resume", "practice", "etcd", "drill"];
 
 /// For a reader whose cluster is down.
 const WARNING: &str = "\
@@ -41,10 +42,10 @@ pub fn command() -> Command {
         .get_arguments()
         .find(|arg| arg.get_id() == "plain")
         .cloned();
-    let command = adjusted(command, plain.as_ref()).term_width(80);
+    let command = adjust_args(command, plain.as_ref()).term_width(80);
     let template = format!(
         "{{about}}.\n\n{WARNING}\n{FIRST_COMMANDS}\n\n{{usage-heading}} {{usage}}\n\n{}Options:\n{{options}}{{after-help}}",
-        groups(&command)
+        render_groups(&command)
     );
     command.help_template(template)
 }
@@ -58,8 +59,8 @@ pub fn for_man() -> Command {
 
 /// Hides `--plain` where nothing is asked. Released versions accept it everywhere, so that it stays an option of all
 /// commands.
-fn adjusted(command: Command, plain: Option<&Arg>) -> Command {
-    let is_interactive = ASKING.contains(&command.get_name());
+fn adjust_args(command: Command, plain: Option<&Arg>) -> Command {
+    let is_interactive = INTERACTIVE_COMMANDS.contains(&command.get_name());
     let command = command.args(
         plain
             .filter(|_| !is_interactive)
@@ -67,7 +68,7 @@ fn adjusted(command: Command, plain: Option<&Arg>) -> Command {
     );
     command
         .mut_args(with_full_stop)
-        .mut_subcommands(|subcommand| adjusted(subcommand, plain))
+        .mut_subcommands(|subcommand| adjust_args(subcommand, plain))
 }
 
 /// The derive macro drops the last full stop, which several sentences need.
@@ -85,7 +86,7 @@ fn about(command: &Command) -> String {
         .unwrap_or_default()
 }
 
-fn groups(command: &Command) -> String {
+fn render_groups(command: &Command) -> String {
     let mut text = String::new();
     for (title, names) in GROUPS {
         let _ = writeln!(text, "{title}:");

@@ -2,18 +2,18 @@
 
 use anyhow::Context as _;
 
-use super::{cluster_locks, connect, page::quoted};
+use super::{cluster_locks, connect, page::shell_quote};
 use crate::exit::Exit;
-use actions::MarkPlaces;
-use engine::journal::{Damage, JournalError, Sessions};
+use actions::LockLocations;
+use engine::journal::{JournalError, LineDamage, SessionStore};
 use session::Event;
 
 /// Adds the command that continues the session from a copy, if a host has one.
-pub fn with_copy(sessions: &Sessions, id: &str, error: JournalError) -> anyhow::Error {
+pub fn suggest_copy(sessions: &SessionStore, id: &str, error: JournalError) -> anyhow::Error {
     match &error {
         // A newer version can read it.
         JournalError::Damaged {
-            what: Damage::Version(_) | Damage::UnknownEvent(_),
+            what: LineDamage::Version(_) | LineDamage::UnknownEvent(_),
             ..
         } => return error.into(),
         JournalError::Damaged { .. } | JournalError::Empty(_) => {}
@@ -25,10 +25,10 @@ pub fn with_copy(sessions: &Sessions, id: &str, error: JournalError) -> anyhow::
              `firstlight resume --from HOST`"
         )
     });
-    Exit::Journal.because(format!("{error}.\n{advice}"))
+    Exit::Journal.error(format!("{error}.\n{advice}"))
 }
 
-fn how_to_continue(sessions: &Sessions, id: &str) -> anyhow::Result<String> {
+fn how_to_continue(sessions: &SessionStore, id: &str) -> anyhow::Result<String> {
     let (records, _) = sessions.salvage(id)?;
     let opened = records.into_iter().find_map(|record| match record.event {
         Event::Opened(opened) => Some(opened),
@@ -37,11 +37,14 @@ fn how_to_continue(sessions: &Sessions, id: &str) -> anyhow::Result<String> {
     let opened = opened.context("its first record is damaged, too")?;
     let inventory = &opened.inventory;
     let (mut locks, unknown) = connect::with_hosts(inventory, async |hosts| {
-        MarkPlaces::of(inventory, hosts).await.find_locks().await
+        LockLocations::from_inventory(inventory, hosts)
+            .await
+            .find_locks()
+            .await
     })?;
-    locks.retain(|lock| lock.mark.session == id && cluster_locks::state_of_copy(lock).is_ok());
-    let cluster = quoted(&opened.inventory_name);
-    Ok(match cluster_locks::newest(&locks) {
+    locks.retain(|lock| lock.owner.session == id && cluster_locks::state_from_copy(lock).is_ok());
+    let cluster = shell_quote(&opened.inventory_name);
+    Ok(match cluster_locks::with_newest_copy(&locks) {
         Some(newest) => format!(
             "{host} has a complete copy. To continue the session from that copy:\n  firstlight resume --from {host} --cluster {cluster} \
              --because 'the journal is damaged'",

@@ -7,9 +7,9 @@ use anyhow::Result;
 use super::{
     locate,
     output::print,
-    sessions::{fold, torn_line},
+    sessions::{describe_torn, replay_borrowed},
 };
-use engine::journal::{self, Sessions, utc_text};
+use engine::journal::{self, SessionStore, utc_text};
 use text::clean;
 
 #[derive(clap::Subcommand)]
@@ -42,14 +42,14 @@ pub fn run(command: JournalCommand) -> Result<()> {
 /// Prints the records of a session, one per line, in words or as JSON. Damage is reported at the end. Records that
 /// contradict each other are printed as JSON.
 pub fn journal_show(root: &Path, id: &str, as_json: bool) -> Result<String> {
-    let sessions = Sessions::at(root);
+    let sessions = SessionStore::new(root);
     let session = sessions.resolve(id)?;
     let (records, end) = sessions.salvage(&session)?;
     let mut out = String::new();
     let mut damage = end.map(|error| error.to_string());
-    match fold(&session, &records) {
+    match replay_borrowed(&session, &records) {
         Ok(state) if !as_json => {
-            for entry in ui::report::tell(&records, &state).timeline {
+            for entry in ui::report::build_report(&records, &state).timeline {
                 writeln!(
                     out,
                     "{:>6}  {}  {}",
@@ -68,7 +68,7 @@ pub fn journal_show(root: &Path, id: &str, as_json: bool) -> Result<String> {
                     "{:>6}  {}  {}",
                     record.seq,
                     utc_text(record.at.utc_ms),
-                    escaped(&event)
+                    escape_invisible(&event)
                 )?;
             }
             damage = damage.or(folded.err().map(|error| error.to_string()));
@@ -86,7 +86,7 @@ pub fn journal_verify(root: &Path, id_or_path: &str) -> Result<String> {
     let verified = if id_or_path.contains('/') && path.exists() {
         journal::verify(path)?
     } else {
-        let sessions = Sessions::at(root);
+        let sessions = SessionStore::new(root);
         journal::verify(sessions.dir(&sessions.resolve(id_or_path)?)?.path())?
     };
     let [first, last] = [verified.first, verified.last].map(|at| utc_text(at.utc_ms));
@@ -95,13 +95,13 @@ pub fn journal_verify(root: &Path, id_or_path: &str) -> Result<String> {
         verified.records, verified.head
     );
     if let Some(torn) = &verified.torn {
-        writeln!(out, "{}", torn_line(torn))?;
+        writeln!(out, "{}", describe_torn(torn))?;
     }
     Ok(out)
 }
 
 /// Escapes characters in JSON that a terminal would interpret or hide.
-fn escaped(json: &str) -> String {
+fn escape_invisible(json: &str) -> String {
     let mut units = [0; 2];
     let mut out = String::with_capacity(json.len());
     for char in json.chars() {

@@ -5,7 +5,7 @@ use std::{fmt::Write as _, path::Path};
 use super::{
     drills, locate,
     output::print,
-    practice_system::{System, system_dir},
+    practice_system::{PracticeSystem, system_dir},
 };
 use crate::exit::Exit;
 use runbook::lint::lint_source;
@@ -17,7 +17,7 @@ pub fn run(names: &[String]) -> anyhow::Result<Exit> {
     for name in names {
         let directory = Path::new(name);
         let source = if directory.is_dir() {
-            let system = System::Own(system_dir(directory)?);
+            let system = PracticeSystem::Own(system_dir(directory)?);
             let source = system.runbook()?;
             if !lint_source(&source.name, &source.bytes).has_errors() {
                 system.check(&source)?;
@@ -35,7 +35,7 @@ pub fn run(names: &[String]) -> anyhow::Result<Exit> {
             exit = Exit::BadInput;
             continue;
         }
-        let problems = if drills::is_surprises(&source.bytes) {
+        let problems = if drills::is_surprises_file(&source.bytes) {
             drills::load_surprises(&source.name, &source.bytes)
                 .err()
                 .unwrap_or_default()

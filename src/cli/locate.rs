@@ -15,36 +15,37 @@ use anyhow::{Context as _, Result};
 use super::{args::bad_input, cluster_identity, own_runbooks};
 use crate::exit::Exit;
 use actions::{
-    client::{Client, ClientOptions, Credentials, EnsembleAccess, serverset},
-    client_options, tool, unreadable,
+    admin_tool,
+    client::{ClientOptions, Credentials, EnsembleAccess, SchedulerClient, read_serverset},
+    client_options, find_invalid_values,
 };
 use aurora::{
-    clusters::{self, ClusterEntry, Way},
-    leader::{Advertised, Sight, VarsSight, advertised, by_vars},
+    clusters::{self, ClusterEntry, SchedulerRoute},
+    leader::{AdvertisedLeader, LeaderObservation, VarsObservation, advertised, by_vars},
 };
 use engine::{
-    journal::{Holder, Sessions, sessions_root},
+    journal::{JournalHolder, SessionStore, sessions_root},
     system_clock,
 };
 use hosts::{Hosts, user_name};
 use jiff::tz::TimeZone;
 use runbook::{
-    Mode, Problem, Problems, Severity,
-    inventory::{Inventory, check_against, load_inventory, load_unfinished},
+    Mode, Problem, ProblemSeverity, Problems,
+    inventory::{Inventory, check_needs, load_inventory, load_unfinished},
     load_runbook,
-    locate::locate,
+    locate::parse_structure,
     model::Runbook,
-    problem::nearest,
+    problem::most_similar,
     scripts,
-    shipped::{Named, RUNBOOKS},
+    shipped::{RUNBOOKS, RunbookRef},
 };
 
 /// Timeout for each scheduler that is asked whether it leads.
-const LOOK_MAX: Duration = Duration::from_secs(3);
+const PROBE_TIMEOUT: Duration = Duration::from_secs(3);
 /// Longest silence of the leader. Its pages are small.
-const SILENCE_MAX: Duration = Duration::from_secs(15);
+const LEADER_READ_TIMEOUT: Duration = Duration::from_secs(15);
 /// Longest time for reading ZooKeeper.
-const ENSEMBLE_MAX: Duration = Duration::from_secs(10);
+const ZOOKEEPER_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Longest script that is sent to a host. Linux allows arguments of 128 KB.
 const SCRIPT_BYTES_MAX: usize = 100 * 1024;
@@ -57,9 +58,9 @@ pub struct RunbookSource {
     pub bytes: Vec<u8>,
 }
 
-pub fn sessions() -> Result<Sessions> {
+pub fn sessions() -> Result<SessionStore> {
     let root = sessions_root(env::var_os("XDG_STATE_HOME"), env::var_os("HOME"));
-    Ok(Sessions::at(root.context(
+    Ok(SessionStore::new(root.context(
         "set HOME or XDG_STATE_HOME: sessions are stored below it",
     )?))
 }
@@ -86,26 +87,26 @@ pub fn machine() -> String {
 }
 
 /// Describes this process for the lock of a journal.
-pub fn holder() -> Holder {
-    Holder::this_process(&operator(), &machine(), system_clock())
+pub fn journal_holder() -> JournalHolder {
+    JournalHolder::this_process(&operator(), &machine(), system_clock())
 }
 
-pub fn zone() -> TimeZone {
+pub fn time_zone() -> TimeZone {
     TimeZone::try_system().unwrap_or_else(|_| {
         // The machine may have no list of zones, or not this one.
         let name = env::var("TZ").unwrap_or_default();
-        text::units::zone::read(name.trim_start_matches(':')).unwrap_or(TimeZone::UTC)
+        text::units::zone::parse(name.trim_start_matches(':')).unwrap_or(TimeZone::UTC)
     })
 }
 
 /// Reads a runbook: a shipped one, one of the user's or the team's by its name, or a file.
 pub fn runbook(name: &str) -> Result<RunbookSource> {
     match runbook::shipped::find(name) {
-        Named::Embedded(embedded) => Ok(RunbookSource {
+        RunbookRef::Shipped(embedded) => Ok(RunbookSource {
             name: embedded.file.to_owned(),
-            bytes: embedded.whole(),
+            bytes: embedded.with_scripts(),
         }),
-        Named::Path(path) => {
+        RunbookRef::Path(path) => {
             let bytes = fs::read(path).with_context(|| format!("reading the runbook {path}"))?;
             // Distinguishes a file in this directory from the shipped runbook with the same name.
             let is_shipped = RUNBOOKS.iter().any(|shipped| shipped.file == name);
@@ -119,12 +120,12 @@ pub fn runbook(name: &str) -> Result<RunbookSource> {
                 bytes: with_scripts(Path::new(path), bytes)?,
             })
         }
-        Named::Unknown => {
+        RunbookRef::Unknown => {
             if let Some(path) = own_runbooks::find(name) {
                 return runbook(&path.display().to_string());
             }
             let known = own_runbooks::names();
-            let suggestion = nearest(name, known.iter().map(String::as_str))
+            let suggestion = most_similar(name, known.iter().map(String::as_str))
                 .map_or_else(|| ".".to_owned(), |word| format!("; did you mean {word}?"));
             let why = format!(
                 "there is no runbook {name}{suggestion} There are {}. A path must contain a slash or end in .yaml.",
@@ -138,7 +139,7 @@ pub fn runbook(name: &str) -> Result<RunbookSource> {
 /// Adds the scripts next to a runbook to its text. The loader reports a missing one, because it knows the line.
 fn with_scripts(path: &Path, bytes: Vec<u8>) -> Result<Vec<u8>> {
     let mut texts = Vec::new();
-    for name in scripts::missing(&bytes) {
+    for name in scripts::external_names(&bytes) {
         let is_below = Path::new(&name)
             .components()
             .all(|part| matches!(part, Component::Normal(_)));
@@ -160,7 +161,7 @@ fn with_scripts(path: &Path, bytes: Vec<u8>) -> Result<Vec<u8>> {
     Ok(if texts.is_empty() {
         bytes
     } else {
-        scripts::with(&bytes, &texts)
+        scripts::embed(&bytes, &texts)
     })
 }
 
@@ -169,7 +170,7 @@ fn with_scripts(path: &Path, bytes: Vec<u8>) -> Result<Vec<u8>> {
 pub fn runbook_for(name: &str, inventory: &Inventory) -> Result<RunbookSource> {
     let is_default = RUNBOOKS.first().is_some_and(|first| first.name == name);
     let matching = RUNBOOKS.iter().filter(|_| is_default).find(|shipped| {
-        load_runbook(shipped.file, &shipped.whole()).is_ok_and(|runbook| {
+        load_runbook(shipped.file, &shipped.with_scripts()).is_ok_and(|runbook| {
             let mut groups = runbook.needs.groups.keys();
             groups.all(|group| inventory.groups.contains_key(group))
         })
@@ -195,7 +196,7 @@ pub enum ClusterRef {
         inventory: Box<Inventory>,
     },
     /// A cluster that only `clusters.json` knows. It has nothing but the schedulers' address.
-    Clusters {
+    ClustersJson {
         file: String,
         entry: Box<ClusterEntry>,
     },
@@ -206,25 +207,25 @@ impl ClusterRef {
     pub fn name(&self) -> &str {
         match self {
             Self::Inventory { inventory, .. } => &inventory.cluster,
-            Self::Clusters { entry, .. } => &entry.name,
+            Self::ClustersJson { entry, .. } => &entry.name,
         }
     }
 
     /// Returns the credentials, certificates and time limits for calls to its schedulers.
-    pub fn options(&self) -> Result<ClientOptions> {
+    pub fn client_options(&self) -> Result<ClientOptions> {
         match self {
             Self::Inventory { inventory, .. } => Ok(client_options(
                 &inventory.api,
                 &Hosts::new(inventory, None),
             )?),
-            Self::Clusters { entry, .. } => {
+            Self::ClustersJson { entry, .. } => {
                 let mut options = ClientOptions::default();
                 if entry.auth_mechanism.is_some() {
                     let no_hosts = Inventory {
                         cluster: entry.name.clone(),
                         ..Inventory::default()
                     };
-                    options.command = Some(tool(
+                    options.admin_tool = Some(admin_tool(
                         Vec::new(),
                         entry.auth_mechanism.clone(),
                         &Hosts::new(&no_hosts, None),
@@ -243,37 +244,39 @@ impl ClusterRef {
                 .cluster_var("master_url")?
                 .as_str()
                 .map(str::to_owned),
-            Self::Clusters { .. } => None,
+            Self::ClustersJson { .. } => None,
         }
     }
 
     /// Returns a client for the leader, and how it was found: by asking the inventory's schedulers, in ZooKeeper, or by
     /// its address in `clusters.json`. The caller has to check the cluster's name in each answer.
-    pub async fn leader(&self) -> Result<(Client, String)> {
-        let mut options = self.options()?;
-        options.read_timeout = options.read_timeout.min(SILENCE_MAX);
+    pub async fn connect_to_leader(&self) -> Result<(SchedulerClient, String)> {
+        let mut options = self.client_options()?;
+        options.read_timeout = options.read_timeout.min(LEADER_READ_TIMEOUT);
         let (url, how) = match self {
-            Self::Inventory { inventory, file } => leader_of(inventory, file, &options).await?,
-            Self::Clusters { entry, file } => leader_by(entry, file).await?,
+            Self::Inventory { inventory, file } => {
+                leader_from_inventory(inventory, file, &options).await?
+            }
+            Self::ClustersJson { entry, file } => leader_from_entry(entry, file).await?,
         };
-        let client = Client::new(&url, options)?;
-        Ok((client.discover().await?, how))
+        let client = SchedulerClient::new(&url, options)?;
+        Ok((client.detect_version().await?, how))
     }
 
     pub fn file(&self) -> &str {
         match self {
-            Self::Inventory { file, .. } | Self::Clusters { file, .. } => file,
+            Self::Inventory { file, .. } | Self::ClustersJson { file, .. } => file,
         }
     }
 }
 
 /// Finds the leader by asking every scheduler of an inventory.
-async fn leader_of(
+async fn leader_from_inventory(
     inventory: &Inventory,
     file: &str,
     options: &ClientOptions,
 ) -> Result<(String, String)> {
-    let urls: Vec<_> = cluster_identity::hosts(inventory)
+    let urls: Vec<_> = cluster_identity::all_hosts(inventory)
         .filter_map(|host| {
             let url = inventory
                 .host_var(&host.name, "api_url")?
@@ -291,17 +294,17 @@ async fn leader_of(
     let (mut answered, mut unanswered) = (Vec::new(), Vec::new());
     for (host, url) in &urls {
         let quick = ClientOptions {
-            connect_timeout: LOOK_MAX,
-            read_timeout: LOOK_MAX,
+            connect_timeout: PROBE_TIMEOUT,
+            read_timeout: PROBE_TIMEOUT,
             ..options.clone()
         };
-        match Client::new(url, quick)?.vars().await {
-            Ok(vars) => answered.push((host.clone(), VarsSight::Answered(vars.lifecycle()))),
+        match SchedulerClient::new(url, quick)?.vars().await {
+            Ok(vars) => answered.push((host.clone(), VarsObservation::Answered(vars.lifecycle()))),
             Err(error) => unanswered.push(format!("{host}: {error}")),
         }
     }
     let reason = match by_vars(&answered) {
-        Sight::Leader(host) => {
+        LeaderObservation::Leader(host) => {
             let url = urls
                 .into_iter()
                 .find_map(|(name, url)| (name == host).then_some(url));
@@ -310,8 +313,10 @@ async fn leader_of(
                 format!("{host} reports that it leads"),
             ));
         }
-        Sight::Several(names) => format!("several report that they lead: {}", names.join(", ")),
-        Sight::Unknown(why) => why,
+        LeaderObservation::Several(names) => {
+            format!("several report that they lead: {}", names.join(", "))
+        }
+        LeaderObservation::Unknown(why) => why,
         _ => "none of the schedulers that answer leads".to_owned(),
     };
     let unanswered = if unanswered.is_empty() {
@@ -319,33 +324,38 @@ async fn leader_of(
     } else {
         format!(" ({})", unanswered.join("; "))
     };
-    Err(Exit::NotKnown.because(format!(
+    Err(Exit::Unknown.error(format!(
         "found no leader among the schedulers in {file}: {reason}{unanswered}"
     )))
 }
 
 /// Finds the leader as Aurora's own client does.
-async fn leader_by(entry: &ClusterEntry, file: &str) -> Result<(String, String)> {
-    match entry.way() {
-        Way::Direct(uri) => Ok((uri.to_owned(), format!("{file} names it"))),
-        Way::Missing(why) => Err(bad_input(format!(
+async fn leader_from_entry(entry: &ClusterEntry, file: &str) -> Result<(String, String)> {
+    match entry.route() {
+        SchedulerRoute::Direct(uri) => Ok((uri.to_owned(), format!("{file} names it"))),
+        SchedulerRoute::Missing(why) => Err(bad_input(format!(
             "{file} has no address for {}: {why}",
             entry.name
         ))),
-        Way::ZooKeeper { connect, path } => {
-            let nodes = serverset(&EnsembleAccess::open(&connect)?, path, ENSEMBLE_MAX).await?;
+        SchedulerRoute::ZooKeeper { connect, path } => {
+            let nodes = read_serverset(
+                &EnsembleAccess::anonymous(&connect)?,
+                path,
+                ZOOKEEPER_TIMEOUT,
+            )
+            .await?;
             let place = format!("{path} in ZooKeeper at {connect}");
             let why = match advertised(&nodes, "http") {
-                Advertised::Leader(member) => {
+                AdvertisedLeader::Leader(member) => {
                     return Ok((
                         format!("http://{}:{}", member.host, member.port),
                         format!("advertised under {place}"),
                     ));
                 }
-                Advertised::Nobody(candidates) if candidates.is_empty() => format!(
+                AdvertisedLeader::Nobody(candidates) if candidates.is_empty() => format!(
                     "no scheduler is advertised under {place}, and there is no candidate for the election"
                 ),
-                Advertised::Nobody(candidates) => format!(
+                AdvertisedLeader::Nobody(candidates) => format!(
                     "no scheduler is advertised under {place}. Candidates for the election: {}. A scheduler that is \
                      isolated from Mesos is not advertised: name it with scheduler_uri instead of zk, or use an inventory",
                     candidates
@@ -354,22 +364,22 @@ async fn leader_by(entry: &ClusterEntry, file: &str) -> Result<(String, String)>
                         .collect::<Vec<_>>()
                         .join(", ")
                 ),
-                Advertised::Unclear(why) => format!("{place} names no leader: {why}"),
+                AdvertisedLeader::Unclear(why) => format!("{place} names no leader: {why}"),
             };
-            Err(Exit::NotKnown.because(why))
+            Err(Exit::Unknown.error(why))
         }
     }
 }
 
 /// The environment variables that lead to inventories and `clusters.json`.
-struct Env {
+struct ConfigEnv {
     config: Option<OsString>,
     home: Option<OsString>,
     aurora_config: Option<OsString>,
 }
 
-impl Env {
-    fn now() -> Self {
+impl ConfigEnv {
+    fn read() -> Self {
         Self {
             config: env::var_os("XDG_CONFIG_HOME"),
             home: env::var_os("HOME"),
@@ -400,10 +410,10 @@ impl Env {
 /// Finds the cluster for `--cluster`: the path of an inventory, or `$XDG_CONFIG_HOME/firstlight/NAME.yaml`, or an entry
 /// in the `clusters.json` files of Aurora's client.
 pub fn cluster(cluster: &str) -> Result<ClusterRef> {
-    find_cluster(cluster, Env::now())
+    find_cluster(cluster, ConfigEnv::read())
 }
 
-fn find_cluster(cluster: &str, env: Env) -> Result<ClusterRef> {
+fn find_cluster(cluster: &str, env: ConfigEnv) -> Result<ClusterRef> {
     let mut searched = Vec::new();
     match env.inventory_path(cluster) {
         Some(path) if is_path(cluster) || path.exists() => {
@@ -416,11 +426,11 @@ fn find_cluster(cluster: &str, env: Env) -> Result<ClusterRef> {
         Some(path) => searched.push(format!("{} does not exist", path.display())),
         None => searched.push("neither XDG_CONFIG_HOME nor HOME is set".to_owned()),
     }
-    let (named, known) = entry(cluster, env, &mut searched)?;
+    let (named, known) = find_entry(cluster, env, &mut searched)?;
     if let Some((file, entry)) = named {
-        return Ok(ClusterRef::Clusters { file, entry });
+        return Ok(ClusterRef::ClustersJson { file, entry });
     }
-    let suggestion = nearest(cluster, known.iter().map(String::as_str))
+    let suggestion = most_similar(cluster, known.iter().map(String::as_str))
         .map_or_else(String::new, |word| format!(" Did you mean {word}?"));
     let why = format!(
         "unknown cluster {cluster}: {}.{suggestion} The path of an inventory must contain a slash or end in .yaml",
@@ -430,15 +440,15 @@ fn find_cluster(cluster: &str, env: Env) -> Result<ClusterRef> {
 }
 
 /// An entry with its file, and the names of all entries.
-type Entries = (Option<(String, Box<ClusterEntry>)>, Vec<String>);
+type EntryLookup = (Option<(String, Box<ClusterEntry>)>, Vec<String>);
 
 /// Looks a name up in `clusters.json`. Describes the files that it tried in `searched`.
-fn entry(cluster: &str, env: Env, searched: &mut Vec<String>) -> Result<Entries> {
+fn find_entry(cluster: &str, env: ConfigEnv, searched: &mut Vec<String>) -> Result<EntryLookup> {
     let mut known = Vec::new();
     let mut matching = None;
     for path in clusters::search_paths(env.aurora_config, env.home) {
         let file = path.display().to_string();
-        let Some(bytes) = if_exists(read_at_most(&path), &file, searched)? else {
+        let Some(bytes) = if_exists(read_clusters_file(&path), &file, searched)? else {
             continue;
         };
         let parsed = clusters::parse(&bytes)
@@ -452,7 +462,7 @@ fn entry(cluster: &str, env: Env, searched: &mut Vec<String>) -> Result<Entries>
             parsed.clusters.len()
         ));
         known.extend(parsed.clusters.keys().cloned());
-        if let Some(why) = parsed.odd.get(cluster) {
+        if let Some(why) = parsed.invalid.get(cluster) {
             return Err(bad_input(format!("{file} cannot be used: {why}")));
         }
         if let Some(entry) = parsed.clusters.get(cluster) {
@@ -479,7 +489,7 @@ fn if_exists(
 
 /// Existing information about a cluster, for `discover`.
 #[derive(Debug, Default)]
-pub struct Before {
+pub struct KnownCluster {
     /// The file of its inventory. It need not exist.
     pub file: Option<PathBuf>,
     /// The inventory, if there is one. It may still have `UNSEEN` values.
@@ -489,11 +499,11 @@ pub struct Before {
     /// Its entry in `clusters.json`, with the file.
     pub entry: Option<(String, Box<ClusterEntry>)>,
     /// Descriptions of the files that were read or do not exist.
-    pub looked: Vec<String>,
+    pub searched: Vec<String>,
 }
 
-pub fn before(cluster: &str) -> Result<Before> {
-    let env = Env::now();
+pub fn known_cluster(cluster: &str) -> Result<KnownCluster> {
+    let env = ConfigEnv::read();
     let file = env.inventory_path(cluster);
     let mut searched = Vec::new();
     let mut inventory = None;
@@ -503,40 +513,40 @@ pub fn before(cluster: &str) -> Result<Before> {
             inventory = Some(load_unfinished(&file, &bytes)?);
         }
     }
-    let (entry, _) = entry(cluster, env, &mut searched)?;
+    let (entry, _) = find_entry(cluster, env, &mut searched)?;
     let is_replaced = inventory
         .as_ref()
         .zip(entry.as_ref())
         .is_some_and(|(inventory, (_, entry))| is_other_practice(inventory, entry));
-    Ok(Before {
+    Ok(KnownCluster {
         file,
         inventory: inventory.filter(|_| !is_replaced),
         is_replaced,
         entry,
-        looked: searched,
+        searched,
     })
 }
 
 /// Returns whether an inventory is of another practice cluster than this entry. Each one has its own ports.
 fn is_other_practice(inventory: &Inventory, entry: &ClusterEntry) -> bool {
-    let is_same = match entry.way() {
-        Way::ZooKeeper { connect, .. } => inventory
+    let is_same = match entry.route() {
+        SchedulerRoute::ZooKeeper { connect, .. } => inventory
             .cluster_var("zookeeper")
             .is_some_and(|configured| configured == connect.as_str()),
-        Way::Direct(uri) => inventory.groups.keys().any(|group| {
+        SchedulerRoute::Direct(uri) => inventory.groups.keys().any(|group| {
             let hosts = inventory.hosts_of(group);
             let mut addresses = hosts
                 .iter()
                 .filter_map(|host| inventory.host_text(host, "http_at"));
             addresses.any(|address| uri.trim_end_matches('/').ends_with(&format!("//{address}")))
         }),
-        Way::Missing(_) => true,
+        SchedulerRoute::Missing(_) => true,
     };
     inventory.practice && !is_same
 }
 
 /// Reads one byte more than allowed, so that the parser notices a file that is too long.
-fn read_at_most(path: &Path) -> io::Result<Vec<u8>> {
+fn read_clusters_file(path: &Path) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
     fs::File::open(path)?
         .take(clusters::CLUSTERS_BYTES_MAX as u64 + 1)
@@ -548,7 +558,7 @@ fn read_at_most(path: &Path) -> io::Result<Vec<u8>> {
 pub fn inventory(cluster: &str) -> Result<(String, Inventory)> {
     match self::cluster(cluster)? {
         ClusterRef::Inventory { file, inventory } => Ok((file, *inventory)),
-        ClusterRef::Clusters { file, .. } => Err(bad_input(format!(
+        ClusterRef::ClustersJson { file, .. } => Err(bad_input(format!(
             "{cluster} has no inventory yet, only an entry in {file}. Write one with its hosts, files and services: \
              `firstlight discover {cluster}`"
         ))),
@@ -557,7 +567,7 @@ pub fn inventory(cluster: &str) -> Result<(String, Inventory)> {
 
 /// Returns every readable inventory in the user's configuration, with its file.
 pub fn inventories() -> Vec<(String, Inventory)> {
-    let Some(Ok(entries)) = Env::now().directory().map(fs::read_dir) else {
+    let Some(Ok(entries)) = ConfigEnv::read().directory().map(fs::read_dir) else {
         return Vec::new();
     };
     let mut files: Vec<String> = entries
@@ -583,30 +593,30 @@ fn is_path(cluster: &str) -> bool {
     cluster.contains('/') || own_runbooks::is_yaml(Path::new(cluster))
 }
 
-pub fn loaded(source: &RunbookSource) -> Result<Runbook> {
+pub fn parse_runbook(source: &RunbookSource) -> Result<Runbook> {
     Ok(load_runbook(&source.name, &source.bytes)?)
 }
 
 /// Loads a runbook and checks that the inventory has what it needs.
-pub fn checked(
+pub fn parse_runbook_for(
     source: &RunbookSource,
     inventory_name: &str,
     inventory: &Inventory,
 ) -> Result<Runbook> {
-    let runbook = loaded(source)?;
-    check_against(inventory_name, &runbook, inventory)?;
+    let runbook = parse_runbook(source)?;
+    check_needs(inventory_name, &runbook, inventory)?;
     Ok(runbook)
 }
 
 /// Checks that the inventory has what a runbook needs, and that every step can read its values. A session finds this
 /// out before it begins.
-pub fn usable(
+pub fn ensure_usable(
     runbook: &Runbook,
     inventory_name: &str,
     inventory: &Inventory,
     mode: Mode,
 ) -> Result<()> {
-    check_against(inventory_name, runbook, inventory)?;
+    check_needs(inventory_name, runbook, inventory)?;
     let problems = unreadable_values(runbook, inventory_name, inventory, mode);
     if problems.0.is_empty() {
         Ok(())
@@ -624,13 +634,15 @@ pub fn unreadable_values(
 ) -> Problems {
     let places = fs::read(inventory_name)
         .ok()
-        .and_then(|bytes| locate(inventory_name, &bytes).ok());
-    let problems = unreadable(runbook, inventory, mode)
+        .and_then(|bytes| parse_structure(inventory_name, &bytes).ok());
+    let problems = find_invalid_values(runbook, inventory, mode)
         .into_iter()
         .map(|value| Problem {
-            severity: Severity::Error,
+            severity: ProblemSeverity::Error,
             file: inventory_name.to_owned(),
-            place: places.as_ref().map(|node| node.nearest(&value.path).place),
+            position: places
+                .as_ref()
+                .map(|node| node.nearest(&value.path).position),
             path: value.path,
             message: value.why,
             suggestion: value
@@ -638,7 +650,7 @@ pub fn unreadable_values(
                 .map(|step| format!("the step \u{201c}{step}\u{201d} needs it")),
         });
     let mut problems = Problems(problems.collect());
-    problems.settle();
+    problems.sort_and_dedup();
     problems
 }
 
@@ -646,9 +658,9 @@ pub fn unreadable_values(
 mod tests {
     use super::*;
 
-    fn env(root: &Path) -> Env {
+    fn env(root: &Path) -> ConfigEnv {
         let at = |name: &str| Some(root.join(name).into_os_string());
-        Env {
+        ConfigEnv {
             config: at("config"),
             home: at("home"),
             aurora_config: at("aurora"),
@@ -675,7 +687,7 @@ mod tests {
             r#"{"x": {"name": "west", "scheduler_uri": "http://own:1"}}"#,
         );
         let of = |name: &str| match find_cluster(name, env(root)).unwrap() {
-            ClusterRef::Clusters { entry, .. } => entry.scheduler_uri.unwrap(),
+            ClusterRef::ClustersJson { entry, .. } => entry.scheduler_uri.unwrap(),
             ClusterRef::Inventory { file, .. } => file,
         };
         assert_eq!(of("west"), "http://own:1");

@@ -8,7 +8,7 @@ use clap::{
     builder::{PossibleValue, TypedValueParser},
 };
 
-use super::{output::print, page::Page};
+use super::{output::print, page::TextPage};
 use crate::exit::Exit;
 
 /// A page of the manual.
@@ -118,12 +118,12 @@ impl TypedValueParser for TopicParser {
 
 pub fn run(topic: Option<&str>) -> anyhow::Result<()> {
     let why = "no page of the manual contains this; `firstlight manual` lists the pages";
-    print(&manual(topic).ok_or_else(|| Exit::Usage.because(why))?)
+    print(&render(topic).ok_or_else(|| Exit::Usage.error(why))?)
 }
 
 /// Lists the pages, prints one, or prints the passages that contain a word. `None` if no page contains it.
-fn manual(topic: Option<&str>) -> Option<String> {
-    let mut text = Page::default();
+fn render(topic: Option<&str>) -> Option<String> {
+    let mut text = TextPage::default();
     match topic {
         None => {
             for page in ManualPage::value_variants() {
@@ -137,7 +137,7 @@ fn manual(topic: Option<&str>) -> Option<String> {
             text.line("firstlight manual WORD searches all pages.");
         }
         Some(name) if let Ok(page) = ManualPage::from_str(name, true) => {
-            for block in blocks(page.markdown()) {
+            for block in parse_blocks(page.markdown()) {
                 block.print(&mut text);
             }
         }
@@ -152,10 +152,10 @@ fn manual(topic: Option<&str>) -> Option<String> {
 
 /// Prints the passages of a page that contain `word`, below the name of the page and the nearest heading. If that
 /// heading contains the word, prints its whole section.
-fn print_passages(page: ManualPage, word: &str, text: &mut Page) {
+fn print_passages(page: ManualPage, word: &str, text: &mut TextPage) {
     let needle = word.to_lowercase();
     let (mut heading, mut printed) = ("", "");
-    for block in blocks(page.markdown()) {
+    for block in parse_blocks(page.markdown()) {
         if let Block::Heading(title) = block {
             heading = title.trim_start_matches(['#', ' ']);
         }
@@ -195,15 +195,15 @@ impl Block<'_> {
         }
     }
 
-    fn print(&self, text: &mut Page) {
+    fn print(&self, text: &mut TextPage) {
         match self {
             Self::Heading(line) | Self::Paragraph(line) => text.paragraph(line),
-            Self::Item(line) => text.words("- ", line),
+            Self::Item(line) => text.hanging("- ", line),
             Self::Code(lines) => lines.iter().for_each(|line| text.line(line)),
             Self::Row(cells) => {
                 let mut cells = cells.iter().filter(|(_, cell)| !cell.is_empty());
                 if let Some((_, cell)) = cells.next() {
-                    text.words("- ", cell);
+                    text.hanging("- ", cell);
                 }
                 for (title, cell) in cells {
                     let lead = if title.is_empty() {
@@ -211,7 +211,7 @@ impl Block<'_> {
                     } else {
                         format!("    {title}: ")
                     };
-                    text.words(&lead, cell);
+                    text.hanging(&lead, cell);
                 }
             }
             Self::Blank => text.blank(),
@@ -219,7 +219,7 @@ impl Block<'_> {
     }
 }
 
-fn blocks(markdown: &str) -> Vec<Block<'_>> {
+fn parse_blocks(markdown: &str) -> Vec<Block<'_>> {
     let mut blocks = Vec::new();
     let mut titles: Option<Vec<String>> = None;
     let mut lines = markdown.lines();
@@ -243,7 +243,7 @@ fn blocks(markdown: &str) -> Vec<Block<'_>> {
         } else if line.starts_with("|---") {
             continue;
         } else if line.starts_with('|') {
-            let row = cells(line);
+            let row = split_cells(line);
             let Some(titles) = &titles else {
                 titles = Some(row);
                 continue;
@@ -257,7 +257,7 @@ fn blocks(markdown: &str) -> Vec<Block<'_>> {
 }
 
 /// The cells of a table's row. `\\|` is a bar within a cell.
-fn cells(line: &str) -> Vec<String> {
+fn split_cells(line: &str) -> Vec<String> {
     let line = line.trim().trim_matches('|').replace("\\|", "\u{0}");
     line.split('|')
         .map(|cell| cell.trim().replace('\u{0}', "|"))
@@ -270,13 +270,13 @@ mod tests {
 
     #[test]
     fn every_page_is_printed_completely() {
-        let pages = manual(None).unwrap();
+        let pages = render(None).unwrap();
         for page in ManualPage::value_variants() {
             assert!(
                 pages.contains(&format!("firstlight manual {}", page.name())),
                 "{pages}"
             );
-            let printed = manual(Some(&page.name())).unwrap();
+            let printed = render(Some(&page.name())).unwrap();
             let words = |text: &str| -> Vec<String> {
                 text.split(|c: char| !c.is_alphanumeric())
                     .filter(|word| !word.is_empty())
@@ -308,12 +308,12 @@ mod tests {
                 .parse_ref(&clap::Command::new("manual"), None, OsStr::new(word))
                 .unwrap()
         };
-        let page = manual(Some(&parse("hosts"))).unwrap();
+        let page = render(Some(&parse("hosts"))).unwrap();
         assert!(
             page.starts_with(&format!("# {}", ManualPage::Hosts.title())),
             "{page}"
         );
-        let passages = manual(Some(&parse("Known_Hosts"))).unwrap();
+        let passages = render(Some(&parse("Known_Hosts"))).unwrap();
         assert!(
             passages.starts_with("== quickstart: 1. Test ssh"),
             "{passages}"
@@ -323,11 +323,11 @@ mod tests {
             passages.contains("== security: What is trusted"),
             "{passages}"
         );
-        let section = manual(Some(&parse("pause"))).unwrap();
+        let section = render(Some(&parse("pause"))).unwrap();
         assert!(
             section.contains("Nobody can reach the schedulers"),
             "{section}"
         );
-        assert_eq!(manual(Some(&parse("no-such-word"))), None);
+        assert_eq!(render(Some(&parse("no-such-word"))), None);
     }
 }

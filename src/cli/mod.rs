@@ -74,4 +74,4 @@ mod suggested_command;
 mod unused_options;
 
 pub use args::main;
-pub use remote_helper::helper;
+pub use remote_helper::run_remote_helper;

@@ -10,7 +10,7 @@ use anyhow::Context as _;
 use super::{
     args::bad_input,
     drills,
-    own_runbooks::{directories, names},
+    own_runbooks::{names, search_dirs},
     practice_system,
 };
 
@@ -30,7 +30,7 @@ pub fn run(args: &NewArgs) -> anyhow::Result<()> {
     if args.drill {
         drills::new_surprises(&args.name)
     } else if args.practice {
-        practice_system::new(&args.name)
+        practice_system::create_from_template(&args.name)
     } else {
         new_runbook(&args.name)
     }
@@ -52,7 +52,7 @@ fn new_runbook(name: &str) -> anyhow::Result<()> {
             "the runbook {name} exists already; `firstlight runbooks` shows where"
         )));
     }
-    let dir = directories()
+    let dir = search_dirs()
         .into_iter()
         .next()
         .context("set HOME or XDG_CONFIG_HOME: runbooks are stored below it")?;

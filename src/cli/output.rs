@@ -35,14 +35,14 @@ pub fn print_stderr(text: &str) {
 }
 
 /// Prints each message on standard error, after the program's name.
-pub fn tell_all(texts: impl IntoIterator<Item = String>) {
+pub fn print_notices(texts: impl IntoIterator<Item = String>) {
     for text in texts {
         tell!("firstlight: {text}");
     }
 }
 
 /// Prints a question on standard error, and reads the answer. `None` if the input has ended.
-pub fn ask(question: &str) -> io::Result<Option<String>> {
+pub fn prompt(question: &str) -> io::Result<Option<String>> {
     io::stderr().write_all(question.as_bytes())?;
     let mut line = String::new();
     let read = io::stdin().read_line(&mut line)?;
@@ -50,7 +50,7 @@ pub fn ask(question: &str) -> io::Result<Option<String>> {
 }
 
 /// Returns an optional part of a sentence with the separator before it.
-pub fn after(separator: &str, part: Option<impl Display>) -> String {
+pub fn prefixed(separator: &str, part: Option<impl Display>) -> String {
     part.map(|part| format!("{separator}{part}"))
         .unwrap_or_default()
 }

@@ -11,7 +11,7 @@ use std::{
 use runbook::shipped::RUNBOOKS;
 
 /// Returns the directories in the order of the search.
-pub fn directories() -> Vec<PathBuf> {
+pub fn search_dirs() -> Vec<PathBuf> {
     let [config, home] = ["XDG_CONFIG_HOME", "HOME"].map(|name| {
         let path = PathBuf::from(env::var_os(name)?);
         path.is_absolute().then_some(path)
@@ -25,7 +25,7 @@ pub fn directories() -> Vec<PathBuf> {
 
 /// Returns the name and the file of each runbook that is not shipped, in the order of the search.
 pub fn all() -> impl Iterator<Item = (String, PathBuf)> {
-    directories().into_iter().flat_map(|dir| in_directory(&dir))
+    search_dirs().into_iter().flat_map(|dir| in_directory(&dir))
 }
 
 fn in_directory(dir: &Path) -> Vec<(String, PathBuf)> {

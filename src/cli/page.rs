@@ -2,7 +2,7 @@
 
 use unicode_width::UnicodeWidthStr as _;
 
-use text::{clean, cut, hang};
+use text::{clean, truncate, wrap_hanging};
 
 /// Columns that every terminal has.
 pub const WIDTH: usize = 80;
@@ -10,20 +10,20 @@ pub const WIDTH: usize = 80;
 const LABEL_WIDTH: usize = 12;
 
 /// Minimum width for wrapping the last cell of a row.
-const ROOM: usize = 20;
+const LAST_CELL_MIN: usize = 20;
 
 /// The alignment of a column.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Side {
+pub enum ColumnAlign {
     Left,
     Right,
 }
 
 /// Text that grows line by line.
 #[derive(Debug, Default)]
-pub struct Page(String);
+pub struct TextPage(String);
 
-impl Page {
+impl TextPage {
     pub fn text(&self) -> &str {
         &self.0
     }
@@ -37,28 +37,28 @@ impl Page {
 
     /// Adds one line, cut at the width.
     pub fn line(&mut self, text: &str) {
-        self.push(&cut(&clean::line(text), WIDTH, '…'));
+        self.push(&truncate(&clean::line(text), WIDTH, '…'));
     }
 
     /// Adds a command on its own line. It is never wrapped, so that it can be copied.
     pub fn command(&mut self, words: &[&str]) {
-        self.push_command(&command(words));
+        self.quoted_command(&shell_command(words));
     }
 
     /// Adds a command that is already quoted.
-    pub fn push_command(&mut self, command: &str) {
+    pub fn quoted_command(&mut self, command: &str) {
         self.push(&format!("      {command}"));
     }
 
     /// Adds wrapped text.
     pub fn paragraph(&mut self, text: &str) {
-        self.words("", text);
+        self.hanging("", text);
     }
 
     /// Adds wrapped text: `lead` before the first line, as many blanks before the others.
-    pub fn words(&mut self, lead: &str, text: &str) {
+    pub fn hanging(&mut self, lead: &str, text: &str) {
         let indent = " ".repeat(lead.width());
-        for line in hang(lead, &indent, &clean::line(text), WIDTH) {
+        for line in wrap_hanging(lead, &indent, &clean::line(text), WIDTH) {
             self.push(&line);
         }
     }
@@ -70,37 +70,37 @@ impl Page {
 
     /// Adds a name and its value.
     pub fn field(&mut self, name: &str, text: &str) {
-        self.words(&format!("  {name:<LABEL_WIDTH$}"), text);
+        self.hanging(&format!("  {name:<LABEL_WIDTH$}"), text);
     }
 
     /// Adds a table. The last column is cut at the end of the line.
-    pub fn table(&mut self, aligns: &[Side], rows: &[Vec<String>]) {
-        for line in columns(aligns, rows) {
-            self.push(&cut(line.trim_end(), WIDTH, '…'));
+    pub fn table(&mut self, aligns: &[ColumnAlign], rows: &[Vec<String>]) {
+        for line in align_columns(aligns, rows) {
+            self.push(&truncate(line.trim_end(), WIDTH, '…'));
         }
     }
 
     /// Adds a table whose last column is wrapped, so that nothing is cut.
-    pub fn whole_table(&mut self, aligns: &[Side], rows: &[Vec<String>]) {
+    pub fn wrapped_table(&mut self, aligns: &[ColumnAlign], rows: &[Vec<String>]) {
         let (last_cells, before): (Vec<String>, Vec<Vec<String>>) = rows
             .iter()
             .filter_map(|row| row.split_last())
             .map(|(last, before)| (last.clone(), before.to_vec()))
             .unzip();
         let aligns = aligns.split_last().map_or(aligns, |(_, before)| before);
-        for (lead, last_cell) in columns(aligns, &before).iter().zip(last_cells) {
-            if lead.width() + ROOM <= WIDTH {
-                self.words(&format!("{lead}  "), &last_cell);
+        for (lead, last_cell) in align_columns(aligns, &before).iter().zip(last_cells) {
+            if lead.width() + LAST_CELL_MIN <= WIDTH {
+                self.hanging(&format!("{lead}  "), &last_cell);
             } else {
                 self.paragraph(lead);
-                self.words(&" ".repeat(WIDTH - ROOM * 3), &last_cell);
+                self.hanging(&" ".repeat(WIDTH - LAST_CELL_MIN * 3), &last_cell);
             }
         }
     }
 }
 
 /// Returns each row as one line, with aligned columns.
-fn columns(aligns: &[Side], rows: &[Vec<String>]) -> Vec<String> {
+fn align_columns(aligns: &[ColumnAlign], rows: &[Vec<String>]) -> Vec<String> {
     let rows: Vec<Vec<String>> = rows
         .iter()
         .map(|row| row.iter().map(clean::line).collect())
@@ -115,8 +115,8 @@ fn columns(aligns: &[Side], rows: &[Vec<String>]) -> Vec<String> {
             };
             let pad = " ".repeat(width - cell.width());
             match align {
-                Side::Left => line.extend(["  ", cell, &pad]),
-                Side::Right => line.extend(["  ", &pad, cell]),
+                ColumnAlign::Left => line.extend(["  ", cell, &pad]),
+                ColumnAlign::Right => line.extend(["  ", &pad, cell]),
             }
         }
     }
@@ -124,12 +124,12 @@ fn columns(aligns: &[Side], rows: &[Vec<String>]) -> Vec<String> {
 }
 
 /// Quotes one word for a shell, if that is possible.
-pub fn quoted(word: &str) -> String {
+pub fn shell_quote(word: &str) -> String {
     shlex::try_quote(word).unwrap_or(word.into()).into_owned()
 }
 
 /// Quotes a command for a shell.
-pub fn command(words: &[&str]) -> String {
+pub fn shell_command(words: &[&str]) -> String {
     let quoted: Vec<_> = words
         .iter()
         .map(|word| shlex::try_quote(word).unwrap_or("''".into()))
@@ -143,7 +143,7 @@ mod tests {
 
     #[test]
     fn no_line_is_wider_and_nothing_is_lost() {
-        let mut page = Page::default();
+        let mut page = TextPage::default();
         let long = "x".repeat(200);
         page.field(
             "sha256",
@@ -153,7 +153,7 @@ mod tests {
         );
         page.line(&long);
         page.table(
-            &[Side::Right, Side::Left],
+            &[ColumnAlign::Right, ColumnAlign::Left],
             &[
                 vec!["1".to_owned(), long.clone()],
                 vec!["22".to_owned(), "\u{1b}[31mred".to_owned()],
@@ -166,12 +166,12 @@ mod tests {
         );
         assert_eq!(page.text().matches('x').count(), 200 + 79 + 73);
         assert!(page.text().ends_with("  22  red\n"), "{}", page.text());
-        let mut page = Page::default();
+        let mut page = TextPage::default();
         let words = "a long cell keeps all its words, and continues on as many lines as it needs below itself";
         for name in ["kind", &long] {
             let before = page.text().len();
-            page.whole_table(
-                &[Side::Left, Side::Left],
+            page.wrapped_table(
+                &[ColumnAlign::Left, ColumnAlign::Left],
                 &[vec![name.to_owned(), words.to_owned()]],
             );
             let printed = page

@@ -12,16 +12,16 @@ pub fn arguments() -> Vec<OsString> {
         if index == 0 {
             vec![arg]
         } else {
-            meant(index, arg)
+            repair(index, arg)
         }
     })
     .collect()
 }
 
-fn meant(index: usize, arg: OsString) -> Vec<OsString> {
+fn repair(index: usize, arg: OsString) -> Vec<OsString> {
     let Some((text, (character, position))) = arg
         .to_str()
-        .and_then(|text| Some((text, phrase::odd(text)?)))
+        .and_then(|text| Some((text, phrase::first_unusual_char(text)?)))
     else {
         return vec![arg];
     };
@@ -37,7 +37,7 @@ fn meant(index: usize, arg: OsString) -> Vec<OsString> {
     tell!(
         "firstlight: argument {index} contains the special character {character} at position {position}; using the normal one instead"
     );
-    let typed = phrase::typed(text);
+    let typed = phrase::normalize(text);
     match typed.split_once(' ') {
         Some((name, value)) if is_option && !name.contains('=') => {
             vec![name.into(), value.trim_start().into()]
@@ -59,7 +59,7 @@ mod tests {
             ("it is", &["it is"]),
         ] {
             assert_eq!(
-                meant(1, pasted.into()),
+                repair(1, pasted.into()),
                 expected.iter().map(OsString::from).collect::<Vec<_>>()
             );
         }

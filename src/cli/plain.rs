@@ -11,31 +11,31 @@ use rustix::termios::{LocalModes, OptionalActions, tcgetattr, tcsetattr};
 use super::{
     drills,
     output::{print, print_exact},
-    session::{Running, at_a_terminal},
+    session::{RunningSession, has_terminal},
     wizard::watch_leader,
 };
 use crate::{exit::Exit, plain};
 
 /// Whether `--plain` was given.
-static ASKED_FOR: AtomicBool = AtomicBool::new(false);
+static REQUESTED: AtomicBool = AtomicBool::new(false);
 
-pub fn ask_for(plain: bool) {
-    ASKED_FOR.store(plain, Ordering::Relaxed);
+pub fn set_requested(plain: bool) {
+    REQUESTED.store(plain, Ordering::Relaxed);
 }
 
-pub fn is_asked_for() -> bool {
-    ASKED_FOR.load(Ordering::Relaxed)
+pub fn is_requested() -> bool {
+    REQUESTED.load(Ordering::Relaxed)
 }
 
 /// Returns whether a person can answer questions.
 pub fn has_person() -> bool {
-    at_a_terminal() || is_asked_for()
+    has_terminal() || is_requested()
 }
 
 /// Returns whether to ask line by line: because of `--plain`, or because the terminal cannot place its cursor.
-pub fn is_chosen() -> bool {
+pub fn is_enabled() -> bool {
     let term = std::env::var("TERM").unwrap_or_default();
-    is_asked_for() || matches!(term.as_str(), "" | "dumb")
+    is_requested() || matches!(term.as_str(), "" | "dumb")
 }
 
 /// Shows or hides typed characters.
@@ -59,14 +59,14 @@ fn print_line(text: &str) {
 }
 
 /// Asks line by line until the session is over, or is left.
-pub async fn run(running: &Running) -> anyhow::Result<Exit> {
+pub async fn run(running: &RunningSession) -> anyhow::Result<Exit> {
     if let Some(warning) = &running.warning {
         print_line(&format!("! {warning}"));
     }
-    let lines = plain::typed_lines().context("reading the terminal")?;
+    let lines = plain::spawn_line_reader().context("reading the terminal")?;
     let watching = watch_leader(running);
     let terminal = plain::Terminal {
-        say: print_line,
+        print: print_line,
         echo: set_echo,
         ring: ring_bell,
         on_activity: drills::recorder(running.dir.path()),

@@ -6,15 +6,15 @@ use super::{
     args::{DEFAULT_RUNBOOK, parse_mode},
     locate,
     output::print,
-    session::Setup,
+    session::SessionSetup,
 };
-use crate::headless::form;
+use crate::headless::answers_template;
 use runbook::{
     Mode,
     inventory::Inventory,
     load_runbook,
     model::Runbook,
-    plan::{KnownValues, Plan, plan},
+    plan::{KnownValues, RunbookPlan, make_plan},
 };
 
 #[derive(clap::Args)]
@@ -43,14 +43,14 @@ pub struct PlanArgs {
 pub fn run(args: &PlanArgs) -> anyhow::Result<()> {
     let plan = match (&args.cluster, args.mode) {
         (Some(cluster), Some(mode)) if args.answers => {
-            let setup = Setup::find(&args.runbook, cluster, mode)?;
-            let plan = plan_of(&setup.checked()?, Some(&setup.inventory), args.mode);
-            return print(&form(&setup.initial_state()?, plan.digest()));
+            let setup = SessionSetup::find(&args.runbook, cluster, mode)?;
+            let plan = initial_plan(&setup.checked_runbook()?, Some(&setup.inventory), args.mode);
+            return print(&answers_template(&setup.initial_state()?, plan.digest()));
         }
         (Some(cluster), mode) => {
             let (name, inventory) = locate::inventory(cluster)?;
             let source = locate::runbook_for(&args.runbook, &inventory)?;
-            let runbook = locate::checked(&source, &name, &inventory)?;
+            let runbook = locate::parse_runbook_for(&source, &name, &inventory)?;
             let wrong = locate::unreadable_values(
                 &runbook,
                 &name,
@@ -64,7 +64,7 @@ pub fn run(args: &PlanArgs) -> anyhow::Result<()> {
             if !wrong.is_empty() {
                 tell!("firstlight: NO SESSION STARTS with {name} until you fix this");
             }
-            plan_of(&runbook, Some(&inventory), mode)
+            initial_plan(&runbook, Some(&inventory), mode)
         }
         (None, mode) => {
             let source = locate::runbook(&args.runbook)?;
@@ -75,7 +75,7 @@ pub fn run(args: &PlanArgs) -> anyhow::Result<()> {
                     "firstlight: an answers file needs the digest for a cluster: add --cluster CLUSTER"
                 );
             }
-            plan_of(&runbook, None, mode)
+            initial_plan(&runbook, None, mode)
         }
     };
     let digest = plan.digest();
@@ -84,13 +84,17 @@ pub fn run(args: &PlanArgs) -> anyhow::Result<()> {
     } else if args.digest {
         format!("{digest}\n")
     } else {
-        format!("{}\nplan digest: {digest}\n", plan.explained())
+        format!("{}\nplan digest: {digest}\n", plan.explained_text())
     })
 }
 
 /// Returns the plan before a session. Without a mode, it has the steps of both.
-pub fn plan_of(runbook: &Runbook, inventory: Option<&Inventory>, mode: Option<Mode>) -> Plan {
-    plan(
+pub fn initial_plan(
+    runbook: &Runbook,
+    inventory: Option<&Inventory>,
+    mode: Option<Mode>,
+) -> RunbookPlan {
+    make_plan(
         runbook,
         inventory,
         &KnownValues {

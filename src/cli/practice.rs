@@ -13,14 +13,14 @@ use tokio::signal::unix::{SignalKind, signal};
 
 use super::{
     locate,
-    page::quoted,
+    page::shell_quote,
     practice_session::{self, close_replaced},
-    practice_system::{self, System, SystemArgs},
+    practice_system::{self, PracticeSystem, SystemArgs},
 };
 use crate::exit::Exit;
 use practice::{
-    Cluster, Options, Reply, Scenario, Service, Verb, default_dir, exec_bound, run_master,
-    run_mesos_log, run_scheduler, run_supervisor,
+    Cluster, ControlReply, ControlVerb, Options, PracticeService, Scenario, default_dir,
+    exec_bound, run_master, run_mesos_log, run_scheduler, run_supervisor,
 };
 
 /// The exit code for a stopped service, as in `systemctl status`.
@@ -90,39 +90,39 @@ impl ClusterArgs {
     }
 
     /// Adds the options that are written before the subcommand.
-    fn after(self, before: Self) -> Result<Self> {
+    fn merge(self, before: Self) -> Result<Self> {
         Ok(Self {
-            scenario: once("--scenario", before.scenario, self.scenario)?,
-            schedulers: once("--schedulers", before.schedulers, self.schedulers)?,
-            seed: once("--seed", before.seed, self.seed)?,
-            speed: once("--speed", before.speed, self.speed)?,
-            dir: once("--dir", before.dir, self.dir)?,
+            scenario: merge_option("--scenario", before.scenario, self.scenario)?,
+            schedulers: merge_option("--schedulers", before.schedulers, self.schedulers)?,
+            seed: merge_option("--seed", before.seed, self.seed)?,
+            speed: merge_option("--speed", before.speed, self.speed)?,
+            dir: merge_option("--dir", before.dir, self.dir)?,
             no_zookeeper: before.no_zookeeper || self.no_zookeeper,
         })
     }
 }
 
 /// Merges an option that may be written in either of two places.
-fn once<T>(name: &str, before: Option<T>, own: Option<T>) -> Result<Option<T>> {
+fn merge_option<T>(name: &str, before: Option<T>, own: Option<T>) -> Result<Option<T>> {
     if before.is_some() && own.is_some() {
-        return Err(Exit::Usage.because(format!("{name} is given twice")));
+        return Err(Exit::Usage.error(format!("{name} is given twice")));
     }
     Ok(own.or(before))
 }
 
 /// The end of the help of `practice`.
-pub const OWN_HELP: &str = "\
+pub const OWN_SYSTEM_HELP: &str = "\
 Your own procedure:
   firstlight new --practice DIR    create a practice system in a directory
   firstlight practice DIR --list   list its damages
   firstlight practice DIR          start it, and recover it";
 
 /// Options that select a cluster.
-const PLACE: [&str; 2] = ["--scenario", "--dir"];
+const LOCATION_OPTIONS: [&str; 2] = ["--scenario", "--dir"];
 /// Options that `practice DIR` has, too, and that have no value.
-const OWN: [&str; 4] = ["--list", "--headless", "--json", "--fresh"];
+const OWN_SYSTEM_OPTIONS: [&str; 4] = ["--list", "--headless", "--json", "--fresh"];
 /// Options that create a cluster.
-const CLUSTER: [&str; 6] = [
+const CLUSTER_OPTIONS: [&str; 6] = [
     "--scenario",
     "--dir",
     "--schedulers",
@@ -133,7 +133,7 @@ const CLUSTER: [&str; 6] = [
 
 impl PracticeArgs {
     /// Returns the options on the command line.
-    fn given(&self) -> impl Iterator<Item = &'static str> {
+    fn given_options(&self) -> impl Iterator<Item = &'static str> {
         let cluster = &self.cluster;
         let all = [
             (self.list, "--list"),
@@ -182,21 +182,21 @@ pub enum PracticeCommand {
     /// Start a cluster, and keep it until Ctrl-C.
     Up(ClusterArgs),
     /// Show what is running in a cluster.
-    Status(WhereArgs),
+    Status(LocationArgs),
     /// Stop a cluster and all its processes.
-    Down(WhereArgs),
+    Down(LocationArgs),
     /// Start, stop or check a service. The exit code is 0 if it runs, and 3 if it does not.
     Service {
         /// The command.
-        verb: Verb,
+        verb: ControlVerb,
         /// The scheduler.
         host: String,
         /// Which service.
         #[arg(default_value = "scheduler")]
-        service: Service,
+        service: PracticeService,
         /// The place of its cluster.
         #[command(flatten)]
-        place: WhereArgs,
+        place: LocationArgs,
     },
     /// Block or allow traffic from outside to a scheduler, or check it. The exit code is 0 if it is blocked, and 3 if
     /// it is not.
@@ -207,7 +207,7 @@ pub enum PracticeCommand {
         host: String,
         /// The place of its cluster.
         #[command(flatten)]
-        place: WhereArgs,
+        place: LocationArgs,
     },
     /// Switch a scheduler's machine off or on, or check it. The exit code is 0 if it is on, and 3 if it is off.
     Machine {
@@ -217,7 +217,7 @@ pub enum PracticeCommand {
         host: String,
         /// The place of its cluster.
         #[command(flatten)]
-        place: WhereArgs,
+        place: LocationArgs,
     },
     /// The cluster's init.
     #[command(name = "__supervise", hide = true)]
@@ -266,7 +266,7 @@ pub enum PracticeCommand {
 
 /// Options that select a cluster.
 #[derive(clap::Args)]
-pub struct WhereArgs {
+pub struct LocationArgs {
     /// The cluster's directory.
     #[arg(long)]
     pub dir: Option<PathBuf>,
@@ -275,11 +275,11 @@ pub struct WhereArgs {
     pub scenario: Option<Scenario>,
 }
 
-impl WhereArgs {
+impl LocationArgs {
     /// Returns the cluster's directory, also if the options are written before the subcommand.
     fn dir(self, before: ClusterArgs) -> Result<PathBuf> {
-        let dir = once("--dir", before.dir, self.dir)?;
-        let scenario = once("--scenario", before.scenario, self.scenario)?;
+        let dir = merge_option("--dir", before.dir, self.dir)?;
+        let scenario = merge_option("--scenario", before.scenario, self.scenario)?;
         let Some(dir) = dir else {
             return Ok(default_dir(
                 scenario.unwrap_or(Scenario::CorruptLog).name(),
@@ -291,7 +291,7 @@ impl WhereArgs {
             && actual != wanted
         {
             let (actual, wanted) = (actual.name(), wanted.name());
-            return Err(Exit::Usage.because(format!(
+            return Err(Exit::Usage.error(format!(
                 "the cluster in {} has the scenario {actual}, not {wanted}",
                 dir.display()
             )));
@@ -304,22 +304,22 @@ impl PracticeCommand {
     /// Refuses options before the subcommand that it does not have.
     fn check_options(&self, before: &PracticeArgs) -> Result<()> {
         let accepted: &[&str] = match self {
-            Self::Up(_) => &CLUSTER,
+            Self::Up(_) => &CLUSTER_OPTIONS,
             Self::Status(_)
             | Self::Down(_)
             | Self::Service { .. }
             | Self::Firewall { .. }
-            | Self::Machine { .. } => &PLACE,
-            Self::Own(_) => &OWN,
+            | Self::Machine { .. } => &LOCATION_OPTIONS,
+            Self::Own(_) => &OWN_SYSTEM_OPTIONS,
             _ => &[],
         };
-        if let Some(other) = before.given().find(|name| !accepted.contains(name)) {
+        if let Some(other) = before.given_options().find(|name| !accepted.contains(name)) {
             let hint = match self {
                 Self::Etcd(_) => "; write the options of `etcd` after it",
                 Self::Own(_) => "; write the options of a directory after it",
                 _ => "",
             };
-            return Err(Exit::Usage.because(format!(
+            return Err(Exit::Usage.error(format!(
                 "this subcommand of `practice` has no option {other}{hint}"
             )));
         }
@@ -331,23 +331,25 @@ impl PracticeCommand {
 pub fn run(args: PracticeArgs, command: Option<PracticeCommand>) -> Result<i32> {
     let Some(command) = command else {
         if args.list {
-            return say(&list()).map(|()| 0);
+            return write_stdout(&list_scenarios()).map(|()| 0);
         }
-        return Ok(practice_session::practice(&args)? as i32);
+        return Ok(practice_session::run(&args)? as i32);
     };
     command.check_options(&args)?;
     match command {
-        PracticeCommand::Etcd(args) => Ok(practice_system::run(&System::Etcd, &args)? as i32),
+        PracticeCommand::Etcd(args) => {
+            Ok(practice_system::run(&PracticeSystem::Etcd, &args)? as i32)
+        }
         PracticeCommand::Own(mut words) => {
-            words.extend(args.given().map(OsString::from));
+            words.extend(args.given_options().map(OsString::from));
             Ok(practice_system::run_own(&words)? as i32)
         }
-        PracticeCommand::Up(own) => up(&own.after(args.cluster)?),
+        PracticeCommand::Up(own) => up(&own.merge(args.cluster)?),
         PracticeCommand::Status(place) => status(&place.dir(args.cluster)?),
         PracticeCommand::Down(place) => {
             let dir = place.dir(args.cluster)?;
             Cluster::open(&dir)?.down()?;
-            say(&format!("stopped: {}\n", dir.display()))?;
+            write_stdout(&format!("stopped: {}\n", dir.display()))?;
             Ok(0)
         }
         PracticeCommand::Service {
@@ -361,11 +363,16 @@ pub fn run(args: PracticeArgs, command: Option<PracticeCommand>) -> Result<i32> 
         }
         PracticeCommand::Machine { power, host, place } => {
             let verb = match power {
-                Power::Off => Verb::Stop,
-                Power::On => Verb::Start,
-                Power::Status => Verb::Status,
+                Power::Off => ControlVerb::Stop,
+                Power::On => ControlVerb::Start,
+                Power::Status => ControlVerb::Status,
             };
-            control(&place.dir(args.cluster)?, &host, Service::Machine, verb)
+            control(
+                &place.dir(args.cluster)?,
+                &host,
+                PracticeService::Machine,
+                verb,
+            )
         }
         PracticeCommand::Supervise { dir } => Ok(run_supervisor(&dir).map(|()| 0)?),
         PracticeCommand::Master { dir } => Ok(run_master(&dir).map(|()| 0)?),
@@ -377,9 +384,9 @@ pub fn run(args: PracticeArgs, command: Option<PracticeCommand>) -> Result<i32> 
         PracticeCommand::MesosLog { args } => {
             let outcome = run_mesos_log(&args);
             std::io::stderr()
-                .write_all(outcome.err.as_bytes())
+                .write_all(outcome.stderr.as_bytes())
                 .context("writing")?;
-            say(&outcome.out)?;
+            write_stdout(&outcome.stdout)?;
             Ok(outcome.code)
         }
         PracticeCommand::Exec { parent, argv } => match exec_bound(parent, &argv)? {},
@@ -387,7 +394,7 @@ pub fn run(args: PracticeArgs, command: Option<PracticeCommand>) -> Result<i32> 
 }
 
 /// Lists the scenarios, one per line.
-fn list() -> String {
+fn list_scenarios() -> String {
     let widths = Scenario::ALL.iter().map(|scenario| scenario.name().len());
     let width = widths.max().unwrap_or(0);
     Scenario::ALL
@@ -397,7 +404,7 @@ fn list() -> String {
 }
 
 /// Time between two checks whether the cluster was stopped from another terminal.
-const STOPPED_EVERY: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 fn up(args: &ClusterArgs) -> Result<i32> {
     let runtime = super::runtime().context("starting")?;
@@ -411,11 +418,11 @@ fn up(args: &ClusterArgs) -> Result<i32> {
     let cluster = Cluster::create(&args.options()?)?;
     close_replaced(&locate::sessions()?, &cluster.inventory_path())?;
     cluster.start()?;
-    say(&describe(&cluster))?;
+    write_stdout(&describe(&cluster))?;
     runtime.block_on(async {
         let stopped = async {
             while cluster.is_supervised() {
-                tokio::time::sleep(STOPPED_EVERY).await;
+                tokio::time::sleep(POLL_INTERVAL).await;
             }
         };
         tokio::select! {
@@ -426,7 +433,7 @@ fn up(args: &ClusterArgs) -> Result<i32> {
         }
     });
     cluster.down()?;
-    say("stopped\n")?;
+    write_stdout("stopped\n")?;
     Ok(0)
 }
 
@@ -453,10 +460,10 @@ fn describe(cluster: &Cluster) -> String {
             text,
             "  {:<14} http://{}",
             scheduler.name,
-            scheduler.http_at()
+            scheduler.http_address()
         );
     }
-    let (dir, name) = (quoted(&cluster.dir().to_string_lossy()), &plan.cluster);
+    let (dir, name) = (shell_quote(&cluster.dir().to_string_lossy()), &plan.cluster);
     let _ = write!(
         text,
         "To use it like a real cluster, type in another terminal:\n\
@@ -474,21 +481,26 @@ fn status(dir: &Path) -> Result<i32> {
         writeln!(text, "{name:<14} process {pid}")?;
     }
     for (name, reply) in &status.schedulers {
-        writeln!(text, "{name:<14} {}", words(reply))?;
+        writeln!(text, "{name:<14} {}", describe_reply(reply))?;
     }
     if !status.supervised {
         text.push_str("the cluster is not running\n");
     }
-    say(&text)?;
+    write_stdout(&text)?;
     Ok(if status.supervised { 0 } else { EXIT_STOPPED })
 }
 
-fn send(dir: &Path, host: &str, service: Service, verb: Verb) -> Result<Reply> {
+fn send(
+    dir: &Path,
+    host: &str,
+    service: PracticeService,
+    verb: ControlVerb,
+) -> Result<ControlReply> {
     Ok(Cluster::open(dir)?.service(host, service, verb)?)
 }
 
 /// Starts, stops or checks a service or a machine.
-fn control(dir: &Path, host: &str, service: Service, verb: Verb) -> Result<i32> {
+fn control(dir: &Path, host: &str, service: PracticeService, verb: ControlVerb) -> Result<i32> {
     let reply = match send(dir, host, service, verb) {
         Ok(reply) => reply,
         Err(error) => {
@@ -498,11 +510,11 @@ fn control(dir: &Path, host: &str, service: Service, verb: Verb) -> Result<i32> 
             return Ok(EXIT_UNKNOWN);
         }
     };
-    say(&format!("{host}: {}\n", words(&reply)))?;
+    write_stdout(&format!("{host}: {}\n", describe_reply(&reply)))?;
     Ok(match (verb, &reply) {
-        (_, Reply::Refused { .. }) => EXIT_UNKNOWN,
-        (Verb::Status, Reply::Stopped { .. }) => EXIT_STOPPED,
-        (Verb::Start, Reply::Stopped { .. }) => 1,
+        (_, ControlReply::Refused { .. }) => EXIT_UNKNOWN,
+        (ControlVerb::Status, ControlReply::Stopped { .. }) => EXIT_STOPPED,
+        (ControlVerb::Start, ControlReply::Stopped { .. }) => 1,
         _ => 0,
     })
 }
@@ -510,33 +522,33 @@ fn control(dir: &Path, host: &str, service: Service, verb: Verb) -> Result<i32> 
 /// The firewall blocks by stopping the service for traffic from outside.
 fn firewall(dir: &Path, host: &str, verb: FirewallVerb) -> Result<i32> {
     let verb = match verb {
-        FirewallVerb::Block => Verb::Stop,
-        FirewallVerb::Unblock => Verb::Start,
-        FirewallVerb::Status => Verb::Status,
+        FirewallVerb::Block => ControlVerb::Stop,
+        FirewallVerb::Unblock => ControlVerb::Start,
+        FirewallVerb::Status => ControlVerb::Status,
     };
-    let (code, message) = match (verb, send(dir, host, Service::OutsideTraffic, verb)) {
+    let (code, message) = match (verb, send(dir, host, PracticeService::OutsideTraffic, verb)) {
         (_, Err(error)) => (EXIT_UNKNOWN, format!("{error:#}")),
-        (_, Ok(Reply::Refused { why })) => (EXIT_UNKNOWN, why),
-        (Verb::Start, Ok(Reply::Stopped { detail })) => (1, detail),
-        (_, Ok(Reply::Stopped { detail })) => (0, detail),
-        (Verb::Start, _) => (0, "traffic from outside is allowed".to_owned()),
-        (Verb::Status, _) => (EXIT_STOPPED, "traffic from outside is allowed".to_owned()),
+        (_, Ok(ControlReply::Refused { why })) => (EXIT_UNKNOWN, why),
+        (ControlVerb::Start, Ok(ControlReply::Stopped { detail })) => (1, detail),
+        (_, Ok(ControlReply::Stopped { detail })) => (0, detail),
+        (ControlVerb::Start, _) => (0, "traffic from outside is allowed".to_owned()),
+        (ControlVerb::Status, _) => (EXIT_STOPPED, "traffic from outside is allowed".to_owned()),
         _ => (1, "traffic from outside is still allowed".to_owned()),
     };
-    say(&format!("{host}: {message}\n"))?;
+    write_stdout(&format!("{host}: {message}\n"))?;
     Ok(code)
 }
 
-fn words(reply: &Reply) -> String {
+fn describe_reply(reply: &ControlReply) -> String {
     match reply {
-        Reply::Running { pid: Some(pid) } => format!("running, process {pid}"),
-        Reply::Running { pid: None } => "running".to_owned(),
-        Reply::Stopped { detail } => format!("not running: {detail}"),
-        Reply::Refused { why } => format!("refused: {why}"),
+        ControlReply::Running { pid: Some(pid) } => format!("running, process {pid}"),
+        ControlReply::Running { pid: None } => "running".to_owned(),
+        ControlReply::Stopped { detail } => format!("not running: {detail}"),
+        ControlReply::Refused { why } => format!("refused: {why}"),
     }
 }
 
-fn say(text: &str) -> Result<()> {
+fn write_stdout(text: &str) -> Result<()> {
     let mut out = std::io::stdout();
     out.write_all(text.as_bytes())
         .and_then(|()| out.flush())

@@ -11,24 +11,24 @@ use super::{
     cluster_locks::UnfinishedPolicy,
     drills, headless,
     locate::{self, RunbookSource},
-    output::ask,
-    page::Page,
+    output::prompt,
+    page::TextPage,
     plain,
     practice::PracticeArgs,
     practice_system::RunningSystem,
-    session::{Front, Ready, Setup, reopen, serve_and_tell},
-    sessions::{LOOKED_INTO, status_line},
+    session::{Frontend, OpenSession, SessionSetup, reopen, run_and_print_paths},
+    sessions::{RECENT_SESSIONS_MAX, status_line},
 };
 use crate::{
     exit::Exit,
-    headless::{Answers, load_answers},
+    headless::{AnswersFile, load_answers},
 };
-use engine::journal::{Listing, Sessions, Standing};
+use engine::journal::{SessionListing, SessionStore, StoredStatus};
 use practice::{Cluster, Options, Scenario, default_dir};
 use runbook::{Mode, inventory::load_inventory};
 
 /// Runs `practice` without a subcommand. Without a person, the answers come from the file of the scenario.
-pub fn practice(args: &PracticeArgs) -> Result<Exit> {
+pub fn run(args: &PracticeArgs) -> Result<Exit> {
     let sessions = locate::sessions()?;
     let options = args.cluster.options()?;
     let has_person = !args.headless && plain::has_person();
@@ -36,8 +36,8 @@ pub fn practice(args: &PracticeArgs) -> Result<Exit> {
         tell!("firstlight: there is no terminal, so the answers file of this scenario is used.");
     }
     let (cluster, session) = if !args.fresh
-        && let Some((id, cluster)) = unfinished(&sessions, &options)?
-        && (!has_person || asked_to_resume(&sessions, &id)?)
+        && let Some((id, cluster)) = find_unfinished(&sessions, &options)?
+        && (!has_person || confirm_resume(&sessions, &id)?)
     {
         tell!("firstlight: continuing session {id}");
         cluster
@@ -45,37 +45,40 @@ pub fn practice(args: &PracticeArgs) -> Result<Exit> {
             .context("starting the practice cluster again")?;
         (cluster, reopen(&sessions, &id)?)
     } else {
-        begin(&sessions, &options)?
+        create_cluster_and_session(&sessions, &options)?
     };
-    stopped_after(
+    run_then_stop(
         cluster.dir(),
         || Ok(cluster.down()?),
         || {
             if has_person {
                 let id = session.id.clone();
-                return serve_and_tell(&sessions, session, Front::Wizard)
-                    .inspect(|exit| tell_if_left(*exit, &id));
+                return run_and_print_paths(&sessions, session, Frontend::Wizard)
+                    .inspect(|exit| print_resume_hint(*exit, &id));
             }
             let answers = scenario_answers(options.scenario)?;
-            headless::walk(&sessions, session, answers, args.headless && args.json)
+            headless::run_with_answers(&sessions, session, answers, args.headless && args.json)
         },
     )
 }
 
 /// Returns the answers that recover from a scenario without a person.
-pub fn scenario_answers(scenario: Scenario) -> Result<Answers> {
+pub fn scenario_answers(scenario: Scenario) -> Result<AnswersFile> {
     let (name, yaml) = scenario.answers();
     Ok(load_answers(name, yaml.as_bytes())?)
 }
 
 /// Runs a resumed session. Starts its practice cluster again, and stops it at the end if nothing else does. A drill
 /// continues with its surprises, and ends with its debrief.
-pub fn with_its_cluster(session: Ready, drive: impl FnOnce(Ready) -> Result<Exit>) -> Result<Exit> {
+pub fn with_practice_cluster(
+    session: OpenSession,
+    drive: impl FnOnce(OpenSession) -> Result<Exit>,
+) -> Result<Exit> {
     let sessions = locate::sessions()?;
     let id = session.id.clone();
     let continues = !session.state.is_over() && session.is_driver();
-    let exit = on_its_cluster(session, |session| {
-        let _watch = drills::watched(&sessions, &session);
+    let exit = restart_cluster_and_run(session, |session| {
+        let _watch = drills::start_surprises(&sessions, &session);
         drive(session)
     })?;
     if continues {
@@ -84,20 +87,23 @@ pub fn with_its_cluster(session: Ready, drive: impl FnOnce(Ready) -> Result<Exit
     Ok(exit)
 }
 
-fn on_its_cluster(session: Ready, drive: impl FnOnce(Ready) -> Result<Exit>) -> Result<Exit> {
+fn restart_cluster_and_run(
+    session: OpenSession,
+    drive: impl FnOnce(OpenSession) -> Result<Exit>,
+) -> Result<Exit> {
     let opened = &session.state.session.opened;
     if !opened.inventory.practice || session.state.is_over() {
         return drive(session);
     }
-    if let Some(cluster) = RunningSystem::of(opened) {
+    if let Some(cluster) = RunningSystem::for_session(opened) {
         if !session.is_driver() {
             return drive(session);
         }
-        cluster.check_age(session.state.session.at)?;
+        cluster.ensure_not_replaced(session.state.session.opened_at)?;
         tell!("firstlight: restarting the practice system of this session …");
-        return stopped_after(
+        return run_then_stop(
             cluster.dir(),
-            || cluster.down(),
+            || cluster.stop(),
             || {
                 cluster.start()?;
                 drive(session)
@@ -114,7 +120,7 @@ fn on_its_cluster(session: Ready, drive: impl FnOnce(Ready) -> Result<Exit>) -> 
             dir.display()
         )
     })?;
-    if cluster.is_looked_after() {
+    if cluster.has_live_starter() {
         return drive(session);
     }
     // It may still run if the process that started it was killed.
@@ -124,11 +130,11 @@ fn on_its_cluster(session: Ready, drive: impl FnOnce(Ready) -> Result<Exit>) -> 
     cluster
         .start()
         .context("starting the practice cluster again")?;
-    stopped_after(cluster.dir(), || Ok(cluster.down()?), || drive(session))
+    run_then_stop(cluster.dir(), || Ok(cluster.down()?), || drive(session))
 }
 
 /// Runs `drive`, and then stops the cluster, also after an error.
-pub fn stopped_after(
+pub fn run_then_stop(
     cluster: &Path,
     down: impl FnOnce() -> Result<()>,
     drive: impl FnOnce() -> Result<Exit>,
@@ -141,7 +147,10 @@ pub fn stopped_after(
     Ok(exit)
 }
 
-fn begin(sessions: &Sessions, options: &Options) -> Result<(Cluster, Ready)> {
+fn create_cluster_and_session(
+    sessions: &SessionStore,
+    options: &Options,
+) -> Result<(Cluster, OpenSession)> {
     tell!(
         "firstlight: starting a practice cluster ({}) on this machine …",
         options.scenario.name()
@@ -149,12 +158,17 @@ fn begin(sessions: &Sessions, options: &Options) -> Result<(Cluster, Ready)> {
     let cluster = Cluster::create(options).context("making the practice cluster")?;
     close_replaced(sessions, &cluster.inventory_path())?;
     // The first error is the one that matters.
-    let session = start(sessions, options, &cluster).inspect_err(|_| drop(cluster.down()))?;
+    let session =
+        start_and_open(sessions, options, &cluster).inspect_err(|_| drop(cluster.down()))?;
     Ok((cluster, session))
 }
 
 /// Starts the cluster and opens a session on it.
-fn start(sessions: &Sessions, options: &Options, cluster: &Cluster) -> Result<Ready> {
+fn start_and_open(
+    sessions: &SessionStore,
+    options: &Options,
+    cluster: &Cluster,
+) -> Result<OpenSession> {
     cluster.start().context("starting the practice cluster")?;
     let mode = if options.scenario == Scenario::Healthy {
         Mode::Training
@@ -162,20 +176,20 @@ fn start(sessions: &Sessions, options: &Options, cluster: &Cluster) -> Result<Re
         Mode::Recovery
     };
     let runbook = locate::runbook(DEFAULT_RUNBOOK)?;
-    open_on(sessions, &runbook, &cluster.inventory_path(), mode)
+    open_session(sessions, &runbook, &cluster.inventory_path(), mode)
 }
 
 /// Opens a session on a running practice cluster.
-pub fn open_on(
-    sessions: &Sessions,
+pub fn open_session(
+    sessions: &SessionStore,
     runbook: &RunbookSource,
     inventory: &Path,
     mode: Mode,
-) -> Result<Ready> {
+) -> Result<OpenSession> {
     let inventory_name = inventory.display().to_string();
     let bytes = std::fs::read(inventory).with_context(|| format!("reading {inventory_name}"))?;
     let inventory = load_inventory(&inventory_name, &bytes)?;
-    let setup = Setup {
+    let setup = SessionSetup {
         source: runbook.clone(),
         inventory_name,
         inventory,
@@ -185,7 +199,7 @@ pub fn open_on(
 }
 
 /// Prints how to continue a session that was left before its end.
-pub fn tell_if_left(exit: Exit, id: &str) {
+pub fn print_resume_hint(exit: Exit, id: &str) {
     if exit == Exit::Left {
         tell!(
             "It is not finished. `firstlight resume {id}` continues it and restarts its cluster."
@@ -194,7 +208,10 @@ pub fn tell_if_left(exit: Exit, id: &str) {
 }
 
 /// Finds the newest unfinished session on this practice cluster, if the cluster's files still exist.
-fn unfinished(sessions: &Sessions, options: &Options) -> Result<Option<(String, Cluster)>> {
+fn find_unfinished(
+    sessions: &SessionStore,
+    options: &Options,
+) -> Result<Option<(String, Cluster)>> {
     let dir = match &options.dir {
         Some(dir) => std::path::absolute(dir)?,
         None => default_dir(options.scenario.name())?,
@@ -202,7 +219,7 @@ fn unfinished(sessions: &Sessions, options: &Options) -> Result<Option<(String, 
     let Ok(cluster) = Cluster::open(&dir) else {
         return Ok(None);
     };
-    let id = resumable_on(
+    let id = resumable_session(
         sessions,
         &cluster.inventory_path(),
         cluster.plan().created_ms,
@@ -211,12 +228,12 @@ fn unfinished(sessions: &Sessions, options: &Options) -> Result<Option<(String, 
 }
 
 /// Returns the id of the session that is unfinished on a practice cluster, unless another process has it open.
-pub fn resumable_on(
-    sessions: &Sessions,
+pub fn resumable_session(
+    sessions: &SessionStore,
     inventory: &Path,
     created_ms: i64,
 ) -> Result<Option<String>> {
-    let newest = unfinished_on(sessions, inventory, created_ms)?;
+    let newest = newest_unfinished_session(sessions, inventory, created_ms)?;
     Ok(newest
         .filter(|listing| listing.held_by.is_none())
         .map(|listing| listing.id))
@@ -224,36 +241,36 @@ pub fn resumable_on(
 
 /// Finds the newest unfinished session on the practice cluster with this inventory. Sessions that are older than the
 /// cluster were on another one in the same place.
-pub fn unfinished_on(
-    sessions: &Sessions,
+pub fn newest_unfinished_session(
+    sessions: &SessionStore,
     inventory: &Path,
     created_ms: i64,
-) -> Result<Option<Listing>> {
+) -> Result<Option<SessionListing>> {
     let inventory = inventory.display().to_string();
-    let all = sessions.unfinished(LOOKED_INTO)?;
+    let all = sessions.unfinished(RECENT_SESSIONS_MAX)?;
     let mut listings = all
         .filter(|unfinished| {
             unfinished.opened.inventory.practice && unfinished.at.utc_ms >= created_ms
         })
         .filter(|unfinished| unfinished.opened.inventory_name == inventory)
         .map(|unfinished| sessions.listing(&unfinished.id));
-    Ok(listings.find(|listing| listing.standing == Standing::Unfinished))
+    Ok(listings.find(|listing| listing.status == StoredStatus::Unfinished))
 }
 
 /// Closes the unfinished sessions on this inventory, because a new cluster replaces theirs. `resume` cannot continue
 /// them.
-pub fn close_replaced(sessions: &Sessions, inventory: &Path) -> Result<()> {
-    while let Some(replaced) = unfinished_on(sessions, inventory, i64::MIN)? {
+pub fn close_replaced(sessions: &SessionStore, inventory: &Path) -> Result<()> {
+    while let Some(replaced) = newest_unfinished_session(sessions, inventory, i64::MIN)? {
         sessions
             .dir(&replaced.id)?
-            .keep_went_on("its practice cluster was replaced by a new one")?;
+            .save_continued_elsewhere("its practice cluster was replaced by a new one")?;
     }
     Ok(())
 }
 
 /// Asks whether to continue an unfinished session.
-pub fn asked_to_resume(sessions: &Sessions, id: &str) -> Result<bool> {
-    let mut page = Page::default();
+pub fn confirm_resume(sessions: &SessionStore, id: &str) -> Result<bool> {
+    let mut page = TextPage::default();
     page.paragraph(&format!(
         "Unfinished session {id} on this practice cluster: {}.",
         status_line(sessions, id)
@@ -262,7 +279,7 @@ pub fn asked_to_resume(sessions: &Sessions, id: &str) -> Result<bool> {
         "{}[Enter] continues it, [n] starts a new one, [q] leaves: ",
         page.text()
     );
-    match ask(&question)?.unwrap_or_default().as_str() {
+    match prompt(&question)?.unwrap_or_default().as_str() {
         "" | "y" | "r" => Ok(true),
         "n" => Ok(false),
         _ => anyhow::bail!("left; nothing was started"),

@@ -8,16 +8,16 @@ use runbook::{
     plan::describe,
     template::render_known_kind,
 };
-use session::{Context, Finding, Prediction, State, needed_programs};
+use session::{ActionPrediction, Finding, RenderContext, State, needed_programs};
 
 /// Indents details below their line.
 const INDENT: &str = "    ";
 
 /// The actions before this one, in order, each with its host.
-pub type Before = Vec<(HostName, Kind)>;
+pub type PrecedingActions = Vec<(HostName, Kind)>;
 
 /// The prediction for a step.
-pub struct Foreseen {
+pub struct StepPrediction {
     pub lines: Vec<String>,
     /// Whether all actions would work.
     pub possible: Finding,
@@ -33,53 +33,55 @@ pub fn worse(so_far: Finding, next: Finding) -> Finding {
 }
 
 /// Calls `predict` for every action on every host, and adds the actions to `earlier`.
-pub async fn step(
+pub async fn for_step(
     state: &State,
     step: &Step,
-    earlier: &mut Before,
-    predict: impl AsyncFn(&HostName, &Kind, &Before) -> Prediction,
-) -> Foreseen {
-    let mut predicted = Foreseen {
+    earlier: &mut PrecedingActions,
+    predict: impl AsyncFn(&HostName, &Kind, &PrecedingActions) -> ActionPrediction,
+) -> StepPrediction {
+    let mut predicted = StepPrediction {
         lines: Vec::new(),
         possible: Finding::Holds,
     };
     let local = HostName::from(LOCAL);
-    if let Some(why) = left_out(state, &local, step.when.as_ref()) {
+    if let Some(why) = why_not_needed(state, &local, step.when.as_ref()) {
         predicted.lines.push(why);
         return predicted;
     }
-    let hosts = hosts(state, step).unwrap_or_else(|host| {
+    let hosts = step_hosts(state, step).unwrap_or_else(|host| {
         predicted.lines.extend(
             step.actions
                 .iter()
-                .map(|action| later(state, &host, &action.kind)),
+                .map(|action| describe_deferred(state, &host, &action.kind)),
         );
         Vec::new()
     });
     for host in hosts {
-        let context = Context::new(state, &host);
+        let context = RenderContext::new(state, &host);
         for action in &step.actions {
-            if let Some(why) = left_out(state, &host, action.when.as_ref()) {
+            if let Some(why) = why_not_needed(state, &host, action.when.as_ref()) {
                 predicted.lines.push(format!("{host}: {why}"));
                 continue;
             }
-            let mut kind = match context.kind(&action.kind) {
+            let mut kind = match context.render_kind(&action.kind) {
                 Ok(kind) => kind,
-                Err(error) if error.not_yet() => {
-                    predicted.lines.push(later(state, &host, &action.kind));
+                Err(error) if error.is_not_yet_known() => {
+                    predicted
+                        .lines
+                        .push(describe_deferred(state, &host, &action.kind));
                     continue;
                 }
                 Err(error) => {
                     predicted.lines.push(format!(
                         "{host}: could not: {error} ({})",
-                        described(state, &host, &action.kind)
+                        describe_known(state, &host, &action.kind)
                     ));
                     predicted.possible = Finding::Fails;
                     continue;
                 }
             };
             // Files that are renamed twice need two names.
-            kind.settle_names(&format!(
+            kind.assign_attempt_names(&format!(
                 "{}-a{}",
                 state.session.opened.session,
                 earlier.len()
@@ -92,7 +94,7 @@ pub async fn step(
         if !programs.is_empty() {
             let needed = Kind::programs_exist(programs);
             let prediction = predict(&host, &needed, earlier).await;
-            if let Some((_, missing)) = prediction.would.split_once(MISSING_PROGRAMS) {
+            if let Some((_, missing)) = prediction.summary.split_once(MISSING_PROGRAMS) {
                 let missing = missing
                     .trim_start_matches(": ")
                     .split(". Run this step")
@@ -114,16 +116,16 @@ pub async fn step(
 /// Adds the prediction for one action. The result of a check does not count if an earlier action would change
 /// something.
 fn add_prediction(
-    predicted: &mut Foreseen,
+    predicted: &mut StepPrediction,
     host: &HostName,
     kind: &Kind,
-    prediction: &Prediction,
-    earlier: &Before,
+    prediction: &ActionPrediction,
+    earlier: &PrecedingActions,
 ) {
-    let is_early = kind.looks() && earlier.iter().any(|(_, kind)| !kind.looks());
+    let is_early = kind.is_read_only() && earlier.iter().any(|(_, kind)| !kind.is_read_only());
     // A scheduler answers differently after the earlier steps.
     let is_certain = !is_early && kind.system().is_none();
-    let would = &prediction.would;
+    let would = &prediction.summary;
     let why = would.strip_prefix("would ").unwrap_or(would);
     predicted.lines.push(match prediction.possible {
         Finding::Fails if !is_early => format!("{host}: could not: {why} ({})", describe(kind)),
@@ -144,40 +146,44 @@ fn add_prediction(
 }
 
 /// Returns why a step or an action is not needed, if that is known yet.
-fn left_out(state: &State, host: &HostName, when: Option<&Condition>) -> Option<String> {
-    let context = Context::new(state, host);
-    when.filter(|when| context.applies(when).is_ok_and(|applies| !applies))
-        .map(|when| format!("not needed: {}", context.why_not(when)))
+fn why_not_needed(state: &State, host: &HostName, when: Option<&Condition>) -> Option<String> {
+    let context = RenderContext::new(state, host);
+    when.filter(|when| context.evaluate(when).is_ok_and(|applies| !applies))
+        .map(|when| format!("not needed: {}", context.why_false(when)))
 }
 
 /// Describes an action that needs the result of an earlier step.
-fn later(state: &State, host: &HostName, kind: &Kind) -> String {
-    let verb = if kind.looks() { "check" } else { "do this" };
+fn describe_deferred(state: &State, host: &HostName, kind: &Kind) -> String {
+    let verb = if kind.is_read_only() {
+        "check"
+    } else {
+        "do this"
+    };
     format!(
         "{host}: would {verb}: {}; values in <> are known only then",
-        described(state, host, kind)
+        describe_known(state, host, kind)
     )
 }
 
 /// Describes an action, with the values that are known.
-fn described(state: &State, host: &HostName, kind: &Kind) -> String {
+fn describe_known(state: &State, host: &HostName, kind: &Kind) -> String {
     let mut shown = kind.clone();
-    render_known_kind(&mut shown, &Context::new(state, host));
+    render_known_kind(&mut shown, &RenderContext::new(state, host));
     describe(&shown)
 }
 
 /// Returns the hosts of a step, or the text that will name its host if that is not known yet.
-fn hosts(state: &State, step: &Step) -> Result<Vec<HostName>, HostName> {
+fn step_hosts(state: &State, step: &Step) -> Result<Vec<HostName>, HostName> {
     let local = HostName::from(LOCAL);
     match &step.on {
         Target::Local => Ok(vec![local]),
-        Target::Group(group) => Ok(state.hosts_of(group)),
+        Target::Group(group) => Ok(state.included_hosts(group)),
         Target::Host(text) => {
-            let context = Context::here(state);
+            let context = RenderContext::local(state);
             context
-                .text(text)
+                .render(text)
                 .map(|name| vec![HostName(name)])
-                .map_err(|_| HostName(context.show(text)))
+                .map_err(|_| HostName(context.display(text)))
         }
     }
 }

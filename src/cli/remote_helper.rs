@@ -13,14 +13,14 @@ use rustix::{
 };
 use tokio::sync::oneshot;
 
-use actions::answer;
+use actions::serve_helper_request;
 
 /// Longest question. It contains texts of a runbook.
 const QUESTION_BYTES_MAX: u64 = 16 * 1024 * 1024;
 
 /// Answers one question. Stops if the connection breaks.
-pub fn helper() -> ExitCode {
-    match answered() {
+pub fn run_remote_helper() -> ExitCode {
+    match answer_one() {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
             tell!("{error:#}");
@@ -29,7 +29,7 @@ pub fn helper() -> ExitCode {
     }
 }
 
-fn answered() -> anyhow::Result<()> {
+fn answer_one() -> anyhow::Result<()> {
     let mut question = Vec::new();
     std::io::stdin()
         .take(QUESTION_BYTES_MAX)
@@ -48,7 +48,7 @@ fn answered() -> anyhow::Result<()> {
     let runtime = super::runtime()?;
     let answer = runtime.block_on(async {
         tokio::select! {
-            answer = answer(&question, Some(notes.into())) => Some(answer),
+            answer = serve_helper_request(&question, Some(notes.into())) => Some(answer),
             Ok(()) = closed_rx => None,
         }
     });

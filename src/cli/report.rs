@@ -5,7 +5,7 @@ use std::path::Path;
 use anyhow::Result;
 
 use super::{
-    drills::story,
+    drills::build_report,
     locate,
     output::{print, print_exact},
     sessions::load_and_warn,
@@ -31,7 +31,7 @@ pub fn run(args: &ReportArgs) -> Result<()> {
         print_exact(&json(root, id)?)
     } else if args.html {
         let (records, state, _) = load_and_warn(root, id)?;
-        print_exact(&ui::report::html(&story(root, &records, &state)))
+        print_exact(&ui::report::html(&build_report(root, &records, &state)))
     } else {
         print(&markdown(root, id)?)
     }
@@ -39,13 +39,13 @@ pub fn run(args: &ReportArgs) -> Result<()> {
 
 pub fn markdown(root: &Path, id: &str) -> Result<String> {
     let (records, state, _) = load_and_warn(root, id)?;
-    Ok(ui::report::markdown(&story(root, &records, &state)))
+    Ok(ui::report::markdown(&build_report(root, &records, &state)))
 }
 
 pub fn json(root: &Path, id: &str) -> Result<String> {
     let (records, state, _) = load_and_warn(root, id)?;
     Ok(format!(
         "{:#}\n",
-        ui::report::json(&story(root, &records, &state))
+        ui::report::json(&build_report(root, &records, &state))
     ))
 }

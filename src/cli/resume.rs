@@ -5,17 +5,17 @@ use std::path::PathBuf;
 use anyhow::bail;
 
 use super::{
-    corrected_inventory::with_inventory,
-    headless::{check_binding, check_gaps, read_answers, walk},
+    corrected_inventory::replace_inventory,
+    headless::{ensure_complete, ensure_same_plan, read_answers, run_with_answers},
     locate::{self, RunbookSource},
-    output::tell_all,
-    practice_session::with_its_cluster,
+    output::print_notices,
+    practice_session::with_practice_cluster,
     resume_from::take_over,
-    session::{Setup, reopen},
-    start::{choose, need_terminal, resume_in_wizard, unfinished},
+    session::{SessionSetup, reopen},
+    start::{choose_unfinished, list_unfinished, require_terminal, resume_in_wizard},
 };
-use crate::{exit::Exit, headless::too_late};
-use engine::journal::Sessions;
+use crate::{exit::Exit, headless::late_answers};
+use engine::journal::SessionStore;
 
 #[derive(clap::Args)]
 pub struct ResumeArgs {
@@ -46,7 +46,7 @@ pub struct ResumeArgs {
 pub fn run(args: &ResumeArgs) -> anyhow::Result<Exit> {
     let answers = args.answers.as_deref().map(read_answers).transpose()?;
     if answers.is_none() {
-        need_terminal(&match args.from {
+        require_terminal(&match args.from {
             Some(_) => "resume --from HOST --because TEXT --answers FILE".to_owned(),
             None => format!(
                 "resume {} --answers FILE",
@@ -57,16 +57,16 @@ pub fn run(args: &ResumeArgs) -> anyhow::Result<Exit> {
     let sessions = locate::sessions()?;
     let mut session = match &args.from {
         Some(host) => take_over(&sessions, host, args)?,
-        None => reopen(&sessions, &session_id(&sessions, args)?)?,
+        None => reopen(&sessions, &choose_session(&sessions, args)?)?,
     };
     if let Some(inventory) = &args.inventory {
-        session = with_inventory(session, inventory)?;
+        session = replace_inventory(session, inventory)?;
     }
     let Some(answers) = answers else {
         return resume_in_wizard(&sessions, session);
     };
     let opened = &session.state.session.opened;
-    let setup = Setup {
+    let setup = SessionSetup {
         source: RunbookSource {
             name: opened.runbook_name.clone(),
             bytes: opened.runbook.clone().into_bytes(),
@@ -75,21 +75,21 @@ pub fn run(args: &ResumeArgs) -> anyhow::Result<Exit> {
         inventory: opened.inventory.clone(),
         mode: opened.mode,
     };
-    check_binding(&answers, &setup)?;
-    check_gaps(&session.state, &answers)?;
-    tell_all(too_late(&session.state, &answers));
-    with_its_cluster(session, |session| {
-        walk(&sessions, session, answers, args.json)
+    ensure_same_plan(&answers, &setup)?;
+    ensure_complete(&session.state, &answers)?;
+    print_notices(late_answers(&session.state, &answers));
+    with_practice_cluster(session, |session| {
+        run_with_answers(&sessions, session, answers, args.json)
     })
 }
 
 /// Finds the session by its id or a part of it. Without one, a person chooses, and an answers file takes the last.
-fn session_id(sessions: &Sessions, args: &ResumeArgs) -> anyhow::Result<String> {
+fn choose_session(sessions: &SessionStore, args: &ResumeArgs) -> anyhow::Result<String> {
     if args.id.is_some() || args.answers.is_some() {
         return Ok(sessions.resolve_to_resume(args.id.as_deref().unwrap_or("last"))?);
     }
-    let open = unfinished(sessions)?;
-    match choose(sessions, &open)? {
+    let open = list_unfinished(sessions)?;
+    match choose_unfinished(sessions, &open)? {
         Some(id) => Ok(id),
         None if open.is_empty() => {
             bail!("there is no unfinished session; `firstlight sessions` lists all of them")

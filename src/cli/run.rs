@@ -6,13 +6,13 @@ use super::{
     cluster_identity::may_be_same,
     cluster_locks::UnfinishedPolicy,
     dry_run::dry_run,
-    headless::{check_binding, check_gaps, read_answers, walk},
+    headless::{ensure_complete, ensure_same_plan, read_answers, run_with_answers},
     locate,
-    session::Setup,
-    sessions::{left_changes, load},
+    session::SessionSetup,
+    sessions::{load, remaining_changes},
 };
 use crate::exit::Exit;
-use engine::journal::Sessions;
+use engine::journal::SessionStore;
 use runbook::inventory::Inventory;
 
 #[derive(clap::Args)]
@@ -39,12 +39,12 @@ pub struct RunArgs {
 
 pub fn run(args: &RunArgs) -> anyhow::Result<Exit> {
     let answers = read_answers(&args.answers)?;
-    let setup = Setup::find(&args.runbook, &args.cluster, answers.mode)?;
+    let setup = SessionSetup::find(&args.runbook, &args.cluster, answers.mode)?;
     if args.dry_run {
         return dry_run(setup, &answers);
     }
-    check_binding(&answers, &setup)?;
-    check_gaps(&setup.initial_state()?, &answers)?;
+    ensure_same_plan(&answers, &setup)?;
+    ensure_complete(&setup.initial_state()?, &answers)?;
     let sessions = locate::sessions()?;
     let policy = if args.beside {
         UnfinishedPolicy::AllowAll
@@ -52,7 +52,7 @@ pub fn run(args: &RunArgs) -> anyhow::Result<Exit> {
         refuse_second_session(&sessions, &setup.inventory)?;
         UnfinishedPolicy::AllowUnchanged
     };
-    walk(
+    run_with_answers(
         &sessions,
         setup.open(&sessions, policy)?,
         answers,
@@ -62,7 +62,7 @@ pub fn run(args: &RunArgs) -> anyhow::Result<Exit> {
 
 /// Refuses if an unfinished session of this user left changes on the same cluster. A second one would take the changed
 /// state for the original, and restore that in the end.
-fn refuse_second_session(sessions: &Sessions, inventory: &Inventory) -> anyhow::Result<()> {
+fn refuse_second_session(sessions: &SessionStore, inventory: &Inventory) -> anyhow::Result<()> {
     for session in sessions.unfinished(usize::MAX)? {
         let (id, its_inventory) = (session.id, &session.opened.inventory);
         if (&its_inventory.cluster, its_inventory.practice)
@@ -82,8 +82,8 @@ fn refuse_second_session(sessions: &Sessions, inventory: &Inventory) -> anyhow::
         };
         // Practice clusters share a name.
         let is_other_cluster = inventory.practice && state.inventory() != inventory;
-        if let Some(changes) = left_changes(&state).filter(|_| !is_other_cluster) {
-            return Err(Exit::MissingAnswer.because(format!(
+        if let Some(changes) = remaining_changes(&state).filter(|_| !is_other_cluster) {
+            return Err(Exit::MissingAnswer.error(format!(
                 "session {id} on {} is not finished: {changes}. Continue it with `firstlight resume {id}`. `--beside` starts \
                  another one anyway, but it regards the changed state as the original",
                 inventory.cluster

@@ -2,16 +2,16 @@
 
 use std::fs;
 
-use super::{output::print, own_runbooks, page::Page};
+use super::{output::print, own_runbooks, page::TextPage};
 use runbook::{load_runbook, shipped::RUNBOOKS};
 
 pub fn run() -> anyhow::Result<()> {
-    let mut page = Page::default();
+    let mut page = TextPage::default();
     let mut listed = Vec::new();
 
     let shipped = RUNBOOKS.iter().map(|shipped| {
         let place = "shipped with Firstlight".to_owned();
-        (shipped.name.to_owned(), shipped.whole(), place)
+        (shipped.name.to_owned(), shipped.with_scripts(), place)
     });
     let own = own_runbooks::all().map(|(name, path)| {
         let bytes = fs::read(&path).unwrap_or_default();
@@ -26,14 +26,14 @@ pub fn run() -> anyhow::Result<()> {
             ),
         };
         page.line(&name);
-        page.words("    ", &title);
+        page.hanging("    ", &title);
         if listed.contains(&name) {
             place.push_str(" (use its path: the name is taken)");
         }
-        page.words("    ", &place);
+        page.hanging("    ", &place);
         listed.push(name);
     }
-    let dirs: Vec<String> = own_runbooks::directories()
+    let dirs: Vec<String> = own_runbooks::search_dirs()
         .iter()
         .map(|dir| dir.display().to_string())
         .collect();

@@ -5,7 +5,7 @@ use super::output::print_exact;
 
 /// The schemas that can be printed.
 #[derive(Clone, clap::ValueEnum)]
-pub enum SchemaOf {
+pub enum SchemaName {
     /// A runbook.
     Runbook,
     /// An inventory.
@@ -26,16 +26,16 @@ pub enum SchemaOf {
     LogScan,
 }
 
-pub fn run(of: SchemaOf) -> anyhow::Result<()> {
+pub fn run(of: SchemaName) -> anyhow::Result<()> {
     print_exact(match of {
-        SchemaOf::Runbook => include_str!("../../assets/runbook.schema.json"),
-        SchemaOf::Inventory => include_str!("../../assets/inventory.schema.json"),
-        SchemaOf::Impact => include_str!("../../assets/impact.schema.json"),
-        SchemaOf::Backup => include_str!("../../assets/backup.schema.json"),
-        SchemaOf::BackupList => include_str!("../../assets/backup-list.schema.json"),
-        SchemaOf::BackupDiff => include_str!("../../assets/backup-diff.schema.json"),
-        SchemaOf::Doctor => include_str!("../../assets/doctor.schema.json"),
-        SchemaOf::Log => include_str!("../../assets/log.schema.json"),
-        SchemaOf::LogScan => include_str!("../../assets/log-scan.schema.json"),
+        SchemaName::Runbook => include_str!("../../assets/runbook.schema.json"),
+        SchemaName::Inventory => include_str!("../../assets/inventory.schema.json"),
+        SchemaName::Impact => include_str!("../../assets/impact.schema.json"),
+        SchemaName::Backup => include_str!("../../assets/backup.schema.json"),
+        SchemaName::BackupList => include_str!("../../assets/backup-list.schema.json"),
+        SchemaName::BackupDiff => include_str!("../../assets/backup-diff.schema.json"),
+        SchemaName::Doctor => include_str!("../../assets/doctor.schema.json"),
+        SchemaName::Log => include_str!("../../assets/log.schema.json"),
+        SchemaName::LogScan => include_str!("../../assets/log-scan.schema.json"),
     })
 }

@@ -14,20 +14,20 @@ use super::{
     args::bad_input,
     cluster_locks::{ClusterLocks, UnfinishedPolicy},
     connect,
-    corrected_inventory::with_inventory,
+    corrected_inventory::replace_inventory,
     headless, intact_copy,
     locate::{self, RunbookSource},
-    output::tell_all,
+    output::print_notices,
     plain,
-    sessions::{state_of, torn_line},
+    sessions::{describe_torn, replay},
     wizard,
-    write_report::{self, Report},
+    write_report::{self, ReportWriter},
 };
-use crate::{exit::Exit, headless::Answers};
-use actions::{Live, Secrets, World};
+use crate::{exit::Exit, headless::AnswersFile};
+use actions::{Environment, HostExecutor, Secrets};
 use engine::{
-    Engine, Handle, Health, Observer, Perform,
-    journal::{Journal, JournalError, SessionDir, Sessions, session_id},
+    Engine, EngineHandle, Executor, Observer, WriteAccess,
+    journal::{Journal, JournalError, SessionDir, SessionStore, session_id},
     system_clock,
 };
 use hosts::Hosts;
@@ -36,23 +36,23 @@ use runbook::{
     inventory::{Inventory, load_inventory},
     model::Runbook,
 };
-use session::{Command, Opened, State, decide};
+use session::{Command, SessionStart, State, decide};
 
 /// After a signal, running actions may finish within this time. Then they are ended.
-const FINISH_WITHIN: Duration = Duration::from_secs(10);
+const FINISH_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Longest wait for actions that were ended.
-const END_WITHIN: Duration = Duration::from_secs(8);
+const STOP_TIMEOUT: Duration = Duration::from_secs(8);
 
 /// Everything that a new session is made of.
-pub struct Setup {
+pub struct SessionSetup {
     pub source: RunbookSource,
     pub inventory_name: String,
     pub inventory: Inventory,
     pub mode: Mode,
 }
 
-impl Setup {
+impl SessionSetup {
     /// Finds the runbook and the cluster of a command line.
     pub fn find(runbook: &str, cluster: &str, mode: Mode) -> Result<Self> {
         let source = locate::runbook(runbook)?;
@@ -66,8 +66,8 @@ impl Setup {
     }
 
     /// Loads the runbook and checks that the inventory has what it needs.
-    pub fn checked(&self) -> Result<Runbook> {
-        locate::checked(&self.source, &self.inventory_name, &self.inventory)
+    pub fn checked_runbook(&self) -> Result<Runbook> {
+        locate::parse_runbook_for(&self.source, &self.inventory_name, &self.inventory)
     }
 
     /// Returns the state of a session at its beginning, without a record on the disk.
@@ -75,8 +75,8 @@ impl Setup {
         Ok(State::open(self.first_record("dry-run")?, system_clock())?)
     }
 
-    fn first_record(&self, id: &str) -> Result<Opened, FromUtf8Error> {
-        Ok(Opened {
+    fn first_record(&self, id: &str) -> Result<SessionStart, FromUtf8Error> {
+        Ok(SessionStart {
             session: id.to_owned(),
             mode: self.mode,
             operator: locate::operator(),
@@ -91,28 +91,28 @@ impl Setup {
     }
 
     /// Opens a new session, unless another one has locked the cluster.
-    pub fn open(&self, sessions: &Sessions, policy: UnfinishedPolicy) -> Result<Ready> {
+    pub fn open(&self, sessions: &SessionStore, policy: UnfinishedPolicy) -> Result<OpenSession> {
         let Self {
             source, inventory, ..
         } = self;
-        let runbook = locate::loaded(source)?;
-        let dangers = runbook::lint::dangers(&source.name, &source.bytes, &runbook);
+        let runbook = locate::parse_runbook(source)?;
+        let dangers = runbook::lint::destructive_step_errors(&source.name, &source.bytes, &runbook);
         if dangers.has_errors() {
             return Err(bad_input(format!(
                 "{dangers}\nNo session starts with these errors in steps that destroy something. `firstlight lint` shows them, too"
             )));
         }
-        locate::usable(&runbook, &self.inventory_name, inventory, self.mode)?;
+        locate::ensure_usable(&runbook, &self.inventory_name, inventory, self.mode)?;
         // Before the session exists, because it would keep an inventory with wrong hosts.
-        let hosts = connect::hosts(inventory)?;
+        let hosts = connect::to_hosts(inventory)?;
         let now = system_clock();
         let id = session_id(now, &inventory.cluster, fastrand::u32(..));
         let opened = self.first_record(&id).context("the runbook is not UTF-8")?;
         let journal = sessions.create(&opened, now)?;
         let state = State::open(opened, now)?;
         let dir = sessions.dir(&id)?;
-        match ClusterLocks::begin(sessions, &state, &hosts, &dir, policy) {
-            Ok(locks) => Ok(Ready {
+        match ClusterLocks::acquire(sessions, &state, &hosts, &dir, policy) {
+            Ok(locks) => Ok(OpenSession {
                 id,
                 state,
                 resumed: false,
@@ -131,12 +131,12 @@ impl Setup {
 }
 
 /// Resumes a session. If another process has it open, it can only be read.
-pub fn reopen(sessions: &Sessions, id: &str) -> Result<Ready> {
+pub fn reopen(sessions: &SessionStore, id: &str) -> Result<OpenSession> {
     let dir = sessions.dir(id)?;
-    let (journal, records) = match sessions.open_for_writing(id, &locate::holder()) {
+    let (journal, records) = match sessions.open_for_writing(id, &locate::journal_holder()) {
         Ok((journal, records, torn)) => {
             if let Some(torn) = torn {
-                tell!("firstlight: session {id}: {}", torn_line(&torn));
+                tell!("firstlight: session {id}: {}", describe_torn(&torn));
             }
             (Ok(journal), records)
         }
@@ -147,11 +147,11 @@ pub fn reopen(sessions: &Sessions, id: &str) -> Result<Ready> {
             );
             (Err(why), sessions.open_read_only(id)?.0)
         }
-        Err(error) => return Err(intact_copy::with_copy(sessions, id, error)),
+        Err(error) => return Err(intact_copy::suggest_copy(sessions, id, error)),
     };
-    Ok(Ready {
+    Ok(OpenSession {
         id: id.to_owned(),
-        state: state_of(records)?,
+        state: replay(records)?,
         resumed: true,
         journal,
         dir,
@@ -161,7 +161,7 @@ pub fn reopen(sessions: &Sessions, id: &str) -> Result<Ready> {
 }
 
 /// A session that is ready to run.
-pub struct Ready {
+pub struct OpenSession {
     pub id: String,
     pub state: State,
     /// True if another process began it.
@@ -175,7 +175,7 @@ pub struct Ready {
     locks: Option<ClusterLocks>,
 }
 
-impl Ready {
+impl OpenSession {
     /// True if this process drives the session. Another one only reads it.
     pub fn is_driver(&self) -> bool {
         self.journal.is_ok()
@@ -186,7 +186,7 @@ impl Ready {
         let journal = self
             .journal
             .as_mut()
-            .map_err(|why| Exit::Journal.because(why.clone()))?;
+            .map_err(|why| Exit::Journal.error(why.clone()))?;
         let now = system_clock();
         let decision = decide(&self.state, now, command)?;
         journal.append(now, &decision.events)?;
@@ -195,11 +195,11 @@ impl Ready {
     }
 
     /// Checks that the hosts are the same machines as before. Locks them for a resumed session, unless it is over.
-    fn lock(&mut self, sessions: &Sessions, hosts: &Hosts) -> Result<()> {
-        connect::same_machines(hosts, &self.dir)?;
+    fn lock(&mut self, sessions: &SessionStore, hosts: &Hosts) -> Result<()> {
+        connect::ensure_same_machines(hosts, &self.dir)?;
         if self.locks.is_none() && !self.state.is_over() && self.is_driver() {
             let policy = UnfinishedPolicy::AllowUnchanged;
-            self.locks = Some(ClusterLocks::begin(
+            self.locks = Some(ClusterLocks::acquire(
                 sessions,
                 &self.state,
                 hosts,
@@ -212,45 +212,57 @@ impl Ready {
 }
 
 /// The source of the answers to the session's questions.
-pub enum Front {
+pub enum Frontend {
     /// A person at the terminal.
     Wizard,
     Headless {
-        answers: Box<Answers>,
+        answers: Box<AnswersFile>,
         /// Prints events as lines of JSON.
         json: bool,
     },
 }
 
 /// Runs a session, and then prints the paths of its record and its report.
-pub fn serve_and_tell(sessions: &Sessions, session: Ready, frontend: Front) -> Result<Exit> {
+pub fn run_and_print_paths(
+    sessions: &SessionStore,
+    session: OpenSession,
+    frontend: Frontend,
+) -> Result<Exit> {
     let (id, dir) = (session.id.clone(), session.dir.clone());
-    let exit = serve(sessions, session, frontend)?;
+    let exit = run_session(sessions, session, frontend)?;
     tell!("session: {id} in {}", dir.path().display());
-    tell!("report:  {}", write_report::places(&dir));
+    tell!("report:  {}", write_report::describe_paths(&dir));
     Ok(exit)
 }
 
 /// Runs a session until its end, or until it is left.
-pub fn serve(sessions: &Sessions, mut session: Ready, frontend: Front) -> Result<Exit> {
+pub fn run_session(
+    sessions: &SessionStore,
+    mut session: OpenSession,
+    frontend: Frontend,
+) -> Result<Exit> {
     let id = session.id.clone();
     loop {
-        if let Some(exit) = serve_once(sessions, session, &frontend)? {
+        if let Some(exit) = connect_and_run(sessions, session, &frontend)? {
             return Ok(exit);
         }
         let resumed = reopen(sessions, &id)?;
         let name = resumed.state.session.opened.inventory_name.clone();
-        session = with_inventory(resumed, &name)?;
+        session = replace_inventory(resumed, &name)?;
     }
 }
 
 /// Returns `None` if the wizard wants to resume the session with its corrected inventory.
-fn serve_once(sessions: &Sessions, mut session: Ready, frontend: &Front) -> Result<Option<Exit>> {
+fn connect_and_run(
+    sessions: &SessionStore,
+    mut session: OpenSession,
+    frontend: &Frontend,
+) -> Result<Option<Exit>> {
     if session.resumed && session.is_driver() {
-        tell_of_another_inventory(&session.state);
+        warn_if_inventory_changed(&session.state);
     }
     if session.hosts.is_none() && session.is_driver() {
-        session.hosts = Some(connect::hosts(session.state.inventory())?);
+        session.hosts = Some(connect::to_hosts(session.state.inventory())?);
     }
     let hosts = session.hosts.clone();
     if let Some(hosts) = &hosts
@@ -262,7 +274,7 @@ fn serve_once(sessions: &Sessions, mut session: Ready, frontend: &Front) -> Resu
     // Children die with the thread that started them, so everything runs on this one.
     let runtime = super::runtime().context("starting the runtime")?;
     let exit = runtime.block_on(async {
-        let exit = serve_on(sessions, session, frontend).await;
+        let exit = run_engine(sessions, session, frontend).await;
         if let Some(hosts) = hosts {
             hosts.close().await;
         }
@@ -273,8 +285,12 @@ fn serve_once(sessions: &Sessions, mut session: Ready, frontend: &Front) -> Resu
     exit
 }
 
-async fn serve_on(sessions: &Sessions, session: Ready, frontend: &Front) -> Result<Option<Exit>> {
-    let Ready {
+async fn run_engine(
+    sessions: &SessionStore,
+    session: OpenSession,
+    frontend: &Frontend,
+) -> Result<Option<Exit>> {
+    let OpenSession {
         id,
         state,
         resumed,
@@ -285,22 +301,22 @@ async fn serve_on(sessions: &Sessions, session: Ready, frontend: &Front) -> Resu
     } = session;
     // Read the secrets before the first check that needs one.
     let secrets = match frontend {
-        Front::Headless { answers, .. } => headless::read_secrets(answers)?,
-        Front::Wizard => Secrets::default(),
+        Frontend::Headless { answers, .. } => headless::read_secrets(answers)?,
+        Frontend::Wizard => Secrets::default(),
     };
-    let locks = locks.map(|locks| (locks.copies(&dir), locks));
+    let locks = locks.map(|locks| (locks.journal_copies(&dir), locks));
     let (handle, executor, engine) = match journal {
         Ok(journal) => {
             let inventory = Arc::new(state.inventory().clone());
             let hosts = hosts
                 .clone()
                 .unwrap_or_else(|| Hosts::new(&inventory, None));
-            let live_world =
-                World::over(inventory, secrets.clone(), hosts).on_record(journal.place());
-            let executor: Arc<dyn Perform> = Arc::new(Live::new(live_world, dir.clone()));
+            let live_world = Environment::with_hosts(inventory, secrets.clone(), hosts)
+                .with_journal(journal.file());
+            let executor: Arc<dyn Executor> = Arc::new(HostExecutor::new(live_world, dir.clone()));
             let (mut engine, handle) = Engine::new(state, journal, executor.clone(), system_clock);
             if let Some((copies, _)) = &locks {
-                engine = engine.mirrored(copies.clone());
+                engine = engine.with_mirror(copies.clone());
             }
             let engine = tokio::spawn(async move {
                 engine.run().await;
@@ -308,23 +324,23 @@ async fn serve_on(sessions: &Sessions, session: Ready, frontend: &Front) -> Resu
             (handle, Some(executor), engine)
         }
         Err(why) => {
-            let (observer, handle) = Observer::new(state, why, reread(sessions, &id));
+            let (observer, handle) = Observer::new(state, why, journal_reader(sessions, &id));
             (handle, None, tokio::spawn(observer.run()))
         }
     };
-    let warning = others_at_work(hosts.as_ref(), &id).await;
-    let running = Running {
+    let warning = warn_of_other_sessions(hosts.as_ref(), &id).await;
+    let running = RunningSession {
         handle,
-        world: executor,
+        executor,
         secrets,
         dir,
         resumed,
         warning,
     };
     // The wizard would cover the warning. A resumed session must not continue before it is read.
-    let is_covered = matches!(frontend, Front::Wizard) && !plain::is_chosen() && at_a_terminal();
-    let stops_here = running.warning.is_some() && is_covered && !is_read().await;
-    let is_driver = running.world.is_some();
+    let is_covered = matches!(frontend, Frontend::Wizard) && !plain::is_enabled() && has_terminal();
+    let stops_here = running.warning.is_some() && is_covered && !confirm_warning().await;
+    let is_driver = running.executor.is_some();
     if resumed && is_driver && !stops_here {
         let resume = Command::Resume {
             operator: locate::operator(),
@@ -332,9 +348,9 @@ async fn serve_on(sessions: &Sessions, session: Ready, frontend: &Front) -> Resu
             version: env!("CARGO_PKG_VERSION").to_owned(),
             pid: std::process::id(),
         };
-        running.handle.ask(resume).await?;
+        running.handle.send(resume).await?;
     }
-    let report = is_driver.then(|| Report::of(sessions, &id, &running.dir));
+    let report = is_driver.then(|| ReportWriter::new(sessions, &id, &running.dir));
     let following = report
         .as_ref()
         .map(|report| report.follow(running.handle.snapshots.clone()));
@@ -345,9 +361,9 @@ async fn serve_on(sessions: &Sessions, session: Ready, frontend: &Front) -> Resu
                 .leave("left at the warning that someone else may be at work")
                 .await,
         ),
-        Front::Wizard if plain::is_chosen() => Some(plain::run(&running).await?),
-        Front::Wizard => wizard::run(&running).await?,
-        Front::Headless { answers, json } => Some(headless::run(&running, answers, *json).await),
+        Frontend::Wizard if plain::is_enabled() => Some(plain::run(&running).await?),
+        Frontend::Wizard => wizard::run(&running).await?,
+        Frontend::Headless { answers, json } => Some(headless::run(&running, answers, *json).await),
     };
     following.inspect(JoinHandle::abort);
     if let Some(report) = report {
@@ -356,23 +372,23 @@ async fn serve_on(sessions: &Sessions, session: Ready, frontend: &Front) -> Resu
     if let Some(hosts) = hosts
         && running.state().is_over()
     {
-        tell_all(hosts.clear(&id).await);
+        print_notices(hosts.remove_session_files(&id).await);
     }
     let final_state = running.state();
     drop(running.handle);
     // The engine ends when the session was left. Actions that it still waits for have an unknown result.
     drop(timeout(Duration::from_secs(1), engine).await);
     if let Some((copies, locks)) = locks {
-        locks.end(&copies, &running.dir, &final_state).await;
+        locks.release(&copies, &running.dir, &final_state).await;
     }
     Ok(exit)
 }
 
 /// A session whose engine runs, as the wizard, line mode and an answers file see it.
-pub struct Running {
-    pub handle: Handle,
+pub struct RunningSession {
+    pub handle: EngineHandle,
     /// Runs the actions. `None` if this process only reads the session.
-    pub world: Option<Arc<dyn Perform>>,
+    pub executor: Option<Arc<dyn Executor>>,
     pub secrets: Secrets,
     pub dir: SessionDir,
     /// True if another process began it.
@@ -381,7 +397,7 @@ pub struct Running {
     pub warning: Option<String>,
 }
 
-impl Running {
+impl RunningSession {
     pub fn state(&self) -> Arc<State> {
         self.handle.snapshots.borrow().state.clone()
     }
@@ -389,7 +405,7 @@ impl Running {
     /// Records why the session is left before its end.
     pub async fn leave(&self, why: &str) -> Exit {
         let why = why.to_owned();
-        drop(self.handle.ask(Command::Leave { why }).await);
+        drop(self.handle.send(Command::Leave { why }).await);
         Exit::Left
     }
 
@@ -397,7 +413,7 @@ impl Running {
     pub async fn until_signal<T>(&self, frontend: impl Future<Output = T>) -> Result<T, String> {
         let signal = tokio::select! {
             end = frontend => return Ok(end),
-            signal = signalled() => signal,
+            signal = wait_for_signal() => signal,
         };
         self.finish_actions().await;
         Err(format!("stopped by {signal}; the session can be resumed"))
@@ -405,25 +421,26 @@ impl Running {
 
     /// Starts no new action, waits for the running ones, and ends them after some time.
     pub async fn finish_actions(&self) {
-        drop(self.handle.ask(Command::Pause).await);
-        if !self.becomes_idle(FINISH_WITHIN).await
-            && let Some(world) = &self.world
+        drop(self.handle.send(Command::Pause).await);
+        if !self.wait_until_idle(FINISH_TIMEOUT).await
+            && let Some(world) = &self.executor
         {
             world.stop();
-            self.becomes_idle(END_WITHIN).await;
+            self.wait_until_idle(STOP_TIMEOUT).await;
         }
     }
 
-    async fn becomes_idle(&self, limit: Duration) -> bool {
+    async fn wait_until_idle(&self, limit: Duration) -> bool {
         let mut snapshots = self.handle.snapshots.clone();
-        let idle = snapshots
-            .wait_for(|snapshot| !snapshot.state.is_busy() || snapshot.health != Health::Writing);
+        let idle = snapshots.wait_for(|snapshot| {
+            !snapshot.state.is_busy() || snapshot.access != WriteAccess::Writable
+        });
         matches!(timeout(limit, idle).await, Ok(Ok(_)))
     }
 }
 
 /// Warns if the inventory file has changed, because the session keeps its own copy.
-fn tell_of_another_inventory(state: &State) {
+fn warn_if_inventory_changed(state: &State) {
     let opened = &state.session.opened;
     let name = &opened.inventory_name;
     let current = std::fs::read(name)
@@ -439,23 +456,23 @@ fn tell_of_another_inventory(state: &State) {
 }
 
 /// Warns of other sessions that left running commands on the hosts.
-async fn others_at_work(hosts: Option<&Hosts>, id: &str) -> Option<String> {
-    let warnings = hosts?.others(id).await;
-    tell_all(warnings.clone());
+async fn warn_of_other_sessions(hosts: Option<&Hosts>, id: &str) -> Option<String> {
+    let warnings = hosts?.other_session_warnings(id).await;
+    print_notices(warnings.clone());
     (!warnings.is_empty()).then(|| warnings.join(". "))
 }
 
 /// Waits until the user has read a warning. Returns false if the user stops here.
-async fn is_read() -> bool {
+async fn confirm_warning() -> bool {
     tell!("\nPress [Enter] to continue anyway, or Ctrl-C to stop here.");
     let typed = tokio::task::spawn_blocking(|| stdin().read_line(&mut String::new()));
     tokio::select! {
         typed = typed => matches!(typed, Ok(Ok(1..))),
-        _ = signalled() => false,
+        _ = wait_for_signal() => false,
     }
 }
 
-fn reread(sessions: &Sessions, id: &str) -> engine::Reread {
+fn journal_reader(sessions: &SessionStore, id: &str) -> engine::RereadState {
     let (sessions, id) = (sessions.clone(), id.to_owned());
     let mut record_count = 0;
     Box::new(move || {
@@ -464,12 +481,12 @@ fn reread(sessions: &Sessions, id: &str) -> engine::Reread {
             return None;
         }
         record_count = records.len();
-        state_of(records).ok()
+        replay(records).ok()
     })
 }
 
 /// Waits for a signal that ends this process, and returns its name.
-pub async fn signalled() -> &'static str {
+pub async fn wait_for_signal() -> &'static str {
     use tokio::signal::unix::{SignalKind, signal};
     let (Ok(mut int), Ok(mut term)) = (
         signal(SignalKind::interrupt()),
@@ -509,6 +526,6 @@ fn ignores_hangup() -> bool {
 }
 
 /// Returns whether standard input and output are a terminal.
-pub fn at_a_terminal() -> bool {
+pub fn has_terminal() -> bool {
     stdin().is_terminal() && stdout().is_terminal()
 }

@@ -7,15 +7,17 @@ use thiserror::Error;
 
 use super::{
     cluster_sessions, locate,
-    output::{after, print, print_exact},
+    output::{prefixed, print, print_exact},
 };
-use engine::journal::{JournalError, Listing, Record, Sessions, Standing, Torn, utc_text};
-use session::{ApplyError, SEE_TO_IT, State};
+use engine::journal::{
+    JournalError, JournalRecord, SessionListing, SessionStore, StoredStatus, TornTail, utc_text,
+};
+use session::{ApplyError, REPAIR_MARKER, State};
 use text::clean;
 
 /// Number of old sessions that are read before a new one begins. Older ones that changed something still have their
 /// lock on the cluster's hosts.
-pub(super) const LOOKED_INTO: usize = 300;
+pub(super) const RECENT_SESSIONS_MAX: usize = 300;
 
 #[derive(clap::Args)]
 pub struct SessionsArgs {
@@ -50,10 +52,10 @@ pub fn run(args: &SessionsArgs) -> anyhow::Result<()> {
     let store = locate::sessions()?;
     let text = match (&args.cluster, &args.unmark) {
         (Some(cluster), Some(id)) => {
-            cluster_sessions::unmark(&store, cluster, id, args.because.as_deref())?
+            cluster_sessions::unlock(&store, cluster, id, args.because.as_deref())?
         }
-        (Some(cluster), None) => cluster_sessions::at_work(&store, cluster, args.json)?,
-        (None, _) => sessions(store.root(), args.json)?,
+        (Some(cluster), None) => cluster_sessions::list_active(&store, cluster, args.json)?,
+        (None, _) => list_sessions(store.root(), args.json)?,
     };
     if args.json {
         print_exact(&text)
@@ -78,41 +80,43 @@ pub enum SessionsError {
 }
 
 /// Lists every session in one line, newest first. Each line begins with the id.
-pub fn sessions(root: &Path, as_json: bool) -> Result<String, SessionsError> {
-    let listings = Sessions::at(root).list()?;
+pub fn list_sessions(root: &Path, as_json: bool) -> Result<String, SessionsError> {
+    let listings = SessionStore::new(root).list()?;
     if as_json {
         let list = listings
             .iter()
-            .map(|listing| listing_json(listing, left_by(root, listing)));
+            .map(|listing| listing_json(listing, remaining_work(root, listing)));
         return Ok(format!("{:#}\n", list.collect::<Value>()));
     }
     if listings.is_empty() {
         return Ok(format!("no sessions in {}\n", root.display()));
     }
-    let lines = listings.iter().map(|listing| match left_by(root, listing) {
-        Some(work) => format!("{}; {work}\n", listing_line(listing, true).trim_end()),
-        None => listing_line(listing, false),
-    });
+    let lines = listings
+        .iter()
+        .map(|listing| match remaining_work(root, listing) {
+            Some(work) => format!("{}; {work}\n", listing_line(listing, true).trim_end()),
+            None => listing_line(listing, false),
+        });
     Ok(lines.collect())
 }
 
 /// Returns whether a session is unfinished, or ended with a host to repair. Other sessions leave nothing to do.
-pub(super) fn may_leave_work(listing: &Listing) -> bool {
-    match &listing.standing {
-        Standing::Unfinished => true,
-        Standing::Ended { outcome } => outcome.contains(SEE_TO_IT),
-        Standing::Damaged { .. } => false,
+pub(super) fn may_leave_work(listing: &SessionListing) -> bool {
+    match &listing.status {
+        StoredStatus::Unfinished => true,
+        StoredStatus::Ended { outcome } => outcome.contains(REPAIR_MARKER),
+        StoredStatus::Damaged { .. } => false,
     }
 }
 
 /// Describes what an unfinished session left on its cluster.
-fn left_by(root: &Path, listing: &Listing) -> Option<String> {
-    if listing.went_on.is_some() || !may_leave_work(listing) {
+fn remaining_work(root: &Path, listing: &SessionListing) -> Option<String> {
+    if listing.continued_elsewhere.is_some() || !may_leave_work(listing) {
         return None;
     }
     match load(root, &listing.id) {
         Ok((_, state)) => {
-            let work: Vec<String> = left_changes(&state)
+            let work: Vec<String> = remaining_changes(&state)
                 .into_iter()
                 .chain(repairs_on_return(&state))
                 .collect();
@@ -126,13 +130,13 @@ fn left_by(root: &Path, listing: &Listing) -> Option<String> {
 }
 
 /// Describes what a session has left on its cluster: changes that are not undone, a service that it stopped.
-pub(super) fn left_changes(state: &State) -> Option<String> {
-    let changes = match state.changes() {
+pub(super) fn remaining_changes(state: &State) -> Option<String> {
+    let changes = match state.open_change_count() {
         0 => None,
         1 => Some("1 of its changes is not undone".to_owned()),
         count => Some(format!("{count} of its changes are not undone")),
     };
-    let stopped = state.left_stopped().map(|step| {
+    let stopped = state.step_that_left_stopped().map(|step| {
         let service = step
             .actions
             .iter()
@@ -142,11 +146,11 @@ pub(super) fn left_changes(state: &State) -> Option<String> {
         format!("{service} is STOPPED since \u{201c}{title}\u{201d}")
     });
     // After the end, this data belongs to the person who put it there.
-    let count = state.left_as_found().count();
+    let count = state.changes_left_as_found().count();
     let blocked = (count > 0 && !state.is_over()).then(|| {
         format!("{count} of its changes cannot be undone, because someone else put data there")
     });
-    let down = state.says_down().map(clean::line);
+    let down = state.describe_downtime().map(clean::line);
     let parts: Vec<_> = [down, changes, blocked, stopped]
         .into_iter()
         .flatten()
@@ -157,8 +161,8 @@ pub(super) fn left_changes(state: &State) -> Option<String> {
 /// Lists what to do on each excluded host when it returns.
 pub(super) fn repairs_on_return(state: &State) -> Vec<String> {
     let id = &state.session.opened.session;
-    let lines = state.open_ends().into_iter().map(|follow_up| {
-        let (host, todo) = (&follow_up.host, clean::line(follow_up.words()));
+    let lines = state.follow_ups().into_iter().map(|follow_up| {
+        let (host, todo) = (&follow_up.host, clean::line(follow_up.describe()));
         format!(
             "when {host} returns: {todo} Then: `firstlight settle {host} --session {id} --because HOW`"
         )
@@ -167,9 +171,9 @@ pub(super) fn repairs_on_return(state: &State) -> Vec<String> {
 }
 
 /// Describes a session in one line. `needs_repair` is true if an excluded host still has to be repaired.
-pub(super) fn listing_line(listing: &Listing, needs_repair: bool) -> String {
+pub(super) fn listing_line(listing: &SessionListing, needs_repair: bool) -> String {
     let mut line = listing.id.clone();
-    if let Some(heading) = &listing.heading {
+    if let Some(heading) = &listing.header {
         // All practice clusters have the same name.
         let practice = match &heading.directory {
             Some(directory) if heading.practice => {
@@ -180,33 +184,33 @@ pub(super) fn listing_line(listing: &Listing, needs_repair: bool) -> String {
         };
         let [cluster, runbook, operator] =
             [&heading.cluster, &heading.runbook, &heading.operator].map(clean::line);
-        let (mode, since) = (heading.mode.word(), utc_text(heading.started.utc_ms));
+        let (mode, since) = (heading.mode.as_str(), utc_text(heading.started.utc_ms));
         let _ = write!(
             line,
             "  {cluster}  {mode}{practice}  {runbook}  by {operator} since {since}"
         );
     }
-    let status = match &listing.standing {
-        Standing::Ended { outcome } if !needs_repair => {
+    let status = match &listing.status {
+        StoredStatus::Ended { outcome } if !needs_repair => {
             format!(
                 "ended: {}",
-                clean::line(outcome.replace(SEE_TO_IT, "has been repaired"))
+                clean::line(outcome.replace(REPAIR_MARKER, "has been repaired"))
             )
         }
-        Standing::Ended { outcome } => format!("ended: {}", clean::line(outcome)),
-        Standing::Unfinished => match &listing.went_on {
+        StoredStatus::Ended { outcome } => format!("ended: {}", clean::line(outcome)),
+        StoredStatus::Unfinished => match &listing.continued_elsewhere {
             Some(why) => format!("not finished on this machine: {}", clean::line(why)),
             None => "unfinished".to_owned(),
         },
-        Standing::Damaged { why } => format!("DAMAGED: {}", clean::line(why)),
+        StoredStatus::Damaged { why } => format!("DAMAGED: {}", clean::line(why)),
     };
     let _ = write!(line, "  {status}");
     if let Some(last) = listing.last
-        && listing.standing == Standing::Unfinished
+        && listing.status == StoredStatus::Unfinished
     {
         let _ = write!(line, ", last record {}", utc_text(last.utc_ms));
     }
-    if listing.torn {
+    if listing.is_torn {
         line.push_str(", its last record is incomplete");
     }
     if let Some(holder) = &listing.held_by {
@@ -215,13 +219,13 @@ pub(super) fn listing_line(listing: &Listing, needs_repair: bool) -> String {
     line + "\n"
 }
 
-fn listing_json(listing: &Listing, leaves: Option<String>) -> Value {
-    let (status, detail) = match &listing.standing {
-        Standing::Ended { outcome } => ("ended", Some(outcome)),
-        Standing::Unfinished => ("unfinished", None),
-        Standing::Damaged { why } => ("damaged", Some(why)),
+fn listing_json(listing: &SessionListing, leaves: Option<String>) -> Value {
+    let (status, detail) = match &listing.status {
+        StoredStatus::Ended { outcome } => ("ended", Some(outcome)),
+        StoredStatus::Unfinished => ("unfinished", None),
+        StoredStatus::Damaged { why } => ("damaged", Some(why)),
     };
-    let heading = listing.heading.as_ref();
+    let heading = listing.header.as_ref();
     json!({
         "id": listing.id,
         "cluster": heading.map(|heading| &heading.cluster),
@@ -235,15 +239,15 @@ fn listing_json(listing: &Listing, leaves: Option<String>) -> Value {
         "standing": status,
         "said": detail,
         "leaves": leaves,
-        "torn": listing.torn,
-        "went_on": listing.went_on,
+        "torn": listing.is_torn,
+        "went_on": listing.continued_elsewhere,
         "driven_by": listing.held_by.as_ref().map(ToString::to_string),
     })
 }
 
 /// Describes an incomplete last record.
-pub fn torn_line(torn: &Torn) -> String {
-    let (len, offset, what) = (torn.bytes.len(), torn.offset, &torn.what);
+pub fn describe_torn(torn: &TornTail) -> String {
+    let (len, offset, what) = (torn.bytes.len(), torn.offset, &torn.damage);
     format!(
         "the last record is incomplete: {len} bytes from byte {offset} on ({what}). When the session is resumed, they are moved \
          to another file in its directory"
@@ -254,10 +258,10 @@ pub fn torn_line(torn: &Torn) -> String {
 pub(super) fn load_and_warn(
     root: &Path,
     id: &str,
-) -> anyhow::Result<(Vec<Record>, State, Listing)> {
+) -> anyhow::Result<(Vec<JournalRecord>, State, SessionListing)> {
     let (records, state) = load(root, id)?;
-    let listing = Sessions::at(root).listing(&state.session.opened.session);
-    if let Some(why) = &listing.went_on {
+    let listing = SessionStore::new(root).listing(&state.session.opened.session);
+    if let Some(why) = &listing.continued_elsewhere {
         tell!(
             "firstlight: THIS RECORD IS OLD. The cluster may be in another state: {}",
             clean::line(why)
@@ -267,35 +271,38 @@ pub(super) fn load_and_warn(
 }
 
 /// Reads the records of a session, and its state.
-pub fn load(root: &Path, id: &str) -> Result<(Vec<Record>, State), SessionsError> {
-    let sessions = Sessions::at(root);
+pub fn load(root: &Path, id: &str) -> Result<(Vec<JournalRecord>, State), SessionsError> {
+    let sessions = SessionStore::new(root);
     let session = sessions.resolve_to_read(id)?;
     let (records, _) = sessions.open_read_only(&session)?;
-    let state = fold(&session, &records)?;
+    let state = replay_borrowed(&session, &records)?;
     Ok((records, state))
 }
 
 /// Returns the status of a session in one line.
-pub(super) fn status_line(sessions: &Sessions, id: &str) -> String {
+pub(super) fn status_line(sessions: &SessionStore, id: &str) -> String {
     match load(sessions.root(), id) {
         Ok((_, state)) => {
-            clean::line(ui::report::outcome(&state)) + &after("; ", left_changes(&state))
+            clean::line(ui::report::outcome(&state)) + &prefixed("; ", remaining_changes(&state))
         }
         Err(error) => clean::line(error.to_string()),
     }
 }
 
 /// Returns the state after these records.
-pub(super) fn state_of(records: Vec<Record>) -> Result<State, ApplyError> {
-    State::fold(records.into_iter().map(|record| (record.at, record.event)))
+pub(super) fn replay(records: Vec<JournalRecord>) -> Result<State, ApplyError> {
+    State::from_events(records.into_iter().map(|record| (record.at, record.event)))
 }
 
 /// Returns the state after records that the caller still needs. The error names the session.
-pub(super) fn fold(session: &str, records: &[Record]) -> Result<State, SessionsError> {
+pub(super) fn replay_borrowed(
+    session: &str,
+    records: &[JournalRecord],
+) -> Result<State, SessionsError> {
     let events = records
         .iter()
         .map(|record| (record.at, record.event.clone()));
-    State::fold(events).map_err(|source| SessionsError::Fold {
+    State::from_events(events).map_err(|source| SessionsError::Fold {
         session: session.to_owned(),
         source,
     })

@@ -2,13 +2,13 @@
 
 use super::{
     args::bad_input,
-    doctor::on_return,
+    doctor::check_returned_host,
     locate,
-    sessions::{load, may_leave_work, state_of},
+    sessions::{load, may_leave_work, replay},
     write_report,
 };
 use engine::{
-    journal::{JournalError, Sessions},
+    journal::{JournalError, SessionStore},
     system_clock,
 };
 use runbook::model::HostName;
@@ -35,9 +35,10 @@ pub fn run(args: SettleArgs) -> anyhow::Result<()> {
     let host = HostName(args.host);
     let id = match &args.session {
         Some(id_part) => sessions.resolve(id_part)?,
-        None => waiting(&sessions, &host)?,
+        None => find_session_with_repair(&sessions, &host)?,
     };
-    let (mut journal, records, _) = match sessions.open_for_writing(&id, &locate::holder()) {
+    let (mut journal, records, _) = match sessions.open_for_writing(&id, &locate::journal_holder())
+    {
         Err(JournalError::Locked { by, .. }) => {
             return Err(bad_input(format!(
                 "session {id} is open in process {} of {} on {}: leave it there (x closes its last page), and repeat this command",
@@ -46,11 +47,11 @@ pub fn run(args: SettleArgs) -> anyhow::Result<()> {
         }
         opened => opened?,
     };
-    let state = state_of(records)?;
+    let state = replay(records)?;
     let log_problems = if args.gone {
         Vec::new()
     } else {
-        not_done(&state, &host).map_err(bad_input)?
+        check_repaired(&state, &host).map_err(bad_input)?
     };
     let now = system_clock();
     let command = Command::MarkRepaired {
@@ -61,7 +62,7 @@ pub fn run(args: SettleArgs) -> anyhow::Result<()> {
         decide(&state, now, &command).map_err(|refusal| bad_input(refusal.to_string()))?;
     journal.append(now, &decision.events)?;
     // The report lists it as a task, too.
-    write_report::renew(&sessions, &id);
+    write_report::rewrite(&sessions, &id);
     tell!("session {id}: {host} is marked as repaired");
     for problem in log_problems {
         let cluster = &state.session.opened.inventory_name;
@@ -73,13 +74,13 @@ pub fn run(args: SettleArgs) -> anyhow::Result<()> {
 }
 
 /// Refuses a host that has not been repaired. Returns other problems of its log, which may disappear without a repair.
-pub(super) fn not_done(state: &State, host: &HostName) -> Result<Vec<String>, String> {
-    let check =
-        on_return(state, host).map_err(|error| format!("cannot check {host}: {error:#}"))?;
-    if check.left.is_empty() {
+pub(super) fn check_repaired(state: &State, host: &HostName) -> Result<Vec<String>, String> {
+    let check = check_returned_host(state, host)
+        .map_err(|error| format!("cannot check {host}: {error:#}"))?;
+    if check.leftovers.is_empty() {
         return Ok(check.log);
     }
-    let todo = check.left.join("; ");
+    let todo = check.leftovers.join("; ");
     let cluster = &state.session.opened.inventory_name;
     Err(format!(
         "{host} is not repaired yet. {todo}. `firstlight doctor {cluster}` shows how to fix it; then confirm it again. If the host never \
@@ -88,12 +89,12 @@ pub(super) fn not_done(state: &State, host: &HostName) -> Result<Vec<String>, St
 }
 
 /// Finds the newest session with something to repair on the host.
-fn waiting(sessions: &Sessions, host: &HostName) -> anyhow::Result<String> {
+fn find_session_with_repair(sessions: &SessionStore, host: &HostName) -> anyhow::Result<String> {
     for listing in sessions.list()? {
         if may_leave_work(&listing)
             && let Ok((_, state)) = load(sessions.root(), &listing.id)
             && state
-                .open_ends()
+                .follow_ups()
                 .iter()
                 .any(|follow_up| &follow_up.host == host)
         {

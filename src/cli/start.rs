@@ -9,23 +9,23 @@ use super::{
     cluster_identity,
     cluster_locks::UnfinishedPolicy,
     locate,
-    output::ask,
-    page::Page,
+    output::prompt,
+    page::TextPage,
     plain,
-    practice_session::with_its_cluster,
-    session::{Front, Ready, Setup, at_a_terminal, reopen, serve_and_tell},
-    sessions::{LOOKED_INTO, listing_line, status_line},
+    practice_session::with_practice_cluster,
+    session::{Frontend, OpenSession, SessionSetup, has_terminal, reopen, run_and_print_paths},
+    sessions::{RECENT_SESSIONS_MAX, listing_line, status_line},
 };
 use crate::exit::Exit;
-use engine::journal::{Sessions, Standing, Unfinished};
+use engine::journal::{SessionStore, StoredStatus, UnfinishedSession};
 use runbook::Mode;
 use text::clean;
 
 /// Most sessions in the list to choose from.
-const OFFERED: usize = 9;
+const OFFERED_MAX: usize = 9;
 
 /// Printed by `firstlight` without a command.
-const WAYS_IN: &str = "
+const FIRST_COMMANDS: &str = "
   firstlight practice                  practise on a small cluster on this machine
   firstlight discover CLUSTER          find a cluster's hosts, write its inventory
   firstlight doctor CLUSTER            check its health: could it be restored?
@@ -49,10 +49,10 @@ pub struct StartArgs {
 
 /// Starts a session on a cluster. Offers unfinished ones first.
 pub fn run(args: &StartArgs) -> Result<Exit> {
-    need_terminal("run RUNBOOK --cluster CLUSTER --answers FILE")?;
+    require_terminal("run RUNBOOK --cluster CLUSTER --answers FILE")?;
     let sessions = locate::sessions()?;
     let (inventory_name, inventory) = locate::inventory(&args.cluster)?;
-    let (same, others): (Vec<_>, Vec<_>) = unfinished(&sessions)?
+    let (same, others): (Vec<_>, Vec<_>) = list_unfinished(&sessions)?
         .into_iter()
         .filter(|session| session.opened.inventory.cluster == inventory.cluster)
         .partition(|session| cluster_identity::may_be_same(&session.opened.inventory, &inventory));
@@ -61,21 +61,21 @@ pub fn run(args: &StartArgs) -> Result<Exit> {
             "firstlight: the unfinished session {} belongs to ANOTHER cluster with the name {} ({}). This one has {}",
             other.id,
             inventory.cluster,
-            cluster_identity::words(&other.opened.inventory),
-            cluster_identity::words(&inventory)
+            cluster_identity::describe(&other.opened.inventory),
+            cluster_identity::describe(&inventory)
         );
     }
-    if let Some(id) = choose(&sessions, &same)? {
+    if let Some(id) = choose_unfinished(&sessions, &same)? {
         return resume_in_wizard(&sessions, reopen(&sessions, &id)?);
     }
     let source = locate::runbook_for(&args.runbook, &inventory)?;
-    let setup = Setup {
+    let setup = SessionSetup {
         source,
         inventory_name,
         inventory,
         mode: args.mode,
     };
-    drive(
+    run_in_wizard(
         &sessions,
         setup.open(&sessions, UnfinishedPolicy::AllowUnchanged)?,
     )
@@ -84,9 +84,9 @@ pub fn run(args: &StartArgs) -> Result<Exit> {
 /// Offers an unfinished session, or else lists the first commands.
 pub fn offer_unfinished() -> Result<Exit> {
     let sessions = locate::sessions()?;
-    let open_sessions = unfinished(&sessions)?;
-    if at_a_terminal()
-        && let Some(id) = choose(&sessions, &open_sessions)?
+    let open_sessions = list_unfinished(&sessions)?;
+    if has_terminal()
+        && let Some(id) = choose_unfinished(&sessions, &open_sessions)?
     {
         return resume_in_wizard(&sessions, reopen(&sessions, &id)?);
     }
@@ -95,19 +95,19 @@ pub fn offer_unfinished() -> Result<Exit> {
         1 => "One session is not finished: `firstlight resume` continues it.".to_owned(),
         many => format!("{many} sessions are not finished: `firstlight sessions` lists them."),
     };
-    stdout().write_all(format!("{headline}\n{WAYS_IN}").as_bytes())?;
+    stdout().write_all(format!("{headline}\n{FIRST_COMMANDS}").as_bytes())?;
     Ok(Exit::Done)
 }
 
 /// Continues a session with the wizard.
-pub fn resume_in_wizard(sessions: &Sessions, session: Ready) -> Result<Exit> {
-    with_its_cluster(session, |session| drive(sessions, session))
+pub fn resume_in_wizard(sessions: &SessionStore, session: OpenSession) -> Result<Exit> {
+    with_practice_cluster(session, |session| run_in_wizard(sessions, session))
 }
 
 /// Runs a session with the wizard.
-fn drive(sessions: &Sessions, session: Ready) -> Result<Exit> {
+fn run_in_wizard(sessions: &SessionStore, session: OpenSession) -> Result<Exit> {
     let id = session.id.clone();
-    let exit = serve_and_tell(sessions, session, Front::Wizard)?;
+    let exit = run_and_print_paths(sessions, session, Frontend::Wizard)?;
     if exit == Exit::Left {
         tell!("It is not finished. Continue it with `firstlight resume {id}`.");
     }
@@ -115,32 +115,35 @@ fn drive(sessions: &Sessions, session: Ready) -> Result<Exit> {
 }
 
 /// Refuses to run the wizard without a terminal. `alternative` is the command that does the same with an answers file.
-pub fn need_terminal(alternative: &str) -> Result<()> {
+pub fn require_terminal(alternative: &str) -> Result<()> {
     if plain::has_person() {
         return Ok(());
     }
     let why = format!(
         "the wizard needs a terminal. Without one, use an answers file: `firstlight {alternative}`"
     );
-    Err(Exit::Usage.because(why))
+    Err(Exit::Usage.error(why))
 }
 
-pub fn unfinished(sessions: &Sessions) -> Result<Vec<Unfinished>> {
+pub fn list_unfinished(sessions: &SessionStore) -> Result<Vec<UnfinishedSession>> {
     Ok(sessions
-        .unfinished(LOOKED_INTO)
+        .unfinished(RECENT_SESSIONS_MAX)
         .context("listing the sessions")?
         .collect())
 }
 
 /// Asks which of these sessions to continue. Returns none if there are none, or if a new one is wanted.
-pub fn choose(sessions: &Sessions, open_sessions: &[Unfinished]) -> Result<Option<String>> {
+pub fn choose_unfinished(
+    sessions: &SessionStore,
+    open_sessions: &[UnfinishedSession],
+) -> Result<Option<String>> {
     // Damaged sessions cannot be continued.
     let listed = open_sessions
         .iter()
         .map(|session| (session, sessions.listing(&session.id)));
     let mut offered: Vec<_> = listed
-        .filter(|(_, listing)| listing.standing == Standing::Unfinished)
-        .take(OFFERED)
+        .filter(|(_, listing)| listing.status == StoredStatus::Unfinished)
+        .take(OFFERED_MAX)
         .collect();
     // Sessions that are in use come last.
     offered.sort_by_key(|(_, listing)| listing.held_by.is_some());
@@ -150,15 +153,15 @@ pub fn choose(sessions: &Sessions, open_sessions: &[Unfinished]) -> Result<Optio
     let mut out = stderr();
     writeln!(out, "Unfinished sessions:")?;
     for (index, (session, listing)) in offered.iter().enumerate() {
-        let cluster = clean::line(cluster_identity::words(&session.opened.inventory));
+        let cluster = clean::line(cluster_identity::describe(&session.opened.inventory));
         let line = listing_line(listing, true);
-        let mut page = Page::default();
-        page.words(
+        let mut page = TextPage::default();
+        page.hanging(
             &format!("{:>3}  ", index + 1),
             &status_line(sessions, &session.id),
         );
-        page.words("     ", &line.trim_end().replace("  ", ", "));
-        page.words("     ", &cluster);
+        page.hanging("     ", &line.trim_end().replace("  ", ", "));
+        page.hanging("     ", &cluster);
         write!(out, "{}", page.text())?;
     }
     if open_sessions.len() > offered.len() {
@@ -168,7 +171,7 @@ pub fn choose(sessions: &Sessions, open_sessions: &[Unfinished]) -> Result<Optio
         )?;
     }
     loop {
-        let line = ask("Continue which one? A number, [Enter] for the first, [n] for none: ")?
+        let line = prompt("Continue which one? A number, [Enter] for the first, [n] for none: ")?
             .context("no session was chosen; name it with `firstlight resume ID`")?;
         let chosen = match line.as_str() {
             "n" => return Ok(None),

@@ -8,7 +8,7 @@ pub fn warn() {
         return;
     }
     let text = std::fs::read_to_string("/etc/nsswitch.conf").unwrap_or_default();
-    let others = others(&text);
+    let others = other_sources(&text);
     if !others.is_empty() {
         tell!(
             "firstlight: this static binary may crash when it looks up a host name, because /etc/nsswitch.conf has `{}` for hosts. \
@@ -19,7 +19,7 @@ pub fn warn() {
 }
 
 /// Returns the sources of host names besides files and DNS.
-fn others(text: &str) -> Vec<&str> {
+fn other_sources(text: &str) -> Vec<&str> {
     let line = text
         .lines()
         .find_map(|line| line.trim_start().strip_prefix("hosts:"))
@@ -55,7 +55,7 @@ mod tests {
             ),
             ("", vec![]),
         ] {
-            assert_eq!(others(text), expected, "{text}");
+            assert_eq!(other_sources(text), expected, "{text}");
         }
     }
 }

@@ -9,15 +9,15 @@ use aurora::snapshot::BACKUP_NAME_PREFIX;
 use text::clean;
 
 /// Levels of directories to search.
-const LEVELS: usize = 3;
+const DEPTH_MAX: usize = 3;
 /// Names to read in each directory.
 const NAMES_MAX: usize = 2_000;
 /// Directories to list in a message.
-const NAMED_MAX: usize = 3;
+const LISTED_MAX: usize = 3;
 
 /// The contents of a directory.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Kept {
+pub enum DirContents {
     /// A replica's log.
     Replica,
     Backups,
@@ -25,7 +25,7 @@ pub enum Kept {
     Logs,
 }
 
-impl Kept {
+impl DirContents {
     const ALL: [Self; 3] = [Self::Replica, Self::Backups, Self::Logs];
 
     fn command(self) -> &'static str {
@@ -36,7 +36,7 @@ impl Kept {
         }
     }
 
-    fn words(self) -> &'static str {
+    fn description(self) -> &'static str {
         match self {
             Self::Replica => "a replica's log",
             Self::Backups => "backups",
@@ -45,7 +45,7 @@ impl Kept {
     }
 
     /// Returns whether a file with this name belongs to it.
-    fn has(self, name: &str) -> bool {
+    fn matches_file(self, name: &str) -> bool {
         match self {
             Self::Replica => name.starts_with("MANIFEST-"),
             Self::Backups => is_backup(name),
@@ -59,18 +59,18 @@ pub fn is_backup(name: &str) -> bool {
     name.contains(BACKUP_NAME_PREFIX)
 }
 
-pub fn holds(dir: &Path, contents: Kept) -> bool {
-    looked(dir, contents).0
+pub fn dir_contains(dir: &Path, contents: DirContents) -> bool {
+    scan_dir(dir, contents).0
 }
 
 /// Finds directories with these contents, in this one and below. Does not search below a directory that has them.
-pub fn below(dir: &Path, contents: Kept) -> Vec<PathBuf> {
+pub fn find_dirs(dir: &Path, contents: DirContents) -> Vec<PathBuf> {
     let mut level = vec![dir.to_owned()];
     let mut matches = Vec::new();
-    for _ in 0..=LEVELS {
+    for _ in 0..=DEPTH_MAX {
         let mut deeper = Vec::new();
         for dir in level {
-            let (has_contents, mut dirs) = looked(&dir, contents);
+            let (has_contents, mut dirs) = scan_dir(&dir, contents);
             if has_contents {
                 matches.push(dir);
             } else {
@@ -82,7 +82,7 @@ pub fn below(dir: &Path, contents: Kept) -> Vec<PathBuf> {
     matches
 }
 
-fn looked(dir: &Path, contents: Kept) -> (bool, Vec<PathBuf>) {
+fn scan_dir(dir: &Path, contents: DirContents) -> (bool, Vec<PathBuf>) {
     let entries = fs::read_dir(dir)
         .into_iter()
         .flatten()
@@ -94,7 +94,7 @@ fn looked(dir: &Path, contents: Kept) -> (bool, Vec<PathBuf>) {
         if entry.file_type().is_ok_and(|kind| kind.is_dir()) {
             dirs.push(entry.path());
         } else {
-            has_contents |= contents.has(&entry.file_name().to_string_lossy());
+            has_contents |= contents.matches_file(&entry.file_name().to_string_lossy());
         }
     }
     dirs.sort();
@@ -102,24 +102,29 @@ fn looked(dir: &Path, contents: Kept) -> (bool, Vec<PathBuf>) {
 }
 
 /// Suggests a command for a directory without the wanted contents.
-pub fn way_on(dir: &str, wanted: Kept) -> Option<String> {
+pub fn suggest_command(dir: &str, wanted: DirContents) -> Option<String> {
     let path = Path::new(dir);
-    let others = Kept::ALL.into_iter().filter(|contents| *contents != wanted);
-    if let Some(contents) = others.clone().find(|contents| holds(path, *contents)) {
+    let others = DirContents::ALL
+        .into_iter()
+        .filter(|contents| *contents != wanted);
+    if let Some(contents) = others
+        .clone()
+        .find(|contents| dir_contains(path, *contents))
+    {
         return Some(format!(
             "{dir} contains {}: use `firstlight {} {dir}`",
-            contents.words(),
+            contents.description(),
             contents.command()
         ));
     }
     let (contents, dirs) = [wanted]
         .into_iter()
         .chain(others)
-        .map(|contents| (contents, below(path, contents)))
+        .map(|contents| (contents, find_dirs(path, contents)))
         .find(|(_, matches)| !matches.is_empty())?;
     let names: Vec<String> = dirs
         .iter()
-        .take(NAMED_MAX)
+        .take(LISTED_MAX)
         .map(|place| clean::line(place.as_os_str().as_encoded_bytes()))
         .collect();
     let more = match dirs.len() - names.len() {
@@ -128,7 +133,7 @@ pub fn way_on(dir: &str, wanted: Kept) -> Option<String> {
     };
     Some(format!(
         "{dir} has {} in {}{more}: use `firstlight {} {}`",
-        contents.words(),
+        contents.description(),
         names.join(", "),
         contents.command(),
         names.first()?

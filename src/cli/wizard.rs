@@ -12,23 +12,25 @@ use tokio::{
 
 use super::{
     appearance, corrected_inventory::load_corrected, doctor::restores_of, drills, predict,
-    session::Running, settle, write_report,
+    session::RunningSession, settle, write_report,
 };
-use crate::{exit::Exit, headless::ended_exit};
-use actions::{ClusterWatch, Evidence, LeaderWatch, World};
-use aurora::leadership::{History, LeaderStanding};
-use engine::{LeaderBoard, LeaderSeen, LeaderTone, Perform, journal::SessionDir, system_clock};
+use crate::{exit::Exit, headless::final_exit};
+use actions::{ClusterWatch, Environment, EvidenceStore, LeaderWatch};
+use aurora::leadership::{LeaderHistory, LeaderStatus};
+use engine::{
+    Executor, LeaderDisplay, LeaderPhase, SharedLeader, journal::SessionDir, system_clock,
+};
 use runbook::{Mode, inventory::scalar_text};
 use text::clean;
 
-use ui::{TuiEnd, TuiOptions};
+use ui::{TuiExit, TuiOptions};
 
 /// Runs the wizard until it is left, the session is over, or the terminal is gone. Returns `None` if this process has
 /// to resume the session with the corrected inventory.
-pub async fn run(running: &Running) -> anyhow::Result<Option<Exit>> {
-    let (remote, wakes) = ui::remote();
+pub async fn run(running: &RunningSession) -> anyhow::Result<Option<Exit>> {
+    let (remote, wakes) = ui::wakeup_channel();
     let watching = watch_leader(running);
-    let options = options(running, wakes);
+    let options = wizard_options(running, wakes);
     let redrawing = tokio::spawn(redraw_after_stops(remote.clone()));
     let (ended, mut end) = oneshot::channel();
     let handle = running.handle.clone();
@@ -49,53 +51,55 @@ pub async fn run(running: &Running) -> anyhow::Result<Option<Exit>> {
     let state = running.state();
     let end = end.context("the wizard crashed")?;
     Ok(match end.context("drawing on the terminal")? {
-        TuiEnd::TerminalLost => {
+        TuiExit::TerminalLost => {
             running.finish_actions().await;
             Some(running.leave("the terminal is gone").await)
         }
-        _ if state.is_over() => Some(ended_exit(&state)),
-        TuiEnd::Mended => None,
-        TuiEnd::Over | TuiEnd::Left => Some(Exit::Left),
+        _ if state.is_over() => Some(final_exit(&state)),
+        TuiExit::InventoryChanged => None,
+        TuiExit::Over | TuiExit::Left => Some(Exit::Left),
     })
 }
 
 /// Draws the wizard again each time someone has stopped and continued this process, as with `kill -STOP` and
 /// `kill -CONT`. Others may have used the terminal in the meantime.
-async fn redraw_after_stops(remote: ui::Remote) {
+async fn redraw_after_stops(remote: ui::UiWaker) {
     let Ok(mut continued) = signal(SignalKind::from_raw(Signal::CONT.as_raw())) else {
         return;
     };
     while continued.recv().await.is_some() {
-        remote.continued();
+        remote.notify_continued();
     }
 }
 
 /// Returns a function that reads the session's inventory again, and lists the differences.
-fn reread() -> ui::Reread {
+fn inventory_reloader() -> ui::ReloadInventoryFn {
     Arc::new(
         |state| match load_corrected(state, &state.session.opened.inventory_name) {
-            Ok(corrected) => Ok(corrected.differs),
+            Ok(corrected) => Ok(corrected.differences),
             Err(error) => Err(format!("{error:#}")),
         },
     )
 }
 
 /// Shortest time between two counts of schedulers and tasks.
-const COUNTED_MOST: Duration = Duration::from_millis(500);
+const RECOUNT_INTERVAL_MIN: Duration = Duration::from_millis(500);
 
 /// Keeps the leader and the number of running tasks up to date for the wizard. The leader needs a ZooKeeper in the
 /// inventory.
-pub fn watch_leader(running: &Running) -> JoinHandle<()> {
+pub fn watch_leader(running: &RunningSession) -> JoinHandle<()> {
     let inventory = Arc::new(running.state().inventory().clone());
-    let world = World::new(inventory, running.secrets.clone());
+    let world = Environment::new(inventory, running.secrets.clone());
     let board = running.handle.leader.clone();
     let mut snapshots = running.handle.snapshots.clone();
     tokio::spawn(async move {
         let changed = Notify::new();
         let counting = async {
-            if let Some(watch) = ClusterWatch::of(&world) {
+            if let Some(watch) = ClusterWatch::for_world(&world) {
                 watch
-                    .run(&changed, |description| board.put_beside(description))
+                    .run(&changed, |description| {
+                        board.set_running_members(description)
+                    })
                     .await;
             }
         };
@@ -103,86 +107,94 @@ pub fn watch_leader(running: &Running) -> JoinHandle<()> {
         let notifying = async {
             while snapshots.changed().await.is_ok() {
                 changed.notify_one();
-                tokio::time::sleep(COUNTED_MOST).await;
+                tokio::time::sleep(RECOUNT_INTERVAL_MIN).await;
             }
         };
-        tokio::join!(counting, notifying, watch(&world, &board, &changed));
+        tokio::join!(
+            counting,
+            notifying,
+            publish_leader(&world, &board, &changed)
+        );
     })
 }
 
-async fn watch(world: &World, board: &LeaderBoard, changed: &Notify) {
-    match LeaderWatch::of(world) {
+async fn publish_leader(world: &Environment, board: &SharedLeader, changed: &Notify) {
+    match LeaderWatch::for_world(world) {
         // The counts are shown without a leader, too.
-        None if ClusterWatch::of(world).is_some() => {
-            board.put(nothing_seen(String::new(), LeaderTone::Unwatched));
+        None if ClusterWatch::for_world(world).is_some() => {
+            board.set(placeholder_status(String::new(), LeaderPhase::Unwatched));
         }
         None => {}
         Some(Ok(watch)) => {
             let put = |history: &_| {
-                if let Some(status) = leader_seen(history) {
+                if let Some(status) = leader_status(history) {
                     if board
                         .get()
-                        .is_none_or(|before| before.words != status.words)
+                        .is_none_or(|before| before.description != status.description)
                     {
                         changed.notify_one();
                     }
-                    board.put(status);
+                    board.set(status);
                 }
             };
             watch.run(system_clock, put).await;
         }
         Some(Err(why)) => {
-            board.put(nothing_seen(
+            board.set(placeholder_status(
                 clean::line(format!("unknown: {why}")),
-                LeaderTone::Unknown,
+                LeaderPhase::Unknown,
             ));
         }
     }
 }
 
-fn nothing_seen(description: String, tone: LeaderTone) -> LeaderSeen {
+fn placeholder_status(description: String, tone: LeaderPhase) -> LeaderDisplay {
     let now = system_clock();
-    LeaderSeen {
-        words: description,
-        tone,
+    LeaderDisplay {
+        description,
+        phase: tone,
         since: now,
-        longer: false,
-        confirmed: now,
-        before: None,
+        began_earlier: false,
+        last_checked: now,
+        last_leader: None,
         elections: 0,
-        beside: None,
+        running_members: None,
     }
 }
 
-fn leader_seen(history: &History) -> Option<LeaderSeen> {
-    let span = history.now()?;
-    let tone = match &span.standing {
-        LeaderStanding::Advertised(_) => LeaderTone::Leads,
-        LeaderStanding::Elected(_) => LeaderTone::Elected,
-        LeaderStanding::Nobody | LeaderStanding::Several(_) | LeaderStanding::Unclear(_) => {
-            LeaderTone::Waits
+fn leader_status(history: &LeaderHistory) -> Option<LeaderDisplay> {
+    let span = history.current()?;
+    let tone = match &span.status {
+        LeaderStatus::Advertised(_) => LeaderPhase::Leading,
+        LeaderStatus::Elected(_) => LeaderPhase::Elected,
+        LeaderStatus::Nobody | LeaderStatus::Several(_) | LeaderStatus::Unclear(_) => {
+            LeaderPhase::Waiting
         }
-        LeaderStanding::Unknown(_) => LeaderTone::Unknown,
+        LeaderStatus::Unknown(_) => LeaderPhase::Unknown,
     };
     let before = history
         .spans()
-        .filter(|span| !matches!(span.standing, LeaderStanding::Unknown(_)))
+        .filter(|span| !matches!(span.status, LeaderStatus::Unknown(_)))
         .last()
-        .filter(|_| tone == LeaderTone::Unknown);
-    Some(LeaderSeen {
-        words: clean::line(span.standing.brief()),
-        tone,
+        .filter(|_| tone == LeaderPhase::Unknown);
+    Some(LeaderDisplay {
+        description: clean::line(span.status.summary()),
+        phase: tone,
         since: span.from,
-        longer: !span.began,
-        confirmed: span.to,
-        before: before.map(|span| clean::line(span.standing.brief())),
+        began_earlier: !span.is_start_known,
+        last_checked: span.to,
+        last_leader: before.map(|span| clean::line(span.status.summary())),
         elections: history.elections(),
-        beside: None,
+        running_members: None,
     })
 }
 
-fn options(running: &Running, wakes: ui::Wakes) -> TuiOptions {
-    let Running { world, dir, .. } = running;
+fn wizard_options(running: &RunningSession, wakes: ui::Wakeups) -> TuiOptions {
+    let RunningSession {
+        executor: world,
+        dir,
+        ..
+    } = running;
     let state = running.state();
     let inventory = state.inventory();
     let secrets = running.secrets.clone();
@@ -190,46 +202,48 @@ fn options(running: &Running, wakes: ui::Wakes) -> TuiOptions {
     TuiOptions {
         resumed: running.resumed,
         warning: running.warning.clone(),
-        foresee: world.as_ref().map(predict_step),
-        reread: world.is_some().then(reread),
-        still_to_do: Some(Arc::new(|state, host| settle::not_done(state, host).err())),
+        preview: world.as_ref().map(step_predictor),
+        reload_inventory: world.is_some().then(inventory_reloader),
+        remaining_repairs: Some(Arc::new(|state, host| {
+            settle::check_repaired(state, host).err()
+        })),
         theme: appearance::theme(),
-        ask_colours: appearance::ask_colours(),
-        window: !appearance::is_console(),
-        practice: speed.filter(|_| inventory.practice).map(|speed| {
+        detect_background: appearance::should_query_background(),
+        has_window_title: !appearance::is_console(),
+        practice_note: speed.filter(|_| inventory.practice).map(|speed| {
             let speed = speed.strip_suffix(".0").unwrap_or(&speed);
             format!("Waits are {speed} times shorter than on a real cluster.")
         }),
-        outage: (state.session.opened.mode == Mode::Training && !inventory.practice)
-            .then(|| restores_of(&inventory.cluster).words()),
-        report: Some(write_report::places(dir)),
-        open_table: Some(open_table(dir)),
+        outage_note: (state.session.opened.mode == Mode::Training && !inventory.practice)
+            .then(|| restores_of(&inventory.cluster).describe()),
+        report_path: Some(write_report::describe_paths(dir)),
+        open_table: Some(table_opener(dir)),
         on_activity: drills::recorder(dir.path()),
-        keep_secret: Some(Box::new(move |input, secret| {
-            secrets.put(input.clone(), secret);
+        store_secret: Some(Box::new(move |input, secret| {
+            secrets.insert(input.clone(), secret);
         })),
         ..TuiOptions::new(system_clock, wakes)
     }
 }
 
 /// Returns a function that predicts what a step would do.
-fn predict_step(world: &Arc<dyn Perform>) -> ui::Foresee {
+fn step_predictor(world: &Arc<dyn Executor>) -> ui::PreviewFn {
     let (world, runtime) = (Arc::clone(world), tokio::runtime::Handle::current());
     Arc::new(move |state, id| {
-        let Some(step) = state.model(id) else {
+        let Some(step) = state.runbook_step(id) else {
             return Vec::new();
         };
         let mut before = Vec::new();
-        let foreseen = predict::step(state, step, &mut before, async |host, kind, before| {
-            world.foresee(host, kind, before).await
+        let foreseen = predict::for_step(state, step, &mut before, async |host, kind, before| {
+            world.predict(host, kind, before).await
         });
         runtime.block_on(foreseen).lines
     })
 }
 
 /// Returns a function that reads tables from the evidence of a session.
-fn open_table(dir: &SessionDir) -> ui::OpenTable {
-    let evidence = Evidence::in_session(dir.path());
+fn table_opener(dir: &SessionDir) -> ui::OpenTableFn {
+    let evidence = EvidenceStore::in_session(dir.path());
     let place = dir.path().to_owned();
     Arc::new(move |value| {
         let bytes = evidence.read(value).map_err(|error| error.to_string())?;

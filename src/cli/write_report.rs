@@ -18,61 +18,61 @@ use tokio::{sync::watch, task::JoinHandle};
 
 use super::{drills, sessions::load};
 use engine::{
-    Snapshot,
-    journal::{SessionDir, Sessions},
+    SessionSnapshot,
+    journal::{SessionDir, SessionStore},
 };
 use session::{State, StepStatus};
 
 /// Shortest time between two reports of a running session.
-const PAUSE: Duration = Duration::from_secs(1);
+const PAUSE_MIN: Duration = Duration::from_secs(1);
 /// The pause after a report is this many times longer than writing it took.
-const REST: u32 = 20;
+const PAUSE_FACTOR: u32 = 20;
 /// Longest pause.
-const REST_MAX: Duration = Duration::from_secs(10);
+const PAUSE_MAX: Duration = Duration::from_secs(10);
 /// Free bytes on the disk below which no report is written.
-const ROOM_MIN: u64 = 64 << 20;
+const FREE_BYTES_MIN: u64 = 64 << 20;
 /// Longest wait for the last report.
-const LAST_MAX: Duration = Duration::from_secs(5);
+const FINISH_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The report of a running session.
 #[derive(Clone)]
-pub struct Report {
-    sessions: Sessions,
+pub struct ReportWriter {
+    sessions: SessionStore,
     id: String,
     dir: SessionDir,
     /// Only one thread writes at a time.
-    turn: Arc<Mutex<()>>,
+    write_lock: Arc<Mutex<()>>,
 }
 
-impl Report {
-    pub fn of(sessions: &Sessions, id: &str, dir: &SessionDir) -> Self {
+impl ReportWriter {
+    pub fn new(sessions: &SessionStore, id: &str, dir: &SessionDir) -> Self {
         Self {
             sessions: sessions.clone(),
             id: id.to_owned(),
             dir: dir.clone(),
-            turn: Arc::default(),
+            write_lock: Arc::default(),
         }
     }
 
     /// Keeps the report up to date until the task is aborted.
-    pub fn follow(&self, mut snapshots: watch::Receiver<Snapshot>) -> JoinHandle<()> {
+    pub fn follow(&self, mut snapshots: watch::Receiver<SessionSnapshot>) -> JoinHandle<()> {
         let report = self.clone();
         tokio::spawn(async move {
             let mut last_written = None;
             loop {
-                tokio::time::sleep(PAUSE).await;
-                let progress = stage(&snapshots.borrow_and_update().state);
+                tokio::time::sleep(PAUSE_MIN).await;
+                let progress = progress_counts(&snapshots.borrow_and_update().state);
                 if last_written != Some(progress) {
                     last_written = Some(progress);
                     let (began, report) = (Instant::now(), report.clone());
                     let written = tokio::task::spawn_blocking(move || {
                         // Only the last report prints its error.
-                        if room(report.dir.path()) >= ROOM_MIN {
+                        if free_bytes(report.dir.path()) >= FREE_BYTES_MIN {
                             drop(report.write());
                         }
                     });
                     drop(written.await);
-                    tokio::time::sleep((began.elapsed() * REST).min(REST_MAX)).await;
+                    tokio::time::sleep((began.elapsed() * PAUSE_FACTOR).min(PAUSE_MAX)).await;
                 }
                 if snapshots.changed().await.is_err() {
                     return;
@@ -85,7 +85,7 @@ impl Report {
     pub async fn finish(&self) {
         let report = self.clone();
         let written = tokio::time::timeout(
-            LAST_MAX,
+            FINISH_TIMEOUT,
             tokio::task::spawn_blocking(move || report.write()),
         )
         .await;
@@ -95,40 +95,43 @@ impl Report {
             Ok(Err(error)) => error.to_string(),
             Err(_) => format!(
                 "the disk did not answer within {}",
-                text::words::span(LAST_MAX)
+                text::words::std_duration(FINISH_TIMEOUT)
             ),
         };
-        not_written(&self.id, &why);
+        warn_not_written(&self.id, &why);
     }
 
     fn write(&self) -> anyhow::Result<()> {
-        let _turn = self.turn.lock().unwrap_or_else(PoisonError::into_inner);
+        let _turn = self
+            .write_lock
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
         let (records, state) = load(self.sessions.root(), &self.id)?;
-        let story = drills::story(self.sessions.root(), &records, &state);
+        let story = drills::build_report(self.sessions.root(), &records, &state);
         for (name, text) in [
             ("report.md", ui::report::markdown(&story)),
             ("report.html", ui::report::html(&story)),
         ] {
-            replace(&self.dir.path().join(name), &text, 0o600)?;
+            replace_file(&self.dir.path().join(name), &text, 0o600)?;
         }
         Ok(())
     }
 }
 
 /// Writes the report of a session that is not running.
-pub fn renew(sessions: &Sessions, id: &str) {
+pub fn rewrite(sessions: &SessionStore, id: &str) {
     let dir = sessions.dir(id).map_err(anyhow::Error::from);
-    if let Err(error) = dir.and_then(|dir| Report::of(sessions, id, &dir).write()) {
-        not_written(id, &format!("{error:#}"));
+    if let Err(error) = dir.and_then(|dir| ReportWriter::new(sessions, id, &dir).write()) {
+        warn_not_written(id, &format!("{error:#}"));
     }
 }
 
-fn not_written(id: &str, why: &str) {
+fn warn_not_written(id: &str, why: &str) {
     tell!("firstlight: could not write the report: {why}. `firstlight report {id}` prints it.");
 }
 
 /// Describes where the report is.
-pub fn places(dir: &SessionDir) -> String {
+pub fn describe_paths(dir: &SessionDir) -> String {
     format!(
         "{}, and report.html next to it",
         dir.path().join("report.md").display()
@@ -136,7 +139,7 @@ pub fn places(dir: &SessionDir) -> String {
 }
 
 /// Counts the things that require a new report: finished steps, decisions, notes, the end.
-fn stage(state: &State) -> [usize; 7] {
+fn progress_counts(state: &State) -> [usize; 7] {
     let steps = state.steps.iter();
     [
         steps
@@ -145,19 +148,19 @@ fn stage(state: &State) -> [usize; 7] {
             .count(),
         steps.filter(|step| step.confirmed).count(),
         state.answers.len(),
-        state.overrides.len() + state.notes.len() + state.left_out.len(),
+        state.overrides.len() + state.notes.len() + state.excluded_hosts.len(),
         state
             .attempts
             .values()
             .filter(|attempt| attempt.doubt.is_some())
             .count(),
-        usize::from(state.ending().is_some()),
+        usize::from(state.end_reason().is_some()),
         usize::from(state.is_over()),
     ]
 }
 
 /// Replaces a file completely or not at all. The mode counts for a new file.
-pub(super) fn replace(path: &Path, text: &str, mode: u32) -> anyhow::Result<()> {
+pub(super) fn replace_file(path: &Path, text: &str, mode: u32) -> anyhow::Result<()> {
     let temporary = path.with_extension("new");
     let written = OpenOptions::new()
         .write(true)
@@ -174,6 +177,6 @@ pub(super) fn replace(path: &Path, text: &str, mode: u32) -> anyhow::Result<()> 
     written.with_context(|| format!("writing {}", path.display()))
 }
 
-fn room(dir: &Path) -> u64 {
+fn free_bytes(dir: &Path) -> u64 {
     rustix::fs::statvfs(dir).map_or(0, |disk| disk.f_bavail.saturating_mul(disk.f_frsize))
 }

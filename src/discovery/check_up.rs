@@ -12,7 +12,8 @@ const FORMAT: u32 = 1;
 /// The result of a check. Unknown never counts as good or bad.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
-pub enum State {
+#[schemars(rename = "State")]
+pub enum CheckState {
     /// Good.
     Well,
     /// It could not be checked.
@@ -21,7 +22,7 @@ pub enum State {
     NotWell,
 }
 
-impl From<Finding> for State {
+impl From<Finding> for CheckState {
     fn from(finding: Finding) -> Self {
         match finding {
             Finding::Holds => Self::Well,
@@ -34,7 +35,8 @@ impl From<Finding> for State {
 /// The checks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
-pub enum Checked {
+#[schemars(rename = "Checked")]
+pub enum CheckKind {
     /// The host answers, and is the expected machine and user.
     Reach,
     /// One ssh connection carries several commands at once.
@@ -81,10 +83,10 @@ pub enum Checked {
     Serves,
 }
 
-impl Checked {
+impl CheckKind {
     /// Creates its row, without a host and without advice.
-    pub fn row(self, state: State, message: String) -> Row {
-        Row {
+    pub fn row(self, state: CheckState, message: String) -> CheckRow {
+        CheckRow {
             check: self,
             host: None,
             state,
@@ -93,19 +95,19 @@ impl Checked {
         }
     }
 
-    pub fn good(self, message: impl Into<String>) -> Row {
-        self.row(State::Well, message.into())
+    pub fn good(self, message: impl Into<String>) -> CheckRow {
+        self.row(CheckState::Well, message.into())
     }
 
-    pub fn unknown(self, message: impl Into<String>) -> Row {
-        self.row(State::Unknown, message.into())
+    pub fn unknown(self, message: impl Into<String>) -> CheckRow {
+        self.row(CheckState::Unknown, message.into())
     }
 
-    pub fn bad(self, message: impl Into<String>) -> Row {
-        self.row(State::NotWell, message.into())
+    pub fn bad(self, message: impl Into<String>) -> CheckRow {
+        self.row(CheckState::NotWell, message.into())
     }
 
-    pub fn good_if(self, is_good: bool, message: String) -> Row {
+    pub fn good_if(self, is_good: bool, message: String) -> CheckRow {
         if is_good {
             self.good(message)
         } else {
@@ -114,7 +116,7 @@ impl Checked {
     }
 
     /// Its name in a table.
-    pub const fn words(self) -> &'static str {
+    pub const fn label(self) -> &'static str {
         match self {
             Self::Reach => "reached",
             Self::SshLimits => "ssh limits",
@@ -144,34 +146,35 @@ impl Checked {
 
 /// One check.
 #[derive(Serialize, JsonSchema)]
-pub struct Row {
+#[schemars(rename = "Row")]
+pub struct CheckRow {
     /// What.
-    pub check: Checked,
+    pub check: CheckKind,
     /// The host; none for the cluster.
     pub host: Option<String>,
     /// Its result.
-    pub state: State,
+    pub state: CheckState,
     /// The finding in words.
     pub seen: String,
     /// How to fix it; none if there is nothing to fix.
     pub mend: Option<String>,
 }
 
-impl Row {
+impl CheckRow {
     /// Adds how to fix it, unless the check is good.
     #[must_use]
-    pub fn mending(mut self, advice: impl Into<String>) -> Self {
-        self.mend = (self.state != State::Well).then(|| advice.into());
+    pub fn with_advice(mut self, advice: impl Into<String>) -> Self {
+        self.mend = (self.state != CheckState::Well).then(|| advice.into());
         self
     }
 
     #[must_use]
-    pub fn on(mut self, host: &str) -> Self {
+    pub fn on_host(mut self, host: &str) -> Self {
         self.host = Some(host.to_owned());
         self
     }
 
-    pub fn is_on(&self, host: &str) -> bool {
+    pub fn is_on_host(&self, host: &str) -> bool {
         self.host.as_deref() == Some(host)
     }
 }
@@ -182,11 +185,11 @@ pub struct Readiness {
     /// The newest backup that is safe to restore; none if none was found.
     pub backup: Option<UsableBackup>,
     /// The effect of restoring it now; none if it is unknown.
-    pub loss: Option<Loss>,
+    pub loss: Option<PredictedLoss>,
     /// Why the effect is unknown.
     pub unknown: Option<String>,
     /// Earlier sessions of this machine's user that stopped this cluster and started it again.
-    pub restores: Restores,
+    pub restores: OutageHistory,
 }
 
 /// A backup that is safe to restore.
@@ -202,7 +205,8 @@ pub struct UsableBackup {
 
 /// The effect of restoring a backup on the running tasks.
 #[derive(Serialize, JsonSchema)]
-pub struct Loss {
+#[schemars(rename = "Loss")]
+pub struct PredictedLoss {
     /// Running tasks that Aurora would kill, because the backup does not have them.
     pub kills: u64,
     /// Running tasks with an unknown fate.
@@ -224,7 +228,8 @@ pub struct OwnerLoss {
 
 /// The length of earlier outages.
 #[derive(Default, Serialize, JsonSchema)]
-pub struct Restores {
+#[schemars(rename = "Restores")]
+pub struct OutageHistory {
     /// The number of sessions.
     pub sessions: u64,
     /// The median outage in milliseconds; none without a session.
@@ -233,9 +238,9 @@ pub struct Restores {
     pub longest_ms: Option<u64>,
 }
 
-impl Restores {
+impl OutageHistory {
     /// Summarises these outages, in milliseconds.
-    pub fn of(mut outages: Vec<u64>) -> Self {
+    pub fn from_outages(mut outages: Vec<u64>) -> Self {
         outages.sort_unstable();
         let lower = outages.get(outages.len().saturating_sub(1) / 2);
         let upper = outages.get(outages.len() / 2);
@@ -249,7 +254,7 @@ impl Restores {
     }
 
     /// Describes how long earlier outages were.
-    pub fn words(&self) -> String {
+    pub fn describe(&self) -> String {
         match (self.median_ms, self.longest_ms) {
             (Some(only), _) if self.sessions == 1 => format!(
                 "The cluster was stopped for {} in the only earlier session.",
@@ -276,9 +281,9 @@ pub struct CheckUp {
     /// The cluster's name.
     pub cluster: String,
     /// The worst result of all rows: bad, else unknown, else good.
-    pub state: State,
+    pub state: CheckState,
     /// The rows, those of the cluster first.
-    pub rows: Vec<Row>,
+    pub rows: Vec<CheckRow>,
     /// The cost of losing the log now; none for other systems than Aurora.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub readiness: Option<Readiness>,
@@ -286,12 +291,12 @@ pub struct CheckUp {
 
 impl CheckUp {
     /// Creates the result of these rows. Without a row it is unknown.
-    pub fn of(cluster: &str, rows: Vec<Row>) -> Self {
+    pub fn new(cluster: &str, rows: Vec<CheckRow>) -> Self {
         let state = rows
             .iter()
             .map(|row| row.state)
             .max()
-            .unwrap_or(State::Unknown);
+            .unwrap_or(CheckState::Unknown);
         Self {
             format: FORMAT,
             cluster: cluster.to_owned(),
@@ -302,7 +307,7 @@ impl CheckUp {
     }
 
     /// Counts the rows with this result.
-    pub fn count(&self, state: State) -> usize {
+    pub fn count(&self, state: CheckState) -> usize {
         self.rows.iter().filter(|row| row.state == state).count()
     }
 }
@@ -317,25 +322,28 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_worst_row_counts_and_no_row_is_no_good_news() {
-        let row = |state| Row {
-            check: Checked::Reach,
+    fn worst_row_counts_and_no_rows_are_unknown() {
+        let row = |state| CheckRow {
+            check: CheckKind::Reach,
             host: None,
             state,
             seen: String::new(),
             mend: None,
         };
         for (states, expected) in [
-            (vec![], State::Unknown),
-            (vec![State::Well, State::Well], State::Well),
-            (vec![State::Well, State::Unknown], State::Unknown),
+            (vec![], CheckState::Unknown),
+            (vec![CheckState::Well, CheckState::Well], CheckState::Well),
             (
-                vec![State::NotWell, State::Unknown, State::Well],
-                State::NotWell,
+                vec![CheckState::Well, CheckState::Unknown],
+                CheckState::Unknown,
+            ),
+            (
+                vec![CheckState::NotWell, CheckState::Unknown, CheckState::Well],
+                CheckState::NotWell,
             ),
         ] {
             assert_eq!(
-                CheckUp::of("west", states.iter().copied().map(row).collect()).state,
+                CheckUp::new("west", states.iter().copied().map(row).collect()).state,
                 expected,
                 "{states:?}"
             );
@@ -344,7 +352,7 @@ mod tests {
 
     #[test]
     fn the_median_of_an_even_number_of_outages_is_between_two() {
-        let median = |outages: &[u64]| Restores::of(outages.to_vec()).median_ms;
+        let median = |outages: &[u64]| OutageHistory::from_outages(outages.to_vec()).median_ms;
         assert_eq!(median(&[]), None);
         assert_eq!(median(&[30, 10]), Some(20));
         assert_eq!(median(&[30, 10, 11]), Some(11));

@@ -5,12 +5,12 @@ use std::{cmp::Reverse, collections::BTreeSet};
 use serde_json::json;
 
 use super::{
-    draft::{Draft, MissingValue},
+    draft::{InventoryDraft, MissingValue},
     service::VERBS,
     variables::Variable,
-    yaml::Lines,
+    yaml::YamlWriter,
 };
-use runbook::inventory::{Reach, Ssh, UNSEEN};
+use runbook::inventory::{Reach, SshConfig, UNSEEN};
 
 /// Prints the settings of the members on a host, from their processes, or else from the files that start them. Changes nothing.
 pub const SCRIPT: &str = r#"
@@ -108,7 +108,7 @@ const CERTIFICATES: [(&str, &str); 3] = [
 ];
 
 /// The flags that contain a member's client URL.
-const CLIENT: [&str; 2] = ["advertise-client-urls", "listen-client-urls"];
+const CLIENT_URL_FLAGS: [&str; 2] = ["advertise-client-urls", "listen-client-urls"];
 
 /// The commands for a static pod, in the order of [`VERBS`].
 const POD_COMMANDS: [&str; 3] = [
@@ -118,7 +118,7 @@ const POD_COMMANDS: [&str; 3] = [
 ];
 
 /// How a member is started and stopped.
-enum Starts {
+enum StartMethod {
     /// By systemd.
     Unit(String),
     /// By kubelet, while its manifest is there.
@@ -128,48 +128,48 @@ enum Starts {
 /// An etcd member with the settings that it is started with.
 pub struct EtcdMember {
     reach: Reach,
-    from: String,
+    source: String,
     program: Option<String>,
     /// True if its command line has `--data-dir=`.
-    names_directory: bool,
+    has_data_dir_arg: bool,
     /// True if its command line has `--name=`.
-    names_itself: bool,
+    has_name_arg: bool,
     settings: Vec<(String, String)>,
     file: Option<String>,
     /// Directories of its container, each followed by a blank and its path on the host.
     mounts: Vec<String>,
-    starts: Option<Starts>,
+    start_method: Option<StartMethod>,
 }
 
 impl EtcdMember {
     /// Reads the output of [`SCRIPT`].
-    pub fn read(reach: &Reach, stdout: &str) -> Vec<Self> {
+    pub fn parse_all(reach: &Reach, stdout: &str) -> Vec<Self> {
         let mut members: Vec<Self> = Vec::new();
         for line in stdout.lines() {
             let (word, rest) = line.split_once(' ').unwrap_or((line, ""));
             if word == "MEMBER" {
                 members.push(Self {
                     reach: reach.clone(),
-                    from: rest.to_owned(),
+                    source: rest.to_owned(),
                     program: None,
-                    names_directory: false,
-                    names_itself: false,
+                    has_data_dir_arg: false,
+                    has_name_arg: false,
                     settings: Vec::new(),
                     file: None,
                     mounts: Vec::new(),
-                    starts: None,
+                    start_method: None,
                 });
             } else if let Some(member) = members.last_mut() {
-                member.add(word, rest.to_owned());
+                member.add_line(word, rest.to_owned());
             }
         }
         members
     }
 
     /// Adds a line of the script's output.
-    fn add(&mut self, word: &str, rest: String) {
+    fn add_line(&mut self, word: &str, rest: String) {
         match word {
-            "ARG" => self.argument(&rest),
+            "ARG" => self.add_argument(&rest),
             "ENV" => {
                 let (name, value) = rest.split_once('=').unwrap_or((&rest, ""));
                 let name = name
@@ -182,19 +182,19 @@ impl EtcdMember {
                 }
             }
             "PROGRAM" => self.program = rest.starts_with('/').then_some(rest),
-            "UNIT" => self.starts = Some(Starts::Unit(rest)),
+            "UNIT" => self.start_method = Some(StartMethod::Unit(rest)),
             // The member reads the first one.
             "FILE" if self.file.is_none() => self.file = Some(rest),
             "MOUNT" => self.mounts.push(rest),
-            "POD" => self.starts = Some(Starts::Pod),
+            "POD" => self.start_method = Some(StartMethod::Pod),
             _ => {}
         }
     }
 
     /// Adds a word of the command line: `--name=m1`, or `--name` with its value as the next word.
-    fn argument(&mut self, word: &str) {
-        self.names_directory |= word.starts_with("--data-dir=");
-        self.names_itself |= word.starts_with("--name=");
+    fn add_argument(&mut self, word: &str) {
+        self.has_data_dir_arg |= word.starts_with("--data-dir=");
+        self.has_name_arg |= word.starts_with("--name=");
         match (word.strip_prefix('-'), self.settings.last_mut()) {
             (Some(flag), _) => {
                 let flag = flag.trim_start_matches('-');
@@ -212,7 +212,7 @@ impl EtcdMember {
     }
 
     /// Returns a path setting, translated from the member's container to its host.
-    fn path(&self, name: &str) -> Option<String> {
+    fn host_path(&self, name: &str) -> Option<String> {
         let path = self.setting(name)?;
         let (outside, rest) = self
             .mounts
@@ -233,18 +233,19 @@ impl EtcdMember {
         self.setting("name").unwrap_or("default")
     }
 
-    pub fn is_at(&self, port: u16) -> bool {
-        let client = self.address(CLIENT).unwrap_or_default();
+    pub fn has_client_port(&self, port: u16) -> bool {
+        let client = self.first_address(CLIENT_URL_FLAGS).unwrap_or_default();
         client.trim_end_matches('/').rsplit(':').next() == Some(port.to_string().as_str())
     }
 
     /// Returns its client URL, for messages.
-    pub fn client(&self) -> &str {
-        self.address(CLIENT).unwrap_or("an unknown address")
+    pub fn client_url(&self) -> &str {
+        self.first_address(CLIENT_URL_FLAGS)
+            .unwrap_or("an unknown address")
     }
 
     /// Returns the first URL in the first of these settings that it has.
-    fn address(&self, names: [&str; 2]) -> Option<&str> {
+    fn first_address(&self, names: [&str; 2]) -> Option<&str> {
         names
             .iter()
             .find_map(|name| self.setting(name))?
@@ -254,13 +255,13 @@ impl EtcdMember {
 }
 
 /// Writes the inventory. Only the engineer knows the directory of the snapshots.
-pub fn etcd_draft(
+pub fn draft_etcd_inventory(
     cluster: &str,
     members: &[EtcdMember],
-    ssh: &Ssh,
+    ssh: &SshConfig,
     snapshots: Option<&str>,
-) -> Draft {
-    let mut lines = Lines::default();
+) -> InventoryDraft {
+    let mut lines = YamlWriter::default();
     let mut missing = Vec::new();
     lines.comment(
         0,
@@ -277,7 +278,7 @@ pub fn etcd_draft(
     for (key, flag) in shared {
         match members
             .iter()
-            .find_map(|member| Some((member.name(), member.path(flag)?)))
+            .find_map(|member| Some((member.name(), member.host_path(flag)?)))
         {
             Some((name, path)) => lines.value(4, key, path, &format!("{name}: --{flag}")),
             None => lines.value(4, key, "", "none: plain HTTP"),
@@ -288,14 +289,16 @@ pub fn etcd_draft(
     lines.line("groups:\n  members:\n    hosts:");
     for member in members {
         let name = member.name();
-        lines.host(name, &member.reach, &member.from);
+        lines.begin_host(name, &member.reach, &member.source);
         let peer = member
-            .address(["initial-advertise-peer-urls", "listen-peer-urls"])
+            .first_address(["initial-advertise-peer-urls", "listen-peer-urls"])
             .map(|peer| format!("{name}={peer}"));
-        let data = member.path("data-dir").filter(|path| path.starts_with('/'));
+        let data = member
+            .host_path("data-dir")
+            .filter(|path| path.starts_with('/'));
         for (variable, value) in [
             (MEMBER, peer.as_deref()),
-            (CLIENT_URL, member.address(CLIENT)),
+            (CLIENT_URL, member.first_address(CLIENT_URL_FLAGS)),
             (DATA_DIR, data.as_deref()),
             (SNAPSHOTS, snapshots),
         ] {
@@ -308,12 +311,12 @@ pub fn etcd_draft(
             lines.value(
                 10,
                 key,
-                member.path(flag).unwrap_or_default(),
+                member.host_path(flag).unwrap_or_default(),
                 &format!("--{flag}"),
             );
         }
         let data = data.as_deref().unwrap_or(UNSEEN);
-        if let Some(log) = member.path("wal-dir")
+        if let Some(log) = member.host_path("wal-dir")
             && log.trim_end_matches('/') != format!("{data}/member/wal")
         {
             lines.value(10, "wal_dir", log, "its write-ahead log: --wal-dir");
@@ -327,10 +330,10 @@ pub fn etcd_draft(
             lines.value(10, "session_dir", parent, "for the lock of a session");
         }
     }
-    Draft {
+    InventoryDraft {
         yaml: lines.0,
-        findings: findings(members),
-        open: missing,
+        findings: missing_member_notes(members),
+        missing,
     }
 }
 
@@ -338,25 +341,25 @@ pub fn etcd_draft(
 fn is_shared(members: &[EtcdMember], flag: &str) -> bool {
     let values: BTreeSet<_> = members
         .iter()
-        .filter_map(|member| member.path(flag))
+        .filter_map(|member| member.host_path(flag))
         .collect();
     values.len() <= 1
 }
 
 /// Writes how members are started, stopped and recognised.
-fn write_service(lines: &mut Lines, members: &[EtcdMember], missing: &mut Vec<MissingValue>) {
+fn write_service(lines: &mut YamlWriter, members: &[EtcdMember], missing: &mut Vec<MissingValue>) {
     lines.line("services:\n  etcd:");
     match members
         .iter()
-        .find_map(|member| Some((&member.from, member.starts.as_ref()?)))
+        .find_map(|member| Some((&member.source, member.start_method.as_ref()?)))
     {
-        Some((from, Starts::Unit(unit))) => {
+        Some((from, StartMethod::Unit(unit))) => {
             lines.line("    manager: systemd");
             lines.value(4, "unit", unit, from);
             lines.line("    # Without --no-block, systemd waits until a member is ready, which needs most of the others.");
             lines.line("    program: [systemctl, --no-block]");
         }
-        Some((_, Starts::Pod)) => {
+        Some((_, StartMethod::Pod)) => {
             lines.line("    # A static pod runs while its manifest is there. The API server must not run during a restore, so all manifests are moved.");
             for (verb, shell) in VERBS.into_iter().zip(POD_COMMANDS) {
                 lines.line(&format!("    {verb}: [sh, -c, {}]", json!(shell)));
@@ -368,7 +371,7 @@ fn write_service(lines: &mut Lines, members: &[EtcdMember], missing: &mut Vec<Mi
             missing.push(MissingValue::new(None, UNIT));
         }
     }
-    let matches = mark(members).unwrap_or_else(|| {
+    let matches = process_pattern(members).unwrap_or_else(|| {
         missing.push(MissingValue::new(None, MATCHES));
         UNSEEN
     });
@@ -376,13 +379,14 @@ fn write_service(lines: &mut Lines, members: &[EtcdMember], missing: &mut Vec<Mi
 }
 
 /// Returns a text that only a member's command line has: its directory, its name, or the path of its program.
-fn mark(members: &[EtcdMember]) -> Option<&str> {
+fn process_pattern(members: &[EtcdMember]) -> Option<&str> {
     if members.iter().all(|member| {
-        member.names_directory && member.setting("data-dir") == member.path("data-dir").as_deref()
+        member.has_data_dir_arg
+            && member.setting("data-dir") == member.host_path("data-dir").as_deref()
     }) {
         return Some("--data-dir={{ host.data_dir }}");
     }
-    if members.iter().all(|member| member.names_itself) {
+    if members.iter().all(|member| member.has_name_arg) {
         return Some("--name={{ host.name }}");
     }
     let program = members.first()?.program.as_deref()?;
@@ -395,7 +399,7 @@ fn mark(members: &[EtcdMember]) -> Option<&str> {
 }
 
 /// Names the members whose hosts are missing.
-fn findings(members: &[EtcdMember]) -> Vec<String> {
+fn missing_member_notes(members: &[EtcdMember]) -> Vec<String> {
     let missing: BTreeSet<&str> = members
         .iter()
         .filter_map(|member| member.setting("initial-cluster"))
@@ -428,9 +432,10 @@ mod tests {
             (SERVICE, "e1", "unit: etcd.service"),
             (pod, "e2", "mkdir -p manifests.stopped"),
         ] {
-            let members = EtcdMember::read(&Reach::Local, stdout);
-            let draft = etcd_draft("west", &members, &Ssh::default(), Some("/backups"));
-            assert_eq!(draft.open, [], "{}", draft.yaml);
+            let members = EtcdMember::parse_all(&Reach::Local, stdout);
+            let draft =
+                draft_etcd_inventory("west", &members, &SshConfig::default(), Some("/backups"));
+            assert_eq!(draft.missing, [], "{}", draft.yaml);
             let inventory = load_inventory("west.yaml", draft.yaml.as_bytes())
                 .unwrap_or_else(|why| panic!("{why}\n{}", draft.yaml));
             let member = inventory.host_var(&name.into(), "member").unwrap();
@@ -446,11 +451,11 @@ mod tests {
                 .iter()
                 .find(|runbook| runbook.name == "etcd-restore")
                 .unwrap();
-            let runbook = runbook::load_runbook(runbook.file, &runbook.whole()).unwrap();
-            runbook::inventory::check_against("west.yaml", &runbook, &inventory).unwrap();
+            let runbook = runbook::load_runbook(runbook.file, &runbook.with_scripts()).unwrap();
+            runbook::inventory::check_needs("west.yaml", &runbook, &inventory).unwrap();
         }
         assert_eq!(
-            findings(&EtcdMember::read(&Reach::Local, pod)).len(),
+            missing_member_notes(&EtcdMember::parse_all(&Reach::Local, pod)).len(),
             1,
             "e3 is somewhere else"
         );
@@ -466,8 +471,8 @@ mod tests {
                  etcd.service\n"
             )
         };
-        let members = EtcdMember::read(&Reach::Local, &(member("e1") + &member("e2")));
-        let draft = etcd_draft("west", &members, &Ssh::default(), Some("/backups"));
+        let members = EtcdMember::parse_all(&Reach::Local, &(member("e1") + &member("e2")));
+        let draft = draft_etcd_inventory("west", &members, &SshConfig::default(), Some("/backups"));
         let inventory = load_inventory("west.yaml", draft.yaml.as_bytes())
             .unwrap_or_else(|why| panic!("{why}\n{}", draft.yaml));
         for (var, value) in [
@@ -487,10 +492,10 @@ mod tests {
     }
 
     #[test]
-    fn what_nobody_says_is_marked_and_refused() {
-        let members = EtcdMember::read(&Reach::Local, "MEMBER running process 7\nARG etcd\n");
-        let draft = etcd_draft("west", &members, &Ssh::default(), None);
-        let missing: Vec<&str> = draft.open.iter().map(|missing| missing.name).collect();
+    fn missing_values_are_marked_and_refused() {
+        let members = EtcdMember::parse_all(&Reach::Local, "MEMBER running process 7\nARG etcd\n");
+        let draft = draft_etcd_inventory("west", &members, &SshConfig::default(), None);
+        let missing: Vec<&str> = draft.missing.iter().map(|missing| missing.name).collect();
         assert_eq!(
             missing,
             [

@@ -8,11 +8,11 @@ use serde_json::Value;
 /// Longest value, in bytes; a path has 4096 at most.
 const VALUE_BYTES_MAX: usize = 4096;
 /// The source of values that are kept.
-pub const EARLIER: &str = "as in the earlier inventory";
+pub const EARLIER_SOURCE: &str = "as in the earlier inventory";
 
 /// The credibility of a source, the best first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Rank {
+pub enum SourceRank {
     /// The running scheduler, or the machine under it.
     Running,
     /// A file that the scheduler is started with.
@@ -22,7 +22,7 @@ pub enum Rank {
     /// The usual place of the packages, if it exists.
     Package,
     /// The user's answer.
-    Told,
+    User,
 }
 
 /// A value and where it comes from.
@@ -31,50 +31,53 @@ pub struct Fact {
     /// A text, a number, or yes or no.
     pub value: Value,
     /// The source in words, without the host.
-    pub from: String,
-    rank: Rank,
+    pub source: String,
+    rank: SourceRank,
 }
 
 impl Fact {
-    fn agrees(&self, other: &Self) -> bool {
-        plain(&self.value) == plain(&other.value)
+    fn agrees_with(&self, other: &Self) -> bool {
+        normalize(&self.value) == normalize(&other.value)
     }
 }
 
 /// Facts about one host, or about the cluster, by variable.
 #[derive(Debug, Clone, Default, PartialEq)]
-pub struct Facts {
+pub struct DiscoveredFacts {
     pub(super) by_name: BTreeMap<String, Vec<Fact>>,
     /// The refused facts, in words.
     pub(super) refused: Vec<String>,
 }
 
-impl Facts {
+impl DiscoveredFacts {
     /// Returns the values of an earlier inventory.
-    pub fn earlier(vars: BTreeMap<String, Value>) -> Self {
+    pub fn from_earlier_inventory(vars: BTreeMap<String, Value>) -> Self {
         let mut facts = Self::default();
         for (name, value) in vars {
-            facts.add(&name, value, EARLIER, Rank::Earlier);
+            facts.add(&name, value, EARLIER_SOURCE, SourceRank::Earlier);
         }
         facts
     }
 
     /// Adds a fact. Refuses a value that cannot be a variable's, and reports it.
-    pub fn add(&mut self, name: &str, value: impl Into<Value>, from: &str, rank: Rank) {
+    pub fn add(&mut self, name: &str, value: impl Into<Value>, from: &str, rank: SourceRank) {
         let value = value.into();
         let is_plain = match value.as_str() {
             Some("") => return,
             Some(text) => {
-                text.len() <= VALUE_BYTES_MAX && !text.contains(is_odd) && !text.contains("{{")
+                text.len() <= VALUE_BYTES_MAX
+                    && !text.contains(is_unprintable)
+                    && !text.contains("{{")
             }
             None => value.is_number() || value.is_boolean(),
         };
         if is_plain {
             let from = from.to_owned();
-            self.by_name
-                .entry(name.to_owned())
-                .or_default()
-                .push(Fact { value, from, rank });
+            self.by_name.entry(name.to_owned()).or_default().push(Fact {
+                value,
+                source: from,
+                rank,
+            });
         } else {
             self.refused
                 .push(format!("{name}: {from} is no plain text, and is ignored"));
@@ -83,12 +86,12 @@ impl Facts {
 
     /// Adds a fact of the running scheduler or of its machine.
     pub fn observe(&mut self, name: &str, value: impl Into<Value>, from: &str) {
-        self.add(name, value, from, Rank::Running);
+        self.add(name, value, from, SourceRank::Running);
     }
 
     /// Adds a value that is usual, but not confirmed.
     pub fn assume(&mut self, name: &str, value: impl Into<Value>, from: &str) {
-        self.add(name, value, from, Rank::Package);
+        self.add(name, value, from, SourceRank::Package);
     }
 
     /// Replaces all facts about a variable by this observation.
@@ -105,30 +108,30 @@ impl Facts {
     }
 
     /// Returns the facts about a variable.
-    pub fn of(&self, name: &str) -> &[Fact] {
+    pub fn get(&self, name: &str) -> &[Fact] {
         self.by_name.get(name).map_or(&[], Vec::as_slice)
     }
 
     /// Returns the most credible value as text.
     pub fn text(&self, name: &str) -> Option<String> {
-        let best = self.of(name).iter().min_by_key(|fact| fact.rank)?;
+        let best = self.get(name).iter().min_by_key(|fact| fact.rank)?;
         Some(scalar_text(&best.value))
     }
 
     /// Chooses the value of a variable.
-    pub(super) fn chosen(&self, name: &str) -> Option<ChosenValue> {
-        let facts: Vec<_> = self.of(name).iter().map(|fact| (None, fact)).collect();
-        settle(&facts)
+    pub(super) fn choose_value(&self, name: &str) -> Option<ChosenValue> {
+        let facts: Vec<_> = self.get(name).iter().map(|fact| (None, fact)).collect();
+        choose_among(&facts)
     }
 }
 
 /// Returns whether a character ends a line or moves the cursor, also according to YAML.
-pub(super) fn is_odd(char: char) -> bool {
+pub(super) fn is_unprintable(char: char) -> bool {
     char.is_control() || matches!(char, '\u{2028}' | '\u{2029}' | '\u{feff}')
 }
 
 /// Normalizes a value for comparison: the order of servers does not matter.
-fn plain(value: &Value) -> String {
+fn normalize(value: &Value) -> String {
     let text = scalar_text(value);
     let (scheme, rest) = text.split_once("://").unwrap_or(("", &text));
     let (servers, path) = rest.split_once('/').unwrap_or((rest, ""));
@@ -145,33 +148,33 @@ fn plain(value: &Value) -> String {
 pub(super) struct ChosenValue {
     pub value: Value,
     /// Its hosts and sources: `s1, s2: command line; s3: /vars`.
-    pub from: String,
+    pub source: String,
     /// Contradicting facts, in words.
-    pub against: Vec<String>,
+    pub contradictions: Vec<String>,
 }
 
 /// Chooses a value among facts with their hosts: the best source counts, then the majority of hosts, then the first.
-pub(super) fn settle(candidates: &[(Option<&str>, &Fact)]) -> Option<ChosenValue> {
+pub(super) fn choose_among(candidates: &[(Option<&str>, &Fact)]) -> Option<ChosenValue> {
     let facts = candidates.iter().map(|(_, fact)| *fact);
     let chosen = facts.clone().min_by_key(|fact| {
         let same = facts
             .clone()
-            .filter(|other| other.rank == fact.rank && other.agrees(fact));
+            .filter(|other| other.rank == fact.rank && other.agrees_with(fact));
         (fact.rank, Reverse(same.count()))
     })?;
     let (mut sources, mut against) = (Vec::<(&str, Vec<&str>)>::new(), Vec::new());
     for &(host, fact) in candidates {
-        if fact.rank == chosen.rank && fact.agrees(chosen) {
-            match sources.iter_mut().find(|(from, _)| *from == fact.from) {
+        if fact.rank == chosen.rank && fact.agrees_with(chosen) {
+            match sources.iter_mut().find(|(from, _)| *from == fact.source) {
                 Some((_, hosts)) => hosts.extend(host),
-                None => sources.push((&fact.from, Vec::from_iter(host))),
+                None => sources.push((&fact.source, Vec::from_iter(host))),
             }
-        } else if fact.rank < Rank::Earlier && !fact.agrees(chosen) {
+        } else if fact.rank < SourceRank::Earlier && !fact.agrees_with(chosen) {
             let host = host.map(|host| format!("{host} ")).unwrap_or_default();
             against.push(format!(
                 "{host}says {} ({})",
                 scalar_text(&fact.value),
-                fact.from
+                fact.source
             ));
         }
     }
@@ -185,8 +188,8 @@ pub(super) fn settle(candidates: &[(Option<&str>, &Fact)]) -> Option<ChosenValue
     });
     Some(ChosenValue {
         value: chosen.value.clone(),
-        from: sources.collect::<Vec<_>>().join("; "),
-        against,
+        source: sources.collect::<Vec<_>>().join("; "),
+        contradictions: against,
     })
 }
 
@@ -194,10 +197,10 @@ pub(super) fn settle(candidates: &[(Option<&str>, &Fact)]) -> Option<ChosenValue
 mod tests {
     use super::*;
 
-    fn fact(value: &str, from: &str, rank: Rank) -> Fact {
+    fn fact(value: &str, from: &str, rank: SourceRank) -> Fact {
         Fact {
             value: value.into(),
-            from: from.to_owned(),
+            source: from.to_owned(),
             rank,
         }
     }
@@ -205,12 +208,12 @@ mod tests {
     #[test]
     fn the_best_source_counts_then_the_most_hosts() {
         let (two, three) = (
-            fact("2", "command line", Rank::Running),
-            fact("3", "command line", Rank::Running),
+            fact("2", "command line", SourceRank::Running),
+            fact("3", "command line", SourceRank::Running),
         );
         let (file, package) = (
-            fact("5", "/etc/x", Rank::File),
-            fact("7", "the package", Rank::Package),
+            fact("5", "/etc/x", SourceRank::File),
+            fact("7", "the package", SourceRank::Package),
         );
         let candidates = [
             (Some("a"), &three),
@@ -219,29 +222,29 @@ mod tests {
             (Some("c"), &file),
             (Some("d"), &package),
         ];
-        let chosen = settle(&candidates).unwrap();
+        let chosen = choose_among(&candidates).unwrap();
         assert_eq!(
-            (chosen.value.as_str(), chosen.from.as_str()),
+            (chosen.value.as_str(), chosen.source.as_str()),
             (Some("2"), "b, c: command line")
         );
         assert_eq!(
-            chosen.against,
+            chosen.contradictions,
             ["a says 3 (command line)", "c says 5 (/etc/x)"]
         );
-        let chosen = settle(&candidates[3..]).unwrap();
+        let chosen = choose_among(&candidates[3..]).unwrap();
         assert_eq!(
-            (chosen.value.as_str(), chosen.against.len()),
+            (chosen.value.as_str(), chosen.contradictions.len()),
             (Some("5"), 0),
             "a general default contradicts nobody"
         );
         assert_eq!(
-            settle(&[(Some("a"), &three), (Some("b"), &two)])
+            choose_among(&[(Some("a"), &three), (Some("b"), &two)])
                 .unwrap()
                 .value,
             "3",
             "the first of equals"
         );
-        assert_eq!(settle(&[]), None);
+        assert_eq!(choose_among(&[]), None);
     }
 
     #[test]
@@ -253,7 +256,7 @@ mod tests {
             ("a:1", "a:2", false),
         ] {
             assert_eq!(
-                plain(&one.into()) == plain(&other.into()),
+                normalize(&one.into()) == normalize(&other.into()),
                 same,
                 "{one} {other}"
             );
@@ -261,8 +264,8 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_plain_text_is_kept_out_and_said() {
-        let mut facts = Facts::default();
+    fn unsafe_values_are_refused_and_reported() {
+        let mut facts = DiscoveredFacts::default();
         for odd in [
             "a\nquorum: 9",
             "a\u{1b}[2J",
@@ -270,10 +273,10 @@ mod tests {
             "a\u{2028}b",
             &"x".repeat(5000),
         ] {
-            facts.add("log_dir", odd, "command line", Rank::Running);
+            facts.add("log_dir", odd, "command line", SourceRank::Running);
         }
-        assert_eq!((facts.of("log_dir").len(), facts.refused.len()), (0, 5));
-        facts.add("log_dir", "", "command line", Rank::Running);
+        assert_eq!((facts.get("log_dir").len(), facts.refused.len()), (0, 5));
+        facts.add("log_dir", "", "command line", SourceRank::Running);
         assert_eq!(facts.refused.len(), 5, "nothing is nothing");
     }
 }

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use super::{
     draft::ClusterSurvey,
     fact::ChosenValue,
-    flags::{differences, is_prepared},
-    variables::{OF_CLUSTER, OF_HOST},
+    flags::{describe_flag_differences, is_prepared},
+    variables::{CLUSTER_VARIABLES, HOST_VARIABLES},
 };
 use runbook::inventory::scalar_text;
 
@@ -14,7 +14,7 @@ use runbook::inventory::scalar_text;
 pub const CLOCK_SECS_MAX: i64 = 5;
 
 /// Host variables that normally have the same value on all hosts.
-const ALIKE: [&str; 5] = [
+const USUALLY_EQUAL_VARS: [&str; 5] = [
     "flags_file",
     "log_dir",
     "backup_dir",
@@ -23,30 +23,34 @@ const ALIKE: [&str; 5] = [
 ];
 
 /// Returns all problems.
-pub(super) fn all(survey: &ClusterSurvey) -> Vec<String> {
-    let mut findings = Vec::from_iter(survey.wrong_name());
+pub(super) fn collect(survey: &ClusterSurvey) -> Vec<String> {
+    let mut findings = Vec::from_iter(survey.wrong_name_note());
     findings.extend(survey.problems());
-    let (name, _) = survey.name();
-    if name != survey.asked {
+    let (name, _) = survey.cluster_name();
+    if name != survey.requested_name {
         findings.push(format!(
             "its schedulers call the cluster {name}, not {}: this inventory uses {name}",
-            survey.asked
+            survey.requested_name
         ));
     }
-    for (name, _) in OF_CLUSTER {
-        findings.extend(disagreement(name, survey.chosen(name), "but"));
+    for (name, _) in CLUSTER_VARIABLES {
+        findings.extend(describe_disagreement(
+            name,
+            survey.choose_value(name),
+            "but",
+        ));
     }
-    for (name, _) in OF_HOST {
+    for (name, _) in HOST_VARIABLES {
         for scheduler in &survey.schedulers {
             let subject = format!("{}: {name}", scheduler.name);
-            findings.extend(disagreement(
+            findings.extend(describe_disagreement(
                 &subject,
-                scheduler.facts.chosen(name),
+                scheduler.facts.choose_value(name),
                 "but it",
             ));
         }
     }
-    findings.extend(differences(&survey.running()));
+    findings.extend(describe_flag_differences(&survey.running_flags()));
     for scheduler in &survey.schedulers {
         let name = &scheduler.name;
         if let Some(flags) = &scheduler.flags {
@@ -63,9 +67,12 @@ pub(super) fn all(survey: &ClusterSurvey) -> Vec<String> {
                 ));
             }
         }
-        let ahead = scheduler.ahead_secs.unwrap_or(0);
+        let ahead = scheduler.clock_ahead_secs.unwrap_or(0);
         if ahead.abs() > CLOCK_SECS_MAX {
-            findings.push(format!("the clock of {name} is {}", clock(ahead)));
+            findings.push(format!(
+                "the clock of {name} is {}",
+                describe_clock_offset(ahead)
+            ));
         }
         for refusal in &scheduler.facts.refused {
             findings.push(format!("{name}: {refusal}"));
@@ -74,42 +81,46 @@ pub(super) fn all(survey: &ClusterSurvey) -> Vec<String> {
     findings.extend_from_slice(&survey.facts.refused);
     // In a practice cluster, paths always differ.
     if !survey.practice {
-        findings.extend(ALIKE.iter().filter_map(|name| unlike(survey, name)));
+        findings.extend(
+            USUALLY_EQUAL_VARS
+                .iter()
+                .filter_map(|name| describe_host_difference(survey, name)),
+        );
     }
     if let Some((first, service)) = survey.service() {
         for scheduler in &survey.schedulers {
             if scheduler
                 .service
                 .as_ref()
-                .is_some_and(|other| !service.has_manager_of(other))
+                .is_some_and(|other| !service.has_same_manager(other))
             {
                 let name = &scheduler.name;
                 findings.push(format!("{name} and {first} have different service managers, and an inventory can name only one: it names that of {first}"));
             }
         }
     }
-    findings.extend(count(survey));
+    findings.extend(check_scheduler_count(survey));
     findings
 }
 
 /// Describes the offset of a clock, such as `59 s ahead of this machine's`.
-pub fn clock(ahead_secs: i64) -> String {
+pub fn describe_clock_offset(ahead_secs: i64) -> String {
     let side = if ahead_secs < 0 { "behind" } else { "ahead of" };
     format!("{} s {side} this machine's", ahead_secs.abs())
 }
 
-fn disagreement(subject: &str, chosen: Option<ChosenValue>, but: &str) -> Option<String> {
+fn describe_disagreement(subject: &str, chosen: Option<ChosenValue>, but: &str) -> Option<String> {
     let ChosenValue {
         value,
-        from,
-        against,
+        source: from,
+        contradictions: against,
     } = chosen?;
     let (value, others) = (scalar_text(&value), against.join("; "));
     (!against.is_empty()).then(|| format!("{subject} is {value} by {from}, {but} {others}"))
 }
 
 /// Reports a variable that differs between hosts.
-fn unlike(survey: &ClusterSurvey, name: &str) -> Option<String> {
+fn describe_host_difference(survey: &ClusterSurvey, name: &str) -> Option<String> {
     let mut values: BTreeMap<String, Vec<&str>> = BTreeMap::new();
     for scheduler in &survey.schedulers {
         if let Some(value) = scheduler.facts.text(name) {
@@ -125,7 +136,7 @@ fn unlike(survey: &ClusterSurvey, name: &str) -> Option<String> {
 
 /// Compares the number of schedulers with the quorum: a quorum of q belongs to 2q-1 schedulers. A missing one would
 /// keep running during a restore.
-fn count(survey: &ClusterSurvey) -> Option<String> {
+fn check_scheduler_count(survey: &ClusterSurvey) -> Option<String> {
     let quorum: usize = survey.value("quorum")?.parse().ok()?;
     let expected = quorum.checked_mul(2)?.checked_sub(1)?;
     let found = survey.schedulers.len();

@@ -2,11 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::fact::{Facts, Rank};
+use super::fact::{DiscoveredFacts, SourceRank};
 use aurora::flags::{Flags, MasterAddress, REGISTRATION_DELAY_MIN, TimeAmount};
 
 /// Flags whose value becomes an inventory variable.
-const CARRIED: [(&str, &str); 5] = [
+const FLAG_VARIABLES: [(&str, &str); 5] = [
     ("serverset_path", "serverset_path"),
     ("native_log_zk_group_path", "log_group_path"),
     ("mesos_master_address", "mesos_master_address"),
@@ -25,13 +25,13 @@ const NOT_COMPARED: [&str; 8] = [
     "shiro_ini_path",
 ];
 /// Flags with these words in their names are secret: their values are not shown.
-const SECRET: [&str; 4] = ["credential", "password", "secret", "token"];
+const SECRET_WORDS: [&str; 4] = ["credential", "password", "secret", "token"];
 /// Longest value that a finding shows, in characters.
-const SHOWN_CHARS: usize = 60;
+const SHOWN_CHARS_MAX: usize = 60;
 
 /// The address of a scheduler, according to its flags.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub struct HttpAt {
+pub struct HttpAddress {
     /// The host name that it advertises; none if no flag sets it.
     pub host: Option<String>,
     /// Its port; none if it takes any.
@@ -39,7 +39,7 @@ pub struct HttpAt {
 }
 
 /// Reads the address from the flags.
-pub fn http_at(flags: &Flags) -> HttpAt {
+pub fn http_address(flags: &Flags) -> HttpAddress {
     let host = flags
         .get("hostname")
         .filter(|name| !name.is_empty())
@@ -48,7 +48,7 @@ pub fn http_at(flags: &Flags) -> HttpAt {
         .get("http_port")
         .and_then(|port| port.parse().ok())
         .filter(|port| *port != 0);
-    HttpAt { host, port }
+    HttpAddress { host, port }
 }
 
 /// Returns whether these flags isolate a scheduler from Mesos, so that its master address is not the real one.
@@ -66,12 +66,12 @@ pub fn is_prepared(flags: &Flags) -> bool {
 }
 
 /// Converts flags to facts. `from` names their source.
-pub fn of_flags(flags: &Flags, from: &str, rank: Rank) -> Facts {
-    let mut facts = Facts::default();
+pub fn facts_from_flags(flags: &Flags, from: &str, rank: SourceRank) -> DiscoveredFacts {
+    let mut facts = DiscoveredFacts::default();
     if flags.flags.is_empty() {
         return facts;
     }
-    for (flag, variable) in CARRIED {
+    for (flag, variable) in FLAG_VARIABLES {
         let value = flags.get(flag).unwrap_or_default();
         // An unset shell variable is not a value.
         let hidden = value.contains('$')
@@ -88,7 +88,7 @@ pub fn of_flags(flags: &Flags, from: &str, rank: Rank) -> Facts {
             rank,
         ),
         // With a file, a script may add the flag.
-        None if rank == Rank::Running => {
+        None if rank == SourceRank::Running => {
             let from = format!("-native_log_quorum_size is not given and means 1, {from}");
             facts.observe("quorum", 1, &from);
         }
@@ -114,12 +114,14 @@ pub fn of_flags(flags: &Flags, from: &str, rank: Rank) -> Facts {
 }
 
 /// Describes flags that differ between the schedulers of a cluster, one line for each.
-pub(super) fn differences(schedulers: &[(&str, &Flags)]) -> Vec<String> {
+pub(super) fn describe_flag_differences(schedulers: &[(&str, &Flags)]) -> Vec<String> {
     let names: BTreeSet<&str> = schedulers
         .iter()
         .flat_map(|(_, flags)| &flags.flags)
         .map(|flag| flag.name.as_str())
-        .filter(|name| !NOT_COMPARED.contains(name) && CARRIED.iter().all(|(flag, _)| flag != name))
+        .filter(|name| {
+            !NOT_COMPARED.contains(name) && FLAG_VARIABLES.iter().all(|(flag, _)| flag != name)
+        })
         .collect();
     let mut differences = Vec::new();
     for name in names {
@@ -127,7 +129,7 @@ pub(super) fn differences(schedulers: &[(&str, &Flags)]) -> Vec<String> {
         for (host, flags) in schedulers {
             values.entry(flags.get(name)).or_default().push(host);
         }
-        let is_secret = SECRET.iter().any(|part| name.contains(part));
+        let is_secret = SECRET_WORDS.iter().any(|part| name.contains(part));
         let mut parts = Vec::new();
         for (value, hosts) in values {
             let value = match value {
@@ -135,7 +137,7 @@ pub(super) fn differences(schedulers: &[(&str, &Flags)]) -> Vec<String> {
                 Some(_) if is_secret => "another value",
                 Some(value) => value,
             };
-            parts.push(format!("{value:.SHOWN_CHARS$} on {}", hosts.join(", ")));
+            parts.push(format!("{value:.SHOWN_CHARS_MAX$} on {}", hosts.join(", ")));
         }
         if parts.len() > 1 {
             differences.push(format!("-{name} differs: {}", parts.join("; ")));
@@ -154,7 +156,12 @@ mod tests {
         -mesos_master_address=zk://zk1:2181/mesos";
 
     fn value(line: &str, name: &str) -> Option<String> {
-        of_flags(&Flags::parse_line(line), "command line", Rank::Running).text(name)
+        facts_from_flags(
+            &Flags::parse_line(line),
+            "command line",
+            SourceRank::Running,
+        )
+        .text(name)
     }
 
     #[test]
@@ -171,15 +178,15 @@ mod tests {
             assert_eq!(value(LINE, name).as_deref(), Some(expected), "{name}");
         }
         assert_eq!(
-            http_at(&Flags::parse_line(LINE)),
-            HttpAt {
+            http_address(&Flags::parse_line(LINE)),
+            HttpAddress {
                 host: Some("s1".to_owned()),
                 port: Some(8081)
             }
         );
         assert_eq!(
-            http_at(&Flags::parse_line("-http_port=0")),
-            HttpAt {
+            http_address(&Flags::parse_line("-http_port=0")),
+            HttpAddress {
                 host: None,
                 port: None
             }
@@ -190,7 +197,7 @@ mod tests {
             "the default of a running scheduler"
         );
         assert_eq!(
-            of_flags(&Flags::parse_line("-x=1"), "a file", Rank::File).text("quorum"),
+            facts_from_flags(&Flags::parse_line("-x=1"), "a file", SourceRank::File).text("quorum"),
             None
         );
         assert_eq!(value("", "quorum"), None, "no flags were read");
@@ -221,7 +228,7 @@ mod tests {
             ),
             Flags::parse_line("-hostname=b -zk_digest_credentials=u:two"),
         );
-        let lines = differences(&[("a", &one), ("b", &other), ("c", &one)]);
+        let lines = describe_flag_differences(&[("a", &one), ("b", &other), ("c", &one)]);
         assert_eq!(
             lines[0],
             "-dlog_snapshot_interval differs: not given on b; 1hrs on a, c"

@@ -23,13 +23,13 @@ pub const BACKUP_DIRS: [&str; 2] = [
     "/var/lib/aurora/backups",
 ];
 /// The packages' log files.
-pub const LOGS: [&str; 3] = [
+pub const LOG_FILES: [&str; 3] = [
     "/var/log/upstart/aurora-scheduler.log",
     "/var/log/aurora/aurora.log",
     "/var/log/aurora/scheduler.log",
 ];
 /// Paths of mesos-log if it is not in `PATH`.
-pub const MESOS_LOGS: [&str; 3] = [
+pub const MESOS_LOG_PROGRAMS: [&str; 3] = [
     "/usr/bin/mesos-log",
     "/usr/sbin/mesos-log",
     "/usr/local/bin/mesos-log",
@@ -56,14 +56,14 @@ pub struct MachineFacts(BTreeMap<String, String>);
 
 /// Returns a script that prints lines of the form `key<TAB>value`. `processes` are schedulers with their parents.
 /// `root` is put before every path of a package: it is empty, or the directory of a simulated machine.
-pub fn script(root: &str, processes: &[(i32, i32)]) -> String {
+pub fn machine_facts_script(root: &str, processes: &[(i32, i32)]) -> String {
     let candidates = [
         &FLAGS_FILES[..],
         &SERVICE_FILES,
         &LOG_DIRS,
         &BACKUP_DIRS,
-        &LOGS,
-        &MESOS_LOGS,
+        &LOG_FILES,
+        &MESOS_LOG_PROGRAMS,
     ]
     .concat();
     let candidates = candidates.iter().map(|candidate| {
@@ -110,7 +110,7 @@ pub fn script(root: &str, processes: &[(i32, i32)]) -> String {
 
 impl MachineFacts {
     /// Parses the script's output. Lines of another form come from the login, and are ignored.
-    pub fn read(text: &str) -> Self {
+    pub fn parse(text: &str) -> Self {
         let lines = text
             .lines()
             .take(LINES_MAX)
@@ -137,7 +137,7 @@ impl MachineFacts {
     }
 
     /// Returns a fact about the machine.
-    pub fn of(&self, key: &str) -> Option<&str> {
+    pub fn get(&self, key: &str) -> Option<&str> {
         self.0
             .get(key)
             .map(String::as_str)
@@ -145,17 +145,17 @@ impl MachineFacts {
     }
 
     /// Returns a fact about a process.
-    pub fn of_process(&self, key: &str, pid: i32) -> Option<&str> {
-        self.of(&format!("{key} {pid}"))
+    pub fn get_for_process(&self, key: &str, pid: i32) -> Option<&str> {
+        self.get(&format!("{key} {pid}"))
     }
 
     /// Returns whether a process has its own network, as in a container. Its addresses are then not the machine's.
-    pub fn is_apart(&self, pid: i32) -> bool {
-        matches!((self.of("network"), self.of_process("network", pid)), (Some(own), Some(its)) if own != its)
+    pub fn has_own_network(&self, pid: i32) -> bool {
+        matches!((self.get("network"), self.get_for_process("network", pid)), (Some(own), Some(its)) if own != its)
     }
 
     /// Returns those of these paths that exist below `root`.
-    pub fn existing(&self, root: &str, candidates: &[&str]) -> Vec<String> {
+    pub fn existing_paths(&self, root: &str, candidates: &[&str]) -> Vec<String> {
         let paths = candidates
             .iter()
             .map(|candidate| format!("{root}{candidate}"));
@@ -164,24 +164,24 @@ impl MachineFacts {
 
     /// Returns the owner of a path of the packages: `yes` if it is unknown, none if the path does not exist.
     pub fn owner_of(&self, path: &str) -> Option<&str> {
-        self.of(&format!("there {path}"))
+        self.get(&format!("there {path}"))
     }
 
     /// Returns the time zone of the machine or the process, in the inventory's form. Returns [`UNSEEN`] if the zone is
     /// not recognised.
     pub fn zone(&self, pid: Option<i32>) -> Option<String> {
-        let own = pid.and_then(|pid| self.of_process("zone", pid));
+        let own = pid.and_then(|pid| self.get_for_process("zone", pid));
         let linked = self
-            .of("localtime")
+            .get("localtime")
             .and_then(|link| Some(link.split_once("zoneinfo/")?.1));
-        let zone = own.or(linked).or_else(|| self.of("timezone"))?;
-        Some(zone::of_jvm(zone).unwrap_or_else(|| UNSEEN.to_owned()))
+        let zone = own.or(linked).or_else(|| self.get("timezone"))?;
+        Some(zone::from_jvm_tz(zone).unwrap_or_else(|| UNSEEN.to_owned()))
     }
 
     /// Returns the seconds that its clock is ahead of ours. Our clock showed these times before and after the script,
     /// so a smaller difference counts as none.
-    pub fn ahead_secs(&self, before_ms: i64, after_ms: i64) -> Option<i64> {
-        let clock_ms = self.of("clock")?.parse::<i64>().ok()?.checked_mul(1000)?;
+    pub fn clock_ahead_secs(&self, before_ms: i64, after_ms: i64) -> Option<i64> {
+        let clock_ms = self.get("clock")?.parse::<i64>().ok()?.checked_mul(1000)?;
         // Its clock shows whole seconds.
         let ahead = if clock_ms > after_ms {
             clock_ms - after_ms
@@ -199,38 +199,40 @@ mod tests {
     use super::*;
 
     #[test]
-    fn words_are_told_from_a_greeting() {
-        let facts = MachineFacts::read(
+    fn parses_facts_and_ignores_a_login_banner() {
+        let facts = MachineFacts::parse(
             "Welcome!\nclock\t1000\nlocaltime\t/usr/share/zoneinfo/Europe/Berlin\nowner 7\taurora\nout 7\t\n",
         );
         assert_eq!(
             (
-                facts.of("clock"),
-                facts.of_process("owner", 7),
-                facts.of_process("out", 7)
+                facts.get("clock"),
+                facts.get_for_process("owner", 7),
+                facts.get_for_process("out", 7)
             ),
             (Some("1000"), Some("aurora"), None)
         );
         assert_eq!(facts.zone(Some(7)).as_deref(), Some("Europe/Berlin"));
         let facts_with =
-            |its: &str| MachineFacts::read(&format!("network\tnet:[1]\nnetwork 7\t{its}"));
+            |its: &str| MachineFacts::parse(&format!("network\tnet:[1]\nnetwork 7\t{its}"));
         assert!(
-            facts_with("net:[2]").is_apart(7)
-                && !facts_with("net:[1]").is_apart(7)
-                && !facts_with("").is_apart(7)
+            facts_with("net:[2]").has_own_network(7)
+                && !facts_with("net:[1]").has_own_network(7)
+                && !facts_with("").has_own_network(7)
         );
         assert_eq!(
-            MachineFacts::read("timezone\t$(reboot)")
+            MachineFacts::parse("timezone\t$(reboot)")
                 .zone(None)
                 .as_deref(),
             Some(UNSEEN)
         );
         assert_eq!(
-            MachineFacts::read("zone 3\tJST-9").zone(Some(3)).as_deref(),
+            MachineFacts::parse("zone 3\tJST-9")
+                .zone(Some(3))
+                .as_deref(),
             Some("+09:00")
         );
         assert_eq!(
-            MachineFacts::read("timezone\tUTC\nzone 3\t:Asia/Tokyo")
+            MachineFacts::parse("timezone\tUTC\nzone 3\t:Asia/Tokyo")
                 .zone(Some(3))
                 .as_deref(),
             Some("Asia/Tokyo")
@@ -238,8 +240,8 @@ mod tests {
     }
 
     #[test]
-    fn a_clock_is_off_only_by_what_the_asking_does_not_explain() {
-        let facts = MachineFacts::read("clock\t1000");
+    fn clock_offset_excludes_the_round_trip() {
+        let facts = MachineFacts::parse("clock\t1000");
         for (before, after, ahead) in [
             (1_000_200, 1_000_400, 0),
             (998_000, 1_003_000, 0),
@@ -248,17 +250,20 @@ mod tests {
             (1_060_000, 1_060_100, -59),
         ] {
             assert_eq!(
-                facts.ahead_secs(before, after),
+                facts.clock_ahead_secs(before, after),
                 Some(ahead),
                 "{before} {after}"
             );
         }
-        assert_eq!(MachineFacts::read("clock\tsoon").ahead_secs(0, 1), None);
+        assert_eq!(
+            MachineFacts::parse("clock\tsoon").clock_ahead_secs(0, 1),
+            None
+        );
     }
 
     #[test]
     fn a_root_with_any_name_stays_one_word() {
-        let text = script("/a b'; reboot", &[(7, 1)]);
+        let text = machine_facts_script("/a b'; reboot", &[(7, 1)]);
         assert!(
             text.contains("\"/a b'; reboot/etc/default/aurora-scheduler\""),
             "{text}"

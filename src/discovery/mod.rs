@@ -18,21 +18,24 @@ mod variables;
 mod yaml;
 
 pub use check_up::{
-    CheckUp, Checked, Loss, OwnerLoss, Readiness, Restores, Row, State, UsableBackup,
-    schema as check_up_schema,
+    CheckKind, CheckRow, CheckState, CheckUp, OutageHistory, OwnerLoss, PredictedLoss, Readiness,
+    UsableBackup, schema as check_up_schema,
 };
-pub use draft::{ClusterSurvey, Draft, FIREWALL, MissingValue, Scheduler, draft};
-pub use etcd::{EtcdMember, SCRIPT as SCRIPT_OF_ETCD, etcd_draft};
-pub use fact::{EARLIER, Facts, Rank};
-pub use findings::{CLOCK_SECS_MAX, clock};
-pub use flags::{HttpAt, http_at, of_flags};
+pub use draft::{
+    ClusterSurvey, FIREWALL, InventoryDraft, MissingValue, SurveyedScheduler, draft_inventory,
+};
+pub use etcd::{EtcdMember, SCRIPT as SCRIPT_OF_ETCD, draft_etcd_inventory};
+pub use fact::{DiscoveredFacts, EARLIER_SOURCE, SourceRank};
+pub use findings::{CLOCK_SECS_MAX, describe_clock_offset};
+pub use flags::{HttpAddress, facts_from_flags, http_address};
 pub use machine_facts::{
-    BACKUP_DIRS, FLAGS_FILES, LOG_DIRS, LOGS, MESOS_LOGS, MachineFacts, script,
+    BACKUP_DIRS, FLAGS_FILES, LOG_DIRS, LOG_FILES, MESOS_LOG_PROGRAMS, MachineFacts,
+    machine_facts_script,
 };
-pub use owner::{Owner, has_directories, owner, unit_runs_as};
+pub use owner::{ProcessOwner, owns_package_directory, process_owner, unit_runs_as};
 pub use service::{
-    BY_LOG, Service, ServiceControl, VERBS, files_of_unit, of_files, of_process, supervised_as,
-    unit_of_process,
+    DiscoveredService, LOG_DIR_PATTERN, ServiceControl, VERBS, files_of_unit, service_from_files,
+    service_from_process, supervisor_program_name, unit_of_process,
 };
 
 use aurora::flags::Flags;
@@ -59,21 +62,21 @@ fn is_made_of(text: &str, signs: &str) -> bool {
 
 /// Returns whether a name is safe as a host name in ssh, a URL and an inventory. Names may come from ZooKeeper nodes
 /// that anyone can write.
-pub fn is_host(name: &str) -> bool {
+pub fn is_safe_host_name(name: &str) -> bool {
     name.len() <= 253
         && name.starts_with(|first: char| first.is_ascii_alphanumeric())
         && is_made_of(name, ".-_:")
 }
 
 /// Returns the release as runbooks compare it: `0.22.0` for `0.22.0-1.debian`.
-pub fn release(text: &str) -> Option<String> {
-    let release = text::units::release::read(text)?;
+pub fn normalize_release(text: &str) -> Option<String> {
+    let release = text::units::release::parse(text)?;
     (release.major == 0).then(|| release.to_string())
 }
 
 /// Returns whether a scheduler belongs to this cluster, on a machine with schedulers of several clusters. It does if it
 /// uses one of the cluster's ZooKeeper servers. If they are unknown, the cluster's name decides.
-pub fn belongs(flags: &Flags, cluster: &str, ensemble: Option<&str>) -> bool {
+pub fn belongs_to_cluster(flags: &Flags, cluster: &str, ensemble: Option<&str>) -> bool {
     let is_named = flags.get("cluster_name").is_none_or(|name| name == cluster);
     let (Some(ensemble), Some(own)) = (ensemble, flags.get("zk_endpoints")) else {
         return is_named;
@@ -115,14 +118,14 @@ mod tests {
             ("unknown", None),
             ("", None),
         ] {
-            assert_eq!(release(text).as_deref(), expected, "{text:?}");
+            assert_eq!(normalize_release(text).as_deref(), expected, "{text:?}");
         }
     }
 
     #[test]
     fn names_that_could_be_options_or_commands_are_no_hosts() {
         for good in ["s1", "s1.example.com", "10.0.0.1", "a_b-c"] {
-            assert!(is_host(good), "{good}");
+            assert!(is_safe_host_name(good), "{good}");
         }
         for bad in [
             "",
@@ -135,14 +138,14 @@ mod tests {
             "$(x)",
             "é",
         ] {
-            assert!(!is_host(bad), "{bad}");
+            assert!(!is_safe_host_name(bad), "{bad}");
         }
     }
 
     #[test]
-    fn whose_scheduler_it_is() {
+    fn scheduler_belongs_by_ensemble_or_name() {
         let check = |line: &str, ensemble: Option<&str>| {
-            belongs(&Flags::parse_line(line), "west", ensemble)
+            belongs_to_cluster(&Flags::parse_line(line), "west", ensemble)
         };
         assert!(check(
             "-cluster_name=west -zk_endpoints=zk1:2181,zk2:2181",

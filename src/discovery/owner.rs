@@ -4,51 +4,53 @@
 use super::machine_facts::MachineFacts;
 
 /// Directories that a scheduler's user can only have got from root.
-const PACKAGED: [&str; 4] = [
+const PACKAGE_DIRS: [&str; 4] = [
     "/var/lib/aurora/scheduler/db",
     "/var/lib/aurora/db",
     "/var/lib/aurora/scheduler/backups",
     "/var/lib/aurora/backups",
 ];
 /// The set-user-id bit.
-const SET_USER: u32 = 0o4000;
+const SETUID_BIT: u32 = 0o4000;
 
 /// The owner of a process.
 #[derive(Debug, PartialEq, Eq)]
-pub enum Owner {
+pub enum ProcessOwner {
     /// This user, without additional rights.
-    Is(String),
+    User(String),
     /// It has other rights than the user who started it, like `su` while it asks for a password.
-    Lent,
+    Elevated,
     /// Unknown.
-    Unseen,
+    Unknown,
 }
 
 /// Finds the owner of a process in the facts about its machine.
-pub fn owner(facts: &MachineFacts, pid: i32) -> Owner {
-    let (Some(name), Some(ids)) = (facts.of_process("owner", pid), facts.of_process("ids", pid))
-    else {
-        return Owner::Unseen;
+pub fn process_owner(facts: &MachineFacts, pid: i32) -> ProcessOwner {
+    let (Some(name), Some(ids)) = (
+        facts.get_for_process("owner", pid),
+        facts.get_for_process("ids", pid),
+    ) else {
+        return ProcessOwner::Unknown;
     };
     let mut ids = ids.split_whitespace();
     let first = ids.next();
     let mode = facts
-        .of_process("program", pid)
+        .get_for_process("program", pid)
         .and_then(|mode| u32::from_str_radix(mode, 8).ok());
-    if ids.any(|id| Some(id) != first) || mode.is_some_and(|mode| mode & SET_USER != 0) {
-        return Owner::Lent;
+    if ids.any(|id| Some(id) != first) || mode.is_some_and(|mode| mode & SETUID_BIT != 0) {
+        return ProcessOwner::Elevated;
     }
     // `sudo` runs as root while it asks for a password. Only its program file shows that.
     if first == Some("0") && mode.is_none() {
-        Owner::Unseen
+        ProcessOwner::Unknown
     } else {
-        Owner::Is(name.to_owned())
+        ProcessOwner::User(name.to_owned())
     }
 }
 
 /// Returns whether this user owns a directory of the packages for the replicated log or for backups.
-pub fn has_directories(facts: &MachineFacts, user: &str) -> bool {
-    PACKAGED
+pub fn owns_package_directory(facts: &MachineFacts, user: &str) -> bool {
+    PACKAGE_DIRS
         .iter()
         .any(|path| facts.owner_of(path) == Some(user))
 }
@@ -66,8 +68,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn rights_that_are_lent_make_nobody_root() {
-        let is = |name: &str| Owner::Is(name.to_owned());
+    fn setuid_process_does_not_count_as_root() {
+        let is = |name: &str| ProcessOwner::User(name.to_owned());
         for (facts, expected, why) in [
             (
                 "owner 7\troot\nids 7\t0 0 0 0\nprogram 7\t755",
@@ -81,38 +83,42 @@ mod tests {
             ),
             (
                 "owner 7\troot\nids 7\t5 0 0 0\nprogram 7\t4755",
-                Owner::Lent,
+                ProcessOwner::Elevated,
                 "su that asks for a password",
             ),
             (
                 "owner 7\troot\nids 7\t0 0 0 0\nprogram 7\t4755",
-                Owner::Lent,
+                ProcessOwner::Elevated,
                 "sudo that asks for a password",
             ),
             (
                 "owner 7\troot\nids 7\t0 0 0 0",
-                Owner::Unseen,
+                ProcessOwner::Unknown,
                 "perhaps sudo, looked at by an ordinary user",
             ),
             (
                 "owner 8\troot\nids 8\t0 0 0 0\nprogram 8\t755",
-                Owner::Unseen,
+                ProcessOwner::Unknown,
                 "it is gone",
             ),
         ] {
-            assert_eq!(owner(&MachineFacts::read(facts), 7), expected, "{why}");
+            assert_eq!(
+                process_owner(&MachineFacts::parse(facts), 7),
+                expected,
+                "{why}"
+            );
         }
     }
 
     #[test]
     fn only_root_can_have_named_a_scheduler_s_user() {
-        let facts = MachineFacts::read(
+        let facts = MachineFacts::parse(
             "there /var/lib/aurora/scheduler/db\taurora\nthere /etc/init.d/aurora\tgames",
         );
         assert!(
-            has_directories(&facts, "aurora")
-                && !has_directories(&facts, "games")
-                && !has_directories(&facts, "yes")
+            owns_package_directory(&facts, "aurora")
+                && !owns_package_directory(&facts, "games")
+                && !owns_package_directory(&facts, "yes")
         );
         let properties =
             "Id=aurora-scheduler.service\nUser=aurora\nExecStart={ path=/x ; argv[]=/x }\n";

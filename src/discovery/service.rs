@@ -2,20 +2,20 @@
 
 use super::{is_made_of, machine_facts::MachineFacts, main_class};
 use runbook::{
-    inventory::{Manager, ServiceTemplates},
+    inventory::{ServiceManager, ServiceTemplates},
     text::Text,
 };
 
 /// Names under which the packages install the scheduler.
-const NAMES: [&str; 2] = ["aurora-scheduler", "aurora"];
+const SERVICE_NAMES: [&str; 2] = ["aurora-scheduler", "aurora"];
 /// The file of a service in each manager, with `*` for its name. The first one that exists counts.
-const FILES: [(Manager, &str); 6] = [
-    (Manager::Systemd, "/etc/systemd/system/*.service"),
-    (Manager::Systemd, "/usr/lib/systemd/system/*.service"),
-    (Manager::Systemd, "/lib/systemd/system/*.service"),
-    (Manager::Runit, "/etc/service/*"),
-    (Manager::Upstart, "/etc/init/*.conf"),
-    (Manager::Sysv, "/etc/init.d/*"),
+const SERVICE_FILE_PATTERNS: [(ServiceManager, &str); 6] = [
+    (ServiceManager::Systemd, "/etc/systemd/system/*.service"),
+    (ServiceManager::Systemd, "/usr/lib/systemd/system/*.service"),
+    (ServiceManager::Systemd, "/lib/systemd/system/*.service"),
+    (ServiceManager::Runit, "/etc/service/*"),
+    (ServiceManager::Upstart, "/etc/init/*.conf"),
+    (ServiceManager::Sysv, "/etc/init.d/*"),
 ];
 /// Units of systemd that start other programs. They are not the scheduler's own.
 const FOREIGN_UNITS: [&str; 7] = [
@@ -28,7 +28,7 @@ const FOREIGN_UNITS: [&str; 7] = [
     "runit",
 ];
 /// A text that only this scheduler's command line contains, even if several run on a machine.
-pub const BY_LOG: &str = "-native_log_file_path={{ host.log_dir }}";
+pub const LOG_DIR_PATTERN: &str = "-native_log_file_path={{ host.log_dir }}";
 /// The commands of a service without a manager.
 pub const VERBS: [&str; 3] = ["start", "stop", "status"];
 
@@ -37,7 +37,7 @@ pub const VERBS: [&str; 3] = ["start", "stop", "status"];
 pub enum ServiceControl {
     /// By a service manager that Firstlight knows.
     Managed {
-        manager: Manager,
+        manager: ServiceManager,
         /// Its name for the service. Empty if it is unknown.
         unit: String,
         /// Its program with the first arguments, if it is not the usual one.
@@ -49,16 +49,16 @@ pub enum ServiceControl {
 
 /// A scheduler's service.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Service {
+pub struct DiscoveredService {
     pub control: ServiceControl,
     /// A text that its process's command line contains.
     pub matches: String,
     /// How it was found, in words.
-    pub from: String,
+    pub source: String,
 }
 
-impl Service {
-    fn new(manager: Manager, unit: &str, program: Vec<String>, from: &str) -> Self {
+impl DiscoveredService {
+    fn new(manager: ServiceManager, unit: &str, program: Vec<String>, from: &str) -> Self {
         let unit = unit.to_owned();
         Self {
             control: ServiceControl::Managed {
@@ -66,13 +66,13 @@ impl Service {
                 unit,
                 program,
             },
-            matches: BY_LOG.to_owned(),
-            from: from.to_owned(),
+            matches: LOG_DIR_PATTERN.to_owned(),
+            source: from.to_owned(),
         }
     }
 
     /// Returns its manager, and its name there.
-    pub fn managed(&self) -> Option<(Manager, &str)> {
+    pub fn managed(&self) -> Option<(ServiceManager, &str)> {
         match &self.control {
             ServiceControl::Managed { manager, unit, .. } => Some((*manager, unit)),
             ServiceControl::Commands(_) => None,
@@ -80,7 +80,7 @@ impl Service {
     }
 
     /// Returns whether both are started in the same way, perhaps under different names.
-    pub(super) fn has_manager_of(&self, other: &Self) -> bool {
+    pub(super) fn has_same_manager(&self, other: &Self) -> bool {
         match (&self.control, &other.control) {
             (
                 ServiceControl::Managed {
@@ -97,7 +97,7 @@ impl Service {
     }
 
     /// Returns whether an earlier inventory has the same service, perhaps with more details.
-    pub fn is_as(&self, earlier: &ServiceTemplates) -> bool {
+    pub fn is_same_as(&self, earlier: &ServiceTemplates) -> bool {
         match (&self.control, &earlier.managed) {
             (ServiceControl::Managed { manager, unit, .. }, Some(own)) => {
                 let named = own.unit.as_str();
@@ -112,44 +112,50 @@ impl Service {
 }
 
 /// Finds the service manager of a running scheduler. `parents` are their command lines, the nearest first.
-/// For the name in supervisord see [`supervised_as`].
-pub fn of_process(
+/// For the name in supervisord see [`supervisor_program_name`].
+pub fn service_from_process(
     pid: i32,
     args: &[String],
     parents: &[&[String]],
     facts: &MachineFacts,
-) -> Option<Service> {
+) -> Option<DiscoveredService> {
     let mut service = if let Some([program, rest @ ..]) = parents.first()
-        && base(program) == "runsv"
+        && base_name(program) == "runsv"
     {
         // `sv` accepts a path, and then does not need its directory of services.
         let unit = facts
-            .of_process("above", pid)
+            .get_for_process("above", pid)
             .filter(|dir| dir.starts_with('/'))
             .or(rest.first().map(String::as_str))
-            .filter(|unit| is_plain(unit))?;
-        Service::new(Manager::Runit, unit, Vec::new(), "its parent is runsv")
-    } else if let Some(supervisord) = parents
-        .iter()
-        .find(|args| args.iter().take(3).any(|arg| base(arg) == "supervisord"))
-    {
-        let program = config_of(supervisord)
+            .filter(|unit| is_safe_argument(unit))?;
+        DiscoveredService::new(
+            ServiceManager::Runit,
+            unit,
+            Vec::new(),
+            "its parent is runsv",
+        )
+    } else if let Some(supervisord) = parents.iter().find(|args| {
+        args.iter()
+            .take(3)
+            .any(|arg| base_name(arg) == "supervisord")
+    }) {
+        let program = supervisord_config(supervisord)
             .map(|config| ["supervisorctl", "-c", config].map(str::to_owned).to_vec());
-        Service::new(
-            Manager::Supervisor,
+        DiscoveredService::new(
+            ServiceManager::Supervisor,
             "",
             program.unwrap_or_default(),
             "it runs below supervisord",
         )
     } else if let Some(unit) = unit_of_process(facts, pid) {
-        Service::new(
-            Manager::Systemd,
+        DiscoveredService::new(
+            ServiceManager::Systemd,
             unit,
             Vec::new(),
             "the control group of its process",
         )
     } else {
-        of_files(facts)?
+        service_from_files(facts)?
     };
     if !args
         .iter()
@@ -161,13 +167,15 @@ pub fn of_process(
 }
 
 /// Finds the service manager of a stopped scheduler from the files on the machine.
-pub fn of_files(facts: &MachineFacts) -> Option<Service> {
-    let has_systemd = facts.of("first").is_none_or(|first| first == "systemd");
-    for name in NAMES {
-        for (manager, file) in FILES {
+pub fn service_from_files(facts: &MachineFacts) -> Option<DiscoveredService> {
+    let has_systemd = facts.get("first").is_none_or(|first| first == "systemd");
+    for name in SERVICE_NAMES {
+        for (manager, file) in SERVICE_FILE_PATTERNS {
             let file = file.replace('*', name);
-            if facts.owner_of(&file).is_some() && (has_systemd || manager != Manager::Systemd) {
-                return Some(Service::new(
+            if facts.owner_of(&file).is_some()
+                && (has_systemd || manager != ServiceManager::Systemd)
+            {
+                return Some(DiscoveredService::new(
                     manager,
                     name,
                     Vec::new(),
@@ -180,12 +188,12 @@ pub fn of_files(facts: &MachineFacts) -> Option<Service> {
 }
 
 /// Finds the name of this process in supervisord, in the output of `supervisorctl status`.
-pub fn supervised_as(status: &str, pids: &[i32]) -> Option<String> {
+pub fn supervisor_program_name(status: &str, pids: &[i32]) -> Option<String> {
     status.lines().find_map(|line| {
         let name = line.split_whitespace().next()?;
         let (_, rest) = line.split_once("pid ")?;
         let pid = rest.split([',', ' ']).next()?.parse().ok()?;
-        (pids.contains(&pid) && is_plain(name)).then(|| name.to_owned())
+        (pids.contains(&pid) && is_safe_argument(name)).then(|| name.to_owned())
     })
 }
 
@@ -201,16 +209,16 @@ pub fn files_of_unit(properties: &str) -> Vec<String> {
         .collect()
 }
 
-fn base(path: &str) -> &str {
+fn base_name(path: &str) -> &str {
     path.rsplit('/').next().unwrap_or_default()
 }
 
 /// Returns whether a name is safe as the argument of a command.
-fn is_plain(name: &str) -> bool {
+fn is_safe_argument(name: &str) -> bool {
     !name.is_empty() && !name.starts_with('-') && is_made_of(name, "@:._-+/\\")
 }
 
-fn config_of(supervisord: &[String]) -> Option<&str> {
+fn supervisord_config(supervisord: &[String]) -> Option<&str> {
     let mut args = supervisord.iter().map(String::as_str);
     let config = loop {
         let arg = args.next()?;
@@ -220,21 +228,23 @@ fn config_of(supervisord: &[String]) -> Option<&str> {
             None => {}
         }
     };
-    (config.starts_with('/') && is_plain(config)).then_some(config)
+    (config.starts_with('/') && is_safe_argument(config)).then_some(config)
 }
 
 /// Returns the systemd unit of a process, from a control group such as `0::/system.slice/aurora-scheduler.service`. A
 /// login session or a container is no unit.
 pub fn unit_of_process(facts: &MachineFacts, pid: i32) -> Option<&str> {
     facts
-        .of_process("cgroup", pid)?
+        .get_for_process("cgroup", pid)?
         .split_whitespace()
         .filter_map(|line| line.splitn(3, ':').nth(2)?.strip_prefix("/system.slice/"))
         .filter_map(|path| {
             path.split('/')
                 .find_map(|part| part.strip_suffix(".service"))
         })
-        .find(|unit| is_plain(unit) && !FOREIGN_UNITS.iter().any(|other| unit.starts_with(other)))
+        .find(|unit| {
+            is_safe_argument(unit) && !FOREIGN_UNITS.iter().any(|other| unit.starts_with(other))
+        })
 }
 
 #[cfg(test)]
@@ -250,15 +260,15 @@ mod tests {
         parent_dir: Option<&str>,
         cgroup: &str,
         facts: &str,
-    ) -> Option<(Manager, String, Vec<String>)> {
+    ) -> Option<(ServiceManager, String, Vec<String>)> {
         let own =
             args("java org.apache.aurora.scheduler.app.SchedulerMain -native_log_file_path=/db");
         let parents: Vec<Vec<String>> = parents.iter().map(|line| args(line)).collect();
         let parents: Vec<&[String]> = parents.iter().map(Vec::as_slice).collect();
         let parent_dir = parent_dir.unwrap_or_default();
         let facts = format!("above 7\t{parent_dir}\ncgroup 7\t{cgroup}\n{facts}");
-        let service = of_process(7, &own, &parents, &MachineFacts::read(&facts))?;
-        assert_eq!(service.matches, BY_LOG);
+        let service = service_from_process(7, &own, &parents, &MachineFacts::parse(&facts))?;
+        assert_eq!(service.matches, LOG_DIR_PATTERN);
         match service.control {
             ServiceControl::Managed {
                 manager,
@@ -270,7 +280,7 @@ mod tests {
     }
 
     #[test]
-    fn a_manager_is_seen_from_what_stands_above_the_process() {
+    fn manager_is_found_from_parent_processes() {
         let unit = |manager, unit: &str| Some((manager, unit.to_owned(), Vec::new()));
         let nothing = "0::/";
         assert_eq!(
@@ -280,7 +290,7 @@ mod tests {
                 "0::/system.slice/aurora-scheduler.service",
                 ""
             ),
-            unit(Manager::Systemd, "aurora-scheduler")
+            unit(ServiceManager::Systemd, "aurora-scheduler")
         );
         assert_eq!(
             managed(
@@ -289,7 +299,7 @@ mod tests {
                 "4:cpu:/ 1:name=systemd:/system.slice/aurora.service",
                 ""
             ),
-            unit(Manager::Systemd, "aurora")
+            unit(ServiceManager::Systemd, "aurora")
         );
         assert_eq!(
             managed(
@@ -298,7 +308,7 @@ mod tests {
                 "0::/system.slice/runit.service",
                 ""
             ),
-            unit(Manager::Runit, "/etc/sv/x")
+            unit(ServiceManager::Runit, "/etc/sv/x")
         );
         let config = ["supervisorctl", "-c", "/etc/s.conf"]
             .map(str::to_owned)
@@ -310,7 +320,7 @@ mod tests {
                 nothing,
                 ""
             ),
-            Some((Manager::Supervisor, String::new(), config))
+            Some((ServiceManager::Supervisor, String::new(), config))
         );
         assert_eq!(
             managed(
@@ -319,7 +329,7 @@ mod tests {
                 nothing,
                 "first\tinit\nthere /etc/init/aurora-scheduler.conf\troot"
             ),
-            unit(Manager::Upstart, "aurora-scheduler")
+            unit(ServiceManager::Upstart, "aurora-scheduler")
         );
         assert_eq!(
             managed(
@@ -346,21 +356,21 @@ mod tests {
         for (facts, manager, name) in [
             (
                 "first\tsystemd\nthere /lib/systemd/system/aurora-scheduler.service\troot",
-                Manager::Systemd,
+                ServiceManager::Systemd,
                 "aurora-scheduler",
             ),
             (
                 "first\tinit\nthere /lib/systemd/system/aurora.service\troot\nthere /etc/init.d/aurora\troot",
-                Manager::Sysv,
+                ServiceManager::Sysv,
                 "aurora",
             ),
             (
                 "there /etc/service/aurora-scheduler\troot",
-                Manager::Runit,
+                ServiceManager::Runit,
                 "aurora-scheduler",
             ),
         ] {
-            let service = of_files(&MachineFacts::read(facts)).unwrap();
+            let service = service_from_files(&MachineFacts::parse(facts)).unwrap();
             let expected = ServiceControl::Managed {
                 manager,
                 unit: name.to_owned(),
@@ -368,7 +378,7 @@ mod tests {
             };
             assert_eq!(service.control, expected, "{facts}");
         }
-        assert_eq!(of_files(&MachineFacts::default()), None);
+        assert_eq!(service_from_files(&MachineFacts::default()), None);
     }
 
     #[test]
@@ -387,9 +397,9 @@ mod tests {
     fn supervisord_names_a_program_by_its_process() {
         let status = "web      RUNNING   pid 11, uptime 0:00:05\naurora:s RUNNING   pid 12, uptime 1 day\nold STOPPED Dec 17\n";
         assert_eq!(
-            supervised_as(status, &[99, 12]).as_deref(),
+            supervisor_program_name(status, &[99, 12]).as_deref(),
             Some("aurora:s")
         );
-        assert_eq!(supervised_as(status, &[1]), None);
+        assert_eq!(supervisor_program_name(status, &[1]), None);
     }
 }

@@ -4,7 +4,7 @@
 pub type Variable = (&'static str, &'static str);
 
 /// The variables of the cluster. It is a problem if hosts disagree about one.
-pub const OF_CLUSTER: [Variable; 10] = [
+pub const CLUSTER_VARIABLES: [Variable; 10] = [
     (
         "quorum",
         "replicas that have to agree on a write (-native_log_quorum_size)",
@@ -45,7 +45,7 @@ pub const OF_CLUSTER: [Variable; 10] = [
 ];
 
 /// The variables of each host.
-pub const OF_HOST: [Variable; 10] = [
+pub const HOST_VARIABLES: [Variable; 10] = [
     (
         "http_at",
         "host:port of the scheduler, as it is advertised in ZooKeeper",

@@ -3,24 +3,24 @@
 use serde::Serialize;
 use serde_json::{Value, json};
 
-use super::fact::is_odd;
+use super::fact::is_unprintable;
 use runbook::{
-    inventory::{Reach, Ssh},
+    inventory::{Reach, SshConfig},
     raw,
 };
 
 /// A comment after a value ends at this column at the latest. A longer one goes above it.
 const WIDTH: usize = 110;
 /// Longest comment, in characters.
-const COMMENT_CHARS: usize = 400;
+const COMMENT_CHARS_MAX: usize = 400;
 /// The column at which comments begin, so that they are aligned.
 const VALUE_WIDTH: usize = 44;
 
 /// The text so far.
 #[derive(Default)]
-pub(super) struct Lines(pub String);
+pub(super) struct YamlWriter(pub String);
 
-impl Lines {
+impl YamlWriter {
     /// Adds a line unchanged. Never pass text from a host.
     pub fn line(&mut self, text: &str) {
         self.0.extend([text, "\n"]);
@@ -33,7 +33,7 @@ impl Lines {
 
     /// Adds `key: value`, with its source as a comment.
     pub fn value(&mut self, indent: usize, key: &str, value: impl Serialize, from: &str) {
-        self.lead(indent, &format!("{key}: {}", scalar(json!(value))), from);
+        self.commented_line(indent, &format!("{key}: {}", scalar(json!(value))), from);
     }
 
     /// Adds a value that may have parts, with its source as a comment.
@@ -42,14 +42,14 @@ impl Lines {
         if !(value.is_object() || value.is_array()) {
             return self.value(indent, key, value, from);
         }
-        self.lead(indent, &format!("{}:", scalar(key.into())), from);
+        self.commented_line(indent, &format!("{}:", scalar(key.into())), from);
         for line in raw::to_yaml(&value).lines() {
-            self.lead(indent + 2, line, "");
+            self.commented_line(indent + 2, line, "");
         }
     }
 
     /// Adds a line, with its source as a comment.
-    pub fn lead(&mut self, indent: usize, text: &str, from: &str) {
+    pub fn commented_line(&mut self, indent: usize, text: &str, from: &str) {
         let line = " ".repeat(indent) + text;
         let from = one_line(from);
         if !from.is_empty() {
@@ -63,14 +63,14 @@ impl Lines {
     }
 
     /// Adds the ssh settings, unless they are the default.
-    pub fn ssh(&mut self, ssh: &Ssh) {
-        if *ssh != Ssh::default() {
+    pub fn ssh(&mut self, ssh: &SshConfig) {
+        if *ssh != SshConfig::default() {
             self.block(0, "ssh", ssh, "");
         }
     }
 
     /// Begins a host. Its variables follow.
-    pub fn host(&mut self, name: &str, reach: &Reach, from: &str) {
+    pub fn begin_host(&mut self, name: &str, reach: &Reach, from: &str) {
         self.value(6, "- name", name, from);
         if let Reach::Ssh(ssh) = reach {
             self.line("        reach:\n          ssh:");
@@ -82,7 +82,7 @@ impl Lines {
                 self.value(12, "sudo", sudo, "sudo needs no password");
             }
             if ssh.same_machine {
-                self.lead(12, "same_machine: true", "several schedulers share it");
+                self.commented_line(12, "same_machine: true", "several schedulers share it");
             }
         } else {
             self.line("        reach: local");
@@ -104,6 +104,6 @@ fn scalar(value: Value) -> String {
 }
 
 fn one_line(text: &str) -> String {
-    let text: String = text.chars().take(COMMENT_CHARS).collect();
-    text.replace(is_odd, " ").trim().to_owned()
+    let text: String = text.chars().take(COMMENT_CHARS_MAX).collect();
+    text.replace(is_unprintable, " ").trim().to_owned()
 }

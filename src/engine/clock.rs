@@ -4,7 +4,7 @@ use rustix::time::{ClockId, clock_gettime};
 use text::units::Stamp;
 
 /// Reads both clocks.
-pub type Clock = fn() -> Stamp;
+pub type ClockFn = fn() -> Stamp;
 
 /// Reads the clocks of this machine.
 #[must_use]
@@ -25,7 +25,7 @@ pub fn system_clock() -> Stamp {
 const JUMP_MS: i64 = 5_000;
 
 /// How far the wall clock has jumped between two stamps since the same boot, if it has.
-pub(super) fn jump(before: Stamp, after: Stamp) -> Option<i64> {
+pub(super) fn clock_jump(before: Stamp, after: Stamp) -> Option<i64> {
     let wall = after.utc_ms.saturating_sub(before.utc_ms);
     let mono = i64::try_from(after.mono_ms.saturating_sub(before.mono_ms)).unwrap_or(i64::MAX);
     let difference = wall.saturating_sub(mono);

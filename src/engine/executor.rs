@@ -3,11 +3,13 @@
 use async_trait::async_trait;
 
 use runbook::{kind::Kind, model::HostName};
-use session::{ActionRequest, CheckRequest, Finding, Outcome, OutputStore, Prediction, Report};
+use session::{
+    ActionPrediction, ActionRequest, CheckRequest, Finding, Outcome, OutputStore, Report,
+};
 
 /// Runs what a session asks for.
 #[async_trait]
-pub trait Perform: Send + Sync + 'static {
+pub trait Executor: Send + Sync + 'static {
     /// Runs an action after its guards, and returns within the request's timeout; after that the result is
     /// unknown. If it panics, the engine treats the result as unknown.
     async fn attempt(&self, request: ActionRequest, output: OutputStore) -> Outcome;
@@ -20,13 +22,13 @@ pub trait Perform: Send + Sync + 'static {
     async fn check(&self, check: CheckRequest) -> Report;
 
     /// Makes the preview of an action after these earlier ones. Changes nothing.
-    async fn foresee(
+    async fn predict(
         &self,
         _host: &HostName,
         _kind: &Kind,
         _before: &[(HostName, Kind)],
-    ) -> Prediction {
-        Prediction::new(Finding::Unknown, "there is no preview here")
+    ) -> ActionPrediction {
+        ActionPrediction::new(Finding::Unknown, "there is no preview here")
     }
 
     /// Stops running actions as soon as that is possible, and starts no others.

@@ -6,13 +6,13 @@ use text::units::Stamp;
 
 /// Whether a member of the cluster leads.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum LeaderTone {
+pub enum LeaderPhase {
     /// One leads and is advertised.
-    Leads,
+    Leading,
     /// One is elected but not advertised: it is prepared, or has not registered yet.
     Elected,
     /// None, or more than one.
-    Waits,
+    Waiting,
     Unknown,
     /// The inventory does not say where leaders are elected, so nobody watches. Only the number of running members is known.
     Unwatched,
@@ -20,52 +20,52 @@ pub enum LeaderTone {
 
 /// The known facts about the leader.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct LeaderSeen {
+pub struct LeaderDisplay {
     /// A description without control characters.
-    pub words: String,
-    pub tone: LeaderTone,
+    pub description: String,
+    pub phase: LeaderPhase,
     /// Since when.
     pub since: Stamp,
     /// True if this was the state at the first check, so that it began before `since`.
-    pub longer: bool,
+    pub began_earlier: bool,
     /// When it was last checked.
-    pub confirmed: Stamp,
+    pub last_checked: Stamp,
     /// The last known leader, if it is unknown now.
-    pub before: Option<String>,
+    pub last_leader: Option<String>,
     /// How often the leader has changed since the start.
     pub elections: u32,
     /// The number of running members, as text.
-    pub beside: Option<String>,
+    pub running_members: Option<String>,
 }
 
 /// Shares the leader between threads. Cheap to clone.
 #[derive(Debug, Clone, Default)]
-pub struct LeaderBoard {
-    seen: Arc<Mutex<(Option<LeaderSeen>, Option<String>)>>,
+pub struct SharedLeader {
+    latest: Arc<Mutex<(Option<LeaderDisplay>, Option<String>)>>,
 }
 
-impl LeaderBoard {
+impl SharedLeader {
     /// Replaces the leader.
-    pub fn put(&self, status: LeaderSeen) {
+    pub fn set(&self, status: LeaderDisplay) {
         self.lock().0 = Some(status);
     }
 
     /// Replaces the number of running members.
-    pub fn put_beside(&self, description: String) {
+    pub fn set_running_members(&self, description: String) {
         self.lock().1 = Some(description);
     }
 
     /// Returns the known facts; `None` if the leader is not watched.
-    pub fn get(&self) -> Option<LeaderSeen> {
+    pub fn get(&self) -> Option<LeaderDisplay> {
         let board = self.lock();
-        board.0.clone().map(|status| LeaderSeen {
-            beside: board.1.clone(),
+        board.0.clone().map(|status| LeaderDisplay {
+            running_members: board.1.clone(),
             ..status
         })
     }
 
-    fn lock(&self) -> MutexGuard<'_, (Option<LeaderSeen>, Option<String>)> {
+    fn lock(&self) -> MutexGuard<'_, (Option<LeaderDisplay>, Option<String>)> {
         // The value is complete even if a writer has panicked.
-        self.seen.lock().unwrap_or_else(PoisonError::into_inner)
+        self.latest.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -2,7 +2,7 @@
 
 use async_trait::async_trait;
 
-use crate::journal::Head;
+use crate::journal::JournalHead;
 
 /// Copies the journal to a place that survives the loss of this machine. An action that changes something starts only
 /// when both places have its event.
@@ -10,19 +10,19 @@ use crate::journal::Head;
 pub trait Mirror: Send + Sync + 'static {
     /// Waits until the copy has everything up to this record. After a time limit, it returns an error that
     /// says why no action may start.
-    async fn holds(&self, head: Head) -> Result<(), String>;
+    async fn wait_until_copied(&self, head: JournalHead) -> Result<(), String>;
 
     /// Reports that there are new records, without waiting.
-    fn more(&self, head: Head);
+    fn notify_appended(&self, head: JournalHead);
 
     /// Returns the reason as soon as someone else drives the session.
-    async fn taken_over(&self) -> String;
+    async fn wait_for_takeover(&self) -> String;
 }
 
 /// Returns as soon as someone else drives the session. Without a mirror, that cannot happen.
-pub(super) async fn taken_over(mirror: Option<&dyn Mirror>) -> String {
+pub(super) async fn wait_for_takeover(mirror: Option<&dyn Mirror>) -> String {
     match mirror {
-        Some(mirror) => mirror.taken_over().await,
+        Some(mirror) => mirror.wait_for_takeover().await,
         None => std::future::pending().await,
     }
 }

@@ -19,10 +19,10 @@ mod mirror;
 mod observe;
 mod run;
 
-pub use clock::{Clock, system_clock};
-pub use executor::Perform;
-pub use handle::{Ask, Handle, Health, Numbered, Snapshot};
-pub use leader::{LeaderBoard, LeaderSeen, LeaderTone};
+pub use clock::{ClockFn, system_clock};
+pub use executor::Executor;
+pub use handle::{CommandRequest, EngineHandle, NumberedEvent, SessionSnapshot, WriteAccess};
+pub use leader::{LeaderDisplay, LeaderPhase, SharedLeader};
 pub use mirror::Mirror;
-pub use observe::{Observer, Reread};
+pub use observe::{Observer, RereadState};
 pub use run::Engine;

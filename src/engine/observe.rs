@@ -4,43 +4,43 @@ use std::{sync::Arc, time::Duration};
 
 use tokio::sync::{broadcast, mpsc, watch};
 
-use super::{Ask, Handle, Health, LeaderBoard, Snapshot};
+use super::{CommandRequest, EngineHandle, SessionSnapshot, SharedLeader, WriteAccess};
 use session::{Command, OutputStore, Refusal, State};
 
 /// How often the journal is read again.
 const READ_EVERY: Duration = Duration::from_secs(2);
 
 /// Reads the journal again; `None` if it has not changed or cannot be read now.
-pub type Reread = Box<dyn FnMut() -> Option<State> + Send>;
+pub type RereadState = Box<dyn FnMut() -> Option<State> + Send>;
 
 /// Follows a session.
 pub struct Observer {
-    published: watch::Sender<Snapshot>,
-    asks: mpsc::Receiver<Ask>,
-    reread: Reread,
+    published: watch::Sender<SessionSnapshot>,
+    requests: mpsc::Receiver<CommandRequest>,
+    reread: RereadState,
     why: String,
 }
 
 impl Observer {
     /// An observer, and the connection for its views. `why` says why they can only watch.
-    pub fn new(state: State, why: String, reread: Reread) -> (Self, Handle) {
+    pub fn new(state: State, why: String, reread: RereadState) -> (Self, EngineHandle) {
         let (sender, requests) = mpsc::channel(16);
-        let snapshot = Snapshot {
+        let snapshot = SessionSnapshot {
             state: Arc::new(state),
-            health: Health::ReadOnly(why.clone()),
+            access: WriteAccess::ReadOnly(why.clone()),
         };
         let (published, snapshots) = watch::channel(snapshot);
-        let handle = Handle {
+        let handle = EngineHandle {
             snapshots,
-            asks: sender,
+            requests: sender,
             events: broadcast::Sender::new(1),
             output: OutputStore::default(),
-            leader: LeaderBoard::default(),
+            leader: SharedLeader::default(),
         };
         (
             Self {
                 published,
-                asks: requests,
+                requests,
                 reread,
                 why,
             },
@@ -53,7 +53,7 @@ impl Observer {
         let mut ticks = tokio::time::interval(READ_EVERY);
         loop {
             tokio::select! {
-                request = self.asks.recv() => {
+                request = self.requests.recv() => {
                     let Some(request) = request else { return };
                     let has_left = matches!(request.command, Command::Leave { .. });
                     if let Some(reply) = request.reply {
@@ -66,8 +66,8 @@ impl Observer {
                 }
                 _ = ticks.tick() => {
                     if let Some(state) = (self.reread)() {
-                        let health = Health::ReadOnly(self.why.clone());
-                        self.published.send_replace(Snapshot { state: Arc::new(state), health });
+                        let health = WriteAccess::ReadOnly(self.why.clone());
+                        self.published.send_replace(SessionSnapshot { state: Arc::new(state), access: health });
                     }
                 }
             }

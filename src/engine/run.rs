@@ -10,8 +10,8 @@ use tokio::{
 };
 
 use super::{
-    Ask, Clock, Handle, Health, LeaderBoard, Mirror, Numbered, Perform, Snapshot, clock::jump,
-    mirror::taken_over,
+    ClockFn, CommandRequest, EngineHandle, Executor, Mirror, NumberedEvent, SessionSnapshot,
+    SharedLeader, WriteAccess, clock::clock_jump, mirror::wait_for_takeover,
 };
 use crate::journal::Journal;
 use session::{
@@ -20,39 +20,39 @@ use session::{
 };
 
 /// Maximum number of commands that wait for the engine.
-const ASKS_MAX: usize = 64;
+const REQUESTS_MAX: usize = 64;
 
 /// Maximum number of results that are written with one sync.
-const TOGETHER_MAX: usize = 256;
+const BATCH_MAX: usize = 256;
 
 /// How many events a view may lag behind.
 const EVENTS_MAX: usize = 4096;
 
 /// Maximum number of checks that run at the same time.
-const LOOKS_MAX: usize = 64;
+const PARALLEL_CHECKS_MAX: usize = 64;
 
 /// How often the two clocks are compared.
-const CLOCKS_EVERY: Duration = Duration::from_secs(5);
+const CLOCK_CHECK_INTERVAL: Duration = Duration::from_secs(5);
 
 /// After this extra time, the engine no longer waits for an action.
-const PAST_TIME: Duration = Duration::from_secs(30);
+const TIMEOUT_GRACE: Duration = Duration::from_secs(30);
 
 /// A session that this process drives.
 pub struct Engine {
     state: State,
     journal: Journal,
     mirror: Option<Arc<dyn Mirror>>,
-    performer: Arc<dyn Perform>,
-    clock: Clock,
-    health: Health,
-    published: watch::Sender<Snapshot>,
-    asks: mpsc::Receiver<Ask>,
+    executor: Arc<dyn Executor>,
+    clock: ClockFn,
+    access: WriteAccess,
+    published: watch::Sender<SessionSnapshot>,
+    requests: mpsc::Receiver<CommandRequest>,
     results: mpsc::UnboundedReceiver<Command>,
-    report: mpsc::UnboundedSender<Command>,
-    events: broadcast::Sender<Numbered>,
+    result_sender: mpsc::UnboundedSender<Command>,
+    events: broadcast::Sender<NumberedEvent>,
     output: OutputStore,
-    looks: Arc<Semaphore>,
-    left: bool,
+    check_slots: Arc<Semaphore>,
+    has_left: bool,
 }
 
 impl Engine {
@@ -60,50 +60,50 @@ impl Engine {
     pub fn new(
         state: State,
         journal: Journal,
-        executor: Arc<dyn Perform>,
-        clock: Clock,
-    ) -> (Self, Handle) {
-        let (sender, requests) = mpsc::channel(ASKS_MAX);
+        executor: Arc<dyn Executor>,
+        clock: ClockFn,
+    ) -> (Self, EngineHandle) {
+        let (sender, requests) = mpsc::channel(REQUESTS_MAX);
         // No limit is needed: every action and check returns once.
         let (result_sender, results) = mpsc::unbounded_channel();
-        let snapshot = Snapshot {
+        let snapshot = SessionSnapshot {
             state: Arc::new(state.clone()),
-            health: Health::Writing,
+            access: WriteAccess::Writable,
         };
         let (published, snapshots) = watch::channel(snapshot);
         let output = OutputStore::default();
         let events = broadcast::Sender::new(EVENTS_MAX);
-        let handle = Handle {
+        let handle = EngineHandle {
             snapshots,
-            asks: sender,
+            requests: sender,
             events: events.clone(),
             output: output.clone(),
-            leader: LeaderBoard::default(),
+            leader: SharedLeader::default(),
         };
         let engine = Self {
             state,
             journal,
             mirror: None,
-            performer: executor,
+            executor,
             clock,
-            health: Health::Writing,
+            access: WriteAccess::Writable,
             published,
-            asks: requests,
+            requests,
             results,
-            report: result_sender,
+            result_sender,
             events,
             output,
-            looks: Arc::new(Semaphore::new(LOOKS_MAX)),
-            left: false,
+            check_slots: Arc::new(Semaphore::new(PARALLEL_CHECKS_MAX)),
+            has_left: false,
         };
         (engine, handle)
     }
 
     /// Copies the journal to a second place. No action that changes something starts before the copy is there.
     #[must_use]
-    pub fn mirrored(mut self, mirror: Arc<dyn Mirror>) -> Self {
+    pub fn with_mirror(mut self, mirror: Arc<dyn Mirror>) -> Self {
         // Send older records now, so that nobody has to wait for them later.
-        mirror.more(self.journal.head());
+        mirror.notify_appended(self.journal.head());
         self.mirror = Some(mirror);
         self
     }
@@ -111,31 +111,31 @@ impl Engine {
     /// Runs until a view leaves, or until all views are gone. Actions that are still running then have an unknown
     /// result for the next process.
     pub async fn run(mut self) -> State {
-        let mut clocks = interval(CLOCKS_EVERY);
+        let mut clocks = interval(CLOCK_CHECK_INTERVAL);
         clocks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let mut previous = (self.clock)();
         let mirror = self.mirror.clone();
-        let mut taken_over = std::pin::pin!(taken_over(mirror.as_deref()));
-        while !self.left {
+        let mut taken_over = std::pin::pin!(wait_for_takeover(mirror.as_deref()));
+        while !self.has_left {
             tokio::select! {
                 biased;
                 // Before results, because one of them may say that an action could not start for this reason.
-                why = &mut taken_over, if self.health == Health::Writing => self.stop_writing(why),
+                why = &mut taken_over, if self.access == WriteAccess::Writable => self.stop_writing(why),
                 Some(command) = self.results.recv() => {
                     let mut batch = vec![command];
-                    while batch.len() < TOGETHER_MAX && let Ok(more) = self.results.try_recv() {
+                    while batch.len() < BATCH_MAX && let Ok(more) = self.results.try_recv() {
                         batch.push(more);
                     }
                     self.record_results(&batch);
                 }
-                request = self.asks.recv() => match request {
-                    Some(request) => self.ask(request),
+                request = self.requests.recv() => match request {
+                    Some(request) => self.handle_request(request),
                     None => break,
                 },
                 _ = clocks.tick() => {
-                    self.look_at_record();
+                    self.check_journal_file();
                     let now = (self.clock)();
-                    if let Some(by_ms) = jump(previous, now) {
+                    if let Some(by_ms) = clock_jump(previous, now) {
                         self.record_results(&[Command::ClockJumped { by_ms }]);
                     }
                     previous = now;
@@ -145,14 +145,14 @@ impl Engine {
         self.state
     }
 
-    fn ask(&mut self, request: Ask) {
-        let answer = match &self.health {
-            Health::Writing => self.carry_out(std::slice::from_ref(&request.command)),
-            Health::ReadOnly(why) => Err(Refusal::NotYet(why.clone())),
+    fn handle_request(&mut self, request: CommandRequest) {
+        let answer = match &self.access {
+            WriteAccess::Writable => self.execute(std::slice::from_ref(&request.command)),
+            WriteAccess::ReadOnly(why) => Err(Refusal::NotYet(why.clone())),
         };
         if matches!(request.command, Command::Leave { .. }) {
             // The engineer can always leave, even if that cannot be recorded.
-            self.left = true;
+            self.has_left = true;
         }
         if let Some(reply) = request.reply {
             // The view may be gone.
@@ -161,17 +161,17 @@ impl Engine {
     }
 
     fn record_results(&mut self, results: &[Command]) {
-        if self.health != Health::Writing {
+        if self.access != WriteAccess::Writable {
             return;
         }
-        if let Err(refusal) = self.carry_out(results) {
+        if let Err(refusal) = self.execute(results) {
             let why = format!("a result could not be recorded: {refusal}");
             self.stop_writing(why);
         }
     }
 
     /// Executes commands up to the first refused one, and writes all their events with one sync.
-    fn carry_out(&mut self, commands: &[Command]) -> Result<u64, Refusal> {
+    fn execute(&mut self, commands: &[Command]) -> Result<u64, Refusal> {
         let now = (self.clock)();
         let (mut durable, mut effects) = (Vec::new(), Vec::new());
         let mut next_state = None;
@@ -200,7 +200,7 @@ impl Engine {
                 return Err(Refusal::NotYet(why));
             }
             if let Some(mirror) = &self.mirror {
-                mirror.more(self.journal.head());
+                mirror.notify_appended(self.journal.head());
             }
         }
         let first = self.state.seq + 1;
@@ -213,65 +213,65 @@ impl Engine {
             drop(self.events.send(Arc::new((seq, now, event))));
         }
         for effect in effects {
-            self.hand_out(effect);
+            self.start_effect(effect);
         }
         refused.map_or(Ok(self.state.seq), Err)
     }
 
     /// Shows at once if the journal is gone, before the next command fails.
-    fn look_at_record(&mut self) {
-        if self.health == Health::Writing
-            && let Some(Err(error)) = self.journal.place().map(|place| place.check())
+    fn check_journal_file(&mut self) {
+        if self.access == WriteAccess::Writable
+            && let Some(Err(error)) = self.journal.file().map(|place| place.check())
         {
             self.stop_writing(format!("nothing new is started: {error}"));
         }
     }
 
     fn stop_writing(&mut self, why: String) {
-        self.health = Health::ReadOnly(why);
+        self.access = WriteAccess::ReadOnly(why);
         self.publish();
     }
 
     fn publish(&self) {
-        let snapshot = Snapshot {
+        let snapshot = SessionSnapshot {
             state: Arc::new(self.state.clone()),
-            health: self.health.clone(),
+            access: self.access.clone(),
         };
         self.published.send_replace(snapshot);
     }
 
-    fn hand_out(&self, effect: Effect) {
-        let (executor, output) = (Arc::clone(&self.performer), self.output.clone());
+    fn start_effect(&self, effect: Effect) {
+        let (executor, output) = (Arc::clone(&self.executor), self.output.clone());
         match effect {
             Effect::Attempt(request) => {
-                let mirror = self.mirror.clone().filter(|_| !request.kind.looks());
-                self.attempt(request.attempt, request.timeout_ms, mirror, async move {
+                let mirror = self.mirror.clone().filter(|_| !request.kind.is_read_only());
+                self.spawn_attempt(request.attempt, request.timeout_ms, mirror, async move {
                     executor.attempt(request, output).await
                 });
             }
             // The mirror already has this attempt.
             Effect::Reattach(request) => {
-                self.attempt(request.attempt, request.timeout_ms, None, async move {
+                self.spawn_attempt(request.attempt, request.timeout_ms, None, async move {
                     executor.reattach(request, output).await
                 });
             }
-            Effect::Check(check) => self.check(check),
+            Effect::Check(check) => self.spawn_check(check),
         }
     }
 
     /// Runs an action to its end and reports the result. It starts only when the mirror has its record.
-    fn attempt(
+    fn spawn_attempt(
         &self,
         attempt: AttemptId,
         timeout_ms: u64,
         mirror: Option<Arc<dyn Mirror>>,
         action: impl Future<Output = Outcome> + Send + 'static,
     ) {
-        let time_limit = Duration::from_millis(timeout_ms).saturating_add(PAST_TIME);
+        let time_limit = Duration::from_millis(timeout_ms).saturating_add(TIMEOUT_GRACE);
         let head = self.journal.head();
         let task = tokio::spawn(async move {
             if let Some(mirror) = mirror
-                && let Err(why) = mirror.holds(head).await
+                && let Err(why) = mirror.wait_until_copied(head).await
             {
                 return Outcome::Refused { why };
             }
@@ -280,7 +280,7 @@ impl Engine {
                 .await
                 .unwrap_or(Outcome::InDoubt { why })
         });
-        let sender = self.report.clone();
+        let sender = self.result_sender.clone();
         tokio::spawn(async move {
             let outcome = task.await.unwrap_or_else(|error| Outcome::InDoubt {
                 why: format!("a defect of firstlight interrupted it: {error}"),
@@ -290,12 +290,12 @@ impl Engine {
     }
 
     /// Runs a check and reports the result.
-    fn check(&self, request: CheckRequest) {
-        let (sender, purpose) = (self.report.clone(), request.purpose.clone());
-        let (executor, check_slots) = (Arc::clone(&self.performer), Arc::clone(&self.looks));
-        let time_limit = Duration::from_millis(request.timeout_ms).saturating_add(PAST_TIME);
+    fn spawn_check(&self, request: CheckRequest) {
+        let (sender, purpose) = (self.result_sender.clone(), request.purpose.clone());
+        let (executor, check_slots) = (Arc::clone(&self.executor), Arc::clone(&self.check_slots));
+        let time_limit = Duration::from_millis(request.timeout_ms).saturating_add(TIMEOUT_GRACE);
         let task = tokio::spawn(async move {
-            sleep(Duration::from_millis(request.after_ms)).await;
+            sleep(Duration::from_millis(request.delay_ms)).await;
             let _permit = check_slots.acquire().await;
             timeout(time_limit, executor.check(request))
                 .await
@@ -307,7 +307,7 @@ impl Engine {
                     "a defect of firstlight interrupted the check: {error}"
                 ))
             });
-            drop(sender.send(Command::Looked { purpose, report }));
+            drop(sender.send(Command::Checked { purpose, report }));
         });
     }
 }

@@ -8,9 +8,9 @@ use serde::{Deserialize, de::DeserializeOwned};
 use runbook::{
     Mode, Problems,
     checker::Checker,
-    duration_ms,
-    load::{Document, merge, read},
+    load::{Document, merge_problems, read_document},
     model::{HostName, InputId, StepId},
+    parse_duration_ms,
     problem::DocPath,
 };
 use text::{decode, phrase};
@@ -51,7 +51,7 @@ type Texts = BTreeMap<String, String>;
 /// Everything that a person would type, prepared in a file.
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub struct Answers {
+pub struct AnswersFile {
     /// Version of this format: 1.
     format: u64,
     /// The id of the runbook.
@@ -62,25 +62,25 @@ pub struct Answers {
     pub plan: String,
     /// Accepted consequences: `all`, or their ids.
     #[serde(default)]
-    pub acknowledge: Which,
+    pub acknowledge: IdSelection,
     /// The answer to each question, by its id. An empty text is no answer.
     #[serde(default)]
     #[schemars(with = "Texts")]
     pub inputs: BTreeMap<InputId, String>,
     /// The place of the secret for each question, by its id.
     #[serde(default)]
-    #[schemars(with = "BTreeMap<String, SecretPlace>")]
-    pub secrets: BTreeMap<InputId, SecretPlace>,
+    #[schemars(with = "BTreeMap<String, SecretSource>")]
+    pub secrets: BTreeMap<InputId, SecretSource>,
     /// Steps that may run without a phrase: `all`, or their ids.
     #[serde(default)]
-    pub run: Which,
+    pub run: IdSelection,
     /// The phrase for each step that asks for one, by its id. An empty text is no phrase.
     #[serde(default, rename = "type")]
     #[schemars(with = "Texts")]
     pub phrases: BTreeMap<StepId, String>,
     /// Checklist items that are true: `all`, or their ids.
     #[serde(default)]
-    pub tick: Which,
+    pub tick: IdSelection,
     /// Why each of these steps is skipped, by its id.
     #[serde(default)]
     #[schemars(with = "Texts")]
@@ -112,7 +112,7 @@ pub struct Answers {
 /// The place of a secret.
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
-pub enum SecretPlace {
+pub enum SecretSource {
     /// In this environment variable.
     Env(String),
     /// In the first line of this file. Only its owner may have access to it.
@@ -122,7 +122,7 @@ pub enum SecretPlace {
 /// All entries, or only some of them.
 #[derive(Debug, Clone, Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub struct Which {
+pub struct IdSelection {
     /// True for all.
     #[serde(default)]
     all: bool,
@@ -131,28 +131,28 @@ pub struct Which {
     only: Vec<String>,
 }
 
-impl Which {
-    pub(super) fn has(&self, id: &String) -> bool {
+impl IdSelection {
+    pub(super) fn contains(&self, id: &String) -> bool {
         self.all || self.only.contains(id)
     }
 
     /// Returns the entries that are named one by one.
-    pub(super) fn named(&self) -> impl Iterator<Item = &String> {
+    pub(super) fn listed_ids(&self) -> impl Iterator<Item = &String> {
         self.only.iter().filter(|_| !self.all)
     }
 }
 
 /// Reads and checks an answers file.
-pub fn load_answers(name: &str, bytes: &[u8]) -> Result<Answers, Problems> {
+pub fn load_answers(name: &str, bytes: &[u8]) -> Result<AnswersFile, Problems> {
     // Answers may be pasted from pages with unusual spaces.
-    let decoded = decode::whole(bytes);
-    let plain = std::str::from_utf8(&decoded).map(phrase::typed);
+    let decoded = decode::to_utf8(bytes);
+    let plain = std::str::from_utf8(&decoded).map(phrase::normalize);
     let bytes = plain.as_ref().map_or(&*decoded, |text| text.as_bytes());
     load_yaml(
         name,
         bytes,
         "an answers file",
-        |mut answers: Answers, checker| {
+        |mut answers: AnswersFile, checker| {
             answers.check(checker);
             Some(answers)
         },
@@ -168,7 +168,7 @@ pub fn load_yaml<T: DeserializeOwned + JsonSchema, U>(
     check: impl FnOnce(T, &mut Checker<'_>) -> Option<U>,
 ) -> Result<U, Problems> {
     let schema = schemars::schema_for!(T).into();
-    let Document { node, value, shape } = read(name, bytes, what, &schema)?;
+    let Document { node, value, shape } = read_document(name, bytes, what, &schema)?;
     let mut checker = Checker::new(name, &node);
     let checked = match serde_json::from_value(value) {
         Ok(raw) => check(raw, &mut checker),
@@ -179,11 +179,11 @@ pub fn load_yaml<T: DeserializeOwned + JsonSchema, U>(
         }
         Err(_) => None,
     };
-    let problems = merge(shape, checker.problems);
+    let problems = merge_problems(shape, checker.problems);
     checked.filter(|_| problems.0.is_empty()).ok_or(problems)
 }
 
-impl Answers {
+impl AnswersFile {
     /// Checks what the schema cannot, and brings the values into their normal form.
     fn check(&mut self, checker: &mut Checker<'_>) {
         let root = DocPath::root();
@@ -203,7 +203,7 @@ impl Answers {
         }
         self.plan.make_ascii_lowercase();
         if !self.wait_text.is_empty() {
-            match duration_ms(&self.wait_text) {
+            match parse_duration_ms(&self.wait_text) {
                 Ok(ms) => self.wait = Some(Duration::from_millis(ms)),
                 Err(why) => checker.report(&root.key("wait"), why, None),
             }

@@ -1,13 +1,13 @@
 //! Writes an answers file to fill in, with an explanation for each question.
 
-use super::validate::Start;
+use super::validate::KnownAtStart;
 use runbook::{
     model::{Confirm, Input, InputKind, Step},
     problem::one_of,
     template::{render, render_known},
 };
-use session::{Context, State};
-use text::{clean, hang};
+use session::{RenderContext, State};
+use text::{clean, wrap_hanging};
 
 /// Columns of a comment.
 const COMMENT_COLUMNS: usize = 101;
@@ -17,13 +17,13 @@ This file answers all questions of the session in advance. Read every line, and 
 its default counts. Values in <> are known only during the session.";
 
 /// The answers file for a session that has not started. It is valid only for the plan with this digest.
-pub fn form(state: &State, digest: &str) -> String {
-    let (known, runbook) = (Start::of(state), state.runbook());
+pub fn answers_template(state: &State, digest: &str) -> String {
+    let (known, runbook) = (KnownAtStart::new(state), state.runbook());
     let mut questions: Vec<_> = runbook.inputs.iter().map(|input| (None, input)).collect();
     let (mut by_key, mut ticks, mut phrases, mut may_skip) = (vec![], vec![], vec![], vec![]);
     for step in runbook
         .all_steps()
-        .filter(|step| known.comes(step) != Some(false))
+        .filter(|step| known.is_needed(step) != Some(false))
     {
         let (id, title) = (step.id.as_str(), &step.title);
         questions.extend(step.inputs.iter().map(|input| (Some(step), input)));
@@ -49,7 +49,7 @@ pub fn form(state: &State, digest: &str) -> String {
             may_skip.push(id);
         }
     }
-    let mut out = Form(String::new());
+    let mut out = TemplateWriter(String::new());
     out.comment(
         "",
         &format!(
@@ -58,7 +58,7 @@ pub fn form(state: &State, digest: &str) -> String {
             state.inventory().cluster
         ),
     );
-    let mode = state.session.opened.mode.word();
+    let mode = state.session.opened.mode.as_str();
     out.line(&format!("format: 1\nrunbook: {}\nmode: {mode}", runbook.id));
     out.comment("", "This file is valid only for this plan.");
     out.line(&format!("plan: {digest}"));
@@ -76,7 +76,7 @@ pub fn form(state: &State, digest: &str) -> String {
     questions.retain(|(_, input)| known.applies(input.when.as_ref()) != Some(false));
     let inputs = questions
         .into_iter()
-        .map(|(step, input)| question(state, step, input, &known));
+        .map(|(step, input)| describe_input(state, step, input, &known));
     out.map("inputs", "Answers.", inputs.collect());
     out.list("run", "Steps that may run without a phrase.", by_key);
     out.list("tick", "Checklist items that are true.", ticks);
@@ -117,17 +117,17 @@ pub fn form(state: &State, digest: &str) -> String {
 }
 
 /// Returns the explanation, the id and the initial answer of a question.
-fn question<'a>(
+fn describe_input<'a>(
     state: &State,
     step: Option<&Step>,
     input: &'a Input,
-    known: &Start<'_>,
+    known: &KnownAtStart<'_>,
 ) -> (String, &'a str, String) {
-    let advised = Context::here(state)
-        .advised(input)
+    let advised = RenderContext::local(state)
+        .recommended_choice(input)
         .map(|choice| choice.value.as_str());
     let accepts = match &input.kind {
-        InputKind::Choice(_) | InputKind::YesNoUnsure => one_of(input.kind.offers()),
+        InputKind::Choice(_) | InputKind::YesNoUnsure => one_of(input.kind.choice_values()),
         InputKind::Text(None) => "any text".to_owned(),
         InputKind::Text(Some(pattern)) => format!("a text that matches {}", pattern.0),
         InputKind::Pick { value, .. } => {
@@ -167,9 +167,9 @@ fn question<'a>(
     )
 }
 
-struct Form(String);
+struct TemplateWriter(String);
 
-impl Form {
+impl TemplateWriter {
     fn line(&mut self, line: &str) {
         self.0.push_str(line);
         self.0.push('\n');
@@ -178,7 +178,7 @@ impl Form {
     /// Adds a wrapped comment.
     fn comment(&mut self, indent: &str, text: &str) {
         let lead = format!("{indent}# ");
-        for line in hang(
+        for line in wrap_hanging(
             &lead,
             &lead,
             &clean::line(text),

@@ -4,7 +4,7 @@
 use runbook::model::{HostName, LOCAL, StepId};
 use session::{Event, Finding, State};
 use text::words;
-use ui::report::{Names, sentence, title};
+use ui::report::{EventNames, describe_event, title};
 
 /// The line for an event; `None` if it tells a reader nothing new. `by` is who drives the session.
 pub fn event_line(state: &State, event: &Event, by: &str) -> Option<String> {
@@ -12,8 +12,8 @@ pub fn event_line(state: &State, event: &Event, by: &str) -> Option<String> {
         Event::HostBack {
             finding: Finding::Fails,
             ..
-        } if state.runs_again().is_some() => {
-            return state.says_who_runs_again().map(|why| format!("!! {why}"));
+        } if state.running_excluded_host().is_some() => {
+            return state.returned_host_warning().map(|why| format!("!! {why}"));
         }
         Event::StepReady { step } => return Some(format!("== {}", title(state, step))),
         Event::Began => return Some(format!("begin: {}", state.runbook().title)),
@@ -49,22 +49,31 @@ pub fn event_line(state: &State, event: &Event, by: &str) -> Option<String> {
         | Event::Noted { .. } => "   ",
         _ => return None,
     };
-    Some(format!("{prefix}{}", sentence(&Below { state, by }, event)))
+    Some(format!(
+        "{prefix}{}",
+        describe_event(
+            &LineNames {
+                state,
+                operator: by
+            },
+            event
+        )
+    ))
 }
 
 /// Names for lines below the heading of a step.
-struct Below<'a> {
+struct LineNames<'a> {
     state: &'a State,
-    by: &'a str,
+    operator: &'a str,
 }
 
-impl Names for Below<'_> {
+impl EventNames for LineNames<'_> {
     fn state(&self) -> &State {
         self.state
     }
 
     fn operator(&self) -> &str {
-        self.by
+        self.operator
     }
 
     fn row(&self, _: &StepId, host: &HostName) -> String {
@@ -80,11 +89,11 @@ impl Names for Below<'_> {
         let gate_state = row.and_then(|row| row.gates.get(gate));
         gate_state.map_or_else(
             || format!("gate {}", gate + 1),
-            |gate| gate.order.say.clone(),
+            |gate| gate.rendered.say.clone(),
         )
     }
 
-    fn took(&self, ms: u64) -> String {
+    fn format_duration(&self, ms: u64) -> String {
         words::duration(ms)
     }
 }

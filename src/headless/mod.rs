@@ -10,8 +10,10 @@ mod drive;
 mod event_line;
 mod validate;
 
-pub use answers::{ANSWERS_HELP, Answers, PRACTICE_PLAN, SecretPlace, load_answers, load_yaml};
-pub use answers_template::form;
-pub use drive::{drive, ended_exit};
+pub use answers::{
+    ANSWERS_HELP, AnswersFile, PRACTICE_PLAN, SecretSource, load_answers, load_yaml,
+};
+pub use answers_template::answers_template;
+pub use drive::{drive, final_exit};
 pub use event_line::event_line;
-pub use validate::{Gaps, gaps, too_late};
+pub use validate::{AnswerProblems, late_answers, validate_answers};

@@ -5,26 +5,29 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
-use super::Answers;
+use super::AnswersFile;
 use runbook::{
     model::{Condition, Confirm, Input, InputId, InputKind, Runbook, Step},
     problem::did_you_mean,
     template::{self, Lookup, LookupError},
 };
-use session::{Answer, Command, Context, Life, State, StepStatus, decide, kept_answer};
+use session::{
+    Command, RecordedAnswer, RenderContext, SessionLifecycle, State, StepStatus, decide,
+    normalize_answer,
+};
 use text::phrase;
 
 /// Descriptions of missing and wrong answers.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct Gaps {
+pub struct AnswerProblems {
     /// These will certainly stop the session.
     pub certain: Vec<String>,
     /// These stop the session if a certain step is needed, which is not known yet.
     pub possible: Vec<String>,
 }
 
-impl Gaps {
-    fn lacks(&mut self, is_needed: Option<bool>, problem: String) {
+impl AnswerProblems {
+    fn add(&mut self, is_needed: Option<bool>, problem: String) {
         match is_needed {
             Some(true) => self.certain.push(problem),
             Some(false) => {}
@@ -34,20 +37,20 @@ impl Gaps {
 }
 
 /// Compares the answers with the rest of a session.
-pub fn gaps(state: &State, answers: &Answers) -> Gaps {
-    let mut gaps = Gaps::default();
+pub fn validate_answers(state: &State, answers: &AnswersFile) -> AnswerProblems {
+    let mut gaps = AnswerProblems::default();
     if state.is_over() {
         return gaps;
     }
     let runbook = state.runbook();
-    gaps.certain = misnamed(runbook, answers);
-    gaps.certain.extend(cannot_exclude(state, answers));
-    let mut known = Start::of(state);
-    let is_opening = state.life == Life::Opening;
+    gaps.certain = invalid_entries(runbook, answers);
+    gaps.certain.extend(exclusion_refusal(state, answers));
+    let mut known = KnownAtStart::new(state);
+    let is_opening = state.lifecycle == SessionLifecycle::Opening;
     for item in &runbook.consequences {
         if is_opening
             && !state.acknowledged.contains(&item.id)
-            && !answers.acknowledge.has(&item.id.0)
+            && !answers.acknowledge.contains(&item.id.0)
         {
             let text = template::render_known(&item.text, &known);
             gaps.certain
@@ -55,24 +58,24 @@ pub fn gaps(state: &State, answers: &Answers) -> Gaps {
         }
     }
     for input in &runbook.inputs {
-        known.ask(input, Some(true), is_opening, answers, &mut gaps);
+        known.add_answer(input, Some(true), is_opening, answers, &mut gaps);
     }
     // True if an answer in the file ends the session early. Only the phases that always run come after it.
     let mut ends_early = false;
-    for (phase, step) in runbook.steps() {
+    for (phase, step) in runbook.steps_with_phases() {
         let step_state = state.step(&step.id);
         let is_waiting = step_state.is_some_and(|step_state| {
             matches!(step_state.status, StepStatus::Locked | StepStatus::Ready)
         });
-        let is_ahead = is_waiting && (phase.always || state.ending().is_none());
+        let is_ahead = is_waiting && (phase.always || state.end_reason().is_none());
         let mut is_needed = if ends_early && !phase.always {
             Some(false)
         } else {
-            known.comes(step)
+            known.is_needed(step)
         };
         if is_ahead && answers.skip.contains_key(&step.id) {
             if !step.may_skip {
-                gaps.lacks(
+                gaps.add(
                     is_needed,
                     format!("step `{}` may not be skipped: {}", step.id, step.title),
                 );
@@ -80,7 +83,7 @@ pub fn gaps(state: &State, answers: &Answers) -> Gaps {
             is_needed = Some(false);
         }
         for input in &step.inputs {
-            known.ask(input, is_needed, is_ahead, answers, &mut gaps);
+            known.add_answer(input, is_needed, is_ahead, answers, &mut gaps);
         }
         let ends = step
             .ends
@@ -90,7 +93,7 @@ pub fn gaps(state: &State, answers: &Answers) -> Gaps {
         if is_ahead {
             for item in &step.checklist {
                 if step_state.is_some_and(|step_state| step_state.ticked.contains(&item.id))
-                    || answers.tick.has(&item.id.0)
+                    || answers.tick.contains(&item.id.0)
                 {
                     continue;
                 }
@@ -99,7 +102,7 @@ pub fn gaps(state: &State, answers: &Answers) -> Gaps {
                     _ if is_needed == Some(false) => is_needed,
                     other => other,
                 };
-                gaps.lacks(
+                gaps.add(
                     is_needed,
                     format!(
                         "checklist item `{}` of step `{}` is not ticked",
@@ -107,8 +110,8 @@ pub fn gaps(state: &State, answers: &Answers) -> Gaps {
                     ),
                 );
             }
-            if let Some(problem) = unconfirmed(step, answers, &known) {
-                gaps.lacks(is_needed, problem);
+            if let Some(problem) = missing_confirmation(step, answers, &known) {
+                gaps.add(is_needed, problem);
             }
         }
     }
@@ -116,19 +119,19 @@ pub fn gaps(state: &State, answers: &Answers) -> Gaps {
 }
 
 /// Why the dead hosts in the answers cannot be excluded together.
-fn cannot_exclude(state: &State, answers: &Answers) -> Option<String> {
+fn exclusion_refusal(state: &State, answers: &AnswersFile) -> Option<String> {
     let mut next = state.clone();
     // A running action there must end first.
     let to_exclude = answers.leave_out.iter().filter(|(host, _)| {
         let mut attempts = state.attempts.values();
-        state.is_left_out(host).is_none() && !attempts.any(|attempt| &attempt.host == *host)
+        state.exclusion(host).is_none() && !attempts.any(|attempt| &attempt.host == *host)
     });
     for (host, reason) in to_exclude {
         let command = Command::ExcludeHost {
             host: host.clone(),
             reason: reason.clone(),
         };
-        match decide(&next, next.at, &command) {
+        match decide(&next, next.last_event_at, &command) {
             Ok(decision) => next = decision.next,
             Err(refusal) => return Some(format!("{host} cannot be excluded: {refusal}")),
         }
@@ -137,37 +140,41 @@ fn cannot_exclude(state: &State, answers: &Answers) -> Option<String> {
 }
 
 /// Answers that come too late, because the session has already used others.
-pub fn too_late(state: &State, answers: &Answers) -> Vec<String> {
+pub fn late_answers(state: &State, answers: &AnswersFile) -> Vec<String> {
     let late = answers.inputs.iter().filter_map(|(id, text)| {
-        let given = given_text(state, id)?;
+        let given = recorded_answer(state, id)?;
         let (_, input) = state.runbook().input(id)?;
         let why = state
-            .answer_stands(id)
-            .filter(|_| !state.is_over() && is_another(input, text, given))?;
+            .why_answer_is_final(id)
+            .filter(|_| !state.is_over() && is_different(input, text, given))?;
         Some(format!("input `{id}` stays `{given}`: {why}"))
     });
     late.collect()
 }
 
 /// Returns the answer that the session has, unless it is a secret.
-pub(super) fn given_text<'a>(state: &'a State, id: &InputId) -> Option<&'a str> {
+pub(super) fn recorded_answer<'a>(state: &'a State, id: &InputId) -> Option<&'a str> {
     match state.answers.get(id)? {
-        Answer::Text(given) | Answer::Picked { value: given, .. } => Some(given),
-        Answer::Secret => None,
+        RecordedAnswer::Text(given) | RecordedAnswer::Picked { value: given, .. } => Some(given),
+        RecordedAnswer::Secret => None,
     }
 }
 
 /// True if the file has another answer than the session. Different spellings of the same value do not count.
-pub(super) fn is_another(input: &Input, text: &str, given: &str) -> bool {
-    kept_answer(&input.kind, text).map_or(true, |text| text != given)
+pub(super) fn is_different(input: &Input, text: &str, given: &str) -> bool {
+    normalize_answer(&input.kind, text).map_or(true, |text| text != given)
 }
 
 /// Why a step would not be allowed to run.
-fn unconfirmed(step: &Step, answers: &Answers, known: &Start<'_>) -> Option<String> {
+fn missing_confirmation(
+    step: &Step,
+    answers: &AnswersFile,
+    known: &KnownAtStart<'_>,
+) -> Option<String> {
     let (id, title) = (&step.id, &step.title);
     match &step.confirm {
         Confirm::None => None,
-        Confirm::Key if answers.run.has(&id.0) => None,
+        Confirm::Key if answers.run.contains(&id.0) => None,
         Confirm::Key => Some(format!(
             "step `{id}` is not allowed to run (`run:`): {title}"
         )),
@@ -186,38 +193,38 @@ fn unconfirmed(step: &Step, answers: &Answers, known: &Start<'_>) -> Option<Stri
 }
 
 /// Finds ids that the runbook does not have, and answers that a question does not offer.
-fn misnamed(runbook: &Runbook, answers: &Answers) -> Vec<String> {
+fn invalid_entries(runbook: &Runbook, answers: &AnswersFile) -> Vec<String> {
     let consequences = runbook.consequences.iter().map(|item| item.id.as_str());
     let checklists = runbook
         .all_steps()
         .flat_map(|step| &step.checklist)
         .map(|item| item.id.as_str());
-    let inputs = runbook.inputs().map(|(_, input)| input.id.as_str());
+    let inputs = runbook.all_inputs().map(|(_, input)| input.id.as_str());
     let answered = answers.inputs.keys().chain(answers.secrets.keys());
     let steps: Vec<_> = runbook.all_steps().map(|step| step.id.as_str()).collect();
     let mut problems = [
-        unknown(
+        unknown_ids(
             "acknowledge",
             "consequence",
-            answers.acknowledge.named(),
+            answers.acknowledge.listed_ids(),
             consequences.collect(),
         ),
-        unknown(
+        unknown_ids(
             "tick",
             "checklist item",
-            answers.tick.named(),
+            answers.tick.listed_ids(),
             checklists.collect(),
         ),
-        unknown("inputs", "input", answered, inputs.collect()),
-        unknown("run", "step", answers.run.named(), steps.clone()),
-        unknown("type", "step", answers.phrases.keys(), steps.clone()),
-        unknown("skip", "step", answers.skip.keys(), steps.clone()),
-        unknown("override", "step", answers.overrides.keys(), steps),
+        unknown_ids("inputs", "input", answered, inputs.collect()),
+        unknown_ids("run", "step", answers.run.listed_ids(), steps.clone()),
+        unknown_ids("type", "step", answers.phrases.keys(), steps.clone()),
+        unknown_ids("skip", "step", answers.skip.keys(), steps.clone()),
+        unknown_ids("override", "step", answers.overrides.keys(), steps),
     ]
     .concat();
-    for (_, input) in runbook.inputs() {
+    for (_, input) in runbook.all_inputs() {
         let given = answers.inputs.get(&input.id);
-        if let Some(why) = given.and_then(|text| kept_answer(&input.kind, text).err()) {
+        if let Some(why) = given.and_then(|text| normalize_answer(&input.kind, text).err()) {
             problems.push(format!("input `{}`: {why}", input.id));
         }
     }
@@ -225,7 +232,7 @@ fn misnamed(runbook: &Runbook, answers: &Answers) -> Vec<String> {
 }
 
 /// Describes each id below a key of the file that the runbook does not have.
-fn unknown(
+fn unknown_ids(
     key: &str,
     what: &str,
     named: impl Iterator<Item: ToString>,
@@ -246,14 +253,14 @@ fn unknown(
 
 /// The facts that are known before the first step: the cluster, the mode, and answers to questions that certainly
 /// come.
-pub(super) struct Start<'a> {
+pub(super) struct KnownAtStart<'a> {
     state: &'a State,
     inputs: BTreeMap<&'a str, String>,
 }
 
-impl<'a> Start<'a> {
+impl<'a> KnownAtStart<'a> {
     /// Without any answer.
-    pub(super) fn of(state: &'a State) -> Self {
+    pub(super) fn new(state: &'a State) -> Self {
         Self {
             state,
             inputs: BTreeMap::new(),
@@ -261,49 +268,49 @@ impl<'a> Start<'a> {
     }
 
     /// Whether a step is needed, if that is known.
-    pub(super) fn comes(&self, step: &Step) -> Option<bool> {
+    pub(super) fn is_needed(&self, step: &Step) -> Option<bool> {
         self.applies(step.when.as_ref())
     }
 
     /// Whether a condition applies, if that is known.
     pub(super) fn applies(&self, when: Option<&Condition>) -> Option<bool> {
         let mode = self.state.session.opened.mode;
-        when.map_or(Some(true), |when| template::holds(when, mode, self).ok())
+        when.map_or(Some(true), |when| template::evaluate(when, mode, self).ok())
     }
 
     /// Adds the answer to a question. `is_needed` is about its step. `is_open` is true if it can still be answered.
-    fn ask(
+    fn add_answer(
         &mut self,
         input: &'a Input,
         is_needed: Option<bool>,
         is_open: bool,
-        answers: &Answers,
-        gaps: &mut Gaps,
+        answers: &AnswersFile,
+        gaps: &mut AnswerProblems,
     ) {
         let is_asked = match (is_needed, self.applies(input.when.as_ref())) {
             (Some(false), _) | (_, Some(false)) => Some(false),
             (Some(true), Some(true)) => Some(true),
             _ => None,
         };
-        let is_corrected =
-            self.state.answer_stands(&input.id).is_none() && answers.inputs.contains_key(&input.id);
+        let is_corrected = self.state.why_answer_is_final(&input.id).is_none()
+            && answers.inputs.contains_key(&input.id);
         let given = match self.state.answers.get(&input.id).filter(|_| !is_corrected) {
-            Some(Answer::Text(text)) => Some(text.clone()),
+            Some(RecordedAnswer::Text(text)) => Some(text.clone()),
             // Conditions cannot depend on these answers before the session.
-            Some(Answer::Picked { .. } | Answer::Secret) => return,
+            Some(RecordedAnswer::Picked { .. } | RecordedAnswer::Secret) => return,
             None => {
                 let text = answers
                     .inputs
                     .get(&input.id)
                     .filter(|_| is_open || is_corrected);
-                text.and_then(|text| kept_answer(&input.kind, text).ok())
+                text.and_then(|text| normalize_answer(&input.kind, text).ok())
             }
         };
         if input.kind == InputKind::Secret && answers.secrets.contains_key(&input.id) {
             return;
         }
         if is_open && given.is_none() && !input.optional && input.default.is_none() {
-            gaps.lacks(
+            gaps.add(
                 is_asked,
                 format!("input `{}` is not answered: {}", input.id, input.title),
             );
@@ -326,10 +333,10 @@ impl<'a> Start<'a> {
     }
 }
 
-impl Lookup for Start<'_> {
+impl Lookup for KnownAtStart<'_> {
     fn get(&self, path: &[&str]) -> Result<Value, LookupError> {
         match path {
-            ["cluster", _] | ["session", "mode"] => Context::here(self.state).get(path),
+            ["cluster", _] | ["session", "mode"] => RenderContext::local(self.state).get(path),
             ["inputs", id] => self
                 .inputs
                 .get(id)

@@ -15,7 +15,7 @@ pub fn split_line(bytes: &[u8]) -> (&[u8], &[u8]) {
 }
 
 /// Removes and returns the bytes before a separator, and removes the separator; `None` if it is not there.
-pub fn cut(bytes: &mut Vec<u8>, separator: impl AsRef<[u8]>) -> Option<Vec<u8>> {
+pub fn drain_until(bytes: &mut Vec<u8>, separator: impl AsRef<[u8]>) -> Option<Vec<u8>> {
     let (before, after) = split_once(bytes, separator)?;
     let (before, used) = (before.to_vec(), bytes.len() - after.len());
     bytes.drain(..used);
@@ -23,7 +23,7 @@ pub fn cut(bytes: &mut Vec<u8>, separator: impl AsRef<[u8]>) -> Option<Vec<u8>> 
 }
 
 /// Parses a number, which may have white space around it.
-pub fn number<T: FromStr>(bytes: &[u8]) -> Option<T> {
+pub fn parse_number<T: FromStr>(bytes: &[u8]) -> Option<T> {
     str::from_utf8(bytes).ok()?.trim().parse().ok()
 }
 

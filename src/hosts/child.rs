@@ -18,30 +18,30 @@ use tokio::{
 };
 
 use crate::{
-    EXEC_STUB, HostError, Result, Stop,
-    capture::{Capture, LEAK, Pipe},
+    EXEC_STUB, HostError, Result, StopSignal,
+    capture::{OutputCapture, PIPE_CLOSE_TIMEOUT, Pipe},
     lock,
 };
 
 /// Time between the request to end and the kill, so that programs can clean up.
-const GRACE: Duration = Duration::from_secs(3);
+const KILL_GRACE: Duration = Duration::from_secs(3);
 /// Time between checks whether a group has ended.
-const GONE_EVERY: Duration = Duration::from_millis(20);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// Number of bytes of standard error to keep for an error message.
 pub const STDERR_KEPT_BYTES: usize = 16 * 1024;
 
 /// Receives output while a program runs.
-pub trait Output: Send + Sync {
+pub trait OutputSink: Send + Sync {
     /// Receives some bytes, not always complete lines.
-    fn take(&self, stream: Stream, bytes: &[u8]);
+    fn receive(&self, stream: Stream, bytes: &[u8]);
 }
 
 /// Drops all output.
 #[derive(Debug, Clone, Copy)]
-pub struct Quiet;
+pub struct DiscardOutput;
 
-impl Output for Quiet {
-    fn take(&self, _stream: Stream, _bytes: &[u8]) {}
+impl OutputSink for DiscardOutput {
+    fn receive(&self, _stream: Stream, _bytes: &[u8]) {}
 }
 
 /// Identifies one program of one attempt on any host, which continues there if the connection is lost. The host
@@ -53,7 +53,7 @@ pub struct DetachedId {
     /// Number of the program within the attempt, from 1.
     pub number: u32,
     /// Whether an earlier process may have started it. Then it is only searched for, never started.
-    pub begun: bool,
+    pub may_have_started: bool,
 }
 
 /// A program to run.
@@ -69,7 +69,7 @@ pub struct Run {
     /// The program is terminated after this time.
     pub timeout: Duration,
     /// Number of bytes of standard output to keep for the caller.
-    pub keep_bytes: usize,
+    pub stdout_limit: usize,
     /// Id under which another machine keeps the program, so that it survives a lost connection. On this
     /// machine, the program ends with this process.
     pub detached: Option<DetachedId>,
@@ -94,12 +94,12 @@ impl Run {
             cwd: None,
             stdin: None,
             timeout,
-            keep_bytes: 64 * 1024,
+            stdout_limit: 64 * 1024,
             detached: None,
         }
     }
 
-    pub(crate) fn of(argv: &[&str], timeout: Duration) -> Self {
+    pub(crate) fn from_args(argv: &[&str], timeout: Duration) -> Self {
         Self::new(argv.iter().map(|&word| word.to_owned()).collect(), timeout)
     }
 
@@ -116,14 +116,14 @@ impl Run {
     }
 
     /// Returns the error for a program whose result is unknown.
-    pub(crate) fn lost(&self, why: impl std::fmt::Display) -> HostError {
-        HostError::lost("run", self.program(), why)
+    pub(crate) fn lost_error(&self, why: impl std::fmt::Display) -> HostError {
+        HostError::connection_lost("run", self.program(), why)
     }
 }
 
 /// How a program ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum End {
+pub enum ProgramEnd {
     /// With this exit code.
     Exited(i32),
     /// By this signal, which we did not send.
@@ -136,45 +136,50 @@ pub enum End {
 
 /// A program that has run.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Ran {
-    pub end: End,
+pub struct RunResult {
+    pub end: ProgramEnd,
     /// The beginning of its standard output, up to the requested size.
     pub stdout: Vec<u8>,
     /// Whether standard output was longer than that.
-    pub stdout_cut: bool,
+    pub stdout_truncated: bool,
     /// The end of its standard error.
     pub stderr: Vec<u8>,
     /// Whether another process still had its output open when it ended.
-    pub held: bool,
+    pub output_left_open: bool,
 }
 
 /// Sessions of running children, so that they are not mistaken for a service. One list for all hosts, because
 /// several host names can be this machine.
-static SESSIONS: Mutex<BTreeSet<i32>> = Mutex::new(BTreeSet::new());
+static CHILD_SESSIONS: Mutex<BTreeSet<i32>> = Mutex::new(BTreeSet::new());
 
 /// An environment variable of all programs that this process starts on this machine.
-static PROGRAM_MARK: OnceLock<(String, String)> = OnceLock::new();
+static MARKER_VARIABLE: OnceLock<(String, String)> = OnceLock::new();
 
 /// Gives an environment variable to all programs that this process starts on this machine from now on. Programs that
 /// they leave running can be found by it. Only the first call has an effect.
 pub fn mark_programs(name: &str, value: &str) {
-    PROGRAM_MARK.get_or_init(|| (name.to_owned(), value.to_owned()));
+    MARKER_VARIABLE.get_or_init(|| (name.to_owned(), value.to_owned()));
 }
 
 /// Returns the sessions of running children.
-pub(super) fn sessions() -> BTreeSet<i32> {
-    lock(&SESSIONS).clone()
+pub(super) fn child_sessions() -> BTreeSet<i32> {
+    lock(&CHILD_SESSIONS).clone()
 }
 
 /// Runs a program through the exec stub.
-pub(super) async fn run(stub: &Path, run: &Run, output: &dyn Output, stop: &Stop) -> Result<Ran> {
+pub(super) async fn run(
+    stub: &Path,
+    run: &Run,
+    output: &dyn OutputSink,
+    stop: &StopSignal,
+) -> Result<RunResult> {
     let stdin = if run.stdin.is_some() {
         Stdio::piped()
     } else {
         Stdio::null()
     };
     let mut child = spawn(stub, run, stdin)?;
-    let tracked = Listed::of(&child);
+    let tracked = TrackedChild::new(&child);
     let stdin_writer = child
         .stdin
         .take()
@@ -185,19 +190,19 @@ pub(super) async fn run(stub: &Path, run: &Run, output: &dyn Output, stop: &Stop
                 let _ = pipe.write_all(&bytes).await;
             })
         });
-    let monitor = Watch {
+    let monitor = ChildMonitor {
         run,
         pid: tracked.as_ref().map(|tracked| tracked.pid),
-        output: Capture::new(run, output),
-        ending: None,
+        capture: OutputCapture::new(run, output),
+        termination: None,
         killed: false,
     };
-    let result = monitor.until_end(&mut child, stop).await;
+    let result = monitor.wait(&mut child, stop).await;
     if let Some(stdin_writer) = stdin_writer {
         stdin_writer.abort();
     }
     if let Some(tracked) = tracked {
-        tracked.ended();
+        tracked.mark_ended();
     }
     result
 }
@@ -228,7 +233,7 @@ pub(super) fn spawn(stub: &Path, run: &Run, stdin: Stdio) -> Result<Child> {
     ] {
         command.env_remove(name);
     }
-    command.envs(PROGRAM_MARK.get().map(|(name, value)| (name, value)));
+    command.envs(MARKER_VARIABLE.get().map(|(name, value)| (name, value)));
     command.envs(&run.env);
     if let Some(cwd) = &run.cwd {
         command.current_dir(cwd);
@@ -245,49 +250,52 @@ pub(super) fn spawn(stub: &Path, run: &Run, stdin: Stdio) -> Result<Child> {
 
 /// Keeps a session in the list while its child runs. If it is dropped before that, it kills the whole group,
 /// because the runtime only kills the child itself.
-pub(super) struct Listed {
+pub(super) struct TrackedChild {
     pid: Pid,
-    ended: bool,
+    has_ended: bool,
 }
 
-impl Listed {
+impl TrackedChild {
     /// Adds a child that was just started.
-    pub(super) fn of(child: &Child) -> Option<Self> {
+    pub(super) fn new(child: &Child) -> Option<Self> {
         let pid = child
             .id()
             .and_then(|pid| i32::try_from(pid).ok())
             .and_then(Pid::from_raw)?;
-        lock(&SESSIONS).insert(pid.as_raw_nonzero().get());
-        Some(Self { pid, ended: false })
+        lock(&CHILD_SESSIONS).insert(pid.as_raw_nonzero().get());
+        Some(Self {
+            pid,
+            has_ended: false,
+        })
     }
 
     /// Removes a child that has ended, without killing its group.
-    pub(super) fn ended(mut self) {
-        self.ended = true;
+    pub(super) fn mark_ended(mut self) {
+        self.has_ended = true;
     }
 }
 
-impl Drop for Listed {
+impl Drop for TrackedChild {
     fn drop(&mut self) {
-        if !self.ended {
+        if !self.has_ended {
             let _ = kill_process_group(self.pid, Signal::KILL);
         }
-        lock(&SESSIONS).remove(&self.pid.as_raw_nonzero().get());
+        lock(&CHILD_SESSIONS).remove(&self.pid.as_raw_nonzero().get());
     }
 }
 
 /// The state of a running child.
-struct Watch<'a> {
+struct ChildMonitor<'a> {
     run: &'a Run,
     pid: Option<Pid>,
-    output: Capture<'a>,
+    capture: OutputCapture<'a>,
     /// Why it is being ended, and when it will be killed.
-    ending: Option<(End, Instant)>,
+    termination: Option<(ProgramEnd, Instant)>,
     killed: bool,
 }
 
-impl Watch<'_> {
-    async fn until_end(mut self, child: &mut Child, stop: &Stop) -> Result<Ran> {
+impl ChildMonitor<'_> {
+    async fn wait(mut self, child: &mut Child, stop: &StopSignal) -> Result<RunResult> {
         let deadline = Instant::now() + self.run.timeout;
         let (mut stdout, mut stderr) = (
             Pipe::new(child.stdout.take()),
@@ -297,36 +305,37 @@ impl Watch<'_> {
         let mut output_left_open = false;
         let mut pipe_deadline = deadline;
         while status.is_none() || stdout.is_open() || stderr.is_open() {
-            let kill_at = self.ending.map_or(deadline, |(_, at)| at);
+            let kill_at = self.termination.map_or(deadline, |(_, at)| at);
             tokio::select! {
                 exit = child.wait(), if status.is_none() => {
                     status = Some(exit.map_err(|error| HostError::io("wait for", self.run.program(), error))?);
-                    pipe_deadline = Instant::now() + LEAK;
+                    pipe_deadline = Instant::now() + PIPE_CLOSE_TIMEOUT;
                 }
-                bytes = stdout.read(), if stdout.is_open() => self.output.out(bytes),
-                bytes = stderr.read(), if stderr.is_open() => self.output.err(bytes),
+                bytes = stdout.read(), if stdout.is_open() => self.capture.push_stdout(bytes),
+                bytes = stderr.read(), if stderr.is_open() => self.capture.push_stderr(bytes),
                 () = sleep_until(pipe_deadline), if status.is_some() => {
                     output_left_open = true;
                     break;
                 }
-                () = sleep_until(deadline), if self.ending.is_none() && status.is_none() => self.end(End::TimedOut),
-                () = stop.stopped(), if self.ending.is_none() && status.is_none() => self.end(End::Stopped),
-                () = sleep_until(kill_at), if self.ending.is_some() && !self.killed => self.kill(),
+                () = sleep_until(deadline), if self.termination.is_none() && status.is_none() => self.terminate(ProgramEnd::TimedOut),
+                () = stop.stopped(), if self.termination.is_none() && status.is_none() => self.terminate(ProgramEnd::Stopped),
+                () = sleep_until(kill_at), if self.termination.is_some() && !self.killed => self.kill(),
             }
         }
-        self.end_group().await;
-        let end = match (self.ending, status) {
+        self.kill_rest_of_group().await;
+        let end = match (self.termination, status) {
             (Some((why, _)), _) => why,
-            (None, Some(status)) => status
-                .code()
-                .map_or_else(|| End::Signalled(status.signal().unwrap_or(0)), End::Exited),
-            (None, None) => End::Stopped,
+            (None, Some(status)) => status.code().map_or_else(
+                || ProgramEnd::Signalled(status.signal().unwrap_or(0)),
+                ProgramEnd::Exited,
+            ),
+            (None, None) => ProgramEnd::Stopped,
         };
-        Ok(self.output.ran(end, output_left_open))
+        Ok(self.capture.finish(end, output_left_open))
     }
 
-    fn end(&mut self, why: End) {
-        self.ending = Some((why, Instant::now() + GRACE));
+    fn terminate(&mut self, why: ProgramEnd) {
+        self.termination = Some((why, Instant::now() + KILL_GRACE));
         self.signal(Signal::TERM);
     }
 
@@ -346,17 +355,17 @@ impl Watch<'_> {
 
     /// Kills the rest of the group if we ended the program. If it ended without our signal, it may have started a
     /// service on purpose.
-    async fn end_group(&mut self) {
-        let (Some(pid), Some((_, kill_at))) = (self.pid, self.ending) else {
+    async fn kill_rest_of_group(&mut self) {
+        let (Some(pid), Some((_, kill_at))) = (self.pid, self.termination) else {
             return;
         };
-        let deadline = kill_at + GRACE;
+        let deadline = kill_at + KILL_GRACE;
         while test_kill_process_group(pid).is_ok() && Instant::now() < deadline {
             if Instant::now() >= kill_at && !self.killed {
                 self.killed = true;
                 let _ = kill_process_group(pid, Signal::KILL);
             }
-            sleep(GONE_EVERY).await;
+            sleep(POLL_INTERVAL).await;
         }
     }
 }

@@ -19,7 +19,7 @@ const DEPTH_MAX: usize = 64;
 
 /// Type of a file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum FileKind {
+pub enum PathKind {
     /// A regular file.
     File,
     Directory,
@@ -32,7 +32,7 @@ pub enum FileKind {
 /// Metadata of a file.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Stat {
-    pub kind: FileKind,
+    pub kind: PathKind,
     /// Size in bytes.
     pub len: u64,
     pub attributes: Attributes,
@@ -64,7 +64,7 @@ pub struct Attributes {
 
 /// One entry of a directory tree.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Entry {
+pub struct TreeEntry {
     /// Path relative to the listed directory. Bytes that are not UTF-8 are shown like `\xff`.
     pub name: String,
     pub stat: Stat,
@@ -72,7 +72,7 @@ pub struct Entry {
     pub sha256: Option<String>,
 }
 
-impl Entry {
+impl TreeEntry {
     pub(crate) fn new(name: String, stat: Stat) -> Self {
         Self {
             name,
@@ -82,13 +82,13 @@ impl Entry {
     }
 
     pub(crate) fn is_file(&self) -> bool {
-        self.stat.kind == FileKind::File
+        self.stat.kind == PathKind::File
     }
 }
 
 /// A file that was written.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Written {
+pub struct WrittenFile {
     /// Size in bytes.
     pub len: u64,
     /// SHA-256 in hex.
@@ -101,23 +101,20 @@ pub(super) fn io_error(operation: &'static str, path: &Path) -> impl Fn(io::Erro
         let path = path.display().to_string();
         match error.kind() {
             ErrorKind::NotFound => HostError::NotFound(path),
-            ErrorKind::PermissionDenied => HostError::Denied {
-                doing: operation,
-                path,
-            },
-            ErrorKind::AlreadyExists => HostError::AlreadyThere(path),
+            ErrorKind::PermissionDenied => HostError::Denied { operation, path },
+            ErrorKind::AlreadyExists => HostError::AlreadyExists(path),
             _ => HostError::io(operation, path, error),
         }
     }
 }
 
 pub(super) fn stat(path: &Path) -> Result<Option<Stat>> {
-    stat_of(path, fs::symlink_metadata(path))
+    optional_stat(path, fs::symlink_metadata(path))
 }
 
-pub(super) fn stat_of(path: &Path, metadata: io::Result<Metadata>) -> Result<Option<Stat>> {
+pub(super) fn optional_stat(path: &Path, metadata: io::Result<Metadata>) -> Result<Option<Stat>> {
     match metadata {
-        Ok(metadata) => Ok(Some(facts(&metadata))),
+        Ok(metadata) => Ok(Some(stat_from_metadata(&metadata))),
         Err(error) if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory) => {
             Ok(None)
         }
@@ -125,15 +122,15 @@ pub(super) fn stat_of(path: &Path, metadata: io::Result<Metadata>) -> Result<Opt
     }
 }
 
-fn facts(metadata: &Metadata) -> Stat {
+fn stat_from_metadata(metadata: &Metadata) -> Stat {
     let kind = if metadata.is_file() {
-        FileKind::File
+        PathKind::File
     } else if metadata.is_dir() {
-        FileKind::Directory
+        PathKind::Directory
     } else if metadata.is_symlink() {
-        FileKind::Link
+        PathKind::Link
     } else {
-        FileKind::Other
+        PathKind::Other
     };
 
     Stat {
@@ -185,18 +182,18 @@ pub(super) fn read_file(path: &Path, limit: u64) -> Result<Vec<u8>> {
 
 /// Reads a file with the metadata of the file itself, after following links; `None` if it does not exist.
 pub(super) fn read_with_stat(path: &Path, limit: u64) -> Result<Option<FileContent>> {
-    let Some(stat) = stat_of(path, fs::metadata(path))? else {
+    let Some(stat) = optional_stat(path, fs::metadata(path))? else {
         return Ok(None);
     };
     let bytes = read_file(path, limit)?;
     Ok(Some(FileContent { stat, bytes }))
 }
 
-pub(super) fn read_end(path: &Path, limit: u64) -> Result<Vec<u8>> {
-    end_of(open(path)?, limit).map_err(io_error("read", path))
+pub(super) fn read_tail(path: &Path, limit: u64) -> Result<Vec<u8>> {
+    tail(open(path)?, limit).map_err(io_error("read", path))
 }
 
-fn end_of(mut file: File, limit: u64) -> io::Result<Vec<u8>> {
+fn tail(mut file: File, limit: u64) -> io::Result<Vec<u8>> {
     let start = file.metadata()?.len().saturating_sub(limit);
     file.seek(SeekFrom::Start(start))?;
     let mut bytes = Vec::new();
@@ -233,7 +230,7 @@ pub(super) fn sha256(path: &Path) -> Result<String> {
 }
 
 /// Converts a name to text, so that different names have different texts.
-pub(super) fn name_text(name: &[u8]) -> String {
+pub(super) fn escape_name(name: &[u8]) -> String {
     use std::fmt::Write as _;
     let mut text = String::with_capacity(name.len());
     for chunk in name.utf8_chunks() {
@@ -245,60 +242,60 @@ pub(super) fn name_text(name: &[u8]) -> String {
     text
 }
 
-pub(super) fn list(path: &Path, limit: usize) -> Result<Vec<Entry>> {
-    listed(path, limit).map(sorted)
+pub(super) fn list(path: &Path, limit: usize) -> Result<Vec<TreeEntry>> {
+    list_with_paths(path, limit).map(sorted_entries)
 }
 
 /// Lists a directory, each entry with its real path, because the text of a name is not always a valid path.
-fn listed(path: &Path, limit: usize) -> Result<Vec<(PathBuf, Entry)>> {
+fn list_with_paths(path: &Path, limit: usize) -> Result<Vec<(PathBuf, TreeEntry)>> {
     let mut entries = Vec::new();
     for entry in fs::read_dir(path).map_err(io_error("list", path))? {
         let entry = entry.map_err(io_error("list", path))?;
         if entries.len() >= limit {
-            return Err(HostError::too_many(path.display(), limit));
+            return Err(HostError::too_many_entries(path.display(), limit));
         }
         // A name that disappeared in between is skipped.
         if let Some(stat) = stat(&entry.path())? {
-            let name = name_text(entry.file_name().as_encoded_bytes());
-            entries.push((entry.path(), Entry::new(name, stat)));
+            let name = escape_name(entry.file_name().as_encoded_bytes());
+            entries.push((entry.path(), TreeEntry::new(name, stat)));
         }
     }
     Ok(entries)
 }
 
-fn sorted(listing: Vec<(PathBuf, Entry)>) -> Vec<Entry> {
+fn sorted_entries(listing: Vec<(PathBuf, TreeEntry)>) -> Vec<TreeEntry> {
     let mut entries: Vec<_> = listing.into_iter().map(|(_, entry)| entry).collect();
     sort_by_name(&mut entries);
     entries
 }
 
-pub(super) fn sort_by_name(entries: &mut [Entry]) {
+pub(super) fn sort_by_name(entries: &mut [TreeEntry]) {
     entries.sort_by(|a, b| a.name.cmp(&b.name));
 }
 
-pub(super) fn tree(root: &Path, limit: usize, digest_limit: u64) -> Result<Vec<Entry>> {
+pub(super) fn tree(root: &Path, limit: usize, digest_limit: u64) -> Result<Vec<TreeEntry>> {
     let Some(root_stat) = stat(root)? else {
         return Err(HostError::NotFound(root.display().to_string()));
     };
-    let mut entries: Vec<(PathBuf, Entry)> = Vec::new();
-    if root_stat.kind == FileKind::Directory {
+    let mut entries: Vec<(PathBuf, TreeEntry)> = Vec::new();
+    if root_stat.kind == PathKind::Directory {
         let mut pending = vec![(root.to_path_buf(), String::new(), 0)];
         while let Some((directory, prefix, depth)) = pending.pop() {
-            for (path, mut entry) in listed(&directory, limit)? {
+            for (path, mut entry) in list_with_paths(&directory, limit)? {
                 // Usually only root can read `lost+found`.
                 let follow = entry.name != super::shell::LOST_AND_FOUND && depth < DEPTH_MAX;
                 entry.name = format!("{prefix}{}", entry.name);
-                if entry.stat.kind == FileKind::Directory && follow {
+                if entry.stat.kind == PathKind::Directory && follow {
                     pending.push((path.clone(), format!("{}/", entry.name), depth + 1));
                 }
                 if entries.len() >= limit {
-                    return Err(HostError::too_many(root.display(), limit));
+                    return Err(HostError::too_many_entries(root.display(), limit));
                 }
                 entries.push((path, entry));
             }
         }
     } else {
-        entries.push((root.to_path_buf(), Entry::new(String::new(), root_stat)));
+        entries.push((root.to_path_buf(), TreeEntry::new(String::new(), root_stat)));
     }
     let mut files: Vec<_> = entries
         .iter_mut()
@@ -310,11 +307,11 @@ pub(super) fn tree(root: &Path, limit: usize, digest_limit: u64) -> Result<Vec<E
             entry.sha256 = Some(sha256(path)?);
         }
     }
-    Ok(sorted(entries))
+    Ok(sorted_entries(entries))
 }
 
 /// Returns the total size of all files.
-pub fn bytes_of(entries: &[Entry]) -> u64 {
+pub fn total_file_size(entries: &[TreeEntry]) -> u64 {
     entries
         .iter()
         .filter(|entry| entry.is_file())
@@ -324,7 +321,7 @@ pub fn bytes_of(entries: &[Entry]) -> u64 {
 
 /// Refuses paths that must never be moved or removed: relative paths, the root, directories directly below it,
 /// and paths with `..`. Returns the path without slashes at its end.
-pub(super) fn guard(text: &str) -> Result<&str> {
+pub(super) fn check_movable(text: &str) -> Result<&str> {
     let path = Path::new(text);
     let why = match path.components().count() {
         0 => "the path is empty",

@@ -14,7 +14,7 @@ use std::{
 
 use rustix::process::{Pid, Signal, getppid, set_parent_process_death_signal, setsid};
 
-use crate::bytes::number;
+use crate::bytes::parse_number;
 
 /// First argument that selects the exec stub.
 pub const EXEC_STUB: &str = "__exec";
@@ -23,17 +23,17 @@ pub const EXEC_STUB: &str = "__exec";
 const CANNOT_RUN: i32 = 126;
 /// Exit code if the program does not exist, as in shells.
 const NOT_FOUND: i32 = 127;
-const INTERNAL: &str = "internal use only";
+const USAGE_ERROR: &str = "internal use only";
 
 /// Replaces this process with the program in `args` (the arguments after [`EXEC_STUB`]). Only returns, with an
 /// exit code, if that fails.
 pub fn exec_stub(args: impl IntoIterator<Item = OsString>) -> i32 {
     let args: Vec<_> = args.into_iter().collect();
     let [parent, dashes, program, args @ ..] = args.as_slice() else {
-        return fail(CANNOT_RUN, INTERNAL);
+        return fail(CANNOT_RUN, USAGE_ERROR);
     };
-    let Some(parent) = number(parent.as_encoded_bytes()).filter(|_| dashes == "--") else {
-        return fail(CANNOT_RUN, INTERNAL);
+    let Some(parent) = parse_number(parent.as_encoded_bytes()).filter(|_| dashes == "--") else {
+        return fail(CANNOT_RUN, USAGE_ERROR);
     };
     if let Err(error) = setsid() {
         return fail(CANNOT_RUN, &format!("cannot start a new session: {error}"));

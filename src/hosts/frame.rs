@@ -3,21 +3,21 @@
 //! The script prints a marker before its output and another one after it, with its exit code. Everything else
 //! is ignored. The markers contain an unpredictable number.
 
-use crate::bytes::{cut, keep_last, number};
+use crate::bytes::{drain_until, keep_last, parse_number};
 
 /// First byte of a marker. It is rare in text, so output is seldom held back.
-const SIGN: u8 = 0x1e;
+const MARKER_BYTE: u8 = 0x1e;
 /// Number of bytes of other text to keep for an error message.
-const NOISE_BYTES: usize = 2 * 1024;
+const NOISE_BYTES_MAX: usize = 2 * 1024;
 /// Maximum length of an exit code and its line end.
-const CODE_BYTES: usize = 8;
+const EXIT_CODE_BYTES_MAX: usize = 8;
 
 /// The markers of one script.
-pub struct Marks {
+pub struct Markers {
     key: String,
 }
 
-impl Marks {
+impl Markers {
     /// Creates markers with this number.
     pub fn new(key: u128) -> Self {
         Self {
@@ -27,8 +27,8 @@ impl Marks {
 
     /// Returns a POSIX script that runs another one, with markers on both outputs and the exit code in the last
     /// marker. The inner script runs in its own shell, so that its `exit` does not end the outer one.
-    pub fn around(&self, script: &str) -> String {
-        let (begin, end) = (self.begin_text(), self.end_text());
+    pub fn wrap_script(&self, script: &str) -> String {
+        let (begin, end) = (self.begin_for_printf(), self.end_for_printf());
         format!(
             "LC_ALL=C; export LC_ALL; printf '{begin}'; printf '{begin}' >&2\n(\n:\n{script}\n)\n\
              r=$?; printf '{end}\\n' >&2; printf '{end}%s\\n' \"$r\""
@@ -36,49 +36,49 @@ impl Marks {
     }
 
     /// Returns the first marker for `printf`.
-    pub fn begin_text(&self) -> String {
+    pub fn begin_for_printf(&self) -> String {
         format!("\\036{}+\\n", self.key)
     }
 
     /// Returns the last marker for `printf`; the exit code and a line end follow.
-    pub fn end_text(&self) -> String {
+    pub fn end_for_printf(&self) -> String {
         format!("\\036{}-", self.key)
     }
 
     fn begin(&self) -> Vec<u8> {
-        [&[SIGN], self.key.as_bytes(), b"+\n"].concat()
+        [&[MARKER_BYTE], self.key.as_bytes(), b"+\n"].concat()
     }
 
     fn end(&self) -> Vec<u8> {
-        [&[SIGN], self.key.as_bytes(), b"-"].concat()
+        [&[MARKER_BYTE], self.key.as_bytes(), b"-"].concat()
     }
 }
 
 /// Splits a stream into the script's output and other text.
 #[derive(Default)]
-pub struct Frame {
+pub struct FrameParser {
     begin: Vec<u8>,
     end: Vec<u8>,
-    at: At,
+    section: FrameSection,
     pending: Vec<u8>,
     noise: Vec<u8>,
-    code: Option<i32>,
+    exit_code: Option<i32>,
     /// Whether something followed after the last marker.
-    more: bool,
+    has_trailing_output: bool,
 }
 
 #[derive(Clone, Copy, Default, PartialEq)]
-enum At {
+enum FrameSection {
     #[default]
     Before,
     Inside,
-    Code,
+    ExitCode,
     After,
 }
 
-impl Frame {
+impl FrameParser {
     /// Creates the parser of a new stream.
-    pub fn new(markers: &Marks) -> Self {
+    pub fn new(markers: &Markers) -> Self {
         Self {
             begin: markers.begin(),
             end: markers.end(),
@@ -87,28 +87,34 @@ impl Frame {
     }
 
     /// Adds received bytes and returns those that certainly belong to the script.
-    pub fn take(&mut self, bytes: &[u8]) -> Vec<u8> {
+    pub fn push(&mut self, bytes: &[u8]) -> Vec<u8> {
         self.pending.extend_from_slice(bytes);
         let mut output = Vec::new();
         loop {
-            let before = self.at;
-            match self.at {
-                At::Before => {
-                    let noise = self.until(self.begin.clone(), At::Inside);
-                    keep_last(&mut self.noise, &noise, NOISE_BYTES);
+            let before = self.section;
+            match self.section {
+                FrameSection::Before => {
+                    let noise = self.drain_to_marker(self.begin.clone(), FrameSection::Inside);
+                    keep_last(&mut self.noise, &noise, NOISE_BYTES_MAX);
                 }
-                At::Inside => output.extend(self.until(self.end.clone(), At::Code)),
-                At::Code => match cut(&mut self.pending, "\n") {
-                    Some(line) => (self.code, self.at) = (number(&line), At::After),
-                    None if self.pending.len() > CODE_BYTES => self.at = At::After,
+                FrameSection::Inside => {
+                    output.extend(self.drain_to_marker(self.end.clone(), FrameSection::ExitCode))
+                }
+                FrameSection::ExitCode => match drain_until(&mut self.pending, "\n") {
+                    Some(line) => {
+                        (self.exit_code, self.section) = (parse_number(&line), FrameSection::After)
+                    }
+                    None if self.pending.len() > EXIT_CODE_BYTES_MAX => {
+                        self.section = FrameSection::After
+                    }
                     None => {}
                 },
-                At::After => {
-                    self.more |= !self.pending.is_empty();
-                    self.rest();
+                FrameSection::After => {
+                    self.has_trailing_output |= !self.pending.is_empty();
+                    self.flush();
                 }
             }
-            if before == self.at {
+            if before == self.section {
                 return output;
             }
         }
@@ -116,9 +122,9 @@ impl Frame {
 
     /// Removes and returns the bytes before a marker, and goes to the next part if the marker is there. Otherwise
     /// it holds back a possible beginning of the marker.
-    fn until(&mut self, marker: Vec<u8>, next: At) -> Vec<u8> {
-        if let Some(before) = cut(&mut self.pending, &marker) {
-            self.at = next;
+    fn drain_to_marker(&mut self, marker: Vec<u8>, next: FrameSection) -> Vec<u8> {
+        if let Some(before) = drain_until(&mut self.pending, &marker) {
+            self.section = next;
             return before;
         }
         let partial_len = (1..marker.len()).rev().find(|len| {
@@ -132,33 +138,33 @@ impl Frame {
     }
 
     /// Returns the held-back bytes if the stream ended within a possible marker: they belong to the script.
-    pub fn rest(&mut self) -> Vec<u8> {
+    pub fn flush(&mut self) -> Vec<u8> {
         let rest = std::mem::take(&mut self.pending);
-        if self.at == At::Inside {
+        if self.section == FrameSection::Inside {
             return rest;
         }
-        keep_last(&mut self.noise, &rest, NOISE_BYTES);
+        keep_last(&mut self.noise, &rest, NOISE_BYTES_MAX);
         Vec::new()
     }
 
     /// Returns whether the script has certainly started.
-    pub fn begun(&self) -> bool {
-        self.at != At::Before
+    pub fn has_started(&self) -> bool {
+        self.section != FrameSection::Before
     }
 
     /// Returns whether the last marker was read completely.
-    pub fn over(&self) -> bool {
-        self.at == At::After
+    pub fn has_ended(&self) -> bool {
+        self.section == FrameSection::After
     }
 
     /// Returns whether nothing has followed after the last marker.
-    pub fn is_last(&self) -> bool {
-        self.over() && !self.more
+    pub fn has_ended_cleanly(&self) -> bool {
+        self.has_ended() && !self.has_trailing_output
     }
 
     /// Returns the exit code after the last marker.
     pub fn exit_code(&self) -> Option<i32> {
-        self.code
+        self.exit_code
     }
 
     /// Returns the end of the other text.
@@ -172,19 +178,23 @@ mod tests {
     use super::*;
 
     /// Parses a stream in chunks of one size. Returns the script's output, its exit code and the other text.
-    fn taken(markers: &Marks, stream: &[u8], piece: usize) -> (Vec<u8>, Option<i32>, Vec<u8>) {
-        let mut frame = Frame::new(markers);
+    fn parse_in_chunks(
+        markers: &Markers,
+        stream: &[u8],
+        piece: usize,
+    ) -> (Vec<u8>, Option<i32>, Vec<u8>) {
+        let mut frame = FrameParser::new(markers);
         let mut output = Vec::new();
         for piece in stream.chunks(piece) {
-            output.extend(frame.take(piece));
+            output.extend(frame.push(piece));
         }
-        output.extend(frame.rest());
+        output.extend(frame.flush());
         (output, frame.exit_code(), frame.noise().to_vec())
     }
 
     #[test]
     fn only_what_stands_between_the_marks_is_the_scripts_however_it_arrives() {
-        let markers = Marks::new(7);
+        let markers = Markers::new(7);
         let (begin, end) = (markers.begin(), markers.end());
         let half = &end[..20];
         let cases: &[(Vec<u8>, &[u8], Option<i32>)] = &[
@@ -222,8 +232,8 @@ mod tests {
             ([&begin, &end[..], b"one\n"].concat(), b"", None),
             // Markers of another script are ordinary output.
             (
-                [&begin, &Marks::new(8).end()[..], b"0\n", &end, b"9\n"].concat(),
-                &[&Marks::new(8).end()[..], b"0\n"].concat(),
+                [&begin, &Markers::new(8).end()[..], b"0\n", &end, b"9\n"].concat(),
+                &[&Markers::new(8).end()[..], b"0\n"].concat(),
                 Some(9),
             ),
             (b"only noise".to_vec(), b"", None),
@@ -231,7 +241,7 @@ mod tests {
         ];
         for (stream, output, code) in cases {
             for piece in [1, 2, 3, 7, 4096] {
-                let result = taken(&markers, stream, piece);
+                let result = parse_in_chunks(&markers, stream, piece);
                 assert_eq!(
                     (result.0.as_slice(), result.1),
                     (*output, *code),
@@ -244,21 +254,21 @@ mod tests {
 
     #[test]
     fn bytes_are_held_up_only_while_they_may_begin_a_mark() {
-        let markers = Marks::new(7);
-        let mut frame = Frame::new(&markers);
-        assert_eq!(frame.take(&markers.begin()), b"");
-        assert!(frame.begun());
-        assert_eq!(frame.take(b"question?"), b"question?");
-        assert_eq!(frame.take(b"a\x1e"), b"a");
-        assert_eq!(frame.take(b"b"), b"\x1eb");
+        let markers = Markers::new(7);
+        let mut frame = FrameParser::new(&markers);
+        assert_eq!(frame.push(&markers.begin()), b"");
+        assert!(frame.has_started());
+        assert_eq!(frame.push(b"question?"), b"question?");
+        assert_eq!(frame.push(b"a\x1e"), b"a");
+        assert_eq!(frame.push(b"b"), b"\x1eb");
     }
 
     #[test]
     fn endless_noise_is_not_kept() {
-        let mut frame = Frame::new(&Marks::new(7));
+        let mut frame = FrameParser::new(&Markers::new(7));
         for _ in 0..1000 {
-            assert!(frame.take(&[b'x'; 1024]).is_empty());
+            assert!(frame.push(&[b'x'; 1024]).is_empty());
         }
-        assert!(frame.noise().len() <= NOISE_BYTES && frame.pending.len() <= 64);
+        assert!(frame.noise().len() <= NOISE_BYTES_MAX && frame.pending.len() <= 64);
     }
 }

@@ -8,30 +8,30 @@ use std::{
 };
 
 use flate2::{Compression, write::GzEncoder};
-use runbook::inventory::Helper;
+use runbook::inventory::HelperSource;
 use text::digest::Sha256;
 use tokio::sync::OnceCell;
 
 /// First argument that makes the program answer a request on a host.
-pub const ANSWER: &str = "__answer";
+pub const HELPER_COMMAND: &str = "__answer";
 
 /// Number of bytes at the beginning of a program file with its machine type and its segments.
-const HEAD_BYTES: u64 = 4096;
+const ELF_HEADER_BYTES: u64 = 4096;
 /// Maximum size of the program; a static build has some ten million bytes.
 const BYTES_MAX: u64 = 512 * 1024 * 1024;
 /// Size of one read.
 const READ_BYTES: usize = 256 * 1024;
 
 /// The program file of an inventory. It is read when a host first needs it.
-pub struct Binary {
+pub struct HelperBinary {
     path: PathBuf,
     /// A program that needs shared libraries is not sent.
     only_static: bool,
-    packed: OnceCell<Result<Option<Packed>, String>>,
+    compressed: OnceCell<Result<Option<CompressedBinary>, String>>,
 }
 
 /// The compressed program.
-pub struct Packed {
+pub struct CompressedBinary {
     /// SHA-256 of the program file, in hex.
     pub sha256: String,
     /// Uncompressed size.
@@ -42,26 +42,26 @@ pub struct Packed {
     pub gzip: Vec<u8>,
 }
 
-impl Binary {
+impl HelperBinary {
     /// Returns the program that the inventory's setting `ssh.helper` selects.
-    pub fn wanted(helper: &Helper, current_exe: &Path) -> Option<Self> {
+    pub fn from_setting(helper: &HelperSource, current_exe: &Path) -> Option<Self> {
         let (path, only_static) = match helper {
-            Helper::Bring => (current_exe.to_path_buf(), true),
-            Helper::Never => return None,
-            Helper::At(path) => (PathBuf::from(path), false),
+            HelperSource::Bring => (current_exe.to_path_buf(), true),
+            HelperSource::Never => return None,
+            HelperSource::At(path) => (PathBuf::from(path), false),
         };
         Some(Self {
             path,
             only_static,
-            packed: OnceCell::new(),
+            compressed: OnceCell::new(),
         })
     }
 
     /// Compresses the file once; `None` if it must not be sent.
-    pub async fn packed(&self) -> Result<Option<&Packed>, String> {
-        let packed = self.packed.get_or_init(|| async {
+    pub async fn compressed(&self) -> Result<Option<&CompressedBinary>, String> {
+        let packed = self.compressed.get_or_init(|| async {
             let (path, only_static) = (self.path.clone(), self.only_static);
-            let packed = tokio::task::spawn_blocking(move || pack(&path, only_static)).await;
+            let packed = tokio::task::spawn_blocking(move || compress(&path, only_static)).await;
             packed.unwrap_or_else(|error| Err(error.to_string()))
         });
         packed
@@ -72,7 +72,7 @@ impl Binary {
     }
 }
 
-fn pack(path: &Path, only_static: bool) -> Result<Option<Packed>, String> {
+fn compress(path: &Path, only_static: bool) -> Result<Option<CompressedBinary>, String> {
     let describe_error = |error: std::io::Error| format!("{}: {error}", path.display());
     let mut file = File::open(path).map_err(describe_error)?;
     let metadata = file.metadata().map_err(describe_error)?;
@@ -84,10 +84,10 @@ fn pack(path: &Path, only_static: bool) -> Result<Option<Packed>, String> {
     }
     let mut head = Vec::new();
     (&file)
-        .take(HEAD_BYTES)
+        .take(ELF_HEADER_BYTES)
         .read_to_end(&mut head)
         .map_err(describe_error)?;
-    let program = Program::of(&head);
+    let program = ElfHeader::parse(&head);
     if only_static && !program.as_ref().is_some_and(|program| program.is_static) {
         return Ok(None);
     }
@@ -104,7 +104,7 @@ fn pack(path: &Path, only_static: bool) -> Result<Option<Packed>, String> {
     }
     let gzip = gzip.finish().map_err(describe_error)?;
     let machine = program.and_then(|program| program.machine);
-    Ok(Some(Packed {
+    Ok(Some(CompressedBinary {
         sha256: digest.hex(),
         len: metadata.len(),
         machine,
@@ -114,43 +114,43 @@ fn pack(path: &Path, only_static: bool) -> Result<Option<Packed>, String> {
 
 /// The relevant parts of a 64-bit little-endian ELF file.
 #[derive(Debug, PartialEq, Eq)]
-struct Program {
+struct ElfHeader {
     machine: Option<&'static str>,
     /// Whether it needs no dynamic loader.
     is_static: bool,
 }
 
-impl Program {
+impl ElfHeader {
     /// Type of the segment that names the loader.
-    const LOADER: usize = 3;
+    const PT_INTERP: usize = 3;
 
-    fn of(head: &[u8]) -> Option<Self> {
+    fn parse(head: &[u8]) -> Option<Self> {
         if !head.starts_with(b"\x7fELF\x02\x01") {
             return None;
         }
 
-        let machine = match number(head, 18, 2)? {
+        let machine = match read_le(head, 18, 2)? {
             62 => Some("x86_64"),
             183 => Some("aarch64"),
             _ => None,
         };
         let (segments, segment_bytes, count) = (
-            number(head, 32, 8)?,
-            number(head, 54, 2)?,
-            number(head, 56, 2)?,
+            read_le(head, 32, 8)?,
+            read_le(head, 54, 2)?,
+            read_le(head, 56, 2)?,
         );
         let is_static = (0..count).all(|at| {
             let kind = segments
                 .checked_add(at * segment_bytes)
-                .and_then(|at| number(head, at, 4));
-            kind.is_some_and(|kind| kind != Self::LOADER)
+                .and_then(|at| read_le(head, at, 4));
+            kind.is_some_and(|kind| kind != Self::PT_INTERP)
         });
         Some(Self { machine, is_static })
     }
 }
 
 /// Reads a little-endian number of `len` bytes.
-fn number(head: &[u8], at: usize, len: usize) -> Option<usize> {
+fn read_le(head: &[u8], at: usize, len: usize) -> Option<usize> {
     let bytes = head.get(at..)?.get(..len)?;
     bytes.iter().rev().try_fold(0_usize, |number, byte| {
         Some(number.checked_mul(256)? + usize::from(*byte))
@@ -176,22 +176,22 @@ mod tests {
 
     #[test]
     fn a_program_says_for_which_machine_it_is_and_whether_it_is_static() {
-        let program = |machine, is_static| Some(Program { machine, is_static });
+        let program = |machine, is_static| Some(ElfHeader { machine, is_static });
         assert_eq!(
-            Program::of(&elf(62, &[6, 1, 1])),
+            ElfHeader::parse(&elf(62, &[6, 1, 1])),
             program(Some("x86_64"), true)
         );
         assert_eq!(
-            Program::of(&elf(183, &[6, 3, 1])),
+            ElfHeader::parse(&elf(183, &[6, 3, 1])),
             program(Some("aarch64"), false)
         );
-        assert_eq!(Program::of(&elf(8, &[1])), program(None, true));
+        assert_eq!(ElfHeader::parse(&elf(8, &[1])), program(None, true));
         // A program that cannot be read completely does not count as static.
         assert_eq!(
-            Program::of(&elf(62, &[1, 1])[..100]),
+            ElfHeader::parse(&elf(62, &[1, 1])[..100]),
             program(Some("x86_64"), false)
         );
-        assert_eq!(Program::of(b"#!/bin/sh\n"), None);
+        assert_eq!(ElfHeader::parse(b"#!/bin/sh\n"), None);
     }
 
     #[tokio::test]
@@ -199,9 +199,12 @@ mod tests {
         let dir = tempfile::TempDir::new().unwrap();
         let (path, text) = (dir.path().join("firstlight"), "#!/bin/sh\n".repeat(100_000));
         std::fs::write(&path, &text).unwrap();
-        let binary =
-            Binary::wanted(&Helper::At(path.display().to_string()), Path::new("/none")).unwrap();
-        let packed = binary.packed().await.unwrap().unwrap();
+        let binary = HelperBinary::from_setting(
+            &HelperSource::At(path.display().to_string()),
+            Path::new("/none"),
+        )
+        .unwrap();
+        let packed = binary.compressed().await.unwrap().unwrap();
         let mut unpacked = String::new();
         flate2::read::GzDecoder::new(packed.gzip.as_slice())
             .read_to_string(&mut unpacked)
@@ -209,13 +212,13 @@ mod tests {
         assert!(unpacked == text && packed.sha256 == text::digest::sha256_hex(&text));
         // The running binary is sent only if it is static.
         assert!(
-            Binary::wanted(&Helper::Bring, &path)
+            HelperBinary::from_setting(&HelperSource::Bring, &path)
                 .unwrap()
-                .packed()
+                .compressed()
                 .await
                 .unwrap()
                 .is_none()
         );
-        assert!(Binary::wanted(&Helper::Never, &path).is_none());
+        assert!(HelperBinary::from_setting(&HelperSource::Never, &path).is_none());
     }
 }

@@ -12,14 +12,14 @@ use thiserror::Error;
 use tokio::io::AsyncRead;
 
 use crate::{
-    Attributes, Claim, Entry, FileContent, Identity, Output, Precondition, Proc, Quiet, Ran, Run,
-    Stat, Stop, Written, bytes::number,
+    Attributes, DiscardOutput, FileContent, HostIdentity, LockDir, OutputSink, Precondition,
+    ProcessInfo, Run, RunResult, Stat, StopSignal, TreeEntry, WrittenFile, bytes::parse_number,
 };
 
 /// Reason why a file is not read.
 pub(super) const NOT_A_FILE: &str = "not a regular file";
 /// Reason why processes are not listed.
-pub(super) const HIDDEN: &str = "processes of other users are hidden from this user";
+pub(super) const PROCESSES_HIDDEN: &str = "processes of other users are hidden from this user";
 
 pub(crate) type Result<T, E = HostError> = std::result::Result<T, E>;
 
@@ -30,8 +30,11 @@ pub enum HostError {
     #[error("{0} does not exist")]
     NotFound(String),
     /// The user lacks the permission.
-    #[error("cannot {doing} {path}: permission denied for this user")]
-    Denied { doing: &'static str, path: String },
+    #[error("cannot {operation} {path}: permission denied for this user")]
+    Denied {
+        operation: &'static str,
+        path: String,
+    },
     /// The file is longer than the limit.
     #[error("{path} has {len} bytes; the limit is {limit}")]
     TooLarge {
@@ -51,40 +54,40 @@ pub enum HostError {
     },
     /// The path exists and would be overwritten.
     #[error("{0} already exists")]
-    AlreadyThere(String),
+    AlreadyExists(String),
     /// This path must never be changed.
     #[error("refused to use {path:?}: {why}")]
     Refused { path: String, why: &'static str },
     /// The digest is wrong.
-    #[error("{path} has SHA-256 {found}, not {wanted}")]
-    Digest {
+    #[error("{path} has SHA-256 {actual}, not {expected}")]
+    DigestMismatch {
         path: String,
-        wanted: String,
-        found: String,
+        expected: String,
+        actual: String,
     },
     /// Somebody has changed it since it was read.
     #[error("someone else has just changed {0}, so it was not touched")]
     Changed(String),
     /// A condition of the change is no longer met.
     #[error("the safety check no longer passes: {0}")]
-    NoLonger(String),
+    PreconditionFailed(String),
     /// The host cannot be reached; nothing was requested.
-    #[error("{why}; {}", session::NOT_REACHED)]
-    NotReached {
+    #[error("{why}; {}", session::UNREACHABLE_SUFFIX)]
+    Unreachable {
         /// The reason, and what to do about it.
         why: String,
     },
     /// The connection was lost before the answer: it is unknown whether it happened.
-    #[error("{doing} {path}: {why}")]
-    Lost {
-        doing: &'static str,
+    #[error("{operation} {path}: {why}")]
+    ConnectionLost {
+        operation: &'static str,
         path: String,
         why: String,
     },
     /// Any other system error.
-    #[error("cannot {doing} {path}: {why}")]
+    #[error("cannot {operation} {path}: {why}")]
     Io {
-        doing: &'static str,
+        operation: &'static str,
         path: String,
         /// The message of the system.
         why: String,
@@ -93,69 +96,69 @@ pub enum HostError {
 
 /// The result of an attempt to connect to a port.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Answer {
+pub enum PortState {
     /// The connection was accepted.
     Open,
     /// The connection was refused: nothing listens there.
     Refused,
     /// There was no answer, or the route is blocked.
-    Silent(String),
+    NoResponse(String),
     /// The attempt was not possible, so nothing is known.
-    Untried(String),
+    Unknown(String),
 }
 
 /// New content of a file.
 #[derive(Debug, Clone, Copy)]
 pub struct Replacement<'a> {
     /// The content that was read and must still be there; `None` if there was no file.
-    pub seen: Option<&'a [u8]>,
-    pub with: &'a [u8],
+    pub old_content: Option<&'a [u8]>,
+    pub new_content: &'a [u8],
     /// Owner and mode.
-    pub like: &'a Attributes,
+    pub attributes: &'a Attributes,
     /// Path for a copy of the old content.
-    pub keep: Option<&'a str>,
+    pub backup_path: Option<&'a str>,
 }
 
 /// The state of both paths before something is renamed.
 #[derive(Debug, Clone)]
-pub struct Site {
+pub struct RenameSurvey {
     /// The file at the path; `None` if it does not exist.
-    pub found: Option<Stat>,
+    pub stat: Option<Stat>,
     /// Everything below it, or the file itself, as in [`Host::tree`].
-    pub entries: Vec<Entry>,
+    pub entries: Vec<TreeEntry>,
     /// The file at the destination.
     pub target: Option<Stat>,
     /// The entries next to the path; empty if they cannot be listed.
-    pub beside: Vec<Entry>,
+    pub siblings: Vec<TreeEntry>,
     /// Whether the path is a mount point, which cannot be renamed.
     pub is_mount_point: bool,
 }
 
 /// Describes where a file or directory is moved aside to.
 #[derive(Debug, Clone, Copy)]
-pub struct Aside<'a> {
+pub struct AsidePlan<'a> {
     /// The new path. For a mount point, this is a directory inside it: it receives all contents except what was
     /// moved there before.
-    pub to: &'a str,
+    pub destination: &'a str,
     /// Path of the manifest, which is written before anything is moved.
-    pub manifest: &'a str,
-    pub text: &'a str,
+    pub manifest_path: &'a str,
+    pub manifest_text: &'a str,
     /// Owner and mode of the moved directory. Only its owner can read the manifest.
-    pub like: &'a Attributes,
+    pub attributes: &'a Attributes,
 }
 
 impl HostError {
     pub(crate) fn io(operation: &'static str, path: impl Display, why: impl Display) -> Self {
         Self::Io {
-            doing: operation,
+            operation,
             path: path.to_string(),
             why: why.to_string(),
         }
     }
 
-    pub(crate) fn lost(operation: &'static str, path: &str, why: impl Display) -> Self {
-        Self::Lost {
-            doing: operation,
+    pub(crate) fn connection_lost(operation: &'static str, path: &str, why: impl Display) -> Self {
+        Self::ConnectionLost {
+            operation,
             path: path.to_owned(),
             why: why.to_string(),
         }
@@ -168,13 +171,13 @@ impl HostError {
         }
     }
 
-    pub(crate) fn not_reached(why: impl Display) -> Self {
-        Self::NotReached {
+    pub(crate) fn unreachable(why: impl Display) -> Self {
+        Self::Unreachable {
             why: why.to_string(),
         }
     }
 
-    pub(crate) fn too_many(path: impl Display, limit: usize) -> Self {
+    pub(crate) fn too_many_entries(path: impl Display, limit: usize) -> Self {
         Self::io("list", path, format!("more than {limit} names"))
     }
 }
@@ -193,23 +196,31 @@ pub trait Host: Debug + Send + Sync {
     fn name(&self) -> &HostName;
 
     /// Returns which machine answers, and as which user.
-    async fn identity(&self) -> Result<Identity>;
+    async fn identity(&self) -> Result<HostIdentity>;
 
     /// Returns the same host with conditions. The command of the first change tests them again, and changes
     /// nothing if one is no longer met. Later changes do not test them, because a partial action would be
     /// worse. `None` if this is not supported.
-    fn guarded(&self, _preconditions: Vec<Precondition>) -> Option<Arc<dyn Host>> {
+    fn with_guard(&self, _preconditions: Vec<Precondition>) -> Option<Arc<dyn Host>> {
         None
     }
 
     /// Runs a program without a terminal in its own session, and passes its output to `output` while it runs.
-    async fn exec(&self, run: &Run, output: &dyn Output, stop: &Stop) -> Result<Ran>;
+    async fn exec(
+        &self,
+        run: &Run,
+        output: &dyn OutputSink,
+        stop: &StopSignal,
+    ) -> Result<RunResult>;
 
     /// Returns the time on the host's clock in milliseconds, if it answers within this time.
     async fn now_ms(&self, time_limit: Duration) -> Option<i64> {
-        let run = Run::of(&["date", "+%s"], time_limit);
-        let result = self.exec(&run, &Quiet, &Stop::never()).await.ok()?;
-        number::<i64>(&result.stdout)?.checked_mul(1000)
+        let run = Run::from_args(&["date", "+%s"], time_limit);
+        let result = self
+            .exec(&run, &DiscardOutput, &StopSignal::never())
+            .await
+            .ok()?;
+        parse_number::<i64>(&result.stdout)?.checked_mul(1000)
     }
 
     /// Sends a request to the copy of Firstlight on the host, to avoid transferring large files. `None` if no
@@ -218,8 +229,8 @@ pub trait Host: Debug + Send + Sync {
         &self,
         _request: &[u8],
         _time_limit: Duration,
-        _output: &dyn Output,
-        _stop: &Stop,
+        _output: &dyn OutputSink,
+        _stop: &StopSignal,
     ) -> Result<Option<Vec<u8>>> {
         Ok(None)
     }
@@ -229,7 +240,7 @@ pub trait Host: Debug + Send + Sync {
 
     /// Reads the last `limit` bytes of a file, starting at the beginning of a line; the whole file if it is
     /// shorter.
-    async fn read_end(&self, path: &str, limit: u64) -> Result<Vec<u8>>;
+    async fn read_tail(&self, path: &str, limit: u64) -> Result<Vec<u8>>;
 
     /// Returns the file as a stream.
     async fn reader(&self, path: &str) -> Result<Box<dyn AsyncRead + Send + Unpin>>;
@@ -242,7 +253,7 @@ pub trait Host: Debug + Send + Sync {
         source: &mut (dyn AsyncRead + Send + Unpin),
         attributes: &Attributes,
         sha256: Option<&str>,
-    ) -> Result<Written>;
+    ) -> Result<WrittenFile>;
 
     /// Reads several files of at most `limit` bytes each, with their metadata, in one round trip; `None` for
     /// missing ones. Links are followed.
@@ -256,11 +267,11 @@ pub trait Host: Debug + Send + Sync {
     async fn stat(&self, path: &str) -> Result<Option<Stat>>;
 
     /// Lists a directory, sorted by name. More than `limit` entries are an error.
-    async fn list(&self, path: &str, limit: usize) -> Result<Vec<Entry>>;
+    async fn list(&self, path: &str, limit: usize) -> Result<Vec<TreeEntry>>;
 
     /// Lists all files below a path, sorted by relative path. Includes SHA-256 if all files together have at
     /// most `digest_limit` bytes; 0 turns that off. More than `limit` entries are an error.
-    async fn tree(&self, path: &str, limit: usize, digest_limit: u64) -> Result<Vec<Entry>>;
+    async fn tree(&self, path: &str, limit: usize, digest_limit: u64) -> Result<Vec<TreeEntry>>;
 
     /// Renames within one file system; never overwrites.
     async fn rename(&self, from: &str, to: &str) -> Result<()>;
@@ -274,7 +285,13 @@ pub trait Host: Debug + Send + Sync {
     async fn make_dir(&self, path: &str, attributes: &Attributes) -> Result<()>;
 
     /// Examines two paths in one round trip; `limit` and `digest_limit` are those of [`Host::tree`].
-    async fn survey(&self, path: &str, to: &str, limit: usize, digest_limit: u64) -> Result<Site> {
+    async fn survey(
+        &self,
+        path: &str,
+        to: &str,
+        limit: usize,
+        digest_limit: u64,
+    ) -> Result<RenameSurvey> {
         let stat = self.stat(path).await?;
         let entries = if stat.is_some() {
             self.tree(path, limit, digest_limit).await?
@@ -282,12 +299,12 @@ pub trait Host: Debug + Send + Sync {
             Vec::new()
         };
         let (target, is_mount_point) = (self.stat(to).await?, self.is_mount_point(path).await?);
-        let siblings = self.list(above(path), limit).await.unwrap_or_default();
-        Ok(Site {
-            found: stat,
+        let siblings = self.list(parent_dir(path), limit).await.unwrap_or_default();
+        Ok(RenameSurvey {
+            stat,
             entries,
             target,
-            beside: siblings,
+            siblings,
             is_mount_point,
         })
     }
@@ -298,21 +315,27 @@ pub trait Host: Debug + Send + Sync {
     /// Writes the manifest and renames the path; a directory is replaced by an empty one with the same owner
     /// and mode. Either everything happens or nothing, even if the connection is lost. A directory is refused
     /// if a process has locked its file `LOCK`.
-    async fn set_aside(&self, path: &str, aside: &Aside<'_>) -> Result<()>;
+    async fn set_aside(&self, path: &str, aside: &AsidePlan<'_>) -> Result<()>;
 
     /// Undoes [`Host::set_aside`]. A file at the destination is renamed to `aside` first; an empty directory is
     /// removed. Either everything happens or nothing. A directory that is in use is refused, as in
     /// [`Host::set_aside`]. The manifest is removed. Returns whether there is something at `aside` now.
-    async fn put_back(&self, from: &str, to: &str, aside: &str, manifest: &str) -> Result<bool>;
+    async fn restore_aside(
+        &self,
+        from: &str,
+        to: &str,
+        aside: &str,
+        manifest: &str,
+    ) -> Result<bool>;
 
     /// Creates a lock directory with these small files (name and text) in one step, so that only one of several
     /// attempts succeeds. [`HostError::AlreadyExists`] if it has an owner. It gets the owner and the write permissions
     /// of its parent directory, but refuses if everybody can write there.
-    async fn take(&self, lock_dir: &Claim, files: &[(String, String)]) -> Result<()>;
+    async fn acquire_lock(&self, lock_dir: &LockDir, files: &[(String, String)]) -> Result<()>;
 
     /// Removes a lock directory with all files of the owner; false if somebody else owns it now. A takeover renames the
     /// owner's directory.
-    async fn let_go(&self, lock_dir: &Claim) -> Result<bool>;
+    async fn release_lock(&self, lock_dir: &LockDir) -> Result<bool>;
 
     /// Appends to a file of exactly this length and syncs it; [`HostError::Changed`] if the length differs.
     /// [`HostError::NotFound`] also if the file was renamed in the meantime. Updates the file's time even if
@@ -326,20 +349,20 @@ pub trait Host: Debug + Send + Sync {
     async fn free_bytes(&self, path: &str) -> Result<u64>;
 
     /// Returns the visible processes; an error if this user cannot see those of others.
-    async fn processes(&self) -> Result<Vec<Proc>>;
+    async fn processes(&self) -> Result<Vec<ProcessInfo>>;
 
     /// Returns the process that has a POSIX lock on a file, if there is one. Does not try to lock the file.
     async fn lock_holder(&self, path: &str) -> Result<Option<i32>>;
 
     /// Connects to `address:port` from this host, and disconnects.
-    async fn connect(&self, address: &str, time_limit: Duration) -> Answer;
+    async fn probe_port(&self, address: &str, time_limit: Duration) -> PortState;
 
     /// Returns a directory for readers that need random access to its files.
-    fn log_source(&self, path: &str) -> Box<dyn text::directory::Source + Send>;
+    fn open_directory(&self, path: &str) -> Box<dyn text::directory::DirSource + Send>;
 }
 
 /// Returns the parent directory of an absolute path.
-pub fn above(path: &str) -> &str {
+pub fn parent_dir(path: &str) -> &str {
     match path.trim_end_matches('/').rsplit_once('/') {
         Some((directory, _)) if !directory.is_empty() => directory,
         _ => "/",
@@ -348,7 +371,7 @@ pub fn above(path: &str) -> &str {
 
 #[cfg(test)]
 mod tests {
-    use super::above;
+    use super::parent_dir;
 
     #[test]
     fn a_path_stands_in_a_directory() {
@@ -359,7 +382,7 @@ mod tests {
             ("/a/", "/"),
             ("/", "/"),
         ] {
-            assert_eq!(above(path), directory, "{path}");
+            assert_eq!(parent_dir(path), directory, "{path}");
         }
     }
 }

@@ -17,22 +17,22 @@ use tokio::{
 };
 
 use crate::{
-    Host, HostError, Identity, LocalHost,
-    helper::Binary,
+    Host, HostError, HostIdentity, LocalHost,
+    helper::HelperBinary,
     identity, local,
     shell::ShellHost,
-    ssh::{self, Master, NotOpened, Person, SshLine, Trouble},
+    ssh::{self, LoginMode, SshConnectError, SshErrorKind, SshMaster, SshTransport},
 };
 
 /// Number of open files per host: the socket of the connection, the pipes of a command, its output file, and a
 /// parallel check.
-const FILES_EACH: u64 = 12;
+const FILES_PER_HOST: u64 = 12;
 /// Host variable in a practice cluster: while this file exists, the host counts as switched off.
 const OFF_FILE: &str = "off_file";
 /// Host variable in a practice cluster: while this file exists, the disk counts as full.
 const FULL_FILE: &str = "full_file";
 /// Maximum number of names in a sentence.
-const NAMED_MAX: usize = 2;
+const LISTED_NAMES_MAX: usize = 2;
 /// Number of open files that are needed without any host.
 const FILES_MIN: u64 = 256;
 
@@ -43,44 +43,44 @@ pub struct Hosts {
     ssh_hosts: Arc<[Arc<SshHost>]>,
     /// The hosts that are this machine.
     local_hosts: Arc<Vec<HostName>>,
-    shared: Arc<ssh::Shared>,
-    at_once: usize,
+    shared: Arc<ssh::SshContext>,
+    concurrency: usize,
 }
 
 /// A host that is reached over ssh.
 #[derive(Debug)]
 struct SshHost {
     name: HostName,
-    master: Arc<Master>,
+    master: Arc<SshMaster>,
     shell: ShellHost,
     same_machine: bool,
 }
 
 /// The result of connecting to one host.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Reached {
+pub struct ConnectResult {
     /// Its name in the inventory.
     pub name: HostName,
     /// The destination for ssh.
-    pub to: String,
+    pub destination: String,
     /// The machine that answered, or the reason why none did.
-    pub found: Result<Identity, String>,
+    pub identity: Result<HostIdentity, String>,
 }
 
 /// Progress while connecting.
 #[derive(Debug)]
-pub enum ReachEvent<'a> {
+pub enum ConnectEvent<'a> {
     /// ssh is about to ask the user at the terminal.
-    Asks(Login<'a>),
+    Prompting(LoginPrompt<'a>),
     /// This host is finished.
-    Settled(&'a Reached),
+    Finished(&'a ConnectResult),
 }
 
 /// A login that needs the user.
 #[derive(Debug)]
-pub struct Login<'a> {
+pub struct LoginPrompt<'a> {
     /// The destination for ssh.
-    pub to: &'a str,
+    pub destination: &'a str,
     /// The user who logs in, if it is known.
     pub user: Option<&'a str>,
     /// The names of the hosts that are reached by this login.
@@ -88,52 +88,56 @@ pub struct Login<'a> {
     /// Whether the destination is the jump host of these hosts.
     pub is_jump_host: bool,
     /// Why the user is needed.
-    pub trouble: Trouble,
+    pub trouble: SshErrorKind,
     /// The reason as a sentence.
     pub why: &'a str,
 }
 
 /// A jump host that needs the user to log in, with the hosts that wait for it.
-struct Behind {
-    jump_host: Arc<Master>,
-    error: NotOpened,
-    hosts: Vec<(usize, Reached)>,
+struct JumpHostLogin {
+    jump_host: Arc<SshMaster>,
+    error: SshConnectError,
+    hosts: Vec<(usize, ConnectResult)>,
 }
 
 impl Hosts {
     /// Creates the hosts of an inventory and the operator's machine. `stub` is the exec stub for child
     /// processes, by default the running program. Connections are opened when they are first needed.
     pub fn new(inventory: &Inventory, stub: Option<&Path>) -> Self {
-        Self::with(inventory, stub, None)
+        Self::build(inventory, stub, None)
     }
 
     /// Creates the hosts of another inventory, which use the connections that `self` has already opened. Both have
     /// the same settings for ssh.
     #[must_use]
-    pub fn and_of(&self, inventory: &Inventory) -> Self {
-        Self::with(
+    pub fn for_other_inventory(&self, inventory: &Inventory) -> Self {
+        Self::build(
             inventory,
             Some(&self.shared.stub),
             Some(Arc::clone(&self.shared)),
         )
     }
 
-    fn with(inventory: &Inventory, stub: Option<&Path>, shared: Option<Arc<ssh::Shared>>) -> Self {
+    fn build(
+        inventory: &Inventory,
+        stub: Option<&Path>,
+        shared: Option<Arc<ssh::SshContext>>,
+    ) -> Self {
         let local_name = HostName::from(LOCAL);
         let concurrency = usize::from(inventory.ssh.at_once.max(1));
         let mut by_name =
             BTreeMap::from([(local_name.clone(), local_host(inventory, &local_name, stub))]);
         let shared = shared.unwrap_or_else(|| {
-            Arc::new(ssh::Shared {
+            Arc::new(ssh::SshContext {
                 stub: local::stub_path(stub),
                 config: inventory.ssh.config.clone(),
                 control: ssh::ControlDir::default(),
-                beginnings: Arc::new(Semaphore::new(concurrency)),
-                knows_no_command: OnceCell::new(),
-                jump_hosts: ssh::JumpHosts::default(),
+                start_permits: Arc::new(Semaphore::new(concurrency)),
+                supports_remote_command: OnceCell::new(),
+                pool: ssh::MasterPool::default(),
             })
         });
-        let binary = Binary::wanted(&inventory.ssh.helper, &shared.stub).map(Arc::new);
+        let binary = HelperBinary::from_setting(&inventory.ssh.helper, &shared.stub).map(Arc::new);
         let (mut ssh_hosts, mut local_hosts) = (Vec::new(), Vec::new());
         for host in inventory.groups.values().flat_map(|group| &group.hosts) {
             let implementation = match &host.reach {
@@ -142,8 +146,8 @@ impl Hosts {
                     local_host(inventory, &host.name, stub)
                 }
                 Reach::Ssh(reach) => {
-                    let master = ssh::JumpHosts::host(&shared, &reach.to, reach.port);
-                    let line = SshLine::new(Arc::clone(&master), reach.sudo.clone());
+                    let master = ssh::MasterPool::master_for(&shared, &reach.to, reach.port);
+                    let line = SshTransport::new(Arc::clone(&master), reach.sudo.clone());
                     let shell = ShellHost::new(host.name.clone(), Arc::new(line))
                         .with_helper(binary.clone());
                     ssh_hosts.push(Arc::new(SshHost {
@@ -162,13 +166,13 @@ impl Hosts {
             ssh_hosts: ssh_hosts.into(),
             local_hosts: Arc::new(local_hosts),
             shared,
-            at_once: concurrency,
+            concurrency,
         }
     }
 
     /// Replaces one host by another implementation.
     #[must_use]
-    pub fn reaching(mut self, host: Arc<dyn Host>) -> Self {
+    pub fn with_host(mut self, host: Arc<dyn Host>) -> Self {
         Arc::make_mut(&mut self.by_name).insert(host.name().clone(), host);
         self
     }
@@ -181,12 +185,12 @@ impl Hosts {
     /// Returns a host that uses the same ssh connection, but runs everything as another user through sudo.
     pub fn through_sudo(&self, name: &HostName, user: &str) -> Option<Arc<dyn Host>> {
         let host = self.ssh_hosts.iter().find(|host| &host.name == name)?;
-        let line = SshLine::new(Arc::clone(&host.master), Some(user.to_owned()));
+        let line = SshTransport::new(Arc::clone(&host.master), Some(user.to_owned()));
         Some(Arc::new(ShellHost::new(name.clone(), Arc::new(line))))
     }
 
     /// Returns whether any host is reached over ssh.
-    pub fn are_far(&self) -> bool {
+    pub fn has_remote_hosts(&self) -> bool {
         !self.ssh_hosts.is_empty()
     }
 
@@ -195,25 +199,25 @@ impl Hosts {
     /// hosts behind it.
     pub async fn connect(
         &self,
-        interaction: Person,
-        report: &dyn Fn(ReachEvent<'_>),
-    ) -> Vec<Reached> {
+        interaction: LoginMode,
+        report: &dyn Fn(ConnectEvent<'_>),
+    ) -> Vec<ConnectResult> {
         if self.ssh_hosts.is_empty() {
             return Vec::new();
         }
-        open_files_for(self.ssh_hosts.len());
-        ssh::sweep(&self.shared).await;
-        let mut connector = Connecting {
+        raise_open_file_limit(self.ssh_hosts.len());
+        ssh::close_stale_connections(&self.shared).await;
+        let mut connector = Connector {
             hosts: self,
-            person: interaction,
-            tell: report,
+            interaction,
+            report,
             finished: BTreeMap::new(),
             logins: BTreeMap::new(),
-            asked: Vec::new(),
+            prompted_jump_hosts: Vec::new(),
         };
         let mut next: Vec<usize> = (0..self.ssh_hosts.len()).collect();
         while !next.is_empty() {
-            let logins = connector.open(&next).await;
+            let logins = connector.connect_in_batch_mode(&next).await;
             next.clear();
             for login in logins {
                 next.extend(connector.log_in_to_jump_host(login).await);
@@ -226,11 +230,11 @@ impl Hosts {
     }
 
     /// Opens the connection to the ssh host with this index, and asks for its identity.
-    async fn reach(
+    async fn connect_one(
         &self,
         index: usize,
-        interaction: Person,
-    ) -> Option<(Reached, Option<NotOpened>)> {
+        interaction: LoginMode,
+    ) -> Option<(ConnectResult, Option<SshConnectError>)> {
         let SshHost { name, master, .. } = &**self.ssh_hosts.get(index)?;
         let error = master.open(interaction).await.err();
         let identity = match &error {
@@ -238,10 +242,10 @@ impl Hosts {
             None => self.get(name)?.identity().await.map_err(String::from),
         };
         Some((
-            Reached {
+            ConnectResult {
                 name: name.clone(),
-                to: master.to().to_owned(),
-                found: identity,
+                destination: master.to().to_owned(),
+                identity,
             },
             error,
         ))
@@ -249,23 +253,23 @@ impl Hosts {
 
     /// Returns a warning for each pair of names that are one machine, because everything would be done twice
     /// there.
-    pub fn doubles(&self, reached: &[Reached]) -> Vec<String> {
-        let mut machines: Vec<(&HostName, Identity)> = self
+    pub fn duplicate_warnings(&self, reached: &[ConnectResult]) -> Vec<String> {
+        let mut machines: Vec<(&HostName, HostIdentity)> = self
             .local_hosts
             .iter()
-            .map(|name| (name, identity::own()))
+            .map(|name| (name, identity::local_identity()))
             .collect();
         let mut warnings = Vec::new();
-        for Reached {
+        for ConnectResult {
             name,
-            found: result,
+            identity: result,
             ..
         } in reached
         {
             let Ok(identity) = result else { continue };
             for (other, machine) in &machines {
-                let is_intended = self.may_share(name) && self.may_share(other);
-                if is_intended || !machine.same_machine(identity) {
+                let is_intended = self.may_share_machine(name) && self.may_share_machine(other);
+                if is_intended || !machine.is_same_machine(identity) {
                     continue;
                 }
                 warnings.push(format!(
@@ -281,7 +285,7 @@ impl Hosts {
 
     /// Returns whether a host may be the same machine as another one. In practice clusters, several names for this
     /// machine are intended.
-    fn may_share(&self, name: &HostName) -> bool {
+    fn may_share_machine(&self, name: &HostName) -> bool {
         self.local_hosts.contains(name)
             || self
                 .ssh_hosts
@@ -290,18 +294,18 @@ impl Hosts {
     }
 
     /// Returns the identities of the ssh hosts that have answered so far.
-    pub fn machines(&self) -> impl Iterator<Item = (&HostName, &Identity)> {
+    pub fn known_identities(&self) -> impl Iterator<Item = (&HostName, &HostIdentity)> {
         self.ssh_hosts
             .iter()
-            .filter_map(|host| Some((&host.name, host.shell.machine()?)))
+            .filter_map(|host| Some((&host.name, host.shell.identity_if_known()?)))
     }
 
     /// Returns a sentence about other sessions that recently started something on these hosts and have not
     /// ended, and one about hosts where that is unknown. Unreachable hosts were already reported.
-    pub async fn others(&self, session: &str) -> Vec<String> {
-        let results = self.on_all(|host| {
+    pub async fn other_session_warnings(&self, session: &str) -> Vec<String> {
+        let results = self.on_ssh_hosts(|host| {
             let session = session.to_owned();
-            async move { (host.name.clone(), host.shell.others(&session).await) }
+            async move { (host.name.clone(), host.shell.other_sessions(&session).await) }
         });
         let (mut sessions, mut hosts, mut unknown_hosts, mut why) =
             (BTreeSet::new(), Vec::new(), Vec::new(), None);
@@ -312,7 +316,7 @@ impl Hosts {
                     sessions.extend(others);
                     hosts.push(name.0);
                 }
-                Err(HostError::NotReached { .. }) => {}
+                Err(HostError::Unreachable { .. }) => {}
                 Err(error) => {
                     unknown_hosts.push(name.0);
                     why.get_or_insert(error);
@@ -323,24 +327,24 @@ impl Hosts {
             format!(
                 "SOMEONE ELSE may be working on {}: {} ran commands there in the last 24 hours, without finishing. \
                  To continue your own session instead: `firstlight resume {first}`",
-                first_names(hosts),
-                first_names(sessions.iter().map(|session| session_title(session)).collect()),
+                abbreviate_names(hosts),
+                abbreviate_names(sessions.iter().map(|session| session_title(session)).collect()),
             )
         });
         let unknown = why.map(|why| {
             format!(
                 "it is unknown whether someone else is working on {}: {why}",
-                first_names(unknown_hosts)
+                abbreviate_names(unknown_hosts)
             )
         });
         others.into_iter().chain(unknown).collect()
     }
 
     /// Deletes the files that hosts kept about a session's programs. Returns what could not be deleted.
-    pub async fn clear(&self, session: &str) -> Vec<String> {
-        let warnings = self.on_all(|host| {
+    pub async fn remove_session_files(&self, session: &str) -> Vec<String> {
+        let warnings = self.on_ssh_hosts(|host| {
             let session = session.to_owned();
-            async move { host.shell.clear(&session).await }
+            async move { host.shell.remove_session_files(&session).await }
         });
         warnings.await.into_iter().flatten().collect()
     }
@@ -348,22 +352,22 @@ impl Hosts {
     /// Deletes the copies of Firstlight and closes all connections. If a program still runs over a connection,
     /// its result is unknown, unless the host keeps it.
     pub async fn close(&self) {
-        self.on_all(|host| async move { host.shell.leave().await })
+        self.on_ssh_hosts(|host| async move { host.shell.remove_helper().await })
             .await;
-        self.on_all(|host| async move { host.master.close().await })
+        self.on_ssh_hosts(|host| async move { host.master.close().await })
             .await;
-        for jump_host in self.shared.jump_hosts.all() {
+        for jump_host in self.shared.pool.all() {
             jump_host.close().await;
         }
         self.shared.control.remove();
     }
 
     /// Runs a task on all ssh hosts, several at a time.
-    async fn on_all<W: Future<Output: Send + 'static> + Send + 'static>(
+    async fn on_ssh_hosts<W: Future<Output: Send + 'static> + Send + 'static>(
         &self,
         work: impl Fn(Arc<SshHost>) -> W,
     ) -> Vec<W::Output> {
-        let permits = Arc::new(Semaphore::new(self.at_once));
+        let permits = Arc::new(Semaphore::new(self.concurrency));
         let mut tasks = JoinSet::new();
         for work in self.ssh_hosts.iter().cloned().map(work) {
             let permits = Arc::clone(&permits);
@@ -377,10 +381,10 @@ impl Hosts {
 }
 
 /// Returns the first names, and how many more there are.
-fn first_names(mut names: Vec<String>) -> String {
+fn abbreviate_names(mut names: Vec<String>) -> String {
     names.sort();
-    let more = names.len().saturating_sub(NAMED_MAX);
-    names.truncate(NAMED_MAX);
+    let more = names.len().saturating_sub(LISTED_NAMES_MAX);
+    names.truncate(LISTED_NAMES_MAX);
     let list = names.join(", ");
     if more > 0 {
         format!("{list} and {more} more")
@@ -390,9 +394,9 @@ fn first_names(mut names: Vec<String>) -> String {
 }
 
 /// Raises the limit of open files as far as necessary and allowed.
-fn open_files_for(hosts: usize) {
+fn raise_open_file_limit(hosts: usize) {
     let limit = getrlimit(Resource::Nofile);
-    let needed = FILES_MIN + FILES_EACH * hosts as u64;
+    let needed = FILES_MIN + FILES_PER_HOST * hosts as u64;
     let needed = limit.maximum.map_or(needed, |maximum| maximum.min(needed));
     if limit.current.is_some_and(|current| current < needed) {
         // With a lower limit, commands on some hosts fail with an error.
@@ -407,41 +411,42 @@ fn open_files_for(hosts: usize) {
 }
 
 /// The progress of [`Hosts::connect`]. A host is identified by its index in [`Hosts::ssh_hosts`].
-struct Connecting<'a> {
+struct Connector<'a> {
     hosts: &'a Hosts,
-    person: Person,
-    tell: &'a dyn Fn(ReachEvent<'_>),
-    finished: BTreeMap<usize, Reached>,
+    interaction: LoginMode,
+    report: &'a dyn Fn(ConnectEvent<'_>),
+    finished: BTreeMap<usize, ConnectResult>,
     /// Hosts whose own login needs the user.
-    logins: BTreeMap<usize, NotOpened>,
+    logins: BTreeMap<usize, SshConnectError>,
     /// Jump hosts for which the user was already asked.
-    asked: Vec<Arc<Master>>,
+    prompted_jump_hosts: Vec<Arc<SshMaster>>,
 }
 
-impl Connecting<'_> {
-    fn finish(&mut self, index: usize, reached: Reached) {
-        (self.tell)(ReachEvent::Settled(&reached));
+impl Connector<'_> {
+    fn finish(&mut self, index: usize, reached: ConnectResult) {
+        (self.report)(ConnectEvent::Finished(&reached));
         self.finished.insert(index, reached);
     }
 
     /// Connects to these hosts without the user. Returns the jump hosts that need the user.
-    async fn open(&mut self, hosts: &[usize]) -> Vec<Behind> {
-        let permits = Arc::new(Semaphore::new(self.hosts.at_once));
+    async fn connect_in_batch_mode(&mut self, hosts: &[usize]) -> Vec<JumpHostLogin> {
+        let permits = Arc::new(Semaphore::new(self.hosts.concurrency));
         let mut tasks = JoinSet::new();
         for &index in hosts {
             let (permits, hosts) = (Arc::clone(&permits), self.hosts.clone());
             tasks.spawn(async move {
                 let _permit = permits.acquire().await;
-                (index, hosts.reach(index, Person::Away).await)
+                (index, hosts.connect_one(index, LoginMode::Batch).await)
             });
         }
-        let mut waiting: Vec<Behind> = Vec::new();
+        let mut waiting: Vec<JumpHostLogin> = Vec::new();
         while let Some(result) = tasks.join_next().await {
             let Ok((index, Some((reached, error)))) = result else {
                 continue;
             };
-            let error = error
-                .filter(|error| self.person == Person::AtTheTerminal && error.trouble.needs_user());
+            let error = error.filter(|error| {
+                self.interaction == LoginMode::Interactive && error.kind.needs_user()
+            });
             let Some(error) = error else {
                 self.finish(index, reached);
                 continue;
@@ -451,7 +456,7 @@ impl Connecting<'_> {
                 continue;
             };
             if self
-                .asked
+                .prompted_jump_hosts
                 .iter()
                 .any(|other| Arc::ptr_eq(other, &jump_host))
             {
@@ -463,7 +468,7 @@ impl Connecting<'_> {
                 .find(|login| Arc::ptr_eq(&login.jump_host, &jump_host))
             {
                 Some(pending) => pending.hosts.push((index, reached)),
-                None => waiting.push(Behind {
+                None => waiting.push(JumpHostLogin {
                     jump_host,
                     error,
                     hosts: vec![(index, reached)],
@@ -474,8 +479,8 @@ impl Connecting<'_> {
     }
 
     /// Lets the user log in to a jump host. Returns the hosts to try again.
-    async fn log_in_to_jump_host(&mut self, login: Behind) -> Vec<usize> {
-        let Behind {
+    async fn log_in_to_jump_host(&mut self, login: JumpHostLogin) -> Vec<usize> {
+        let JumpHostLogin {
             jump_host,
             error,
             mut hosts,
@@ -485,40 +490,46 @@ impl Connecting<'_> {
             .iter()
             .map(|(_, reached)| reached.name.to_string())
             .collect();
-        self.announce(&jump_host, &error, first_names(names), true);
-        let opened = jump_host.open(self.person).await;
-        self.asked.push(jump_host);
+        self.announce(&jump_host, &error, abbreviate_names(names), true);
+        let opened = jump_host.open(self.interaction).await;
+        self.prompted_jump_hosts.push(jump_host);
         let Err(error) = opened else {
             return hosts.into_iter().map(|(index, _)| index).collect();
         };
         for (index, mut reached) in hosts {
-            reached.found = Err(error.why.clone());
+            reached.identity = Err(error.why.clone());
             self.finish(index, reached);
         }
         Vec::new()
     }
 
     /// Lets the user log in to a host.
-    async fn log_in(&mut self, index: usize, error: &NotOpened) {
+    async fn log_in(&mut self, index: usize, error: &SshConnectError) {
         // The same login may have been necessary for another host.
         if let Some(host) = self.hosts.ssh_hosts.get(index)
             && !host.master.is_open().await
         {
             self.announce(&host.master, error, host.name.to_string(), false);
         }
-        if let Some((reached, _)) = self.hosts.reach(index, self.person).await {
+        if let Some((reached, _)) = self.hosts.connect_one(index, self.interaction).await {
             self.finish(index, reached);
         }
     }
 
     /// Tells the user that ssh is about to ask.
-    fn announce(&self, master: &Master, error: &NotOpened, hosts: String, is_jump_host: bool) {
-        (self.tell)(ReachEvent::Asks(Login {
-            to: master.to(),
+    fn announce(
+        &self,
+        master: &SshMaster,
+        error: &SshConnectError,
+        hosts: String,
+        is_jump_host: bool,
+    ) {
+        (self.report)(ConnectEvent::Prompting(LoginPrompt {
+            destination: master.to(),
             user: master.user(),
             hosts,
             is_jump_host,
-            trouble: error.trouble,
+            trouble: error.kind,
             why: &error.why,
         }));
     }
@@ -534,7 +545,7 @@ fn local_host(inventory: &Inventory, name: &HostName, stub: Option<&Path>) -> Ar
             .map(PathBuf::from)
     });
     let mut host = LocalHost::new(name.clone(), stub);
-    (host.off, host.full) = (off, full);
+    (host.off_file, host.full_file) = (off, full);
     Arc::new(host)
 }
 

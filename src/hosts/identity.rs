@@ -7,7 +7,7 @@ const TEXT_BYTES_MAX: usize = 256;
 
 /// The identity of a machine.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Identity {
+pub struct HostIdentity {
     pub host_name: String,
     /// Its id from the installation (machine-id(5)); empty if there is none. Copies of one image may share it.
     pub machine_id: String,
@@ -17,7 +17,7 @@ pub struct Identity {
     pub user: String,
 }
 
-impl Identity {
+impl HostIdentity {
     /// Creates an identity from the texts of its fields, in their order. Only the start of each first line counts.
     pub(crate) fn from_texts<'a>(mut texts: impl Iterator<Item = &'a str>) -> Self {
         Self {
@@ -30,14 +30,14 @@ impl Identity {
 
     /// Returns whether both are the same machine. Containers on one machine share the boot id, but not the
     /// name.
-    pub fn same_machine(&self, other: &Self) -> bool {
+    pub fn is_same_machine(&self, other: &Self) -> bool {
         (&self.host_name, &self.machine_id, &self.boot_id)
             == (&other.host_name, &other.machine_id, &other.boot_id)
     }
 }
 
 /// Returns the identity of this machine.
-pub(super) fn own() -> Identity {
+pub(super) fn local_identity() -> HostIdentity {
     let uid = rustix::process::getuid().as_raw();
     let [host_name, machine_id, boot_id] = [
         "/proc/sys/kernel/hostname",
@@ -46,7 +46,7 @@ pub(super) fn own() -> Identity {
     ]
     .map(|path| fs::read_to_string(path).unwrap_or_default());
     let user = super::disk::user_name(uid).unwrap_or_else(|| uid.to_string());
-    Identity::from_texts([&*host_name, &machine_id, &boot_id, &user].into_iter())
+    HostIdentity::from_texts([&*host_name, &machine_id, &boot_id, &user].into_iter())
 }
 
 fn first_line(text: Option<&str>) -> String {

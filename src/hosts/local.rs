@@ -13,7 +13,7 @@ use std::{
 
 use async_trait::async_trait;
 use runbook::model::HostName;
-use text::directory::{FileEntry, Source, SourceError};
+use text::directory::{DirError, DirSource, FileEntry};
 use tokio::{
     io::AsyncRead,
     net::{TcpStream, lookup_host},
@@ -21,9 +21,9 @@ use tokio::{
 };
 
 use crate::{
-    Answer, Aside, Attributes, Claim, Disk, Entry, FileContent, Host, HostError, Identity, Output,
-    Precondition, Proc, Ran, Replacement, Result, Run, Stat, Stop, Written, child, disk, identity,
-    processes, shell::ShellHost,
+    AsidePlan, Attributes, FileContent, Host, HostError, HostIdentity, LocalDirectory, LockDir,
+    OutputSink, PortState, Precondition, ProcessInfo, Replacement, Result, Run, RunResult, Stat,
+    StopSignal, TreeEntry, WrittenFile, child, disk, identity, processes, shell::ShellHost,
 };
 
 /// This machine, with its name in the inventory.
@@ -33,9 +33,9 @@ pub struct LocalHost {
     shell: ShellHost,
     stub: PathBuf,
     /// While this file exists, the machine counts as switched off. Only used in practice clusters.
-    pub(super) off: Option<PathBuf>,
+    pub(super) off_file: Option<PathBuf>,
     /// While this file exists, the disk counts as full. Only used in practice clusters.
-    pub(super) full: Option<PathBuf>,
+    pub(super) full_file: Option<PathBuf>,
 }
 
 impl LocalHost {
@@ -44,14 +44,18 @@ impl LocalHost {
         Self {
             shell: ShellHost::local(name, stub),
             stub: stub_path(stub),
-            off: None,
-            full: None,
+            off_file: None,
+            full_file: None,
         }
     }
 
     /// Returns an error if the disk is full.
-    fn has_space(&self, path: &str) -> Result<()> {
-        match self.full.as_ref().filter(|full_file| full_file.exists()) {
+    fn check_space(&self, path: &str) -> Result<()> {
+        match self
+            .full_file
+            .as_ref()
+            .filter(|full_file| full_file.exists())
+        {
             Some(full_file) => {
                 let why = format!(
                     "No space left on device. This is practice: delete {} to free space",
@@ -65,8 +69,8 @@ impl LocalHost {
 
     /// Returns the host for scripts, or an error if the machine is switched off.
     fn shell(&self) -> Result<&ShellHost> {
-        if self.off.as_ref().is_some_and(|off| off.exists()) {
-            return Err(HostError::not_reached(format!(
+        if self.off_file.as_ref().is_some_and(|off| off.exists()) {
+            return Err(HostError::unreachable(format!(
                 "{} does not answer: it is switched off",
                 self.name()
             )));
@@ -107,23 +111,29 @@ impl Host for LocalHost {
         self.shell.name()
     }
 
-    async fn identity(&self) -> Result<Identity> {
-        self.blocking("/proc", |_| Ok(identity::own())).await
+    async fn identity(&self) -> Result<HostIdentity> {
+        self.blocking("/proc", |_| Ok(identity::local_identity()))
+            .await
     }
 
-    fn guarded(&self, preconditions: Vec<Precondition>) -> Option<Arc<dyn Host>> {
+    fn with_guard(&self, preconditions: Vec<Precondition>) -> Option<Arc<dyn Host>> {
         Some(Arc::new(Self {
             shell: self.shell.with_preconditions(preconditions),
             ..self.clone()
         }))
     }
 
-    async fn exec(&self, run: &Run, output: &dyn Output, stop: &Stop) -> Result<Ran> {
+    async fn exec(
+        &self,
+        run: &Run,
+        output: &dyn OutputSink,
+        stop: &StopSignal,
+    ) -> Result<RunResult> {
         self.shell()?;
         if let Some(detached) = &run.detached {
-            if detached.begun {
+            if detached.may_have_started {
                 let why = "programs on this machine end with the process that started them, and leave no result";
-                return Err(HostError::lost("find", run.program(), why));
+                return Err(HostError::connection_lost("find", run.program(), why));
             }
             self.shell.check_preconditions().await?;
         }
@@ -146,8 +156,8 @@ impl Host for LocalHost {
         Ok(files)
     }
 
-    async fn read_end(&self, path: &str, limit: u64) -> Result<Vec<u8>> {
-        self.blocking(path, move |path| disk::read_end(path, limit))
+    async fn read_tail(&self, path: &str, limit: u64) -> Result<Vec<u8>> {
+        self.blocking(path, move |path| disk::read_tail(path, limit))
             .await
     }
 
@@ -162,15 +172,15 @@ impl Host for LocalHost {
         source: &mut (dyn AsyncRead + Send + Unpin),
         attributes: &Attributes,
         sha256: Option<&str>,
-    ) -> Result<Written> {
-        self.has_space(path)?;
+    ) -> Result<WrittenFile> {
+        self.check_space(path)?;
         self.shell()?
             .write_atomic(path, source, attributes, sha256)
             .await
     }
 
     async fn replace(&self, path: &str, replacement: &Replacement<'_>) -> Result<()> {
-        self.has_space(path)?;
+        self.check_space(path)?;
         self.shell()?.replace(path, replacement).await
     }
 
@@ -178,12 +188,12 @@ impl Host for LocalHost {
         self.blocking(path, disk::stat).await
     }
 
-    async fn list(&self, path: &str, limit: usize) -> Result<Vec<Entry>> {
+    async fn list(&self, path: &str, limit: usize) -> Result<Vec<TreeEntry>> {
         self.blocking(path, move |path| disk::list(path, limit))
             .await
     }
 
-    async fn tree(&self, path: &str, limit: usize, digest_limit: u64) -> Result<Vec<Entry>> {
+    async fn tree(&self, path: &str, limit: usize, digest_limit: u64) -> Result<Vec<TreeEntry>> {
         self.blocking(path, move |path| disk::tree(path, limit, digest_limit))
             .await
     }
@@ -200,28 +210,34 @@ impl Host for LocalHost {
         self.shell()?.is_mount_point(path).await
     }
 
-    async fn set_aside(&self, path: &str, aside: &Aside<'_>) -> Result<()> {
+    async fn set_aside(&self, path: &str, aside: &AsidePlan<'_>) -> Result<()> {
         self.shell()?.set_aside(path, aside).await
     }
 
-    async fn put_back(&self, from: &str, to: &str, aside: &str, manifest: &str) -> Result<bool> {
-        self.shell()?.put_back(from, to, aside, manifest).await
+    async fn restore_aside(
+        &self,
+        from: &str,
+        to: &str,
+        aside: &str,
+        manifest: &str,
+    ) -> Result<bool> {
+        self.shell()?.restore_aside(from, to, aside, manifest).await
     }
 
     async fn make_dir(&self, path: &str, attributes: &Attributes) -> Result<()> {
         self.shell()?.make_dir(path, attributes).await
     }
 
-    async fn take(&self, lock_dir: &Claim, files: &[(String, String)]) -> Result<()> {
-        self.shell()?.take(lock_dir, files).await
+    async fn acquire_lock(&self, lock_dir: &LockDir, files: &[(String, String)]) -> Result<()> {
+        self.shell()?.acquire_lock(lock_dir, files).await
     }
 
-    async fn let_go(&self, lock_dir: &Claim) -> Result<bool> {
-        self.shell()?.let_go(lock_dir).await
+    async fn release_lock(&self, lock_dir: &LockDir) -> Result<bool> {
+        self.shell()?.release_lock(lock_dir).await
     }
 
     async fn append(&self, path: &str, expected_len: u64, bytes: &[u8]) -> Result<()> {
-        self.has_space(path)?;
+        self.check_space(path)?;
         let bytes = bytes.to_vec();
         self.blocking(path, move |path| disk::append(path, expected_len, &bytes))
             .await
@@ -232,15 +248,15 @@ impl Host for LocalHost {
     }
 
     async fn free_bytes(&self, path: &str) -> Result<u64> {
-        self.has_space(path)?;
+        self.check_space(path)?;
         self.shell()?.free_bytes(path).await
     }
 
-    async fn processes(&self) -> Result<Vec<Proc>> {
+    async fn processes(&self) -> Result<Vec<ProcessInfo>> {
         // Read before the process list, because a child may end in between.
-        let mut own_sessions = child::sessions();
-        let mut all = self.blocking("/proc", |_| processes::all()).await?;
-        own_sessions.extend(child::sessions());
+        let mut own_sessions = child::child_sessions();
+        let mut all = self.blocking("/proc", |_| processes::read_all()).await?;
+        own_sessions.extend(child::child_sessions());
         let own_pid = std::process::id().cast_signed();
         // A new child does not have its own session yet.
         all.retain(|process| {
@@ -255,9 +271,9 @@ impl Host for LocalHost {
         self.blocking(path, processes::lock_holder).await
     }
 
-    async fn connect(&self, address: &str, time_limit: Duration) -> Answer {
+    async fn probe_port(&self, address: &str, time_limit: Duration) -> PortState {
         if let Err(error) = self.shell() {
-            return Answer::Untried(error.to_string());
+            return PortState::Unknown(error.to_string());
         }
         // A minimal machine may not be able to resolve this name.
         let fallback = match address.strip_prefix("localhost:") {
@@ -270,25 +286,25 @@ impl Host for LocalHost {
         )
         .await
         {
-            Ok(Ok(_)) => Answer::Open,
+            Ok(Ok(_)) => PortState::Open,
             Ok(Err(error)) => match error.kind() {
-                ErrorKind::ConnectionRefused => Answer::Refused,
+                ErrorKind::ConnectionRefused => PortState::Refused,
                 ErrorKind::HostUnreachable | ErrorKind::TimedOut => {
-                    Answer::Silent(error.to_string())
+                    PortState::NoResponse(error.to_string())
                 }
-                _ => Answer::Untried(error.to_string()),
+                _ => PortState::Unknown(error.to_string()),
             },
-            Err(_) => Answer::Silent(format!(
+            Err(_) => PortState::NoResponse(format!(
                 "no answer within {}",
-                text::words::span(time_limit)
+                text::words::std_duration(time_limit)
             )),
         }
     }
 
-    fn log_source(&self, path: &str) -> Box<dyn Source + Send> {
+    fn open_directory(&self, path: &str) -> Box<dyn DirSource + Send> {
         match self.shell() {
-            Ok(_) => Box::new(Disk::new(Path::new(path))),
-            Err(error) => Box::new(Away {
+            Ok(_) => Box::new(LocalDirectory::new(Path::new(path))),
+            Err(error) => Box::new(OfflineDirectory {
                 path: path.to_owned(),
                 why: error.to_string(),
             }),
@@ -297,21 +313,21 @@ impl Host for LocalHost {
 }
 
 /// A directory on a machine that is switched off.
-struct Away {
+struct OfflineDirectory {
     path: String,
     why: String,
 }
 
-impl Source for Away {
+impl DirSource for OfflineDirectory {
     fn path(&self) -> &str {
         &self.path
     }
 
-    fn list(&self) -> Result<Vec<FileEntry>, SourceError> {
-        Err(SourceError::Io(self.why.clone()))
+    fn list(&self) -> Result<Vec<FileEntry>, DirError> {
+        Err(DirError::Io(self.why.clone()))
     }
 
-    fn read_at(&self, _: &str, _: u64, _: u64) -> Result<Vec<u8>, SourceError> {
-        Err(SourceError::Io(self.why.clone()))
+    fn read_at(&self, _: &str, _: u64, _: u64) -> Result<Vec<u8>, DirError> {
+        Err(DirError::Io(self.why.clone()))
     }
 }

@@ -20,39 +20,39 @@ use rustix::{
     io::Errno,
 };
 
-use text::directory::{FileEntry, Source, SourceError};
+use text::directory::{DirError, DirSource, FileEntry};
 
 use crate::lock;
 
 /// Maximum number of names in one directory; a database of 250 MB has about a hundred.
 const NAMES_MAX: usize = 100_000;
 /// Maximum number of open files, well below the usual limit of 1024.
-const OPEN_MAX: usize = 64;
+const OPEN_FILES_MAX: usize = 64;
 /// The file that the service locks.
 const LOCK: &str = "LOCK";
 
 /// A directory, which is opened again for each listing and each read.
 #[derive(Debug)]
-pub struct Disk {
+pub struct LocalDirectory {
     path: PathBuf,
-    shown: String,
-    open: Mutex<Vec<(String, Arc<File>)>>,
+    display_path: String,
+    open_files: Mutex<Vec<(String, Arc<File>)>>,
 }
 
-impl Disk {
+impl LocalDirectory {
     /// Creates the reader for a path, which need not exist. Errors show `path`.
     pub fn new(path: &Path) -> Self {
         Self {
             path: path.to_owned(),
-            shown: path.display().to_string(),
-            open: Mutex::default(),
+            display_path: path.display().to_string(),
+            open_files: Mutex::default(),
         }
     }
 
     /// Opens the directory, through links, without changing its access time if possible.
-    fn directory(&self) -> Result<OwnedFd, SourceError> {
+    fn open_directory(&self) -> Result<OwnedFd, DirError> {
         open_read_only(CWD, &self.path, OFlags::DIRECTORY).map_err(|error| match error {
-            SourceError::NotFound if !self.has_parent() => SourceError::NoParent,
+            DirError::NotFound if !self.has_parent() => DirError::NoParent,
             other => other,
         })
     }
@@ -66,13 +66,13 @@ impl Disk {
         parent.is_none_or(|parent| statat(CWD, parent, AtFlags::empty()).is_ok())
     }
 
-    fn file(&self, name: &str) -> Result<Arc<File>, SourceError> {
+    fn open_file(&self, name: &str) -> Result<Arc<File>, DirError> {
         let is_plain_name =
             !name.is_empty() && !name.contains(['/', '\0']) && name != "." && name != "..";
         if !is_plain_name {
-            return Err(SourceError::NotFound);
+            return Err(DirError::NotFound);
         }
-        let mut open = lock(&self.open);
+        let mut open = lock(&self.open_files);
         if let Some(index) = open.iter().position(|(open_name, _)| open_name == name) {
             // Files are ordered by their last use.
             let stat = open.remove(index);
@@ -80,11 +80,11 @@ impl Disk {
             open.push(stat);
             return Ok(file);
         }
-        let directory = self.directory()?;
+        let directory = self.open_directory()?;
         let stat = statat(&directory, name, AtFlags::empty()).map_err(source_error)?;
-        regular(&stat)?;
-        if statat(&directory, LOCK, AtFlags::empty()).is_ok_and(|lock| same(&lock, &stat)) {
-            return Err(SourceError::Io(
+        check_regular(&stat)?;
+        if statat(&directory, LOCK, AtFlags::empty()).is_ok_and(|lock| is_same_file(&lock, &stat)) {
+            return Err(DirError::Io(
                 "the service locks this file, so Firstlight never opens it".to_owned(),
             ));
         }
@@ -94,9 +94,9 @@ impl Disk {
             OFlags::NONBLOCK | OFlags::NOCTTY,
         )?;
         // Another file may have got the name since the check.
-        regular(&fstat(&file).map_err(source_error)?)?;
+        check_regular(&fstat(&file).map_err(source_error)?)?;
         let file = Arc::new(File::from(file));
-        if open.len() >= OPEN_MAX {
+        if open.len() >= OPEN_FILES_MAX {
             open.remove(0);
         }
         open.push((name.to_owned(), Arc::clone(&file)));
@@ -110,8 +110,8 @@ impl Disk {
         offset: u64,
         len: u64,
         buffer: &mut Vec<u8>,
-    ) -> Result<usize, SourceError> {
-        let file = self.file(name)?;
+    ) -> Result<usize, DirError> {
+        let file = self.open_file(name)?;
         // Never allocate more than the file has.
         let available = file
             .metadata()
@@ -138,11 +138,7 @@ impl Disk {
 }
 
 /// Opens without changing access times if this user may do that, otherwise normally.
-fn open_read_only(
-    directory: BorrowedFd,
-    path: &Path,
-    flags: OFlags,
-) -> Result<OwnedFd, SourceError> {
+fn open_read_only(directory: BorrowedFd, path: &Path, flags: OFlags) -> Result<OwnedFd, DirError> {
     let flags = flags | OFlags::RDONLY | OFlags::CLOEXEC;
     match openat(directory, path, flags | OFlags::NOATIME, Mode::empty()) {
         Err(Errno::PERM) => openat(directory, path, flags, Mode::empty()),
@@ -151,33 +147,33 @@ fn open_read_only(
     .map_err(source_error)
 }
 
-fn same(a: &Stat, b: &Stat) -> bool {
+fn is_same_file(a: &Stat, b: &Stat) -> bool {
     (a.st_dev, a.st_ino) == (b.st_dev, b.st_ino)
 }
 
-fn regular(stat: &Stat) -> Result<(), SourceError> {
+fn check_regular(stat: &Stat) -> Result<(), DirError> {
     if FileType::from_raw_mode(stat.st_mode) == FileType::RegularFile {
         Ok(())
     } else {
-        Err(SourceError::NotAFile)
+        Err(DirError::NotAFile)
     }
 }
 
-fn source_error(error: Errno) -> SourceError {
+fn source_error(error: Errno) -> DirError {
     match error {
-        Errno::NOENT => SourceError::NotFound,
-        Errno::ACCESS | Errno::PERM => SourceError::Denied,
-        Errno::NOTDIR => SourceError::NotADirectory,
+        Errno::NOENT => DirError::NotFound,
+        Errno::ACCESS | Errno::PERM => DirError::Denied,
+        Errno::NOTDIR => DirError::NotADirectory,
         other => io_error(other.into()),
     }
 }
 
-fn io_error(error: std::io::Error) -> SourceError {
-    SourceError::Io(error.to_string())
+fn io_error(error: std::io::Error) -> DirError {
+    DirError::Io(error.to_string())
 }
 
 /// Returns a number that changes if the file is written, replaced or extended.
-fn stamp(stat: &Stat) -> u64 {
+fn change_stamp(stat: &Stat) -> u64 {
     let parts = [
         stat.st_ino,
         stat.st_mtime as u64,
@@ -189,15 +185,15 @@ fn stamp(stat: &Stat) -> u64 {
     })
 }
 
-impl Source for Disk {
+impl DirSource for LocalDirectory {
     fn path(&self) -> &str {
-        &self.shown
+        &self.display_path
     }
 
-    fn list(&self) -> Result<Vec<FileEntry>, SourceError> {
+    fn list(&self) -> Result<Vec<FileEntry>, DirError> {
         // After a new listing, files are opened again.
-        lock(&self.open).clear();
-        let directory = self.directory()?;
+        lock(&self.open_files).clear();
+        let directory = self.open_directory()?;
         let mut files = Vec::new();
         for entry in Dir::read_from(&directory).map_err(source_error)? {
             let entry = entry.map_err(source_error)?;
@@ -206,7 +202,7 @@ impl Source for Disk {
                 continue;
             }
             if files.len() >= NAMES_MAX {
-                return Err(SourceError::Io(format!(
+                return Err(DirError::Io(format!(
                     "more than {NAMES_MAX} names in the directory"
                 )));
             }
@@ -216,7 +212,7 @@ impl Source for Disk {
                 Ok(stat) => files.push(FileEntry {
                     name: name.to_string_lossy().into_owned(),
                     len: u64::try_from(stat.st_size).unwrap_or(0),
-                    stamp: stamp(&stat),
+                    stamp: change_stamp(&stat),
                 }),
                 // It disappeared after the listing.
                 Err(Errno::NOENT) => {}
@@ -227,14 +223,14 @@ impl Source for Disk {
         Ok(files)
     }
 
-    fn read_at(&self, name: &str, offset: u64, len: u64) -> Result<Vec<u8>, SourceError> {
+    fn read_at(&self, name: &str, offset: u64, len: u64) -> Result<Vec<u8>, DirError> {
         let mut bytes = Vec::new();
         self.read_into(name, offset, len, &mut bytes)?;
         Ok(bytes)
     }
 
-    fn data_from(&self, name: &str, offset: u64) -> u64 {
-        let Ok(file) = self.file(name) else {
+    fn next_data_offset(&self, name: &str, offset: u64) -> u64 {
+        let Ok(file) = self.open_file(name) else {
             return offset;
         };
         match seek(&file, SeekFrom::Data(offset)) {
@@ -251,7 +247,7 @@ impl Source for Disk {
         offset: u64,
         len: u64,
         buffer: &mut Vec<u8>,
-    ) -> Result<(), SourceError> {
+    ) -> Result<(), DirError> {
         if name == LOCK {
             buffer.clear();
             return Ok(());

@@ -26,19 +26,24 @@ mod stop;
 pub mod tls;
 pub mod transport;
 
-pub use child::{DetachedId, End, Output, Quiet, Ran, Run, STDERR_KEPT_BYTES, mark_programs};
-pub use disk::{Attributes, Entry, FileContent, FileKind, Stat, Written, bytes_of, user_name};
+pub use child::{
+    DetachedId, DiscardOutput, OutputSink, ProgramEnd, Run, RunResult, STDERR_KEPT_BYTES,
+    mark_programs,
+};
+pub use disk::{
+    Attributes, FileContent, PathKind, Stat, TreeEntry, WrittenFile, total_file_size, user_name,
+};
 pub use exec_stub::{EXEC_STUB, exec_stub};
-pub use host::{Answer, Aside, Host, HostError, Replacement, Site, above};
-pub use host_set::{Hosts, Login, ReachEvent, Reached};
-pub use identity::Identity;
+pub use host::{AsidePlan, Host, HostError, PortState, RenameSurvey, Replacement, parent_dir};
+pub use host_set::{ConnectEvent, ConnectResult, Hosts, LoginPrompt};
+pub use identity::HostIdentity;
 pub use local::LocalHost;
-pub use local_dir::Disk;
+pub use local_dir::LocalDirectory;
 pub use precondition::{PID_FILE_BYTES_MAX, Precondition};
-pub use processes::Proc;
-pub use shell::{Claim, OPEN_TO_ALL, is_beside};
-pub use ssh::{Person, Trouble};
-pub use stop::{Stop, Stopper};
+pub use processes::ProcessInfo;
+pub use shell::{LockDir, PARENT_WORLD_WRITABLE, is_aside_or_lost_found};
+pub use ssh::{LoginMode, SshErrorKind};
+pub use stop::{StopSignal, Stopper};
 pub use text::clean;
 
 use host::Result;

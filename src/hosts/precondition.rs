@@ -15,11 +15,11 @@ pub enum Precondition {
     /// No process has this text in its command line, with spaces between arguments.
     NoProcessWith(String),
     /// The process in this pid file has ended, or the file does not exist.
-    Ended(String),
+    ProcessEnded(String),
     /// This file has this SHA-256, in hex.
-    Holds(String, String),
+    HasDigest(String, String),
     /// This path exists.
-    There(String),
+    Exists(String),
     /// This path does not exist.
     Absent(String),
 }
@@ -30,9 +30,9 @@ impl Display for Precondition {
             Self::NoProcessWith(text) => {
                 write!(f, "a process with {text} in its command line is running")
             }
-            Self::Ended(path) => write!(f, "the process whose id is in {path} is running"),
-            Self::Holds(path, _) => write!(f, "{path} has changed"),
-            Self::There(path) => write!(f, "{path} no longer exists"),
+            Self::ProcessEnded(path) => write!(f, "the process whose id is in {path} is running"),
+            Self::HasDigest(path, _) => write!(f, "{path} has changed"),
+            Self::Exists(path) => write!(f, "{path} no longer exists"),
             Self::Absent(path) => write!(f, "{path} exists"),
         }
     }

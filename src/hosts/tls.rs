@@ -32,7 +32,7 @@ pub enum Trust {
 
 /// The certificate chain and the key of a client, in PEM format.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Identity {
+pub struct ClientCertificate {
     pub certificates: Vec<u8>,
     pub key: Vec<u8>,
 }
@@ -41,12 +41,12 @@ pub struct Identity {
 /// -x509` creates certificates that are their own authority, and the usual check refuses these for a server. It also
 /// refuses a server's certificate if only that one is trusted, and not its authority.
 #[derive(Debug)]
-struct Named {
-    usual: Arc<WebPkiServerVerifier>,
+struct PinningVerifier {
+    standard: Arc<WebPkiServerVerifier>,
     certificates: Vec<CertificateDer<'static>>,
 }
 
-impl ServerCertVerifier for Named {
+impl ServerCertVerifier for PinningVerifier {
     fn verify_server_cert(
         &self,
         certificate: &CertificateDer<'_>,
@@ -56,7 +56,7 @@ impl ServerCertVerifier for Named {
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
         let checked = self
-            .usual
+            .standard
             .verify_server_cert(certificate, intermediates, name, ocsp, now);
         // These errors only occur after the validity period was checked.
         let is_issuer_error = match &checked {
@@ -79,7 +79,7 @@ impl ServerCertVerifier for Named {
         certificate: &CertificateDer<'_>,
         signature: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        self.usual
+        self.standard
             .verify_tls12_signature(message, certificate, signature)
     }
 
@@ -89,22 +89,26 @@ impl ServerCertVerifier for Named {
         certificate: &CertificateDer<'_>,
         signature: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        self.usual
+        self.standard
             .verify_tls13_signature(message, certificate, signature)
     }
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        self.usual.supported_verify_schemes()
+        self.standard.supported_verify_schemes()
     }
 }
 
 /// Returns the TLS configuration. Without TLS, no certificates are loaded and none would be accepted.
 pub fn tls(https: bool, trust: &Trust) -> Result<ClientConfig, String> {
-    tls_as(https, trust, None)
+    config_with_identity(https, trust, None)
 }
 
 /// Returns the TLS configuration with a client certificate.
-fn tls_as(https: bool, trust: &Trust, identity: Option<&Identity>) -> Result<ClientConfig, String> {
+fn config_with_identity(
+    https: bool,
+    trust: &Trust,
+    identity: Option<&ClientCertificate>,
+) -> Result<ClientConfig, String> {
     let mut roots = RootCertStore::empty();
     let mut trusted = Vec::new();
     match trust {
@@ -146,8 +150,8 @@ fn tls_as(https: bool, trust: &Trust, identity: Option<&Identity>) -> Result<Cli
             .map_err(|error| format!("the CA certificates cannot be used: {error}"))?;
         config
             .dangerous()
-            .with_custom_certificate_verifier(Arc::new(Named {
-                usual: standard,
+            .with_custom_certificate_verifier(Arc::new(PinningVerifier {
+                standard,
                 certificates: trusted,
             }))
     };
@@ -172,7 +176,8 @@ pub fn http_builder() -> Result<reqwest::ClientBuilder, String> {
 /// Creates a client with TLS and, optionally, a client certificate.
 pub fn https_builder(
     trust: &Trust,
-    identity: Option<&Identity>,
+    identity: Option<&ClientCertificate>,
 ) -> Result<reqwest::ClientBuilder, String> {
-    Ok(reqwest::Client::builder().tls_backend_preconfigured(tls_as(true, trust, identity)?))
+    Ok(reqwest::Client::builder()
+        .tls_backend_preconfigured(config_with_identity(true, trust, identity)?))
 }

@@ -16,23 +16,23 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use crate::{HostError, Result, Run, child, local};
 
 /// The script's input.
-pub type Input = Box<dyn AsyncWrite + Send + Unpin>;
+pub type ScriptWriter = Box<dyn AsyncWrite + Send + Unpin>;
 /// The script's output.
-pub type Out = Box<dyn AsyncRead + Send + Unpin>;
+pub type ScriptReader = Box<dyn AsyncRead + Send + Unpin>;
 /// Returns how a script ended.
-pub type ScriptEnding = Pin<Box<dyn Future<Output = ScriptEnd> + Send>>;
+pub type ScriptEndFuture = Pin<Box<dyn Future<Output = ScriptEnd> + Send>>;
 
 /// Runs scripts on one machine. Cheap to share; scripts can run in parallel.
 #[async_trait]
-pub trait Line: Debug + Send + Sync {
+pub trait Transport: Debug + Send + Sync {
     /// Starts a POSIX sh script without a terminal, in its own shell and with `LC_ALL=C`. Returns as soon as it
     /// is on its way.
-    async fn open(&self, script: &str) -> Result<RunningScript>;
+    async fn start(&self, script: &str) -> Result<RunningScript>;
 
     /// Starts a script that reads no input and starts nothing that keeps its outputs open. Such
     /// scripts can share one shell.
-    async fn open_plain(&self, script: &str) -> Result<RunningScript> {
-        self.open(script).await
+    async fn start_without_input(&self, script: &str) -> Result<RunningScript> {
+        self.start(script).await
     }
 }
 
@@ -43,13 +43,13 @@ pub trait Line: Debug + Send + Sync {
 /// The input ends when it is dropped. Dropping `ended` early cancels the script: on this machine it is killed,
 /// on another one its result is unknown.
 pub struct RunningScript {
-    pub stdin: Input,
+    pub stdin: ScriptWriter,
     /// Its standard output, without any other text.
-    pub stdout: Out,
+    pub stdout: ScriptReader,
     /// Its standard error. If the connection is lost, its error messages may be added.
-    pub stderr: Out,
+    pub stderr: ScriptReader,
     /// Returns how it ended.
-    pub ended: ScriptEnding,
+    pub ended: ScriptEndFuture,
 }
 
 /// How a script ended, as far as known.
@@ -70,11 +70,11 @@ pub enum ScriptEnd {
 
 /// This machine, through `sh -c`.
 #[derive(Debug, Clone)]
-pub struct LocalLine {
+pub struct LocalTransport {
     stub: PathBuf,
 }
 
-impl LocalLine {
+impl LocalTransport {
     /// Creates the transport; `stub` is the program that knows [`super::EXEC_STUB`], by default the running one.
     pub fn new(stub: Option<&Path>) -> Self {
         Self {
@@ -84,21 +84,21 @@ impl LocalLine {
 }
 
 #[async_trait]
-impl Line for LocalLine {
-    async fn open(&self, script: &str) -> Result<RunningScript> {
+impl Transport for LocalTransport {
+    async fn start(&self, script: &str) -> Result<RunningScript> {
         // The caller has its own time limit.
-        let run = Run::of(&["sh", "-c", script], std::time::Duration::MAX);
+        let run = Run::from_args(&["sh", "-c", script], std::time::Duration::MAX);
         let mut child = child::spawn(&self.stub, &run, Stdio::piped())?;
         let (Some(stdin), Some(stdout), Some(stderr)) =
             (child.stdin.take(), child.stdout.take(), child.stderr.take())
         else {
             return Err(HostError::io("run", "sh", "it has no pipes"));
         };
-        let tracked = child::Listed::of(&child);
+        let tracked = child::TrackedChild::new(&child);
         let ended = async move {
             let status = child.wait().await;
             if let Some(tracked) = tracked {
-                tracked.ended();
+                tracked.mark_ended();
             }
             match status {
                 Ok(status) => status.code().map_or_else(

@@ -1,17 +1,18 @@
 //! Interprets a typed line: an answer to the question, or a command that starts with a colon.
 
-use super::question::{self, Question, Takes};
+use super::question::{self, ExpectedAnswer, LineQuestion};
 use runbook::model::{HostName, InputId, InputKind, StepId};
 use session::{
-    Command, Given, RowStatus, State, asked_before, begin, kept_answer, no_way_back, row_gates,
+    Command, GivenAnswer, RowStatus, State, begin_commands, last_answered_step, normalize_answer,
+    row_gates, why_cannot_go_back,
 };
 use text::{
     phrase,
     units::{Stamp, yes_no},
 };
 use ui::{
-    Activity, RECORD_WIDTH, abandon_text, answered_before, by_hand_text, corrections,
-    evidence_text, lists_text, page_text, question_text, undo_text,
+    Activity, RECORD_WIDTH, abandon_text, by_hand_text, correctable_step_of_input, corrections,
+    evidence_text, page_text, question_text, tables_text, undo_text,
 };
 
 const HELP: &str = "\
@@ -38,78 +39,91 @@ const HELP: &str = "\
 If a text names a key of the wizard, it is a command here: b is :b, h is :h, A is :A";
 
 /// A width at which no line is wrapped.
-const WHOLE: u16 = 8_000;
+const UNWRAPPED_WIDTH: u16 = 8_000;
 
 /// The meaning of a line.
-pub enum Meant {
+pub enum ParsedInput {
     /// Send these commands, in order.
-    Ask(Vec<Command>),
+    Send(Vec<Command>),
     /// Send these commands, which go back to an earlier step. That step then runs again automatically.
     Correct(StepId, Vec<Command>),
     /// Store a secret. `None` keeps the one that was entered before.
-    Keep(InputId, Option<String>),
+    StoreSecret(InputId, Option<String>),
     /// Ask for these secrets, then send these commands.
-    Enter(Vec<InputId>, Vec<Command>),
+    AskSecrets(Vec<InputId>, Vec<Command>),
     /// Print this, then repeat the question.
-    Say(String),
+    Print(String),
     /// Print this help page, then repeat the question.
     Help(Activity, String),
     /// Print this. It ends with the text to type.
     Prompt(String),
     /// The engineer does not confirm; the question stays open.
-    No,
+    Declined,
     Leave,
 }
 
 /// Interprets a line.
-pub fn answer(state: &State, question: Option<&Question>, line: &str, now: Stamp) -> Meant {
-    if let Some(Takes::Secret(input, is_known)) = question.map(|question| &question.takes) {
+pub fn parse_line(
+    state: &State,
+    question: Option<&LineQuestion>,
+    line: &str,
+    now: Stamp,
+) -> ParsedInput {
+    if let Some(ExpectedAnswer::Secret(input, is_known)) =
+        question.map(|question| &question.expects)
+    {
         // No secret looks like these words. Someone may have missed that an empty line is needed first.
         return match line.strip_prefix(':') {
-            Some(command @ ("help" | "leave")) => command_line(state, command, now),
-            _ => entered(input, *is_known, line),
+            Some(command @ ("help" | "leave")) => parse_command(state, command, now),
+            _ => parse_secret(input, *is_known, line),
         };
     }
-    let line = phrase::typed(line);
+    let line = phrase::normalize(line);
     let line = line.trim();
     if let Some(command) = line.strip_prefix(':') {
-        return command_line(state, command, now);
+        return parse_command(state, command, now);
     }
     let Some(question) = question else {
-        return say("there is no question now: Firstlight is working (:help lists all commands)");
+        return print("there is no question now: Firstlight is working (:help lists all commands)");
     };
-    let is_free_text = matches!(question.takes, Takes::Phrase | Takes::Text(..));
+    let is_free_text = matches!(
+        question.expects,
+        ExpectedAnswer::Phrase | ExpectedAnswer::Text(..)
+    );
     if !is_free_text && matches!(line, "?" | "help") {
-        return Meant::Help(Activity::Keys, HELP.to_owned());
+        return ParsedInput::Help(Activity::Keys, HELP.to_owned());
     }
     // Texts name the keys of the wizard.
     if !is_free_text && matches!(line, "b" | "h" | "A" | "u") {
-        return command_line(state, line, now);
+        return parse_command(state, line, now);
     }
-    let agrees = line.is_empty() || yes_no::read(line) == Some(true);
+    let agrees = line.is_empty() || yes_no::parse(line) == Some(true);
     // Without a step, the question is whether to begin.
     let Some(step) = question.step.clone() else {
         return if agrees {
-            Meant::Ask(begin(state))
+            ParsedInput::Send(begin_commands(state))
         } else {
-            Meant::No
+            ParsedInput::Declined
         };
     };
-    match &question.takes {
-        Takes::Tick(item) if agrees && !line.is_empty() => ask(Command::Tick {
+    match &question.expects {
+        ExpectedAnswer::Tick(item) if agrees && !line.is_empty() => send(Command::Tick {
             step,
             item: item.clone(),
             on: true,
         }),
-        Takes::Key if agrees => run(state, step, None),
-        Takes::Begin | Takes::Tick(_) | Takes::Key | Takes::Secret(..) => Meant::No,
-        Takes::Phrase => run(state, step, Some(line.to_owned())),
-        Takes::Text(input, default) => match (line, default) {
-            ("", None) => say("an answer is needed"),
-            ("", Some(default)) => give(input, Given::Text(default.clone())),
-            _ => give(input, Given::Text(line.to_owned())),
+        ExpectedAnswer::Confirmation if agrees => run_step(state, step, None),
+        ExpectedAnswer::Begin
+        | ExpectedAnswer::Tick(_)
+        | ExpectedAnswer::Confirmation
+        | ExpectedAnswer::Secret(..) => ParsedInput::Declined,
+        ExpectedAnswer::Phrase => run_step(state, step, Some(line.to_owned())),
+        ExpectedAnswer::Text(input, default) => match (line, default) {
+            ("", None) => print("an answer is needed"),
+            ("", Some(default)) => send_answer(input, GivenAnswer::Text(default.clone())),
+            _ => send_answer(input, GivenAnswer::Text(line.to_owned())),
         },
-        Takes::Offer {
+        ExpectedAnswer::Offer {
             input,
             values,
             default,
@@ -121,9 +135,9 @@ pub fn answer(state: &State, question: Option<&Question>, line: &str, now: Stamp
                 .and_then(|number| number.checked_sub(1));
             // The number after the last answer corrects a finding.
             if number == Some(values.len())
-                && let Some(text) = question::correct(state, &step)
+                && let Some(text) = question::correction_hint(state, &step)
             {
-                return say(text);
+                return print(text);
             }
             let index = if line.is_empty() { *default } else { number };
             let value = index
@@ -131,38 +145,38 @@ pub fn answer(state: &State, question: Option<&Question>, line: &str, now: Stamp
                 .cloned()
                 .unwrap_or_else(|| line.to_owned());
             match value.is_empty() {
-                true => say(format!("type a number from 1 to {}", values.len())),
-                false if *is_pick => give(input, Given::Pick(value)),
-                false => give(input, Given::Text(value)),
+                true => print(format!("type a number from 1 to {}", values.len())),
+                false if *is_pick => send_answer(input, GivenAnswer::Pick(value)),
+                false => send_answer(input, GivenAnswer::Text(value)),
             }
         }
-        Takes::Remedy => say(HELP),
+        ExpectedAnswer::Remedy => print(HELP),
     }
 }
 
 /// The whole line is the secret, even if it starts with a colon.
-fn entered(input: &InputId, is_known: bool, line: &str) -> Meant {
+fn parse_secret(input: &InputId, is_known: bool, line: &str) -> ParsedInput {
     match line {
-        "" if is_known => Meant::Keep(input.clone(), None),
-        "" => Meant::Prompt(
+        "" if is_known => ParsedInput::StoreSecret(input.clone(), None),
+        "" => ParsedInput::Prompt(
             "Nothing was entered. Type a command, such as :leave or :help; it is shown.\nAn empty line asks for the secret again."
                 .to_owned(),
         ),
-        _ => Meant::Keep(input.clone(), Some(line.to_owned())),
+        _ => ParsedInput::StoreSecret(input.clone(), Some(line.to_owned())),
     }
 }
 
-fn ask(command: Command) -> Meant {
-    Meant::Ask(vec![command])
+fn send(command: Command) -> ParsedInput {
+    ParsedInput::Send(vec![command])
 }
 
-fn say(text: impl Into<String>) -> Meant {
-    Meant::Say(text.into())
+fn print(text: impl Into<String>) -> ParsedInput {
+    ParsedInput::Print(text.into())
 }
 
-fn run(state: &State, step: StepId, typed: Option<String>) -> Meant {
+fn run_step(state: &State, step: StepId, typed: Option<String>) -> ParsedInput {
     let shown = question_text(state, &step, RECORD_WIDTH);
-    ask(Command::Run {
+    send(Command::Run {
         step,
         typed,
         shown,
@@ -170,37 +184,39 @@ fn run(state: &State, step: StepId, typed: Option<String>) -> Meant {
     })
 }
 
-fn give(input: &InputId, given: Given) -> Meant {
-    ask(Command::Answer {
+fn send_answer(input: &InputId, given: GivenAnswer) -> ParsedInput {
+    send(Command::Answer {
         input: input.clone(),
         given,
     })
 }
 
-fn command_line(state: &State, command: &str, now: Stamp) -> Meant {
+fn parse_command(state: &State, command: &str, now: Stamp) -> ParsedInput {
     let (word, rest) = command
         .split_once(char::is_whitespace)
         .unwrap_or((command, ""));
     let reason = rest.trim().to_owned();
     match word {
-        "help" | "?" => Meant::Help(Activity::Keys, HELP.to_owned()),
-        "leave" | "q" | "quit" => Meant::Leave,
-        "u" | "undo" | "changes" => say(undo_text(state)),
-        "B" | "brief" => say(question::brief(state, now).trim_end()),
-        "t" | "table" => Meant::Help(Activity::Table, lists_text(state)),
-        "l" | "list" => say(question::all_answers(state)
-            .unwrap_or_else(|| "this question takes any text".to_owned())),
-        "n" | "note" => ask(Command::Note { text: reason }),
-        "p" | "pause" | "hold" => ask(Command::Pause),
-        "go" => ask(Command::Continue),
-        "abort" | "abandon" | "A" if reason.is_empty() => Meant::Prompt(format!(
+        "help" | "?" => ParsedInput::Help(Activity::Keys, HELP.to_owned()),
+        "leave" | "q" | "quit" => ParsedInput::Leave,
+        "u" | "undo" | "changes" => print(undo_text(state)),
+        "B" | "brief" => print(question::brief(state, now).trim_end()),
+        "t" | "table" => ParsedInput::Help(Activity::Table, tables_text(state)),
+        "l" | "list" => print(
+            question::all_answers(state)
+                .unwrap_or_else(|| "this question takes any text".to_owned()),
+        ),
+        "n" | "note" => send(Command::Note { text: reason }),
+        "p" | "pause" | "hold" => send(Command::Pause),
+        "go" => send(Command::Continue),
+        "abort" | "abandon" | "A" if reason.is_empty() => ParsedInput::Prompt(format!(
             "{}\nType: :abort WHY",
             abandon_text(state, question::WIDTH)
         )),
-        "abort" | "abandon" | "A" => ask(Command::Abandon { reason }),
+        "abort" | "abandon" | "A" => send(Command::Abandon { reason }),
         "answer" => change_answer(state, &reason),
-        _ => on_step(state, word, reason, now).unwrap_or_else(|| {
-            say(format!(
+        _ => parse_step_command(state, word, reason, now).unwrap_or_else(|| {
+            print(format!(
                 "there is no `:{word}` at this moment; :help lists all commands"
             ))
         }),
@@ -208,27 +224,27 @@ fn command_line(state: &State, command: &str, now: Stamp) -> Meant {
 }
 
 /// Interprets the words after `:answer`.
-fn change_answer(state: &State, words: &str) -> Meant {
+fn change_answer(state: &State, words: &str) -> ParsedInput {
     let (id, text) = words.split_once(char::is_whitespace).unwrap_or((words, ""));
     let (id, text) = (InputId::from(id), text.trim());
     let kind = state.runbook().input(&id).map(|(_, input)| &input.kind);
     match (kind, text) {
-        (Some(InputKind::Secret), "") => Meant::Enter(vec![id], Vec::new()),
-        (Some(InputKind::Secret), _) => say(format!(
+        (Some(InputKind::Secret), "") => ParsedInput::AskSecrets(vec![id], Vec::new()),
+        (Some(InputKind::Secret), _) => print(format!(
             "! This is a secret, and what you typed is on the screen. Firstlight did not use it. `:answer {id}` alone asks for \
              it and does not show it."
         )),
-        (_, "") => say("name the question and the answer, as in `:answer max_backup_age 4h`"),
+        (_, "") => print("name the question and the answer, as in `:answer max_backup_age 4h`"),
         _ => match (
-            answered_before(state, &id),
-            kind.and_then(|kind| kept_answer(kind, text).err()),
+            correctable_step_of_input(state, &id),
+            kind.and_then(|kind| normalize_answer(kind, text).err()),
         ) {
             // Check the new answer first, so that the session does not go back in vain.
-            (Some(_), Some(why)) => say(why),
+            (Some(_), Some(why)) => print(why),
             (Some(step), None) => {
-                Meant::Correct(step.id.clone(), corrections(state, step, &id, text))
+                ParsedInput::Correct(step.id.clone(), corrections(state, step, &id, text))
             }
-            (None, _) => give(&id, Given::Text(text.to_owned())),
+            (None, _) => send_answer(&id, GivenAnswer::Text(text.to_owned())),
         },
     }
 }
@@ -240,38 +256,45 @@ fn host_and_reason(words: &str) -> Option<(HostName, String)> {
 }
 
 /// Interprets a command for the current step. `None` if there is no such command now.
-fn on_step(state: &State, word: &str, reason: String, now: Stamp) -> Option<Meant> {
-    let step = state.current()?;
-    let model = state.model(&step.id)?;
+fn parse_step_command(
+    state: &State,
+    word: &str,
+    reason: String,
+    now: Stamp,
+) -> Option<ParsedInput> {
+    let step = state.current_step()?;
+    let model = state.runbook_step(&step.id)?;
     let id = step.id.clone();
     Some(match word {
         // Long commands are not wrapped, so that they can be copied.
-        "h" => Meant::Help(Activity::ByHand, by_hand_text(state, &id, WHOLE)),
+        "h" => ParsedInput::Help(Activity::ByHand, by_hand_text(state, &id, UNWRAPPED_WIDTH)),
         "m" | "more" | "w" => {
-            Meant::Help(Activity::Details, page_text(state, &id, question::WIDTH))
+            ParsedInput::Help(Activity::Details, page_text(state, &id, question::WIDTH))
         }
-        "e" | "evidence" => Meant::Help(
+        "e" | "evidence" => ParsedInput::Help(
             Activity::Evidence,
             evidence_text(state, &id, now, question::WIDTH),
         ),
         "x" | "without" => match host_and_reason(&reason) {
-            Some((host, reason)) if state.is_left_out(&host).is_some() => {
-                ask(Command::IncludeHost { host, reason })
+            Some((host, reason)) if state.exclusion(&host).is_some() => {
+                send(Command::IncludeHost { host, reason })
             }
-            Some((host, reason)) => ask(Command::ExcludeHost { host, reason }),
-            None => say("name the dead host and the reason, as in `:x s3 its power is gone`"),
+            Some((host, reason)) => send(Command::ExcludeHost { host, reason }),
+            None => print("name the dead host and the reason, as in `:x s3 its power is gone`"),
         },
         "kill" => match host_and_reason(&reason) {
-            Some((host, reason)) => ask(Command::Kill {
+            Some((host, reason)) => send(Command::Kill {
                 step: id,
                 host,
                 reason,
             }),
-            None => say("name the host and the reason, as in `:kill s2 it deadlocked`"),
+            None => print("name the host and the reason, as in `:kill s2 it deadlocked`"),
         },
-        "skip" => ask(Command::Skip { step: id, reason }),
-        "hand" if model.only_asks() => say("there is nothing to do by hand: answer the question"),
-        "hand" => ask(Command::ByHand {
+        "skip" => send(Command::Skip { step: id, reason }),
+        "hand" if model.is_question_only() => {
+            print("there is nothing to do by hand: answer the question")
+        }
+        "hand" => send(Command::ByHand {
             step: id,
             host: None,
             reason,
@@ -281,7 +304,7 @@ fn on_step(state: &State, word: &str, reason: String, now: Stamp) -> Option<Mean
                 RowStatus::InDoubt { attempt, .. } => Some(attempt),
                 _ => None,
             })?;
-            ask(Command::ResolveDoubt {
+            send(Command::ResolveDoubt {
                 attempt,
                 happened: word == "happened",
                 reason,
@@ -306,26 +329,26 @@ fn on_step(state: &State, word: &str, reason: String, now: Stamp) -> Option<Mean
                 .map(|input| input.id.clone())
                 .collect();
             if retries.is_empty() || secrets.is_empty() {
-                Meant::Ask(retries)
+                ParsedInput::Send(retries)
             } else {
-                Meant::Enter(secrets, retries)
+                ParsedInput::AskSecrets(secrets, retries)
             }
         }
         "o" | "override" => {
             let failing = step.rows.iter().find_map(|row| {
                 let gate = row_gates(model, row, now)
                     .iter()
-                    .position(|gate| !gate.open)?;
+                    .position(|gate| !gate.has_passed)?;
                 Some((row.host.clone(), gate))
             });
             match failing {
-                Some((host, gate)) => ask(Command::Override {
+                Some((host, gate)) => send(Command::Override {
                     step: id,
                     host,
                     gate,
                     reason,
                 }),
-                None => say("this step has no failed check"),
+                None => print("this step has no failed check"),
             }
         }
         "back" | "b" => go_back(state, &id, reason),
@@ -334,15 +357,15 @@ fn on_step(state: &State, word: &str, reason: String, now: Stamp) -> Option<Mean
 }
 
 /// Goes back to the last step that asked something.
-fn go_back(state: &State, current: &StepId, mut reason: String) -> Meant {
-    let Some(step) = asked_before(state, current) else {
-        return say("no earlier step asked anything");
+fn go_back(state: &State, current: &StepId, mut reason: String) -> ParsedInput {
+    let Some(step) = last_answered_step(state, current) else {
+        return print("no earlier step asked anything");
     };
-    if let Some(why) = no_way_back(state, &step) {
-        return say(format!("cannot go back: {why}"));
+    if let Some(why) = why_cannot_go_back(state, &step) {
+        return print(format!("cannot go back: {why}"));
     }
     if reason.is_empty() {
         reason = "no reason given".to_owned();
     }
-    ask(Command::GoBack { step, reason })
+    send(Command::GoBack { step, reason })
 }

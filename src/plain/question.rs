@@ -2,11 +2,14 @@
 
 use runbook::model::{Confirm, Input, InputId, InputKind, ItemId, Step, StepId};
 use session::{
-    Context, Life, Row, RowStatus, State, StepCondition, StepState, StepStatus, UndoStatus, blocks,
-    step_condition,
+    RenderContext, RowStatus, SessionLifecycle, State, StepDisplayStatus, StepRow, StepState,
+    StepStatus, UndoStatus, block_reasons, display_status,
 };
-use text::{hang, units::Stamp};
-use ui::{first_asked, mode_sentence, offers, offers_text, proposed, questions, rests_on};
+use text::{units::Stamp, wrap_hanging};
+use ui::{
+    correctable_questions, correctable_step, decision_question, mode_sentence, offers, offers_text,
+    proposed_answer,
+};
 
 /// Columns of a line.
 pub const WIDTH: u16 = 78;
@@ -15,7 +18,7 @@ const LISTED_MAX: usize = 12;
 
 /// How a question is answered.
 #[derive(PartialEq)]
-pub enum Takes {
+pub enum ExpectedAnswer {
     /// Accept the consequences and start.
     Begin,
     /// Tick an item.
@@ -34,60 +37,64 @@ pub enum Takes {
     /// A hidden text. If it is true, one was entered before, and an empty line keeps it.
     Secret(InputId, bool),
     /// An empty line runs the step.
-    Key,
+    Confirmation,
     Phrase,
     /// A command that solves a problem.
     Remedy,
 }
 
 /// A question.
-pub struct Question {
+pub struct LineQuestion {
     /// The step, if the session has started.
     pub step: Option<StepId>,
     /// How it is answered.
-    pub takes: Takes,
+    pub expects: ExpectedAnswer,
     pub text: String,
 }
 
-impl Question {
+impl LineQuestion {
     /// Questions with the same key are the same question, and are printed once.
-    pub fn key(&self) -> (Option<&StepId>, &Takes, Option<&String>) {
-        let why = (self.takes == Takes::Remedy).then_some(&self.text);
-        (self.step.as_ref(), &self.takes, why)
+    pub fn key(&self) -> (Option<&StepId>, &ExpectedAnswer, Option<&String>) {
+        let why = (self.expects == ExpectedAnswer::Remedy).then_some(&self.text);
+        (self.step.as_ref(), &self.expects, why)
     }
 
     pub fn is_secret(&self) -> bool {
-        matches!(self.takes, Takes::Secret(..))
+        matches!(self.expects, ExpectedAnswer::Secret(..))
     }
 }
 
 /// The current question; `None` while steps are running.
-pub fn question(state: &State, now: Stamp) -> Option<Question> {
-    if state.life == Life::Opening {
+pub fn current_question(state: &State, now: Stamp) -> Option<LineQuestion> {
+    if state.lifecycle == SessionLifecycle::Opening {
         let mut inputs = state.runbook().inputs.iter();
         let open = inputs.find(|input| is_open_secret(state, input) && state.is_asked(input));
         return Some(match open {
-            Some(input) => secret(state, None, input),
-            None => begin(state),
+            Some(input) => secret_question(state, None, input),
+            None => begin_question(state),
         });
     }
-    let step = state.current()?;
-    let model = state.model(&step.id)?;
+    let step = state.current_step()?;
+    let model = state.runbook_step(&step.id)?;
     let id = &step.id;
     if step.status != StepStatus::Ready {
         let is_stuck = matches!(
-            step_condition(state, step, now),
-            StepCondition::Blocked | StepCondition::Failed | StepCondition::InDoubt
+            display_status(state, step, now),
+            StepDisplayStatus::Blocked | StepDisplayStatus::Failed | StepDisplayStatus::InDoubt
         );
         if !is_stuck {
             return None;
         }
         return match state.lost_secrets(model).next() {
-            Some(input) => Some(secret(state, Some(id), input)),
-            None => ask(id, Takes::Remedy, why_blocked(state, step, model, now)),
+            Some(input) => Some(secret_question(state, Some(id), input)),
+            None => step_question(
+                id,
+                ExpectedAnswer::Remedy,
+                why_blocked(state, step, model, now),
+            ),
         };
     }
-    let context = Context::here(state);
+    let context = RenderContext::local(state);
     if let Some(item) = state
         .checklist(model)
         .find(|item| !step.ticked.contains(&item.id))
@@ -97,11 +104,15 @@ pub fn question(state: &State, now: Stamp) -> Option<Question> {
         let text = if is_in_decision {
             "Is this true?\n".to_owned()
         } else {
-            wrapped("", context.show(&item.text).trim_end())
+            wrapped("", context.display(&item.text).trim_end())
         };
-        return ask(id, Takes::Tick(item.id.clone()), format!("{text}Type: yes"));
+        return step_question(
+            id,
+            ExpectedAnswer::Tick(item.id.clone()),
+            format!("{text}Type: yes"),
+        );
     }
-    let open = state.asked_by(model).find(|input| match input.kind {
+    let open = state.questions_of(model).find(|input| match input.kind {
         InputKind::Secret => is_open_secret(state, input),
         _ => !state.answers.contains_key(&input.id),
     });
@@ -109,21 +120,23 @@ pub fn question(state: &State, now: Stamp) -> Option<Question> {
         return input_question(state, model, input);
     }
     match &model.confirm {
-        Confirm::None | Confirm::Key => ask(
+        Confirm::None | Confirm::Key => step_question(
             id,
-            Takes::Key,
+            ExpectedAnswer::Confirmation,
             format!("{}Continue? [yes]", optional_secrets(state, &model.inputs)),
         ),
-        Confirm::Phrase(phrase) => {
-            ask(id, Takes::Phrase, format!("Type: {}", context.show(phrase)))
-        }
+        Confirm::Phrase(phrase) => step_question(
+            id,
+            ExpectedAnswer::Phrase,
+            format!("Type: {}", context.display(phrase)),
+        ),
     }
 }
 
-fn ask(step: &StepId, takes: Takes, text: String) -> Option<Question> {
-    Some(Question {
+fn step_question(step: &StepId, takes: ExpectedAnswer, text: String) -> Option<LineQuestion> {
+    Some(LineQuestion {
         step: Some(step.clone()),
-        takes,
+        expects: takes,
         text,
     })
 }
@@ -134,33 +147,33 @@ fn is_open_secret(state: &State, input: &Input) -> bool {
 }
 
 /// Asks for a secret. It is not shown while it is typed.
-pub fn secret(state: &State, step: Option<&StepId>, input: &Input) -> Question {
+pub fn secret_question(state: &State, step: Option<&StepId>, input: &Input) -> LineQuestion {
     let is_known = state.answers.contains_key(&input.id);
     let how = if is_known {
         "what you type is not shown; an empty line keeps what you entered before"
     } else {
         "what you type is not shown; an empty line lets you type a command"
     };
-    let heading = if state.life == Life::Opening {
-        title(state)
+    let heading = if state.lifecycle == SessionLifecycle::Opening {
+        session_title(state)
     } else {
         String::new()
     };
     let text = format!(
         "{heading}{}{}({how})",
-        help(state, input),
+        input_help(state, input),
         wrapped("", &input.title)
     );
-    Question {
+    LineQuestion {
         step: step.cloned(),
-        takes: Takes::Secret(input.id.clone(), is_known),
+        expects: ExpectedAnswer::Secret(input.id.clone(), is_known),
         text,
     }
 }
 
-fn help(state: &State, input: &Input) -> String {
+fn input_help(state: &State, input: &Input) -> String {
     let help = input.help.as_ref();
-    help.map(|help| wrapped("", Context::here(state).show(help).trim_end()))
+    help.map(|help| wrapped("", RenderContext::local(state).display(help).trim_end()))
         .unwrap_or_default()
 }
 
@@ -189,7 +202,7 @@ fn secret_line(state: &State, input: &Input) -> String {
     )
 }
 
-fn title(state: &State) -> String {
+fn session_title(state: &State) -> String {
     format!(
         "{}, on {}.\n",
         state.runbook().title,
@@ -197,29 +210,29 @@ fn title(state: &State) -> String {
     )
 }
 
-fn input_question(state: &State, model: &Step, input: &Input) -> Option<Question> {
+fn input_question(state: &State, model: &Step, input: &Input) -> Option<LineQuestion> {
     let step = &model.id;
     if input.kind == InputKind::Secret {
-        return Some(secret(state, Some(step), input));
+        return Some(secret_question(state, Some(step), input));
     }
     let has_decision = model.decision.is_some();
     // The decision already has the important part; `:more` prints the rest.
     let help = if has_decision {
         String::new()
     } else {
-        help(state, input)
+        input_help(state, input)
     };
     let offered = offers(state, input);
-    let preset = proposed(state, input);
+    let preset = proposed_answer(state, input);
     if offered.is_empty() {
         let default = preset
             .as_ref()
             .map(|preset| format!(" [{preset}]"))
             .or_else(|| input.optional.then(|| " [nothing]".to_owned()));
         let text = format!("{help}{}{}", input.title, default.unwrap_or_default());
-        return ask(
+        return step_question(
             step,
-            Takes::Text(
+            ExpectedAnswer::Text(
                 input.id.clone(),
                 preset.or_else(|| input.optional.then(String::new)),
             ),
@@ -232,7 +245,7 @@ fn input_question(state: &State, model: &Step, input: &Input) -> Option<Question
         .unwrap_or_default();
     let is_pick = matches!(input.kind, InputKind::Pick { .. });
     // The decision has only shown the answers to the first question.
-    let first = first_asked(state, model).map(|first| &first.id);
+    let first = decision_question(state, model).map(|first| &first.id);
     let mut text = help;
     if !has_decision || first != Some(&input.id) {
         text = format!("{text}{}\n", offers_text(state, input, WIDTH, LISTED_MAX));
@@ -241,9 +254,9 @@ fn input_question(state: &State, model: &Step, input: &Input) -> Option<Question
         text.push_str(":list shows all answers\n");
     }
     let values = offered.into_iter().map(|offer| offer.value).collect();
-    ask(
+    step_question(
         step,
-        Takes::Offer {
+        ExpectedAnswer::Offer {
             input: input.id.clone(),
             values,
             default: index,
@@ -255,18 +268,18 @@ fn input_question(state: &State, model: &Step, input: &Input) -> Option<Question
 
 /// Every answer to the current question.
 pub fn all_answers(state: &State) -> Option<String> {
-    let model = state.model(&state.current()?.id)?;
+    let model = state.runbook_step(&state.current_step()?.id)?;
     let open = state
-        .asked_by(model)
+        .questions_of(model)
         .find(|input| !state.answers.contains_key(&input.id) && input.kind != InputKind::Secret);
     open.map(|input| offers_text(state, input, WIDTH, usize::MAX))
         .filter(|text| !text.is_empty())
 }
 
 /// How to correct a finding, if that is possible.
-pub fn correct(state: &State, step: &StepId) -> Option<String> {
-    let decision = state.model(step)?.decision.as_ref()?;
-    let inputs = questions(state, rests_on(state, decision)?).into_iter();
+pub fn correction_hint(state: &State, step: &StepId) -> Option<String> {
+    let decision = state.runbook_step(step)?.decision.as_ref()?;
+    let inputs = correctable_questions(state, correctable_step(state, decision)?).into_iter();
     let lines = inputs.map(|(input, counts)| {
         format!(
             "{}  {counts}\n  :answer {} yes, no or unsure",
@@ -276,11 +289,11 @@ pub fn correct(state: &State, step: &StepId) -> Option<String> {
     Some(lines.collect::<Vec<_>>().join("\n"))
 }
 
-fn begin(state: &State) -> Question {
-    let context = Context::here(state);
+fn begin_question(state: &State) -> LineQuestion {
+    let context = RenderContext::local(state);
     let runbook = state.runbook();
     let opened = &state.session.opened;
-    let mut text = title(state);
+    let mut text = session_title(state);
     let mode = mode_sentence(opened.mode, opened.inventory.practice);
     text += &wrapped("", mode);
     text += &wrapped("", runbook.summary.trim_end());
@@ -289,14 +302,14 @@ fn begin(state: &State) -> Question {
         .iter()
         .filter(|item| !state.acknowledged.contains(&item.id))
     {
-        text += &wrapped("- ", context.show(&item.text).trim_end());
+        text += &wrapped("- ", context.display(&item.text).trim_end());
     }
     for input in runbook.inputs.iter().filter(|input| state.is_asked(input)) {
         if input.kind == InputKind::Secret {
             text += &secret_line(state, input);
             continue;
         }
-        let preset = proposed(state, input).map_or_else(
+        let preset = proposed_answer(state, input).map_or_else(
             || "Not answered yet.".to_owned(),
             |preset| format!("Preset: {preset}."),
         );
@@ -318,9 +331,9 @@ fn begin(state: &State) -> Question {
         );
     }
     text.push_str("Do you accept these consequences, and start now? [yes]");
-    Question {
+    LineQuestion {
         step: None,
-        takes: Takes::Begin,
+        expects: ExpectedAnswer::Begin,
         text,
     }
 }
@@ -328,7 +341,7 @@ fn begin(state: &State) -> Question {
 /// Wraps a text. All lines after the first are indented like the text after `lead`.
 fn wrapped(lead: &str, text: &str) -> String {
     let indent = " ".repeat(lead.len());
-    hang(lead, &indent, text, usize::from(WIDTH))
+    wrap_hanging(lead, &indent, text, usize::from(WIDTH))
         .into_iter()
         .map(|line| line + "\n")
         .collect()
@@ -338,7 +351,7 @@ fn wrapped(lead: &str, text: &str) -> String {
 fn why_blocked(state: &State, step: &StepState, model: &Step, now: Stamp) -> String {
     let id = &step.id;
     let mut text = format!("! {} is blocked:\n", model.title);
-    for (host, why) in blocks(state, id, now) {
+    for (host, why) in block_reasons(state, id, now) {
         let host = host.map(|host| format!("{host}: ")).unwrap_or_default();
         text += &wrapped("  ", &format!("{host}{why}"));
     }
@@ -350,13 +363,13 @@ fn why_blocked(state: &State, step: &StepState, model: &Step, now: Stamp) -> Str
         .collect();
     for row in &stopped {
         let host = &row.host;
-        if ui::seems_dead(row) && state.keeps_in(host).is_none() {
+        if ui::seems_dead(row) && state.why_cannot_exclude(host).is_none() {
             let hint = format!(":x {host} WHY excludes {host}, if it is dead.");
             text += &wrapped("", &hint);
         }
     }
-    for Row { host, .. } in &stopped {
-        if state.ignores_stop(id, host).is_some() {
+    for StepRow { host, .. } in &stopped {
+        if state.force_stop_action(id, host).is_some() {
             let hint = format!(
                 ":kill {host} WHY ends it with SIGKILL. :abort aborts the session and undoes its changes."
             );
@@ -386,15 +399,15 @@ fn why_blocked(state: &State, step: &StepState, model: &Step, now: Stamp) -> Str
 }
 
 /// The last text of a session.
-pub fn last_words(state: &State, now: Stamp) -> String {
-    let summary = match state.changes() {
-        0 if state.open_ends().is_empty() => "Nothing is left to undo.".to_owned(),
+pub fn closing_text(state: &State, now: Stamp) -> String {
+    let summary = match state.open_change_count() {
+        0 if state.follow_ups().is_empty() => "Nothing is left to undo.".to_owned(),
         0 => "Nothing is left to undo, except on the excluded hosts: see below.".to_owned(),
         count => format!(
             "{count} changes of this session are still on the cluster: firstlight report lists them."
         ),
     };
-    let warnings: String = not_undone(state)
+    let warnings: String = describe_not_undone(state)
         .iter()
         .map(|line| wrapped("! ", line))
         .collect();
@@ -410,16 +423,16 @@ pub fn last_words(state: &State, now: Stamp) -> String {
 }
 
 /// Changes that were not undone, one per line.
-pub fn not_undone(state: &State) -> Vec<String> {
-    let others = state.left_as_found().map(|entry| {
+pub fn describe_not_undone(state: &State) -> Vec<String> {
+    let others = state.changes_left_as_found().map(|entry| {
         let seen = match &entry.status {
-            UndoStatus::Left { seen, .. } => seen,
+            UndoStatus::LeftAsFound { message: seen, .. } => seen,
             _ => "",
         };
         format!("NOT UNDONE on {}: {seen}", entry.host)
     });
     let change = state
-        .stays()
+        .irreversible_changes()
         .into_iter()
         .map(|change| format!("STILL IN PLACE, not undone by Firstlight: {change}"));
     others.chain(change).collect()
@@ -427,13 +440,13 @@ pub fn not_undone(state: &State) -> Vec<String> {
 
 /// The short status of the session, wrapped.
 pub fn brief(state: &State, now: Stamp) -> String {
-    let indent = " ".repeat(ui::report::BRIEF_LABEL);
+    let indent = " ".repeat(ui::report::BRIEF_LABEL_WIDTH);
     let status = ui::report::brief(state, now, true);
     let lines = status.lines().map(|line| {
         let (label, text) = line
-            .split_at_checked(ui::report::BRIEF_LABEL)
+            .split_at_checked(ui::report::BRIEF_LABEL_WIDTH)
             .unwrap_or(("", line));
-        hang(label, &indent, text, usize::from(WIDTH)).join("\n") + "\n"
+        wrap_hanging(label, &indent, text, usize::from(WIDTH)).join("\n") + "\n"
     });
     lines.collect()
 }

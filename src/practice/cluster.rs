@@ -16,13 +16,13 @@ use std::{
 use rustix::process::Signal;
 
 use super::{
-    control::{Ask, Reply, Service, Verb, ask},
-    error::{Context as _, PracticeError, Result},
+    control::{ControlReply, ControlRequest, ControlVerb, PracticeService, send_request},
+    error::{IoContext as _, PracticeError, Result},
     files,
     layout::{Layout, default_dir},
     options::{Options, Scenario},
     plan::{
-        LOOPBACK, OUTSIDE, Pids, Plan, PlannedScheduler, StartedProcess, create_dir, now_ms,
+        ClusterPlan, LOOPBACK, OUTSIDE, Pids, PlannedScheduler, StartedProcess, create_dir, now_ms,
         write_file, write_json,
     },
     writer, zookeeper,
@@ -31,11 +31,11 @@ use super::{
 /// The version of `cluster.json`.
 const FORMAT: u32 = 1;
 /// A JVM on a loaded machine takes a while.
-const START_WAIT: Duration = Duration::from_mins(1);
+const START_TIMEOUT: Duration = Duration::from_mins(1);
 /// The supervisor ends its children in order, each with its own limit.
-const DOWN_WAIT: Duration = Duration::from_secs(20);
+const STOP_TIMEOUT: Duration = Duration::from_secs(20);
 /// Time between two checks while waiting.
-const LOOK_EVERY: Duration = Duration::from_millis(20);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// The port that Aurora's documentation uses for a master that does not exist.
 const DEAD_PORT: u16 = 1111;
 /// The packages' ports for HTTP and libprocess.
@@ -49,18 +49,18 @@ const PORT_TRIES: usize = 100;
 #[derive(Debug, Clone)]
 pub struct Cluster {
     layout: Layout,
-    plan: Plan,
+    plan: ClusterPlan,
 }
 
 /// The running parts of a cluster.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Status {
+pub struct PracticeStatus {
     /// Whether the supervisor answers.
     pub supervised: bool,
     /// Processes that are alive, by name.
     pub processes: Vec<(String, i32)>,
     /// Each scheduler's service, in order.
-    pub schedulers: Vec<(String, Reply)>,
+    pub schedulers: Vec<(String, ControlReply)>,
 }
 
 impl Cluster {
@@ -71,11 +71,11 @@ impl Cluster {
             Some(dir) => std::path::absolute(dir).context("finding", dir)?,
             None => default_dir(options.scenario.name())?,
         };
-        clear(&Layout::new(&dir))?;
+        remove_stopped_cluster(&Layout::new(&dir))?;
         create_dir(&dir)?;
         // Paths are compared later, and a symbolic link would make them differ.
         let layout = Layout::new(dir.canonicalize().context("finding", &dir)?);
-        let plan = plan(options)?;
+        let plan = make_plan(options)?;
         write_json(&layout.plan(), &plan)?;
         if let Some(port) = plan.zookeeper_port {
             zookeeper::prepare(&layout, plan.address(), port)?;
@@ -94,9 +94,9 @@ impl Cluster {
     pub fn open(dir: &Path) -> Result<Self> {
         let dir = dir
             .canonicalize()
-            .map_err(|_| PracticeError::None(dir.to_owned()))?;
+            .map_err(|_| PracticeError::NoCluster(dir.to_owned()))?;
         let layout = Layout::new(dir);
-        let plan = Plan::read(&layout)?;
+        let plan = ClusterPlan::read(&layout)?;
         Ok(Self { layout, plan })
     }
 
@@ -108,7 +108,7 @@ impl Cluster {
         &self.layout
     }
 
-    pub fn plan(&self) -> &Plan {
+    pub fn plan(&self) -> &ClusterPlan {
         &self.plan
     }
 
@@ -119,7 +119,7 @@ impl Cluster {
     /// Starts everything, and returns when every service has started. It first ends processes that a killed run left
     /// behind. The schedulers may still be electing a leader.
     pub fn start(&self) -> Result<()> {
-        if ask(&self.layout, &Ask::Ready).is_ok() {
+        if send_request(&self.layout, &ControlRequest::Ready).is_ok() {
             return Ok(());
         }
         self.down()?;
@@ -136,18 +136,18 @@ impl Cluster {
             .process_group(0)
             .spawn()
             .context("starting", &self.plan.program)?;
-        let deadline = Instant::now() + START_WAIT;
-        while ask(&self.layout, &Ask::Ready).is_err() {
+        let deadline = Instant::now() + START_TIMEOUT;
+        while send_request(&self.layout, &ControlRequest::Ready).is_err() {
             let ended = matches!(child.try_wait(), Ok(Some(_)));
             if ended || Instant::now() > deadline {
                 self.down()?;
-                return Err(PracticeError::Start {
+                return Err(PracticeError::StartFailed {
                     what: "the practice cluster".to_owned(),
-                    seconds: START_WAIT.as_secs(),
+                    seconds: START_TIMEOUT.as_secs(),
                     log,
                 });
             }
-            thread::sleep(LOOK_EVERY);
+            thread::sleep(POLL_INTERVAL);
         }
         // Reap it here. Otherwise it stays a zombie after `down`.
         thread::spawn(move || child.wait());
@@ -160,24 +160,24 @@ impl Cluster {
     }
 
     /// Returns whether the program that started it still runs, and will stop it.
-    pub fn is_looked_after(&self) -> bool {
+    pub fn has_live_starter(&self) -> bool {
         let pids = Pids::read(&self.layout);
-        pids.is_supervised() && pids.starter.is_some_and(StartedProcess::alive)
+        pids.is_supervised() && pids.starter.is_some_and(StartedProcess::is_alive)
     }
 
     /// Returns the running processes, and the status of each scheduler.
-    pub fn status(&self) -> Status {
+    pub fn status(&self) -> PracticeStatus {
         let pids = Pids::read(&self.layout);
         let supervised = pids.is_supervised();
-        let processes = pids.alive();
+        let processes = pids.live_processes();
         let mut schedulers = Vec::new();
         if supervised {
             for PlannedScheduler { name, .. } in &self.plan.schedulers {
-                let reply = self.service(name, Service::Scheduler, Verb::Status);
-                schedulers.push((name.clone(), reply.unwrap_or_else(Reply::refused)));
+                let reply = self.service(name, PracticeService::Scheduler, ControlVerb::Status);
+                schedulers.push((name.clone(), reply.unwrap_or_else(ControlReply::refused)));
             }
         }
-        Status {
+        PracticeStatus {
             supervised,
             processes,
             schedulers,
@@ -185,10 +185,15 @@ impl Cluster {
     }
 
     /// Starts, stops or checks a service of a scheduler's host.
-    pub fn service(&self, host: &str, service: Service, verb: Verb) -> Result<Reply> {
-        ask(
+    pub fn service(
+        &self,
+        host: &str,
+        service: PracticeService,
+        verb: ControlVerb,
+    ) -> Result<ControlReply> {
+        send_request(
             &self.layout,
-            &Ask::Service {
+            &ControlRequest::Service {
                 host: host.to_owned(),
                 service,
                 verb,
@@ -212,17 +217,17 @@ fn stop_all(layout: &Layout) -> Result<()> {
     let pids = Pids::read(layout);
     if let Some(supervisor) = pids.supervisor {
         supervisor.signal(Signal::TERM);
-        wait_for(&[supervisor], DOWN_WAIT);
+        wait_for_exit(&[supervisor], STOP_TIMEOUT);
         supervisor.signal(Signal::KILL);
     }
     // Its children end with it. Kill those in the record that remain.
     let mut processes: Vec<_> = pids.children.into_values().collect();
-    wait_for(&processes, LOOK_EVERY * 5);
+    wait_for_exit(&processes, POLL_INTERVAL * 5);
     for child in &processes {
         child.signal(Signal::KILL);
     }
     processes.extend(pids.supervisor);
-    if !wait_for(&processes, DOWN_WAIT) {
+    if !wait_for_exit(&processes, STOP_TIMEOUT) {
         return Err(PracticeError::Control("a process does not end".to_owned()));
     }
     for path in [layout.pids(), layout.socket()] {
@@ -233,39 +238,39 @@ fn stop_all(layout: &Layout) -> Result<()> {
     Ok(())
 }
 
-fn wait_for(processes: &[StartedProcess], limit: Duration) -> bool {
+fn wait_for_exit(processes: &[StartedProcess], limit: Duration) -> bool {
     let deadline = Instant::now() + limit;
-    while processes.iter().any(|process| process.alive()) {
+    while processes.iter().any(|process| process.is_alive()) {
         if Instant::now() > deadline {
             return false;
         }
-        thread::sleep(LOOK_EVERY);
+        thread::sleep(POLL_INTERVAL);
     }
     true
 }
 
 /// Removes a stopped cluster. Refuses a running one, and any directory that is not a cluster.
-fn clear(layout: &Layout) -> Result<()> {
+fn remove_stopped_cluster(layout: &Layout) -> Result<()> {
     let dir = layout.dir();
     if !dir.exists() {
         return Ok(());
     }
     if layout.plan().exists() {
         if Pids::read(layout).is_supervised() {
-            return Err(PracticeError::Running(dir.to_owned()));
+            return Err(PracticeError::StillRunning(dir.to_owned()));
         }
         stop_all(layout)?;
         return fs::remove_dir_all(dir).context("removing", dir);
     }
     let mut entries = fs::read_dir(dir).context("listing", dir)?;
     if entries.next().is_some() {
-        Err(PracticeError::NotOurs(dir.to_owned()))
+        Err(PracticeError::NotACluster(dir.to_owned()))
     } else {
         Ok(())
     }
 }
 
-fn plan(options: &Options) -> Result<Plan> {
+fn make_plan(options: &Options) -> Result<ClusterPlan> {
     let mut ports = Ports::default();
     let mut schedulers = Vec::new();
     let machines = options.machines.as_ref();
@@ -274,8 +279,11 @@ fn plan(options: &Options) -> Result<Plan> {
             match machines.and_then(|machines| machines.schedulers.get(index - 1)) {
                 Some(address) => (address.clone(), USUAL_PORTS),
                 None => {
-                    let address = own_address(index);
-                    let free = (ports.both(&address)?, ports.one(&address)?);
+                    let address = scheduler_address(index);
+                    let free = (
+                        ports.reserve_with_outside(&address)?,
+                        ports.reserve(&address)?,
+                    );
                     (address, free)
                 }
             };
@@ -289,33 +297,33 @@ fn plan(options: &Options) -> Result<Plan> {
     let is_external = machines.is_some_and(|machines| machines.zookeeper.is_some());
     let zookeeper = options.zookeeper && !is_external && zookeeper::installed();
     let program = std::path::absolute(&options.program).context("finding", &options.program)?;
-    Ok(Plan {
+    Ok(ClusterPlan {
         format: FORMAT,
         cluster: "practice".to_owned(),
-        scenario: Some(options.scenario).filter(|_| !options.secret),
+        scenario: Some(options.scenario).filter(|_| !options.hide_scenario),
         seed: options.seed,
         speed: options.speed,
         program,
         created_ms: now_ms(),
-        user: user(),
+        user: current_user(),
         quorum: options.schedulers / 2 + 1,
-        master_port: ports.one(LOOPBACK)?,
+        master_port: ports.reserve(LOOPBACK)?,
         dead_port: dead_port(&mut ports)?,
-        zookeeper_port: zookeeper.then(|| ports.one(LOOPBACK)).transpose()?,
+        zookeeper_port: zookeeper.then(|| ports.reserve(LOOPBACK)).transpose()?,
         schedulers,
         machines: options.machines.clone(),
     })
 }
 
 /// Returns the current user's name for `sudo -u`, or the user id if there is no name.
-fn user() -> String {
+fn current_user() -> String {
     let uid = rustix::process::getuid().as_raw();
     hosts::user_name(uid).unwrap_or_else(|| uid.to_string())
 }
 
 /// Returns the address of a scheduler. On Linux all of 127/8 is this machine, so each scheduler gets its own. On other
 /// systems they share one.
-fn own_address(index: usize) -> String {
+fn scheduler_address(index: usize) -> String {
     let address = format!("127.0.0.{}", FIRST_ADDRESS + index);
     if TcpListener::bind((address.as_str(), 0)).is_ok() {
         address
@@ -327,25 +335,25 @@ fn own_address(index: usize) -> String {
 /// Free ports, kept open until the plan is complete.
 #[derive(Default)]
 struct Ports {
-    held: Vec<TcpListener>,
+    listeners: Vec<TcpListener>,
 }
 
 impl Ports {
-    fn one(&mut self, address: &str) -> Result<u16> {
+    fn reserve(&mut self, address: &str) -> Result<u16> {
         let bound = TcpListener::bind((address, 0))
             .and_then(|listener| Ok((listener.local_addr()?.port(), listener)));
         let (port, listener) = bound.context("finding a port on", address)?;
-        self.held.push(listener);
+        self.listeners.push(listener);
         Ok(port)
     }
 
     /// Finds a port that is free on the inside and the outside address.
-    fn both(&mut self, address: &str) -> Result<u16> {
+    fn reserve_with_outside(&mut self, address: &str) -> Result<u16> {
         for _ in 0..PORT_TRIES {
-            let port = self.one(address)?;
+            let port = self.reserve(address)?;
             match TcpListener::bind((OUTSIDE, port)) {
                 Ok(listener) => {
-                    self.held.push(listener);
+                    self.listeners.push(listener);
                     return Ok(port);
                 }
                 // If the second address does not exist, there is no outside.
@@ -355,7 +363,7 @@ impl Ports {
                 Err(_) => {}
             }
         }
-        self.one(address)
+        self.reserve(address)
     }
 }
 
@@ -363,7 +371,7 @@ impl Ports {
 fn dead_port(ports: &mut Ports) -> Result<u16> {
     let address = SocketAddr::from((Ipv4Addr::LOCALHOST, DEAD_PORT));
     match TcpStream::connect_timeout(&address, Duration::from_millis(200)) {
-        Ok(_) => ports.one(LOOPBACK),
+        Ok(_) => ports.reserve(LOOPBACK),
         Err(_) => Ok(DEAD_PORT),
     }
 }

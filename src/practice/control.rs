@@ -16,31 +16,31 @@ use std::{
 use serde::{Deserialize, Serialize};
 
 use super::{
-    error::{Context as _, PracticeError, Result},
+    error::{IoContext as _, PracticeError, Result},
     layout::Layout,
 };
 
 /// Stopping may wait for a scheduler's orderly end and then for the kernel.
-const REPLY_WAIT: Duration = Duration::from_secs(30);
+const REPLY_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A request to the supervisor.
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", tag = "ask")]
-pub enum Ask {
+pub enum ControlRequest {
     /// Asks whether all services have been started.
     Ready,
     /// Controls one service of a scheduler's host.
     Service {
         host: String,
-        service: Service,
-        verb: Verb,
+        service: PracticeService,
+        verb: ControlVerb,
     },
 }
 
 /// The services that a scheduler's host has.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, clap::ValueEnum)]
 #[serde(rename_all = "kebab-case")]
-pub enum Service {
+pub enum PracticeService {
     /// The scheduler.
     Scheduler,
     /// The scheduler's port, as the network outside sees it: stopped means blocked.
@@ -54,7 +54,7 @@ pub enum Service {
 /// An operation on a service.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, clap::ValueEnum)]
 #[serde(rename_all = "kebab-case")]
-pub enum Verb {
+pub enum ControlVerb {
     /// Starts it, and restarts it whenever it ends.
     Start,
     /// Stops it and keeps it stopped.
@@ -66,7 +66,7 @@ pub enum Verb {
 /// The supervisor's reply.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", tag = "is")]
-pub enum Reply {
+pub enum ControlReply {
     /// It runs, under this id if it is a process.
     Running { pid: Option<i32> },
     /// It does not run.
@@ -75,7 +75,7 @@ pub enum Reply {
     Refused { why: String },
 }
 
-impl Reply {
+impl ControlReply {
     pub(crate) fn refused(why: impl Display) -> Self {
         Self::Refused {
             why: why.to_string(),
@@ -95,25 +95,25 @@ pub fn short_path(dir: &File) -> PathBuf {
 }
 
 /// Asks the supervisor and waits for its reply.
-pub fn ask(layout: &Layout, request: &Ask) -> Result<Reply> {
+pub fn send_request(layout: &Layout, request: &ControlRequest) -> Result<ControlReply> {
     let dir = File::open(layout.dir()).context("opening", layout.dir())?;
-    let stream =
-        UnixStream::connect(short_path(&dir)).map_err(|error| failed("it does not run", error))?;
+    let stream = UnixStream::connect(short_path(&dir))
+        .map_err(|error| control_error("it does not run", error))?;
     stream
-        .set_read_timeout(Some(REPLY_WAIT))
-        .map_err(|error| failed("setting a limit", error))?;
-    let mut line = serde_json::to_vec(request).map_err(|error| failed("encoding", error))?;
+        .set_read_timeout(Some(REPLY_TIMEOUT))
+        .map_err(|error| control_error("setting a limit", error))?;
+    let mut line = serde_json::to_vec(request).map_err(|error| control_error("encoding", error))?;
     line.push(b'\n');
     (&stream)
         .write_all(&line)
-        .map_err(|error| failed("writing", error))?;
+        .map_err(|error| control_error("writing", error))?;
     let mut reply = String::new();
     BufReader::new(&stream)
         .read_line(&mut reply)
-        .map_err(|error| failed("waiting for its reply", error))?;
-    serde_json::from_str(&reply).map_err(|error| failed("cannot read its reply", error))
+        .map_err(|error| control_error("waiting for its reply", error))?;
+    serde_json::from_str(&reply).map_err(|error| control_error("cannot read its reply", error))
 }
 
-fn failed(operation: &str, why: impl Display) -> PracticeError {
+fn control_error(operation: &str, why: impl Display) -> PracticeError {
     PracticeError::Control(format!("{operation}: {why}"))
 }

@@ -7,14 +7,14 @@ use std::{fs, io, path::Path};
 
 use aurora::log_entry::{EntryClass, classify};
 use fastrand::Rng;
-use logs::replog::{ActionKind, Source, Status};
+use logs::replog::{ActionKind, DirSource, VotingStatus};
 
 use super::replica_store::{Directory, ReplicaStore, StoreError};
 
 /// Bytes of a table's footer; the last eight are its magic number.
-const FOOTER: usize = 48;
+const FOOTER_BYTES: usize = 48;
 
-fn files(dir: &Path, extension: &str) -> io::Result<Vec<String>> {
+fn non_empty_files(dir: &Path, extension: &str) -> io::Result<Vec<String>> {
     let entries = Directory::new(dir)
         .list()
         .map_err(|error| io::Error::other(error.to_string()))?;
@@ -25,7 +25,7 @@ fn files(dir: &Path, extension: &str) -> io::Result<Vec<String>> {
         .collect())
 }
 
-fn missing(dir: &Path, extension: &str) -> io::Error {
+fn missing_file_error(dir: &Path, extension: &str) -> io::Error {
     io::Error::new(
         io::ErrorKind::NotFound,
         format!("no {extension} file in {}", dir.display()),
@@ -34,8 +34,8 @@ fn missing(dir: &Path, extension: &str) -> io::Error {
 
 fn pick_table(dir: &Path, seed: u64) -> io::Result<String> {
     Rng::with_seed(seed)
-        .choice(files(dir, ".ldb")?)
-        .ok_or_else(|| missing(dir, ".ldb"))
+        .choice(non_empty_files(dir, ".ldb")?)
+        .ok_or_else(|| missing_file_error(dir, ".ldb"))
 }
 
 fn edit(dir: &Path, name: &str, change: impl FnOnce(&mut Vec<u8>)) -> io::Result<()> {
@@ -45,7 +45,7 @@ fn edit(dir: &Path, name: &str, change: impl FnOnce(&mut Vec<u8>)) -> io::Result
     fs::write(&path, bytes)
 }
 
-fn flip(bytes: &mut [u8], at: usize, bit: u8) {
+fn flip_bit(bytes: &mut [u8], at: usize, bit: u8) {
     if let Some(byte) = bytes.get_mut(at) {
         *byte ^= 1 << (bit & 7);
     }
@@ -56,7 +56,7 @@ pub fn corrupt_table_footer(dir: &Path, seed: u64) -> io::Result<String> {
     let name = pick_table(dir, seed)?;
     edit(dir, &name, |bytes| {
         let at = bytes.len().saturating_sub(1 + (seed % 8) as usize);
-        flip(bytes, at, 0);
+        flip_bit(bytes, at, 0);
     })?;
     Ok(format!("broke the footer of {name}"))
 }
@@ -68,8 +68,8 @@ pub fn corrupt_table_block(dir: &Path, seed: u64) -> io::Result<String> {
     let mut offset = 0;
     edit(dir, &name, |bytes| {
         // The first half is data blocks in every table with more than a handful of entries.
-        offset = rng.usize(..(bytes.len().saturating_sub(FOOTER) / 2).max(1));
-        flip(bytes, offset, rng.u8(..8));
+        offset = rng.usize(..(bytes.len().saturating_sub(FOOTER_BYTES) / 2).max(1));
+        flip_bit(bytes, offset, rng.u8(..8));
     })?;
     Ok(format!("flipped a bit at offset {offset} of {name}"))
 }
@@ -82,9 +82,9 @@ pub fn remove_current(dir: &Path) -> io::Result<String> {
 
 /// Cuts the write-ahead log in the middle, as a power loss does.
 pub fn tear_wal(dir: &Path, seed: u64) -> io::Result<String> {
-    let name = files(dir, ".log")?
+    let name = non_empty_files(dir, ".log")?
         .pop()
-        .ok_or_else(|| missing(dir, ".log"))?;
+        .ok_or_else(|| missing_file_error(dir, ".log"))?;
     let mut cut = 0;
     edit(dir, &name, |bytes| {
         cut = bytes.len() / 4 + Rng::with_seed(seed).usize(..(bytes.len() / 2).max(1));
@@ -104,7 +104,7 @@ pub fn wipe(dir: &Path) -> io::Result<String> {
 }
 
 /// Sets the status of a replica. A real replica never writes EMPTY, so its record has a special form.
-pub fn set_status(dir: &Path, status: Status) -> Result<String, StoreError> {
+pub fn set_status(dir: &Path, status: VotingStatus) -> Result<String, StoreError> {
     let (mut store, restored) = ReplicaStore::open(dir)?;
     store.set_metadata(status, restored.promised)?;
     Ok(format!("status is now {status}"))
@@ -128,7 +128,7 @@ pub fn break_frame(dir: &Path, seed: u64) -> Result<Option<String>, StoreError> 
     };
     // Thirteen bytes of thrift before the data, three after it.
     let at = 13 + rng.usize(..bytes.len().saturating_sub(16).max(1));
-    flip(&mut bytes, at, rng.u8(..8));
+    flip_bit(&mut bytes, at, rng.u8(..8));
     store.write_action(&action, &bytes)?;
     Ok(Some(format!(
         "flipped a bit of the chunk at position {}",

@@ -6,9 +6,9 @@ use std::path::{Path, PathBuf};
 #[derive(Debug, thiserror::Error)]
 pub enum PracticeError {
     /// An operation on a file failed.
-    #[error("{doing} {path}: {source}")]
+    #[error("{operation} {path}: {source}")]
     Io {
-        doing: &'static str,
+        operation: &'static str,
         path: PathBuf,
         source: std::io::Error,
     },
@@ -31,19 +31,19 @@ pub enum PracticeError {
     #[error(
         "{0} holds a practice cluster that still runs; leave the wizard that is open over it, or stop it with `firstlight practice down --dir {0}`"
     )]
-    Running(PathBuf),
+    StillRunning(PathBuf),
     /// The directory contains other files.
     #[error("{0} is not empty, and is no practice cluster: choose another directory")]
-    NotOurs(PathBuf),
+    NotACluster(PathBuf),
     /// There is no cluster there.
     #[error("there is no practice cluster in {0}: start one with `firstlight practice up`")]
-    None(PathBuf),
+    NoCluster(PathBuf),
     /// A JSON file of the cluster cannot be parsed.
     #[error("cannot read {path}, the record of the practice cluster: {why}")]
-    Record { path: PathBuf, why: String },
+    UnreadableRecord { path: PathBuf, why: String },
     /// A process did not start.
     #[error("{what} has ended, or did not start within {seconds} s: see its log, {log}")]
-    Start {
+    StartFailed {
         what: String,
         /// How long Firstlight waited.
         seconds: u64,
@@ -53,12 +53,15 @@ pub enum PracticeError {
     #[error("supervisor of the practice cluster: {0}")]
     Control(String),
     /// A call to ZooKeeper failed.
-    #[error("{doing} in the practice cluster's ZooKeeper: {why}")]
-    ZooKeeper { doing: &'static str, why: String },
+    #[error("{operation} in the practice cluster's ZooKeeper: {why}")]
+    ZooKeeper {
+        operation: &'static str,
+        why: String,
+    },
     /// An operation on the replicated log failed.
-    #[error("{doing} the replicated log {path}: {why}")]
+    #[error("{operation} the replicated log {path}: {why}")]
     Log {
-        doing: &'static str,
+        operation: &'static str,
         path: PathBuf,
         /// The message of the store.
         why: String,
@@ -71,14 +74,14 @@ pub enum PracticeError {
 pub type Result<T, E = PracticeError> = std::result::Result<T, E>;
 
 /// Adds the operation and its path to an error of the system.
-pub trait Context<T> {
+pub trait IoContext<T> {
     fn context(self, operation: &'static str, path: impl Into<PathBuf>) -> Result<T>;
 }
 
-impl<T> Context<T> for std::io::Result<T> {
+impl<T> IoContext<T> for std::io::Result<T> {
     fn context(self, operation: &'static str, path: impl Into<PathBuf>) -> Result<T> {
         self.map_err(|source| PracticeError::Io {
-            doing: operation,
+            operation,
             path: path.into(),
             source,
         })
@@ -88,7 +91,7 @@ impl<T> Context<T> for std::io::Result<T> {
 impl PracticeError {
     pub(crate) fn log(operation: &'static str, path: &Path, why: impl ToString) -> Self {
         Self::Log {
-            doing: operation,
+            operation,
             path: path.to_owned(),
             why: why.to_string(),
         }

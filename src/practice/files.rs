@@ -5,9 +5,9 @@ use std::{collections::BTreeMap, os::unix::fs::PermissionsExt as _, path::Path};
 use serde_json::{Value, json};
 
 use super::{
-    error::{Context as _, Result},
-    layout::{Home, Layout},
-    plan::{LOOPBACK, OUTSIDE, Plan, PlannedScheduler, write_file, write_json},
+    error::{IoContext as _, Result},
+    layout::{Layout, SchedulerHome},
+    plan::{ClusterPlan, LOOPBACK, OUTSIDE, PlannedScheduler, write_file, write_json},
     scheduler::{CLASS, VERSION},
     writer::FRAME_BYTES,
 };
@@ -18,20 +18,20 @@ pub const SERVERSET: &str = "/aurora/scheduler";
 pub const LOG_GROUP: &str = "/aurora/replicated-log";
 
 /// Writes all text files of a new cluster.
-pub fn write(layout: &Layout, plan: &Plan) -> Result<()> {
+pub fn write(layout: &Layout, plan: &ClusterPlan) -> Result<()> {
     for scheduler in &plan.schedulers {
         let home = layout.home(&scheduler.name);
         home.create()?;
         write_file(&home.flags_file(), &flags_file(plan, scheduler, &home))?;
-        script(&home.startup(), &startup(plan, scheduler, &home))?;
-        script(&home.mesos_log(), &mesos_log(plan))?;
+        write_script(&home.startup(), &startup_script(plan, scheduler, &home))?;
+        write_script(&home.mesos_log(), &mesos_log_script(plan))?;
         write_file(&home.log_file(), "")?;
     }
     write_file(&layout.inventory(), &inventory(layout, plan))?;
-    write_json(&layout.clusters_json(), &clusters(plan))
+    write_json(&layout.clusters_json(), &clusters_json(plan))
 }
 
-fn script(path: &Path, body: &str) -> Result<()> {
+fn write_script(path: &Path, body: &str) -> Result<()> {
     write_file(path, body)?;
     let executable = std::fs::Permissions::from_mode(0o755);
     std::fs::set_permissions(path, executable).context("making executable", path)
@@ -42,7 +42,7 @@ fn quoted(path: &Path) -> String {
     format!("'{}'", path.to_string_lossy().replace('\'', r"'\''"))
 }
 
-fn flags_file(plan: &Plan, scheduler: &PlannedScheduler, home: &Home) -> String {
+fn flags_file(plan: &ClusterPlan, scheduler: &PlannedScheduler, home: &SchedulerHome) -> String {
     // The scheduler requires the flag. Without ZooKeeper nobody uses this address.
     let zookeeper = plan.zookeeper().unwrap_or_else(|| format!("{LOOPBACK}:1"));
     format!(
@@ -80,7 +80,11 @@ fn flags_file(plan: &Plan, scheduler: &PlannedScheduler, home: &Home) -> String 
     )
 }
 
-fn startup(plan: &Plan, scheduler: &PlannedScheduler, home: &Home) -> String {
+fn startup_script(
+    plan: &ClusterPlan,
+    scheduler: &PlannedScheduler,
+    home: &SchedulerHome,
+) -> String {
     format!(
         "#!/bin/sh\n\
          # Reads the settings and becomes the scheduler.\n\
@@ -107,7 +111,7 @@ fn startup(plan: &Plan, scheduler: &PlannedScheduler, home: &Home) -> String {
     )
 }
 
-fn mesos_log(plan: &Plan) -> String {
+fn mesos_log_script(plan: &ClusterPlan) -> String {
     format!(
         "#!/bin/sh\nexec {} practice __mesos-log \"$@\"\n",
         quoted(&plan.program)
@@ -115,7 +119,7 @@ fn mesos_log(plan: &Plan) -> String {
 }
 
 /// Returns the command line of `firstlight practice` for a host.
-fn command_line(layout: &Layout, plan: &Plan, subcommand: &str, verb: &str) -> Value {
+fn command_line(layout: &Layout, plan: &ClusterPlan, subcommand: &str, verb: &str) -> Value {
     let program = plan.program.to_string_lossy();
     let dir = layout.dir().to_string_lossy();
     json!([
@@ -129,7 +133,7 @@ fn command_line(layout: &Layout, plan: &Plan, subcommand: &str, verb: &str) -> V
     ])
 }
 
-fn inventory(layout: &Layout, plan: &Plan) -> String {
+fn inventory(layout: &Layout, plan: &ClusterPlan) -> String {
     let scheduler = json!({
         "start": command_line(layout, plan, "service", "start"),
         "stop": command_line(layout, plan, "service", "stop"),
@@ -166,7 +170,7 @@ fn inventory(layout: &Layout, plan: &Plan) -> String {
         },
         "groups": {
             "schedulers": {
-                "hosts": plan.schedulers.iter().map(|scheduler| host(layout, scheduler)).collect::<Vec<_>>(),
+                "hosts": plan.schedulers.iter().map(|scheduler| inventory_host(layout, scheduler)).collect::<Vec<_>>(),
             },
         },
     });
@@ -174,7 +178,7 @@ fn inventory(layout: &Layout, plan: &Plan) -> String {
     format!("# A practice cluster, made by `firstlight practice`.\n{body}")
 }
 
-fn host(layout: &Layout, scheduler: &PlannedScheduler) -> Value {
+fn inventory_host(layout: &Layout, scheduler: &PlannedScheduler) -> Value {
     let home = layout.home(&scheduler.name);
     let port = scheduler.http_port;
     json!({
@@ -183,9 +187,9 @@ fn host(layout: &Layout, scheduler: &PlannedScheduler) -> Value {
         "vars": {
             "address": scheduler.address,
             "http_port": port,
-            "http_at": scheduler.http_at(),
+            "http_at": scheduler.http_address(),
             "outside_at": format!("{OUTSIDE}:{port}"),
-            "api_url": format!("http://{}/api", scheduler.http_at()),
+            "api_url": format!("http://{}/api", scheduler.http_address()),
             "flags_file": home.flags_file(),
             "log_dir": home.log_dir(),
             "backup_dir": home.backup_dir(),
@@ -199,12 +203,12 @@ fn host(layout: &Layout, scheduler: &PlannedScheduler) -> Value {
 }
 
 fn describe_scheduler(name: String, scheduler: &PlannedScheduler) -> Value {
-    let uri = format!("http://{}", scheduler.http_at());
+    let uri = format!("http://{}", scheduler.http_address());
     json!({ "name": name, "auth_mechanism": "UNAUTHENTICATED", "scheduler_uri": uri })
 }
 
 /// Lists the clusters for `aurora_admin`: one entry for the cluster, and one for each scheduler.
-fn clusters(plan: &Plan) -> Value {
+fn clusters_json(plan: &ClusterPlan) -> Value {
     let cluster = match (plan.zookeeper_port, plan.schedulers.first()) {
         (Some(port), _) => Some(json!({
             "name": plan.cluster,
@@ -223,7 +227,7 @@ fn clusters(plan: &Plan) -> Value {
 
 /// Returns the inventory's variables of one host, for callers that do not read the YAML.
 pub fn host_vars(layout: &Layout, scheduler: &PlannedScheduler) -> BTreeMap<String, Value> {
-    let vars = host(layout, scheduler)
+    let vars = inventory_host(layout, scheduler)
         .get("vars")
         .cloned()
         .unwrap_or_default();

@@ -12,10 +12,10 @@ use super::{
     options::Scenario,
     scheduler::{
         state::{
-            BuildInfo, State, is_active, mode, pending_task, place, resources, save_host,
-            save_quota, save_tasks, save_update_event, status, task_id, with_status,
+            BuildInfo, SchedulerStore, assign_to_agent, is_active, mode, pending_task, resources,
+            save_host, save_quota, save_tasks, save_update_event, status, task_id, with_status,
         },
-        thrift::{field, replaced, set, set_of},
+        thrift::{field, set, set_of, with_field},
         uuid_from,
     },
 };
@@ -69,7 +69,7 @@ const fn job(
 }
 
 /// Jobs that every backup knows.
-const OLD: [Job; 9] = [
+const OLD_JOBS: [Job; 9] = [
     job("payments", "prod", "api", 6, 1.0, 2048),
     job("payments", "prod", "ledger", 4, 2.0, 4096),
     job("payments", "staging1", "api", 2, 0.5, 1024),
@@ -81,9 +81,9 @@ const OLD: [Job; 9] = [
     job("ops", "prod", "metrics", 4, 0.5, 1024),
 ];
 /// Deployed between the older backups and the newer ones.
-const MIDDLE: Job = job("media", "prod", "transcoder", 5, 4.0, 4096);
+const MIDDLE_JOB: Job = job("media", "prod", "transcoder", 5, 4.0, 4096);
 /// Deployed after the newest backup: a restore kills these tasks.
-const YOUNG: Job = job("payments", "prod", "refunds", 3, 1.0, 1024);
+const NEW_JOB: Job = job("payments", "prod", "refunds", 3, 1.0, 1024);
 /// Pending while the newest backup was written, and runs since.
 const WAITING: Job = job("search", "prod", "reindex", 1, 2.0, 4096);
 /// Assigned to an agent while the newest backup was written, and runs since.
@@ -93,9 +93,9 @@ const ENDING: Job = job("ops", "test", "loadgen", 1, 0.5, 512);
 /// Being moved to another host while the newest backup was written, and runs there since.
 const MOVED: Job = job("search", "staging1", "exporter", 1, 0.5, 1024);
 /// The job whose update was in progress in the newest backup, and has ended since, with its last instance.
-const UPDATED: (&Job, i32) = (&OLD[4], 3);
+const UPDATED: (&Job, i32) = (&OLD_JOBS[4], 3);
 /// The job whose update was in progress in the newest backup, and still is.
-const UPDATING: &Job = &OLD[7];
+const UPDATING: &Job = &OLD_JOBS[7];
 /// Quotas of roles, in CPUs.
 const QUOTAS: [(&str, f64); 4] = [
     ("payments", 40.0),
@@ -131,24 +131,24 @@ pub struct SavedBackup {
 
 /// Everything that happened.
 #[derive(Debug, PartialEq)]
-pub struct History {
+pub struct ClusterHistory {
     pub framework_id: String,
     /// Backups, oldest first.
     pub backups: Vec<SavedBackup>,
     /// Transactions after the newest backup's snapshot.
-    pub since: Vec<Vec<Struct>>,
+    pub later_transactions: Vec<Vec<Struct>>,
     /// The state at the end.
-    pub state: State,
+    pub state: SchedulerStore,
 }
 
 /// Creates the history that ends at `now_ms`.
-pub fn history(
+pub fn generate(
     scenario: Scenario,
     seed: u64,
     speed: f64,
     schedulers: usize,
     now_ms: i64,
-) -> History {
+) -> ClusterHistory {
     let mut generator = Generator::new(seed, now_ms);
     let stale = scenario == Scenario::StaleBackup;
     let (spacing, newest) = if stale {
@@ -165,10 +165,13 @@ pub fn history(
         let at_ms = now_ms - age(index);
         if index == BACKUPS / 2 - 1 {
             let started = at_ms - spacing.as_millis() as i64 / 2;
-            apply(&mut state, [save_tasks(generator.tasks(&MIDDLE, started))]);
+            apply(
+                &mut state,
+                [save_tasks(generator.tasks(&MIDDLE_JOB, started))],
+            );
         }
         if index == 0 {
-            generator.busy(&mut state, at_ms);
+            generator.add_work_in_progress(&mut state, at_ms);
         }
         let leader = if index >= BACKUPS / 2 {
             schedulers.saturating_sub(1).min(1)
@@ -181,17 +184,17 @@ pub fn history(
             leader,
         });
     }
-    let since = generator.since(&state, now_ms - age(0) / 2);
+    let since = generator.later_transactions(&state, now_ms - age(0) / 2);
     apply(&mut state, since.concat());
-    History {
+    ClusterHistory {
         framework_id: generator.framework_id,
         backups,
-        since,
+        later_transactions: since,
         state,
     }
 }
 
-fn apply(state: &mut State, ops: impl IntoIterator<Item = Struct>) {
+fn apply(state: &mut SchedulerStore, ops: impl IntoIterator<Item = Struct>) {
     for op in ops {
         // Operations are made here and known to the state.
         let _ = state.apply(&op);
@@ -231,19 +234,19 @@ impl Generator {
         }
     }
 
-    fn old_state(&mut self) -> State {
+    fn old_state(&mut self) -> SchedulerStore {
         let mut ops = Vec::new();
         for (host, agent) in &self.hosts {
             ops.push(save_host(host_attributes(host, agent, mode::NONE)));
         }
         ops.extend(QUOTAS.map(quota));
         ops.extend(CRONS.map(|(job, schedule)| save_cron(&job, schedule)));
-        for job in &OLD {
+        for job in &OLD_JOBS {
             let started = self.now_ms - DAY_MS * self.random.i64(2..9) - self.random.i64(0..DAY_MS);
             ops.push(save_tasks(self.tasks(job, started)));
         }
         let yesterday = self.now_ms - DAY_MS;
-        for task in self.tasks(&OLD[5], yesterday) {
+        for task in self.tasks(&OLD_JOBS[5], yesterday) {
             ops.push(save_tasks(vec![with_status(
                 &task,
                 status::FINISHED,
@@ -251,22 +254,22 @@ impl Generator {
                 None,
             )]));
         }
-        ops.extend(self.update(&OLD[0], yesterday));
+        ops.extend(self.update(&OLD_JOBS[0], yesterday));
         ops.push(update_event(
-            &OLD[0],
+            &OLD_JOBS[0],
             update_status::ROLLED_FORWARD,
             yesterday + 240_000,
         ));
-        let mut state = State {
+        let mut state = SchedulerStore {
             framework_id: Some(self.framework_id.clone()),
-            ..State::default()
+            ..SchedulerStore::default()
         };
         apply(&mut state, ops);
         state
     }
 
     /// Adds tasks and updates that are in progress while the newest backup is written.
-    fn busy(&mut self, state: &mut State, at_ms: i64) {
+    fn add_work_in_progress(&mut self, state: &mut SchedulerStore, at_ms: i64) {
         let started_ms = at_ms - 20_000;
         for job in [UPDATED.0, UPDATING] {
             apply(state, self.update(job, started_ms));
@@ -274,7 +277,7 @@ impl Generator {
         let (host, agent) = self.hosts.get(DRAINED_HOST).cloned().unwrap_or_default();
         let draining = save_host(host_attributes(&host, &agent, mode::DRAINING));
         let request = field(1, host)
-            .with(2, no_sla())
+            .with(2, drain_sla_policy())
             .with(3, 1800_i64)
             .with(4, started_ms);
         apply(state, [draining, field(19, field(1, request))]);
@@ -313,7 +316,7 @@ impl Generator {
             .with(10, Value::Bool(false))
             .with(11, field(1, field(1, 1_i32)));
         let config = task_config(job, true);
-        let before = replaced(&config, 11, 1);
+        let before = with_field(&config, 11, 1);
         let [before, config] =
             [before, config].map(|config| field(1, config).with(2, instances.clone()));
         let instructions = field(1, set(vec![before]))
@@ -376,11 +379,11 @@ impl Generator {
 
     /// Returns the changes after the newest backup: a new job, replaced instances, ended tasks, the outcome of
     /// everything in progress, and a new schedule and quota.
-    fn since(&mut self, state: &State, at_ms: i64) -> Vec<Vec<Struct>> {
+    fn later_transactions(&mut self, state: &SchedulerStore, at_ms: i64) -> Vec<Vec<Struct>> {
         self.open_hosts = HOSTS;
-        let new_tasks = self.tasks(&YOUNG, at_ms);
+        let new_tasks = self.tasks(&NEW_JOB, at_ms);
         let mut changed = self.replaced_instances(state, at_ms);
-        if let Some(task) = find(state, &ENDING, 0) {
+        if let Some(task) = active_task(state, &ENDING, 0) {
             changed.push(with_status(
                 task,
                 status::KILLED,
@@ -388,10 +391,10 @@ impl Generator {
                 Some("Command terminated with signal Killed"),
             ));
         }
-        changed.extend(self.arrived(state, at_ms));
+        changed.extend(self.start_waiting_tasks(state, at_ms));
         let ended = [0, 1]
             .iter()
-            .filter_map(|instance| find(state, &OLD[6], *instance));
+            .filter_map(|instance| active_task(state, &OLD_JOBS[6], *instance));
         let ended = ended
             .map(|task| with_status(task, status::FINISHED, at_ms + 9000, None))
             .collect();
@@ -412,10 +415,16 @@ impl Generator {
     }
 
     /// Returns a failed, a drained and an updated task, each with its successor.
-    fn replaced_instances(&mut self, state: &State, at_ms: i64) -> Vec<Struct> {
+    fn replaced_instances(&mut self, state: &SchedulerStore, at_ms: i64) -> Vec<Struct> {
         let mut changed = Vec::new();
         let cases = [
-            (&OLD[3], 2, status::FAILED, "Command exited with 1", true),
+            (
+                &OLD_JOBS[3],
+                2,
+                status::FAILED,
+                "Command exited with 1",
+                true,
+            ),
             (
                 &MOVED,
                 0,
@@ -432,12 +441,12 @@ impl Generator {
             ),
         ];
         for (job, instance, final_status, why, rescheduled) in cases {
-            let Some(task) = find(state, job, instance) else {
+            let Some(task) = active_task(state, job, instance) else {
                 continue;
             };
             let mut successor = self.task(job, instance, at_ms + 4000);
             if rescheduled {
-                successor = replaced(&successor, 5, task_id(task));
+                successor = with_field(&successor, 5, task_id(task));
             }
             changed.extend([
                 with_status(task, final_status, at_ms + 3000, Some(why)),
@@ -448,14 +457,19 @@ impl Generator {
     }
 
     /// Starts the pending and assigned tasks, under their old ids.
-    fn arrived(&mut self, state: &State, at_ms: i64) -> Vec<Struct> {
+    fn start_waiting_tasks(&mut self, state: &SchedulerStore, at_ms: i64) -> Vec<Struct> {
         let (host, agent) = self.hosts.first().cloned().unwrap_or_default();
         let mut changed = Vec::new();
-        if let Some(task) = find(state, &WAITING, 0) {
-            let task = with_status(&place(task, &host, &agent), status::ASSIGNED, at_ms, None);
+        if let Some(task) = active_task(state, &WAITING, 0) {
+            let task = with_status(
+                &assign_to_agent(task, &host, &agent),
+                status::ASSIGNED,
+                at_ms,
+                None,
+            );
             changed.push(with_status(&task, status::RUNNING, at_ms + 2500, None));
         }
-        if let Some(task) = find(state, &ASSIGNED, 0) {
+        if let Some(task) = active_task(state, &ASSIGNED, 0) {
             changed.push(with_status(task, status::RUNNING, at_ms, None));
         }
         changed
@@ -463,7 +477,7 @@ impl Generator {
 }
 
 /// The active task of this instance.
-fn find<'a>(state: &'a State, job: &Job, instance: i32) -> Option<&'a Struct> {
+fn active_task<'a>(state: &'a SchedulerStore, job: &Job, instance: i32) -> Option<&'a Struct> {
     let prefix = task_prefix(job, instance);
     state
         .tasks
@@ -511,7 +525,7 @@ fn update_event(job: &Job, status: i32, at_ms: i64) -> Struct {
 }
 
 /// `SlaPolicy` of hosts that are drained: 95 % over half an hour, the default of `aurora_admin`.
-fn no_sla() -> Struct {
+fn drain_sla_policy() -> Struct {
     let percentage = field(1, Value::Double(95.0)).with(2, 1800_i64);
     field(1, percentage)
 }
@@ -582,16 +596,16 @@ mod tests {
 
     #[test]
     fn a_seed_makes_one_history() {
-        let make = |seed| history(Scenario::CorruptLog, seed, 60.0, 3, NOW);
+        let make = |seed| generate(Scenario::CorruptLog, seed, 60.0, 3, NOW);
         assert_eq!(make(7), make(7));
         assert_ne!(make(7).framework_id, make(8).framework_id);
     }
 
     #[test]
     fn the_history_has_what_a_recovery_is_about() {
-        let generated = history(Scenario::CorruptLog, 1, 60.0, 3, NOW);
-        let newest = State::from_snapshot(&generated.backups.last().unwrap().snapshot);
-        let running = |state: &State| {
+        let generated = generate(Scenario::CorruptLog, 1, 60.0, 3, NOW);
+        let newest = SchedulerStore::from_snapshot(&generated.backups.last().unwrap().snapshot);
+        let running = |state: &SchedulerStore| {
             let tasks = state
                 .tasks
                 .iter()
@@ -624,7 +638,7 @@ mod tests {
             4,
             "one failed, one updated and two ended"
         );
-        let of = |state: &State, wanted| {
+        let of = |state: &SchedulerStore, wanted| {
             state
                 .tasks
                 .values()
@@ -669,7 +683,7 @@ mod tests {
                 .windows(2)
                 .all(|pair| pair[0].at_ms + 60_000 <= pair[1].at_ms)
         );
-        let stale = history(Scenario::StaleBackup, 1, 60.0, 3, NOW)
+        let stale = generate(Scenario::StaleBackup, 1, 60.0, 3, NOW)
             .backups
             .last()
             .unwrap()

@@ -21,21 +21,21 @@ pub struct Layout {
 
 /// A scheduler's home.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Home {
+pub struct SchedulerHome {
     dir: PathBuf,
 }
 
 /// The name of the file that makes a disk count as full. A disk that is really full would need root, or fill that of
 /// the user.
-const FULL: &str = "disk.full";
+const DISK_FULL_FILE: &str = "disk.full";
 /// The log and the backups are this many directories below the scheduler's home.
-const BELOW_HOME: usize = 5;
+const DEPTH_BELOW_HOME: usize = 5;
 
 /// Returns the error of a full disk, if the disk of this practice scheduler counts as full. `dir` is its log or its
 /// backups.
-pub fn has_space(dir: &Path) -> io::Result<()> {
-    match dir.ancestors().nth(BELOW_HOME) {
-        Some(home) if home.join(FULL).exists() => Err(io::ErrorKind::StorageFull.into()),
+pub fn check_space(dir: &Path) -> io::Result<()> {
+    match dir.ancestors().nth(DEPTH_BELOW_HOME) {
+        Some(home) if home.join(DISK_FULL_FILE).exists() => Err(io::ErrorKind::StorageFull.into()),
         _ => Ok(()),
     }
 }
@@ -112,14 +112,14 @@ impl Layout {
     }
 
     /// A scheduler's home.
-    pub fn home(&self, host: &str) -> Home {
-        Home {
+    pub fn home(&self, host: &str) -> SchedulerHome {
+        SchedulerHome {
             dir: self.dir.join(host),
         }
     }
 }
 
-impl Home {
+impl SchedulerHome {
     pub fn new(dir: impl Into<PathBuf>) -> Self {
         Self { dir: dir.into() }
     }
@@ -178,7 +178,7 @@ impl Home {
 
     /// While this file exists the machine's disk counts as full.
     pub fn full_file(&self) -> PathBuf {
-        self.dir.join(FULL)
+        self.dir.join(DISK_FULL_FILE)
     }
 
     /// While this file exists the scheduler does not listen to the outside.
@@ -215,9 +215,9 @@ mod tests {
         full.create().unwrap();
         std::fs::write(full.full_file(), "").unwrap();
         for path in [full.log_dir(), full.backup_dir()] {
-            let error = has_space(&path).unwrap_err();
+            let error = check_space(&path).unwrap_err();
             assert_eq!(error.kind(), io::ErrorKind::StorageFull);
         }
-        has_space(&other.log_dir()).unwrap();
+        check_space(&other.log_dir()).unwrap();
     }
 }

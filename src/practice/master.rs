@@ -17,9 +17,9 @@ use serde_json::{Value, json};
 use tokio::{net::TcpListener, sync::Notify, task::LocalSet};
 
 use super::{
-    error::{Context as _, Result},
+    error::{IoContext as _, Result},
     layout::Layout,
-    plan::{LOOPBACK, Plan, now_ms, read_json, write_json},
+    plan::{ClusterPlan, LOOPBACK, now_ms, read_json, write_json},
     web::{self, HttpRequest, HttpResponse},
     zookeeper,
 };
@@ -29,17 +29,17 @@ pub const VERSION: &str = "1.6.1";
 /// Ended tasks that are remembered, as the real master's default for one framework.
 const COMPLETED_MAX: usize = 1000;
 /// Time between attempts to reach a `ZooKeeper` that is down.
-const ANNOUNCE_EVERY: Duration = Duration::from_secs(1);
+const ANNOUNCE_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The master's state.
 #[derive(Default, Serialize, Deserialize)]
-pub struct MasterState {
+pub struct PracticeMasterState {
     /// Its own id, the prefix of the frameworks' ids.
     pub id: String,
     /// Frameworks by id.
-    pub frameworks: BTreeMap<String, Framework>,
+    pub frameworks: BTreeMap<String, PracticeFramework>,
     /// Frameworks that were removed permanently.
-    pub removed: BTreeMap<String, Framework>,
+    pub removed: BTreeMap<String, PracticeFramework>,
     /// Agents: host names by id.
     #[serde(default)]
     pub agents: BTreeMap<String, String>,
@@ -49,7 +49,7 @@ pub struct MasterState {
     pub ended: Vec<MasterTask>,
 }
 
-impl MasterState {
+impl PracticeMasterState {
     /// Returns the running tasks of a framework.
     fn tasks_of(&self, framework_id: &str) -> impl Iterator<Item = &MasterTask> {
         self.tasks
@@ -60,7 +60,7 @@ impl MasterState {
 
 /// A framework.
 #[derive(Default, Serialize, Deserialize)]
-pub struct Framework {
+pub struct PracticeFramework {
     /// Its name, `Aurora`.
     pub name: String,
     /// Its scheduler's host name.
@@ -105,7 +105,7 @@ pub struct MasterTask {
 
 /// Registers a scheduler, with its earlier framework id if it has one.
 #[derive(Serialize, Deserialize)]
-pub struct Register {
+pub struct RegisterRequest {
     /// The id from its storage, if there was one.
     pub framework_id: Option<String>,
     /// Its framework's name.
@@ -120,7 +120,7 @@ pub struct Register {
 
 /// The answer to a registration.
 #[derive(Serialize, Deserialize)]
-pub struct Registered {
+pub struct RegisterResponse {
     pub framework_id: String,
     /// Whether it was known before.
     pub again: bool,
@@ -130,7 +130,7 @@ pub struct Registered {
 
 /// Asks for the state of these tasks, or of all that run if there are none.
 #[derive(Serialize, Deserialize)]
-pub struct Reconcile {
+pub struct ReconcileRequest {
     pub framework_id: String,
     /// The tasks; `None` is the implicit form.
     pub task_ids: Option<Vec<String>>,
@@ -155,13 +155,13 @@ impl TaskStatus {
 
 /// Ends a task.
 #[derive(Serialize, Deserialize)]
-pub struct Kill {
+pub struct KillRequest {
     framework_id: String,
     task_id: String,
     reason: String,
 }
 
-impl Kill {
+impl KillRequest {
     pub fn new(framework_id: &str, task_id: &str, reason: &str) -> Self {
         Self {
             framework_id: framework_id.to_owned(),
@@ -173,47 +173,47 @@ impl Kill {
 
 /// Starts tasks.
 #[derive(Serialize, Deserialize)]
-pub struct Launch {
+pub struct LaunchRequest {
     pub tasks: Vec<MasterTask>,
 }
 
 /// Runs the master until it is killed.
 pub fn run(dir: &Path) -> Result<()> {
     let layout = Layout::new(dir);
-    let plan = Plan::read(&layout)?;
+    let plan = ClusterPlan::read(&layout)?;
     let runtime = web::runtime(dir)?;
     LocalSet::new().block_on(&runtime, serve(layout, plan))
 }
 
-async fn serve(layout: Layout, plan: Plan) -> Result<()> {
-    let state: MasterState = read_json(&layout.master_state())?;
+async fn serve(layout: Layout, plan: ClusterPlan) -> Result<()> {
+    let state: PracticeMasterState = read_json(&layout.master_state())?;
     // The supervisor waits for this port, so it is opened last.
     if let Some(session) = announce(&plan).await? {
-        tokio::task::spawn_local(stays_announced(plan.clone(), session));
+        tokio::task::spawn_local(keep_announced(plan.clone(), session));
     }
     let listener = TcpListener::bind((plan.address(), plan.master_port))
         .await
         .context("listening for", layout.master())?;
-    let master = Rc::new(Master {
-        started: seconds(),
+    let master = Rc::new(PracticeMaster {
+        started: now_seconds(),
         layout,
         plan,
         state: RefCell::new(state),
-        linked: RefCell::default(),
+        connections: RefCell::default(),
         torn_down: Notify::new(),
     });
     let _server = web::serve(
         listener,
         Rc::new(move |request| {
             let master = Rc::clone(&master);
-            Box::pin(async move { Some(master.answer(request).await) })
+            Box::pin(async move { Some(master.handle(request).await) })
         }),
     );
     std::future::pending().await
 }
 
 /// Writes the master's address into ZooKeeper, where schedulers and agents look for it.
-async fn announce(plan: &Plan) -> Result<Option<zookeeper_client::Client>> {
+async fn announce(plan: &ClusterPlan) -> Result<Option<zookeeper_client::Client>> {
     let Some(client) = zookeeper::connect(plan).await? else {
         return Ok(None);
     };
@@ -233,7 +233,7 @@ async fn announce(plan: &Plan) -> Result<Option<zookeeper_client::Client>> {
 
 /// Announces the master again whenever its ZooKeeper session has ended. Otherwise no scheduler could find it or
 /// register.
-async fn stays_announced(plan: Plan, mut session: zookeeper_client::Client) {
+async fn keep_announced(plan: ClusterPlan, mut session: zookeeper_client::Client) {
     loop {
         let mut states = session.state_watcher();
         while !session.state().is_terminated() {
@@ -242,28 +242,28 @@ async fn stays_announced(plan: Plan, mut session: zookeeper_client::Client) {
         session = loop {
             match announce(&plan).await {
                 Ok(Some(client)) => break client,
-                Ok(None) | Err(_) => tokio::time::sleep(ANNOUNCE_EVERY).await,
+                Ok(None) | Err(_) => tokio::time::sleep(ANNOUNCE_INTERVAL).await,
             }
         };
     }
 }
 
 /// The status and text of a refused request.
-type Refused = (StatusCode, String);
+type ErrorResponse = (StatusCode, String);
 
-struct Master {
+struct PracticeMaster {
     layout: Layout,
-    plan: Plan,
+    plan: ClusterPlan,
     started: f64,
-    state: RefCell<MasterState>,
+    state: RefCell<PracticeMasterState>,
     /// How many connections each framework's scheduler has open.
-    linked: RefCell<BTreeMap<String, u32>>,
+    connections: RefCell<BTreeMap<String, u32>>,
     /// Signals that a framework was removed.
     torn_down: Notify,
 }
 
-impl Master {
-    async fn answer(self: Rc<Self>, request: HttpRequest) -> HttpResponse {
+impl PracticeMaster {
+    async fn handle(self: Rc<Self>, request: HttpRequest) -> HttpResponse {
         let path = request
             .path
             .strip_prefix("/master")
@@ -276,8 +276,8 @@ impl Master {
                 "/redirect" => web::redirect(&format!("//localhost:{}", self.plan.master_port)),
                 "/metrics/snapshot" => web::json(&json!({
                     "master/elected": 1.0,
-                    "master/frameworks_active": self.active(),
-                    "master/frameworks_inactive": self.state.borrow().frameworks.len() - self.active(),
+                    "master/frameworks_active": self.active_frameworks(),
+                    "master/frameworks_inactive": self.state.borrow().frameworks.len() - self.active_frameworks(),
                     "master/tasks_running": self.state.borrow().tasks.len() as f64,
                 })),
                 "/version" => web::json(&json!({ "version": VERSION })),
@@ -293,51 +293,51 @@ impl Master {
         self: &Rc<Self>,
         path: &str,
         request: &HttpRequest,
-    ) -> Result<HttpResponse, Refused> {
+    ) -> Result<HttpResponse, ErrorResponse> {
         match path {
             "/practice/register" => self.register(parse(request)?),
             "/practice/reconcile" => Ok(web::json(&self.reconcile(&parse(request)?))),
             "/practice/kill" => self.kill(&parse(request)?),
             "/practice/launch" => self.launch(parse(request)?),
-            "/practice/link" => self.hold(parse(request)?).await,
+            "/practice/link" => self.hold_connection(parse(request)?).await,
             "/teardown" => self.tear_down(&request.body),
             _ => Err((StatusCode::NOT_FOUND, String::new())),
         }
     }
 
     /// Counts the frameworks whose scheduler is connected.
-    fn active(&self) -> usize {
+    fn active_frameworks(&self) -> usize {
         self.state
             .borrow()
             .frameworks
             .keys()
-            .filter(|id| self.is_linked(id))
+            .filter(|id| self.is_connected(id))
             .count()
     }
 
-    fn is_linked(&self, id: &str) -> bool {
-        self.linked.borrow().get(id).copied().unwrap_or(0) > 0
+    fn is_connected(&self, id: &str) -> bool {
+        self.connections.borrow().get(id).copied().unwrap_or(0) > 0
     }
 
-    fn save(&self) -> Result<(), Refused> {
-        write_json(&self.layout.master_state(), &*self.state.borrow()).map_err(refuse)
+    fn save(&self) -> Result<(), ErrorResponse> {
+        write_json(&self.layout.master_state(), &*self.state.borrow()).map_err(conflict)
     }
 
-    fn register(&self, request: Register) -> Result<HttpResponse, Refused> {
+    fn register(&self, request: RegisterRequest) -> Result<HttpResponse, ErrorResponse> {
         let mut state = self.state.borrow_mut();
         let id = request.framework_id.unwrap_or_else(|| {
             let next = state.frameworks.len() + state.removed.len();
             format!("{}-{next:04}", state.id)
         });
         if state.removed.contains_key(&id) {
-            return Err(refuse("Framework has been removed"));
+            return Err(conflict("Framework has been removed"));
         }
         let is_known = state.frameworks.contains_key(&id);
         let framework = state.frameworks.entry(id.clone()).or_default();
         if framework.registered_time == 0.0 {
-            framework.registered_time = seconds();
+            framework.registered_time = now_seconds();
         }
-        framework.reregistered_time = seconds();
+        framework.reregistered_time = now_seconds();
         framework.name = request.name;
         framework.hostname = request.hostname;
         framework.webui_url = request.webui_url;
@@ -349,7 +349,7 @@ impl Master {
             self.state.borrow().id,
             self.plan.master_port
         );
-        Ok(web::json(&Registered {
+        Ok(web::json(&RegisterResponse {
             framework_id: id,
             again: is_known,
             master,
@@ -357,21 +357,21 @@ impl Master {
     }
 
     /// Counts a scheduler as connected while this request is open. Responds only if its framework is removed.
-    async fn hold(self: &Rc<Self>, id: String) -> Result<HttpResponse, Refused> {
-        *self.linked.borrow_mut().entry(id.clone()).or_default() += 1;
-        let link = Link {
+    async fn hold_connection(self: &Rc<Self>, id: String) -> Result<HttpResponse, ErrorResponse> {
+        *self.connections.borrow_mut().entry(id.clone()).or_default() += 1;
+        let link = ConnectionGuard {
             master: Rc::clone(self),
             id,
         };
         while !self.state.borrow().removed.contains_key(&link.id) {
             self.torn_down.notified().await;
         }
-        Err(refuse("Framework has been removed"))
+        Err(conflict("Framework has been removed"))
     }
 
     /// Removes a framework, as an operator does by hand with `frameworkId=ID`. Its tasks are killed, and the id can
     /// never register again.
-    fn tear_down(&self, body: &[u8]) -> Result<HttpResponse, Refused> {
+    fn tear_down(&self, body: &[u8]) -> Result<HttpResponse, ErrorResponse> {
         let text = std::str::from_utf8(body).unwrap_or_default().trim();
         let id = text
             .strip_prefix("frameworkId=")
@@ -381,19 +381,19 @@ impl Master {
             .frameworks
             .remove(id)
             .ok_or_else(|| bad_request("No framework found with specified ID"))?;
-        framework.unregistered_time = seconds();
+        framework.unregistered_time = now_seconds();
         state.removed.insert(id.to_owned(), framework);
         let tasks: Vec<_> = state.tasks_of(id).map(|task| task.id.clone()).collect();
         drop(state);
         for task in tasks {
-            self.kill(&Kill::new(id, &task, "its framework was torn down"))?;
+            self.kill(&KillRequest::new(id, &task, "its framework was torn down"))?;
         }
         self.save()?;
         self.torn_down.notify_waiters();
         Ok(web::empty(StatusCode::OK))
     }
 
-    fn reconcile(&self, request: &Reconcile) -> Vec<TaskStatus> {
+    fn reconcile(&self, request: &ReconcileRequest) -> Vec<TaskStatus> {
         let state = self.state.borrow();
         match &request.task_ids {
             None => state
@@ -412,12 +412,12 @@ impl Master {
         }
     }
 
-    fn kill(&self, request: &Kill) -> Result<HttpResponse, Refused> {
+    fn kill(&self, request: &KillRequest) -> Result<HttpResponse, ErrorResponse> {
         let Some(mut task) = self.state.borrow_mut().tasks.remove(&request.task_id) else {
             return Ok(web::empty(StatusCode::OK));
         };
         task.state = "TASK_KILLED".to_owned();
-        task.until = Some(seconds());
+        task.until = Some(now_seconds());
         task.reason = Some(request.reason.clone());
         let line = json!({
             "time": jiff::Timestamp::now().to_string(),
@@ -438,12 +438,12 @@ impl Master {
             .append(true)
             .open(self.layout.master_kills())
             .and_then(|mut file| file.write_all(format!("{line}\n").as_bytes()))
-            .map_err(refuse)?;
+            .map_err(conflict)?;
         Ok(web::empty(StatusCode::OK))
     }
 
     /// Starts tasks; the answer names those that are refused.
-    fn launch(&self, request: Launch) -> Result<HttpResponse, Refused> {
+    fn launch(&self, request: LaunchRequest) -> Result<HttpResponse, ErrorResponse> {
         let mut refused = Vec::new();
         let mut state = self.state.borrow_mut();
         for mut task in request.tasks {
@@ -452,7 +452,7 @@ impl Master {
                 continue;
             }
             task.state = "TASK_RUNNING".to_owned();
-            task.since = seconds();
+            task.since = now_seconds();
             state.tasks.insert(task.id.clone(), task);
         }
         drop(state);
@@ -498,7 +498,7 @@ impl Master {
         })
     }
 
-    fn agent_json(&self, state: &MasterState, id: &str, host: &str) -> Value {
+    fn agent_json(&self, state: &PracticeMasterState, id: &str, host: &str) -> Value {
         let used = state.tasks.values().filter(|task| task.slave_id == id);
         let (cpus, mem, disk) = used.fold((0.0, 0.0, 0.0), |(cpus, mem, disk), task| {
             (cpus + task.cpus, mem + task.mem, disk + task.disk)
@@ -518,8 +518,13 @@ impl Master {
         })
     }
 
-    fn framework_json(&self, state: &MasterState, id: &str, framework: &Framework) -> Value {
-        let linked = self.is_linked(id);
+    fn framework_json(
+        &self,
+        state: &PracticeMasterState,
+        id: &str,
+        framework: &PracticeFramework,
+    ) -> Value {
+        let linked = self.is_connected(id);
         let tasks: Vec<Value> = state.tasks_of(id).map(task_json).collect();
         let ended: Vec<Value> = state
             .ended
@@ -553,14 +558,14 @@ impl Master {
     }
 }
 
-struct Link {
-    master: Rc<Master>,
+struct ConnectionGuard {
+    master: Rc<PracticeMaster>,
     id: String,
 }
 
-impl Drop for Link {
+impl Drop for ConnectionGuard {
     fn drop(&mut self) {
-        if let Some(count) = self.master.linked.borrow_mut().get_mut(&self.id) {
+        if let Some(count) = self.master.connections.borrow_mut().get_mut(&self.id) {
             *count = count.saturating_sub(1);
         }
     }
@@ -587,18 +592,18 @@ fn task_json(task: &MasterTask) -> Value {
     })
 }
 
-fn parse<T: serde::de::DeserializeOwned>(request: &HttpRequest) -> Result<T, Refused> {
+fn parse<T: serde::de::DeserializeOwned>(request: &HttpRequest) -> Result<T, ErrorResponse> {
     request.json().map_err(bad_request)
 }
 
-fn bad_request(why: impl Display) -> Refused {
+fn bad_request(why: impl Display) -> ErrorResponse {
     (StatusCode::BAD_REQUEST, why.to_string())
 }
 
-fn refuse(why: impl Display) -> Refused {
+fn conflict(why: impl Display) -> ErrorResponse {
     (StatusCode::CONFLICT, why.to_string())
 }
 
-fn seconds() -> f64 {
+fn now_seconds() -> f64 {
     now_ms() as f64 / 1000.0
 }

@@ -2,18 +2,18 @@
 
 use std::{fmt::Write as _, path::Path};
 
-use logs::replog::{Action, ActionKind};
+use logs::replog::{ActionKind, LogAction};
 
 use super::replica_store::{ReplicaStore, StoreError, initialize};
 
 /// The line between actions.
-const LINE: &str = "----------------------------------------------";
+const SEPARATOR: &str = "----------------------------------------------";
 
 /// The output and exit code of the tool.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Outcome {
-    pub out: String,
-    pub err: String,
+pub struct MesosLogOutput {
+    pub stdout: String,
+    pub stderr: String,
     pub code: i32,
 }
 
@@ -25,15 +25,15 @@ fn parse_position(text: Option<&str>, default: u64) -> Result<u64, String> {
 }
 
 /// Runs the tool.
-pub fn run(args: &[String]) -> Outcome {
+pub fn run(args: &[String]) -> MesosLogOutput {
     match perform(args) {
-        Ok(out) => Outcome {
-            out,
-            ..Outcome::default()
+        Ok(out) => MesosLogOutput {
+            stdout: out,
+            ..MesosLogOutput::default()
         },
-        Err(why) => Outcome {
-            out: String::new(),
-            err: why + "\n",
+        Err(why) => MesosLogOutput {
+            stdout: String::new(),
+            stderr: why + "\n",
             code: 1,
         },
     }
@@ -53,11 +53,11 @@ fn perform(args: &[String]) -> Result<String, String> {
     if command == "read" {
         return read(path, from, to);
     }
-    initialize(path).map_err(words)?;
+    initialize(path).map_err(describe_error)?;
     Ok(String::new())
 }
 
-fn words(error: StoreError) -> String {
+fn describe_error(error: StoreError) -> String {
     match error {
         StoreError::Recover(_) => format!("EXIT with status 1: {error}"),
         other => other.to_string(),
@@ -65,7 +65,7 @@ fn words(error: StoreError) -> String {
 }
 
 fn read(path: &Path, from: Option<&str>, to: Option<&str>) -> Result<String, String> {
-    let (store, restored) = ReplicaStore::open(path).map_err(words)?;
+    let (store, restored) = ReplicaStore::open(path).map_err(describe_error)?;
     let (from, to) = (
         parse_position(from, restored.begin)?,
         parse_position(to, restored.end)?,
@@ -82,12 +82,12 @@ fn read(path: &Path, from: Option<&str>, to: Option<&str>) -> Result<String, Str
     Ok(store
         .read(from..=to)
         .iter()
-        .map(|(action, bytes)| format!("{LINE}\n{}", shown(action, bytes)))
+        .map(|(action, bytes)| format!("{SEPARATOR}\n{}", format_action(action, bytes)))
         .collect())
 }
 
 /// Formats an action in Protobuf's text format.
-fn shown(action: &Action, bytes: &[u8]) -> String {
+fn format_action(action: &LogAction, bytes: &[u8]) -> String {
     let mut out = format!(
         "position: {}\npromised: {}\n",
         action.position, action.promised

@@ -20,7 +20,7 @@ const WITH_DEAD_HOST_MIN: usize = 3;
 pub struct Lesson {
     pub fault: &'static str,
     /// The best known recovery.
-    pub best: &'static str,
+    pub best_recovery: &'static str,
     /// True if that recovery loses no task.
     pub loses_nothing: bool,
 }
@@ -79,46 +79,46 @@ scenarios! {
     /// Every replica is damaged, and no log can be recovered.
     "corrupt-log" CorruptLog "every scheduler's log is damaged; only a backup helps" {
         fault: "The replicated log was damaged on every scheduler, and could not be recovered.",
-        best: "Restore the newest backup. It loses the tasks that were started after it.",
+        best_recovery: "Restore the newest backup. It loses the tasks that were started after it.",
         loses_nothing: false,
     }
     /// One replica still has everything, the others have nothing. No scheduler is elected.
     "lost-quorum" LostQuorum "only one replica still has its log; nobody becomes leader" {
         fault: "Two of three schedulers had lost their replicated log. One still had everything, but nobody could become \
             leader.",
-        best: "Recover the log from the last good copy. It loses nothing, and needs no backup.",
+        best_recovery: "Recover the log from the last good copy. It loses nothing, and needs no backup.",
         loses_nothing: true,
     }
     /// All replicas vote, but a damaged entry crashes every leader.
     "flapping" Flapping "a damaged entry crashes every new leader" {
         fault: "All replicas voted, but one damaged entry of the log crashed every new leader.",
-        best: "Restore the newest backup. It loses the tasks that were started after it.",
+        best_recovery: "Restore the newest backup. It loses the tasks that were started after it.",
         loses_nothing: false,
     }
     /// Every log directory is gone.
     "wiped-log" WipedLog "the log directories of all schedulers are gone" {
         fault: "The log directories of all schedulers were gone.",
-        best: "Restore the newest backup. It loses the tasks that were started after it.",
+        best_recovery: "Restore the newest backup. It loses the tasks that were started after it.",
         loses_nothing: false,
     }
     /// Like `corrupt-log`, and the newest backup is nine hours old.
     "stale-backup" StaleBackup "the log is damaged, and the newest backup is nine hours old" {
         fault: "The replicated log was damaged on every scheduler, and the newest backup was nine hours old.",
-        best: "Restore the newest backup, and tell the owners of the killed tasks first. No recovery loses less. A \
+        best_recovery: "Restore the newest backup, and tell the owners of the killed tasks first. No recovery loses less. A \
             warning about old backups would have.",
         loses_nothing: false,
     }
     /// One host does not answer, and the others have lost their log.
     "dead-host" DeadHost "the last host does not answer, and the others have lost their log" {
         fault: "One host was dead, and the other schedulers had lost their log. Only the dead host still had it.",
-        best: "Switch the dead host on again if that is possible in time. Its log loses nothing. Without the host, \
+        best_recovery: "Switch the dead host on again if that is possible in time. Its log loses nothing. Without the host, \
             restore the newest backup.",
         loses_nothing: true,
     }
     /// The cluster is healthy: for a training.
     "healthy" Healthy "a healthy cluster, to train the whole procedure" {
         fault: "Nothing was broken: this was a false alarm.",
-        best: "Stop after the diagnosis, and change nothing.",
+        best_recovery: "Stop after the diagnosis, and change nothing.",
         loses_nothing: true,
     }
 }
@@ -163,7 +163,7 @@ pub struct Options {
     /// Separate machines for the schedulers.
     pub machines: Option<Machines>,
     /// Whether the cluster's files omit the scenario, as in a drill.
-    pub secret: bool,
+    pub hide_scenario: bool,
     /// The `firstlight` binary whose hidden subcommands are the cluster's processes.
     pub program: PathBuf,
 }
@@ -179,7 +179,7 @@ impl Options {
             speed: SPEED_DEFAULT,
             zookeeper: true,
             machines: None,
-            secret: false,
+            hide_scenario: false,
             program: program.into(),
         }
     }

@@ -15,8 +15,8 @@ use rustix::process::{Pid, Signal, kill_process};
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
 use super::{
-    error::{Context as _, PracticeError, Result},
-    layout::{Home, Layout},
+    error::{IoContext as _, PracticeError, Result},
+    layout::{Layout, SchedulerHome},
     options::{Machines, Scenario},
 };
 
@@ -28,7 +28,7 @@ pub const OUTSIDE: &str = "127.0.0.2";
 /// The settings of a cluster.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Plan {
+pub struct ClusterPlan {
     /// The version of the file format.
     pub format: u32,
     /// The cluster's name.
@@ -77,12 +77,12 @@ pub struct PlannedScheduler {
 
 impl PlannedScheduler {
     /// Its HTTP port with its address.
-    pub fn http_at(&self) -> String {
+    pub fn http_address(&self) -> String {
         format!("{}:{}", self.address, self.http_port)
     }
 
     /// Its libprocess port with its address.
-    pub fn libprocess_at(&self) -> String {
+    pub fn libprocess_address(&self) -> String {
         format!("{}:{}", self.address, self.libprocess_port)
     }
 }
@@ -110,12 +110,12 @@ pub struct Pids {
     pub children: BTreeMap<String, StartedProcess>,
 }
 
-impl Plan {
+impl ClusterPlan {
     /// Reads the plan of a cluster.
     pub fn read(layout: &Layout) -> Result<Self> {
         let path = layout.plan();
         if !path.exists() {
-            return Err(PracticeError::None(layout.dir().to_owned()));
+            return Err(PracticeError::NoCluster(layout.dir().to_owned()));
         }
         read_json(&path)
     }
@@ -128,8 +128,8 @@ impl Plan {
     }
 
     /// The plan and the scheduler that a home belongs to.
-    pub fn of_home(home: &Home) -> Result<(Layout, Self, PlannedScheduler)> {
-        let none = || PracticeError::None(home.dir().to_owned());
+    pub fn for_home(home: &SchedulerHome) -> Result<(Layout, Self, PlannedScheduler)> {
+        let none = || PracticeError::NoCluster(home.dir().to_owned());
         let layout = Layout::new(home.dir().parent().ok_or_else(none)?);
         let name = home
             .dir()
@@ -142,7 +142,7 @@ impl Plan {
     }
 
     /// Shortens a wait of a real cluster by this cluster's speed.
-    pub fn wait(&self, real: Duration) -> Duration {
+    pub fn compress_time(&self, real: Duration) -> Duration {
         real.div_f64(self.speed)
     }
 
@@ -176,7 +176,7 @@ impl Plan {
 
 impl StartedProcess {
     /// Finds the process with this id. A zombie does not count.
-    pub fn of(pid: i32) -> Option<Self> {
+    pub fn from_pid(pid: i32) -> Option<Self> {
         let stat = fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
         // The name in parentheses may contain anything, even spaces and parentheses.
         let (_, rest) = stat.rsplit_once(')')?;
@@ -187,13 +187,13 @@ impl StartedProcess {
     }
 
     /// Returns whether this process is alive, and not another one with its id.
-    pub fn alive(self) -> bool {
-        Self::of(self.pid) == Some(self)
+    pub fn is_alive(self) -> bool {
+        Self::from_pid(self.pid) == Some(self)
     }
 
     /// Sends a signal, to this process only.
     pub fn signal(self, signal: Signal) {
-        if let Some(pid) = Pid::from_raw(self.pid).filter(|_| self.alive()) {
+        if let Some(pid) = Pid::from_raw(self.pid).filter(|_| self.is_alive()) {
             // It may have ended in the meantime.
             let _ = kill_process(pid, signal);
         }
@@ -208,18 +208,18 @@ impl Pids {
 
     /// Returns whether the supervisor is alive.
     pub fn is_supervised(&self) -> bool {
-        self.supervisor.is_some_and(StartedProcess::alive)
+        self.supervisor.is_some_and(StartedProcess::is_alive)
     }
 
     /// Returns the ids of the processes that are still alive, by name, the supervisor first.
-    pub fn alive(self) -> Vec<(String, i32)> {
+    pub fn live_processes(self) -> Vec<(String, i32)> {
         let supervisor = self
             .supervisor
             .map(|process| ("supervisor".to_owned(), process));
         supervisor
             .into_iter()
             .chain(self.children)
-            .filter(|(_, process)| process.alive())
+            .filter(|(_, process)| process.is_alive())
             .map(|(name, process)| (name, process.pid))
             .collect()
     }
@@ -228,7 +228,7 @@ impl Pids {
 /// Reads a JSON file.
 pub fn read_json<T: DeserializeOwned>(path: &Path) -> Result<T> {
     let bytes = fs::read(path).context("reading", path)?;
-    serde_json::from_slice(&bytes).map_err(|error| PracticeError::Record {
+    serde_json::from_slice(&bytes).map_err(|error| PracticeError::UnreadableRecord {
         path: path.to_owned(),
         why: error.to_string(),
     })

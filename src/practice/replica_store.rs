@@ -12,14 +12,15 @@ use std::{
 };
 
 use logs::replog::{
-    Action, ActionKind, Begin, Changes, METADATA_KEY, Record, Status, Values, Writer, begun_files,
-    decode, encode_action, encode_metadata, initialized_files, inspect, key_of,
+    ActionKind, DbValues, DbWriter, FileChanges, FirstPosition, LogAction, METADATA_KEY,
+    MesosRecord, VotingStatus, decode_record, encode_action, encode_key, encode_metadata,
+    files_beginning_at, initialized_files, inspect,
 };
 use rustix::fs::FlockOperation;
 
-use super::layout::has_space;
+use super::layout::check_space;
 
-pub use hosts::Disk as Directory;
+pub use hosts::LocalDirectory as Directory;
 
 /// Why a practice log cannot be used.
 #[derive(Debug, thiserror::Error)]
@@ -40,8 +41,8 @@ pub enum StoreError {
 
 /// The state that a replica reads when it opens its log.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Restored {
-    pub status: Status,
+pub struct RestoredReplica {
+    pub status: VotingStatus,
     /// Highest promised proposal.
     pub promised: u64,
     /// First position.
@@ -58,15 +59,15 @@ pub struct Restored {
 #[derive(Debug)]
 pub struct ReplicaStore {
     dir: PathBuf,
-    writer: Writer,
-    values: Values,
+    writer: DbWriter,
+    values: DbValues,
     /// Keeps the lock while the store exists.
     _lock: File,
 }
 
 impl ReplicaStore {
     /// Opens or creates a log, as a starting replica does.
-    pub fn open(dir: &Path) -> Result<(Self, Restored), StoreError> {
+    pub fn open(dir: &Path) -> Result<(Self, RestoredReplica), StoreError> {
         ensure_dir(dir).map_err(|error| lock_error(dir, &error))?;
         let lock = lock(dir)?;
         let source = Directory::new(dir);
@@ -74,15 +75,15 @@ impl ReplicaStore {
         if let Some(error) = &view.error {
             return Err(StoreError::Recover(error.clone()));
         }
-        let restored = Restored {
-            status: view.status.unwrap_or(Status::Empty),
+        let restored = RestoredReplica {
+            status: view.status.unwrap_or(VotingStatus::Empty),
             promised: view.promised.unwrap_or(0),
             begin: view.begin.unwrap_or(0),
             end: view.end.unwrap_or(0),
             holes: view.holes.unwrap_or(0),
             unlearned: view.unlearned.unwrap_or(0),
         };
-        let (writer, values, changes) = Writer::open(&source).map_err(StoreError::Recover)?;
+        let (writer, values, changes) = DbWriter::open(&source).map_err(StoreError::Recover)?;
         let store = Self {
             dir: dir.to_owned(),
             writer,
@@ -93,10 +94,10 @@ impl ReplicaStore {
         Ok((store, restored))
     }
 
-    fn apply(&self, changes: &Changes) -> Result<(), StoreError> {
+    fn apply(&self, changes: &FileChanges) -> Result<(), StoreError> {
         let temporary = self.dir.join("000000.dbtmp");
         for (name, bytes) in changes.write.iter().filter(|(name, _)| name != "LOCK") {
-            has_space(&self.dir)
+            check_space(&self.dir)
                 .and_then(|()| fs::write(&temporary, bytes))
                 .map_err(io_error(&temporary))?;
             let path = self.dir.join(name);
@@ -116,7 +117,7 @@ impl ReplicaStore {
     fn write(&mut self, ops: &[(&[u8], Option<&[u8]>)]) -> Result<(), StoreError> {
         let (name, bytes) = self.writer.append(ops);
         let path = self.dir.join(&name);
-        has_space(&self.dir)
+        check_space(&self.dir)
             .and_then(|()| write_synced(OpenOptions::new().append(true), &path, &bytes))
             .map_err(io_error(&path))?;
         for (key, value) in ops {
@@ -133,15 +134,15 @@ impl ReplicaStore {
     }
 
     /// Persists status and promise.
-    pub fn set_metadata(&mut self, status: Status, promised: u64) -> Result<(), StoreError> {
+    pub fn set_metadata(&mut self, status: VotingStatus, promised: u64) -> Result<(), StoreError> {
         let record = encode_metadata(status, promised);
         self.write(&[(METADATA_KEY, Some(&record))])
     }
 
     /// Persists an action; `bytes` are those of an APPEND. A learned TRUNCATE drops the positions below it.
-    pub fn write_action(&mut self, action: &Action, bytes: &[u8]) -> Result<(), StoreError> {
+    pub fn write_action(&mut self, action: &LogAction, bytes: &[u8]) -> Result<(), StoreError> {
         let record = encode_action(action, bytes);
-        self.write(&[(&key_of(action.position), Some(&record))])?;
+        self.write(&[(&encode_key(action.position), Some(&record))])?;
         match action.kind {
             Some(ActionKind::Truncate { to }) if action.learned == Some(true) => self.truncate(to),
             Some(ActionKind::Nop { tombstone: true }) if action.learned == Some(true) => {
@@ -152,24 +153,24 @@ impl ReplicaStore {
     }
 
     /// Returns the stored actions at these positions, with the bytes of APPENDs.
-    pub fn read(&self, positions: RangeInclusive<u64>) -> Vec<(Action, Vec<u8>)> {
-        let range = key_of(*positions.start())..=key_of(*positions.end());
+    pub fn read(&self, positions: RangeInclusive<u64>) -> Vec<(LogAction, Vec<u8>)> {
+        let range = encode_key(*positions.start())..=encode_key(*positions.end());
         if range.start() > range.end() {
             return Vec::new();
         }
-        let decoded = self
-            .values
-            .range(range)
-            .filter_map(|(_, value)| match decode(value) {
-                Ok(Record::Action(action, bytes)) => Some((
-                    action,
-                    bytes
-                        .and_then(|range| value.get(range))
-                        .unwrap_or_default()
-                        .to_vec(),
-                )),
-                _ => None,
-            });
+        let decoded =
+            self.values
+                .range(range)
+                .filter_map(|(_, value)| match decode_record(value) {
+                    Ok(MesosRecord::Action(action, bytes)) => Some((
+                        action,
+                        bytes
+                            .and_then(|range| value.get(range))
+                            .unwrap_or_default()
+                            .to_vec(),
+                    )),
+                    _ => None,
+                });
         decoded.collect()
     }
 
@@ -177,7 +178,7 @@ impl ReplicaStore {
     pub fn truncate(&mut self, to: u64) -> Result<(), StoreError> {
         let keys: Vec<Vec<u8>> = self
             .values
-            .range(key_of(0)..key_of(to))
+            .range(encode_key(0)..encode_key(to))
             .map(|(key, _)| key.clone())
             .collect();
         let ops: Vec<(&[u8], Option<&[u8]>)> =
@@ -241,10 +242,10 @@ fn lock(dir: &Path) -> Result<File, StoreError> {
 /// Does what `mesos-log initialize` does: an EMPTY log becomes VOTING, and any other is refused.
 pub fn initialize(dir: &Path) -> Result<(), StoreError> {
     let (mut store, restored) = ReplicaStore::open(dir)?;
-    if restored.status != Status::Empty {
+    if restored.status != VotingStatus::Empty {
         return Err(StoreError::NotEmpty);
     }
-    store.set_metadata(Status::Voting, 0)
+    store.set_metadata(VotingStatus::Voting, 0)
 }
 
 /// Writes the files of an initialized log into a directory that is absent or empty, without opening a database.
@@ -253,8 +254,8 @@ pub fn write_initialized(dir: &Path) -> Result<(), StoreError> {
 }
 
 /// Like [`write_initialized`], for a log that begins beyond the end of older ones.
-pub fn write_begun(dir: &Path, begin: Begin) -> Result<(), StoreError> {
-    write_new(dir, begun_files(begin))
+pub fn write_starting_at(dir: &Path, begin: FirstPosition) -> Result<(), StoreError> {
+    write_new(dir, files_beginning_at(begin))
 }
 
 fn write_synced(options: &OpenOptions, path: &Path, bytes: &[u8]) -> io::Result<()> {

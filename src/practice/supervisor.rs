@@ -27,43 +27,43 @@ use tokio::{
 };
 
 use super::{
-    control::{Ask, Reply, Service, Verb, short_path},
-    error::{Context as _, PracticeError, Result},
-    layout::{Home, Layout},
-    plan::{OUTSIDE, Pids, Plan, StartedProcess, write_file, write_json},
+    control::{ControlReply, ControlRequest, ControlVerb, PracticeService, short_path},
+    error::{IoContext as _, PracticeError, Result},
+    layout::{Layout, SchedulerHome},
+    plan::{ClusterPlan, OUTSIDE, Pids, StartedProcess, write_file, write_json},
     web, zookeeper,
 };
 
 /// `RestartSec` of the packages' unit, before compression.
 const RESTART_SEC: Duration = Duration::from_secs(20);
 /// An orderly end takes milliseconds; a process that needs longer is killed.
-const STOP_WAIT: Duration = Duration::from_secs(5);
+const STOP_TIMEOUT: Duration = Duration::from_secs(5);
 /// A JVM on a busy machine needs a few seconds.
-const COME_UP_WAIT: Duration = Duration::from_secs(40);
+const START_TIMEOUT: Duration = Duration::from_secs(40);
 /// Time between two checks while waiting.
-const LOOK_EVERY: Duration = Duration::from_millis(20);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// Time between two checks that the directory still belongs to this cluster.
-const HERE_EVERY: Duration = Duration::from_secs(1);
+const DIRECTORY_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// A request of the control protocol is far shorter.
-const ASK_BYTES_MAX: u64 = 4096;
+const REQUEST_BYTES_MAX: u64 = 4096;
 /// Requests that may wait for a unit.
-const INBOX: usize = 16;
+const INBOX_SIZE: usize = 16;
 
 /// A request to a unit, with the channel for its reply.
-type Order = (Service, Verb, oneshot::Sender<Reply>);
+type UnitRequest = (PracticeService, ControlVerb, oneshot::Sender<ControlReply>);
 
 /// Runs until SIGTERM or SIGINT.
 pub fn run(dir: &Path) -> Result<()> {
     let layout = Layout::new(dir);
-    let plan = Plan::read(&layout)?;
+    let plan = ClusterPlan::read(&layout)?;
     if Pids::read(&layout).is_supervised() {
-        return Err(PracticeError::Running(dir.to_owned()));
+        return Err(PracticeError::StillRunning(dir.to_owned()));
     }
     // It is a session leader already if it was started from its own shell's job control.
     let _ = rustix::process::setsid();
     let pids = Mutex::new(Pids {
-        supervisor: StartedProcess::of(own_pid()),
-        starter: parent_pid().and_then(StartedProcess::of),
+        supervisor: StartedProcess::from_pid(own_pid()),
+        starter: parent_pid().and_then(StartedProcess::from_pid),
         ..Pids::default()
     });
     web::runtime(dir)?.block_on(Arc::new(Supervisor { layout, plan, pids }).run())
@@ -71,7 +71,7 @@ pub fn run(dir: &Path) -> Result<()> {
 
 struct Supervisor {
     layout: Layout,
-    plan: Plan,
+    plan: ClusterPlan,
     /// The record of running processes.
     pids: Mutex<Pids>,
 }
@@ -91,13 +91,13 @@ impl Supervisor {
             result = serving => result,
             _ = term.recv() => Ok(()),
             _ = interrupt.recv() => Ok(()),
-            () = self.replaced() => Ok(()),
+            () = self.until_replaced() => Ok(()),
         };
-        self.end_children().await;
+        self.stop_children().await;
         for mut child in infrastructure {
-            let _ = timeout(STOP_WAIT, child.wait()).await;
+            let _ = timeout(STOP_TIMEOUT, child.wait()).await;
         }
-        if self.is_here() {
+        if self.owns_directory() {
             let _ = fs::remove_file(self.layout.socket());
             let _ = fs::remove_file(self.layout.pids());
         }
@@ -105,14 +105,14 @@ impl Supervisor {
     }
 
     /// Returns whether the directory still belongs to this cluster. Someone may have replaced it.
-    fn is_here(&self) -> bool {
-        Plan::read(&self.layout).is_ok_and(|plan| plan.created_ms == self.plan.created_ms)
+    fn owns_directory(&self) -> bool {
+        ClusterPlan::read(&self.layout).is_ok_and(|plan| plan.created_ms == self.plan.created_ms)
     }
 
     /// Waits until the directory belongs to another cluster. Schedulers that still run would write into its logs.
-    async fn replaced(&self) {
-        while self.is_here() {
-            sleep(HERE_EVERY).await;
+    async fn until_replaced(&self) {
+        while self.owns_directory() {
+            sleep(DIRECTORY_CHECK_INTERVAL).await;
         }
     }
 
@@ -164,7 +164,7 @@ impl Supervisor {
             .spawn()
             .context("starting", &self.plan.program)?;
         let mut pids = lock(&self.pids);
-        match pid_of(&child).and_then(StartedProcess::of) {
+        match pid_of(&child).and_then(StartedProcess::from_pid) {
             Some(process) => pids.children.insert(name.to_owned(), process),
             None => pids.children.remove(name),
         };
@@ -183,15 +183,15 @@ impl Supervisor {
 
     async fn await_port(&self, what: &str, port: u16, log: &Path) -> Result<()> {
         let up = async {
-            while !answers(what, self.plan.address(), port).await {
-                sleep(LOOK_EVERY).await;
+            while !is_responding(what, self.plan.address(), port).await {
+                sleep(POLL_INTERVAL).await;
             }
         };
-        timeout(COME_UP_WAIT, up)
+        timeout(START_TIMEOUT, up)
             .await
-            .map_err(|_| PracticeError::Start {
+            .map_err(|_| PracticeError::StartFailed {
                 what: what.to_owned(),
-                seconds: COME_UP_WAIT.as_secs(),
+                seconds: START_TIMEOUT.as_secs(),
                 log: log.to_owned(),
             })
     }
@@ -201,12 +201,12 @@ impl Supervisor {
         let mut units = BTreeMap::new();
         if self.plan.machines.is_none() {
             for scheduler in &self.plan.schedulers {
-                let (sender, inbox) = mpsc::channel(INBOX);
+                let (sender, inbox) = mpsc::channel(INBOX_SIZE);
                 let home = self.layout.home(&scheduler.name);
-                let unit = Unit {
+                let unit = SchedulerUnit {
                     name: scheduler.name.clone(),
                     http_port: scheduler.http_port,
-                    wanted: !home.stopped_file().exists(),
+                    should_run: !home.stopped_file().exists(),
                     home,
                     supervisor: Arc::clone(self),
                     child: None,
@@ -221,37 +221,39 @@ impl Supervisor {
                 .accept()
                 .await
                 .context("accepting on", self.layout.socket())?;
-            tokio::spawn(Arc::clone(self).converse(stream, units.clone()));
+            tokio::spawn(Arc::clone(self).handle_connection(stream, units.clone()));
         }
     }
 
     /// Answers one request.
-    async fn converse(
+    async fn handle_connection(
         self: Arc<Self>,
         mut stream: UnixStream,
-        units: BTreeMap<String, mpsc::Sender<Order>>,
+        units: BTreeMap<String, mpsc::Sender<UnitRequest>>,
     ) {
         let mut line = String::new();
-        let mut reader = BufReader::new((&mut stream).take(ASK_BYTES_MAX));
+        let mut reader = BufReader::new((&mut stream).take(REQUEST_BYTES_MAX));
         if reader.read_line(&mut line).await.is_err() {
             return;
         }
         let reply = match serde_json::from_str(&line) {
-            Err(error) => Reply::refused(error),
-            Ok(Ask::Ready) => Reply::Running {
+            Err(error) => ControlReply::refused(error),
+            Ok(ControlRequest::Ready) => ControlReply::Running {
                 pid: Some(own_pid()),
             },
-            Ok(Ask::Service {
+            Ok(ControlRequest::Service {
                 host,
                 service,
                 verb,
             }) => {
-                let reply = if service == Service::OutsideTraffic {
+                let reply = if service == PracticeService::OutsideTraffic {
                     self.outside_traffic(&host, verb).await
                 } else {
-                    order(units.get(&host), service, verb).await
+                    send_to_unit(units.get(&host), service, verb).await
                 };
-                reply.unwrap_or_else(|| Reply::refused(format!("there is no scheduler {host:?}")))
+                reply.unwrap_or_else(|| {
+                    ControlReply::refused(format!("there is no scheduler {host:?}"))
+                })
             }
         };
         if let Ok(text) = serde_json::to_string(&reply) {
@@ -261,33 +263,33 @@ impl Supervisor {
     }
 
     /// Blocks or unblocks the traffic from outside to a scheduler's port; `None` if there is no such scheduler.
-    async fn outside_traffic(&self, host: &str, verb: Verb) -> Option<Reply> {
+    async fn outside_traffic(&self, host: &str, verb: ControlVerb) -> Option<ControlReply> {
         let port = self.plan.scheduler(host)?.http_port;
         let block = self.layout.home(host).block_file();
         if let Err(refusal) = mark_stopped(&block, verb) {
             return Some(refusal);
         }
-        if verb != Verb::Status {
+        if verb != ControlVerb::Status {
             // A process that does not expect this signal ignores it, unlike SIGUSR1.
             self.signal(host, Signal::WINCH);
         }
         let closed = async {
             while TcpStream::connect((OUTSIDE, port)).await.is_ok() {
-                sleep(LOOK_EVERY).await;
+                sleep(POLL_INTERVAL).await;
             }
         };
         Some(
-            if verb == Verb::Stop && timeout(STOP_WAIT, closed).await.is_err() {
-                Reply::refused(format!("{OUTSIDE}:{port} still answers"))
+            if verb == ControlVerb::Stop && timeout(STOP_TIMEOUT, closed).await.is_err() {
+                ControlReply::refused(format!("{OUTSIDE}:{port} still answers"))
             } else if block.exists() {
-                Reply::stopped("traffic from outside is blocked")
+                ControlReply::stopped("traffic from outside is blocked")
             } else {
-                Reply::Running { pid: None }
+                ControlReply::Running { pid: None }
             },
         )
     }
 
-    async fn end_children(&self) {
+    async fn stop_children(&self) {
         // The schedulers end first, because they deregister from ZooKeeper and the master.
         let children = lock(&self.pids).children.clone();
         let (first, last): (Vec<_>, _) = children
@@ -298,11 +300,11 @@ impl Supervisor {
                 process.signal(Signal::TERM);
             }
             let gone = async {
-                while group.iter().any(|(_, process)| process.alive()) {
-                    sleep(LOOK_EVERY).await;
+                while group.iter().any(|(_, process)| process.is_alive()) {
+                    sleep(POLL_INTERVAL).await;
                 }
             };
-            if timeout(STOP_WAIT, gone).await.is_err() {
+            if timeout(STOP_TIMEOUT, gone).await.is_err() {
                 for (_, process) in &group {
                     process.signal(Signal::KILL);
                 }
@@ -312,20 +314,20 @@ impl Supervisor {
 }
 
 /// One scheduler under `Restart=always`.
-struct Unit {
+struct SchedulerUnit {
     name: String,
     http_port: u16,
-    home: Home,
+    home: SchedulerHome,
     supervisor: Arc<Supervisor>,
     child: Option<Child>,
-    wanted: bool,
+    should_run: bool,
     restart_at: Instant,
 }
 
-impl Unit {
-    async fn run(mut self, mut inbox: mpsc::Receiver<Order>) {
+impl SchedulerUnit {
+    async fn run(mut self, mut inbox: mpsc::Receiver<UnitRequest>) {
         loop {
-            let waits_to_restart = self.wanted && self.child.is_none() && !self.is_off();
+            let waits_to_restart = self.should_run && self.child.is_none() && !self.is_off();
             if waits_to_restart && Instant::now() >= self.restart_at {
                 self.start();
             }
@@ -334,15 +336,15 @@ impl Unit {
                 message = inbox.recv() => match message {
                     Some((service, verb, reply)) => {
                         let response = match service {
-                            Service::Machine => self.switch(verb).await,
-                            Service::Scheduler | Service::OutsideTraffic => self.obey(verb).await,
+                            PracticeService::Machine => self.control_machine(verb).await,
+                            PracticeService::Scheduler | PracticeService::OutsideTraffic => self.control_scheduler(verb).await,
                         };
                         // The client may have gone.
                         let _ = reply.send(response);
                     }
                     None => return,
                 },
-                () = ended(&mut self.child) => self.restart_later(),
+                () = wait_for_exit(&mut self.child) => self.restart_later(),
                 () = sleep_until(self.restart_at), if waits_to_restart => {}
             }
         }
@@ -351,7 +353,7 @@ impl Unit {
     fn restart_later(&mut self) {
         self.child = None;
         let _ = fs::remove_file(self.home.pid_file());
-        self.restart_at = Instant::now() + self.supervisor.plan.wait(RESTART_SEC);
+        self.restart_at = Instant::now() + self.supervisor.plan.compress_time(RESTART_SEC);
     }
 
     fn start(&mut self) {
@@ -359,7 +361,7 @@ impl Unit {
         match self.spawn() {
             Ok(child) => self.child = Some(child),
             Err(error) => {
-                note(&format!("{}: {error}", self.name));
+                log_line(&format!("{}: {error}", self.name));
                 self.restart_later();
             }
         }
@@ -383,45 +385,50 @@ impl Unit {
     }
 
     /// Switches the machine off, with its scheduler, or on again. Its scheduler then always starts.
-    async fn switch(&mut self, verb: Verb) -> Reply {
+    async fn control_machine(&mut self, verb: ControlVerb) -> ControlReply {
         if let Err(refusal) = mark_stopped(&self.home.off_file(), verb) {
             return refusal;
         }
-        if verb == Verb::Start {
-            self.obey(verb).await;
-        } else if verb == Verb::Stop && self.supervisor.signal(&self.name, Signal::KILL) {
+        if verb == ControlVerb::Start {
+            self.control_scheduler(verb).await;
+        } else if verb == ControlVerb::Stop && self.supervisor.signal(&self.name, Signal::KILL) {
             self.stop().await;
         }
         if self.is_off() {
-            Reply::stopped("switched off")
+            ControlReply::stopped("switched off")
         } else {
-            Reply::Running { pid: None }
+            ControlReply::Running { pid: None }
         }
     }
 
-    async fn obey(&mut self, verb: Verb) -> Reply {
+    async fn control_scheduler(&mut self, verb: ControlVerb) -> ControlReply {
         if self.is_off() {
-            return Reply::refused(format!("{} does not answer: it is switched off", self.name));
+            return ControlReply::refused(format!(
+                "{} does not answer: it is switched off",
+                self.name
+            ));
         }
         match verb {
-            Verb::Start => {
-                self.wanted = true;
+            ControlVerb::Start => {
+                self.should_run = true;
                 let _ = fs::remove_file(self.home.stopped_file());
                 if self.child.is_none() {
                     self.start();
                 }
                 self.status()
             }
-            Verb::Stop => {
-                self.wanted = false;
+            ControlVerb::Stop => {
+                self.should_run = false;
                 let _ = fs::write(self.home.stopped_file(), "");
                 self.stop().await;
                 match self.status() {
-                    Reply::Running { .. } => Reply::refused("the process does not stop"),
+                    ControlReply::Running { .. } => {
+                        ControlReply::refused("the process does not stop")
+                    }
                     other => other,
                 }
             }
-            Verb::Status => self.status(),
+            ControlVerb::Status => self.status(),
         }
     }
 
@@ -432,13 +439,13 @@ impl Unit {
         if self.home.deadlock_file().exists() {
             // Otherwise it would still notice that it lost its quorum, and end.
             self.supervisor.signal(&self.name, Signal::STOP);
-            let _ = timeout(STOP_WAIT, child.wait()).await;
+            let _ = timeout(STOP_TIMEOUT, child.wait()).await;
         } else if self.supervisor.signal(&self.name, Signal::TERM)
-            && timeout(STOP_WAIT, child.wait()).await.is_err()
+            && timeout(STOP_TIMEOUT, child.wait()).await.is_err()
         {
-            note(&format!("{}: does not end, killed", self.name));
+            log_line(&format!("{}: does not end, killed", self.name));
             self.supervisor.signal(&self.name, Signal::KILL);
-            let _ = timeout(STOP_WAIT, child.wait()).await;
+            let _ = timeout(STOP_TIMEOUT, child.wait()).await;
         }
         if matches!(child.try_wait(), Ok(Some(_))) {
             self.child = None;
@@ -446,37 +453,41 @@ impl Unit {
         }
     }
 
-    fn status(&self) -> Reply {
+    fn status(&self) -> ControlReply {
         match &self.child {
-            Some(child) => Reply::Running { pid: pid_of(child) },
-            None if self.wanted => Reply::stopped("it ended, and will be restarted"),
-            None => Reply::stopped(&format!("stopped; port {} is closed", self.http_port)),
+            Some(child) => ControlReply::Running { pid: pid_of(child) },
+            None if self.should_run => ControlReply::stopped("it ended, and will be restarted"),
+            None => ControlReply::stopped(&format!("stopped; port {} is closed", self.http_port)),
         }
     }
 }
 
 /// Creates or removes the file that marks something as stopped.
-fn mark_stopped(file: &Path, verb: Verb) -> Result<(), Reply> {
+fn mark_stopped(file: &Path, verb: ControlVerb) -> Result<(), ControlReply> {
     let changed = match verb {
-        Verb::Stop => fs::write(file, ""),
-        Verb::Start if file.exists() => fs::remove_file(file),
+        ControlVerb::Stop => fs::write(file, ""),
+        ControlVerb::Start if file.exists() => fs::remove_file(file),
         _ => Ok(()),
     };
-    changed.map_err(|error| Reply::refused(format!("{}: {error}", file.display())))
+    changed.map_err(|error| ControlReply::refused(format!("{}: {error}", file.display())))
 }
 
 /// Passes a request to a unit and waits for its reply; `None` if there is no such unit.
-async fn order(unit: Option<&mpsc::Sender<Order>>, service: Service, verb: Verb) -> Option<Reply> {
+async fn send_to_unit(
+    unit: Option<&mpsc::Sender<UnitRequest>>,
+    service: PracticeService,
+    verb: ControlVerb,
+) -> Option<ControlReply> {
     let (sender, reply) = oneshot::channel();
     unit?.send((service, verb, sender)).await.ok()?;
     Some(
         reply
             .await
-            .unwrap_or_else(|_| Reply::refused("the supervisor is ending")),
+            .unwrap_or_else(|_| ControlReply::refused("the supervisor is ending")),
     )
 }
 
-async fn ended(child: &mut Option<Child>) {
+async fn wait_for_exit(child: &mut Option<Child>) {
     match child {
         Some(child) => {
             let _ = child.wait().await;
@@ -486,7 +497,7 @@ async fn ended(child: &mut Option<Child>) {
 }
 
 /// Whether a service of the cluster answers on its port.
-async fn answers(what: &str, address: &str, port: u16) -> bool {
+async fn is_responding(what: &str, address: &str, port: u16) -> bool {
     let Ok(mut stream) = TcpStream::connect((address, port)).await else {
         return false;
     };
@@ -528,7 +539,7 @@ fn pid_of(child: &Child) -> Option<i32> {
     child.id().map(u32::cast_signed)
 }
 
-fn note(text: &str) {
+fn log_line(text: &str) {
     use std::io::Write as _;
     let now = jiff::Timestamp::now();
     // Standard error is its log. If that fails, there is nowhere to report it.

@@ -19,12 +19,12 @@ use tokio::{
     task::{JoinHandle, JoinSet, spawn_local},
 };
 
-use super::error::{Context as _, PracticeError, Result};
+use super::error::{IoContext as _, PracticeError, Result};
 
 /// The largest request: a log entry of the protocol is at most half a MiB, written as hexadecimal digits.
 const BODY_BYTES_MAX: usize = 8 << 20;
 /// A client that sends no header for so long is dropped.
-const HEADER_WAIT: Duration = Duration::from_secs(10);
+const HEADER_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The error of a connection that ends without an answer.
 const NO_ANSWER: &str = "closed without an answer";
@@ -37,7 +37,7 @@ pub struct HttpRequest {
     pub headers: HeaderMap,
     pub body: Bytes,
     /// The client's address.
-    pub from: SocketAddr,
+    pub peer: SocketAddr,
 }
 
 impl HttpRequest {
@@ -56,9 +56,9 @@ pub type HttpResponse = Response<Full<Bytes>>;
 pub type Handler = Rc<dyn Fn(HttpRequest) -> Pin<Box<dyn Future<Output = Option<HttpResponse>>>>>;
 
 /// A task that ends when it is dropped. A server then closes its listener and every connection.
-pub struct Task(pub JoinHandle<()>);
+pub struct AbortOnDrop(pub JoinHandle<()>);
 
-impl Drop for Task {
+impl Drop for AbortOnDrop {
     fn drop(&mut self) {
         self.0.abort();
     }
@@ -89,7 +89,7 @@ pub async fn decode<T: DeserializeOwned>(response: reqwest::Response) -> Option<
 }
 
 /// Serves until the returned value is dropped. A handler that gives no answer closes the connection.
-pub fn serve(listener: TcpListener, handler: Handler) -> Task {
+pub fn serve(listener: TcpListener, handler: Handler) -> AbortOnDrop {
     let task = spawn_local(async move {
         let mut connections = JoinSet::new();
         loop {
@@ -104,20 +104,21 @@ pub fn serve(listener: TcpListener, handler: Handler) -> Task {
             };
             let handler = Rc::clone(&handler);
             connections.spawn_local(async move {
-                let service = service_fn(move |request| answer(request, from, Rc::clone(&handler)));
+                let service =
+                    service_fn(move |request| dispatch(request, from, Rc::clone(&handler)));
                 // The error is the client's.
                 let _ = http1::Builder::new()
                     .timer(TokioTimer::new())
-                    .header_read_timeout(HEADER_WAIT)
+                    .header_read_timeout(HEADER_TIMEOUT)
                     .serve_connection(TokioIo::new(stream), service)
                     .await;
             });
         }
     });
-    Task(task)
+    AbortOnDrop(task)
 }
 
-async fn answer(
+async fn dispatch(
     request: hyper::Request<Incoming>,
     from: SocketAddr,
     handler: Handler,
@@ -135,7 +136,7 @@ async fn answer(
         path: parts.uri.path().to_owned(),
         headers: parts.headers,
         body: body.to_bytes(),
-        from,
+        peer: from,
     };
     if complete_request.path.starts_with("/api") {
         // The handler runs to its end, even if the client disconnects.

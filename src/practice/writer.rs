@@ -7,16 +7,16 @@ use std::{
 };
 
 use aurora::tbinary::encode_struct;
-use logs::replog::{Action, ActionKind, Status};
+use logs::replog::{ActionKind, LogAction, VotingStatus};
 
 use super::{
     damage,
-    error::{Context as _, PracticeError, Result},
-    history::{self, History},
+    error::{IoContext as _, PracticeError, Result},
+    history::{self, ClusterHistory},
     layout::Layout,
-    master::{Framework, MasterState},
+    master::{PracticeFramework, PracticeMasterState},
     options::Scenario,
-    plan::{Plan, create_dir, write_file, write_json},
+    plan::{ClusterPlan, create_dir, write_file, write_json},
     replica_store::{ReplicaStore, StoreError},
     scheduler::{
         file_name, master_task, noop, snapshot,
@@ -36,9 +36,9 @@ const FRAMEWORK: &str = "Aurora";
 const FAILOVER_SECONDS: f64 = 1_814_400.0;
 
 /// Writes everything that is on disk before the first process starts.
-pub fn write(layout: &Layout, plan: &Plan, scenario: Scenario) -> Result<()> {
+pub fn write(layout: &Layout, plan: &ClusterPlan, scenario: Scenario) -> Result<()> {
     let count = plan.schedulers.len();
-    let history = history::history(scenario, plan.seed, plan.speed, count, plan.created_ms);
+    let history = history::generate(scenario, plan.seed, plan.speed, count, plan.created_ms);
     write_backups(layout, plan, &history)?;
     write_master(layout, plan, &history)?;
     let actions = actions(&history);
@@ -50,7 +50,7 @@ pub fn write(layout: &Layout, plan: &Plan, scenario: Scenario) -> Result<()> {
         // Open it again: LevelDB then writes tables, as after the restart of a real replica.
         open(&dir)?;
         write_file(&home.log_file(), &last_line(actions.len() - 1))?;
-        hurt(scenario, plan.seed, index, count, &dir)
+        damage_replica(scenario, plan.seed, index, count, &dir)
             .map_err(|error| PracticeError::log("damaging", &dir, error))?;
     }
     Ok(())
@@ -62,7 +62,7 @@ fn last_line(position: usize) -> String {
     format!("I{at}     1 replica.cpp:537] Replica received write request for position {position}\n")
 }
 
-fn write_backups(layout: &Layout, plan: &Plan, history: &History) -> Result<()> {
+fn write_backups(layout: &Layout, plan: &ClusterPlan, history: &ClusterHistory) -> Result<()> {
     for backup in &history.backups {
         let Some(scheduler) = plan.schedulers.get(backup.leader) else {
             continue;
@@ -82,15 +82,15 @@ fn write_backups(layout: &Layout, plan: &Plan, history: &History) -> Result<()> 
     Ok(())
 }
 
-fn write_master(layout: &Layout, plan: &Plan, history: &History) -> Result<()> {
+fn write_master(layout: &Layout, plan: &ClusterPlan, history: &ClusterHistory) -> Result<()> {
     let id = history.framework_id.trim_end_matches("-0000").to_owned();
     let registered = plan.created_ms as f64 / 1000.0 - 9.0 * 86_400.0;
-    let framework = Framework {
+    let framework = PracticeFramework {
         name: FRAMEWORK.to_owned(),
         registered_time: registered,
         reregistered_time: registered,
         failover_timeout: FAILOVER_SECONDS,
-        ..Framework::default()
+        ..PracticeFramework::default()
     };
     let agents = history
         .state
@@ -98,10 +98,10 @@ fn write_master(layout: &Layout, plan: &Plan, history: &History) -> Result<()> {
         .values()
         .map(|host| (text(host, 4), text(host, 1)))
         .collect();
-    let mut state = MasterState {
+    let mut state = PracticeMasterState {
         id,
         agents,
-        ..MasterState::default()
+        ..PracticeMasterState::default()
     };
     state
         .frameworks
@@ -135,7 +135,7 @@ fn append_action(bytes: Vec<u8>) -> (ActionKind, Vec<u8>) {
 }
 
 /// Returns all actions of the replicated log, in order.
-fn actions(history: &History) -> Vec<(ActionKind, Vec<u8>)> {
+fn actions(history: &ClusterHistory) -> Vec<(ActionKind, Vec<u8>)> {
     let mut actions = vec![(ActionKind::Nop { tombstone: false }, Vec::new())];
     actions.push(append_action(noop()));
     // Two snapshots are enough for a log with a truncated beginning.
@@ -145,7 +145,7 @@ fn actions(history: &History) -> Vec<(ActionKind, Vec<u8>)> {
         actions.extend(frames.into_iter().map(append_action));
         actions.push((ActionKind::Truncate { to: first }, Vec::new()));
     }
-    for ops in &history.since {
+    for ops in &history.later_transactions {
         actions.extend(
             transaction(ops.clone(), FRAME_BYTES)
                 .into_iter()
@@ -165,9 +165,9 @@ fn write_replica(
     mut store: ReplicaStore,
     actions: &[(ActionKind, Vec<u8>)],
 ) -> Result<(), StoreError> {
-    store.set_metadata(Status::Voting, PROPOSAL)?;
+    store.set_metadata(VotingStatus::Voting, PROPOSAL)?;
     for (position, (kind, bytes)) in (0..).zip(actions) {
-        let action = Action {
+        let action = LogAction {
             position,
             promised: PROPOSAL,
             performed: Some(PROPOSAL),
@@ -180,7 +180,7 @@ fn write_replica(
 }
 
 /// Does the scenario's damage to one replica.
-fn hurt(
+fn damage_replica(
     scenario: Scenario,
     seed: u64,
     index: usize,
@@ -198,7 +198,7 @@ fn hurt(
                 ReplicaStore::open(dir)?;
                 damage::corrupt_table_footer(dir, seed)?;
             } else if index > 0 {
-                damage::set_status(dir, Status::Recovering)?;
+                damage::set_status(dir, VotingStatus::Recovering)?;
             }
         }
         // The dead host has what the others lost.

@@ -8,7 +8,7 @@ use zookeeper_client as zk;
 use super::{
     error::{PracticeError, Result},
     layout::Layout,
-    plan::{Plan, create_dir, write_file},
+    plan::{ClusterPlan, create_dir, write_file},
 };
 
 /// Its path in Debian's package.
@@ -18,11 +18,11 @@ const CONF: &str = "/etc/zookeeper/conf";
 /// With half a second, a dead session is noticed after some seconds instead of fifteen.
 const TICK_MS: u32 = 500;
 /// Long enough that a leader on a busy machine keeps its session.
-pub const SESSION: Duration = Duration::from_secs(4);
+pub const SESSION_TIMEOUT: Duration = Duration::from_secs(4);
 /// The cluster's data are a few dozen nodes.
 const HEAP: &str = "-Xmx96m";
 /// Connecting takes milliseconds once the server is up.
-const CONNECT_WAIT: Duration = Duration::from_secs(5);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Returns whether Debian's package and Java are installed.
 pub fn installed() -> bool {
@@ -66,16 +66,16 @@ pub fn argv(layout: &Layout) -> Vec<OsString> {
 }
 
 /// Opens a session with the cluster's `ZooKeeper`; `None` if it has none.
-pub async fn connect(plan: &Plan) -> Result<Option<zk::Client>> {
+pub async fn connect(plan: &ClusterPlan) -> Result<Option<zk::Client>> {
     let Some(servers) = plan.zookeeper() else {
         return Ok(None);
     };
     let connecting = zk::Client::connector()
-        .with_session_timeout(SESSION)
-        .with_connection_timeout(CONNECT_WAIT)
+        .with_session_timeout(SESSION_TIMEOUT)
+        .with_connection_timeout(CONNECT_TIMEOUT)
         .connect(&servers)
         .await;
-    connecting.map(Some).map_err(failed("connecting"))
+    connecting.map(Some).map_err(call_error("connecting"))
 }
 
 /// Creates a path with its parents.
@@ -84,7 +84,7 @@ pub async fn make_path(client: &zk::Client, path: &str) -> Result<()> {
     client
         .mkdir(path, &options)
         .await
-        .map_err(failed("creating a path"))
+        .map_err(call_error("creating a path"))
 }
 
 /// Makes an ephemeral node whose name ends with a sequence number; returns its full path.
@@ -93,14 +93,14 @@ pub async fn announce(client: &zk::Client, prefix: &str, data: &[u8]) -> Result<
     let (_, sequence) = client
         .create(prefix, data, &options)
         .await
-        .map_err(failed("announcing"))?;
+        .map_err(call_error("announcing"))?;
     Ok(format!("{prefix}{sequence}"))
 }
 
 /// Converts the error of a call.
-pub fn failed(operation: &'static str) -> impl FnOnce(zk::Error) -> PracticeError {
+pub fn call_error(operation: &'static str) -> impl FnOnce(zk::Error) -> PracticeError {
     move |error| PracticeError::ZooKeeper {
-        doing: operation,
+        operation,
         why: error.to_string(),
     }
 }
@@ -118,7 +118,7 @@ pub async fn read_children(client: &zk::Client, dir: &str, prefix: &str) -> Vec<
     nodes
 }
 
-/// Returns `HOST:PORT` from the JSON object at `pointer` in a node's data. `host` is the name of its member for the
+/// Returns `HOST_PLACEHOLDER:PORT` from the JSON object at `pointer` in a node's data. `host` is the name of its member for the
 /// host.
 pub fn address_in(data: &[u8], pointer: &str, host: &str) -> Option<String> {
     let data: serde_json::Value = serde_json::from_slice(data).ok()?;

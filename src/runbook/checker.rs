@@ -6,9 +6,9 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use super::{
-    locate::Node,
-    problem::{DocPath, Problem, Problems, Seg, Severity, did_you_mean},
-    shape::Shape,
+    locate::YamlNode,
+    problem::{DocPath, PathSegment, Problem, ProblemSeverity, Problems, did_you_mean},
+    shape::ShapeReport,
     text::Text,
 };
 use text::units::duration;
@@ -16,13 +16,13 @@ use text::units::duration;
 /// The longest id, in characters. It must fit into a narrow column.
 const ID_CHARS_MAX: usize = 48;
 /// The longest time in a runbook, in milliseconds: 30 days. A longer time is probably a wrong unit.
-const TIME_MS_MAX: u64 = 30 * 24 * 3_600_000;
+const DURATION_MS_MAX: u64 = 30 * 24 * 3_600_000;
 
 /// Collects problems with their positions.
 pub struct Checker<'a> {
     file: &'a str,
     /// The document's structure. Without it, problems have no line numbers.
-    node: Option<&'a Node>,
+    node: Option<&'a YamlNode>,
     /// The document's values, for what the model does not keep: which keys were written, and the texts of times.
     pub(crate) values: Value,
     pub problems: Problems,
@@ -30,14 +30,14 @@ pub struct Checker<'a> {
 
 impl<'a> Checker<'a> {
     /// Creates a checker for one document.
-    pub fn new(file: &'a str, node: &'a Node) -> Self {
+    pub fn new(file: &'a str, node: &'a YamlNode) -> Self {
         Self {
             node: Some(node),
-            ..Self::without_places(file)
+            ..Self::without_positions(file)
         }
     }
 
-    pub(crate) fn without_places(file: &'a str) -> Self {
+    pub(crate) fn without_positions(file: &'a str) -> Self {
         Self {
             file,
             node: None,
@@ -51,7 +51,7 @@ impl<'a> Checker<'a> {
         &mut self,
         value: &Value,
         what: &str,
-        shape: &Shape,
+        shape: &ShapeReport,
     ) -> Option<T> {
         let parsed = T::deserialize(value);
         if let Err(error) = &parsed
@@ -66,18 +66,18 @@ impl<'a> Checker<'a> {
     }
 
     /// Returns the value that the author wrote at a path.
-    pub(crate) fn written(&self, path: &DocPath) -> Option<&Value> {
+    pub(crate) fn value_at(&self, path: &DocPath) -> Option<&Value> {
         path.0
             .iter()
             .try_fold(&self.values, |value, segment| match segment {
-                Seg::Key(key) => value.get(&**key),
-                Seg::Index(at) => value.get(at),
+                PathSegment::Key(key) => value.get(&**key),
+                PathSegment::Index(at) => value.get(at),
             })
     }
 
     /// True if the author wrote this key in the map at a path.
     pub(crate) fn has_key(&self, path: &DocPath, key: &str) -> bool {
-        self.written(&path.key(key)).is_some()
+        self.value_at(&path.key(key)).is_some()
     }
 
     /// Returns the path of the first scalar with this text below `path`, or else `path`.
@@ -90,12 +90,12 @@ impl<'a> Checker<'a> {
 
     fn add(
         &mut self,
-        severity: Severity,
+        severity: ProblemSeverity,
         path: &DocPath,
         message: String,
         suggestion: Option<String>,
     ) {
-        let place = self.node.map(|node| node.nearest(path).place);
+        let place = self.node.map(|node| node.nearest(path).position);
         self.problems.0.push(Problem {
             severity,
             suggestion,
@@ -110,7 +110,7 @@ impl<'a> Checker<'a> {
         message: impl Into<String>,
         suggestion: Option<String>,
     ) {
-        self.add(Severity::Error, path, message.into(), suggestion);
+        self.add(ProblemSeverity::Error, path, message.into(), suggestion);
     }
 
     /// Adds an error without a suggestion.
@@ -119,7 +119,12 @@ impl<'a> Checker<'a> {
     }
 
     /// Adds an error that says what to do.
-    pub(crate) fn advise(&mut self, path: &DocPath, message: impl Into<String>, advice: &str) {
+    pub(crate) fn error_with_advice(
+        &mut self,
+        path: &DocPath,
+        message: impl Into<String>,
+        advice: &str,
+    ) {
         self.report(path, message, Some(advice.to_owned()));
     }
 
@@ -130,7 +135,7 @@ impl<'a> Checker<'a> {
         advice: Option<&str>,
     ) {
         self.add(
-            Severity::Warning,
+            ProblemSeverity::Warning,
             path,
             message.into(),
             advice.map(str::to_owned),
@@ -138,7 +143,7 @@ impl<'a> Checker<'a> {
     }
 
     /// Reports a word that is not among the known ones, and suggests the most similar one.
-    pub(crate) fn known(
+    pub(crate) fn require_known(
         &mut self,
         word: &str,
         known: &[&str],
@@ -155,7 +160,7 @@ impl<'a> Checker<'a> {
     }
 
     /// Reports an invalid id.
-    pub fn id(&mut self, id: &str, path: &DocPath) {
+    pub fn check_id(&mut self, id: &str, path: &DocPath) {
         let well_formed = id.starts_with(|char: char| char.is_ascii_lowercase())
             && is_made_of(id, "-_")
             && !id.contains(|char: char| char.is_ascii_uppercase());
@@ -175,7 +180,7 @@ impl<'a> Checker<'a> {
     }
 
     /// Reports a name that a placeholder cannot use.
-    pub(crate) fn var_name(&mut self, name: &str, path: &DocPath) {
+    pub(crate) fn check_var_name(&mut self, name: &str, path: &DocPath) {
         if !is_made_of(name, "-_") {
             self.error(
                 path,
@@ -187,22 +192,26 @@ impl<'a> Checker<'a> {
     }
 
     /// Reports an empty text.
-    pub fn filled(&mut self, text: &str, path: &DocPath) {
+    pub fn require_non_empty(&mut self, text: &str, path: &DocPath) {
         if text.trim().is_empty() {
             self.error(path, "it is empty");
         }
     }
 
     /// Reports a text that is empty or has placeholders.
-    pub fn plain(&mut self, text: &str, path: &DocPath) {
-        self.filled(text, path);
+    pub fn require_literal(&mut self, text: &str, path: &DocPath) {
+        self.require_non_empty(text, path);
         if text.contains("{{") {
             self.error(path, "placeholders are not allowed here");
         }
     }
 
     /// Reports an id that is used twice.
-    pub fn unique<'t>(&mut self, what: &str, ids: impl IntoIterator<Item = (DocPath, &'t str)>) {
+    pub fn require_unique<'t>(
+        &mut self,
+        what: &str,
+        ids: impl IntoIterator<Item = (DocPath, &'t str)>,
+    ) {
         let mut used = BTreeSet::new();
         for (path, id) in ids {
             if !used.insert(id) {
@@ -215,8 +224,12 @@ impl<'a> Checker<'a> {
     }
 
     /// Returns the time at a path in milliseconds, or the default. It may be 0 only if that is the default.
-    pub(crate) fn time(&mut self, path: &DocPath, default_ms: u64) -> u64 {
-        match self.written(path).and_then(Value::as_str).map(duration_ms) {
+    pub(crate) fn read_duration_ms(&mut self, path: &DocPath, default_ms: u64) -> u64 {
+        match self
+            .value_at(path)
+            .and_then(Value::as_str)
+            .map(parse_duration_ms)
+        {
             Some(Ok(0)) if default_ms > 0 => self.error(path, "it must be longer than 0"),
             Some(Ok(ms)) => return ms,
             Some(Err(message)) => self.error(path, message),
@@ -226,7 +239,7 @@ impl<'a> Checker<'a> {
     }
 
     /// Checks the written part of an address with `http`.
-    pub fn url(&mut self, url: &Text, path: &DocPath) {
+    pub fn check_http_url(&mut self, url: &Text, path: &DocPath) {
         let literal = url.as_str().split("{{").next().unwrap_or_default();
         let is_http = "http://".starts_with(literal) && literal.len() < url.as_str().len()
             || literal.starts_with("http://");
@@ -243,16 +256,16 @@ impl<'a> Checker<'a> {
     }
 
     /// Checks the written part of an address with `http` or `https`.
-    pub fn web_url(&mut self, url: &Text, path: &DocPath) {
+    pub fn check_web_url(&mut self, url: &Text, path: &DocPath) {
         if !url.as_str().starts_with("https://") {
-            self.url(url, path);
+            self.check_http_url(url, path);
         }
     }
 
     /// Checks a time, unless it contains a placeholder.
-    pub fn literal_time(&mut self, text: &Text, path: &DocPath) {
+    pub fn check_duration(&mut self, text: &Text, path: &DocPath) {
         if !text.has_placeholder()
-            && let Err(message) = duration_ms(text.as_str())
+            && let Err(message) = parse_duration_ms(text.as_str())
         {
             self.error(path, message);
         }
@@ -268,9 +281,9 @@ pub(crate) fn is_made_of(text: &str, others: &str) -> bool {
 }
 
 /// Reads a time such as `90s`, `5m` or `1h 30m`, and returns milliseconds.
-pub fn duration_ms(text: &str) -> Result<u64, String> {
-    match u64::try_from(duration::read(text)?.as_millis()) {
-        Ok(ms) if ms <= TIME_MS_MAX => Ok(ms),
+pub fn parse_duration_ms(text: &str) -> Result<u64, String> {
+    match u64::try_from(duration::parse(text)?.as_millis()) {
+        Ok(ms) if ms <= DURATION_MS_MAX => Ok(ms),
         _ => Err(format!("`{text}` is longer than 30 days")),
     }
 }

@@ -48,7 +48,7 @@ impl Lookup for HostLookup<'_> {
         let inventory = self.inventory;
         let value = match path {
             ["cluster", var] => inventory.cluster_var(var),
-            ["hosts", group, var] => inventory.every_host(group, var),
+            ["hosts", group, var] => inventory.joined_host_var(group, var),
             ["host", var] => inventory.host_var(self.host.ok_or(LookupError::NotYet)?, var),
             _ => return Err(LookupError::NotYet),
         };
@@ -71,6 +71,6 @@ pub fn command_line<'a>(words: impl Iterator<Item = &'a str>) -> String {
 }
 
 /// Quotes a text as one word for a shell.
-pub fn quoted(text: &Text) -> String {
+pub fn quote_word(text: &Text) -> String {
     command_line(std::iter::once(text.as_str()))
 }

@@ -8,10 +8,10 @@ use super::{
     checker::Checker,
     kind::{Command, Role, file_name},
     load::{CHANGES_NOTHING, has_inverse, load_runbook},
-    locate::locate,
-    model::{Confirm, Danger, Runbook, Step, Undo},
-    names::{is_secret, steps},
-    problem::{DocPath, Problems, Severity},
+    locate::parse_structure,
+    model::{Confirm, Danger, Runbook, Step, UndoPolicy},
+    names::{is_secret, steps_with_paths},
+    problem::{DocPath, ProblemSeverity, Problems},
     template,
     text::Text,
 };
@@ -21,7 +21,7 @@ const PHRASE_CHARS_MIN: usize = 5;
 /// Programs that run the argument after `-c` as a program.
 const SHELLS: [&str; 5] = ["sh", "bash", "dash", "ksh", "zsh"];
 /// Words in a shell line that make a shell read a quoted value again, without its quotes.
-const EVALUATES: [&str; 6] = ["eval", "ssh", "su", "sh -c", "bash -c", "xargs"];
+const REEVALUATING_WORDS: [&str; 6] = ["eval", "ssh", "su", "sh -c", "bash -c", "xargs"];
 
 /// Loads a runbook and checks the safety rules. Returns every problem with its place.
 pub fn lint_source(name: &str, bytes: &[u8]) -> Problems {
@@ -32,8 +32,8 @@ pub fn lint_source(name: &str, bytes: &[u8]) -> Problems {
 }
 
 fn lint(name: &str, bytes: &[u8], runbook: &Runbook) -> Problems {
-    let mut checker = Checker::without_places(name);
-    for (path, step) in steps(runbook) {
+    let mut checker = Checker::without_positions(name);
+    for (path, step) in steps_with_paths(runbook) {
         if step.kinds().next().is_none() && !has_items_or_inputs(step) && step.decision.is_none() {
             checker.warn(
                 &path,
@@ -41,50 +41,50 @@ fn lint(name: &str, bytes: &[u8], runbook: &Runbook) -> Problems {
                 None,
             );
         }
-        danger(&mut checker, step, &path);
-        confirmation(&mut checker, step, &path);
-        gates(&mut checker, step, &path);
-        unknown_results(&mut checker, step, &path);
+        lint_danger(&mut checker, step, &path);
+        lint_confirmation(&mut checker, step, &path);
+        lint_gates(&mut checker, step, &path);
+        lint_unknown_results(&mut checker, step, &path);
         let mut kinds = path.list("guard", &step.guard);
         kinds.extend(path.list("do", step.action_kinds()));
         kinds.extend(path.list("gates", step.gates.iter().map(|gate| &gate.kind)));
         for (path, kind) in kinds {
             if let Some(fields) = kind.get() {
-                command(&mut checker, runbook, fields, &path.key("command"));
+                lint_command(&mut checker, runbook, fields, &path.key("command"));
             }
         }
     }
-    serves(&mut checker, runbook);
-    unsettled(&mut checker, runbook);
+    lint_serves_phase(&mut checker, runbook);
+    lint_unsettled_changes(&mut checker, runbook);
     let mut problems = checker.problems;
     // The places are only needed if there are problems.
     if !problems.0.is_empty()
-        && let Ok(node) = locate(name, bytes)
+        && let Ok(node) = parse_structure(name, bytes)
     {
         for problem in &mut problems.0 {
-            problem.place = Some(node.nearest(&problem.path).place);
+            problem.position = Some(node.nearest(&problem.path).position);
         }
     }
-    problems.settle();
+    problems.sort_and_dedup();
     problems
 }
 
 /// Returns the errors of steps that destroy something. Such a step would run without a guard, a typed phrase or a
 /// gate. Other errors are left to the author.
-pub fn dangers(name: &str, bytes: &[u8], runbook: &Runbook) -> Problems {
-    let dangerous: Vec<DocPath> = steps(runbook)
+pub fn destructive_step_errors(name: &str, bytes: &[u8], runbook: &Runbook) -> Problems {
+    let dangerous: Vec<DocPath> = steps_with_paths(runbook)
         .filter(|(_, step)| {
             step.danger >= Danger::Destroys
                 || step
                     .action_kinds()
-                    .any(|kind| kind.least_danger().0 >= Danger::Destroys)
+                    .any(|kind| kind.min_danger().0 >= Danger::Destroys)
         })
         .map(|(path, _)| path)
         .collect();
     let mut problems = lint(name, bytes, runbook);
     problems.0.retain(|problem| {
-        problem.severity == Severity::Error
-            && dangerous.iter().any(|path| path.holds(&problem.path))
+        problem.severity == ProblemSeverity::Error
+            && dangerous.iter().any(|path| path.contains(&problem.path))
     });
     problems
 }
@@ -94,7 +94,7 @@ fn has_items_or_inputs(step: &Step) -> bool {
 }
 
 /// A phase with `serves: true` must be the last one, and may only check.
-fn serves(checker: &mut Checker<'_>, runbook: &Runbook) {
+fn lint_serves_phase(checker: &mut Checker<'_>, runbook: &Runbook) {
     for (index, phase) in runbook
         .phases
         .iter()
@@ -113,7 +113,7 @@ fn serves(checker: &mut Checker<'_>, runbook: &Runbook) {
             if asks || !step.actions.is_empty() || step.gates.is_empty() {
                 let message = "a phase with `serves` runs after everything else and only checks: its steps need gates, and \
                                can have no `do` and no question";
-                checker.advise(
+                checker.error_with_advice(
                     &path,
                     message,
                     "write `confirm: none`, and put the checks under `gates`",
@@ -127,12 +127,14 @@ fn serves(checker: &mut Checker<'_>, runbook: &Runbook) {
 ///
 /// A clean-up with `undo: everything` also restores the files that they replaced. Without a clean-up, they count as
 /// unfinished: the next session on the cluster is refused, because it could take them for the original state.
-fn unsettled(checker: &mut Checker<'_>, runbook: &Runbook) {
-    let undoable = (steps(runbook).zip(runbook.steps()))
+fn lint_unsettled_changes(checker: &mut Checker<'_>, runbook: &Runbook) {
+    let undoable = (steps_with_paths(runbook).zip(runbook.steps_with_phases()))
         .map(|((path, step), (phase, _))| (path, step, phase.always))
-        .filter(|(_, step, _)| step.undo.why_not().is_none() && !runbook.is_settled(&step.id));
+        .filter(|(_, step, _)| {
+            step.undo.why_not_undone().is_none() && !runbook.is_settled(&step.id)
+        });
     if let Some((_, cleanup)) = runbook
-        .steps()
+        .steps_with_phases()
         .find(|(phase, step)| phase.always && step.runs_undo())
     {
         let message = format!(
@@ -172,15 +174,15 @@ fn unsettled(checker: &mut Checker<'_>, runbook: &Runbook) {
 }
 
 /// `danger` must cover the actions, and a step that destroys something needs a guard.
-fn danger(checker: &mut Checker<'_>, step: &Step, path: &DocPath) {
+fn lint_danger(checker: &mut Checker<'_>, step: &Step, path: &DocPath) {
     for (path, action) in path.list("do", &step.actions) {
-        let (minimum, why) = action.kind.least_danger();
+        let (minimum, why) = action.kind.min_danger();
         if step.danger < minimum {
             let message = format!("`danger` is too low for this action, which {why}");
-            checker.advise(
+            checker.error_with_advice(
                 &path,
                 message,
-                &format!("write `danger: {}`", word(minimum)),
+                &format!("write `danger: {}`", danger_name(minimum)),
             );
         }
     }
@@ -189,20 +191,20 @@ fn danger(checker: &mut Checker<'_>, step: &Step, path: &DocPath) {
     }
     if step.guard.is_empty() {
         let message = "a step that destroys something needs a guard, which is checked right before each action";
-        checker.advise(path, message, "add `guard`");
+        checker.error_with_advice(path, message, "add `guard`");
     }
-    if matches!(&step.undo, Undo::None(reason) if reason == CHANGES_NOTHING) {
+    if matches!(&step.undo, UndoPolicy::None(reason) if reason == CHANGES_NOTHING) {
         let message =
             "a step that destroys something needs an undo, or the reason why there is none";
-        checker.advise(path, message, "add `undo`");
+        checker.error_with_advice(path, message, "add `undo`");
     }
 }
 
-fn confirmation(checker: &mut Checker<'_>, step: &Step, path: &DocPath) {
+fn lint_confirmation(checker: &mut Checker<'_>, step: &Step, path: &DocPath) {
     let path = path.key("confirm");
     match &step.confirm {
         Confirm::None if step.danger > Danger::Reads => {
-            checker.advise(
+            checker.error_with_advice(
                 &path,
                 "a step without a confirmation may only read",
                 "write `confirm: key`",
@@ -210,7 +212,7 @@ fn confirmation(checker: &mut Checker<'_>, step: &Step, path: &DocPath) {
         }
         Confirm::Key if step.danger >= Danger::Destroys => {
             let message = "a step that destroys something needs a typed phrase, not a key";
-            checker.advise(&path, message, "write `confirm: { type: … }`");
+            checker.error_with_advice(&path, message, "write `confirm: { type: … }`");
         }
         Confirm::Phrase(phrase) => {
             let path = path.key("type");
@@ -233,10 +235,10 @@ fn confirmation(checker: &mut Checker<'_>, step: &Step, path: &DocPath) {
     }
 }
 
-fn gates(checker: &mut Checker<'_>, step: &Step, path: &DocPath) {
+fn lint_gates(checker: &mut Checker<'_>, step: &Step, path: &DocPath) {
     // An undo needs no gate, because it checks each change while it restores it.
-    if step.gates.is_empty() && step.changes().any(|kind| !kind.undoes()) {
-        checker.advise(
+    if step.gates.is_empty() && step.changes().any(|kind| !kind.is_undo()) {
+        checker.error_with_advice(
             path,
             "the step changes something, but no gate checks the result",
             "add `gates`",
@@ -268,20 +270,20 @@ fn gates(checker: &mut Checker<'_>, step: &Step, path: &DocPath) {
     }
 }
 
-fn unknown_results(checker: &mut Checker<'_>, step: &Step, path: &DocPath) {
+fn lint_unknown_results(checker: &mut Checker<'_>, step: &Step, path: &DocPath) {
     if step.idempotent || step.in_doubt.is_some() {
         return;
     }
     for (path, action) in path.list("do", &step.actions) {
         let mut kind = action.kind.clone();
-        kind.settle_names("lint");
-        if !kind.looks() && kind.did_it_happen().is_none() && !kind.undoes() {
+        kind.assign_attempt_names("lint");
+        if !kind.is_read_only() && kind.happened_check().is_none() && !kind.is_undo() {
             let message = "if its answer is lost, only a person can tell whether it happened";
             let advice = "add `in_doubt`, or `idempotent: true` if repeating it does no harm";
             checker.warn(&path, message, Some(advice));
         }
     }
-    if matches!(step.undo, Undo::Actions(_))
+    if matches!(step.undo, UndoPolicy::Actions(_))
         && step.action_kinds().all(has_inverse)
         && step.has_changes()
     {
@@ -293,7 +295,7 @@ fn unknown_results(checker: &mut Checker<'_>, step: &Step, path: &DocPath) {
     }
 }
 
-fn command(checker: &mut Checker<'_>, runbook: &Runbook, command: &Command, path: &DocPath) {
+fn lint_command(checker: &mut Checker<'_>, runbook: &Runbook, command: &Command, path: &DocPath) {
     let program = command.argv.first().map(|text| file_name(&text.0));
     // The arguments of a script belong to the script, not to the shell that runs it.
     let evaluates = command.script.is_none()
@@ -301,7 +303,7 @@ fn command(checker: &mut Checker<'_>, runbook: &Runbook, command: &Command, path
         && command.argv.contains(&Text::from("-c"));
     for (path, text) in path.list("argv", &command.argv) {
         if evaluates && text.has_placeholder() {
-            checker.advise(
+            checker.error_with_advice(
                 &path,
                 "a shell would run this value as a program",
                 "use `shell`, which quotes it",
@@ -313,12 +315,12 @@ fn command(checker: &mut Checker<'_>, runbook: &Runbook, command: &Command, path
             .any(|name| is_secret(runbook, name))
         {
             let message = "every user of the host can see a secret in the arguments";
-            checker.advise(&path, message, "give it to the program through `env`");
+            checker.error_with_advice(&path, message, "give it to the program through `env`");
         }
     }
     if let Some(shell) = &command.shell
         && shell.0.contains("{{")
-        && let Some(word) = EVALUATES
+        && let Some(word) = REEVALUATING_WORDS
             .iter()
             .find(|word| format!(" {shell} ").contains(&format!(" {word} ")))
     {
@@ -328,7 +330,7 @@ fn command(checker: &mut Checker<'_>, runbook: &Runbook, command: &Command, path
     }
 }
 
-fn word(danger: Danger) -> &'static str {
+fn danger_name(danger: Danger) -> &'static str {
     match danger {
         Danger::Reads => "reads",
         Danger::Changes => "changes",

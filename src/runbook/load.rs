@@ -11,16 +11,16 @@ use serde_json::Value;
 use super::{
     checker::Checker,
     kind::{Command, Kind},
-    locate::{Node, locate},
+    locate::{YamlNode, parse_structure},
     model::{
-        Condition, Confirm, Danger, Gate, Input, InputKind, Item, Needs, Register, Runbook, Step,
-        Undo,
+        ChecklistItem, Condition, Confirm, Danger, Gate, Input, InputKind, Needs, Register,
+        Runbook, Step, UndoPolicy,
     },
     names,
-    problem::{DocPath, Problem, Problems, Seg, did_you_mean, one_of},
+    problem::{DocPath, PathSegment, Problem, Problems, did_you_mean, one_of},
     raw::{self, FORMAT},
     schema::runbook_schema,
-    shape::{self, Shape},
+    shape::{self, ShapeReport},
     shared_parts,
 };
 
@@ -34,8 +34,8 @@ const GATE_WITHIN_MS: u64 = 60_000;
 const GATE_VALID_FOR_MS: u64 = 60_000;
 /// The reason why a step without changes has no undo.
 pub const CHANGES_NOTHING: &str = "it changes nothing";
-const WRITE_READS: &str = "write `reads: true` in the command if it changes nothing";
-const WRITE_UNDO: &str = "write a list of actions, or `{ none: … }` with the reason";
+const READS_ADVICE: &str = "write `reads: true` in the command if it changes nothing";
+const UNDO_ADVICE: &str = "write a list of actions, or `{ none: … }` with the reason";
 
 /// The keys that depend on the type of an input: the key, the types that can have it, and whether they need it.
 const INPUT_KEYS: [(&str, &[&str], bool); 9] = [
@@ -53,19 +53,24 @@ const INPUT_KEYS: [(&str, &[&str], bool); 9] = [
 /// A document whose shape has been checked.
 pub struct Document {
     /// Its structure.
-    pub node: Node,
+    pub node: YamlNode,
     /// Its values, repaired to the right shape.
     pub value: Value,
     /// The problems with its shape, and the repaired places.
-    pub shape: Shape,
+    pub shape: ShapeReport,
 }
 
 /// Reads a document's structure and values and checks their shape.
-pub fn read(file: &str, bytes: &[u8], what: &str, schema: &Value) -> Result<Document, Problems> {
-    let bytes = &*::text::decode::whole(bytes);
-    let node = locate(file, bytes)?;
+pub fn read_document(
+    file: &str,
+    bytes: &[u8],
+    what: &str,
+    schema: &Value,
+) -> Result<Document, Problems> {
+    let bytes = &*::text::decode::to_utf8(bytes);
+    let node = parse_structure(file, bytes)?;
     let root = DocPath::root();
-    let mut value = raw::values(str::from_utf8(bytes).unwrap_or_default(), &node).map_err(
+    let mut value = raw::parse_values(str::from_utf8(bytes).unwrap_or_default(), &node).map_err(
         |(place, message)| Problems(vec![Problem::new(file, Some(place), &root, message)]),
     )?;
     let mut number = None;
@@ -90,7 +95,7 @@ pub fn read(file: &str, bytes: &[u8], what: &str, schema: &Value) -> Result<Docu
         checker.report(&root.key("format"), message, suggestion);
         return Err(checker.problems);
     }
-    let shape = shape::check(file, schema, &mut value, &node);
+    let shape = shape::check_shape(file, schema, &mut value, &node);
     Ok(Document { node, value, shape })
 }
 
@@ -104,7 +109,7 @@ pub fn load_runbook(name: &str, bytes: &[u8]) -> Result<Runbook, Problems> {
         node,
         mut value,
         shape,
-    } = read(name, bytes, what, runbook_schema())?;
+    } = read_document(name, bytes, what, runbook_schema())?;
     let mut checker = Checker::new(name, &node);
     shared_parts::insert_shared(&mut value, &mut checker);
     // Shared gates must be readable even if no step uses them.
@@ -118,12 +123,12 @@ pub fn load_runbook(name: &str, bytes: &[u8]) -> Result<Runbook, Problems> {
         .flatten();
     checker.values = value;
     if let Some(runbook) = &mut runbook {
-        checker.runbook(runbook);
-        if !names_are_unsure(&shape.repaired) {
-            names::check(runbook, &mut checker);
+        checker.check_runbook(runbook);
+        if !has_repaired_definitions(&shape.repaired) {
+            names::check_names(runbook, &mut checker);
         }
     }
-    let problems = merge(shape, checker.problems);
+    let problems = merge_problems(shape, checker.problems);
     match runbook {
         Some(runbook) if problems.0.is_empty() => Ok(runbook),
         _ => Err(problems),
@@ -131,23 +136,23 @@ pub fn load_runbook(name: &str, bytes: &[u8]) -> Result<Runbook, Problems> {
 }
 
 /// Joins the problems of shape with the later ones, except those about repaired values.
-pub fn merge(shape: Shape, later: Problems) -> Problems {
+pub fn merge_problems(shape: ShapeReport, later: Problems) -> Problems {
     let mut problems = shape.problems;
-    let repaired: Vec<DocPath> = shape.repaired.iter().flat_map(touched).collect();
+    let repaired: Vec<DocPath> = shape.repaired.iter().flat_map(affected_paths).collect();
     let unrelated = later.0.into_iter().filter(|problem| {
         !repaired
             .iter()
-            .any(|path| path.holds(&problem.path) || problem.path.holds(path))
+            .any(|path| path.contains(&problem.path) || problem.path.contains(path))
     });
     problems.0.extend(unrelated);
-    problems.settle();
+    problems.sort_and_dedup();
     problems
 }
 
 /// Returns a repaired path, and the paths whose check depends on it.
-fn touched(path: &DocPath) -> Vec<DocPath> {
+fn affected_paths(path: &DocPath) -> Vec<DocPath> {
     let mut paths = vec![path.clone()];
-    if let Some((Seg::Key(last), parent)) = path.0.split_last()
+    if let Some((PathSegment::Key(last), parent)) = path.0.split_last()
         && &**last == "type"
     {
         // The type of an input decides which keys it can have.
@@ -156,7 +161,7 @@ fn touched(path: &DocPath) -> Vec<DocPath> {
     let actions = path
         .0
         .iter()
-        .position(|segment| matches!(segment, Seg::Key(key) if &**key == "do"));
+        .position(|segment| matches!(segment, PathSegment::Key(key) if &**key == "do"));
     if let Some(step) = actions.and_then(|at| path.0.get(..at)) {
         // The actions of a step decide how dangerous it is and how it is undone.
         let step = DocPath(step.to_vec());
@@ -166,16 +171,16 @@ fn touched(path: &DocPath) -> Vec<DocPath> {
 }
 
 /// True if a repair removed something that names may refer to. Problems about names would then be wrong.
-fn names_are_unsure(repaired: &[DocPath]) -> bool {
+fn has_repaired_definitions(repaired: &[DocPath]) -> bool {
     const DEFINING: [&str; 10] = [
         "id", "register", "on", "type", "needs", "inputs", "phases", "steps", "do", "gates",
     ];
     repaired.iter().any(|path| match path.0.as_slice() {
-        [Seg::Key(first), ..] if &**first == "needs" => true,
-        [.., Seg::Key(above), Seg::Index(_)] => {
+        [PathSegment::Key(first), ..] if &**first == "needs" => true,
+        [.., PathSegment::Key(above), PathSegment::Index(_)] => {
             matches!(&**above, "inputs" | "phases" | "steps")
         }
-        [.., Seg::Key(last)] => {
+        [.., PathSegment::Key(last)] => {
             DEFINING.contains(&&**last) || did_you_mean(last, DEFINING).is_some()
         }
         _ => true,
@@ -183,10 +188,10 @@ fn names_are_unsure(repaired: &[DocPath]) -> bool {
 }
 
 impl Checker<'_> {
-    fn runbook(&mut self, runbook: &mut Runbook) {
+    fn check_runbook(&mut self, runbook: &mut Runbook) {
         let root = DocPath::root();
-        self.id_and_title(&runbook.id, &runbook.title, &root);
-        self.plain(&runbook.summary, &root.key("summary"));
+        self.check_id_and_title(&runbook.id, &runbook.title, &root);
+        self.require_literal(&runbook.summary, &root.key("summary"));
         if runbook.phases.is_empty() {
             self.error(&root.key("phases"), "a runbook has at least one phase");
         }
@@ -198,93 +203,93 @@ impl Checker<'_> {
                 );
             }
         }
-        self.items(&root.list("consequences", &runbook.consequences));
-        self.needs(&runbook.needs, &root.key("needs"));
-        self.inputs(&runbook.inputs, &root);
+        self.check_items(&root.list("consequences", &runbook.consequences));
+        self.check_needs(&runbook.needs, &root.key("needs"));
+        self.check_inputs(&runbook.inputs, &root);
         let clocks = root.list("clocks", &runbook.clocks);
-        self.unique_by("clock", &clocks, |clock| clock.id.as_str());
+        self.require_unique_by("clock", &clocks, |clock| clock.id.as_str());
         for (path, clock) in clocks {
-            self.id_and_title(&clock.id.0, &clock.title, &path);
-            self.filled(&clock.at.0, &path.key("at"));
+            self.check_id_and_title(&clock.id.0, &clock.title, &path);
+            self.require_non_empty(&clock.at.0, &path.key("at"));
         }
         if let Some(text) = &runbook.abandon {
-            self.filled(&text.0, &root.key("abandon"));
+            self.require_non_empty(&text.0, &root.key("abandon"));
         }
         for (path, phase) in root.list("phases", &mut runbook.phases) {
-            self.id_and_title(&phase.id.0, &phase.title, &path);
+            self.check_id_and_title(&phase.id.0, &phase.title, &path);
             if phase.steps.is_empty() {
                 self.error(&path.key("steps"), "a phase has at least one step");
             }
             phase.always |= phase.serves;
             for (path, step) in path.list("steps", &mut phase.steps) {
-                self.step(step, &path);
+                self.check_step(step, &path);
             }
         }
-        self.unique_ids(runbook);
+        self.check_unique_ids(runbook);
     }
 
-    fn id_and_title(&mut self, id: &str, title: &str, path: &DocPath) {
-        self.id(id, &path.key("id"));
-        self.plain(title, &path.key("title"));
+    fn check_id_and_title(&mut self, id: &str, title: &str, path: &DocPath) {
+        self.check_id(id, &path.key("id"));
+        self.require_literal(title, &path.key("title"));
     }
 
     /// Reports entries of a list that have the same `id`.
-    fn unique_by<T>(&mut self, what: &str, entries: &[(DocPath, &T)], id: fn(&T) -> &str) {
+    fn require_unique_by<T>(&mut self, what: &str, entries: &[(DocPath, &T)], id: fn(&T) -> &str) {
         let ids = entries
             .iter()
             .map(|(path, entry)| (path.key("id"), id(entry)));
-        self.unique(what, ids);
+        self.require_unique(what, ids);
     }
 
-    fn unique_ids(&mut self, runbook: &Runbook) {
+    fn check_unique_ids(&mut self, runbook: &Runbook) {
         let root = DocPath::root();
         let phases = root.list("phases", &runbook.phases);
-        self.unique_by("phase", &phases, |phase| phase.id.as_str());
-        self.unique(
+        self.require_unique_by("phase", &phases, |phase| phase.id.as_str());
+        self.require_unique(
             "step",
-            names::steps(runbook).map(|(path, step)| (path.key("id"), step.id.as_str())),
+            names::steps_with_paths(runbook).map(|(path, step)| (path.key("id"), step.id.as_str())),
         );
         let mut inputs = root.list("inputs", &runbook.inputs);
-        for (path, step) in names::steps(runbook) {
+        for (path, step) in names::steps_with_paths(runbook) {
             inputs.extend(path.list("inputs", &step.inputs));
             let mut registers = path.list("do", step.actions.iter().map(|action| &action.register));
             registers.extend(path.list("gates", step.gates.iter().map(|gate| &gate.register)));
             let registers = (registers.iter()).filter_map(|(path, register)| {
                 Some((path.key("register"), register.as_ref()?.as_str()))
             });
-            self.unique("register of this step", registers);
+            self.require_unique("register of this step", registers);
         }
-        self.unique_by("input", &inputs, |input| input.id.as_str());
+        self.require_unique_by("input", &inputs, |input| input.id.as_str());
     }
 
-    fn needs(&mut self, needs: &Needs, path: &DocPath) {
+    fn check_needs(&mut self, needs: &Needs, path: &DocPath) {
         let mut names = path.list("cluster", &needs.cluster);
         for (group, needs) in &needs.groups {
             let path = path.key("groups").key(&group.0);
-            self.var_name(&group.0, &path);
+            self.check_var_name(&group.0, &path);
             names.extend(path.list("vars", &needs.vars));
             names.extend(path.list("optional", &needs.optional));
         }
         for (path, name) in names {
-            self.var_name(name, &path);
+            self.check_var_name(name, &path);
         }
     }
 
-    fn items(&mut self, items: &[(DocPath, &Item)]) {
-        self.unique_by("item of this list", items, |item| item.id.as_str());
+    fn check_items(&mut self, items: &[(DocPath, &ChecklistItem)]) {
+        self.require_unique_by("item of this list", items, |item| item.id.as_str());
         for (path, item) in items {
-            self.id(&item.id.0, &path.key("id"));
-            self.filled(&item.text.0, &path.key("text"));
-            self.when(item.when.as_ref(), path);
+            self.check_id(&item.id.0, &path.key("id"));
+            self.require_non_empty(&item.text.0, &path.key("text"));
+            self.check_when(item.when.as_ref(), path);
         }
     }
 
     /// Checks the `inputs` of the runbook or step at `path`.
-    fn inputs(&mut self, inputs: &[Input], path: &DocPath) {
+    fn check_inputs(&mut self, inputs: &[Input], path: &DocPath) {
         for (path, input) in path.list("inputs", inputs) {
-            self.id_and_title(&input.id.0, &input.title, &path);
-            self.input_keys(&path);
-            self.input_kind(&input.kind, &path);
+            self.check_id_and_title(&input.id.0, &input.title, &path);
+            self.check_input_keys(&path);
+            self.check_input_kind(&input.kind, &path);
             if let Some(default) = input
                 .default
                 .as_ref()
@@ -293,22 +298,25 @@ impl Checker<'_> {
                 let path = path.key("default");
                 match &input.kind {
                     InputKind::Choice(_) | InputKind::YesNoUnsure => {
-                        let words = input.kind.offers();
+                        let words = input.kind.choice_values();
                         let message = format!("`{default}` is not {}", one_of(words.clone()));
-                        self.known(&default.0, &words, &path, message);
+                        self.require_known(&default.0, &words, &path, message);
                     }
-                    InputKind::Duration => self.literal_time(default, &path),
+                    InputKind::Duration => self.check_duration(default, &path),
                     InputKind::Secret => self.error(&path, "a secret cannot have a default, because everyone could read it in this file"),
                     _ => {}
                 }
             }
-            self.when(input.when.as_ref(), &path);
+            self.check_when(input.when.as_ref(), &path);
         }
     }
 
     /// Reports keys that are missing or superfluous for the type of an input.
-    fn input_keys(&mut self, path: &DocPath) {
-        let written = self.written(&path.key("type")).cloned().unwrap_or_default();
+    fn check_input_keys(&mut self, path: &DocPath) {
+        let written = self
+            .value_at(&path.key("type"))
+            .cloned()
+            .unwrap_or_default();
         for (key, types, needed) in INPUT_KEYS {
             let belongs = types.iter().any(|name| written == *name);
             match (self.has_key(path, key), belongs) {
@@ -325,9 +333,9 @@ impl Checker<'_> {
         }
     }
 
-    fn input_kind(&mut self, kind: &InputKind, path: &DocPath) {
+    fn check_input_kind(&mut self, kind: &InputKind, path: &DocPath) {
         if let InputKind::Text(Some(pattern)) = kind
-            && let Err(why) = pattern.fits("")
+            && let Err(why) = pattern.is_match("")
         {
             self.error(&path.key("pattern"), why);
         }
@@ -339,33 +347,33 @@ impl Checker<'_> {
         }
         for (path, choice) in path.list("choices", choices) {
             if self.has_key(&path, "choice") {
-                self.plain(&choice.value, &path.key("choice"));
+                self.require_literal(&choice.value, &path.key("choice"));
             }
-            self.when(choice.when.as_ref(), &path);
+            self.check_when(choice.when.as_ref(), &path);
             if let Some(advised) = &choice.advised {
-                self.condition(advised, &path.key("advised"));
+                self.check_condition(advised, &path.key("advised"));
             }
         }
-        self.unique("choice", path.list("choices", kind.offers()));
+        self.require_unique("choice", path.list("choices", kind.choice_values()));
     }
 
     /// Checks the `when` of the map at `path`.
-    fn when(&mut self, when: Option<&Condition>, path: &DocPath) {
+    fn check_when(&mut self, when: Option<&Condition>, path: &DocPath) {
         if let Some(when) = when {
-            self.condition(when, &path.key("when"));
+            self.check_condition(when, &path.key("when"));
         }
     }
 
-    fn condition(&mut self, condition: &Condition, path: &DocPath) {
+    fn check_condition(&mut self, condition: &Condition, path: &DocPath) {
         match condition {
             Condition::Mode(_) => {}
-            Condition::All(parts) => self.conditions(parts, "all", path),
-            Condition::Any(parts) => self.conditions(parts, "any", path),
+            Condition::All(parts) => self.check_conditions(parts, "all", path),
+            Condition::Any(parts) => self.check_conditions(parts, "any", path),
             Condition::Not(part) if self.has_key(path, "not") => {
-                self.condition(part, &path.key("not"));
+                self.check_condition(part, &path.key("not"));
             }
             // This is `known: false`.
-            Condition::Not(part) => self.condition(part, path),
+            Condition::Not(part) => self.check_condition(part, path),
             Condition::Is { text, .. }
             | Condition::Compare { text, .. }
             | Condition::Known(text) => {
@@ -382,27 +390,27 @@ impl Checker<'_> {
         }
     }
 
-    fn conditions(&mut self, parts: &[Condition], key: &str, path: &DocPath) {
+    fn check_conditions(&mut self, parts: &[Condition], key: &str, path: &DocPath) {
         if parts.is_empty() {
             self.error(&path.key(key), "the list is empty");
         }
         for (path, part) in path.list(key, parts) {
-            self.condition(part, &path);
+            self.check_condition(part, &path);
         }
     }
 
-    fn step(&mut self, step: &mut Step, path: &DocPath) {
-        self.id_and_title(&step.id.0, &step.title, path);
-        self.filled(&step.why.0, &path.key("why"));
-        self.filled(&step.expect.0, &path.key("expect"));
-        self.filled(&step.by_hand.0, &path.key("by_hand"));
+    fn check_step(&mut self, step: &mut Step, path: &DocPath) {
+        self.check_id_and_title(&step.id.0, &step.title, path);
+        self.require_non_empty(&step.why.0, &path.key("why"));
+        self.require_non_empty(&step.expect.0, &path.key("expect"));
+        self.require_non_empty(&step.by_hand.0, &path.key("by_hand"));
         for (path, action) in path.list("do", &step.actions) {
-            self.kind(&action.kind, &path);
-            self.register(action.register.as_ref(), &path);
-            self.when(action.when.as_ref(), &path);
+            self.check_kind(&action.kind, &path);
+            self.check_register(action.register.as_ref(), &path);
+            self.check_when(action.when.as_ref(), &path);
         }
         for (path, gate) in path.list("gates", &mut step.gates) {
-            self.gate(gate, &path);
+            self.check_gate(gate, &path);
         }
         if step.danger == Danger::Reads
             && let Some(kind) = step.changes().next()
@@ -413,51 +421,51 @@ impl Checker<'_> {
             );
             let advice = kind
                 .get::<Command>()
-                .map_or("write `changes` or more", |_| WRITE_READS);
-            self.advise(&path.key("danger"), message, advice);
+                .map_or("write `changes` or more", |_| READS_ADVICE);
+            self.error_with_advice(&path.key("danger"), message, advice);
         }
         if let Some(when) = &step.by_hand_when {
-            self.condition(when, &path.key("by_hand_when"));
+            self.check_condition(when, &path.key("by_hand_when"));
         }
-        self.when(step.when.as_ref(), path);
-        self.items(&path.list("checklist", &step.checklist));
-        self.inputs(&step.inputs, path);
+        self.check_when(step.when.as_ref(), path);
+        self.check_items(&path.list("checklist", &step.checklist));
+        self.check_inputs(&step.inputs, path);
         for (path, kind) in path.list("guard", &step.guard) {
-            self.read_only(kind, &path, "a guard");
+            self.require_read_only(kind, &path, "a guard");
         }
-        self.confirm(step, path);
+        self.check_confirm(step, path);
         if let Some(decision) = &step.decision {
-            self.filled(&decision.headline.0, &path.key("decision").key("headline"));
+            self.require_non_empty(&decision.headline.0, &path.key("decision").key("headline"));
         }
-        self.undo(step, path);
+        self.check_undo(step, path);
         if let Some(in_doubt) = &step.in_doubt {
             let (path, what) = (path.key("in_doubt"), "a check of `in_doubt`");
-            self.read_only(&in_doubt.happened, &path.key("happened"), what);
+            self.require_read_only(&in_doubt.happened, &path.key("happened"), what);
             if let Some(kind) = &in_doubt.did_not {
-                self.read_only(kind, &path.key("did_not"), what);
+                self.require_read_only(kind, &path.key("did_not"), what);
             }
         }
-        step.timeout_ms = self.time(&path.key("timeout"), TIMEOUT_MS);
+        step.timeout_ms = self.read_duration_ms(&path.key("timeout"), TIMEOUT_MS);
         if let Some(end) = &step.ends {
-            self.filled(&end.outcome.0, &path.key("ends").key("outcome"));
-            self.when(Some(&end.when), &path.key("ends"));
+            self.require_non_empty(&end.outcome.0, &path.key("ends").key("outcome"));
+            self.check_when(Some(&end.when), &path.key("ends"));
         }
     }
 
-    fn confirm(&mut self, step: &Step, path: &DocPath) {
+    fn check_confirm(&mut self, step: &Step, path: &DocPath) {
         // A phrase must be typed for its own step.
         if self.has_key(path, "with") && step.confirm != Confirm::Key {
-            self.advise(
+            self.error_with_advice(
                 &path.key("with"),
                 "only a step with `confirm: key` can be confirmed together with another one",
                 "write `confirm: key` next to it, or leave it out",
             );
         }
         if let Confirm::Phrase(phrase) = &step.confirm {
-            self.filled(&phrase.0, &path.key("confirm").key("type"));
+            self.require_non_empty(&phrase.0, &path.key("confirm").key("type"));
         }
         if step.danger != Danger::Reads && !self.has_key(path, "confirm") {
-            self.advise(
+            self.error_with_advice(
                 path,
                 "`confirm` is missing for a step that does more than read",
                 "write `confirm: key`, or `confirm: { type: … }` if it destroys something",
@@ -465,64 +473,70 @@ impl Checker<'_> {
         }
     }
 
-    fn undo(&mut self, step: &mut Step, path: &DocPath) {
+    fn check_undo(&mut self, step: &mut Step, path: &DocPath) {
         let (undo_path, is_written) = (path.key("undo"), self.has_key(path, "undo"));
         let only_reads = !step.has_changes();
         match &step.undo {
-            Undo::Inverse if !is_written && only_reads => {
-                step.undo = Undo::None(CHANGES_NOTHING.to_owned());
+            UndoPolicy::Inverse if !is_written && only_reads => {
+                step.undo = UndoPolicy::None(CHANGES_NOTHING.to_owned());
             }
-            Undo::Inverse => {
+            UndoPolicy::Inverse => {
                 let Some(kind) = step.changes().find(|kind| !has_inverse(kind)) else {
                     return;
                 };
                 let message = format!("its action `{}` has no inverse", kind.name());
                 if is_written {
-                    self.advise(&undo_path, message, WRITE_UNDO);
+                    self.error_with_advice(&undo_path, message, UNDO_ADVICE);
                 } else {
-                    self.advise(path, format!("`undo` is missing: {message}"), WRITE_UNDO);
+                    self.error_with_advice(
+                        path,
+                        format!("`undo` is missing: {message}"),
+                        UNDO_ADVICE,
+                    );
                 }
             }
-            Undo::Actions(actions) => {
+            UndoPolicy::Actions(actions) => {
                 if actions.is_empty() {
-                    self.advise(&undo_path, "the list is empty", WRITE_UNDO);
+                    self.error_with_advice(&undo_path, "the list is empty", UNDO_ADVICE);
                 }
                 for (path, action) in path.list("undo", actions) {
-                    self.kind(&action.kind, &path);
-                    if action.kind.undoes() {
+                    self.check_kind(&action.kind, &path);
+                    if action.kind.is_undo() {
                         self.error(&path, "an undo cannot contain another one");
                     }
-                    self.when(action.when.as_ref(), &path);
+                    self.check_when(action.when.as_ref(), &path);
                 }
             }
-            Undo::None(reason) => self.plain(reason, &undo_path.key("none")),
-            Undo::Unneeded(reason) => self.plain(reason, &undo_path.key("unneeded")),
+            UndoPolicy::None(reason) => self.require_literal(reason, &undo_path.key("none")),
+            UndoPolicy::Unneeded(reason) => {
+                self.require_literal(reason, &undo_path.key("unneeded"))
+            }
         }
     }
 
-    fn register(&mut self, register: Option<&Register>, path: &DocPath) {
+    fn check_register(&mut self, register: Option<&Register>, path: &DocPath) {
         if let Some(register) = register {
-            self.id(&register.0, &path.key("register"));
+            self.check_id(&register.0, &path.key("register"));
         }
     }
 
-    fn gate(&mut self, gate: &mut Gate, path: &DocPath) {
-        self.read_only(&gate.kind, path, "a gate");
-        self.register(gate.register.as_ref(), path);
-        gate.every_ms = self.time(&path.key("every"), GATE_EVERY_MS);
-        gate.within_ms = self.time(&path.key("within"), GATE_WITHIN_MS);
-        gate.stable_for_ms = self.time(&path.key("stable_for"), 0);
-        gate.valid_for_ms = self.time(&path.key("valid_for"), GATE_VALID_FOR_MS);
+    fn check_gate(&mut self, gate: &mut Gate, path: &DocPath) {
+        self.require_read_only(&gate.kind, path, "a gate");
+        self.check_register(gate.register.as_ref(), path);
+        gate.every_ms = self.read_duration_ms(&path.key("every"), GATE_EVERY_MS);
+        gate.within_ms = self.read_duration_ms(&path.key("within"), GATE_WITHIN_MS);
+        gate.stable_for_ms = self.read_duration_ms(&path.key("stable_for"), 0);
+        gate.valid_for_ms = self.read_duration_ms(&path.key("valid_for"), GATE_VALID_FOR_MS);
         if gate.valid_for_ms < gate.every_ms {
             self.error(path, "`valid_for` is shorter than `every`: the result would be too old before the next check");
         }
-        self.when(gate.when.as_ref(), path);
+        self.check_when(gate.when.as_ref(), path);
     }
 
     /// Checks a kind that may not change anything.
-    fn read_only(&mut self, kind: &Kind, path: &DocPath, what: &str) {
-        self.kind(kind, path);
-        if !kind.looks() {
+    fn require_read_only(&mut self, kind: &Kind, path: &DocPath, what: &str) {
+        self.check_kind(kind, path);
+        if !kind.is_read_only() {
             let message = format!(
                 "{what} can only check, but this `{}` may change something",
                 kind.name()
@@ -530,12 +544,12 @@ impl Checker<'_> {
             self.report(
                 path,
                 message,
-                kind.get::<Command>().map(|_| WRITE_READS.to_owned()),
+                kind.get::<Command>().map(|_| READS_ADVICE.to_owned()),
             );
         }
     }
 
-    fn kind(&mut self, kind: &Kind, path: &DocPath) {
+    fn check_kind(&mut self, kind: &Kind, path: &DocPath) {
         kind.validate(self, &path.key(kind.name()));
     }
 }
@@ -543,6 +557,6 @@ impl Checker<'_> {
 /// True if an action has an inverse, once the names that depend on the attempt are filled in.
 pub(crate) fn has_inverse(kind: &Kind) -> bool {
     let mut kind = kind.clone();
-    kind.settle_names("check");
+    kind.assign_attempt_names("check");
     kind.inverse().is_some()
 }

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 
 use saphyr_parser::{Event, Marker, Parser, ScalarStyle};
 
-use super::problem::{DocPath, Place, Problem, Problems, Seg};
+use super::problem::{DocPath, FilePosition, PathSegment, Problem, Problems};
 
 /// The largest file, in bytes. No procedure for people is that long.
 pub const FILE_BYTES_MAX: usize = 1024 * 1024;
@@ -19,37 +19,37 @@ const NODES_MAX: usize = 50_000;
 
 /// A node of a document with its place.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Node {
+pub struct YamlNode {
     /// The place where it begins.
-    pub place: Place,
-    pub content: Content,
+    pub position: FilePosition,
+    pub content: YamlContent,
 }
 
 /// The content of a node.
 #[derive(Debug, Clone, PartialEq)]
-pub enum Content {
+pub enum YamlContent {
     /// A scalar as the author wrote it, with quotes and escapes resolved.
     Scalar {
         text: String,
         /// True if it was written without quotes and not as a block.
         plain: bool,
     },
-    List(Vec<Node>),
+    List(Vec<YamlNode>),
     /// A map, in the order of the file.
-    Map(Vec<Entry>),
+    Map(Vec<YamlEntry>),
 }
 
 /// One entry of a map.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Entry {
+pub struct YamlEntry {
     pub key: String,
-    pub key_place: Place,
-    pub value: Node,
+    pub key_position: FilePosition,
+    pub value: YamlNode,
 }
 
-impl Node {
+impl YamlNode {
     /// Returns the node at this path, or the nearest one above it.
-    pub fn nearest(&self, path: &DocPath) -> &Node {
+    pub fn nearest(&self, path: &DocPath) -> &YamlNode {
         let mut node = self;
         for segment in &path.0 {
             match node.child(segment) {
@@ -61,28 +61,28 @@ impl Node {
     }
 
     /// Returns the path, relative to this node, of the first scalar with this text.
-    pub(crate) fn find_scalar(&self, needle: &str) -> Option<Vec<Seg>> {
+    pub(crate) fn find_scalar(&self, needle: &str) -> Option<Vec<PathSegment>> {
         let (first, rest) = match &self.content {
-            Content::Scalar { text, .. } => return (text == needle).then(Vec::new),
-            Content::List(items) => (items.iter().enumerate()).find_map(|(index, item)| {
+            YamlContent::Scalar { text, .. } => return (text == needle).then(Vec::new),
+            YamlContent::List(items) => (items.iter().enumerate()).find_map(|(index, item)| {
                 item.find_scalar(needle)
-                    .map(|rest| (Seg::Index(index), rest))
+                    .map(|rest| (PathSegment::Index(index), rest))
             })?,
-            Content::Map(entries) => entries.iter().find_map(|entry| {
+            YamlContent::Map(entries) => entries.iter().find_map(|entry| {
                 let rest = entry.value.find_scalar(needle)?;
-                Some((Seg::Key(entry.key.as_str().into()), rest))
+                Some((PathSegment::Key(entry.key.as_str().into()), rest))
             })?,
         };
         Some([vec![first], rest].concat())
     }
 
-    fn child(&self, segment: &Seg) -> Option<&Node> {
+    fn child(&self, segment: &PathSegment) -> Option<&YamlNode> {
         match (&self.content, segment) {
-            (Content::Map(entries), Seg::Key(key)) => entries
+            (YamlContent::Map(entries), PathSegment::Key(key)) => entries
                 .iter()
                 .find(|entry| entry.key == **key)
                 .map(|entry| &entry.value),
-            (Content::List(items), Seg::Index(index)) => items.get(*index),
+            (YamlContent::List(items), PathSegment::Index(index)) => items.get(*index),
             _ => None,
         }
     }
@@ -92,7 +92,7 @@ impl Node {
 ///
 /// # Errors
 /// Everything in it that is refused here. A syntax error or a limit ends the search.
-pub fn locate(file: &str, bytes: &[u8]) -> Result<Node, Problems> {
+pub fn parse_structure(file: &str, bytes: &[u8]) -> Result<YamlNode, Problems> {
     let mut builder = Builder {
         file,
         ..Builder::default()
@@ -100,7 +100,7 @@ pub fn locate(file: &str, bytes: &[u8]) -> Result<Node, Problems> {
     if let Err((place, message)) = builder.read(bytes) {
         builder.refuse(place, &message, None);
     }
-    builder.problems.settle();
+    builder.problems.sort_and_dedup();
     match builder.root {
         Some(root) if builder.problems.0.is_empty() => Ok(root),
         _ => Err(builder.problems),
@@ -108,28 +108,28 @@ pub fn locate(file: &str, bytes: &[u8]) -> Result<Node, Problems> {
 }
 
 /// A problem that ends the search: its place and message.
-type Fatal = (Option<Place>, String);
+type FatalProblem = (Option<FilePosition>, String);
 
 /// A list or map whose end has not been read yet.
-struct Open {
-    node: Node,
+struct OpenCollection {
+    node: YamlNode,
     /// The key whose value comes next.
-    key: Option<(String, Place)>,
+    key: Option<(String, FilePosition)>,
     /// The first place of each key.
-    seen: BTreeMap<String, Place>,
+    key_positions: BTreeMap<String, FilePosition>,
 }
 
 #[derive(Default)]
 struct Builder<'a> {
     file: &'a str,
     problems: Problems,
-    stack: Vec<Open>,
+    stack: Vec<OpenCollection>,
     nodes: usize,
-    root: Option<Node>,
+    root: Option<YamlNode>,
 }
 
-fn place_of(marker: Marker) -> Place {
-    Place {
+fn position_of(marker: Marker) -> FilePosition {
+    FilePosition {
         line: marker.line().max(1),
         column: marker.col() + 1,
     }
@@ -137,13 +137,16 @@ fn place_of(marker: Marker) -> Place {
 
 impl Builder<'_> {
     /// Adds a problem, with the path of the node that is being read.
-    fn refuse(&mut self, place: Option<Place>, message: &str, suggestion: Option<&str>) {
+    fn refuse(&mut self, place: Option<FilePosition>, message: &str, suggestion: Option<&str>) {
         let path = self
             .stack
             .iter()
             .filter_map(|open| match &open.node.content {
-                Content::List(items) => Some(Seg::Index(items.len())),
-                _ => open.key.clone().map(|(key, _)| Seg::Key(key.into())),
+                YamlContent::List(items) => Some(PathSegment::Index(items.len())),
+                _ => open
+                    .key
+                    .clone()
+                    .map(|(key, _)| PathSegment::Key(key.into())),
             });
         let problem = Problem::new(
             self.file,
@@ -153,10 +156,10 @@ impl Builder<'_> {
         );
         self.problems
             .0
-            .push(problem.suggest(suggestion.map(str::to_owned)));
+            .push(problem.with_suggestion(suggestion.map(str::to_owned)));
     }
 
-    fn read(&mut self, bytes: &[u8]) -> Result<(), Fatal> {
+    fn read(&mut self, bytes: &[u8]) -> Result<(), FatalProblem> {
         let size = bytes.len();
         if size > FILE_BYTES_MAX {
             return Err((
@@ -164,7 +167,7 @@ impl Builder<'_> {
                 format!("the file has {size} bytes, more than the {FILE_BYTES_MAX} allowed"),
             ));
         }
-        let bytes = text::decode::whole(bytes);
+        let bytes = text::decode::to_utf8(bytes);
         let text = std::str::from_utf8(&bytes).map_err(|error| {
             (
                 None,
@@ -175,11 +178,11 @@ impl Builder<'_> {
         while let Some(event) = parser.next_event() {
             let (event, span) = event.map_err(|error| {
                 (
-                    Some(place_of(*error.marker())),
+                    Some(position_of(*error.marker())),
                     format!("not valid YAML: {}", error.info()),
                 )
             })?;
-            self.event(event, place_of(span.start))?;
+            self.push_event(event, position_of(span.start))?;
         }
         if self.root.is_none() {
             return Err((None, "the file is empty".to_owned()));
@@ -187,7 +190,7 @@ impl Builder<'_> {
         Ok(())
     }
 
-    fn event(&mut self, event: Event<'_>, place: Place) -> Result<(), Fatal> {
+    fn push_event(&mut self, event: Event<'_>, place: FilePosition) -> Result<(), FatalProblem> {
         let here = Some(place);
         let (content, anchor, tag) = match event {
             Event::DocumentStart(_) if self.root.is_some() => {
@@ -197,17 +200,17 @@ impl Builder<'_> {
             Event::Alias(_) => {
                 self.refuse(here, "an alias is not allowed: write the value", None);
                 let (text, plain) = (String::new(), false);
-                (Content::Scalar { text, plain }, 0, None)
+                (YamlContent::Scalar { text, plain }, 0, None)
             }
             Event::Scalar(text, style, anchor, tag) => {
                 let (text, plain) = (text.into_owned(), style == ScalarStyle::Plain);
-                (Content::Scalar { text, plain }, anchor, tag)
+                (YamlContent::Scalar { text, plain }, anchor, tag)
             }
-            Event::SequenceStart(anchor, tag) => (Content::List(Vec::new()), anchor, tag),
-            Event::MappingStart(anchor, tag) => (Content::Map(Vec::new()), anchor, tag),
+            Event::SequenceStart(anchor, tag) => (YamlContent::List(Vec::new()), anchor, tag),
+            Event::MappingStart(anchor, tag) => (YamlContent::Map(Vec::new()), anchor, tag),
             Event::SequenceEnd | Event::MappingEnd => {
                 if let Some(open) = self.stack.pop() {
-                    self.put(open.node);
+                    self.push_node(open.node);
                 }
                 return Ok(());
             }
@@ -231,14 +234,17 @@ impl Builder<'_> {
         if self.nodes > NODES_MAX {
             return Err((here, format!("more than the {NODES_MAX} nodes allowed")));
         }
-        let node = Node { place, content };
-        if matches!(node.content, Content::Scalar { .. }) {
-            self.put(node);
+        let node = YamlNode {
+            position: place,
+            content,
+        };
+        if matches!(node.content, YamlContent::Scalar { .. }) {
+            self.push_node(node);
         } else if self.stack.len() < DEPTH_MAX {
-            self.stack.push(Open {
+            self.stack.push(OpenCollection {
                 node,
                 key: None,
-                seen: BTreeMap::new(),
+                key_positions: BTreeMap::new(),
             });
         } else {
             return Err((
@@ -250,26 +256,32 @@ impl Builder<'_> {
     }
 
     /// Adds a finished node to the document, as its root, an item, a key or a value.
-    fn put(&mut self, node: Node) {
+    fn push_node(&mut self, node: YamlNode) {
         match self
             .stack
             .last_mut()
             .map(|open| (&mut open.node.content, open.key.take()))
         {
             None => self.root = Some(node),
-            Some((Content::List(items), _)) => items.push(node),
-            Some((Content::Map(entries), Some((key, key_place)))) => entries.push(Entry {
+            Some((YamlContent::List(items), _)) => items.push(node),
+            Some((YamlContent::Map(entries), Some((key, key_place)))) => entries.push(YamlEntry {
                 key,
-                key_place,
+                key_position: key_place,
                 value: node,
             }),
-            Some(_) => self.key(node),
+            Some(_) => self.push_key(node),
         }
     }
 
-    fn key(&mut self, Node { place, content }: Node) {
+    fn push_key(
+        &mut self,
+        YamlNode {
+            position: place,
+            content,
+        }: YamlNode,
+    ) {
         let here = Some(place);
-        let text = if let Content::Scalar { text, plain } = content {
+        let text = if let YamlContent::Scalar { text, plain } = content {
             if plain && text == "<<" {
                 self.refuse(here, "a merge key is not allowed: write the entries", None);
             }
@@ -284,11 +296,11 @@ impl Builder<'_> {
             return;
         };
         open.key = Some((text.clone(), place));
-        if let Some(first) = open.seen.get(&text) {
+        if let Some(first) = open.key_positions.get(&text) {
             let message = format!("`{text}` is a duplicate of the key in line {}", first.line);
             self.refuse(here, &message, None);
         } else {
-            open.seen.insert(text, place);
+            open.key_positions.insert(text, place);
         }
     }
 }

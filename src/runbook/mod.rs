@@ -27,9 +27,9 @@ pub mod shipped;
 pub mod template;
 pub mod text;
 
-pub use checker::duration_ms;
+pub use checker::parse_duration_ms;
 pub use load::{CHANGES_NOTHING, load_runbook};
-pub use problem::{Problem, Problems, Severity};
+pub use problem::{Problem, ProblemSeverity, Problems};
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -46,7 +46,7 @@ pub enum Mode {
 
 impl Mode {
     /// Its name in options and files.
-    pub const fn word(self) -> &'static str {
+    pub const fn as_str(self) -> &'static str {
         match self {
             Self::Recovery => "recovery",
             Self::Training => "training",

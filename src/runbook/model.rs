@@ -92,7 +92,7 @@ pub struct Runbook {
     pub summary: String,
     /// Consequences to acknowledge before the first step.
     #[serde(default)]
-    pub consequences: Vec<Item>,
+    pub consequences: Vec<ChecklistItem>,
     /// Requirements for the inventory.
     #[serde(default)]
     pub needs: Needs,
@@ -108,7 +108,7 @@ pub struct Runbook {
     pub scripts: BTreeMap<String, String>,
     /// Future events with a countdown on the screen.
     #[serde(default)]
-    pub clocks: Vec<Clock>,
+    pub clocks: Vec<RunbookClock>,
     /// The state of the cluster after an abort, in one sentence. It is shown before someone aborts.
     pub abandon: Option<Text>,
     /// The parts of the procedure, in order.
@@ -118,7 +118,8 @@ pub struct Runbook {
 /// A future event. Every page shows the time that is left until then.
 #[derive(Debug, Clone, PartialEq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub struct Clock {
+#[schemars(rename = "Clock")]
+pub struct RunbookClock {
     /// Its id, unique among the clocks.
     pub id: ItemId,
     /// The event, in a word or two.
@@ -169,7 +170,8 @@ pub struct GroupNeeds {
 /// Something to acknowledge or tick.
 #[derive(Debug, Clone, PartialEq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub struct Item {
+#[schemars(rename = "Item")]
+pub struct ChecklistItem {
     /// Its id.
     pub id: ItemId,
     /// The text.
@@ -219,14 +221,14 @@ pub struct Step {
     pub on: Target,
     /// The order of its rows. Without it, `parallel`.
     #[serde(default)]
-    pub order: Order,
+    pub order: RowOrder,
     /// The step is skipped unless this is true.
     pub when: Option<Condition>,
     /// The danger for the cluster.
     pub danger: Danger,
     /// Items that a person ticks before it runs.
     #[serde(default)]
-    pub checklist: Vec<Item>,
+    pub checklist: Vec<ChecklistItem>,
     /// Questions before it runs.
     #[serde(default)]
     pub inputs: Vec<Input>,
@@ -241,9 +243,9 @@ pub struct Step {
     /// list, any one of them is enough. Only for steps with `confirm: key`.
     #[serde(default, deserialize_with = "raw::with")]
     #[schemars(with = "raw::Together")]
-    pub with: Vec<With>,
+    pub with: Vec<ConfirmedWith>,
     /// Shows one decision screen instead of the step's own page.
-    pub decision: Option<Decision>,
+    pub decision: Option<DecisionScreen>,
     /// The actions on each row, in order.
     #[serde(default, rename = "do")]
     pub actions: Vec<Action>,
@@ -252,12 +254,12 @@ pub struct Step {
     pub gates: Vec<Gate>,
     /// How it is undone. Without it, `inverse`, if every action that changes something has an inverse.
     #[serde(default)]
-    pub undo: Undo,
+    pub undo: UndoPolicy,
     /// True if an action without a result may be repeated without asking.
     #[serde(default)]
     pub idempotent: bool,
     /// How to tell whether an action without a result has happened.
-    pub in_doubt: Option<InDoubt>,
+    pub in_doubt: Option<InDoubtRule>,
     /// The longest time for one action, such as `90s`. Without it, `60s`.
     #[serde(rename = "timeout", default, deserialize_with = "raw::time")]
     #[schemars(with = "String")]
@@ -278,7 +280,7 @@ pub struct Step {
     /// of the session.
     pub outcome: Option<Text>,
     /// Ends the procedure early if its condition is true when the step is done.
-    pub ends: Option<End>,
+    pub ends: Option<EarlyEnd>,
     /// True if it may be skipped with a reason.
     #[serde(default)]
     pub may_skip: bool,
@@ -291,7 +293,9 @@ impl Step {
             Danger::Reads => "read-only",
             Danger::Changes => "CHANGES",
             // Nothing is deleted if an undo restores it.
-            Danger::Destroys if matches!(self.undo, Undo::Inverse | Undo::Actions(_)) => {
+            Danger::Destroys
+                if matches!(self.undo, UndoPolicy::Inverse | UndoPolicy::Actions(_)) =>
+            {
                 "REPLACES DATA, keeps the old"
             }
             Danger::Destroys => "DELETES DATA",
@@ -300,13 +304,13 @@ impl Step {
     }
 
     /// True if it only asks a question, and does nothing else.
-    pub fn only_asks(&self) -> bool {
+    pub fn is_question_only(&self) -> bool {
         self.actions.is_empty() && self.gates.is_empty() && !self.inputs.is_empty()
     }
 
     /// True if it undoes the changes of other steps.
     pub fn runs_undo(&self) -> bool {
-        self.action_kinds().any(Kind::undoes)
+        self.action_kinds().any(Kind::is_undo)
     }
 
     /// True if one of its actions starts a service.
@@ -321,7 +325,7 @@ impl Step {
 
     /// Returns the actions that may change something.
     pub fn changes(&self) -> impl Iterator<Item = &Kind> {
-        self.action_kinds().filter(|kind| !kind.looks())
+        self.action_kinds().filter(|kind| !kind.is_read_only())
     }
 
     pub fn action_kinds(&self) -> impl Iterator<Item = &Kind> {
@@ -370,7 +374,8 @@ pub enum Target {
 /// The order in which the rows of a step run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
-pub enum Order {
+#[schemars(rename = "Order")]
+pub enum RowOrder {
     /// All at once.
     #[default]
     Parallel,
@@ -413,7 +418,7 @@ pub enum Confirm {
 
 /// An earlier confirmation that includes other steps.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum With {
+pub enum ConfirmedWith {
     /// The confirmation at the beginning of the session.
     Begin,
     /// The confirmation of an abort.
@@ -425,7 +430,8 @@ pub enum With {
 /// The screen on which the engineer decides whether a step runs.
 #[derive(Debug, Clone, PartialEq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub struct Decision {
+#[schemars(rename = "Decision")]
+pub struct DecisionScreen {
     /// The situation in one line.
     pub headline: Text,
     /// True if the headline is bad news, although the step itself changes nothing.
@@ -440,13 +446,14 @@ pub struct Decision {
     #[schemars(with = "Vec<raw::Evidence>")]
     pub evidence: Vec<(String, StepId)>,
     /// A list that an earlier step found, shown as a table.
-    pub table: Option<Shown>,
+    pub table: Option<DecisionTable>,
 }
 
 /// A list that an earlier step found, shown as a table.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub struct Shown {
+#[schemars(rename = "Shown")]
+pub struct DecisionTable {
     /// The register.
     pub from: Register,
     /// The output that is the list.
@@ -502,7 +509,8 @@ pub struct Gate {
 /// How a step is undone.
 #[derive(Debug, Clone, PartialEq, Default, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
-pub enum Undo {
+#[schemars(rename = "Undo")]
+pub enum UndoPolicy {
     /// The inverse of each action.
     #[default]
     Inverse,
@@ -519,12 +527,12 @@ pub enum Undo {
     /// These actions undo it.
     // They run on the row's host, and are registered when the row's actions are done.
     #[serde(untagged)]
-    Actions(Vec<Undoing>),
+    Actions(Vec<UndoAction>),
 }
 
-impl Undo {
+impl UndoPolicy {
     /// Returns the runbook's own actions that undo the step.
-    pub fn actions(&self) -> &[Undoing] {
+    pub fn actions(&self) -> &[UndoAction] {
         match self {
             Self::Actions(actions) => actions,
             Self::Inverse | Self::None(_) | Self::Unneeded(_) => &[],
@@ -532,7 +540,7 @@ impl Undo {
     }
 
     /// Returns the reason why the step itself is not undone.
-    pub fn why_not(&self) -> Option<&str> {
+    pub fn why_not_undone(&self) -> Option<&str> {
         match self {
             Self::None(why) | Self::Unneeded(why) => Some(why),
             Self::Inverse | Self::Actions(_) => None,
@@ -543,7 +551,8 @@ impl Undo {
 /// One action that undoes a step: exactly one kind.
 #[derive(Debug, Clone, PartialEq, Deserialize, JsonSchema)]
 #[schemars(deny_unknown_fields)]
-pub struct Undoing {
+#[schemars(rename = "Undoing")]
+pub struct UndoAction {
     #[serde(flatten)]
     #[schemars(skip)]
     pub kind: Kind,
@@ -554,7 +563,8 @@ pub struct Undoing {
 /// How to tell whether an action without a result has happened.
 #[derive(Debug, Clone, PartialEq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub struct InDoubt {
+#[schemars(rename = "InDoubt")]
+pub struct InDoubtRule {
     /// If this check passes, the action happened.
     pub happened: Kind,
     /// If this check passes, the action did not happen. Without it, that is the case if `happened` fails.
@@ -564,7 +574,8 @@ pub struct InDoubt {
 /// Ends the procedure early.
 #[derive(Debug, Clone, PartialEq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub struct End {
+#[schemars(rename = "End")]
+pub struct EarlyEnd {
     /// The condition.
     pub when: Condition,
     /// How the session ended.
@@ -595,14 +606,14 @@ pub struct Input {
 
 /// A regular expression that the whole answer must match.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Pattern(pub String);
+pub struct AnswerPattern(pub String);
 
-impl Pattern {
+impl AnswerPattern {
     /// Returns whether a text matches.
     ///
     /// # Errors
     /// The regular expression is invalid.
-    pub fn fits(&self, text: &str) -> Result<bool, String> {
+    pub fn is_match(&self, text: &str) -> Result<bool, String> {
         regex_lite::Regex::new(&format!("^(?:{})$", self.0))
             .map(|regex| regex.is_match(text))
             .map_err(|why| format!("`{}` is not a regular expression: {why}", self.0))
@@ -614,7 +625,7 @@ impl Pattern {
 #[serde(from = "raw::InputKeys")]
 pub enum InputKind {
     /// Any text, or one that matches a pattern.
-    Text(Option<Pattern>),
+    Text(Option<AnswerPattern>),
     /// One of these.
     Choice(Vec<Choice>),
     /// One entry of a list that an earlier step found. The chosen entry is `inputs.NAME.MEMBER`.
@@ -682,7 +693,7 @@ impl From<&str> for Choice {
 
 impl InputKind {
     /// Returns every answer of a choice. Empty for other inputs.
-    pub fn offers(&self) -> Vec<&str> {
+    pub fn choice_values(&self) -> Vec<&str> {
         match self {
             Self::Choice(choices) => choices.iter().map(|choice| choice.value.as_str()).collect(),
             Self::YesNoUnsure => vec!["yes", "no", "unsure"],
@@ -710,7 +721,7 @@ pub enum Condition {
         /// The text to compare.
         text: Text,
         /// The comparison.
-        how: Comparison,
+        how: CompareOp,
         /// The other text.
         than: Text,
     },
@@ -726,7 +737,7 @@ pub enum Condition {
 
 /// How to compare two values.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Comparison {
+pub enum CompareOp {
     /// Equal or more.
     AtLeast,
     /// Equal or less.
@@ -737,7 +748,7 @@ pub enum Comparison {
 
 impl Runbook {
     /// Returns every step in order, with its phase.
-    pub fn steps(&self) -> impl Iterator<Item = (&Phase, &Step)> {
+    pub fn steps_with_phases(&self) -> impl Iterator<Item = (&Phase, &Step)> {
         self.phases
             .iter()
             .flat_map(|phase| phase.steps.iter().map(move |step| (phase, step)))
@@ -759,7 +770,7 @@ impl Runbook {
     }
 
     /// Returns every input: first those asked before the first step, then those of the steps.
-    pub fn inputs(&self) -> impl Iterator<Item = (Option<&Step>, &Input)> {
+    pub fn all_inputs(&self) -> impl Iterator<Item = (Option<&Step>, &Input)> {
         let first = self.inputs.iter().map(|input| (None, input));
         first.chain(
             self.all_steps()
@@ -769,6 +780,6 @@ impl Runbook {
 
     /// Returns an input, with the step that asks it.
     pub fn input(&self, id: &InputId) -> Option<(Option<&Step>, &Input)> {
-        self.inputs().find(|(_, input)| &input.id == id)
+        self.all_inputs().find(|(_, input)| &input.id == id)
     }
 }

@@ -9,15 +9,16 @@ use std::collections::BTreeMap;
 
 use super::{
     checker::Checker,
-    inventory::{SERVICE_VERBS, model::CLUSTER_ALWAYS},
+    inventory::{SERVICE_VERBS, model::BUILT_IN_CLUSTER_VARS},
     kind::{Kind, Reference},
     model::{
-        Condition, Confirm, GroupName, Input, InputKind, Register, Runbook, Step, Target, With,
+        Condition, Confirm, ConfirmedWith, GroupName, Input, InputKind, Register, Runbook, Step,
+        Target,
     },
     problem::{DocPath, did_you_mean},
     shell,
-    template::{self, Name, Part},
-    text::{Slot, Text},
+    template::{self, PlaceholderName, TemplatePart},
+    text::{Text, TextSlot},
 };
 use text::units::meaning;
 
@@ -26,7 +27,7 @@ const ROOTS: [&str; 7] = [
     "cluster", "host", "hosts", "inputs", "outputs", "service", "session",
 ];
 /// The names below `session`.
-const SESSION: [&str; 10] = [
+const SESSION_NAMES: [&str; 10] = [
     "id",
     "operator",
     "mode",
@@ -40,7 +41,7 @@ const SESSION: [&str; 10] = [
 ];
 
 /// Returns every step in order, with its path.
-pub(crate) fn steps(runbook: &Runbook) -> impl Iterator<Item = (DocPath, &Step)> {
+pub(crate) fn steps_with_paths(runbook: &Runbook) -> impl Iterator<Item = (DocPath, &Step)> {
     let phases = DocPath::root().list("phases", &runbook.phases);
     phases
         .into_iter()
@@ -48,34 +49,34 @@ pub(crate) fn steps(runbook: &Runbook) -> impl Iterator<Item = (DocPath, &Step)>
 }
 
 /// Checks every name of a runbook.
-pub(crate) fn check(runbook: &Runbook, checker: &mut Checker<'_>) {
-    let mut names = Names {
+pub(crate) fn check_names(runbook: &Runbook, checker: &mut Checker<'_>) {
+    let mut names = NameChecker {
         runbook,
         steps: runbook.all_steps().collect(),
         registers: BTreeMap::new(),
         inputs: BTreeMap::new(),
         checker,
     };
-    names.collect();
-    names.outside_of_steps();
-    for (position, (path, step)) in steps(runbook).enumerate() {
-        names.step(position, step, &path);
-        names.other_steps(position, step, &path);
+    names.collect_definitions();
+    names.check_top_level();
+    for (position, (path, step)) in steps_with_paths(runbook).enumerate() {
+        names.check_step(position, step, &path);
+        names.check_step_references(position, step, &path);
     }
 }
 
 /// A step that writes a register.
-struct Writer<'a> {
+struct RegisterWriter<'a> {
     step: usize,
     on: &'a Target,
     /// The names of its outputs; `None` if any name is possible.
     outputs: Option<Vec<String>>,
 }
 
-struct Names<'a, 'c> {
+struct NameChecker<'a, 'c> {
     runbook: &'a Runbook,
     steps: Vec<&'a Step>,
-    registers: BTreeMap<&'a str, Vec<Writer<'a>>>,
+    registers: BTreeMap<&'a str, Vec<RegisterWriter<'a>>>,
     /// Each input with the step that asks it (`None`: before the first step).
     inputs: BTreeMap<&'a str, (Option<usize>, &'a Input)>,
     checker: &'a mut Checker<'c>,
@@ -87,19 +88,19 @@ struct Scope<'a> {
     /// The step; `None` before the first.
     step: Option<usize>,
     /// True if all inputs of this step are answered.
-    asked: bool,
+    all_answered: bool,
     /// The inputs of this step that are answered so far.
     answered: Vec<&'a str>,
     /// The registers that this step has written so far.
     written: Vec<&'a str>,
-    row: Row<'a>,
+    row: HostScope<'a>,
     /// True if a person types the text.
     by_hand: bool,
 }
 
 /// The host of a text.
 #[derive(Clone, Copy, PartialEq, Default)]
-enum Row<'a> {
+enum HostScope<'a> {
     /// No host: the step runs on the engineer's machine, or the text is about the whole step.
     #[default]
     None,
@@ -109,8 +110,8 @@ enum Row<'a> {
     One,
 }
 
-impl<'a> Names<'a, '_> {
-    fn collect(&mut self) {
+impl<'a> NameChecker<'a, '_> {
+    fn collect_definitions(&mut self) {
         for input in &self.runbook.inputs {
             self.inputs.entry(&input.id.0).or_insert((None, input));
         }
@@ -124,7 +125,7 @@ impl<'a> Names<'a, '_> {
             let registers = actions.chain(step.gates.iter().map(|gate| &gate.register));
             for (kind, register) in step.kinds().zip(registers) {
                 if let Some(register) = register {
-                    let writer = Writer {
+                    let writer = RegisterWriter {
                         step: position,
                         on: &step.on,
                         outputs: kind.outputs(),
@@ -135,24 +136,24 @@ impl<'a> Names<'a, '_> {
         }
     }
 
-    fn outside_of_steps(&mut self) {
+    fn check_top_level(&mut self) {
         let (root, runbook) = (DocPath::root(), self.runbook);
         let mut scope = Scope::default();
-        self.inputs(&runbook.inputs, &root, scope.clone());
+        self.check_inputs(&runbook.inputs, &root, scope.clone());
         for (group, needs) in &runbook.needs.groups {
             let path = root.key("needs").key("groups").key(&group.0);
-            self.text(&needs.remain, &path.key("remain"), &scope);
+            self.check_texts(&needs.remain, &path.key("remain"), &scope);
         }
-        scope.asked = true;
+        scope.all_answered = true;
         for (path, item) in root.list("consequences", &runbook.consequences) {
-            self.text([&item.text], &path.key("text"), &scope);
+            self.check_texts([&item.text], &path.key("text"), &scope);
         }
         // A clock is shown once its time is known, so it can use the results of all steps.
         scope.step = Some(self.steps.len());
-        self.text(&runbook.abandon, &root.key("abandon"), &scope);
+        self.check_texts(&runbook.abandon, &root.key("abandon"), &scope);
         for (path, clock) in root.list("clocks", &runbook.clocks) {
-            self.text([&clock.at], &path.key("at"), &scope);
-            self.text(&clock.means, &path.key("means"), &scope);
+            self.check_texts([&clock.at], &path.key("at"), &scope);
+            self.check_texts(&clock.means, &path.key("means"), &scope);
             if let Some(until) = &clock.until {
                 self.find_step(&until.0, &path.key("until"));
             }
@@ -160,21 +161,25 @@ impl<'a> Names<'a, '_> {
     }
 
     /// Checks the `inputs` of the runbook or step at `path`. Each can use those before it.
-    fn inputs(&mut self, inputs: &'a [Input], path: &DocPath, mut scope: Scope<'a>) {
+    fn check_inputs(&mut self, inputs: &'a [Input], path: &DocPath, mut scope: Scope<'a>) {
         for (path, input) in path.list("inputs", inputs) {
-            self.text(&input.help, &path.key("help"), &scope);
-            self.text(&input.default, &path.key("default"), &scope);
-            self.texts_of(&input.when, &path.key("when"), &scope);
+            self.check_texts(&input.help, &path.key("help"), &scope);
+            self.check_texts(&input.default, &path.key("default"), &scope);
+            self.check_condition_texts(&input.when, &path.key("when"), &scope);
             match &input.kind {
-                InputKind::Host(group) => self.group(&group.0, &path.key("group")),
-                InputKind::Pick { from, list, .. } => self.pick(from, list, "list", &path, &scope),
-                InputKind::Rows { from, table } => self.pick(from, table, "table", &path, &scope),
+                InputKind::Host(group) => self.check_group(&group.0, &path.key("group")),
+                InputKind::Pick { from, list, .. } => {
+                    self.check_list_source(from, list, "list", &path, &scope)
+                }
+                InputKind::Rows { from, table } => {
+                    self.check_list_source(from, table, "table", &path, &scope)
+                }
                 InputKind::Choice(choices) => {
                     for (path, choice) in path.list("choices", choices) {
-                        self.text(&choice.shown, &path.key("shown"), &scope);
-                        self.text(&choice.means, &path.key("means"), &scope);
-                        self.texts_of(&choice.when, &path.key("when"), &scope);
-                        self.texts_of(&choice.advised, &path.key("advised"), &scope);
+                        self.check_texts(&choice.shown, &path.key("shown"), &scope);
+                        self.check_texts(&choice.means, &path.key("means"), &scope);
+                        self.check_condition_texts(&choice.when, &path.key("when"), &scope);
+                        self.check_condition_texts(&choice.advised, &path.key("advised"), &scope);
                     }
                 }
                 _ => {}
@@ -183,7 +188,7 @@ impl<'a> Names<'a, '_> {
         }
     }
 
-    fn pick(
+    fn check_list_source(
         &mut self,
         from: &Register,
         output: &str,
@@ -191,99 +196,105 @@ impl<'a> Names<'a, '_> {
         path: &DocPath,
         scope: &Scope<'a>,
     ) {
-        self.register(&from.0, &path.key("from"), scope);
-        self.has_output(&from.0, output, &path.key(key));
+        self.require_written(&from.0, &path.key("from"), scope);
+        self.require_output(&from.0, output, &path.key(key));
     }
 
     /// Checks the texts of a step, in the order in which their values become known.
-    fn step(&mut self, position: usize, step: &'a Step, path: &DocPath) {
+    fn check_step(&mut self, position: usize, step: &'a Step, path: &DocPath) {
         let mut scope = Scope {
             step: Some(position),
             ..Scope::default()
         };
-        self.condition(&step.when, &path.key("when"), &scope);
-        self.inputs(&step.inputs, path, scope.clone());
+        self.check_condition(&step.when, &path.key("when"), &scope);
+        self.check_inputs(&step.inputs, path, scope.clone());
         if let Some(decision) = &step.decision {
             let path = path.key("decision");
-            self.text([&decision.headline], &path.key("headline"), &scope);
-            self.text(&decision.means, &path.key("means"), &scope);
-            self.text(&decision.costs, &path.key("costs"), &scope);
+            self.check_texts([&decision.headline], &path.key("headline"), &scope);
+            self.check_texts(&decision.means, &path.key("means"), &scope);
+            self.check_texts(&decision.costs, &path.key("costs"), &scope);
             if let Some(table) = &decision.table {
-                self.pick(&table.from, &table.list, "list", &path.key("table"), &scope);
+                self.check_list_source(
+                    &table.from,
+                    &table.list,
+                    "list",
+                    &path.key("table"),
+                    &scope,
+                );
             }
         }
 
-        scope.asked = true;
+        scope.all_answered = true;
         for (path, item) in path.list("checklist", &step.checklist) {
-            self.text([&item.text], &path.key("text"), &scope);
-            self.condition(&item.when, &path.key("when"), &scope);
+            self.check_texts([&item.text], &path.key("text"), &scope);
+            self.check_condition(&item.when, &path.key("when"), &scope);
         }
         if let Confirm::Phrase(phrase) = &step.confirm {
-            self.text([phrase], &path.key("confirm").key("type"), &scope);
+            self.check_texts([phrase], &path.key("confirm").key("type"), &scope);
         }
 
         scope.row = match &step.on {
-            Target::Local => Row::None,
+            Target::Local => HostScope::None,
             Target::Group(group) => {
-                self.group(&group.0, &path.key("on"));
-                Row::Group(group)
+                self.check_group(&group.0, &path.key("on"));
+                HostScope::Group(group)
             }
             Target::Host(host) => {
-                self.text([host], &path.key("on").key("host"), &scope);
-                Row::One
+                self.check_texts([host], &path.key("on").key("host"), &scope);
+                HostScope::One
             }
         };
         for (path, kind) in path.list("guard", &step.guard) {
-            self.kind(kind, &path, &scope);
+            self.check_kind(kind, &path, &scope);
         }
         if let Some(in_doubt) = &step.in_doubt {
             let path = path.key("in_doubt");
-            self.kind(&in_doubt.happened, &path.key("happened"), &scope);
+            self.check_kind(&in_doubt.happened, &path.key("happened"), &scope);
             if let Some(did_not) = &in_doubt.did_not {
-                self.kind(did_not, &path.key("did_not"), &scope);
+                self.check_kind(did_not, &path.key("did_not"), &scope);
             }
         }
         for (path, action) in path.list("do", &step.actions) {
-            self.condition(&action.when, &path.key("when"), &scope);
-            self.kind(&action.kind, &path, &scope);
+            self.check_condition(&action.when, &path.key("when"), &scope);
+            self.check_kind(&action.kind, &path, &scope);
             scope
                 .written
                 .extend(action.register.iter().map(Register::as_str));
         }
         for (path, gate) in path.list("gates", &step.gates) {
-            self.condition(&gate.when, &path.key("when"), &scope);
-            self.text(&gate.say, &path.key("say"), &scope);
-            self.kind(&gate.kind, &path, &scope);
+            self.check_condition(&gate.when, &path.key("when"), &scope);
+            self.check_texts(&gate.say, &path.key("say"), &scope);
+            self.check_kind(&gate.kind, &path, &scope);
             scope
                 .written
                 .extend(gate.register.iter().map(Register::as_str));
         }
         for (path, action) in path.list("undo", step.undo.actions()) {
-            self.kind(&action.kind, &path, &scope);
-            self.condition(&action.when, &path.key("when"), &scope);
+            self.check_kind(&action.kind, &path, &scope);
+            self.check_condition(&action.when, &path.key("when"), &scope);
         }
-        self.condition(&step.by_hand_when, &path.key("by_hand_when"), &scope);
+        self.check_condition(&step.by_hand_when, &path.key("by_hand_when"), &scope);
 
         let mut by_hand_scope = Scope {
             by_hand: true,
             ..scope.clone()
         };
-        self.text([&step.by_hand], &path.key("by_hand"), &by_hand_scope);
+        self.check_texts([&step.by_hand], &path.key("by_hand"), &by_hand_scope);
         by_hand_scope.step = Some(self.steps.len());
-        self.text(&step.on_return, &path.key("on_return"), &by_hand_scope);
+        self.check_texts(&step.on_return, &path.key("on_return"), &by_hand_scope);
 
-        scope.row = Row::None;
-        self.text([&step.why], &path.key("why"), &scope);
-        self.text([&step.expect], &path.key("expect"), &scope);
-        self.text(&step.outcome, &path.key("outcome"), &scope);
+        scope.row = HostScope::None;
+        self.check_texts([&step.why], &path.key("why"), &scope);
+        self.check_texts([&step.expect], &path.key("expect"), &scope);
+        self.check_texts(&step.outcome, &path.key("outcome"), &scope);
         if let Some(ends) = &step.ends {
-            self.condition([&ends.when], &path.key("ends").key("when"), &scope);
-            self.text([&ends.outcome], &path.key("ends").key("outcome"), &scope);
+            self.check_condition([&ends.when], &path.key("ends").key("when"), &scope);
+            self.check_texts([&ends.outcome], &path.key("ends").key("outcome"), &scope);
         }
     }
 
     /// Checks the steps that this one names: each must exist and come in the right order.
-    fn other_steps(&mut self, position: usize, step: &Step, path: &DocPath) {
+    fn check_step_references(&mut self, position: usize, step: &Step, path: &DocPath) {
         if let Some(id) = &step.holds_until {
             self.later_step(position, &id.0, &path.key("holds_until"));
         }
@@ -296,7 +307,7 @@ impl<'a> Names<'a, '_> {
         }
         let mut earlier = path.list("settles", &step.settles);
         for (entry, with) in path.list("with", &step.with) {
-            if let With::Step(id) = with {
+            if let ConfirmedWith::Step(id) = with {
                 earlier.push((
                     if step.with.len() > 1 {
                         entry
@@ -326,7 +337,7 @@ impl<'a> Names<'a, '_> {
     fn find_step(&mut self, id: &str, path: &DocPath) -> Option<(usize, &'a Step)> {
         let known: Vec<&str> = self.steps.iter().map(|step| step.id.as_str()).collect();
         self.checker
-            .known(id, &known, path, format_args!("there is no step `{id}`"));
+            .require_known(id, &known, path, format_args!("there is no step `{id}`"));
         let mut steps = self.steps.iter().copied().enumerate();
         steps.find(|(_, step)| step.id.0 == id)
     }
@@ -343,14 +354,14 @@ impl<'a> Names<'a, '_> {
     }
 
     /// Checks a step whose actions are predicted. It must come later, have actions, and run on the same hosts.
-    fn predicted_step(&mut self, id: &str, path: &DocPath, scope: &Scope<'a>) {
+    fn check_predicted_step(&mut self, id: &str, path: &DocPath, scope: &Scope<'a>) {
         let path = self.checker.path_of(id, path);
         let Some(step) = self.later_step(scope.step.unwrap_or(usize::MAX), id, &path) else {
             return;
         };
         let same_hosts = match (scope.row, &step.on) {
-            (Row::None, on) => *on == Target::Local,
-            (Row::Group(here), Target::Group(there)) => here == there,
+            (HostScope::None, on) => *on == Target::Local,
+            (HostScope::Group(here), Target::Group(there)) => here == there,
             (_, on) => *on != Target::Local,
         };
         if step.actions.is_empty() {
@@ -364,66 +375,71 @@ impl<'a> Names<'a, '_> {
         }
     }
 
-    fn group(&mut self, group: &str, path: &DocPath) {
+    fn check_group(&mut self, group: &str, path: &DocPath) {
         let known = self.runbook.needs.groups.keys().map(GroupName::as_str);
-        self.needed(group, known.collect(), "`needs.groups`", path);
+        self.require_in_needs(group, known.collect(), "`needs.groups`", path);
     }
 
-    fn service(&mut self, service: &str, path: &DocPath) {
+    fn check_service(&mut self, service: &str, path: &DocPath) {
         let known = self.runbook.needs.services.iter().map(String::as_str);
         if !service.contains("{{") {
-            self.needed(service, known.collect(), "`needs.services`", path);
+            self.require_in_needs(service, known.collect(), "`needs.services`", path);
         }
     }
 
     /// Reports a name that is not in a list of `needs`.
-    fn needed(&mut self, name: &str, known: Vec<&str>, list: &str, path: &DocPath) {
+    fn require_in_needs(&mut self, name: &str, known: Vec<&str>, list: &str, path: &DocPath) {
         if !known.contains(&name) {
             let advice = did_you_mean(name, known).unwrap_or_else(|| format!("add it to {list}"));
             self.checker
-                .advise(path, format!("`{name}` is not in {list}"), &advice);
+                .error_with_advice(path, format!("`{name}` is not in {list}"), &advice);
         }
     }
 
-    fn kind(&mut self, kind: &Kind, path: &DocPath, scope: &Scope<'a>) {
-        kind.clone().texts(&mut |slot| {
+    fn check_kind(&mut self, kind: &Kind, path: &DocPath, scope: &Scope<'a>) {
+        kind.clone().visit_texts(&mut |slot| {
             let path = self.checker.path_of(slot.as_str(), path);
-            self.placeholders(slot.as_str(), matches!(slot, Slot::Shell(_)), &path, scope);
+            self.check_placeholders(
+                slot.as_str(),
+                matches!(slot, TextSlot::Shell(_)),
+                &path,
+                scope,
+            );
         });
-        for register in kind.registers() {
-            self.register(register, &self.checker.path_of(register, path), scope);
+        for register in kind.needed_registers() {
+            self.require_written(register, &self.checker.path_of(register, path), scope);
         }
-        kind.references(&mut |keys, reference| {
+        kind.visit_references(&mut |keys, reference| {
             let path = &keys.iter().fold(path.key(kind.name()), |path, key| path.key(key));
             match (reference, scope.row) {
-                (Reference::Service(service), _) => self.service(&service.0, path),
-                (Reference::Group(group), _) => self.group(group, path),
-                (Reference::GroupVar { group, var }, _) => self.host_var(var, Some(group), path),
-                (Reference::RowVar(var), Row::Group(group)) => self.host_var(var, Some(&group.0), path),
+                (Reference::Service(service), _) => self.check_service(&service.0, path),
+                (Reference::Group(group), _) => self.check_group(group, path),
+                (Reference::GroupVar { group, var }, _) => self.check_host_var(var, Some(group), path),
+                (Reference::RowVar(var), HostScope::Group(group)) => self.check_host_var(var, Some(&group.0), path),
                 (Reference::RowVar(_), _) => {
                     let message = "this action allows connections from the hosts of its group, so the step needs `on` with a group";
                     self.checker.error(path, message);
                 }
-                (Reference::LaterStep(id), _) => self.predicted_step(id, path, scope),
+                (Reference::LaterStep(id), _) => self.check_predicted_step(id, path, scope),
             }
         });
     }
 
     /// Checks a condition, if there is one.
-    fn condition(
+    fn check_condition(
         &mut self,
         condition: impl IntoIterator<Item = &'a Condition>,
         path: &DocPath,
         scope: &Scope<'a>,
     ) {
         for condition in condition {
-            self.texts_of([condition], path, scope);
-            self.impossible_answer(condition, path);
+            self.check_condition_texts([condition], path, scope);
+            self.check_impossible_answer(condition, path);
         }
     }
 
     /// Checks only the texts of a condition, if there is one.
-    fn texts_of(
+    fn check_condition_texts(
         &mut self,
         condition: impl IntoIterator<Item = &'a Condition>,
         path: &DocPath,
@@ -434,35 +450,35 @@ impl<'a> Names<'a, '_> {
             match condition {
                 Condition::Mode(_) => {}
                 Condition::Is { text, values } => {
-                    self.text([text], &path.key("text"), scope);
-                    self.text(values, &path.key("is"), scope);
+                    self.check_texts([text], &path.key("text"), scope);
+                    self.check_texts(values, &path.key("is"), scope);
                 }
                 Condition::Compare { text, than, .. } => {
-                    self.text([text], &path.key("text"), scope);
-                    self.text([than], path, scope);
+                    self.check_texts([text], &path.key("text"), scope);
+                    self.check_texts([than], path, scope);
                 }
-                Condition::Known(text) => self.text([text], &path.key("text"), scope),
+                Condition::Known(text) => self.check_texts([text], &path.key("text"), scope),
                 Condition::All(all) => parts = path.list("all", all),
                 Condition::Any(any) => parts = path.list("any", any),
                 Condition::Not(part) => parts.push((path.key("not"), part)),
             }
             for (path, part) in parts {
-                self.texts_of([part], &path, scope);
+                self.check_condition_texts([part], &path, scope);
             }
         }
     }
 
     /// Reports a condition that compares an answer with a value that it cannot have. After a choice is renamed, such
     /// a condition would silently skip a step, or run it.
-    fn impossible_answer(&mut self, condition: &Condition, path: &DocPath) {
+    fn check_impossible_answer(&mut self, condition: &Condition, path: &DocPath) {
         let (text, values) = match condition {
             Condition::Is { text, values } => (text, values),
             Condition::All(parts) | Condition::Any(parts) => {
                 return parts
                     .iter()
-                    .for_each(|part| self.impossible_answer(part, path));
+                    .for_each(|part| self.check_impossible_answer(part, path));
             }
-            Condition::Not(part) => return self.impossible_answer(part, path),
+            Condition::Not(part) => return self.check_impossible_answer(part, path),
             _ => return,
         };
         let id =
@@ -473,7 +489,7 @@ impl<'a> Names<'a, '_> {
         let Some(input) = input.filter(|input| matches!(input.kind, InputKind::Choice(_))) else {
             return;
         };
-        let (id, offered) = (&input.id, input.kind.offers());
+        let (id, offered) = (&input.id, input.kind.choice_values());
         let values: Vec<&str> = values.iter().map(Text::as_str).collect();
         let may_be_true = values.iter().map(|value| value.trim()).any(|value| {
             value.is_empty()
@@ -492,39 +508,48 @@ impl<'a> Names<'a, '_> {
     }
 
     /// Checks the texts at a path: an optional one, or a list.
-    fn text(
+    fn check_texts(
         &mut self,
         texts: impl IntoIterator<Item = &'a Text>,
         path: &DocPath,
         scope: &Scope<'a>,
     ) {
         for text in texts {
-            self.placeholders(&text.0, false, path, scope);
+            self.check_placeholders(&text.0, false, path, scope);
         }
     }
 
-    fn placeholders(&mut self, text: &str, is_shell: bool, path: &DocPath, scope: &Scope<'a>) {
+    fn check_placeholders(
+        &mut self,
+        text: &str,
+        is_shell: bool,
+        path: &DocPath,
+        scope: &Scope<'a>,
+    ) {
         let parts = match template::parse(text) {
             Ok(parts) => parts,
             Err(error) => return self.checker.error(path, error.to_string()),
         };
-        if is_shell && let Err(message) = shell::check(&parts) {
+        if is_shell && let Err(message) = shell::check_placeholders(&parts) {
             self.checker.error(path, message);
         }
         for part in &parts {
-            let Part::Placeholder(name) = part else {
+            let TemplatePart::Placeholder(name) = part else {
                 continue;
             };
-            self.name(name, path, scope);
+            self.check_name(name, path, scope);
             if is_shell && is_secret(self.runbook, name) {
                 let message = format!("`{name}` is a secret, but other users can see a shell line");
-                self.checker
-                    .advise(path, message, "give it to the program through `env`");
+                self.checker.error_with_advice(
+                    path,
+                    message,
+                    "give it to the program through `env`",
+                );
             }
         }
     }
 
-    fn name(&mut self, name: &Name, path: &DocPath, scope: &Scope<'a>) {
+    fn check_name(&mut self, name: &PlaceholderName, path: &DocPath, scope: &Scope<'a>) {
         match *name.parts() {
             [root @ ("cluster" | "host" | "session"), _, _, ..] => {
                 self.checker.error(
@@ -534,8 +559,8 @@ impl<'a> Names<'a, '_> {
             }
             ["cluster", var] => {
                 let needed = self.runbook.needs.cluster.iter().map(String::as_str);
-                let known: Vec<&str> = needed.chain(CLUSTER_ALWAYS).collect();
-                self.checker.known(
+                let known: Vec<&str> = needed.chain(BUILT_IN_CLUSTER_VARS).collect();
+                self.checker.require_known(
                     var,
                     &known,
                     path,
@@ -543,26 +568,26 @@ impl<'a> Names<'a, '_> {
                 );
             }
             ["host", var] => match scope.row {
-                Row::None => self.checker.error(
+                HostScope::None => self.checker.error(
                     path,
                     format!("`{name}` is not allowed here: this text has no host"),
                 ),
-                Row::Group(group) => self.host_var(var, Some(&group.0), path),
-                Row::One => self.host_var(var, None, path),
+                HostScope::Group(group) => self.check_host_var(var, Some(&group.0), path),
+                HostScope::One => self.check_host_var(var, None, path),
             },
             ["hosts", group, ref rest @ ..] => {
-                self.group(group, path);
+                self.check_group(group, path);
                 match rest {
-                    [var] => self.host_var(var, Some(group), path),
+                    [var] => self.check_host_var(var, Some(group), path),
                     _ => self.checker.error(
                         path,
                         format!("`{name}` does not have the form hosts.GROUP.VARIABLE"),
                     ),
                 }
             }
-            ["session", var] => self.checker.known(
+            ["session", var] => self.checker.require_known(
                 var,
-                &SESSION,
+                &SESSION_NAMES,
                 path,
                 format_args!("`{name}` is not defined for a session"),
             ),
@@ -573,7 +598,7 @@ impl<'a> Names<'a, '_> {
                 );
             }
             ["service", service, verb] if SERVICE_VERBS.contains(&verb) => {
-                self.service(service, path);
+                self.check_service(service, path);
             }
             ["service", _, ref rest @ ..] => {
                 let message = format!(
@@ -586,9 +611,11 @@ impl<'a> Names<'a, '_> {
                     did_you_mean(rest.first().unwrap_or(&""), SERVICE_VERBS),
                 );
             }
-            ["inputs", id, ref members @ ..] => self.input(id, members.len(), path, scope),
-            ["outputs", register, ref rest @ ..] => self.output(name, register, rest, path, scope),
-            [root, ..] => self.checker.known(
+            ["inputs", id, ref members @ ..] => self.check_input(id, members.len(), path, scope),
+            ["outputs", register, ref rest @ ..] => {
+                self.check_output(name, register, rest, path, scope)
+            }
+            [root, ..] => self.checker.require_known(
                 root,
                 &ROOTS,
                 path,
@@ -599,14 +626,14 @@ impl<'a> Names<'a, '_> {
     }
 
     /// Checks a variable of the hosts of a group. If the group is not known yet, it is enough if any group has it.
-    fn host_var(&mut self, var: &str, group: Option<&str>, path: &DocPath) {
+    fn check_host_var(&mut self, var: &str, group: Option<&str>, path: &DocPath) {
         let groups = self.runbook.needs.groups.iter();
         let groups = groups.filter(|(name, _)| group.is_none_or(|group| name.0 == group));
         // An unknown group is reported where it is named.
         if groups.clone().next().is_some() {
             let vars = groups.flat_map(|(_, needs)| needs.vars.iter().chain(&needs.optional));
             let known: Vec<&str> = vars.map(String::as_str).chain(["name"]).collect();
-            self.checker.known(
+            self.checker.require_known(
                 var,
                 &known,
                 path,
@@ -615,14 +642,16 @@ impl<'a> Names<'a, '_> {
         }
     }
 
-    fn input(&mut self, id: &str, members: usize, path: &DocPath, scope: &Scope<'a>) {
+    fn check_input(&mut self, id: &str, members: usize, path: &DocPath, scope: &Scope<'a>) {
         let Some(&(step, input)) = self.inputs.get(id) else {
             let suggestion = did_you_mean(id, self.inputs.keys().copied());
             return self
                 .checker
                 .report(path, format!("there is no input `{id}`"), suggestion);
         };
-        if !(step < scope.step || step == scope.step && scope.asked || scope.answered.contains(&id))
+        if !(step < scope.step
+            || step == scope.step && scope.all_answered
+            || scope.answered.contains(&id))
         {
             self.checker
                 .error(path, format!("input `{id}` is asked later"));
@@ -638,7 +667,7 @@ impl<'a> Names<'a, '_> {
     }
 
     /// Reports an output that a register does not have, if all its outputs are known.
-    fn has_output(&mut self, register: &str, output: &str, path: &DocPath) {
+    fn require_output(&mut self, register: &str, output: &str, path: &DocPath) {
         let Some(writers) = self.registers.get(register) else {
             return;
         };
@@ -648,7 +677,7 @@ impl<'a> Names<'a, '_> {
             .collect();
         if let Some(lists) = lists {
             let known: Vec<&str> = lists.into_iter().flatten().map(String::as_str).collect();
-            self.checker.known(
+            self.checker.require_known(
                 output,
                 &known,
                 path,
@@ -658,7 +687,7 @@ impl<'a> Names<'a, '_> {
     }
 
     /// Reports a register that is not written before it is used. Returns true if it is.
-    fn register(&mut self, register: &str, path: &DocPath, scope: &Scope<'a>) -> bool {
+    fn require_written(&mut self, register: &str, path: &DocPath, scope: &Scope<'a>) -> bool {
         let Some(writers) = self.registers.get(register) else {
             let suggestion = did_you_mean(register, self.registers.keys().copied());
             self.checker.report(
@@ -677,15 +706,15 @@ impl<'a> Names<'a, '_> {
         is_written
     }
 
-    fn output(
+    fn check_output(
         &mut self,
-        name: &Name,
+        name: &PlaceholderName,
         register: &str,
         rest: &[&str],
         path: &DocPath,
         scope: &Scope<'a>,
     ) {
-        if !self.register(register, path, scope) {
+        if !self.require_written(register, path, scope) {
             return;
         }
         let Some(output) = rest.first() else {
@@ -694,11 +723,11 @@ impl<'a> Names<'a, '_> {
                 format!("`{name}` has several outputs: name one of them"),
             );
         };
-        self.has_output(register, output, path);
+        self.require_output(register, output, path);
         for writer in self.registers.get(register).into_iter().flatten() {
             if let Target::Group(group) = writer.on
                 && Some(writer.step) <= scope.step
-                && ![Row::One, Row::Group(group)].contains(&scope.row)
+                && ![HostScope::One, HostScope::Group(group)].contains(&scope.row)
             {
                 let message = format!(
                     "`{name}` has a value for each host of `{group}`, and this text does not say which host"
@@ -710,7 +739,7 @@ impl<'a> Names<'a, '_> {
 }
 
 /// True if a name stands for a secret input.
-pub(crate) fn is_secret(runbook: &Runbook, name: &Name) -> bool {
+pub(crate) fn is_secret(runbook: &Runbook, name: &PlaceholderName) -> bool {
     let ["inputs", id, ..] = *name.parts() else {
         return false;
     };

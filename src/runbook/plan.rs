@@ -19,8 +19,8 @@ use super::{
     Mode,
     kind::{Command, Kind, Possible},
     model::{
-        Condition, Confirm, Danger, Gate, GroupName, HostName, Input, InputId, InputKind, LOCAL,
-        Order, Runbook, Step, StepId, Target, Undo, With,
+        Condition, Confirm, ConfirmedWith, Danger, Gate, GroupName, HostName, Input, InputId,
+        InputKind, LOCAL, RowOrder, Runbook, Step, StepId, Target, UndoPolicy,
     },
     template::{self, Lookup, LookupError},
     text::Text,
@@ -39,7 +39,7 @@ pub struct KnownValues {
 
 /// A plan.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Plan {
+pub struct RunbookPlan {
     blocks: Vec<Block>,
     /// The plain text, without explanations.
     text: String,
@@ -59,7 +59,7 @@ enum Block {
     Commands(String, Vec<String>),
 }
 
-impl Plan {
+impl RunbookPlan {
     /// The SHA-256 of [`RunbookPlan::text`], in lower-case hex.
     pub fn digest(&self) -> &str {
         &self.digest
@@ -71,8 +71,8 @@ impl Plan {
     }
 
     /// Returns the plan as plain text, with explanations for a reader.
-    pub fn explained(&self) -> String {
-        text_of(&self.blocks)
+    pub fn explained_text(&self) -> String {
+        render_text(&self.blocks)
     }
 
     /// Returns the plan as Markdown, with explanations, and with the digest at the end.
@@ -86,7 +86,7 @@ impl Plan {
     }
 }
 
-fn text_of(blocks: &[Block]) -> String {
+fn render_text(blocks: &[Block]) -> String {
     let text: String = blocks.iter().map(Block::text).collect();
     // The first heading needs no empty line above it.
     clean::text(text.strip_prefix('\n').unwrap_or(&text))
@@ -112,16 +112,18 @@ impl Block {
     fn markdown(&self) -> String {
         match self {
             Self::Heading(level, title) => {
-                format!("\n{} {}\n\n", "#".repeat(*level), escape(title))
+                format!("\n{} {}\n\n", "#".repeat(*level), escape_markdown(title))
             }
-            Self::Paragraph(text) => escape(text.trim_end()) + "\n\n",
-            Self::Field(label, text) => format!("- **{label}**: {}\n", escape(&one_line(text))),
+            Self::Paragraph(text) => escape_markdown(text.trim_end()) + "\n\n",
+            Self::Field(label, text) => {
+                format!("- **{label}**: {}\n", escape_markdown(&one_line(text)))
+            }
             Self::List(label, lines) => {
                 let lines: String = lines
                     .iter()
-                    .map(|line| format!("  - {}\n", escape(&one_line(line))))
+                    .map(|line| format!("  - {}\n", escape_markdown(&one_line(line))))
                     .collect();
-                format!("- **{}**:\n{lines}", escape(label))
+                format!("- **{}**:\n{lines}", escape_markdown(label))
             }
             Self::Commands(label, lines) => {
                 let lines: String = lines
@@ -134,7 +136,7 @@ impl Block {
                 let fence = "`".repeat(runs.fold(2, usize::max) + 1);
                 format!(
                     "- **{}**:\n\n  {fence}\n{lines}  {fence}\n\n",
-                    escape(label)
+                    escape_markdown(label)
                 )
             }
         }
@@ -156,7 +158,7 @@ fn one_line(text: &str) -> String {
 }
 
 /// Escapes a text so that Markdown shows it literally.
-fn escape(text: &str) -> String {
+fn escape_markdown(text: &str) -> String {
     let mut escaped = String::with_capacity(text.len());
     for char in text.chars() {
         if matches!(char, '\\' | '`' | '*' | '_' | '<' | '[' | ']' | '#' | '|') {
@@ -168,8 +170,12 @@ fn escape(text: &str) -> String {
 }
 
 /// Makes the plan of a procedure, for a cluster if one is given.
-pub fn plan(runbook: &Runbook, inventory: Option<&Inventory>, known: &KnownValues) -> Plan {
-    let step_context = Row {
+pub fn make_plan(
+    runbook: &Runbook,
+    inventory: Option<&Inventory>,
+    known: &KnownValues,
+) -> RunbookPlan {
+    let step_context = RowContext {
         runbook,
         inventory,
         known,
@@ -177,14 +183,14 @@ pub fn plan(runbook: &Runbook, inventory: Option<&Inventory>, known: &KnownValue
     };
     let [plain, blocks] = [false, true].map(|explains| {
         Planner {
-            all: step_context,
+            step_context,
             explains,
             blocks: Vec::new(),
         }
-        .whole()
+        .build()
     });
-    let text = text_of(&plain);
-    Plan {
+    let text = render_text(&plain);
+    RunbookPlan {
         blocks,
         digest: text::digest::sha256_hex(&text),
         text,
@@ -202,15 +208,15 @@ fn step_heading(phase_number: usize, step_number: usize, step: &Step) -> String 
 /// Puts the blocks of a plan together.
 struct Planner<'a> {
     /// The values for texts without a host.
-    all: Row<'a>,
+    step_context: RowContext<'a>,
     /// Whether to add explanations for a reader.
     explains: bool,
     blocks: Vec<Block>,
 }
 
 impl<'a> Planner<'a> {
-    fn whole(mut self) -> Vec<Block> {
-        let step_context = self.all;
+    fn build(mut self) -> Vec<Block> {
+        let step_context = self.step_context;
         let runbook = step_context.runbook;
         self.blocks.push(Block::Heading(1, runbook.title.clone()));
         self.blocks.push(Block::Paragraph(runbook.summary.clone()));
@@ -227,22 +233,22 @@ impl<'a> Planner<'a> {
             step_context
                 .known
                 .mode
-                .map(|mode| format!("mode {}", mode.word())),
+                .map(|mode| format!("mode {}", mode.as_str())),
         );
-        self.list("for", about);
-        self.list(
+        self.push_list("for", about);
+        self.push_list(
             "consequences to acknowledge",
             runbook
                 .consequences
                 .iter()
-                .map(|item| step_context.show(&item.text)),
+                .map(|item| step_context.display(&item.text)),
         );
-        self.list(
+        self.push_list(
             "asked first",
             runbook
                 .inputs
                 .iter()
-                .map(|input| step_context.question(input)),
+                .map(|input| step_context.describe_input(input)),
         );
         if self.explains {
             // An overview with one line for each step, because the details fill many pages.
@@ -254,7 +260,7 @@ impl<'a> Planner<'a> {
                             + step.when.as_ref().map_or("", |_| ", if needed")
                     })
                 });
-            self.list("steps", lines);
+            self.push_list("steps", lines);
         }
         for (phase_number, phase) in (1..).zip(&runbook.phases) {
             let always = match (phase.serves, phase.always) {
@@ -267,7 +273,7 @@ impl<'a> Planner<'a> {
                 format!("{phase_number}. {}{always}", phase.title),
             ));
             for (step_number, step) in (1..).zip(&phase.steps) {
-                self.step(step_heading(phase_number, step_number, step), step);
+                self.push_step(step_heading(phase_number, step_number, step), step);
             }
         }
         if !runbook.commands.is_empty() {
@@ -298,96 +304,117 @@ impl<'a> Planner<'a> {
         self.blocks
     }
 
-    fn field(&mut self, label: &'static str, text: String) {
+    fn push_field(&mut self, label: &'static str, text: String) {
         self.blocks.push(Block::Field(label, text));
     }
 
-    fn list(&mut self, label: &str, lines: impl IntoIterator<Item = String>) {
+    fn push_list(&mut self, label: &str, lines: impl IntoIterator<Item = String>) {
         let lines = Vec::from_iter(lines);
         if !lines.is_empty() {
             self.blocks.push(Block::List(label.to_owned(), lines));
         }
     }
 
-    fn step(&mut self, heading: String, step: &Step) {
-        let (step_context, first_block) = (self.all, self.blocks.len());
+    fn push_step(&mut self, heading: String, step: &Step) {
+        let (step_context, first_block) = (self.step_context, self.blocks.len());
         self.blocks.push(Block::Heading(3, heading));
-        self.field("why", step_context.show(&step.why));
-        self.field("expect", step_context.show(&step.expect));
+        self.push_field("why", step_context.display(&step.why));
+        self.push_field("expect", step_context.display(&step.expect));
         if let Some(when) = &step.when {
-            let (label, condition) = step_context.only(when);
-            self.field(label, condition);
+            let (label, condition) = step_context.labeled_condition(when);
+            self.push_field(label, condition);
         }
-        self.field("where", step_context.place(step));
+        self.push_field("where", step_context.describe_target(step));
         match &step.confirm {
             Confirm::None => {}
-            Confirm::Key => self.field("confirm", step_context.one_key(&step.with)),
+            Confirm::Key => self.push_field(
+                "confirm",
+                step_context.describe_key_confirmation(&step.with),
+            ),
             Confirm::Phrase(phrase) => {
-                self.field("confirm", format!("type \"{}\"", step_context.show(phrase)));
+                self.push_field(
+                    "confirm",
+                    format!("type \"{}\"", step_context.display(phrase)),
+                );
             }
         }
-        self.list(
+        self.push_list(
             "tick",
             step.checklist.iter().map(|item| {
-                step_context.show(&item.text) + &step_context.when(" (", item.when.as_ref(), ")")
+                step_context.display(&item.text)
+                    + &step_context.describe_when(" (", item.when.as_ref(), ")")
             }),
         );
-        self.list(
+        self.push_list(
             "asked",
-            step.inputs.iter().map(|input| step_context.question(input)),
+            step.inputs
+                .iter()
+                .map(|input| step_context.describe_input(input)),
         );
         let rows = step_context.rows(&step.on);
-        self.each_row("refused unless", &rows, Block::List, &|row| {
-            step.guard.iter().map(|kind| row.kind(kind)).collect()
+        self.push_for_each_row("refused unless", &rows, Block::List, &|row| {
+            step.guard
+                .iter()
+                .map(|kind| row.describe_kind(kind))
+                .collect()
         });
-        self.each_row("do", &rows, Block::Commands, &|row| {
+        self.push_for_each_row("do", &rows, Block::Commands, &|row| {
             let actions = step.actions.iter();
             actions
                 .map(|action| {
-                    row.kind(&action.kind) + &row.when("    # ", action.when.as_ref(), "")
+                    row.describe_kind(&action.kind)
+                        + &row.describe_when("    # ", action.when.as_ref(), "")
                 })
                 .collect()
         });
-        self.each_row("done when", &rows, Block::List, &|row| {
-            step.gates.iter().map(|gate| row.gate(gate)).collect()
+        self.push_for_each_row("done when", &rows, Block::List, &|row| {
+            step.gates
+                .iter()
+                .map(|gate| row.describe_gate(gate))
+                .collect()
         });
-        match step.undo.why_not() {
-            Some(reason) => self.field("undo", format!("none: {reason}")),
-            None => self.each_row("undo", &rows, Block::Commands, &|row| row.undo(step)),
+        match step.undo.why_not_undone() {
+            Some(reason) => self.push_field("undo", format!("none: {reason}")),
+            None => self.push_for_each_row("undo", &rows, Block::Commands, &|row| {
+                row.describe_undo(step)
+            }),
         }
         let by_hand = rows
             .iter()
-            .filter_map(|(row, _)| row.by_hand(step, self.explains));
+            .filter_map(|(row, _)| row.by_hand_commands(step, self.explains));
         let mut by_hand: Vec<String> = by_hand.collect();
         by_hand.dedup();
         self.blocks
             .push(Block::Commands("by hand".to_owned(), by_hand));
         if let Some(ends) = &step.ends {
-            self.field(
+            self.push_field(
                 "may end here",
                 format!(
                     "if {}: {}",
-                    step_context.condition(&ends.when),
-                    step_context.show(&ends.outcome)
+                    step_context.describe_condition(&ends.when),
+                    step_context.display(&ends.outcome)
                 ),
             );
         }
         if step.may_skip {
-            self.field("skip", "allowed, with a reason".to_owned());
+            self.push_field("skip", "allowed, with a reason".to_owned());
         }
         if self.explains {
-            let text = text_of(self.blocks.get(first_block..).unwrap_or_default());
-            self.list("values in <>", sources(step_context.runbook, step, &text));
+            let text = render_text(self.blocks.get(first_block..).unwrap_or_default());
+            self.push_list(
+                "values in <>",
+                value_sources(step_context.runbook, step, &text),
+            );
         }
     }
 
     /// Adds a block for each row that has lines.
-    fn each_row(
+    fn push_for_each_row(
         &mut self,
         label: &str,
-        rows: &[(Row<'a>, String)],
+        rows: &[(RowContext<'a>, String)],
         block: fn(String, Vec<String>) -> Block,
-        lines: &dyn Fn(&Row<'a>) -> Vec<String>,
+        lines: &dyn Fn(&RowContext<'a>) -> Vec<String>,
     ) {
         for (row, place) in rows {
             let lines = lines(row);
@@ -399,11 +426,11 @@ impl<'a> Planner<'a> {
 }
 
 /// Says where the values come from that the text of a step names in angle brackets.
-fn sources(runbook: &Runbook, step: &Step, text: &str) -> Vec<String> {
+fn value_sources(runbook: &Runbook, step: &Step, text: &str) -> Vec<String> {
     let mut sources: BTreeMap<String, BTreeSet<&str>> = BTreeMap::new();
     for part in text.split('<').skip(1) {
         if let Some((name, _)) = part.split_once('>')
-            && let Some(source) = source(runbook, step, name)
+            && let Some(source) = value_source(runbook, step, name)
         {
             sources.entry(source).or_default().insert(name);
         }
@@ -414,7 +441,7 @@ fn sources(runbook: &Runbook, step: &Step, text: &str) -> Vec<String> {
     lines.collect()
 }
 
-fn source(runbook: &Runbook, using_step: &Step, name: &str) -> Option<String> {
+fn value_source(runbook: &Runbook, using_step: &Step, name: &str) -> Option<String> {
     Some(match *name.split('.').collect::<Vec<_>>() {
         ["outputs", register, ..] => {
             // Several steps can use one register. The last one before this step counts.
@@ -438,7 +465,7 @@ fn source(runbook: &Runbook, using_step: &Step, name: &str) -> Option<String> {
 
 /// Describes the parts of a step with the values that are known for one row.
 #[derive(Clone, Copy)]
-struct Row<'a> {
+struct RowContext<'a> {
     runbook: &'a Runbook,
     inventory: Option<&'a Inventory>,
     known: &'a KnownValues,
@@ -446,7 +473,7 @@ struct Row<'a> {
     host: Option<&'a HostName>,
 }
 
-impl Lookup for Row<'_> {
+impl Lookup for RowContext<'_> {
     fn get(&self, path: &[&str]) -> Result<Value, LookupError> {
         let inventory = self.inventory.ok_or(LookupError::NotYet);
         let host = self.host.ok_or(LookupError::NotYet);
@@ -454,17 +481,21 @@ impl Lookup for Row<'_> {
             ["cluster", var] => inventory?.cluster_var(var),
             ["host", "name"] => Some(host?.as_str().into()),
             ["host", var] => self.runbook.host_var(inventory?, host?, var),
-            ["hosts", group, var] => inventory?.every_host(group, var),
-            ["service", name, verb] => inventory?.typed(host?, name, verb).map(Value::from),
+            ["hosts", group, var] => inventory?.joined_host_var(group, var),
+            ["service", name, verb] => inventory?
+                .service_command_lines(host?, name, verb)
+                .map(Value::from),
             ["inputs", id, rest @ ..] => return self.answer(id, rest).ok_or(LookupError::NotYet),
-            ["session", "mode"] => Some(self.known.mode.ok_or(LookupError::NotYet)?.word().into()),
+            ["session", "mode"] => {
+                Some(self.known.mode.ok_or(LookupError::NotYet)?.as_str().into())
+            }
             _ => return Err(LookupError::NotYet),
         };
         value.ok_or(LookupError::Undefined)
     }
 }
 
-impl<'a> Row<'a> {
+impl<'a> RowContext<'a> {
     fn answer(&self, id: &str, rest: &[&str]) -> Option<Value> {
         let id = InputId::from(id);
         let answer = self.known.inputs.get(&id)?;
@@ -476,15 +507,15 @@ impl<'a> Row<'a> {
         }
     }
 
-    fn show(&self, text: &Text) -> String {
+    fn display(&self, text: &Text) -> String {
         template::render_known(text, self)
     }
 
-    fn question(&self, input: &Input) -> String {
+    fn describe_input(&self, input: &Input) -> String {
         let kind = match &input.kind {
             InputKind::Text(None) => "text".to_owned(),
             InputKind::Text(Some(pattern)) => format!("a text that matches {}", pattern.0),
-            InputKind::Choice(_) | InputKind::YesNoUnsure => input.kind.offers().join(" | "),
+            InputKind::Choice(_) | InputKind::YesNoUnsure => input.kind.choice_values().join(" | "),
             InputKind::Pick { from, list, .. } => format!("one of outputs.{from}.{list}"),
             InputKind::Rows { from, table } => format!("rows of outputs.{from}.{table}"),
             InputKind::Duration => "a time".to_owned(),
@@ -495,27 +526,27 @@ impl<'a> Row<'a> {
         let mut line = format!("{} ({}: {kind})", input.title, input.id);
         match (self.answer(&input.id.0, &[]), &input.default) {
             (Some(answer), _) if !answer.is_null() => line.extend([" = ", &scalar_text(&answer)]),
-            (_, Some(default)) => line.extend([", default ", &self.show(default)]),
+            (_, Some(default)) => line.extend([", default ", &self.display(default)]),
             _ => {}
         }
         if input.optional {
             line.push_str(", optional");
         }
         if let Some(when) = &input.when {
-            line.extend([", if ", &self.condition(when)]);
+            line.extend([", if ", &self.describe_condition(when)]);
         }
         line
     }
 
     /// Describes a confirmation with one key, and whether it is asked for.
-    fn one_key(&self, with: &[With]) -> String {
+    fn describe_key_confirmation(&self, with: &[ConfirmedWith]) -> String {
         if with.is_empty() {
             return "one key".to_owned();
         }
         let confirmations = with.iter().map(|with| match with {
-            With::Begin => "the beginning".to_owned(),
-            With::Abandon => "an abandon".to_owned(),
-            With::Step(id) => format!(
+            ConfirmedWith::Begin => "the beginning".to_owned(),
+            ConfirmedWith::Abandon => "an abandon".to_owned(),
+            ConfirmedWith::Step(id) => format!(
                 "“{}”",
                 self.runbook.step(id).map_or(&id.0, |step| &step.title)
             ),
@@ -534,10 +565,10 @@ impl<'a> Row<'a> {
             .map(|host| &host.name)
     }
 
-    fn place(&self, step: &Step) -> String {
+    fn describe_target(&self, step: &Step) -> String {
         let order = match step.order {
-            Order::Parallel => "at once",
-            Order::OneAtATime => "one at a time",
+            RowOrder::Parallel => "at once",
+            RowOrder::OneAtATime => "one at a time",
         };
         match &step.on {
             Target::Local => "this machine".to_owned(),
@@ -546,7 +577,7 @@ impl<'a> Row<'a> {
                 let colon = if names.is_empty() { "" } else { ": " };
                 format!("every host of {group}, {order}{colon}{}", names.join(", "))
             }
-            Target::Host(host) => format!("host {}", self.show(host)),
+            Target::Host(host) => format!("host {}", self.display(host)),
         }
     }
 
@@ -565,7 +596,7 @@ impl<'a> Row<'a> {
                 .map(|host| (on(Some(host)), format!(", on {host}")))
                 .collect(),
             Target::Host(host) => {
-                let name = HostName(self.show(host));
+                let name = HostName(self.display(host));
                 let known = self.inventory.and_then(|inventory| inventory.host(&name));
                 vec![(
                     on(known.map(|(_, _, host)| &host.name)),
@@ -575,10 +606,10 @@ impl<'a> Row<'a> {
         }
     }
 
-    fn kind(&self, kind: &Kind) -> String {
+    fn describe_kind(&self, kind: &Kind) -> String {
         let mut shown = match kind.get::<Possible>() {
             Some(possible) => possible
-                .titled(|id| Some(self.runbook.step(&StepId::from(id))?.title.as_str()))
+                .with_titles(|id| Some(self.runbook.step(&StepId::from(id))?.title.as_str()))
                 .into(),
             None => kind.clone(),
         };
@@ -592,37 +623,40 @@ impl<'a> Row<'a> {
         }
     }
 
-    fn gate(&self, gate: &Gate) -> String {
-        let mut line = self.kind(&gate.kind);
+    fn describe_gate(&self, gate: &Gate) -> String {
+        let mut line = self.describe_kind(&gate.kind);
         if gate.stable_for_ms > 0 {
             line.extend([", for ", &words::duration(gate.stable_for_ms)]);
         }
         line + ", within "
             + &words::duration(gate.within_ms)
-            + &self.when(", ", gate.when.as_ref(), "")
+            + &self.describe_when(", ", gate.when.as_ref(), "")
     }
 
-    fn undo(&self, step: &Step) -> Vec<String> {
-        if let Undo::Actions(list) = &step.undo {
+    fn describe_undo(&self, step: &Step) -> Vec<String> {
+        if let UndoPolicy::Actions(list) = &step.undo {
             return list
                 .iter()
-                .map(|action| self.kind(&action.kind) + &self.when(" (", action.when.as_ref(), ")"))
+                .map(|action| {
+                    self.describe_kind(&action.kind)
+                        + &self.describe_when(" (", action.when.as_ref(), ")")
+                })
                 .collect();
         }
         let inverses = step.actions.iter().rev().filter_map(|action| {
             let mut kind = action.kind.clone();
             // The path of a saved original contains the number of the attempt, which is not known yet.
-            kind.settle_names("<attempt>");
-            Some(self.kind(&kind.inverse()?))
+            kind.assign_attempt_names("<attempt>");
+            Some(self.describe_kind(&kind.inverse()?))
         });
         inverses.collect()
     }
 
     /// Returns the commands to type, or `None` if there is nothing to do on this host.
-    fn by_hand(&self, step: &Step, explains: bool) -> Option<String> {
-        let mut commands = template::render_typed(&step.by_hand, self);
+    fn by_hand_commands(&self, step: &Step, explains: bool) -> Option<String> {
+        let mut commands = template::render_commands(&step.by_hand, self);
         if explains && let Some(inventory) = self.inventory {
-            commands = inventory.with_destinations(&commands);
+            commands = inventory.resolve_ssh_destinations(&commands);
         }
         // If no action runs on a host, nothing has to be done there by hand either.
         let first = step.actions.first().and_then(|action| action.when.as_ref());
@@ -632,46 +666,46 @@ impl<'a> Row<'a> {
                 .all(|action| action.when.as_ref() == first)
         });
         let when = step.by_hand_when.as_ref().or(shared);
-        match when.map_or(Some(true), |when| self.holds(when)) {
+        match when.map_or(Some(true), |when| self.evaluate(when)) {
             Some(is_true) => is_true.then_some(commands),
-            None => Some(self.when("# ", when, ":\n") + &commands),
+            None => Some(self.describe_when("# ", when, ":\n") + &commands),
         }
     }
 
     /// Returns whether a condition is true, if that is already known.
-    fn holds(&self, condition: &Condition) -> Option<bool> {
+    fn evaluate(&self, condition: &Condition) -> Option<bool> {
         let mode = self.known.mode;
-        let is_true = template::holds(condition, mode.unwrap_or(Mode::Recovery), self).ok()?;
+        let is_true = template::evaluate(condition, mode.unwrap_or(Mode::Recovery), self).ok()?;
         let is_certain =
-            mode.is_some() || template::holds(condition, Mode::Training, self) == Ok(is_true);
+            mode.is_some() || template::evaluate(condition, Mode::Training, self) == Ok(is_true);
         is_certain.then_some(is_true)
     }
 
     /// Describes a condition between two texts. Empty if there is no condition.
-    fn when(&self, before: &str, condition: Option<&Condition>, after: &str) -> String {
-        let parts = condition.map(|condition| self.only(condition));
+    fn describe_when(&self, before: &str, condition: Option<&Condition>, after: &str) -> String {
+        let parts = condition.map(|condition| self.labeled_condition(condition));
         parts.map_or_else(String::new, |(word, condition)| {
             format!("{before}{word} {condition}{after}")
         })
     }
 
     /// Returns a condition with the word in front of it. A negated condition becomes an exception.
-    fn only(&self, condition: &Condition) -> (&'static str, String) {
+    fn labeled_condition(&self, condition: &Condition) -> (&'static str, String) {
         match condition {
-            Condition::Not(part) => ("unless", self.condition(part)),
-            _ => ("only if", self.condition(condition)),
+            Condition::Not(part) => ("unless", self.describe_condition(part)),
+            _ => ("only if", self.describe_condition(condition)),
         }
     }
 
-    fn condition(&self, condition: &Condition) -> String {
+    fn describe_condition(&self, condition: &Condition) -> String {
         match condition {
-            Condition::Mode(mode) => format!("the mode is {}", mode.word()),
+            Condition::Mode(mode) => format!("the mode is {}", mode.as_str()),
             Condition::Is { text, values } => {
-                let values = values.iter().map(|value| match self.show(value) {
+                let values = values.iter().map(|value| match self.display(value) {
                     value if value.is_empty() => "empty".to_owned(),
                     value => value,
                 });
-                let (values, value) = (values.collect::<Vec<_>>().join(" or "), self.show(text));
+                let (values, value) = (values.collect::<Vec<_>>().join(" or "), self.display(text));
                 match template::between_braces(&text.0) {
                     // Without the name, nobody would know what the value means.
                     Some(name)
@@ -685,16 +719,24 @@ impl<'a> Row<'a> {
                 }
             }
             Condition::Compare { text, how, than } => {
-                format!("{} is {} {}", self.show(text), how.word(), self.show(than))
+                format!(
+                    "{} is {} {}",
+                    self.display(text),
+                    how.as_str(),
+                    self.display(than)
+                )
             }
-            Condition::Known(text) => format!("{} is known", self.show(text)),
-            Condition::All(parts) => self.conditions(parts).join(" and "),
-            Condition::Any(parts) => format!("({})", self.conditions(parts).join(" or ")),
-            Condition::Not(part) => format!("not ({})", self.condition(part)),
+            Condition::Known(text) => format!("{} is known", self.display(text)),
+            Condition::All(parts) => self.describe_conditions(parts).join(" and "),
+            Condition::Any(parts) => format!("({})", self.describe_conditions(parts).join(" or ")),
+            Condition::Not(part) => format!("not ({})", self.describe_condition(part)),
         }
     }
 
-    fn conditions(&self, parts: &[Condition]) -> Vec<String> {
-        parts.iter().map(|part| self.condition(part)).collect()
+    fn describe_conditions(&self, parts: &[Condition]) -> Vec<String> {
+        parts
+            .iter()
+            .map(|part| self.describe_condition(part))
+            .collect()
     }
 }

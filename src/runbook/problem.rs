@@ -10,18 +10,18 @@ use std::{
 
 /// The smallest similarity (Jaro-Winkler, 0 to 1) at which a known word is suggested. With less, a suggestion would
 /// mislead more often than help.
-const SUGGEST_MIN: f64 = 0.8;
+const SIMILARITY_MIN: f64 = 0.8;
 
 /// A position in a file. Lines and columns count from 1, columns in characters.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Place {
+pub struct FilePosition {
     pub line: usize,
     pub column: usize,
 }
 
 /// One part of a [`DocPath`].
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Seg {
+pub enum PathSegment {
     /// A key of a map.
     Key(Arc<str>),
     /// An index of a list, from 0.
@@ -30,7 +30,7 @@ pub enum Seg {
 
 /// A path in a document, shown as `phases[0].steps[2].title`.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Default)]
-pub struct DocPath(pub Vec<Seg>);
+pub struct DocPath(pub Vec<PathSegment>);
 
 impl DocPath {
     /// The whole document.
@@ -41,16 +41,16 @@ impl DocPath {
     /// This path, then a key.
     #[must_use]
     pub fn key(&self, key: &str) -> Self {
-        self.then(Seg::Key(key.into()))
+        self.child(PathSegment::Key(key.into()))
     }
 
     /// This path, then an index.
     #[must_use]
     pub fn index(&self, index: usize) -> Self {
-        self.then(Seg::Index(index))
+        self.child(PathSegment::Index(index))
     }
 
-    fn then(&self, last: Seg) -> Self {
+    fn child(&self, last: PathSegment) -> Self {
         let mut parts = Vec::with_capacity(self.0.len() + 1);
         parts.extend_from_slice(&self.0);
         parts.push(last);
@@ -66,7 +66,7 @@ impl DocPath {
     }
 
     /// True if `other` is this path or is below it.
-    pub fn holds(&self, other: &Self) -> bool {
+    pub fn contains(&self, other: &Self) -> bool {
         other.0.starts_with(&self.0)
     }
 }
@@ -75,9 +75,9 @@ impl Display for DocPath {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         for (position, segment) in self.0.iter().enumerate() {
             match segment {
-                Seg::Key(key) if position == 0 => f.write_str(key)?,
-                Seg::Key(key) => write!(f, ".{key}")?,
-                Seg::Index(index) => write!(f, "[{index}]")?,
+                PathSegment::Key(key) if position == 0 => f.write_str(key)?,
+                PathSegment::Key(key) => write!(f, ".{key}")?,
+                PathSegment::Index(index) => write!(f, "[{index}]")?,
             }
         }
         Ok(())
@@ -85,7 +85,7 @@ impl Display for DocPath {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Severity {
+pub enum ProblemSeverity {
     /// The document is refused.
     Error,
     /// The document works, but its author should check this.
@@ -95,11 +95,11 @@ pub enum Severity {
 /// A problem.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Problem {
-    pub severity: Severity,
+    pub severity: ProblemSeverity,
     /// The file's name as the caller gave it.
     pub file: String,
     /// `None` if the document has no source, such as a checked runbook.
-    pub place: Option<Place>,
+    pub position: Option<FilePosition>,
     pub path: DocPath,
     /// The message, which begins in lower case.
     pub message: String,
@@ -109,18 +109,23 @@ pub struct Problem {
 
 impl Problem {
     /// Creates an error without a suggestion.
-    pub(crate) fn new(file: &str, place: Option<Place>, path: &DocPath, message: String) -> Self {
+    pub(crate) fn new(
+        file: &str,
+        place: Option<FilePosition>,
+        path: &DocPath,
+        message: String,
+    ) -> Self {
         Self {
-            severity: Severity::Error,
+            severity: ProblemSeverity::Error,
             file: file.to_owned(),
-            place,
+            position: place,
             path: path.clone(),
             message,
             suggestion: None,
         }
     }
 
-    pub(crate) fn suggest(self, suggestion: Option<String>) -> Self {
+    pub(crate) fn with_suggestion(self, suggestion: Option<String>) -> Self {
         Self { suggestion, ..self }
     }
 }
@@ -128,11 +133,11 @@ impl Problem {
 impl Display for Problem {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         f.write_str(&self.file)?;
-        if let Some(place) = self.place {
+        if let Some(place) = self.position {
             write!(f, ":{}:{}", place.line, place.column)?;
         }
         f.write_str(": ")?;
-        if self.severity == Severity::Warning {
+        if self.severity == ProblemSeverity::Warning {
             f.write_str("warning: ")?;
         }
         if !self.path.0.is_empty() {
@@ -164,24 +169,24 @@ impl Problems {
     pub fn has_errors(&self) -> bool {
         self.0
             .iter()
-            .any(|problem| problem.severity == Severity::Error)
+            .any(|problem| problem.severity == ProblemSeverity::Error)
     }
 
     /// Sorts by position and removes duplicates.
-    pub fn settle(&mut self) {
+    pub fn sort_and_dedup(&mut self) {
         self.0
-            .sort_by(|a, b| (a.place, &a.path).cmp(&(b.place, &b.path)));
+            .sort_by(|a, b| (a.position, &a.path).cmp(&(b.position, &b.path)));
         self.0.dedup();
     }
 }
 
 /// Returns `did you mean …` with the known word that is most similar to `word`, if one is similar enough.
 pub fn did_you_mean<'a>(word: &str, known: impl IntoIterator<Item = &'a str>) -> Option<String> {
-    nearest(word, known).map(|candidate| format!("did you mean `{candidate}`?"))
+    most_similar(word, known).map(|candidate| format!("did you mean `{candidate}`?"))
 }
 
 /// Returns the known word that is most similar to `word`, if one is similar enough.
-pub fn nearest<'a>(word: &str, known: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
+pub fn most_similar<'a>(word: &str, known: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     let word = word.to_lowercase();
     known
         .into_iter()
@@ -191,7 +196,7 @@ pub fn nearest<'a>(word: &str, known: impl IntoIterator<Item = &'a str>) -> Opti
                 candidate,
             )
         })
-        .filter(|(similarity, _)| *similarity >= SUGGEST_MIN)
+        .filter(|(similarity, _)| *similarity >= SIMILARITY_MIN)
         .max_by(|a, b| a.0.total_cmp(&b.0))
         .map(|(_, candidate)| candidate)
 }

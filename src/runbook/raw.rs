@@ -14,9 +14,12 @@ use serde_yaml::Value as Yaml;
 use super::{
     Mode,
     kind::Kind,
-    locate::{Content, Node},
-    model::{Choice, Comparison, Condition, GroupName, InputKind, Pattern, Register, StepId, With},
-    problem::Place,
+    locate::{YamlContent, YamlNode},
+    model::{
+        AnswerPattern, Choice, CompareOp, Condition, ConfirmedWith, GroupName, InputKind, Register,
+        StepId,
+    },
+    problem::FilePosition,
     text::Text,
 };
 
@@ -57,15 +60,17 @@ pub(crate) enum Together {
     Any(Vec<StepId>),
 }
 
-pub(crate) fn with<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<With>, D::Error> {
+pub(crate) fn with<'de, D: Deserializer<'de>>(
+    deserializer: D,
+) -> Result<Vec<ConfirmedWith>, D::Error> {
     let ids = match Together::deserialize(deserializer)? {
         Together::One(id) => vec![id],
         Together::Any(ids) => ids,
     };
     let with = ids.into_iter().map(|id| match id.as_str() {
-        "begin" => With::Begin,
-        "abandon" => With::Abandon,
-        _ => With::Step(id),
+        "begin" => ConfirmedWith::Begin,
+        "abandon" => ConfirmedWith::Abandon,
+        _ => ConfirmedWith::Step(id),
     });
     Ok(with.collect())
 }
@@ -155,7 +160,7 @@ impl From<InputKeys> for InputKind {
         let deserializer = keys.from.unwrap_or_default();
         let value = keys.value.unwrap_or_default();
         match keys.r#type {
-            InputType::Text => Self::Text(keys.pattern.map(Pattern)),
+            InputType::Text => Self::Text(keys.pattern.map(AnswerPattern)),
             InputType::Choice => {
                 let choices = keys.choices.into_iter().flatten().map(|form| match form {
                     ChoiceForm::Word(word) => word.as_str().into(),
@@ -245,10 +250,10 @@ impl From<ConditionKeys> for Condition {
         }
         let text = keys.text.unwrap_or_default();
         for (how, than) in [
-            (Comparison::AtLeast, keys.at_least),
-            (Comparison::AtMost, keys.at_most),
-            (Comparison::MoreThan, keys.more_than),
-            (Comparison::LessThan, keys.less_than),
+            (CompareOp::AtLeast, keys.at_least),
+            (CompareOp::AtMost, keys.at_most),
+            (CompareOp::MoreThan, keys.more_than),
+            (CompareOp::LessThan, keys.less_than),
         ] {
             if let Some(than) = than {
                 return Self::Compare { text, how, than };
@@ -268,9 +273,9 @@ impl From<ConditionKeys> for Condition {
 /// Returns the values of a document whose structure is known, or else the place and the reason.
 ///
 /// Two YAML readers are used: one for the structure, one for the values. If they disagree about a file, it is refused.
-pub(crate) fn values(text: &str, node: &Node) -> Result<Value, (Place, String)> {
+pub(crate) fn parse_values(text: &str, node: &YamlNode) -> Result<Value, (FilePosition, String)> {
     let yaml = serde_yaml::from_str(text).map_err(|error| {
-        let place = error.location().map_or(node.place, |at| Place {
+        let place = error.location().map_or(node.position, |at| FilePosition {
             line: at.line(),
             column: at.column(),
         });
@@ -281,33 +286,35 @@ pub(crate) fn values(text: &str, node: &Node) -> Result<Value, (Place, String)> 
 }
 
 /// The error is the place where the two readers disagree.
-fn to_json(yaml: Yaml, node: &Node) -> Result<Value, Place> {
+fn to_json(yaml: Yaml, node: &YamlNode) -> Result<Value, FilePosition> {
     match (yaml, &node.content) {
-        (Yaml::Sequence(values), Content::List(nodes)) if values.len() == nodes.len() => {
+        (Yaml::Sequence(values), YamlContent::List(nodes)) if values.len() == nodes.len() => {
             let items = values.into_iter().zip(nodes);
             items.map(|(value, node)| to_json(value, node)).collect()
         }
-        (Yaml::Mapping(values), Content::Map(entries)) if values.len() == entries.len() => {
+        (Yaml::Mapping(values), YamlContent::Map(entries)) if values.len() == entries.len() => {
             let mut map = Map::new();
             for ((key, value), entry) in values.into_iter().zip(entries) {
                 if key.as_str().is_some_and(|key| key != entry.key) {
-                    return Err(node.place);
+                    return Err(node.position);
                 }
                 map.insert(entry.key.clone(), to_json(value, &entry.value)?);
             }
             Ok(map.into())
         }
-        (Yaml::Null, Content::Scalar { .. }) => Ok(Value::Null),
-        (Yaml::Bool(value), Content::Scalar { .. }) => Ok(value.into()),
-        (Yaml::String(value), Content::Scalar { text, .. }) if &value == text => Ok(value.into()),
+        (Yaml::Null, YamlContent::Scalar { .. }) => Ok(Value::Null),
+        (Yaml::Bool(value), YamlContent::Scalar { .. }) => Ok(value.into()),
+        (Yaml::String(value), YamlContent::Scalar { text, .. }) if &value == text => {
+            Ok(value.into())
+        }
         // JSON cannot hold values such as `.nan` and `.inf`, so they stay as the author wrote them.
-        (Yaml::Number(number), Content::Scalar { text, .. }) => {
+        (Yaml::Number(number), YamlContent::Scalar { text, .. }) => {
             Ok(match serde_json::to_value(number) {
                 Ok(number @ Value::Number(_)) => number,
                 _ => text.as_str().into(),
             })
         }
-        _ => Err(node.place),
+        _ => Err(node.position),
     }
 }
 

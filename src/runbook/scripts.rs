@@ -5,43 +5,46 @@ use std::{collections::BTreeSet, fmt::Write as _};
 
 use serde_json::{Map, Value};
 
-use super::{checker::Checker, locate::locate, problem::DocPath, raw};
+use super::{checker::Checker, locate::parse_structure, problem::DocPath, raw};
 
 /// The number of arguments before those of the script: the shell, `-c`, its command, the name and the script.
-pub(crate) const HEAD: usize = 5;
+pub(crate) const RUNNER_ARGS: usize = 5;
 
 /// Returns the names of the scripts that are files next to the runbook. Empty if the runbook has `scripts`.
-pub fn missing(bytes: &[u8]) -> Vec<String> {
-    let bytes = &*::text::decode::whole(bytes);
+pub fn external_names(bytes: &[u8]) -> Vec<String> {
+    let bytes = &*::text::decode::to_utf8(bytes);
     let text = std::str::from_utf8(bytes).unwrap_or_default();
     // Few runbooks use scripts, so this saves parsing most of them twice.
     if !text.contains("script") {
         return Vec::new();
     }
     let mut script_names = BTreeSet::new();
-    if let Ok(node) = locate("", bytes)
-        && let Ok(value) = raw::values(text, &node)
+    if let Ok(node) = parse_structure("", bytes)
+        && let Ok(value) = raw::parse_values(text, &node)
         && value.get("scripts").is_none()
     {
-        names(&value, &mut script_names);
+        collect_script_names(&value, &mut script_names);
     }
     script_names.into_iter().collect()
 }
 
-fn names(value: &Value, script_names: &mut BTreeSet<String>) {
+fn collect_script_names(value: &Value, script_names: &mut BTreeSet<String>) {
     match value {
-        Value::Array(items) => items.iter().for_each(|item| names(item, script_names)),
+        Value::Array(items) => items
+            .iter()
+            .for_each(|item| collect_script_names(item, script_names)),
         Value::Object(map) => {
             script_names.extend(map.get("script").and_then(Value::as_str).map(str::to_owned));
-            map.values().for_each(|value| names(value, script_names));
+            map.values()
+                .for_each(|value| collect_script_names(value, script_names));
         }
         _ => {}
     }
 }
 
 /// Returns the text of a runbook with these scripts. The runbook must not have `scripts` yet.
-pub fn with(bytes: &[u8], scripts: &[(impl AsRef<str>, impl AsRef<str>)]) -> Vec<u8> {
-    let mut text = String::from_utf8_lossy(&::text::decode::whole(bytes)).into_owned();
+pub fn embed(bytes: &[u8], scripts: &[(impl AsRef<str>, impl AsRef<str>)]) -> Vec<u8> {
+    let mut text = String::from_utf8_lossy(&::text::decode::to_utf8(bytes)).into_owned();
     text.push_str("\n# These scripts were next to this file.\nscripts:\n");
     for (name, script) in scripts {
         // JSON strings are also valid YAML. Writing to a string cannot fail.
@@ -56,7 +59,7 @@ pub fn with(bytes: &[u8], scripts: &[(impl AsRef<str>, impl AsRef<str>)]) -> Vec
 }
 
 /// Replaces the name of a script with the command that runs it.
-pub(super) fn insert(
+pub(super) fn expand_script(
     command: &mut Map<String, Value>,
     path: &DocPath,
     scripts: &Map<String, Value>,
@@ -77,14 +80,15 @@ pub(super) fn insert(
     command.remove("shell");
     let known: Vec<&str> = scripts.keys().map(String::as_str).collect();
     let message = format!("there is no script `{name}` next to the runbook or in its `scripts`");
-    checker.known(&name, &known, &path.key("script"), message);
+    checker.require_known(&name, &known, &path.key("script"), message);
     let script = scripts
         .get(&name)
         .and_then(Value::as_str)
         .unwrap_or_default();
     // Double braces in a script are not placeholders.
     let text = script.replace("{{", "\\{{");
-    let mut argv = Vec::from(["/bin/sh", "-c", &runner(script), &name, &text].map(Value::from));
+    let mut argv =
+        Vec::from(["/bin/sh", "-c", &runner_command(script), &name, &text].map(Value::from));
     if let Some(Value::Array(args)) = command.remove("args") {
         argv.extend(args);
     }
@@ -93,7 +97,7 @@ pub(super) fn insert(
 
 /// Returns the shell command that runs a script. It also works if programs in the directory for temporary files cannot
 /// be executed.
-fn runner(script: &str) -> String {
+fn runner_command(script: &str) -> String {
     let first = script
         .lines()
         .next()

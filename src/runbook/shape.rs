@@ -12,30 +12,30 @@
 use serde_json::{Map, Number, Value};
 
 use super::{
-    locate::{Content, Entry, Node},
-    problem::{DocPath, Place, Problem, Problems, did_you_mean, nearest, one_of},
+    locate::{YamlContent, YamlEntry, YamlNode},
+    problem::{DocPath, FilePosition, Problem, Problems, did_you_mean, most_similar, one_of},
 };
 use text::units::yes_no;
 
 /// The depth at which a repair stops in a recursive schema. The deepest required part of a kind has three levels.
-const FILLER_DEPTH: usize = 8;
+const FILLER_DEPTH_MAX: usize = 8;
 
 /// The result of the check.
 #[derive(Debug, Default)]
-pub struct Shape {
+pub struct ShapeReport {
     pub problems: Problems,
     /// The paths at which a value was replaced.
     pub repaired: Vec<DocPath>,
 }
 
 /// Checks `value` against `schema` and repairs it.
-pub fn check(file: &str, schema: &Value, value: &mut Value, node: &Node) -> Shape {
+pub fn check_shape(file: &str, schema: &Value, value: &mut Value, node: &YamlNode) -> ShapeReport {
     let mut walker = Walker {
         file,
         root: schema,
-        shape: Shape::default(),
+        shape: ShapeReport::default(),
     };
-    walker.walk(Spot {
+    walker.walk(CheckedValue {
         schema,
         value,
         node,
@@ -47,38 +47,49 @@ pub fn check(file: &str, schema: &Value, value: &mut Value, node: &Node) -> Shap
 struct Walker<'a> {
     file: &'a str,
     root: &'a Value,
-    shape: Shape,
+    shape: ShapeReport,
 }
 
 /// One value of the document, with the schema that it must fit.
-struct Spot<'a, 'v> {
+struct CheckedValue<'a, 'v> {
     schema: &'a Value,
     value: &'v mut Value,
-    node: &'v Node,
+    node: &'v YamlNode,
     path: DocPath,
 }
 
 impl<'a> Walker<'a> {
-    fn report(&mut self, place: Place, path: DocPath, message: String, suggestion: Option<String>) {
+    fn report(
+        &mut self,
+        place: FilePosition,
+        path: DocPath,
+        message: String,
+        suggestion: Option<String>,
+    ) {
         let problem = Problem::new(self.file, Some(place), &path, message);
-        self.shape.problems.0.push(problem.suggest(suggestion));
+        self.shape
+            .problems
+            .0
+            .push(problem.with_suggestion(suggestion));
         self.shape.repaired.push(path);
     }
 
     /// Reports a value, and replaces it by one of the right shape.
-    fn refuse(&mut self, spot: Spot<'a, '_>, message: String, suggestion: Option<String>) {
-        self.report(spot.node.place, spot.path, message, suggestion);
-        *spot.value = self.filler(spot.schema, FILLER_DEPTH);
+    fn refuse(&mut self, spot: CheckedValue<'a, '_>, message: String, suggestion: Option<String>) {
+        self.report(spot.node.position, spot.path, message, suggestion);
+        *spot.value = self.filler(spot.schema, FILLER_DEPTH_MAX);
     }
 
-    fn expected(&mut self, spot: Spot<'a, '_>, expected: &str) {
+    fn refuse_type(&mut self, spot: CheckedValue<'a, '_>, expected: &str) {
         let found = match &spot.node.content {
-            Content::Map(_) => "a map".to_owned(),
-            Content::List(_) => "a list".to_owned(),
-            Content::Scalar { text, plain: true } if spot.value.is_null() && text.is_empty() => {
+            YamlContent::Map(_) => "a map".to_owned(),
+            YamlContent::List(_) => "a list".to_owned(),
+            YamlContent::Scalar { text, plain: true }
+                if spot.value.is_null() && text.is_empty() =>
+            {
                 "nothing".to_owned()
             }
-            Content::Scalar { text, .. } => format!("`{}`", clip(text)),
+            YamlContent::Scalar { text, .. } => format!("`{}`", clip(text)),
         };
         self.refuse(spot, format!("expected {expected}, found {found}"), None);
     }
@@ -101,26 +112,26 @@ impl<'a> Walker<'a> {
         Some(all.collect())
     }
 
-    fn walk(&mut self, spot: Spot<'a, '_>) {
+    fn walk(&mut self, spot: CheckedValue<'a, '_>) {
         let schema = self.resolve(spot.schema);
-        let spot = Spot { schema, ..spot };
+        let spot = CheckedValue { schema, ..spot };
         if let Some(branches) = self.branches(schema) {
-            self.alternatives(&branches, spot);
-        } else if let Some(words) = words_of(schema) {
-            self.word(&words, Vec::new(), spot);
+            self.check_alternatives(&branches, spot);
+        } else if let Some(words) = allowed_words(schema) {
+            self.check_word(&words, Vec::new(), spot);
         } else {
             match types_of(schema).as_slice() {
-                ["object"] => self.map(spot),
-                ["array"] => self.list(spot),
-                ["boolean"] => self.boolean(spot),
-                ["integer"] => self.integer(spot),
-                ["string"] => self.text(spot),
-                _ => self.scalar(spot),
+                ["object"] => self.check_map(spot),
+                ["array"] => self.check_list(spot),
+                ["boolean"] => self.check_boolean(spot),
+                ["integer"] => self.check_integer(spot),
+                ["string"] => self.check_text(spot),
+                _ => self.check_scalar(spot),
             }
         }
     }
 
-    fn alternatives(&mut self, branches: &[&'a Value], mut spot: Spot<'a, '_>) {
+    fn check_alternatives(&mut self, branches: &[&'a Value], mut spot: CheckedValue<'a, '_>) {
         let mut matching = branches.to_vec();
         matching.retain(|branch| accepts(branch, spot.node));
         // A wrong value is repaired to this form.
@@ -129,31 +140,34 @@ impl<'a> Walker<'a> {
             .or(branches.first())
             .unwrap_or(&spot.schema);
         if matching.is_empty() {
-            let mut expected: Vec<&str> = branches.iter().copied().map(noun).collect();
+            let mut expected: Vec<&str> = branches.iter().copied().map(describe_type).collect();
             expected.dedup();
-            self.expected(spot, &expected.join(" or "));
+            self.refuse_type(spot, &expected.join(" or "));
         } else if matching.len() > 1 && matching.iter().all(|branch| types_of(branch) == ["object"])
         {
-            self.tagged(&matching, spot);
-        } else if let Some(schema) = matching.iter().find(|branch| words_of(branch).is_none()) {
-            self.walk(Spot { schema, ..spot });
+            self.check_tagged(&matching, spot);
+        } else if let Some(schema) = matching
+            .iter()
+            .find(|branch| allowed_words(branch).is_none())
+        {
+            self.walk(CheckedValue { schema, ..spot });
         } else {
             let words: Vec<&str> = matching
                 .into_iter()
-                .filter_map(words_of)
+                .filter_map(allowed_words)
                 .flatten()
                 .collect();
             let others = branches
                 .iter()
                 .copied()
-                .filter(|branch| words_of(branch).is_none());
-            self.word(&words, others.map(noun).collect(), spot);
+                .filter(|branch| allowed_words(branch).is_none());
+            self.check_word(&words, others.map(describe_type).collect(), spot);
         }
     }
 
     /// Checks a map with one key, which decides the form of its value.
-    fn tagged(&mut self, branches: &[&'a Value], spot: Spot<'a, '_>) {
-        let Content::Map(entries) = &spot.node.content else {
+    fn check_tagged(&mut self, branches: &[&'a Value], spot: CheckedValue<'a, '_>) {
+        let YamlContent::Map(entries) = &spot.node.content else {
             return;
         };
         let mut tags: Vec<(&str, &Value)> = (branches.iter())
@@ -162,31 +176,38 @@ impl<'a> Walker<'a> {
         let known: Vec<&str> = tags.iter().map(|(tag, _)| *tag).collect();
         tags.retain(|(tag, _)| has_key(entries, tag));
         match (tags.as_slice(), entries.first()) {
-            ([(_, schema)], _) => self.map(Spot { schema, ..spot }),
+            ([(_, schema)], _) => self.check_map(CheckedValue { schema, ..spot }),
             ([], None) => self.refuse(
                 spot,
                 format!("it is empty; expected {}", one_of(known)),
                 None,
             ),
-            ([], Some(Entry { key, key_place, .. })) => {
+            (
+                [],
+                Some(YamlEntry {
+                    key,
+                    key_position: key_place,
+                    ..
+                }),
+            ) => {
                 let suggestion = did_you_mean(key, known.clone());
                 let message = format!("unknown key `{key}`; expected {}", one_of(known));
                 self.report(*key_place, spot.path.key(key), message, suggestion);
-                *spot.value = self.filler(spot.schema, FILLER_DEPTH);
+                *spot.value = self.filler(spot.schema, FILLER_DEPTH_MAX);
             }
             _ => self.refuse(
                 spot,
-                exclusive(tags.iter().map(|(tag, _)| *tag).collect()),
+                exclusive_keys_message(tags.iter().map(|(tag, _)| *tag).collect()),
                 None,
             ),
         }
     }
 
-    fn map(&mut self, spot: Spot<'a, '_>) {
-        let Content::Map(entries) = &spot.node.content else {
-            return self.expected(spot, "a map");
+    fn check_map(&mut self, spot: CheckedValue<'a, '_>) {
+        let YamlContent::Map(entries) = &spot.node.content else {
+            return self.refuse_type(spot, "a map");
         };
-        let Spot {
+        let CheckedValue {
             schema,
             value,
             node,
@@ -197,14 +218,14 @@ impl<'a> Walker<'a> {
             .get("additionalProperties")
             .filter(|schema| schema.is_object());
         let mut unknown = Vec::new();
-        for Entry {
+        for YamlEntry {
             key,
-            key_place,
+            key_position: key_place,
             value: node,
         } in entries
         {
             match (property(schema, key).or(additional), map.get_mut(key)) {
-                (Some(schema), Some(value)) => self.walk(Spot {
+                (Some(schema), Some(value)) => self.walk(CheckedValue {
                     schema,
                     value,
                     node,
@@ -218,7 +239,7 @@ impl<'a> Walker<'a> {
                         .into_iter()
                         .flat_map(Map::keys)
                         .map(String::as_str);
-                    let intended = nearest(key, known.filter(|key| !has_key(entries, key)));
+                    let intended = most_similar(key, known.filter(|key| !has_key(entries, key)));
                     // The key was misspelt, so it is not reported as missing, too.
                     self.shape
                         .repaired
@@ -234,11 +255,15 @@ impl<'a> Walker<'a> {
             }
         }
         for key in required(schema).unwrap_or_default() {
-            if !map.contains_key(key) && unknown.iter().any(|word| nearest(word, [key]).is_some()) {
+            if !map.contains_key(key)
+                && unknown
+                    .iter()
+                    .any(|word| most_similar(word, [key]).is_some())
+            {
                 self.shape.repaired.push(path.key(key));
-                self.fill(schema, map, key, FILLER_DEPTH);
+                self.fill(schema, map, key, FILLER_DEPTH_MAX);
             }
-            self.require(schema, map, key, node.place, &path);
+            self.require(schema, map, key, node.position, &path);
         }
         let Some(sets) = key_sets(schema) else { return };
         let first_keys = sets.iter().filter_map(|set| set.first().copied());
@@ -253,24 +278,29 @@ impl<'a> Walker<'a> {
                     .filter(|set| set.first() == Some(only))
                     .flatten()
                 {
-                    self.require(schema, map, key, node.place, &path);
+                    self.require(schema, map, key, node.position, &path);
                 }
             }
             [] => {
                 if unknown.is_empty() {
                     let message = format!("one of these keys is missing: {}", one_of(first_keys));
-                    self.report(node.place, path, message, None);
+                    self.report(node.position, path, message, None);
                 } else {
                     self.shape.repaired.push(path);
                 }
                 for key in sets.first().into_iter().flatten() {
-                    self.fill(schema, map, key, FILLER_DEPTH);
+                    self.fill(schema, map, key, FILLER_DEPTH_MAX);
                 }
             }
             [_, others @ ..] => {
                 others.iter().for_each(|key| drop(map.remove(*key)));
                 let suggestion = "write several actions as several entries of the list".to_owned();
-                self.report(node.place, path, exclusive(present), Some(suggestion));
+                self.report(
+                    node.position,
+                    path,
+                    exclusive_keys_message(present),
+                    Some(suggestion),
+                );
             }
         }
     }
@@ -281,20 +311,20 @@ impl<'a> Walker<'a> {
         schema: &'a Value,
         map: &mut Map<String, Value>,
         key: &str,
-        place: Place,
+        place: FilePosition,
         path: &DocPath,
     ) {
         if !map.contains_key(key) {
             self.report(place, path.key(key), format!("`{key}` is missing"), None);
-            self.fill(schema, map, key, FILLER_DEPTH);
+            self.fill(schema, map, key, FILLER_DEPTH_MAX);
         }
     }
 
-    fn list(&mut self, spot: Spot<'a, '_>) {
+    fn check_list(&mut self, spot: CheckedValue<'a, '_>) {
         let items = spot.schema.get("items");
-        let Content::List(nodes) = &spot.node.content else {
+        let YamlContent::List(nodes) = &spot.node.content else {
             let is_item = items.is_some_and(|items| accepts(self.resolve(items), spot.node));
-            return self.expected(
+            return self.refuse_type(
                 spot,
                 if is_item {
                     "a list; write `- ` before it"
@@ -307,7 +337,7 @@ impl<'a> Walker<'a> {
             return;
         };
         for (index, (value, node)) in values.iter_mut().zip(nodes).enumerate() {
-            self.walk(Spot {
+            self.walk(CheckedValue {
                 schema,
                 value,
                 node,
@@ -317,12 +347,12 @@ impl<'a> Walker<'a> {
     }
 
     /// Checks one of several fixed words. `others` are the other forms that are possible here.
-    fn word(&mut self, words: &[&str], mut others: Vec<&str>, spot: Spot<'a, '_>) {
+    fn check_word(&mut self, words: &[&str], mut others: Vec<&str>, spot: CheckedValue<'a, '_>) {
         match &spot.node.content {
-            Content::Scalar { text, .. } if words.contains(&text.as_str()) => {
+            YamlContent::Scalar { text, .. } if words.contains(&text.as_str()) => {
                 *spot.value = text.as_str().into();
             }
-            Content::Scalar { text, .. } => {
+            YamlContent::Scalar { text, .. } => {
                 others.dedup();
                 let listed = one_of(words.to_vec());
                 let expected = [vec![listed.as_str()], others].concat().join(" or ");
@@ -332,15 +362,15 @@ impl<'a> Walker<'a> {
                     did_you_mean(text, words.to_vec()),
                 );
             }
-            _ => self.expected(spot, &one_of(words.to_vec())),
+            _ => self.refuse_type(spot, &one_of(words.to_vec())),
         }
     }
 
-    fn boolean(&mut self, spot: Spot<'a, '_>) {
-        let Content::Scalar { text, .. } = &spot.node.content else {
-            return self.expected(spot, "`true` or `false`");
+    fn check_boolean(&mut self, spot: CheckedValue<'a, '_>) {
+        let YamlContent::Scalar { text, .. } = &spot.node.content else {
+            return self.refuse_type(spot, "`true` or `false`");
         };
-        match yes_no::read(text) {
+        match yes_no::parse(text) {
             Some(value) => *spot.value = value.into(),
             None => self.refuse(
                 spot,
@@ -350,12 +380,14 @@ impl<'a> Walker<'a> {
         }
     }
 
-    fn integer(&mut self, spot: Spot<'a, '_>) {
+    fn check_integer(&mut self, spot: CheckedValue<'a, '_>) {
         let (min, max) = bounds(spot.schema);
         let parsed = match &spot.node.content {
-            Content::Scalar { plain: true, .. } => spot.value.as_number().and_then(Number::as_i128),
+            YamlContent::Scalar { plain: true, .. } => {
+                spot.value.as_number().and_then(Number::as_i128)
+            }
             // A template may have quoted the number.
-            Content::Scalar { text, .. } => text.parse::<i64>().ok().map(i128::from),
+            YamlContent::Scalar { text, .. } => text.parse::<i64>().ok().map(i128::from),
             _ => None,
         };
         match parsed {
@@ -369,28 +401,28 @@ impl<'a> Walker<'a> {
                 format!("{number} is not between {min} and {max}"),
                 None,
             ),
-            None => self.expected(spot, "a whole number"),
+            None => self.refuse_type(spot, "a whole number"),
         }
     }
 
-    fn text(&mut self, spot: Spot<'a, '_>) {
+    fn check_text(&mut self, spot: CheckedValue<'a, '_>) {
         match &spot.node.content {
-            Content::Scalar { plain: true, .. } if spot.value.is_null() => {
+            YamlContent::Scalar { plain: true, .. } if spot.value.is_null() => {
                 let suggestion = "write \"\" if an empty text is meant, or leave the key out";
                 self.refuse(spot, "no value".to_owned(), Some(suggestion.to_owned()));
             }
-            Content::Scalar { text, .. } => *spot.value = text.as_str().into(),
-            _ => self.expected(spot, "a text"),
+            YamlContent::Scalar { text, .. } => *spot.value = text.as_str().into(),
+            _ => self.refuse_type(spot, "a text"),
         }
     }
 
     /// Checks a text, number or bool. A number stays a text if JSON would write it differently than the author.
-    fn scalar(&mut self, spot: Spot<'a, '_>) {
+    fn check_scalar(&mut self, spot: CheckedValue<'a, '_>) {
         match (&spot.node.content, &*spot.value) {
-            (Content::Scalar { text, .. }, Value::Number(number))
+            (YamlContent::Scalar { text, .. }, Value::Number(number))
                 if number.to_string() == *text => {}
             (_, Value::Bool(_) | Value::String(_)) => {}
-            _ => self.text(spot),
+            _ => self.check_text(spot),
         }
     }
 
@@ -409,7 +441,7 @@ impl<'a> Walker<'a> {
         if let Some(first) = self.branches(schema).unwrap_or_default().first() {
             return self.filler(first, depth);
         }
-        if let Some(word) = words_of(schema).unwrap_or_default().first() {
+        if let Some(word) = allowed_words(schema).unwrap_or_default().first() {
             return Value::from(*word);
         }
         match types_of(schema).as_slice() {
@@ -429,11 +461,11 @@ impl<'a> Walker<'a> {
     }
 }
 
-fn has_key(entries: &[Entry], key: &str) -> bool {
+fn has_key(entries: &[YamlEntry], key: &str) -> bool {
     entries.iter().any(|entry| entry.key == key)
 }
 
-fn exclusive(keys: Vec<&str>) -> String {
+fn exclusive_keys_message(keys: Vec<&str>) -> String {
     format!(
         "{} exclude each other; keep one",
         one_of(keys).replace(" or ", " and ")
@@ -469,7 +501,7 @@ fn key_sets(schema: &Value) -> Option<Vec<Vec<&str>>> {
 }
 
 /// Returns the text, or the list of texts, at a key of a schema.
-fn texts<'a>(schema: &'a Value, key: &str) -> Option<Vec<&'a str>> {
+fn strings_at<'a>(schema: &'a Value, key: &str) -> Option<Vec<&'a str>> {
     match schema.get(key)? {
         Value::String(text) => Some(vec![text]),
         list => Some(list.as_array()?.iter().filter_map(Value::as_str).collect()),
@@ -477,36 +509,36 @@ fn texts<'a>(schema: &'a Value, key: &str) -> Option<Vec<&'a str>> {
 }
 
 fn required(schema: &Value) -> Option<Vec<&str>> {
-    texts(schema, "required")
+    strings_at(schema, "required")
 }
 
 fn types_of(schema: &Value) -> Vec<&str> {
-    texts(schema, "type").unwrap_or_default()
+    strings_at(schema, "type").unwrap_or_default()
 }
 
 /// Returns the words that a schema allows.
-fn words_of(schema: &Value) -> Option<Vec<&str>> {
-    texts(schema, "const").or_else(|| texts(schema, "enum"))
+fn allowed_words(schema: &Value) -> Option<Vec<&str>> {
+    strings_at(schema, "const").or_else(|| strings_at(schema, "enum"))
 }
 
-fn accepts(schema: &Value, node: &Node) -> bool {
+fn accepts(schema: &Value, node: &YamlNode) -> bool {
     let types = types_of(schema);
     match &node.content {
-        Content::Map(_) => types.contains(&"object"),
-        Content::List(_) => types.contains(&"array"),
-        Content::Scalar { .. } => types
+        YamlContent::Map(_) => types.contains(&"object"),
+        YamlContent::List(_) => types.contains(&"array"),
+        YamlContent::Scalar { .. } => types
             .iter()
             .any(|name| !matches!(*name, "object" | "array")),
     }
 }
 
-fn noun(schema: &Value) -> &'static str {
+fn describe_type(schema: &Value) -> &'static str {
     match types_of(schema).as_slice() {
         ["object"] => "a map",
         ["array"] => "a list",
         ["boolean"] => "`true` or `false`",
         ["integer"] => "a whole number",
-        _ if words_of(schema).is_some() => "a word",
+        _ if allowed_words(schema).is_some() => "a word",
         _ => "a text",
     }
 }

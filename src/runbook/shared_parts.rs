@@ -12,7 +12,7 @@ use super::{
 };
 
 /// The shared parts of a runbook.
-struct Shared<'a, 'c> {
+struct SharedParts<'a, 'c> {
     checks: Map<String, Value>,
     commands: Map<String, Value>,
     scripts: Map<String, Value>,
@@ -37,7 +37,7 @@ pub(super) fn insert_shared(runbook: &mut Value, checker: &mut Checker<'_>) {
             );
         }
     }
-    let mut shared = Shared {
+    let mut shared = SharedParts {
         checks,
         commands,
         scripts,
@@ -59,7 +59,7 @@ fn entries<'v>(map: &'v mut Value, path: &DocPath, key: &str) -> Vec<(DocPath, &
     path.list(key, list.into_iter().flatten())
 }
 
-impl Shared<'_, '_> {
+impl SharedParts<'_, '_> {
     fn walk(&mut self, value: &mut Value, path: &DocPath) {
         match value {
             Value::Array(items) => {
@@ -73,7 +73,7 @@ impl Shared<'_, '_> {
                     match value {
                         Value::Object(command) if key == "command" => {
                             self.insert_command(command, &path);
-                            scripts::insert(command, &path, &self.scripts, self.checker);
+                            scripts::expand_script(command, &path, &self.scripts, self.checker);
                         }
                         _ => self.walk(value, &path),
                     }

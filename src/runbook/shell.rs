@@ -8,10 +8,10 @@
 //!
 //! Programs that evaluate their arguments again (`eval`, `sh -c`) are not found here. Lint warns about them.
 
-use super::template::Part;
+use super::template::TemplatePart;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum State {
+enum QuoteState {
     Plain,
     Single,
     Double,
@@ -24,12 +24,12 @@ enum State {
     HereDocument,
     /// Quotes within a construct that has quotes itself. The check does not follow them, so it no longer knows what
     /// plain text is.
-    Lost,
+    Unknown,
 }
 
-impl State {
+impl QuoteState {
     /// Describes the place, if a placeholder is not allowed there.
-    fn place(self) -> Option<&'static str> {
+    fn describe_forbidden(self) -> Option<&'static str> {
         match self {
             Self::Plain => None,
             Self::Single => Some("within single quotes"),
@@ -39,13 +39,15 @@ impl State {
             Self::Brace => Some("within `${ }`"),
             Self::Arithmetic(_) => Some("within `$(( ))`"),
             Self::HereDocument => Some("after the start of a here-document"),
-            Self::Lost => Some("after quotes within a substitution, which are not followed here"),
+            Self::Unknown => {
+                Some("after quotes within a substitution, which are not followed here")
+            }
         }
     }
 
     fn unclosed(self) -> Option<&'static str> {
         match self {
-            Self::Plain | Self::Comment | Self::HereDocument | Self::Lost => None,
+            Self::Plain | Self::Comment | Self::HereDocument | Self::Unknown => None,
             Self::Single => Some("a single quote"),
             Self::Double => Some("a double quote"),
             Self::Backquote => Some("a backquote"),
@@ -56,22 +58,22 @@ impl State {
 }
 
 /// Checks that every placeholder of a shell line is at a place where a quoted value is one word.
-pub fn check(parts: &[Part]) -> Result<(), String> {
-    let mut scan = Scan {
-        state: State::Plain,
-        before: None,
+pub fn check_placeholders(parts: &[TemplatePart]) -> Result<(), String> {
+    let mut scan = QuoteScanner {
+        state: QuoteState::Plain,
+        previous: None,
         escaped: false,
     };
     for part in parts {
         match part {
-            Part::Literal(text) => scan.literal(text),
-            Part::Placeholder(name) => {
-                if let Some(place) = scan.refuses() {
+            TemplatePart::Literal(text) => scan.scan_literal(text),
+            TemplatePart::Placeholder(name) => {
+                if let Some(place) = scan.forbidden_position() {
                     return Err(format!(
                         "`{{{{ {name} }}}}` is {place}: move it into plain text, because its value is already quoted"
                     ));
                 }
-                scan.before = Some('x');
+                scan.previous = Some('x');
             }
         }
     }
@@ -81,7 +83,7 @@ pub fn check(parts: &[Part]) -> Result<(), String> {
 }
 
 /// True if a `$` within double quotes begins a construct that can have its own quotes.
-fn substitutes(next: &str) -> bool {
+fn starts_substitution(next: &str) -> bool {
     match next.strip_prefix('{') {
         Some(inside) => !inside
             .split_once('}')
@@ -90,102 +92,102 @@ fn substitutes(next: &str) -> bool {
     }
 }
 
-struct Scan {
-    state: State,
+struct QuoteScanner {
+    state: QuoteState,
     /// The previous character, if it was not escaped.
-    before: Option<char>,
+    previous: Option<char>,
     /// True after a backslash.
     escaped: bool,
 }
 
-impl Scan {
-    fn refuses(&self) -> Option<&'static str> {
+impl QuoteScanner {
+    fn forbidden_position(&self) -> Option<&'static str> {
         if self.escaped {
             return Some("right after a backslash");
         }
-        if self.state == State::Plain && self.before == Some('$') {
+        if self.state == QuoteState::Plain && self.previous == Some('$') {
             return Some("right after `$`");
         }
-        self.state.place()
+        self.state.describe_forbidden()
     }
 
-    fn literal(&mut self, text: &str) {
+    fn scan_literal(&mut self, text: &str) {
         let mut rest = text.chars();
         while let Some(char) = rest.next() {
             if self.escaped {
                 self.escaped = false;
                 // A shell ignores a backslash and the line break after it.
                 if char != '\n' {
-                    self.before = Some('x');
-                } else if self.state == State::Plain
-                    && self.before.is_some_and(|before| "$<(".contains(before))
+                    self.previous = Some('x');
+                } else if self.state == QuoteState::Plain
+                    && self.previous.is_some_and(|before| "$<(".contains(before))
                 {
                     // The check does not recognise an operator that is split over two lines.
-                    self.state = State::Lost;
+                    self.state = QuoteState::Unknown;
                 }
                 continue;
             }
-            self.step(char, rest.as_str());
+            self.scan_char(char, rest.as_str());
         }
     }
 
-    fn step(&mut self, char: char, next: &str) {
+    fn scan_char(&mut self, char: char, next: &str) {
         match (self.state, char) {
-            (State::Single, '\'')
-            | (State::Double, '"')
-            | (State::Backquote, '`')
-            | (State::Brace, '}')
-            | (State::Arithmetic(1), ')') => self.enter(State::Plain, 'x'),
-            (State::Comment, '\n') => self.enter(State::Plain, '\n'),
+            (QuoteState::Single, '\'')
+            | (QuoteState::Double, '"')
+            | (QuoteState::Backquote, '`')
+            | (QuoteState::Brace, '}')
+            | (QuoteState::Arithmetic(1), ')') => self.enter(QuoteState::Plain, 'x'),
+            (QuoteState::Comment, '\n') => self.enter(QuoteState::Plain, '\n'),
             (
-                State::Plain
-                | State::Double
-                | State::Backquote
-                | State::Brace
-                | State::Arithmetic(_),
+                QuoteState::Plain
+                | QuoteState::Double
+                | QuoteState::Backquote
+                | QuoteState::Brace
+                | QuoteState::Arithmetic(_),
                 '\\',
             ) => {
                 self.escaped = true;
             }
-            (State::Plain, _) => self.plain(char, next),
-            (State::Double, '$') if !substitutes(next) => self.before = Some(char),
-            (State::Double, '`' | '$')
-            | (State::Backquote, '\'' | '"')
-            | (State::Arithmetic(_), '\'' | '"' | '`' | '#')
-            | (State::Brace, '\'' | '"' | '`' | '$') => self.state = State::Lost,
-            (State::Arithmetic(open), '(') => {
-                self.state = State::Arithmetic(open.saturating_add(1));
+            (QuoteState::Plain, _) => self.scan_unquoted(char, next),
+            (QuoteState::Double, '$') if !starts_substitution(next) => self.previous = Some(char),
+            (QuoteState::Double, '`' | '$')
+            | (QuoteState::Backquote, '\'' | '"')
+            | (QuoteState::Arithmetic(_), '\'' | '"' | '`' | '#')
+            | (QuoteState::Brace, '\'' | '"' | '`' | '$') => self.state = QuoteState::Unknown,
+            (QuoteState::Arithmetic(open), '(') => {
+                self.state = QuoteState::Arithmetic(open.saturating_add(1));
             }
-            (State::Arithmetic(open), ')') => {
-                self.state = State::Arithmetic(open.saturating_sub(1));
+            (QuoteState::Arithmetic(open), ')') => {
+                self.state = QuoteState::Arithmetic(open.saturating_sub(1));
             }
-            _ => self.before = Some(char),
+            _ => self.previous = Some(char),
         }
     }
 
-    fn plain(&mut self, char: char, next: &str) {
+    fn scan_unquoted(&mut self, char: char, next: &str) {
         let word_begins = self
-            .before
+            .previous
             .is_none_or(|before| before.is_whitespace() || ";&|()<>".contains(before));
         match char {
             // `$'…'` and `$[…]` mean different things in different shells.
-            '\'' | '[' if self.before == Some('$') => self.state = State::Lost,
-            '\'' => self.enter(State::Single, char),
-            '"' => self.enter(State::Double, char),
-            '`' => self.enter(State::Backquote, char),
-            '#' if word_begins => self.enter(State::Comment, char),
-            '{' if self.before == Some('$') => self.enter(State::Brace, char),
-            '(' if self.before == Some('$') && next.starts_with('(') => {
-                self.enter(State::Arithmetic(1), char);
+            '\'' | '[' if self.previous == Some('$') => self.state = QuoteState::Unknown,
+            '\'' => self.enter(QuoteState::Single, char),
+            '"' => self.enter(QuoteState::Double, char),
+            '`' => self.enter(QuoteState::Backquote, char),
+            '#' if word_begins => self.enter(QuoteState::Comment, char),
+            '{' if self.previous == Some('$') => self.enter(QuoteState::Brace, char),
+            '(' if self.previous == Some('$') && next.starts_with('(') => {
+                self.enter(QuoteState::Arithmetic(1), char);
             }
             // The check does not find the end of a here-document, so it refuses all placeholders after its start.
-            '<' if next.starts_with('<') => self.enter(State::HereDocument, char),
-            _ => self.before = Some(char),
+            '<' if next.starts_with('<') => self.enter(QuoteState::HereDocument, char),
+            _ => self.previous = Some(char),
         }
     }
 
-    fn enter(&mut self, state: State, before: char) {
+    fn enter(&mut self, state: QuoteState, before: char) {
         self.state = state;
-        self.before = Some(before);
+        self.previous = Some(before);
     }
 }

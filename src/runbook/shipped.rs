@@ -4,7 +4,7 @@ use crate::scripts;
 
 /// A runbook in the binary.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Embedded {
+pub struct ShippedRunbook {
     /// Its id: the file's name without the ending.
     pub name: &'static str,
     /// The file's name, for messages.
@@ -14,47 +14,47 @@ pub struct Embedded {
     pub scripts: &'static [(&'static str, &'static str)],
 }
 
-impl Embedded {
+impl ShippedRunbook {
     /// Its text with the scripts in it.
-    pub fn whole(&self) -> Vec<u8> {
+    pub fn with_scripts(&self) -> Vec<u8> {
         if self.scripts.is_empty() {
             self.yaml.as_bytes().to_vec()
         } else {
-            scripts::with(self.yaml.as_bytes(), self.scripts)
+            scripts::embed(self.yaml.as_bytes(), self.scripts)
         }
     }
 }
 
 /// The scripts for etcd's hosts.
-const ETCD: &[(&str, &str)] = &[("etcd.sh", include_str!("../../runbooks/etcd.sh"))];
+const ETCD_SCRIPTS: &[(&str, &str)] = &[("etcd.sh", include_str!("../../runbooks/etcd.sh"))];
 
 /// Every runbook in the binary.
-pub const RUNBOOKS: &[Embedded] = &[
-    Embedded {
+pub const RUNBOOKS: &[ShippedRunbook] = &[
+    ShippedRunbook {
         name: "aurora-restore-from-backup",
         file: "aurora-restore-from-backup.yaml",
         yaml: include_str!("../../runbooks/aurora-restore-from-backup.yaml"),
         scripts: &[],
     },
-    Embedded {
+    ShippedRunbook {
         name: "etcd-restore",
         file: "etcd-restore.yaml",
         yaml: include_str!("../../runbooks/etcd-restore.yaml"),
-        scripts: ETCD,
+        scripts: ETCD_SCRIPTS,
     },
-    Embedded {
+    ShippedRunbook {
         name: "etcd-replace-member",
         file: "etcd-replace-member.yaml",
         yaml: include_str!("../../runbooks/etcd-replace-member.yaml"),
-        scripts: ETCD,
+        scripts: ETCD_SCRIPTS,
     },
 ];
 
 /// The meaning of a name on the command line.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Named<'a> {
+pub enum RunbookRef<'a> {
     /// One in the binary.
-    Embedded(&'static Embedded),
+    Shipped(&'static ShippedRunbook),
     /// A file to be read.
     Path(&'a str),
     /// Neither: not a path, and not in the binary.
@@ -62,15 +62,15 @@ pub enum Named<'a> {
 }
 
 /// Tells a name from a path. A text that has a separator or ends in `.yaml` or `.yml` is a path.
-pub fn find(name_or_path: &str) -> Named<'_> {
+pub fn find(name_or_path: &str) -> RunbookRef<'_> {
     let yaml = [".yaml", ".yml"]
         .iter()
         .any(|ending| name_or_path.ends_with(ending));
     if yaml || name_or_path.contains(['/', '\\']) {
-        return Named::Path(name_or_path);
+        return RunbookRef::Path(name_or_path);
     }
     RUNBOOKS
         .iter()
         .find(|runbook| runbook.name == name_or_path)
-        .map_or(Named::Unknown, Named::Embedded)
+        .map_or(RunbookRef::Unknown, RunbookRef::Shipped)
 }

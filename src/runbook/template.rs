@@ -19,7 +19,7 @@ use super::{
     compare,
     kind::Kind,
     model::Condition,
-    text::{ShellText, Slot, Text},
+    text::{ShellText, Text, TextSlot},
 };
 use text::units::meaning;
 
@@ -28,15 +28,15 @@ const RENDERED_BYTES_MAX: usize = 256 * 1024;
 
 /// A name such as `outputs.leader.url`, with at least two parts.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Name(Vec<String>);
+pub struct PlaceholderName(Vec<String>);
 
-impl Name {
+impl PlaceholderName {
     pub fn parts(&self) -> Vec<&str> {
         self.0.iter().map(String::as_str).collect()
     }
 }
 
-impl Display for Name {
+impl Display for PlaceholderName {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         f.write_str(&self.0.join("."))
     }
@@ -44,11 +44,11 @@ impl Display for Name {
 
 /// A piece of a text.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Part {
+pub enum TemplatePart {
     /// Characters as they are.
     Literal(String),
     /// A value.
-    Placeholder(Name),
+    Placeholder(PlaceholderName),
 }
 
 /// The reason why a text cannot be parsed.
@@ -56,7 +56,7 @@ pub enum Part {
 pub enum TemplateError {
     /// `{{` has no end.
     #[error("`{{{{` has no `}}}}`: write `\\{{{{` for two braces")]
-    Open,
+    Unclosed,
     /// The text between the braces is not a name.
     #[error(
         "`{0}` is not a name such as `inputs.backup`: only a name is allowed between the braces"
@@ -65,7 +65,7 @@ pub enum TemplateError {
 }
 
 /// Splits a text into its pieces.
-pub fn parse(text: &str) -> Result<Vec<Part>, TemplateError> {
+pub fn parse(text: &str) -> Result<Vec<TemplatePart>, TemplateError> {
     let mut parts = Vec::new();
     let mut literal = String::new();
     let mut rest = text;
@@ -77,25 +77,25 @@ pub fn parse(text: &str) -> Result<Vec<Part>, TemplateError> {
             continue;
         }
         literal.push_str(before);
-        let (inside, after) = after.split_once("}}").ok_or(TemplateError::Open)?;
+        let (inside, after) = after.split_once("}}").ok_or(TemplateError::Unclosed)?;
         if !literal.is_empty() {
-            parts.push(Part::Literal(std::mem::take(&mut literal)));
+            parts.push(TemplatePart::Literal(std::mem::take(&mut literal)));
         }
-        parts.push(Part::Placeholder(name(inside)?));
+        parts.push(TemplatePart::Placeholder(parse_name(inside)?));
         rest = after;
     }
     literal.push_str(rest);
     if !literal.is_empty() {
-        parts.push(Part::Literal(literal));
+        parts.push(TemplatePart::Literal(literal));
     }
     Ok(parts)
 }
 
 /// Returns the names in a text, in order.
-pub fn names(text: &str) -> Result<Vec<Name>, TemplateError> {
+pub fn names(text: &str) -> Result<Vec<PlaceholderName>, TemplateError> {
     let parts = parse(text)?.into_iter().filter_map(|part| match part {
-        Part::Placeholder(name) => Some(name),
-        Part::Literal(_) => None,
+        TemplatePart::Placeholder(name) => Some(name),
+        TemplatePart::Literal(_) => None,
     });
     Ok(parts.collect())
 }
@@ -105,14 +105,14 @@ pub fn between_braces(text: &str) -> Option<&str> {
     Some(text.strip_prefix("{{")?.strip_suffix("}}")?.trim())
 }
 
-fn name(inside: &str) -> Result<Name, TemplateError> {
+fn parse_name(inside: &str) -> Result<PlaceholderName, TemplateError> {
     let parts: Vec<String> = inside.trim().split('.').map(str::to_owned).collect();
     if parts.len() < 2 || !parts.iter().all(|part| is_made_of(part, "_-")) {
         return Err(TemplateError::NotAName(
             inside.trim().chars().take(60).collect(),
         ));
     }
-    Ok(Name(parts))
+    Ok(PlaceholderName(parts))
 }
 
 /// The source of values.
@@ -173,7 +173,7 @@ pub enum RenderError {
 
 impl RenderError {
     /// True if the text can be rendered later, when more values are known.
-    pub fn not_yet(&self) -> bool {
+    pub fn is_not_yet_known(&self) -> bool {
         matches!(
             self,
             Self::NoValue {
@@ -184,7 +184,7 @@ impl RenderError {
     }
 
     /// True if the value will never be known. A condition with it is neither true nor false.
-    pub fn never(&self) -> bool {
+    pub fn is_never_known(&self) -> bool {
         matches!(
             self,
             Self::NoValue {
@@ -197,13 +197,13 @@ impl RenderError {
 
 /// Inserts the values as they are.
 pub fn render(text: &Text, lookup: &dyn Lookup) -> Result<String, RenderError> {
-    fill(text.as_str(), |name| scalar(name, lookup))
+    fill(text.as_str(), |name| scalar_value(name, lookup))
 }
 
 /// Inserts the values, each quoted as one word for a POSIX shell.
 pub fn render_shell(text: &ShellText, lookup: &dyn Lookup) -> Result<String, RenderError> {
     fill(text.as_str(), |name| {
-        let value = scalar(name, lookup)?;
+        let value = scalar_value(name, lookup)?;
         quote(&value).ok_or_else(|| RenderError::Nul {
             name: name.to_string(),
         })
@@ -213,13 +213,15 @@ pub fn render_shell(text: &ShellText, lookup: &dyn Lookup) -> Result<String, Ren
 /// Inserts the values into every text of a kind. After an error the kind is only partly rendered and must not be used.
 pub fn render_kind(kind: &mut Kind, lookup: &dyn Lookup) -> Result<(), RenderError> {
     let mut result = Ok(());
-    kind.texts(&mut |slot| {
+    kind.visit_texts(&mut |slot| {
         if result.is_ok() {
             result = match slot {
-                Slot::Plain(text) | Slot::Private(text) => {
+                TextSlot::Plain(text) | TextSlot::Private(text) => {
                     render(text, lookup).map(|rendered| text.0 = rendered)
                 }
-                Slot::Shell(text) => render_shell(text, lookup).map(|rendered| text.0 = rendered),
+                TextSlot::Shell(text) => {
+                    render_shell(text, lookup).map(|rendered| text.0 = rendered)
+                }
             };
         }
     });
@@ -228,27 +230,28 @@ pub fn render_kind(kind: &mut Kind, lookup: &dyn Lookup) -> Result<(), RenderErr
 
 /// Renders a text for display. A name without a value stays as `<name>`. Never run the result.
 pub fn render_known(text: &Text, lookup: &dyn Lookup) -> String {
-    fill(text.as_str(), |name| Ok(shown(name, lookup))).unwrap_or_else(|_| text.0.clone())
+    fill(text.as_str(), |name| Ok(value_or_placeholder(name, lookup)))
+        .unwrap_or_else(|_| text.0.clone())
 }
 
 /// As [`render_known`], for commands that a person types. A value is quoted if a shell would read it as something
 /// else. Text within single quotes is for another shell. A value that is itself a command is not quoted.
-pub fn render_typed(text: &Text, lookup: &dyn Lookup) -> String {
+pub fn render_commands(text: &Text, lookup: &dyn Lookup) -> String {
     let Ok(parts) = parse(text.as_str()) else {
         return text.0.clone();
     };
     let (mut rendered, mut open) = (String::new(), None);
     for part in parts {
         match part {
-            Part::Literal(literal) => {
+            TemplatePart::Literal(literal) => {
                 open = open_quote(open, &literal);
                 rendered.push_str(&literal);
             }
-            Part::Placeholder(name) => match scalar(&name, lookup) {
+            TemplatePart::Placeholder(name) => match scalar_value(&name, lookup) {
                 Ok(value) if name.parts().first() != Some(&"service") => {
-                    rendered.push_str(&typed(&value, open));
+                    rendered.push_str(&quote_in_context(&value, open));
                 }
-                _ => rendered.push_str(&shown(&name, lookup)),
+                _ => rendered.push_str(&value_or_placeholder(&name, lookup)),
             },
         }
     }
@@ -272,7 +275,7 @@ fn open_quote(mut open: Option<char>, literal: &str) -> Option<char> {
     open
 }
 
-fn typed(value: &str, open: Option<char>) -> String {
+fn quote_in_context(value: &str, open: Option<char>) -> String {
     // The text after a path may belong to its name, as in `PATH.old`.
     let bare = value.trim_end_matches('/');
     let value = if value.starts_with('/') && !bare.is_empty() {
@@ -301,24 +304,28 @@ fn typed(value: &str, open: Option<char>) -> String {
 
 /// As [`render_known`], with the values quoted as in the real command.
 fn render_known_shell(text: &ShellText, lookup: &dyn Lookup) -> String {
-    let filled = fill(text.as_str(), |name| match scalar(name, lookup) {
+    let filled = fill(text.as_str(), |name| match scalar_value(name, lookup) {
         Ok(value) => Ok(quote_for_display(&value)),
-        Err(_) => Ok(shown(name, lookup)),
+        Err(_) => Ok(value_or_placeholder(name, lookup)),
     });
     filled.unwrap_or_else(|_| text.0.clone())
 }
 
 /// Renders every text of a kind for display, as [`render_known`] does.
 pub fn render_known_kind(kind: &mut Kind, lookup: &dyn Lookup) {
-    kind.texts(&mut |slot| match slot {
-        Slot::Plain(text) | Slot::Private(text) => *text = Text(render_known(text, lookup)),
-        Slot::Shell(text) => *text = ShellText(render_known_shell(text, lookup)),
+    kind.visit_texts(&mut |slot| match slot {
+        TextSlot::Plain(text) | TextSlot::Private(text) => *text = Text(render_known(text, lookup)),
+        TextSlot::Shell(text) => *text = ShellText(render_known_shell(text, lookup)),
     });
 }
 
 /// Returns whether a condition is true. An unknown value is an error, unless the other parts decide: one false part
 /// decides `all`, one true part decides `any`.
-pub fn holds(condition: &Condition, mode: Mode, lookup: &dyn Lookup) -> Result<bool, RenderError> {
+pub fn evaluate(
+    condition: &Condition,
+    mode: Mode,
+    lookup: &dyn Lookup,
+) -> Result<bool, RenderError> {
     match condition {
         Condition::Mode(expected) => Ok(*expected == mode),
         Condition::Is { text, values } => {
@@ -330,15 +337,15 @@ pub fn holds(condition: &Condition, mode: Mode, lookup: &dyn Lookup) -> Result<b
             }
             Ok(false)
         }
-        Condition::Compare { text, how, than } => compare::compared(text, *how, than, lookup),
-        Condition::Known(text) => compare::known(text, lookup),
-        Condition::All(parts) => decided(parts, false, mode, lookup),
-        Condition::Any(parts) => decided(parts, true, mode, lookup),
-        Condition::Not(part) => holds(part, mode, lookup).map(|holds| !holds),
+        Condition::Compare { text, how, than } => compare::compare_texts(text, *how, than, lookup),
+        Condition::Known(text) => compare::has_value(text, lookup),
+        Condition::All(parts) => evaluate_list(parts, false, mode, lookup),
+        Condition::Any(parts) => evaluate_list(parts, true, mode, lookup),
+        Condition::Not(part) => evaluate(part, mode, lookup).map(|holds| !holds),
     }
 }
 
-fn decided(
+fn evaluate_list(
     parts: &[Condition],
     deciding_value: bool,
     mode: Mode,
@@ -346,7 +353,7 @@ fn decided(
 ) -> Result<bool, RenderError> {
     let mut first_error = None;
     for part in parts {
-        match holds(part, mode, lookup) {
+        match evaluate(part, mode, lookup) {
             Ok(value) if value == deciding_value => return Ok(deciding_value),
             Ok(_) => {}
             Err(error) => first_error = first_error.or(Some(error)),
@@ -367,13 +374,13 @@ pub(crate) fn quote_for_display(value: &str) -> String {
 
 fn fill(
     text: &str,
-    mut value: impl FnMut(&Name) -> Result<String, RenderError>,
+    mut value: impl FnMut(&PlaceholderName) -> Result<String, RenderError>,
 ) -> Result<String, RenderError> {
     let mut rendered = String::with_capacity(text.len());
     for part in parse(text)? {
         match part {
-            Part::Literal(literal) => rendered.push_str(&literal),
-            Part::Placeholder(name) => rendered.push_str(&value(&name)?),
+            TemplatePart::Literal(literal) => rendered.push_str(&literal),
+            TemplatePart::Placeholder(name) => rendered.push_str(&value(&name)?),
         }
         if rendered.len() > RENDERED_BYTES_MAX {
             return Err(RenderError::TooLong);
@@ -382,7 +389,7 @@ fn fill(
     Ok(rendered)
 }
 
-fn scalar(name: &Name, lookup: &dyn Lookup) -> Result<String, RenderError> {
+fn scalar_value(name: &PlaceholderName, lookup: &dyn Lookup) -> Result<String, RenderError> {
     let value = lookup
         .get(&name.parts())
         .map_err(|why| RenderError::NoValue {
@@ -403,6 +410,6 @@ fn scalar(name: &Name, lookup: &dyn Lookup) -> Result<String, RenderError> {
     })
 }
 
-fn shown(name: &Name, lookup: &dyn Lookup) -> String {
-    scalar(name, lookup).unwrap_or_else(|_| format!("<{name}>"))
+fn value_or_placeholder(name: &PlaceholderName, lookup: &dyn Lookup) -> String {
+    scalar_value(name, lookup).unwrap_or_else(|_| format!("<{name}>"))
 }

@@ -22,7 +22,7 @@ pub struct ShellText(pub String);
 
 /// A text of a kind, for checking or rendering.
 #[derive(Debug)]
-pub enum Slot<'a> {
+pub enum TextSlot<'a> {
     /// The value is inserted as it is.
     Plain(&'a mut Text),
     /// The value is inserted as it is, and other users cannot read the text: an environment variable, a header or a
@@ -32,7 +32,7 @@ pub enum Slot<'a> {
     Shell(&'a mut ShellText),
 }
 
-impl Slot<'_> {
+impl TextSlot<'_> {
     /// Returns the author's text before rendering, and the final text after it.
     pub fn as_str(&self) -> &str {
         match self {

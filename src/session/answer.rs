@@ -13,20 +13,20 @@ const NO_ROWS: [&str; 4] = ["none", "nothing", "no", "-"];
 /// Converts an answer, so that all texts and conditions see the same value.
 ///
 /// # Errors The problem with the answer, and a correct form. This does not check whether a path or a host exists.
-pub fn kept_answer(kind: &InputKind, text: &str) -> Result<String, String> {
+pub fn normalize_answer(kind: &InputKind, text: &str) -> Result<String, String> {
     if *kind == InputKind::Secret {
         return Ok(text.trim().to_owned());
     }
-    let text = phrase::typed(text);
+    let text = phrase::normalize(text);
     let text = text.trim();
     match kind {
-        InputKind::Choice(_) | InputKind::YesNoUnsure => choice(&kind.offers(), text),
+        InputKind::Choice(_) | InputKind::YesNoUnsure => match_choice(&kind.choice_values(), text),
         // Always in lower case.
-        InputKind::Duration => duration::read(text).map(|_| text.to_lowercase()),
+        InputKind::Duration => duration::parse(text).map(|_| text.to_lowercase()),
         InputKind::Rows { .. } if NO_ROWS.iter().any(|none| text.eq_ignore_ascii_case(none)) => {
             Ok(String::new())
         }
-        InputKind::Text(Some(pattern)) if !text.is_empty() && !pattern.fits(text)? => {
+        InputKind::Text(Some(pattern)) if !text.is_empty() && !pattern.is_match(text)? => {
             Err(format!("`{text}` does not fit {}", pattern.0))
         }
         InputKind::Text(_)
@@ -38,8 +38,8 @@ pub fn kept_answer(kind: &InputKind, text: &str) -> Result<String, String> {
     }
 }
 
-fn choice(offered: &[&str], text: &str) -> Result<String, String> {
-    let (lowercase, is_yes) = (text.to_ascii_lowercase(), yes_no::read(text));
+fn match_choice(offered: &[&str], text: &str) -> Result<String, String> {
+    let (lowercase, is_yes) = (text.to_ascii_lowercase(), yes_no::parse(text));
     let mut choices = offered.iter().copied();
     let choice = (choices.clone().find(|choice| *choice == text))
         .or_else(|| {
@@ -48,7 +48,7 @@ fn choice(offered: &[&str], text: &str) -> Result<String, String> {
                 .find(|choice| phrase::is_same(&choice.to_ascii_lowercase(), &lowercase))
         })
         // Templates write `true` for yes.
-        .or_else(|| choices.find(|choice| is_yes.is_some() && yes_no::read(choice) == is_yes));
+        .or_else(|| choices.find(|choice| is_yes.is_some() && yes_no::parse(choice) == is_yes));
     choice.map(str::to_owned).ok_or_else(|| {
         let hint = did_you_mean(text, offered.iter().copied()).map(|hint| format!(" ({hint})"));
         format!(

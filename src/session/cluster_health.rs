@@ -1,7 +1,10 @@
 //! Whether the cluster is up, by the checks of the runbook's last phase. Every summary of a finished session starts
 //! with this.
 
-use super::{Closing, Context, Ending, Finding, Row, RowStatus, State, StepState, StepStatus};
+use super::{
+    CloseReason, EndReason, Finding, RenderContext, RowStatus, State, StepRow, StepState,
+    StepStatus,
+};
 use runbook::{
     kind::Role,
     model::{HostName, LOCAL, Step},
@@ -12,69 +15,69 @@ const REASONS_MAX: usize = 3;
 
 /// Whether the cluster is up.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Serves {
-    Yes,
+pub enum Availability {
+    Up,
     /// It is up, but parts of it are down.
-    InPart,
-    No,
+    Degraded,
+    Down,
     /// There was no check, or the checks had no clear result.
     Unknown,
 }
 
 /// The state of the cluster with the checks behind it.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Service {
-    pub serves: Serves,
+pub struct ClusterHealth {
+    pub availability: Availability,
     /// The checks of all hosts, in the runbook's order.
-    pub looks: Vec<ServiceLook>,
+    pub checks: Vec<HealthCheck>,
     cluster: String,
 }
 
 /// The result of one check.
 #[derive(Debug, Clone, PartialEq)]
-pub struct ServiceLook {
+pub struct HealthCheck {
     /// The host; `None` for a check of the whole cluster.
     pub host: Option<HostName>,
     /// The meaning of the check.
-    pub say: String,
+    pub description: String,
     pub finding: Finding,
     /// The finding in words.
-    pub seen: String,
+    pub message: String,
 }
 
-impl Service {
+impl ClusterHealth {
     /// The state of the cluster in a few words.
     pub fn headline(&self) -> String {
         let cluster = &self.cluster;
-        match self.serves {
-            Serves::Yes => format!("{cluster} is UP"),
-            Serves::InPart => format!("{cluster} is up, but PARTS OF IT ARE DOWN"),
-            Serves::No => format!("{cluster} is DOWN"),
-            Serves::Unknown if self.is_seen_to_serve() => {
+        match self.availability {
+            Availability::Up => format!("{cluster} is UP"),
+            Availability::Degraded => format!("{cluster} is up, but PARTS OF IT ARE DOWN"),
+            Availability::Down => format!("{cluster} is DOWN"),
+            Availability::Unknown if self.has_passed_cluster_checks() => {
                 format!("{cluster} is up, but parts of it are UNKNOWN")
             }
-            Serves::Unknown => format!("UNKNOWN whether {cluster} is up"),
+            Availability::Unknown => format!("UNKNOWN whether {cluster} is up"),
         }
     }
 
     /// The headline that the first releases wrote into journals.
-    fn old_headline(&self) -> String {
+    fn legacy_headline(&self) -> String {
         let cluster = &self.cluster;
-        match self.serves {
-            Serves::Yes => format!("{cluster} SERVES"),
-            Serves::InPart => format!("{cluster} serves, but NOT ALL OF IT RUNS"),
-            Serves::No => format!("{cluster} DOES NOT SERVE"),
-            Serves::Unknown if self.is_seen_to_serve() => {
+        match self.availability {
+            Availability::Up => format!("{cluster} SERVES"),
+            Availability::Degraded => format!("{cluster} serves, but NOT ALL OF IT RUNS"),
+            Availability::Down => format!("{cluster} DOES NOT SERVE"),
+            Availability::Unknown if self.has_passed_cluster_checks() => {
                 format!("{cluster} serves, and whether ALL OF IT RUNS is not known")
             }
-            Serves::Unknown => format!("whether {cluster} serves is NOT KNOWN"),
+            Availability::Unknown => format!("whether {cluster} serves is NOT KNOWN"),
         }
     }
 
     /// True if all checks of the whole cluster passed, even if single hosts are unknown.
-    pub fn is_seen_to_serve(&self) -> bool {
+    pub fn has_passed_cluster_checks(&self) -> bool {
         let mut cluster_checks = self
-            .looks
+            .checks
             .iter()
             .filter(|check| check.host.is_none())
             .peekable();
@@ -89,7 +92,7 @@ impl Service {
         let checks = [Finding::Fails, Finding::Unknown]
             .into_iter()
             .flat_map(|finding| {
-                self.looks
+                self.checks
                     .iter()
                     .filter(move |check| check.finding == finding)
             });
@@ -101,12 +104,12 @@ impl Service {
             }
             // The report has the details in brackets.
             let details = check
-                .seen
+                .message
                 .strip_suffix(')')
                 .and_then(|message| message.split_once(" ("));
             let details = details
                 .filter(|(_, details)| check.finding == Finding::Fails && !details.contains('('));
-            let message = details.map_or(check.seen.as_str(), |(message, _)| message);
+            let message = details.map_or(check.message.as_str(), |(message, _)| message);
             match reasons
                 .iter_mut()
                 .find(|(hosts, reason)| !hosts.is_empty() && *reason == message)
@@ -133,8 +136,8 @@ impl Service {
     }
 
     /// The outcome of a session without the headline and its reasons.
-    pub fn besides<'a>(&self, outcome: &'a str) -> Option<&'a str> {
-        let headlines = [self.headline(), self.old_headline()];
+    pub fn strip_summary<'a>(&self, outcome: &'a str) -> Option<&'a str> {
+        let headlines = [self.headline(), self.legacy_headline()];
         let rest = headlines
             .iter()
             .find_map(|headline| outcome.strip_prefix(headline))?;
@@ -150,7 +153,7 @@ impl Service {
     }
 
     /// The state of the cluster with the reasons, in one line.
-    pub fn words(&self) -> String {
+    pub fn summary(&self) -> String {
         let reasons = self.reasons();
         if reasons.is_empty() {
             self.headline()
@@ -162,51 +165,56 @@ impl Service {
 
 impl State {
     /// Whether the cluster is up; `None` if the runbook has no checks for it.
-    pub fn service(&self) -> Option<Service> {
-        let mut steps = self.service_steps().peekable();
+    pub fn cluster_health(&self) -> Option<ClusterHealth> {
+        let mut steps = self.health_steps().peekable();
         steps.peek()?;
         let mut checks = Vec::new();
         let mut step_results = Vec::new();
         for (model, step) in steps {
             match &step.status {
-                StepStatus::Closed(Closing::NotNeeded { .. }) => {}
-                StepStatus::Closed(Closing::Done)
+                StepStatus::Closed(CloseReason::NotNeeded { .. }) => {}
+                StepStatus::Closed(CloseReason::Done)
                     if !step.rows.is_empty()
                         && step.rows.iter().all(|row| needs_no_check(model, row)) => {}
-                StepStatus::Closed(Closing::Done) => {
-                    step_results.push(step_result(model, step));
-                    checks.extend(step.rows.iter().flat_map(|row| looks_of(model, row)));
+                StepStatus::Closed(CloseReason::Done) => {
+                    step_results.push(step_availability(model, step));
+                    checks.extend(step.rows.iter().flat_map(|row| health_checks(model, row)));
                 }
-                StepStatus::Closed(Closing::Skipped { .. })
+                StepStatus::Closed(CloseReason::Skipped { .. })
                 | StepStatus::Locked
                 | StepStatus::Ready
                 | StepStatus::Active => {
-                    step_results.push(Serves::Unknown);
-                    checks.push(unchecked(model, step));
+                    step_results.push(Availability::Unknown);
+                    checks.push(missing_check(model, step));
                 }
             }
         }
-        checks.extend(self.left_out_looks());
-        let checks = checks.into_iter().fold(Vec::new(), add_look);
-        let availability = [Serves::No, Serves::Unknown, Serves::InPart, Serves::Yes]
-            .into_iter()
-            .find(|result| step_results.contains(result));
+        checks.extend(self.excluded_host_checks());
+        let checks = checks.into_iter().fold(Vec::new(), push_unless_repeated);
+        let availability = [
+            Availability::Down,
+            Availability::Unknown,
+            Availability::Degraded,
+            Availability::Up,
+        ]
+        .into_iter()
+        .find(|result| step_results.contains(result));
         let cluster = self.inventory().cluster.clone();
-        Some(Service {
-            serves: availability.unwrap_or(Serves::Unknown),
-            looks: checks,
+        Some(ClusterHealth {
+            availability: availability.unwrap_or(Availability::Unknown),
+            checks,
             cluster,
         })
     }
 
     /// Returns the outcomes of the completed steps, after a colon.
-    pub(super) fn achieved(&self) -> String {
-        let context = Context::here(self);
+    pub(super) fn describe_achievements(&self) -> String {
+        let context = RenderContext::local(self);
         let outcomes = self
             .done_models()
             .filter_map(|model| model.outcome.as_ref());
         // Some outcomes may be empty.
-        let texts = outcomes.filter_map(|text| context.text(text).ok());
+        let texts = outcomes.filter_map(|text| context.render(text).ok());
         let texts: Vec<String> = texts
             .map(|text| text.trim_end_matches('.').to_owned())
             .filter(|text| !text.is_empty())
@@ -222,49 +230,53 @@ impl State {
     /// this session has stopped the service and not started it again, or the session ended before it started or stopped
     /// anything.
     pub(super) fn is_waiting_useless(&self, step: &StepState) -> bool {
-        if matches!(self.ending(), Some(Ending::Early { .. })) && self.switched.is_empty() {
+        if matches!(self.end_reason(), Some(EndReason::Early { .. }))
+            && self.service_changes.is_empty()
+        {
             return true;
         }
         if self
-            .model(&step.id)
-            .is_some_and(|model| self.looks_for_stopped(model, step))
+            .runbook_step(&step.id)
+            .is_some_and(|model| self.expects_stopped_service_running(model, step))
         {
             return true;
         }
         let mut earlier_steps = self
-            .service_steps()
+            .health_steps()
             .take_while(|(_, earlier)| earlier.id != step.id);
-        earlier_steps
-            .any(|(model, earlier)| earlier.is_done() && step_result(model, earlier) == Serves::No)
+        earlier_steps.any(|(model, earlier)| {
+            earlier.is_done() && step_availability(model, earlier) == Availability::Down
+        })
     }
 
-    fn looks_for_stopped(&self, model: &Step, step: &StepState) -> bool {
+    fn expects_stopped_service_running(&self, model: &Step, step: &StepState) -> bool {
         model.gates.iter().any(|gate| {
             let Some(Role::ExpectsRunning(service)) = gate.kind.role() else {
                 return false;
             };
             step.rows.iter().all(|row| {
                 let mut changes = self
-                    .switched
+                    .service_changes
                     .iter()
                     .filter(|change| change.host == row.host);
                 changes
                     .rfind(|change| change.service == service.as_str())
-                    .is_some_and(|last| !last.on)
+                    .is_some_and(|last| !last.is_start)
             })
         })
     }
 
-    fn service_steps(&self) -> impl Iterator<Item = (&Step, &StepState)> {
+    fn health_steps(&self) -> impl Iterator<Item = (&Step, &StepState)> {
         self.steps_with_phases()
             .filter_map(|(step, phase, model)| phase.serves.then_some((model, step)))
     }
 }
 
 /// Reports a failure once if a later check finds it again.
-fn add_look(mut checks: Vec<ServiceLook>, check: ServiceLook) -> Vec<ServiceLook> {
+fn push_unless_repeated(mut checks: Vec<HealthCheck>, check: HealthCheck) -> Vec<HealthCheck> {
     let is_repeated = checks.iter().any(|earlier| {
-        (&earlier.host, earlier.finding, &earlier.seen) == (&check.host, check.finding, &check.seen)
+        (&earlier.host, earlier.finding, &earlier.message)
+            == (&check.host, check.finding, &check.message)
     });
     if check.finding == Finding::Holds || !is_repeated {
         checks.push(check);
@@ -272,48 +284,53 @@ fn add_look(mut checks: Vec<ServiceLook>, check: ServiceLook) -> Vec<ServiceLook
     checks
 }
 
-fn unchecked(model: &Step, step: &StepState) -> ServiceLook {
+fn missing_check(model: &Step, step: &StepState) -> HealthCheck {
     let why = match &step.status {
-        StepStatus::Closed(Closing::Skipped { reason }) => format!("skipped: {reason}"),
+        StepStatus::Closed(CloseReason::Skipped { reason }) => format!("skipped: {reason}"),
         _ => "not checked".to_owned(),
     };
     let title = model.title.clone();
-    ServiceLook {
+    HealthCheck {
         host: None,
-        seen: format!("“{title}” was {why}"),
-        say: title,
+        message: format!("“{title}” was {why}"),
+        description: title,
         finding: Finding::Unknown,
     }
 }
 
 /// Combines the findings of a step on all included hosts.
-pub(super) fn step_result(model: &Step, step: &StepState) -> Serves {
+pub(super) fn step_availability(model: &Step, step: &StepState) -> Availability {
     let rows = step
         .rows
         .iter()
-        .filter(|row| !row.status.is_left_out() && !needs_no_check(model, row));
-    let findings: Vec<Finding> = rows.map(|row| worst_of(model, row)).collect();
+        .filter(|row| !row.status.is_excluded() && !needs_no_check(model, row));
+    let findings: Vec<Finding> = rows.map(|row| worst_finding(model, row)).collect();
     if findings.iter().all(|finding| *finding == Finding::Holds) {
-        Serves::Yes
+        Availability::Up
     } else if findings.iter().all(|finding| *finding == Finding::Fails) {
-        Serves::No
+        Availability::Down
     } else if findings.contains(&Finding::Holds) && findings.contains(&Finding::Fails) {
-        Serves::InPart
+        Availability::Degraded
     } else {
-        Serves::Unknown
+        Availability::Unknown
     }
 }
 
 /// Returns whether a step has only gates, and none of them applies to this host. Such a row says nothing about the cluster.
-fn needs_no_check(model: &Step, row: &Row) -> bool {
+fn needs_no_check(model: &Step, row: &StepRow) -> bool {
     model.actions.is_empty()
         && !row.gates.is_empty()
-        && row.gates.iter().all(|gate| gate.order.not_needed.is_some())
+        && row
+            .gates
+            .iter()
+            .all(|gate| gate.rendered.not_needed.is_some())
 }
 
 /// The worst finding of the checks on a host.
-pub fn worst_of(model: &Step, row: &Row) -> Finding {
-    let findings: Vec<Finding> = looks_of(model, row).map(|check| check.finding).collect();
+pub fn worst_finding(model: &Step, row: &StepRow) -> Finding {
+    let findings: Vec<Finding> = health_checks(model, row)
+        .map(|check| check.finding)
+        .collect();
     match row.status {
         RowStatus::Done { .. } if findings.contains(&Finding::Fails) => Finding::Fails,
         RowStatus::Done { .. } if !findings.contains(&Finding::Unknown) => Finding::Holds,
@@ -321,7 +338,7 @@ pub fn worst_of(model: &Step, row: &Row) -> Finding {
     }
 }
 
-fn looks_of<'a>(model: &'a Step, row: &'a Row) -> impl Iterator<Item = ServiceLook> + 'a {
+fn health_checks<'a>(model: &'a Step, row: &'a StepRow) -> impl Iterator<Item = HealthCheck> + 'a {
     let host = Some(&row.host).filter(|host| host.as_str() != LOCAL);
     // The journal has no repeated findings. A finding stayed the same until the row was completed.
     let done_at = match row.status {
@@ -333,27 +350,28 @@ fn looks_of<'a>(model: &'a Step, row: &'a Row) -> impl Iterator<Item = ServiceLo
         .gates
         .iter()
         .zip(&row.gates)
-        .filter(|(_, gate)| gate.order.not_needed.is_none())
+        .filter(|(_, gate)| gate.rendered.not_needed.is_none())
         .map(move |(gate, gate_state)| {
-            let (finding, seen) = match &gate_state.seen {
+            let (finding, seen) = match &gate_state.observation {
                 None => (Finding::Unknown, "not checked".to_owned()),
                 // The finding changes all the time.
                 Some(seen)
                     if seen.finding == Finding::Holds
-                        && done_at.unwrap_or(seen.last).since(seen.since) < gate.stable_for_ms =>
+                        && done_at.unwrap_or(seen.checked_at).since(seen.since)
+                            < gate.stable_for_ms =>
                 {
                     (
                         Finding::Fails,
-                        format!("{}, but it is not stable", seen.text),
+                        format!("{}, but it is not stable", seen.message),
                     )
                 }
-                Some(seen) => (seen.finding, seen.text.clone()),
+                Some(seen) => (seen.finding, seen.message.clone()),
             };
-            ServiceLook {
+            HealthCheck {
                 host: host.cloned(),
-                say: gate_state.order.say.clone(),
+                description: gate_state.rendered.say.clone(),
                 finding,
-                seen,
+                message: seen,
             }
         })
 }

@@ -1,6 +1,6 @@
 //! Commands for a session: by a person, by an answers file, or with the result of an action or a check.
 
-use super::{AttemptId, Outcome, Purpose, Report, UndoId};
+use super::{AttemptId, CheckPurpose, Outcome, Report, UndoId};
 use runbook::{
     inventory::Inventory,
     model::{HostName, InputId, ItemId, StepId},
@@ -16,7 +16,7 @@ pub enum Command {
         shown: String,
     },
     /// Answer a question.
-    Answer { input: InputId, given: Given },
+    Answer { input: InputId, given: GivenAnswer },
     /// Start the session.
     Begin,
     /// Tick or untick a checklist item.
@@ -75,7 +75,7 @@ pub enum Command {
         reason: String,
     },
     /// Check again whether an action has happened.
-    LookAgain { attempt: AttemptId },
+    CheckAgain { attempt: AttemptId },
     /// Say that a change was undone by hand, or should stay.
     UndoByHand {
         entry: UndoId,
@@ -110,7 +110,7 @@ pub enum Command {
         pid: u32,
     },
     /// Continue with a corrected inventory of the same cluster. A resume has to follow.
-    TakeInventory {
+    ReplaceInventory {
         /// The person who did it.
         operator: String,
         /// The name of the inventory, as the operator typed it.
@@ -128,16 +128,16 @@ pub enum Command {
         outcome: Outcome,
     },
     /// A check has ended.
-    Looked {
+    Checked {
         /// Why it ran.
-        purpose: Purpose,
+        purpose: CheckPurpose,
         report: Report,
     },
 }
 
 /// An answer to a question, as it was given.
 #[derive(Debug, Clone, PartialEq)]
-pub enum Given {
+pub enum GivenAnswer {
     /// A text, a choice, a duration, a path, a host, or yes, no or unsure.
     Text(String),
     /// An entry of a list that an earlier step found, by the value that identifies it.
@@ -145,5 +145,5 @@ pub enum Given {
     /// A secret was entered. The session never sees it.
     Secret,
     /// The answer is withdrawn.
-    Nothing,
+    Withdrawn,
 }

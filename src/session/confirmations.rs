@@ -1,66 +1,77 @@
 //! Finds later steps that need no question, because the runbook confirms several steps together. The confirmation
 //! belongs to the open view, not to the record: after a resume, the engineer is asked again.
 
-use super::{Answer, Command, Context, Ending, Given, State, StepState, StepStatus, blocks};
-use runbook::model::{Step, StepId, With};
+use super::{
+    Command, EndReason, GivenAnswer, RecordedAnswer, RenderContext, State, StepState, StepStatus,
+    block_reasons,
+};
+use runbook::model::{ConfirmedWith, Step, StepId};
 use text::units::Stamp;
 
 /// The confirmations since a view of the session was opened.
 #[derive(Debug, Clone, Default)]
-pub struct Agreed(Vec<With>);
+pub struct Confirmations(Vec<ConfirmedWith>);
 
-impl Agreed {
+impl Confirmations {
     /// The confirmations that cover one step, which runs again with another answer.
-    pub fn only_for(model: &Step) -> Self {
+    pub fn for_step(model: &Step) -> Self {
         Self(model.with.clone())
     }
 
     /// Returns the confirmation that a command gives, if it gives one.
-    pub fn confirmed_by(command: &Command) -> Option<With> {
+    pub fn confirmed_by(command: &Command) -> Option<ConfirmedWith> {
         match command {
-            Command::Begin => Some(With::Begin),
-            Command::Abandon { .. } => Some(With::Abandon),
-            Command::Run { step, .. } => Some(With::Step(step.clone())),
+            Command::Begin => Some(ConfirmedWith::Begin),
+            Command::Abandon { .. } => Some(ConfirmedWith::Abandon),
+            Command::Run { step, .. } => Some(ConfirmedWith::Step(step.clone())),
             _ => None,
         }
     }
 
-    pub fn take(&mut self, confirmation: With) {
+    pub fn push(&mut self, confirmation: ConfirmedWith) {
         self.0.push(confirmation);
     }
 
     /// True if a step was confirmed with an earlier step or command that is complete.
     pub fn covers(&self, state: &State, model: &Step) -> bool {
-        self.covering(state, model).is_some()
+        self.covering_confirmation(state, model).is_some()
     }
 
-    fn covering<'m>(&self, state: &State, model: &'m Step) -> Option<&'m With> {
+    fn covering_confirmation<'m>(
+        &self,
+        state: &State,
+        model: &'m Step,
+    ) -> Option<&'m ConfirmedWith> {
         model.with.iter().find(|with| {
             is_complete(state, with) && (self.0.contains(with) || self.covers_series(state, with))
         })
     }
 
     /// True if a confirmed step has the same `with`: after a resume, one question is enough for the rest of the steps.
-    fn covers_series(&self, state: &State, with: &With) -> bool {
+    fn covers_series(&self, state: &State, with: &ConfirmedWith) -> bool {
         self.0.iter().any(|confirmed| match confirmed {
-            With::Step(id) => state.model(id).is_some_and(|step| step.with.contains(with)),
-            With::Begin | With::Abandon => false,
+            ConfirmedWith::Step(id) => state
+                .runbook_step(id)
+                .is_some_and(|step| step.with.contains(with)),
+            ConfirmedWith::Begin | ConfirmedWith::Abandon => false,
         })
     }
 
     /// The command for the current step, if it was confirmed before and is the expected one.
-    pub fn next(&self, state: &State, now: Stamp) -> Option<Command> {
+    pub fn next_command(&self, state: &State, now: Stamp) -> Option<Command> {
         let step = state
-            .current()
-            .filter(|step| step.status == StepStatus::Ready && step.reopened.is_none())?;
-        let with = self.covering(state, state.model(&step.id)?)?;
-        if state.held || !blocks(state, &step.id, now).is_empty() {
+            .current_step()
+            .filter(|step| step.status == StepStatus::Ready && step.reopen_reason.is_none())?;
+        let with = self.covering_confirmation(state, state.runbook_step(&step.id)?)?;
+        if state.is_paused || !block_reasons(state, &step.id, now).is_empty() {
             return None;
         }
         let shown = match with {
-            With::Step(id) => format!("confirmed together with “{}”", state.title(id)),
-            With::Begin => "confirmed at the start of the session".to_owned(),
-            With::Abandon => "confirmed with the abort".to_owned(),
+            ConfirmedWith::Step(id) => {
+                format!("confirmed together with “{}”", state.step_title(id))
+            }
+            ConfirmedWith::Begin => "confirmed at the start of the session".to_owned(),
+            ConfirmedWith::Abandon => "confirmed with the abort".to_owned(),
         };
         Some(Command::Run {
             step: step.id.clone(),
@@ -72,45 +83,45 @@ impl Agreed {
 }
 
 /// Titles of later steps that will run without a question after this one.
-pub fn goes_on_with<'a>(state: &'a State, step: &Step) -> Vec<&'a str> {
-    let shared: Vec<&With> = step
+pub fn steps_confirmed_with<'a>(state: &'a State, step: &Step) -> Vec<&'a str> {
+    let shared: Vec<&ConfirmedWith> = step
         .with
         .iter()
-        .filter(|with| matches!(with, With::Step(_)) && is_complete(state, with))
+        .filter(|with| matches!(with, ConfirmedWith::Step(_)) && is_complete(state, with))
         .collect();
     state
         .runbook()
         .all_steps()
         .skip_while(|later| later.id != step.id)
         .skip(1)
-        .filter(|later| is_open(state, &later.id) && later.when.is_none())
+        .filter(|later| is_step_open(state, &later.id) && later.when.is_none())
         .filter(|later| later.with.iter().any(|with| shared.contains(&with)))
         // Steps that another open step confirms wait for that one.
         .filter(|later| {
             !later
                 .with
                 .iter()
-                .any(|with| matches!(with, With::Step(id) if is_open(state, id)))
+                .any(|with| matches!(with, ConfirmedWith::Step(id) if is_step_open(state, id)))
         })
         .map(|later| &*later.title)
         .collect()
 }
 
-fn is_complete(state: &State, with: &With) -> bool {
+fn is_complete(state: &State, with: &ConfirmedWith) -> bool {
     match with {
-        With::Begin => true,
-        With::Abandon => matches!(state.ending(), Some(Ending::Abandoned { .. })),
-        With::Step(id) => state.step(id).is_some_and(StepState::is_done),
+        ConfirmedWith::Begin => true,
+        ConfirmedWith::Abandon => matches!(state.end_reason(), Some(EndReason::Abandoned { .. })),
+        ConfirmedWith::Step(id) => state.step(id).is_some_and(StepState::is_done),
     }
 }
 
-fn is_open(state: &State, id: &StepId) -> bool {
+fn is_step_open(state: &State, id: &StepId) -> bool {
     state.step(id).is_some_and(|step| !step.is_closed())
 }
 
 /// The commands that accept the consequences, record the proposed answers and start the session.
-pub fn begin(state: &State) -> Vec<Command> {
-    let context = Context::here(state);
+pub fn begin_commands(state: &State) -> Vec<Command> {
+    let context = RenderContext::local(state);
     let unaccepted = state
         .runbook()
         .consequences
@@ -118,21 +129,23 @@ pub fn begin(state: &State) -> Vec<Command> {
         .filter(|item| !state.acknowledged.contains(&item.id));
     let acknowledge = unaccepted.map(|item| Command::Acknowledge {
         item: item.id.clone(),
-        shown: context.show(&item.text),
+        shown: context.display(&item.text),
     });
     let inputs = state
         .runbook()
         .inputs
         .iter()
         .filter(|input| state.is_asked(input));
-    let proposed = inputs.filter_map(|input| match context.proposed(input)? {
-        Answer::Text(text) if context.answer(input) != Some(Answer::Text(text.clone())) => {
+    let proposed = inputs.filter_map(|input| match context.proposed_answer(input)? {
+        RecordedAnswer::Text(text)
+            if context.answer(input) != Some(RecordedAnswer::Text(text.clone())) =>
+        {
             Some(Command::Answer {
                 input: input.id.clone(),
-                given: Given::Text(text),
+                given: GivenAnswer::Text(text),
             })
         }
-        Answer::Text(_) | Answer::Picked { .. } | Answer::Secret => None,
+        RecordedAnswer::Text(_) | RecordedAnswer::Picked { .. } | RecordedAnswer::Secret => None,
     });
     acknowledge
         .chain(proposed)
@@ -141,14 +154,15 @@ pub fn begin(state: &State) -> Vec<Command> {
 }
 
 /// The last completed step before this one that a person answered. People mostly go back to change an answer.
-pub fn asked_before(state: &State, step: &StepId) -> Option<StepId> {
+pub fn last_answered_step(state: &State, step: &StepId) -> Option<StepId> {
     let earlier = state.steps_with_models().take(state.position(step)?);
-    let answered = earlier.filter(|(step, model)| step.is_done() && was_asked(state, model));
+    let answered =
+        earlier.filter(|(step, model)| step.is_done() && has_operator_answer(state, model));
     answered.last().map(|(step, _)| step.id.clone())
 }
 
 /// True if a person was asked. A step that was confirmed with another one may still have a person's answer.
-fn was_asked(state: &State, model: &Step) -> bool {
+fn has_operator_answer(state: &State, model: &Step) -> bool {
     let mut inputs = model.inputs.iter();
     !model.inputs.is_empty()
         && (model.with.is_empty() || inputs.any(|input| state.answers.contains_key(&input.id)))

@@ -5,9 +5,9 @@ use std::sync::LazyLock;
 use serde_json::Value;
 
 use super::{
-    Answer, LeftOut, State,
-    later_actions::{is_named, later_actions, later_checks, needed_programs},
-    state::{Ending, Life},
+    Exclusion, RecordedAnswer, State,
+    later_actions::{is_listed, later_actions, later_checks, needed_programs},
+    state::{EndReason, SessionLifecycle},
 };
 use runbook::{
     Mode, compare,
@@ -22,36 +22,36 @@ use text::units::meaning;
 
 /// Renders texts and evaluates conditions for one host.
 #[derive(Debug, Clone, Copy)]
-pub struct Context<'a> {
+pub struct RenderContext<'a> {
     state: &'a State,
     host: &'a HostName,
 }
 
 /// The placeholder for a secret in a rendered text. The code that runs the action replaces it with the secret.
-pub fn secret_mark(input: &str) -> String {
+pub fn secret_placeholder(input: &str) -> String {
     format!("\u{27e6}secret:{input}\u{27e7}")
 }
 
-impl<'a> Context<'a> {
+impl<'a> RenderContext<'a> {
     /// Creates the context of a host.
     pub fn new(state: &'a State, host: &'a HostName) -> Self {
         Self { state, host }
     }
 
     /// Creates the context of the engineer's own machine.
-    pub fn here(state: &'a State) -> Self {
+    pub fn local(state: &'a State) -> Self {
         static HERE: LazyLock<HostName> = LazyLock::new(|| HostName::from(LOCAL));
         Self { state, host: &HERE }
     }
 
     /// Renders a text.
-    pub fn text(&self, text: &Text) -> Result<String, RenderError> {
+    pub fn render(&self, text: &Text) -> Result<String, RenderError> {
         template::render(text, self)
     }
 
     /// Returns a kind that is ready to run: with all texts rendered, and with the actions of later steps if it needs
     /// them.
-    pub fn kind(&self, kind: &Kind) -> Result<Kind, RenderError> {
+    pub fn render_kind(&self, kind: &Kind) -> Result<Kind, RenderError> {
         let mut kind = kind.clone();
         template::render_kind(&mut kind, self)?;
         if let Some(possible) = kind.get_mut::<Possible>() {
@@ -60,7 +60,7 @@ impl<'a> Context<'a> {
                 .state
                 .runbook()
                 .all_steps()
-                .filter(|step| is_named(step, &possible.steps))
+                .filter(|step| is_listed(step, &possible.steps))
                 .collect();
             possible.programs = needed_programs(self.state, self.host, &steps);
             possible.checks = later_checks(self.state, self.host, &possible.steps);
@@ -69,47 +69,49 @@ impl<'a> Context<'a> {
     }
 
     /// Renders a text for display. An unknown value stays as its name in angle brackets.
-    pub fn show(&self, text: &Text) -> String {
+    pub fn display(&self, text: &Text) -> String {
         template::render_known(text, self)
     }
 
     /// Renders an optional text for display. Returns `None` while one of its values is unknown.
-    pub fn known(&self, text: Option<&Text>) -> Option<String> {
-        text.and_then(|text| self.text(text).ok())
+    pub fn render_if_known(&self, text: Option<&Text>) -> Option<String> {
+        text.and_then(|text| self.render(text).ok())
     }
 
     /// Renders commands that a person types. An unknown value stays as its name in angle brackets.
-    pub fn typed(&self, text: &Text) -> String {
-        template::render_typed(text, self)
+    pub fn render_commands(&self, text: &Text) -> String {
+        template::render_commands(text, self)
     }
 
     /// Returns whether a condition is true, if that is known. Without a condition, it is true.
-    pub fn comes(&self, when: Option<&Condition>) -> Option<bool> {
-        when.map_or(Some(true), |when| self.applies(when).ok())
+    pub fn applies_if_known(&self, when: Option<&Condition>) -> Option<bool> {
+        when.map_or(Some(true), |when| self.evaluate(when).ok())
     }
 
     /// Returns whether a condition is known to be true.
     pub(super) fn is_true(&self, condition: &Condition) -> bool {
-        self.applies(condition).unwrap_or(false)
+        self.evaluate(condition).unwrap_or(false)
     }
 
     /// Returns whether a condition is true. An unknown value is an error.
-    pub fn applies(&self, condition: &Condition) -> Result<bool, RenderError> {
+    pub fn evaluate(&self, condition: &Condition) -> Result<bool, RenderError> {
         Ok(match condition {
             Condition::Mode(mode) => self.state.session.opened.mode == *mode,
             Condition::Is { text, values } => {
-                let actual = self.text(text)?;
+                let actual = self.render(text)?;
                 let mut is_match = false;
                 for value in values {
-                    is_match |= meaning::is_same(&actual, &self.text(value)?);
+                    is_match |= meaning::is_same(&actual, &self.render(value)?);
                 }
                 is_match
             }
-            Condition::Compare { text, how, than } => compare::compared(text, *how, than, self)?,
-            Condition::Known(text) => compare::known(text, self)?,
+            Condition::Compare { text, how, than } => {
+                compare::compare_texts(text, *how, than, self)?
+            }
+            Condition::Known(text) => compare::has_value(text, self)?,
             Condition::All(parts) => {
                 for part in parts {
-                    if !self.applies(part)? {
+                    if !self.evaluate(part)? {
                         return Ok(false);
                     }
                 }
@@ -117,24 +119,24 @@ impl<'a> Context<'a> {
             }
             Condition::Any(parts) => {
                 for part in parts {
-                    if self.applies(part)? {
+                    if self.evaluate(part)? {
                         return Ok(true);
                     }
                 }
                 false
             }
-            Condition::Not(part) => !self.applies(part)?,
+            Condition::Not(part) => !self.evaluate(part)?,
         })
     }
 
     /// Explains why a condition is false, with the current values of the parts that make it false.
-    pub fn why_not(&self, condition: &Condition) -> String {
+    pub fn why_false(&self, condition: &Condition) -> String {
         match condition {
-            Condition::Mode(_) => self.mode_now(),
+            Condition::Mode(_) => self.describe_mode(),
             Condition::Is { text, values } => {
-                let values: Vec<_> = values.iter().map(|value| self.show(value)).collect();
+                let values: Vec<_> = values.iter().map(|value| self.display(value)).collect();
                 let is_yes_or_no = self
-                    .text(text)
+                    .render(text)
                     .is_ok_and(|actual| matches!(actual.as_str(), "yes" | "no"));
                 let expected = if is_yes_or_no {
                     String::new()
@@ -148,24 +150,24 @@ impl<'a> Context<'a> {
                     ("{{ session.ending }}", [expected]) => {
                         format!("the session was not {expected}")
                     }
-                    _ => self.is_now(text, &expected),
+                    _ => self.describe_value(text, &expected),
                 }
             }
             Condition::Compare { text, how, than } => {
-                let expected = format!(", not {} {}", how.word(), self.show(than));
-                self.is_now(text, &expected)
+                let expected = format!(", not {} {}", how.as_str(), self.display(than));
+                self.describe_value(text, &expected)
             }
-            Condition::Known(text) => self.is_now(text, ""),
+            Condition::Known(text) => self.describe_value(text, ""),
             Condition::Not(part) => match &**part {
-                Condition::Mode(_) => self.mode_now(),
+                Condition::Mode(_) => self.describe_mode(),
                 Condition::Is { text, .. }
                 | Condition::Compare { text, .. }
-                | Condition::Known(text) => self.is_now(text, ""),
-                Condition::Not(part) => self.why_not(part),
+                | Condition::Known(text) => self.describe_value(text, ""),
+                Condition::Not(part) => self.why_false(part),
                 Condition::All(parts) | Condition::Any(parts) => {
                     let parts = parts.iter().filter(|part| self.is_true(part));
                     let parts: Vec<_> = parts
-                        .map(|part| self.why_not(&Condition::Not(Box::new(part.clone()))))
+                        .map(|part| self.why_false(&Condition::Not(Box::new(part.clone()))))
                         .collect();
                     parts.join(" and ")
                 }
@@ -173,14 +175,14 @@ impl<'a> Context<'a> {
             Condition::All(parts) | Condition::Any(parts) => {
                 let parts = parts.iter().filter(|part| !self.is_true(part));
                 parts
-                    .map(|part| self.why_not(part))
+                    .map(|part| self.why_false(part))
                     .collect::<Vec<_>>()
                     .join(" and ")
             }
         }
     }
 
-    fn mode_now(&self) -> String {
+    fn describe_mode(&self) -> String {
         match self.state.session.opened.mode {
             Mode::Recovery => "this is a recovery".to_owned(),
             Mode::Training => "this is a training".to_owned(),
@@ -188,7 +190,7 @@ impl<'a> Context<'a> {
     }
 
     /// Describes a text and its current value, followed by `suffix`; or else says that the value is unknown.
-    fn is_now(&self, text: &Text, suffix: &str) -> String {
+    fn describe_value(&self, text: &Text, suffix: &str) -> String {
         let name = template::between_braces(text.as_str().trim());
         let path: Vec<&str> = name.unwrap_or_default().split('.').collect();
         let runbook = self.state.runbook();
@@ -214,7 +216,7 @@ impl<'a> Context<'a> {
         };
         let subject =
             subject.unwrap_or_else(|| format!("{} is", name.unwrap_or(text.as_str()).trim()));
-        match self.text(text) {
+        match self.render(text) {
             Ok(value) if value.is_empty() => format!("{subject} nothing{suffix}"),
             Ok(value) => format!("{subject} {value}{suffix}"),
             Err(_) if path.first() == Some(&"inputs") => format!(
@@ -226,22 +228,22 @@ impl<'a> Context<'a> {
     }
 
     /// Returns the answer to an input, or else its default.
-    pub fn answer(&self, input: &Input) -> Option<Answer> {
+    pub fn answer(&self, input: &Input) -> Option<RecordedAnswer> {
         if let Some(answer) = self.state.answers.get(&input.id) {
             return Some(answer.clone());
         }
-        let default = self.known(input.default.as_ref())?;
+        let default = self.render_if_known(input.default.as_ref())?;
         match &input.kind {
             InputKind::Pick { value, .. } => {
-                let entries = self.choices(input);
+                let entries = self.pick_entries(input);
                 let entry = match default.as_str() {
                     "first" => entries.first(),
                     name => entries
                         .iter()
-                        .find(|entry| member(entry, value).as_deref() == Some(name)),
+                        .find(|entry| member_text(entry, value).as_deref() == Some(name)),
                 }?;
-                Some(Answer::Picked {
-                    value: member(entry, value)?,
+                Some(RecordedAnswer::Picked {
+                    value: member_text(entry, value)?,
                     entry: entry.clone(),
                 })
             }
@@ -252,48 +254,48 @@ impl<'a> Context<'a> {
             | InputKind::Duration
             | InputKind::Path
             | InputKind::Host(_)
-            | InputKind::YesNoUnsure => Some(Answer::Text(default)),
+            | InputKind::YesNoUnsure => Some(RecordedAnswer::Text(default)),
         }
     }
 
     /// Returns the answer that is used if a person continues without a choice: the given answer, or else the
     /// recommended one, or else the default. Returns `None` if the input has recommendations, but none applies now:
     /// then a person has to choose.
-    pub fn proposed(&self, input: &Input) -> Option<Answer> {
+    pub fn proposed_answer(&self, input: &Input) -> Option<RecordedAnswer> {
         if let Some(answer) = self.state.answers.get(&input.id) {
             return Some(answer.clone());
         }
-        if let Some(choice) = self.advised(input) {
-            return Some(Answer::Text(choice.value.clone()));
+        if let Some(choice) = self.recommended_choice(input) {
+            return Some(RecordedAnswer::Text(choice.value.clone()));
         }
         self.answer(input).filter(|_| {
             !self
-                .offered(input)
+                .offered_choices(input)
                 .iter()
                 .any(|choice| choice.advised.is_some())
         })
     }
 
     /// Returns the text under which a choice is offered.
-    pub fn shown(&self, choice: &Choice) -> String {
-        self.known(choice.shown.as_ref())
+    pub fn choice_label(&self, choice: &Choice) -> String {
+        self.render_if_known(choice.shown.as_ref())
             .unwrap_or_else(|| choice.value.clone())
     }
 
     /// Returns the answers that a choice offers now.
-    pub fn offered<'b>(&self, input: &'b Input) -> Vec<&'b Choice> {
+    pub fn offered_choices<'b>(&self, input: &'b Input) -> Vec<&'b Choice> {
         let InputKind::Choice(choices) = &input.kind else {
             return Vec::new();
         };
         choices
             .iter()
-            .filter(|choice| self.comes(choice.when.as_ref()) == Some(true))
+            .filter(|choice| self.applies_if_known(choice.when.as_ref()) == Some(true))
             .collect()
     }
 
     /// Returns the first offered answer that is recommended now.
-    pub fn advised<'b>(&self, input: &'b Input) -> Option<&'b Choice> {
-        self.offered(input).into_iter().find(|choice| {
+    pub fn recommended_choice<'b>(&self, input: &'b Input) -> Option<&'b Choice> {
+        self.offered_choices(input).into_iter().find(|choice| {
             choice
                 .advised
                 .as_ref()
@@ -303,26 +305,26 @@ impl<'a> Context<'a> {
 
     /// Returns the entries that a pick offers: the lists of all hosts, one after another, sorted by the member `rank`
     /// if the list has it.
-    pub fn choices(&self, input: &Input) -> Vec<Value> {
+    pub fn pick_entries(&self, input: &Input) -> Vec<Value> {
         let InputKind::Pick { from, list, .. } = &input.kind else {
             return Vec::new();
         };
-        self.list(from, list)
+        self.list_entries(from, list)
     }
 
     /// Returns whether a host was excluded only after a change that cannot be undone. A choice that used its results
     /// then stays valid.
-    fn was_decided_before(&self, excluded: &LeftOut) -> bool {
+    fn was_excluded_after_no_return(&self, excluded: &Exclusion) -> bool {
         let step = self
             .state
-            .past_return()
+            .passed_point_of_no_return()
             .and_then(|model| self.state.step(&model.id));
-        step.and_then(|step| step.started)
+        step.and_then(|step| step.started_at)
             .is_some_and(|started| started.utc_ms < excluded.at.utc_ms)
     }
 
     /// Returns the entries of a list from all hosts, one after another.
-    pub fn list(&self, from: &Register, list: &str) -> Vec<Value> {
+    pub fn list_entries(&self, from: &Register, list: &str) -> Vec<Value> {
         let Some(by_host) = self.state.outputs.get(from) else {
             return Vec::new();
         };
@@ -330,8 +332,8 @@ impl<'a> Context<'a> {
             .iter()
             .filter(|(host, _)| {
                 self.state
-                    .is_left_out(host)
-                    .is_none_or(|excluded| self.was_decided_before(excluded))
+                    .exclusion(host)
+                    .is_none_or(|excluded| self.was_excluded_after_no_return(excluded))
             })
             .filter_map(|(_, outputs)| outputs.get(list).and_then(Value::as_array))
             .flatten()
@@ -343,7 +345,7 @@ impl<'a> Context<'a> {
 
     /// Returns the evidence file (`file`, `path`, `sha256`, `bytes`) with the table from which an input's rows are
     /// chosen. Returns `None` if the input takes no rows, or if no table was saved.
-    pub fn table(&self, input: &Input) -> Option<&'a Value> {
+    pub fn evidence_table(&self, input: &Input) -> Option<&'a Value> {
         let InputKind::Rows { from, table } = &input.kind else {
             return None;
         };
@@ -355,7 +357,7 @@ impl<'a> Context<'a> {
         })
     }
 
-    fn input(&self, id: &str, rest: &[&str]) -> Result<Value, LookupError> {
+    fn input_value(&self, id: &str, rest: &[&str]) -> Result<Value, LookupError> {
         let id = InputId::from(id);
         let (_, input) = self
             .state
@@ -363,21 +365,27 @@ impl<'a> Context<'a> {
             .input(&id)
             .ok_or(LookupError::Undefined)?;
         match (self.answer(input), rest) {
-            (Some(Answer::Text(text)), []) => Ok(Value::String(text)),
+            (Some(RecordedAnswer::Text(text)), []) => Ok(Value::String(text)),
             // The recorded answer may be `first`.
-            (Some(Answer::Picked { value, entry }), []) => Ok(Value::String(match &input.kind {
-                InputKind::Pick { value: key, .. } => member(&entry, key).unwrap_or(value),
-                _ => value,
-            })),
-            (Some(Answer::Picked { entry, .. }), rest) => dig(&entry, rest),
-            (Some(Answer::Secret), []) => Ok(Value::String(secret_mark(id.as_str()))),
-            (Some(Answer::Text(_) | Answer::Secret), _) => Err(LookupError::Undefined),
+            (Some(RecordedAnswer::Picked { value, entry }), []) => {
+                Ok(Value::String(match &input.kind {
+                    InputKind::Pick { value: key, .. } => member_text(&entry, key).unwrap_or(value),
+                    _ => value,
+                }))
+            }
+            (Some(RecordedAnswer::Picked { entry, .. }), rest) => nested_member(&entry, rest),
+            (Some(RecordedAnswer::Secret), []) => {
+                Ok(Value::String(secret_placeholder(id.as_str())))
+            }
+            (Some(RecordedAnswer::Text(_) | RecordedAnswer::Secret), _) => {
+                Err(LookupError::Undefined)
+            }
             (None, []) if input.optional => Ok(Value::String(String::new())),
             (None, _) => Err(LookupError::NotYet),
         }
     }
 
-    fn output(&self, register: &str, rest: &[&str]) -> Result<Value, LookupError> {
+    fn output_value(&self, register: &str, rest: &[&str]) -> Result<Value, LookupError> {
         let by_host = self
             .state
             .outputs
@@ -385,13 +393,13 @@ impl<'a> Context<'a> {
             .ok_or(LookupError::NotYet)?;
         let outputs = match by_host.get(self.host) {
             // If each host has its own value, the value of another host does not count.
-            None if self.each_has_its_own(register) => None,
+            None if self.is_per_host_register(register) => None,
             None if by_host.len() == 1 => by_host.values().next(),
             None => by_host.get(&HostName::from(LOCAL)),
             outputs => outputs,
         };
-        dig(outputs.ok_or(LookupError::NotYet)?, rest).map_err(|error| {
-            if self.is_printed(register) {
+        nested_member(outputs.ok_or(LookupError::NotYet)?, rest).map_err(|error| {
+            if self.is_printed_by_command(register) {
                 LookupError::NotPrinted
             } else {
                 error
@@ -400,7 +408,7 @@ impl<'a> Context<'a> {
     }
 
     /// Returns whether a command prints the outputs of this register. Only the author knows their names.
-    fn is_printed(&self, register: &str) -> bool {
+    fn is_printed_by_command(&self, register: &str) -> bool {
         self.state.runbook().all_steps().any(|step| {
             let actions = step
                 .actions
@@ -414,15 +422,15 @@ impl<'a> Context<'a> {
     }
 
     /// Returns the reason why a condition can never be decided. Returns `None` if it can be decided now or later.
-    pub fn never_known(&self, condition: &Condition) -> Option<String> {
-        self.applies(condition)
+    pub fn why_never_known(&self, condition: &Condition) -> Option<String> {
+        self.evaluate(condition)
             .err()
-            .filter(RenderError::never)
+            .filter(RenderError::is_never_known)
             .map(|error| error.to_string())
     }
 
     /// Returns whether each host has its own outputs in this register.
-    fn each_has_its_own(&self, register: &str) -> bool {
+    fn is_per_host_register(&self, register: &str) -> bool {
         self.state.runbook().all_steps().any(|step| match &step.on {
             Target::Group(group) => {
                 step.has_register(register)
@@ -432,53 +440,63 @@ impl<'a> Context<'a> {
         })
     }
 
-    fn session(&self, name: &str) -> Result<Value, LookupError> {
+    fn session_value(&self, name: &str) -> Result<Value, LookupError> {
         let opened = &self.state.session.opened;
         Ok(Value::String(match name {
             "id" => opened.session.clone(),
             "operator" => opened.operator.clone(),
-            "mode" => opened.mode.word().to_owned(),
-            "started" => jiff::Timestamp::from_millisecond(self.state.session.at.utc_ms)
+            "mode" => opened.mode.as_str().to_owned(),
+            "started" => jiff::Timestamp::from_millisecond(self.state.session.opened_at.utc_ms)
                 .map(|at| at.to_string())
                 .unwrap_or_default(),
-            "ending" => match &self.state.life {
-                Life::Ending {
-                    why: Ending::Abandoned { .. },
+            "ending" => match &self.state.lifecycle {
+                SessionLifecycle::Ending {
+                    why: EndReason::Abandoned { .. },
                 } => "abandoned".to_owned(),
-                Life::Ending {
-                    why: Ending::Early { .. },
+                SessionLifecycle::Ending {
+                    why: EndReason::Early { .. },
                 } => "early".to_owned(),
-                Life::Opening | Life::Walking | Life::Ended { .. } => "none".to_owned(),
+                SessionLifecycle::Opening
+                | SessionLifecycle::Running
+                | SessionLifecycle::Ended { .. } => "none".to_owned(),
             },
-            "left_out" => names(self.state.left_out.iter()),
+            "left_out" => join_host_names(self.state.excluded_hosts.iter()),
             // This value exists only while a host is back, so that a text with it is hidden otherwise.
-            "returned" if !self.state.left_out.iter().any(LeftOut::answers_again) => {
+            "returned"
+                if !self
+                    .state
+                    .excluded_hosts
+                    .iter()
+                    .any(Exclusion::has_returned) =>
+            {
                 return Err(LookupError::NotYet);
             }
-            "back" | "returned" => names(
+            "back" | "returned" => join_host_names(
                 self.state
-                    .left_out
+                    .excluded_hosts
                     .iter()
-                    .filter(|excluded| excluded.answers_again()),
+                    .filter(|excluded| excluded.has_returned()),
             ),
             "changed" => yes_or_no(self.state.has_changed_anything()),
-            "no_way_back" => yes_or_no(self.state.past_return().is_some()),
+            "no_way_back" => yes_or_no(self.state.passed_point_of_no_return().is_some()),
             _ => return Err(LookupError::Undefined),
         }))
     }
 }
 
-impl Lookup for Context<'_> {
+impl Lookup for RenderContext<'_> {
     fn get(&self, path: &[&str]) -> Result<Value, LookupError> {
         let inventory = self.state.inventory();
         let value = match path {
             ["cluster", name] => inventory.cluster_var(name),
             ["host", name] => self.state.runbook().host_var(inventory, self.host, name),
-            ["service", name, verb] => inventory.typed(self.host, name, verb).map(Value::String),
-            ["hosts", group, var] => inventory.every_host(group, var),
-            ["inputs", id, rest @ ..] => return self.input(id, rest),
-            ["outputs", register, rest @ ..] => return self.output(register, rest),
-            ["session", name] => return self.session(name),
+            ["service", name, verb] => inventory
+                .service_command_lines(self.host, name, verb)
+                .map(Value::String),
+            ["hosts", group, var] => inventory.joined_host_var(group, var),
+            ["inputs", id, rest @ ..] => return self.input_value(id, rest),
+            ["outputs", register, rest @ ..] => return self.output_value(register, rest),
+            ["session", name] => return self.session_value(name),
             _ => None,
         };
         value.ok_or(LookupError::Undefined)
@@ -490,7 +508,7 @@ fn yes_or_no(is_yes: bool) -> String {
 }
 
 /// Returns the names of hosts, or `none`.
-fn names<'a>(hosts: impl Iterator<Item = &'a LeftOut>) -> String {
+fn join_host_names<'a>(hosts: impl Iterator<Item = &'a Exclusion>) -> String {
     let names: Vec<&str> = hosts.map(|excluded| excluded.host.as_str()).collect();
     if names.is_empty() {
         "none".to_owned()
@@ -499,20 +517,20 @@ fn names<'a>(hosts: impl Iterator<Item = &'a LeftOut>) -> String {
     }
 }
 
-fn dig(value: &Value, rest: &[&str]) -> Result<Value, LookupError> {
+fn nested_member(value: &Value, rest: &[&str]) -> Result<Value, LookupError> {
     let member = rest.iter().try_fold(value, |value, name| value.get(*name));
     member.cloned().ok_or(LookupError::NotYet)
 }
 
 /// Returns false if the member `fit` marks an entry as unusable.
-pub fn is_fit(entry: &Value) -> bool {
+pub fn is_usable(entry: &Value) -> bool {
     entry
         .get("fit")
         .is_none_or(|fit| *fit != Value::Bool(false) && fit != "no")
 }
 
 /// Returns the problems that an unusable entry lists.
-pub(super) fn why_unfit(entry: &Value) -> String {
+pub(super) fn why_unusable(entry: &Value) -> String {
     let problems = entry
         .get("problems")
         .and_then(Value::as_array)
@@ -527,7 +545,7 @@ pub(super) fn why_unfit(entry: &Value) -> String {
 }
 
 /// Returns a member of an entry as text.
-pub(super) fn member(entry: &Value, name: &str) -> Option<String> {
+pub(super) fn member_text(entry: &Value, name: &str) -> Option<String> {
     scalar_text(entry.get(name)?)
 }
 

@@ -1,8 +1,8 @@
 //! Results of earlier steps that later ones rely on.
 
 use super::{
-    Row, RowStatus, State, StepState, UndoEntry, UndoStatus,
-    state::{Drift, Life},
+    RowStatus, State, StepRow, StepState, UndoEntry, UndoStatus,
+    state::{DriftedGate, SessionLifecycle},
 };
 use runbook::{
     kind::Kind,
@@ -12,7 +12,7 @@ use runbook::{
 
 impl State {
     /// Results that have changed or are unknown, if a later step relies on them.
-    pub fn drift_that_counts(&self) -> impl Iterator<Item = &Drift> {
+    pub fn relevant_drift(&self) -> impl Iterator<Item = &DriftedGate> {
         self.drift.iter().filter(|drift| {
             self.step(&drift.step)
                 .is_some_and(|step| self.is_relied_on(step))
@@ -21,7 +21,7 @@ impl State {
 
     /// True if a later step relies on a check of a completed one.
     pub(super) fn relies_on_any_gate(&self) -> bool {
-        self.gates_of(|step| self.is_relied_on(step))
+        self.required_gates(|step| self.is_relied_on(step))
             .next()
             .is_some()
     }
@@ -35,16 +35,16 @@ impl State {
             .filter(|step| self.is_relied_on(step))
             .map(|step| &step.id)
             .collect();
-        self.gates_of(move |step| {
+        self.required_gates(move |step| {
             let until = self
-                .model(&step.id)
+                .runbook_step(&step.id)
                 .and_then(|model| model.holds_until.as_ref());
             self.is_relied_on(step)
                 || step.is_done() && until.is_some_and(|until| relied_on.contains(&until))
         })
     }
 
-    fn gates_of(
+    fn required_gates(
         &self,
         includes: impl Fn(&StepState) -> bool,
     ) -> impl Iterator<Item = (StepId, HostName, usize)> {
@@ -57,19 +57,20 @@ impl State {
                         .gates
                         .iter()
                         .enumerate()
-                        .filter(|(_, gate)| gate.counts());
+                        .filter(|(_, gate)| gate.is_required());
                     gates.map(move |(index, _)| (step.id.clone(), row.host.clone(), index))
                 })
             })
     }
 
     /// True if the host takes part and nothing has undone or replaced what the step did there.
-    fn is_in_place(&self, step: &StepState, row: &Row) -> bool {
+    fn is_in_place(&self, step: &StepState, row: &StepRow) -> bool {
         let mut entries = self
             .undo
             .iter()
             .filter(|entry| entry.step == step.id && entry.host == row.host);
-        self.is_left_out(&row.host).is_none() && !entries.next_back().is_some_and(is_over)
+        self.exclusion(&row.host).is_none()
+            && !entries.next_back().is_some_and(is_undone_or_settled)
     }
 
     /// True if a step can still run, or run again: it does not belong to the skipped part of an early end, and the
@@ -77,13 +78,15 @@ impl State {
     pub(super) fn may_still_run(&self, step: &StepState) -> bool {
         let mut remaining = (0..self.steps.len())
             .skip_while(|at| self.steps.get(*at).is_some_and(|step| step.is_closed()));
-        self.position(&step.id).is_some_and(|at| self.is_always(at))
-            || self.life == Life::Walking && !remaining.all(|at| self.is_always(at))
+        self.position(&step.id)
+            .is_some_and(|at| self.is_in_always_phase(at))
+            || self.lifecycle == SessionLifecycle::Running
+                && !remaining.all(|at| self.is_in_always_phase(at))
     }
 
     /// True if the step at this position also runs after an early end or an abort.
-    fn is_always(&self, position: usize) -> bool {
-        self.model_at(position)
+    fn is_in_always_phase(&self, position: usize) -> bool {
+        self.phase_and_step_at(position)
             .is_some_and(|(phase, _)| phase.always)
     }
 
@@ -97,16 +100,20 @@ impl State {
             return false;
         };
         let until = self
-            .model_at(position)
+            .phase_and_step_at(position)
             .and_then(|(_, model)| self.position(model.holds_until.as_ref()?));
         // A later step may use up what it relies on. Once it has run on all hosts, the result no longer counts.
-        until.is_some_and(|until| (position + 1..=until).any(|at| self.is_still_to_act(at)))
+        until.is_some_and(|until| (position + 1..=until).any(|at| self.has_pending_action(at)))
             && self.may_still_run(step)
     }
 
     /// True if the step at this position has an action that did not run yet, or may run again.
-    fn is_still_to_act(&self, position: usize) -> bool {
-        let Some((step, (_, model))) = self.steps.get(position).zip(self.model_at(position)) else {
+    fn has_pending_action(&self, position: usize) -> bool {
+        let Some((step, (_, model))) = self
+            .steps
+            .get(position)
+            .zip(self.phase_and_step_at(position))
+        else {
             return false;
         };
         let has_actions = !model.actions.is_empty();
@@ -115,7 +122,7 @@ impl State {
         let all_acted = step.rows.iter().all(|row| {
             row.status.is_over()
                 || has_actions && row.status.is_verifying()
-                || is_irreversible && row.next >= model.actions.len()
+                || is_irreversible && row.next_action >= model.actions.len()
         });
         !step.is_closed() && (step.rows.is_empty() || !all_acted)
     }
@@ -124,7 +131,7 @@ impl State {
     /// service can be stopped with any data. Data is not compared with an earlier finding if this step has started the
     /// service that writes it, or if a person has overridden that finding. Before data is destroyed, it always has to
     /// be the data that was checked.
-    pub(super) fn guard_counts(
+    pub(super) fn guard_applies(
         &self,
         model: &Step,
         host: &HostName,
@@ -146,14 +153,14 @@ impl State {
             return true;
         };
         let is_baseline_obsolete = row.by_hand.is_some()
-            || matches!(row.status, RowStatus::Done { at } if self.switched.iter().any(|change| {
-                change.on && change.step == model.id && &change.host == host && change.from.utc_ms >= at.utc_ms
+            || matches!(row.status, RowStatus::Done { at } if self.service_changes.iter().any(|change| {
+                change.is_start && change.step == model.id && &change.host == host && change.started_at.utc_ms >= at.utc_ms
             }));
         model.danger != Danger::Changes || !is_baseline_obsolete
     }
 }
 
 /// True if the result is gone on purpose: this session has undone it, or a later step has replaced it.
-fn is_over(entry: &UndoEntry) -> bool {
-    entry.begun || matches!(entry.status, UndoStatus::Settled { .. })
+fn is_undone_or_settled(entry: &UndoEntry) -> bool {
+    entry.undo_started || matches!(entry.status, UndoStatus::Settled { .. })
 }

@@ -16,14 +16,14 @@ pub type EarlierOutputs = BTreeMap<Register, BTreeMap<HostName, Value>>;
 /// A register with the times in which this session had stopped a service, so that checks of the logs do not report them
 /// as problems. Each host has a list of pairs: start and end in milliseconds UTC. No register of a runbook can have
 /// such a name.
-pub const OWN_STOPS: &str = "session.stops";
+pub const OWN_STOPS_REGISTER: &str = "session.stops";
 
 /// A register with the excluded hosts and the reasons. Checks of a group skip these hosts and say so.
-pub const LEFT_OUT: &str = "session.left_out";
+pub const EXCLUDED_HOSTS_REGISTER: &str = "session.left_out";
 
 /// A register with the action that made the files which an undo finds in its way. The undo needs it to recognize and
 /// replace them.
-pub const KEEPER: &str = "session.keeper";
+pub const PATH_CREATOR_REGISTER: &str = "session.keeper";
 
 /// A request of the session.
 #[derive(Debug, Clone, PartialEq)]
@@ -50,7 +50,7 @@ pub struct ActionRequest {
     /// The checks immediately before the action.
     pub guards: Vec<Kind>,
     /// Outputs of earlier steps that it needs in full.
-    pub known: EarlierOutputs,
+    pub earlier_outputs: EarlierOutputs,
     /// Longest time in milliseconds. After that the result is unknown.
     pub timeout_ms: u64,
 }
@@ -58,21 +58,21 @@ pub struct ActionRequest {
 /// A check to run.
 #[derive(Debug, Clone, PartialEq)]
 pub struct CheckRequest {
-    pub purpose: Purpose,
+    pub purpose: CheckPurpose,
     pub host: HostName,
     /// The check, with all values filled in.
     pub kind: Kind,
     /// Outputs of earlier steps that it needs in full.
-    pub known: EarlierOutputs,
+    pub earlier_outputs: EarlierOutputs,
     /// Milliseconds to wait before it starts.
-    pub after_ms: u64,
+    pub delay_ms: u64,
     /// Longest time in milliseconds. After that the finding is unknown.
     pub timeout_ms: u64,
 }
 
 /// Why a check runs.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Purpose {
+pub enum CheckPurpose {
     /// It is a gate of a step.
     Gate {
         step: StepId,
@@ -85,17 +85,17 @@ pub enum Purpose {
     /// To find out whether an action has happened.
     Happened { attempt: AttemptId },
     /// To find out whether an action has not happened.
-    DidNot { attempt: AttemptId },
+    DidNotHappen { attempt: AttemptId },
     /// To find out whether the host can be asked for the result of an action.
-    Answers { attempt: AttemptId },
+    HostReachable { attempt: AttemptId },
     /// To find out whether the service of an excluded host runs again.
-    Back {
+    HostReturned {
         host: HostName,
         /// The number of checks in a row that found no service there.
-        missed: u8,
+        absent_count: u8,
     },
     /// To find out whether the result of an earlier step has changed.
-    StillSo {
+    Recheck {
         step: StepId,
         host: HostName,
         /// The number of the check, counted from 0.

@@ -14,12 +14,12 @@ use runbook::{
 };
 
 /// The prefix of the explanation if a person, not a check, decided whether an action had happened.
-pub const BY_WORD: &str = "the engineer says: ";
+pub const OPERATOR_SAYS_PREFIX: &str = "the engineer says: ";
 
 /// Everything with which a session starts.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Opened {
+pub struct SessionStart {
     pub session: String,
     pub mode: Mode,
     /// The person who opened it.
@@ -41,7 +41,7 @@ pub struct Opened {
 /// An answer in the record.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Answer {
+pub enum RecordedAnswer {
     /// A text of any kind.
     Text(String),
     /// A complete entry of a list.
@@ -57,7 +57,7 @@ pub enum Answer {
 /// A check on one host, with all values filled in.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct GateOrder {
+pub struct RenderedGate {
     pub kind: Kind,
     /// The meaning of the check, in words.
     pub say: String,
@@ -69,7 +69,7 @@ pub struct GateOrder {
 /// The result of a check when its host was completed.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Evidence {
+pub struct GateEvidence {
     /// The finding, or why the check counts without one.
     pub seen: String,
     /// When, in milliseconds UTC; 0 if it found nothing.
@@ -81,13 +81,13 @@ pub struct Evidence {
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum Event {
     /// The session was opened.
-    Opened(Box<Opened>),
+    Opened(Box<SessionStart>),
     /// A consequence was accepted. `shown` is its text on the screen.
     Acknowledged { item: ItemId, shown: String },
     /// A question was answered, or an answer was withdrawn.
     Answered {
         input: InputId,
-        answer: Option<Answer>,
+        answer: Option<RecordedAnswer>,
     },
     /// The session was started.
     Began,
@@ -160,7 +160,7 @@ pub enum Event {
     RowVerifying {
         step: StepId,
         host: HostName,
-        gates: Vec<GateOrder>,
+        gates: Vec<RenderedGate>,
         undo: Vec<Kind>,
     },
     /// The finding of a check has changed.
@@ -209,7 +209,7 @@ pub enum Event {
     RowDone {
         step: StepId,
         host: HostName,
-        evidence: Vec<Evidence>,
+        evidence: Vec<GateEvidence>,
     },
     /// A step is completed on all hosts.
     StepDone { step: StepId },
@@ -286,7 +286,7 @@ pub enum Event {
 
 impl Event {
     /// True for events that may follow the end of the session.
-    pub fn may_follow_the_end(&self) -> bool {
+    pub fn is_allowed_after_end(&self) -> bool {
         matches!(
             self,
             Self::Noted { .. }

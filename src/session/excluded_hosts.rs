@@ -3,8 +3,8 @@
 //! Firstlight never decides that a host is dead; only a person can.
 
 use super::{
-    Attempt, Context, Finding, RowStatus, ServiceLook, Stamp, State, StepState, StepStatus,
-    UndoStatus, no_way_back,
+    Attempt, Finding, HealthCheck, RenderContext, RowStatus, Stamp, State, StepState, StepStatus,
+    UndoStatus, why_cannot_go_back,
 };
 use runbook::{
     model::{Danger, GroupName, HostName, Step, Target},
@@ -13,39 +13,39 @@ use runbook::{
 
 /// Marks, in the outcome of a session, that an excluded host still needs a repair. Journals contain it, and other
 /// commands search for it there. People read [`REPAIR_NOTICE`] instead.
-pub const SEE_TO_IT: &str = "has to be seen to on its return";
+pub const REPAIR_MARKER: &str = "has to be seen to on its return";
 /// The text for people in place of [`REPAIR_MARKER`].
-pub(super) const REPAIR_IT: &str = "must be repaired when back";
+pub(super) const REPAIR_NOTICE: &str = "must be repaired when back";
 
 /// An excluded host.
 #[derive(Debug, Clone, PartialEq)]
-pub struct LeftOut {
+pub struct Exclusion {
     pub host: HostName,
     pub reason: String,
     pub at: Stamp,
     /// Actions that were started there and may have happened.
     pub in_doubt: Vec<Attempt>,
     /// The last finding about its service, since the host answers again.
-    pub back: Option<(Finding, String)>,
+    pub last_check: Option<(Finding, String)>,
     /// How it was repaired after its return.
-    pub seen_to: Option<String>,
+    pub repair_note: Option<String>,
 }
 
 /// A repair that an excluded host needs when it returns.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct OpenEnd {
+pub struct FollowUp {
     pub host: HostName,
     /// Why it was excluded.
     pub reason: String,
     /// The work, in this order.
-    pub todo: Vec<String>,
+    pub tasks: Vec<String>,
 }
 
-impl OpenEnd {
+impl FollowUp {
     /// The work in one line.
-    pub fn words(&self) -> String {
+    pub fn describe(&self) -> String {
         let tasks = self
-            .todo
+            .tasks
             .iter()
             .enumerate()
             .map(|(index, task)| format!("({}) {}", index + 1, task.trim_end_matches('.')));
@@ -53,43 +53,45 @@ impl OpenEnd {
     }
 }
 
-impl LeftOut {
+impl Exclusion {
     /// The exclusion in a few words.
-    pub fn words(&self) -> String {
+    pub fn describe(&self) -> String {
         format!("{} is excluded: {}", self.host, self.reason)
     }
 }
 
 impl State {
     /// The exclusion of a host, if it is excluded.
-    pub fn is_left_out(&self, host: &HostName) -> Option<&LeftOut> {
-        self.left_out.iter().find(|excluded| &excluded.host == host)
+    pub fn exclusion(&self, host: &HostName) -> Option<&Exclusion> {
+        self.excluded_hosts
+            .iter()
+            .find(|excluded| &excluded.host == host)
     }
 
     /// The included hosts of a group, in order.
-    pub fn hosts_of(&self, group: &GroupName) -> Vec<HostName> {
+    pub fn included_hosts(&self, group: &GroupName) -> Vec<HostName> {
         let mut hosts = self.inventory().hosts_of(group);
-        hosts.retain(|host| self.is_left_out(host).is_none());
+        hosts.retain(|host| self.exclusion(host).is_none());
         hosts
     }
 
     /// Why a host cannot be excluded now; `None` if it can.
-    pub fn keeps_in(&self, host: &HostName) -> Option<String> {
+    pub fn why_cannot_exclude(&self, host: &HostName) -> Option<String> {
         if self.is_over() {
             return Some("the session is over".to_owned());
         }
         let Some((group, _, _)) = self.inventory().host(host) else {
             return Some(format!("there is no host {host} in the inventory"));
         };
-        if let Some(excluded) = self.is_left_out(host) {
-            return Some(excluded.words());
+        if let Some(excluded) = self.exclusion(host) {
+            return Some(excluded.describe());
         }
-        self.too_few_without(host, group)
-            .or_else(|| self.is_needed_for_what_runs(host))
+        self.why_too_few_without(host, group)
+            .or_else(|| self.why_host_is_busy(host))
     }
 
     /// Compares the remaining hosts of a group with the number that the runbook needs.
-    fn too_few_without(&self, host: &HostName, group: &GroupName) -> Option<String> {
+    fn why_too_few_without(&self, host: &HostName, group: &GroupName) -> Option<String> {
         let needs = self.runbook().needs.groups.get(group);
         let Some(remain) = needs.and_then(|needs| needs.remain.as_ref()) else {
             return Some(format!(
@@ -97,8 +99,8 @@ impl State {
             ));
         };
         let total = self.inventory().hosts_of(group).len();
-        let text = Context::here(self)
-            .text(remain)
+        let text = RenderContext::local(self)
+            .render(remain)
             .map_err(|error| error.to_string());
         let number = text.and_then(|text| match text.trim() {
             "majority" => Ok(total / 2 + 1),
@@ -112,12 +114,12 @@ impl State {
                 ));
             }
         };
-        let remaining = self.hosts_of(group).len().saturating_sub(1);
+        let remaining = self.included_hosts(group).len().saturating_sub(1);
         if remaining >= remain {
             return None;
         }
         let excluded_note: Vec<String> = self
-            .left_out
+            .excluded_hosts
             .iter()
             .map(|excluded| excluded.host.to_string())
             .collect();
@@ -133,7 +135,7 @@ impl State {
 
     /// Why running work prevents the exclusion of a host. Its actions must end first, and so must steps that cannot run
     /// a second time on another host.
-    fn is_needed_for_what_runs(&self, host: &HostName) -> Option<String> {
+    fn why_host_is_busy(&self, host: &HostName) -> Option<String> {
         if self
             .attempts
             .values()
@@ -163,16 +165,16 @@ impl State {
 
     /// The first step that was started on the others without this host.
     pub(super) fn first_step_without(&self, host: &HostName) -> Option<&StepState> {
-        self.all_steps().find(|step| step.is_without(host))
+        self.all_steps().find(|step| step.excludes_host(host))
     }
 
     /// Why an excluded host cannot be included again; `None` if it can. It can if no later step needs what it has
     /// missed.
-    pub fn keeps_out(&self, host: &HostName) -> Option<String> {
-        let Some(excluded) = self.is_left_out(host) else {
+    pub fn why_cannot_include(&self, host: &HostName) -> Option<String> {
+        let Some(excluded) = self.exclusion(host) else {
             return Some(format!("{host} is not excluded"));
         };
-        if self.is_over() || excluded.seen_to.is_some() {
+        if self.is_over() || excluded.repair_note.is_some() {
             return Some("the session is over, or the host is already repaired".to_owned());
         }
         let why = if excluded
@@ -183,10 +185,10 @@ impl State {
             "it is unknown what was done there".to_owned()
         } else {
             let missed = self.first_step_without(host)?;
-            if self.has_its_turn(&missed.id) {
+            if self.is_current(&missed.id) {
                 return None;
             }
-            no_way_back(self, &missed.id)?
+            why_cannot_go_back(self, &missed.id)?
         };
         Some(format!(
             "{host} stays excluded: {why}. The last page says how to repair it"
@@ -194,27 +196,27 @@ impl State {
     }
 
     /// The repairs that excluded hosts still need.
-    pub fn open_ends(&self) -> Vec<OpenEnd> {
+    pub fn follow_ups(&self) -> Vec<FollowUp> {
         let unrepaired = self
-            .left_out
+            .excluded_hosts
             .iter()
-            .filter(|excluded| excluded.seen_to.is_none());
-        let follow_ups = unrepaired.map(|excluded| OpenEnd {
+            .filter(|excluded| excluded.repair_note.is_none());
+        let follow_ups = unrepaired.map(|excluded| FollowUp {
             host: excluded.host.clone(),
             reason: excluded.reason.clone(),
-            todo: self.repairs_on(excluded),
+            tasks: self.repair_tasks(excluded),
         });
         follow_ups
-            .filter(|follow_up| !follow_up.todo.is_empty())
+            .filter(|follow_up| !follow_up.tasks.is_empty())
             .collect()
     }
 
-    fn repairs_on(&self, excluded: &LeftOut) -> Vec<String> {
+    fn repair_tasks(&self, excluded: &Exclusion) -> Vec<String> {
         let (inventory, host) = (self.inventory(), &excluded.host);
         let mut tasks = Vec::new();
         for entry in self.undo.iter().rev() {
             if &entry.host == host && entry.status == UndoStatus::Open {
-                let caveat = if entry.is_part {
+                let caveat = if entry.is_partial {
                     ", if it is there"
                 } else {
                     ""
@@ -229,12 +231,12 @@ impl State {
                 tasks.push(format!("check whether this has happened: {action}"));
             }
         }
-        let context = Context::new(self, host);
+        let context = RenderContext::new(self, host);
         let missed = self
             .all_steps()
             .filter(|step| self.was_done_without(step, host));
-        let missed = missed.filter_map(|step| self.model(&step.id)?.on_return.as_ref());
-        tasks.extend(missed.map(|text| context.typed(text).trim_end().to_owned()));
+        let missed = missed.filter_map(|step| self.runbook_step(&step.id)?.on_return.as_ref());
+        tasks.extend(missed.map(|text| context.render_commands(text).trim_end().to_owned()));
         tasks
     }
 
@@ -252,29 +254,29 @@ impl State {
                     UndoStatus::Undone { .. } | UndoStatus::ByHand { .. }
                 )
             });
-        step.is_without(host) && step.has_acted() && !was_undone
+        step.excludes_host(host) && step.has_acted() && !was_undone
     }
 
     /// The excluded host on which a step would have to run, if it is for a single host.
-    pub(super) fn left_out_target(&self, model: &Step) -> Option<&LeftOut> {
+    pub(super) fn excluded_target(&self, model: &Step) -> Option<&Exclusion> {
         let Target::Host(text) = &model.on else {
             return None;
         };
-        let name = Context::here(self).text(text).ok()?;
-        self.is_left_out(&HostName(name))
+        let name = RenderContext::local(self).render(text).ok()?;
+        self.exclusion(&HostName(name))
     }
 
     /// The excluded hosts, as lines for the state of the cluster.
-    pub(super) fn left_out_looks(&self) -> impl Iterator<Item = ServiceLook> {
-        self.left_out.iter().map(|excluded| ServiceLook {
+    pub(super) fn excluded_host_checks(&self) -> impl Iterator<Item = HealthCheck> {
+        self.excluded_hosts.iter().map(|excluded| HealthCheck {
             host: Some(excluded.host.clone()),
-            say: "it takes part".to_owned(),
+            description: "it takes part".to_owned(),
             finding: Finding::Unknown,
-            seen: match &excluded.back {
+            message: match &excluded.last_check {
                 Some((Finding::Holds | Finding::Fails, seen)) => {
                     format!("excluded: {}; it is back: {seen}", excluded.reason)
                 }
-                Some((Finding::Unknown, _)) | None => match &excluded.seen_to {
+                Some((Finding::Unknown, _)) | None => match &excluded.repair_note {
                     Some(how) => format!("excluded: {}; repaired since: {how}", excluded.reason),
                     None => format!("excluded: {}", excluded.reason),
                 },

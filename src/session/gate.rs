@@ -5,13 +5,13 @@ use runbook::model::Gate;
 use text::words::duration;
 
 /// Longest time for a check, unless the runbook allows more, in milliseconds.
-pub(crate) const LOOK_TIMEOUT_MS: u64 = 15_000;
+pub(crate) const CHECK_TIMEOUT_MS: u64 = 15_000;
 
 /// The state of a check at one moment.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct GateView {
     /// True if it has passed, or counts as passed.
-    pub open: bool,
+    pub has_passed: bool,
     /// True if it has not passed within the time that the runbook allows.
     pub overdue: bool,
     /// Why it has passed or not.
@@ -20,33 +20,33 @@ pub struct GateView {
 
 /// The state of a check. `since` is when the checks of this host started.
 pub fn gate_view(gate: &Gate, gate_state: &GateState, since: Stamp, now: Stamp) -> GateView {
-    let (has_passed, reason) = open_and_reason(gate, gate_state, now);
+    let (has_passed, reason) = evaluate_gate(gate, gate_state, now);
     // However short the limit is, the first check gets the time that it may take.
-    let limit_ms = match gate_state.seen {
+    let limit_ms = match gate_state.observation {
         Some(_) => gate.within_ms,
-        None => gate.within_ms.max(LOOK_TIMEOUT_MS),
+        None => gate.within_ms.max(CHECK_TIMEOUT_MS),
     };
     GateView {
-        open: has_passed,
+        has_passed,
         overdue: !has_passed && now.since(since) > limit_ms,
         reason,
     }
 }
 
-fn open_and_reason(gate: &Gate, gate_state: &GateState, now: Stamp) -> (bool, String) {
-    if let Some(why) = &gate_state.order.not_needed {
+fn evaluate_gate(gate: &Gate, gate_state: &GateState, now: Stamp) -> (bool, String) {
+    if let Some(why) = &gate_state.rendered.not_needed {
         return (true, format!("not needed: {why}"));
     }
-    if let Some(reason) = &gate_state.overridden {
+    if let Some(reason) = &gate_state.override_reason {
         return (true, format!("overridden: {reason}"));
     }
-    let Some(observation) = &gate_state.seen else {
+    let Some(observation) = &gate_state.observation else {
         return (false, "not checked yet".to_owned());
     };
     let (text, age, stable) = (
-        &observation.text,
-        now.since(observation.last),
-        observation.last.since(observation.since),
+        &observation.message,
+        now.since(observation.checked_at),
+        observation.checked_at.since(observation.since),
     );
     match observation.finding {
         Finding::Unknown => (false, format!("unknown: {text}")),

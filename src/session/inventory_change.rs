@@ -7,42 +7,47 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
-use super::{State, no_way_back};
+use super::{State, why_cannot_go_back};
 use runbook::{
-    inventory::{Inventory, OnHost},
+    inventory::{HostVars, Inventory},
     kind::Kind,
     model::{HostName, Step, StepId},
     template::{self, Lookup as _},
 };
 
 /// Longest value in a list of differences, in characters.
-const VALUE_CHARS: usize = 120;
+const VALUE_CHARS_MAX: usize = 120;
 
 /// The differences between two inventories, as lines.
 pub fn inventory_differences(old: &Inventory, new: &Inventory) -> Vec<String> {
-    changed(old, new)
+    changed_paths(old, new)
         .into_iter()
         .map(|(path, description)| format!("{path}: {description}"))
         .collect()
 }
 
 /// The differences: path and description.
-fn changed(old: &Inventory, new: &Inventory) -> Vec<(String, String)> {
+fn changed_paths(old: &Inventory, new: &Inventory) -> Vec<(String, String)> {
     let mut differences = Vec::new();
     let [old, new] =
         [old, new].map(|inventory| serde_json::to_value(inventory).unwrap_or_default());
-    compare("", &old, &new, &mut differences);
+    collect_differences("", &old, &new, &mut differences);
     differences
 }
 
-fn compare(path: &str, old: &Value, new: &Value, differences: &mut Vec<(String, String)>) {
+fn collect_differences(
+    path: &str,
+    old: &Value,
+    new: &Value,
+    differences: &mut Vec<(String, String)>,
+) {
     match (old, new) {
         (Value::Object(old_members), Value::Object(new_members)) => {
             let keys: BTreeSet<&String> = old_members.keys().chain(new_members.keys()).collect();
             for key in keys {
                 let [old, new] = [old_members, new_members]
                     .map(|members| members.get(key).unwrap_or(&Value::Null));
-                compare(&member_path(path, key), old, new, differences);
+                collect_differences(&member_path(path, key), old, new, differences);
             }
         }
         (Value::Array(old_members), Value::Array(new_members))
@@ -54,13 +59,13 @@ fn compare(path: &str, old: &Value, new: &Value, differences: &mut Vec<(String, 
                     .get("name")
                     .and_then(Value::as_str)
                     .map_or_else(|| index.to_string(), str::to_owned);
-                compare(&member_path(path, &name), old, new, differences);
+                collect_differences(&member_path(path, &name), old, new, differences);
             }
         }
         _ if old == new => {}
         _ => differences.push((
             path.to_owned(),
-            format!("{} becomes {}", shown(old), shown(new)),
+            format!("{} becomes {}", display_value(old), display_value(new)),
         )),
     }
 }
@@ -73,16 +78,16 @@ fn member_path(path: &str, key: &str) -> String {
     }
 }
 
-fn shown(value: &Value) -> String {
+fn display_value(value: &Value) -> String {
     match value {
         Value::Null => "nothing".to_owned(),
-        Value::String(text) => text.chars().take(VALUE_CHARS).collect(),
-        other => other.to_string().chars().take(VALUE_CHARS).collect(),
+        Value::String(text) => text.chars().take(VALUE_CHARS_MAX).collect(),
+        other => other.to_string().chars().take(VALUE_CHARS_MAX).collect(),
     }
 }
 
 /// Why the session cannot use another inventory; `None` if it can.
-pub(super) fn why_not_inventory(state: &State, new: &Inventory) -> Option<String> {
+pub(super) fn why_cannot_replace_inventory(state: &State, new: &Inventory) -> Option<String> {
     let old = state.inventory();
     if new.cluster != old.cluster {
         return Some(format!(
@@ -104,14 +109,14 @@ pub(super) fn why_not_inventory(state: &State, new: &Inventory) -> Option<String
         return Some(why.to_owned());
     }
     state
-        .changed_hosts()
+        .changing_steps_by_host()
         .into_iter()
         .find_map(|(step, host)| why_value_is_used(step, &host, old, new))
 }
 
 /// The first step that used old values in its checks, if nothing was changed since. Its findings may be wrong.
 pub(super) fn first_step_to_repeat<'a>(state: &'a State, old: &Inventory) -> Option<&'a StepId> {
-    let changed = changed(old, state.inventory());
+    let changed = changed_paths(old, state.inventory());
     // Only variables have names that can be compared. Other values affect every check.
     let names: Option<Vec<&str>> = changed
         .iter()
@@ -119,13 +124,17 @@ pub(super) fn first_step_to_repeat<'a>(state: &'a State, old: &Inventory) -> Opt
         .collect();
     state
         .done_models()
-        .filter(|model| model.kinds().any(|kind| uses_any(kind, names.as_deref())))
+        .filter(|model| {
+            model
+                .kinds()
+                .any(|kind| uses_any_name(kind, names.as_deref()))
+        })
         .map(|model| &model.id)
-        .find(|id| no_way_back(state, id).is_none())
+        .find(|id| why_cannot_go_back(state, id).is_none())
 }
 
 /// True if an action or a check contains one of these names, or if the names are unknown.
-fn uses_any(kind: &Kind, names: Option<&[&str]>) -> bool {
+fn uses_any_name(kind: &Kind, names: Option<&[&str]>) -> bool {
     let json = serde_json::to_string(kind).unwrap_or_default();
     names.is_none_or(|names| names.iter().any(|name| json.contains(name)))
 }
@@ -137,7 +146,7 @@ fn why_value_is_used(
     old: &Inventory,
     new: &Inventory,
 ) -> Option<String> {
-    let difference = changed_value(step, host, old, new)?;
+    let difference = changed_used_value(step, host, old, new)?;
     Some(format!(
         "{difference}, but “{}” has used the old value for a change on {host}: abort the session, which undoes it, and start a new one",
         step.title
@@ -145,13 +154,18 @@ fn why_value_is_used(
 }
 
 /// Returns a value that the changes of a step on this host have used, if it differs now.
-fn changed_value(step: &Step, host: &HostName, old: &Inventory, new: &Inventory) -> Option<String> {
+fn changed_used_value(
+    step: &Step,
+    host: &HostName,
+    old: &Inventory,
+    new: &Inventory,
+) -> Option<String> {
     let (before, after) = (
-        OnHost {
+        HostVars {
             inventory: old,
             host,
         },
-        OnHost {
+        HostVars {
             inventory: new,
             host,
         },
@@ -162,8 +176,8 @@ fn changed_value(step: &Step, host: &HostName, old: &Inventory, new: &Inventory)
         }
         // Only the values that the undo needs count; values that were only read may change.
         let mut action = kind.clone();
-        action.settle_names("a1");
-        for name in names_of(&action.inverse().unwrap_or(action)) {
+        action.assign_attempt_names("a1");
+        for name in placeholder_names(&action.inverse().unwrap_or(action)) {
             let parts = name.parts();
             let (Ok(old_value), Ok(new_value)) = (before.get(&parts), after.get(&parts)) else {
                 continue;
@@ -171,8 +185,8 @@ fn changed_value(step: &Step, host: &HostName, old: &Inventory, new: &Inventory)
             if old_value != new_value {
                 return Some(format!(
                     "{name} changes from {} to {}",
-                    shown(&old_value),
-                    shown(&new_value)
+                    display_value(&old_value),
+                    display_value(&new_value)
                 ));
             }
         }
@@ -180,9 +194,9 @@ fn changed_value(step: &Step, host: &HostName, old: &Inventory, new: &Inventory)
     None
 }
 
-fn names_of(kind: &Kind) -> Vec<template::Name> {
+fn placeholder_names(kind: &Kind) -> Vec<template::PlaceholderName> {
     let mut names = Vec::new();
-    kind.clone().texts(&mut |slot| {
+    kind.clone().visit_texts(&mut |slot| {
         names.extend(template::names(slot.as_str()).unwrap_or_default());
     });
     names
@@ -190,7 +204,7 @@ fn names_of(kind: &Kind) -> Vec<template::Name> {
 
 impl State {
     /// Steps that may have changed something, each with its host.
-    pub(super) fn changed_hosts(&self) -> Vec<(&Step, HostName)> {
+    pub(super) fn changing_steps_by_host(&self) -> Vec<(&Step, HostName)> {
         let from_rows = self.all_steps().flat_map(|step| {
             let acted = step.rows.iter().filter(|row| row.has_acted);
             acted.map(|row| (&step.id, &row.host))
@@ -202,7 +216,7 @@ impl State {
             .map(|entry| (&entry.step, &entry.host));
         from_rows
             .chain(from_undo_entries)
-            .filter_map(|(step, host)| Some((self.model(step)?, host.clone())))
+            .filter_map(|(step, host)| Some((self.runbook_step(step)?, host.clone())))
             .collect()
     }
 }

@@ -2,26 +2,34 @@
 
 use std::fmt;
 
-use super::{Context, RowStatus, State, StepState, UndoStatus, state::Row, undo::PUT_BACK};
+use super::{
+    RenderContext, RowStatus, State, StepState, UndoStatus, state::StepRow, undo::UNDO_STEP_ID,
+};
 use runbook::{
     CHANGES_NOTHING,
     kind::{Kind, Role},
-    model::{Danger, HostName, LOCAL, Step, Undo},
+    model::{Danger, HostName, LOCAL, Step, UndoPolicy},
 };
 
 /// The changes by a step that Firstlight does not undo.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Stays {
+pub struct IrreversibleChange {
     pub title: String,
     /// The hosts, or `local` for a step without hosts.
     pub hosts: Vec<HostName>,
     /// The runbook's reason, or how a person undoes it.
-    pub how: String,
+    pub advice: String,
 }
 
-impl fmt::Display for Stays {
+impl fmt::Display for IrreversibleChange {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "“{}”{}: {}", self.title, on_hosts(&self.hosts), self.how)
+        write!(
+            f,
+            "“{}”{}: {}",
+            self.title,
+            on_hosts(&self.hosts),
+            self.advice
+        )
     }
 }
 
@@ -42,14 +50,14 @@ pub(super) fn on_hosts(hosts: &[HostName]) -> String {
 impl State {
     /// The changes that Firstlight does not undo, newest first. Empty after a completed session, because these changes
     /// were wanted.
-    pub fn stays(&self) -> Vec<Stays> {
-        if self.is_over() && self.ending().is_none() {
+    pub fn irreversible_changes(&self) -> Vec<IrreversibleChange> {
+        if self.is_over() && self.end_reason().is_none() {
             return Vec::new();
         }
         self.steps_with_phases()
             .rev()
             .filter(|(_, phase, model)| !phase.always && !self.is_made_permanent(model))
-            .filter_map(|(step, _, model)| self.stays_of(step, model))
+            .filter_map(|(step, _, model)| self.irreversible_change_of(step, model))
             .collect()
     }
 
@@ -64,28 +72,28 @@ impl State {
         self.steps.iter().any(|step| step.has_acted())
     }
 
-    fn stays_of(&self, step: &StepState, model: &Step) -> Option<Stays> {
-        let changed: Vec<&Row> = step
+    fn irreversible_change_of(&self, step: &StepState, model: &Step) -> Option<IrreversibleChange> {
+        let changed: Vec<&StepRow> = step
             .rows
             .iter()
-            .filter(|row| has_changed(model, row))
+            .filter(|row| has_row_changed(model, row))
             .collect();
         let advice = match &model.undo {
-            Undo::None(why) if why == CHANGES_NOTHING => {
-                let by_hand = Context::here(self).show(&model.by_hand);
+            UndoPolicy::None(why) if why == CHANGES_NOTHING => {
+                let by_hand = RenderContext::local(self).display(&model.by_hand);
                 format!(
                     "it was done by hand, so undo it by hand ({})",
                     by_hand.trim()
                 )
             }
-            Undo::None(why) => why.clone(),
-            Undo::Inverse => {
+            UndoPolicy::None(why) => why.clone(),
+            UndoPolicy::Inverse => {
                 let by_hand = changed.iter().find_map(|row| row.by_hand.as_deref())?;
                 format!("it was done by hand, so undo it by hand ({by_hand})")
             }
-            Undo::Actions(_) | Undo::Unneeded(_) => return None,
+            UndoPolicy::Actions(_) | UndoPolicy::Unneeded(_) => return None,
         };
-        let has_no_undo = matches!(model.undo, Undo::None(_));
+        let has_no_undo = matches!(model.undo, UndoPolicy::None(_));
         let hosts: Vec<HostName> = changed
             .into_iter()
             .filter(|row| {
@@ -94,10 +102,10 @@ impl State {
             .filter(|row| !self.is_replaced(model, &row.host))
             .map(|row| row.host.clone())
             .collect();
-        (!hosts.is_empty()).then(|| Stays {
+        (!hosts.is_empty()).then(|| IrreversibleChange {
             title: model.title.clone(),
             hosts,
-            how: advice,
+            advice,
         })
     }
 
@@ -120,16 +128,17 @@ impl State {
         let position = self.position(&model.id);
         let place = match kind.role() {
             Some(Role::Starts(service) | Role::Stops(service) | Role::Blocks { service, .. }) => {
-                let mut later_changes = self.switched.iter().filter(|change| {
+                let mut later_changes = self.service_changes.iter().filter(|change| {
                     &change.host == host && self.position(&change.step) > position
                 });
                 return later_changes.any(|change| change.service == service.as_str())
                     || self.has_own_cleanup();
             }
             Some(Role::Creates { path, .. }) => Some(path),
-            _ => kind.keeps(),
+            _ => kind.owned_path(),
         };
-        let Some(Ok(place)) = place.map(|place| Context::new(self, host).text(place)) else {
+        let Some(Ok(place)) = place.map(|place| RenderContext::new(self, host).render(place))
+        else {
             return false;
         };
         let mut earlier = self
@@ -140,7 +149,7 @@ impl State {
             Some(Role::Restores { to, .. }) => {
                 !matches!(
                     entry.status,
-                    UndoStatus::Left { .. } | UndoStatus::Settled { .. }
+                    UndoStatus::LeftAsFound { .. } | UndoStatus::Settled { .. }
                 ) && place.starts_with(to.as_str().trim_end_matches('/'))
             }
             _ => false,
@@ -151,14 +160,14 @@ impl State {
     /// are reported separately ([`Self::step_that_left_stopped`]).
     fn has_own_cleanup(&self) -> bool {
         self.runbook()
-            .steps()
-            .any(|(phase, step)| phase.always && step.id.as_str() != PUT_BACK)
+            .steps_with_phases()
+            .any(|(phase, step)| phase.always && step.id.as_str() != UNDO_STEP_ID)
     }
 
     /// True if a person has started a step without actions that changes something, according to the runbook.
     fn was_changed_by_hand(&self) -> bool {
         self.steps_with_models().any(|(step, model)| {
-            is_done_by_person(model) && step.rows.iter().any(|row| has_changed(model, row))
+            is_done_by_person(model) && step.rows.iter().any(|row| has_row_changed(model, row))
         })
     }
 }
@@ -168,7 +177,7 @@ fn is_done_by_person(model: &Step) -> bool {
 }
 
 /// Someone who confirmed a step without actions has done the work, or has started it.
-fn has_changed(model: &Step, row: &Row) -> bool {
-    let begun = !matches!(row.status, RowStatus::Waiting | RowStatus::LeftOut { .. });
+fn has_row_changed(model: &Step, row: &StepRow) -> bool {
+    let begun = !matches!(row.status, RowStatus::Waiting | RowStatus::Excluded { .. });
     row.has_acted || is_done_by_person(model) && begun
 }

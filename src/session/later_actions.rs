@@ -2,19 +2,19 @@
 
 use serde_json::Value;
 
-use super::{Context, State, StepState, state::StepStatus};
+use super::{RenderContext, State, StepState, state::StepStatus};
 use runbook::{
-    inventory::OnHost,
-    kind::{Foreknown, Kind, LaterAction, LaterCheck, NeededProgram},
+    inventory::HostVars,
+    kind::{Kind, LaterAction, LaterCheck, NeededProgram, PlannedAction},
     model::{Condition, HostName, InputId, LOCAL, Step, Target},
     template::{self, Lookup, LookupError, render_known_kind},
 };
 
 /// Whether an action or a check will run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Needed {
+enum WillRun {
     No,
-    Perhaps,
+    Maybe,
     Yes,
 }
 
@@ -23,11 +23,11 @@ pub(super) fn later_actions(state: &State, host: &HostName, ids: &[String]) -> V
     let steps: Vec<&Step> = state.runbook().all_steps().collect();
     let last = steps
         .iter()
-        .rposition(|step| is_named(step, ids))
+        .rposition(|step| is_listed(step, ids))
         .map_or(0, |last| last + 1);
     let mut actions = Vec::new();
     for step in steps.into_iter().take(last) {
-        let unasked = !is_named(step, ids);
+        let unasked = !is_listed(step, ids);
         if unasked && state.step(&step.id).is_some_and(StepState::is_closed) {
             continue;
         }
@@ -36,7 +36,7 @@ pub(super) fn later_actions(state: &State, host: &HostName, ids: &[String]) -> V
                 .into_iter()
                 .filter(|action| {
                     !unasked
-                        || matches!(&action.known, Foreknown::Whole(kind) if !action.perhaps && kind.changes_files())
+                        || matches!(&action.known, PlannedAction::Whole(kind) if !action.perhaps && kind.changes_files())
                 })
                 .map(|action| LaterAction { unasked, ..action }),
         );
@@ -44,7 +44,7 @@ pub(super) fn later_actions(state: &State, host: &HostName, ids: &[String]) -> V
     actions
 }
 
-pub(super) fn is_named(step: &Step, ids: &[String]) -> bool {
+pub(super) fn is_listed(step: &Step, ids: &[String]) -> bool {
     ids.iter().any(|id| id == step.id.as_str())
 }
 
@@ -53,14 +53,15 @@ pub(super) fn is_named(step: &Step, ids: &[String]) -> bool {
 pub fn needed_programs(state: &State, host: &HostName, steps: &[&Step]) -> Vec<NeededProgram> {
     let mut programs: Vec<NeededProgram> = Vec::new();
     for (index, step) in steps.iter().enumerate() {
-        if comes(state, host, step) != Needed::Yes {
+        if will_step_run(state, host, step) != WillRun::Yes {
             continue;
         }
-        let kinds = kinds_of(step).filter(|(when, _)| applies(state, host, *when) == Needed::Yes);
-        for program in kinds.flat_map(|(_, kind)| programs_of(state, host, kind)) {
+        let kinds = conditional_kinds(step)
+            .filter(|(when, _)| will_apply(state, host, *when) == WillRun::Yes);
+        for program in kinds.flat_map(|(_, kind)| kind_programs(state, host, kind)) {
             let mut earlier = steps.iter().take(index + 1).flat_map(|step| &step.actions);
             if !programs.iter().any(|needed| needed.program == program)
-                && !earlier.any(|action| action.kind.may_bring(&program))
+                && !earlier.any(|action| action.kind.may_install_program(&program))
             {
                 programs.push(NeededProgram {
                     host: host.clone(),
@@ -74,7 +75,7 @@ pub fn needed_programs(state: &State, host: &HostName, steps: &[&Step]) -> Vec<N
 }
 
 /// All actions and checks of a step on its hosts.
-fn kinds_of(step: &Step) -> impl Iterator<Item = (Option<&Condition>, &Kind)> {
+fn conditional_kinds(step: &Step) -> impl Iterator<Item = (Option<&Condition>, &Kind)> {
     let in_doubt_checks = step
         .in_doubt
         .iter()
@@ -100,11 +101,11 @@ fn kinds_of(step: &Step) -> impl Iterator<Item = (Option<&Condition>, &Kind)> {
     )
 }
 
-fn programs_of(state: &State, host: &HostName, kind: &Kind) -> Vec<String> {
+fn kind_programs(state: &State, host: &HostName, kind: &Kind) -> Vec<String> {
     // The arguments may be unknown yet, but the program usually is not.
     let mut kind = kind.clone();
-    render_known_kind(&mut kind, &Context::new(state, host));
-    kind.programs(&OnHost {
+    render_known_kind(&mut kind, &RenderContext::new(state, host));
+    kind.programs(&HostVars {
         inventory: state.inventory(),
         host,
     })
@@ -115,33 +116,37 @@ pub(super) fn later_checks(state: &State, host: &HostName, ids: &[String]) -> Ve
     state
         .runbook()
         .all_steps()
-        .filter(|step| is_named(step, ids) && comes(state, host, step) == Needed::Yes)
+        .filter(|step| is_listed(step, ids) && will_step_run(state, host, step) == WillRun::Yes)
         .flat_map(|step| {
-            LaterCheck::of(step, state.session.opened.mode, &GivenAnswers(state, host))
+            LaterCheck::for_step(
+                step,
+                state.session.opened.mode,
+                &AnsweredLookup(state, host),
+            )
         })
         .collect()
 }
 
 fn later_actions_on(state: &State, host: &HostName, step: &Step) -> Vec<LaterAction> {
-    let step_runs = comes(state, host, step);
+    let step_runs = will_step_run(state, host, step);
     let mut actions = Vec::new();
     for action in &step.actions {
-        let action_runs = step_runs.min(applies(state, host, action.when.as_ref()));
+        let action_runs = step_runs.min(will_apply(state, host, action.when.as_ref()));
         // Checks that predict something themselves run later.
-        if action_runs == Needed::No || action.kind.predicts_steps() {
+        if action_runs == WillRun::No || action.kind.predicts_steps() {
             continue;
         }
-        let known = match Context::new(state, host).kind(&action.kind) {
+        let known = match RenderContext::new(state, host).render_kind(&action.kind) {
             Ok(mut kind) => {
-                kind.settle_names(&state.name_ahead());
-                Foreknown::Whole(Box::new(kind))
+                kind.assign_attempt_names(&state.placeholder_attempt_tag());
+                PlannedAction::Whole(Box::new(kind))
             }
-            Err(error) if error.not_yet() => Foreknown::NotYet(error.to_string()),
-            Err(error) => Foreknown::Never(error.to_string()),
+            Err(error) if error.is_not_yet_known() => PlannedAction::NotYet(error.to_string()),
+            Err(error) => PlannedAction::Never(error.to_string()),
         };
         actions.push(LaterAction {
             step: step.title.clone(),
-            perhaps: action_runs == Needed::Perhaps,
+            perhaps: action_runs == WillRun::Maybe,
             unasked: false,
             known,
         });
@@ -150,39 +155,45 @@ fn later_actions_on(state: &State, host: &HostName, step: &Step) -> Vec<LaterAct
 }
 
 /// Whether a step runs on this host.
-fn comes(state: &State, host: &HostName, step: &Step) -> Needed {
+fn will_step_run(state: &State, host: &HostName, step: &Step) -> WillRun {
     let local = HostName::from(LOCAL);
-    runs_on(state, host, step).min(applies(state, &local, step.when.as_ref()))
+    will_run_on_host(state, host, step).min(will_apply(state, &local, step.when.as_ref()))
 }
 
-fn runs_on(state: &State, host: &HostName, step: &Step) -> Needed {
+fn will_run_on_host(state: &State, host: &HostName, step: &Step) -> WillRun {
     let local = HostName::from(LOCAL);
     let is_target = match &step.on {
         Target::Local => *host == local,
-        Target::Group(group) => state.hosts_of(group).contains(host),
-        Target::Host(text) => match Context::here(state).text(text) {
+        Target::Group(group) => state.included_hosts(group).contains(host),
+        Target::Host(text) => match RenderContext::local(state).render(text) {
             Ok(name) => name == host.as_str(),
             // The host is unknown, but it is not the operator's own machine.
-            Err(_) if *host != local => return Needed::Perhaps,
+            Err(_) if *host != local => return WillRun::Maybe,
             Err(_) => false,
         },
     };
-    if is_target { Needed::Yes } else { Needed::No }
+    if is_target { WillRun::Yes } else { WillRun::No }
 }
 
-fn applies(state: &State, host: &HostName, when: Option<&Condition>) -> Needed {
-    let Some(when) = when else { return Needed::Yes };
-    match template::holds(when, state.session.opened.mode, &GivenAnswers(state, host)) {
-        Ok(true) => Needed::Yes,
-        Ok(false) => Needed::No,
-        Err(_) => Needed::Perhaps,
+fn will_apply(state: &State, host: &HostName, when: Option<&Condition>) -> WillRun {
+    let Some(when) = when else {
+        return WillRun::Yes;
+    };
+    match template::evaluate(
+        when,
+        state.session.opened.mode,
+        &AnsweredLookup(state, host),
+    ) {
+        Ok(true) => WillRun::Yes,
+        Ok(false) => WillRun::No,
+        Err(_) => WillRun::Maybe,
     }
 }
 
 /// The known values, without proposed answers to questions that are still open.
-struct GivenAnswers<'a>(&'a State, &'a HostName);
+struct AnsweredLookup<'a>(&'a State, &'a HostName);
 
-impl Lookup for GivenAnswers<'_> {
+impl Lookup for AnsweredLookup<'_> {
     fn get(&self, path: &[&str]) -> Result<Value, LookupError> {
         let Self(state, host) = self;
         if let ["inputs", id, ..] = path {
@@ -197,6 +208,6 @@ impl Lookup for GivenAnswers<'_> {
                 return Err(LookupError::NotYet);
             }
         }
-        Context::new(state, host).get(path)
+        RenderContext::new(state, host).get(path)
     }
 }

@@ -44,36 +44,42 @@ mod state;
 mod step_status;
 mod undo;
 
-pub use answer::kept_answer;
+pub use answer::normalize_answer;
 pub use apply::ApplyError;
-pub use aside::{Aside, aside, kept_aside, kept_copies};
-pub use cluster_health::{Serves, Service, ServiceLook, worst_of};
-pub use command::{Command, Given};
-pub use confirmations::{Agreed, asked_before, begin, goes_on_with};
-pub use context::{Context, is_fit};
+pub use aside::{AsidePath, aside_paths, backup_copies, remaining_aside_paths};
+pub use cluster_health::{Availability, ClusterHealth, HealthCheck, worst_finding};
+pub use command::{Command, GivenAnswer};
+pub use confirmations::{Confirmations, begin_commands, last_answered_step, steps_confirmed_with};
+pub use context::{RenderContext, is_usable};
 pub use decide::{Decision, Refusal, decide};
 pub use effect::{
-    ActionRequest, CheckRequest, EarlierOutputs, Effect, KEEPER, LEFT_OUT, OWN_STOPS, Purpose,
+    ActionRequest, CheckPurpose, CheckRequest, EXCLUDED_HOSTS_REGISTER, EarlierOutputs, Effect,
+    OWN_STOPS_REGISTER, PATH_CREATOR_REGISTER,
 };
-pub use event::{Answer, BY_WORD, Event, Evidence, GateOrder, Opened};
-pub use excluded_hosts::{LeftOut, OpenEnd, SEE_TO_IT};
+pub use event::{
+    Event, GateEvidence, OPERATOR_SAYS_PREFIX, RecordedAnswer, RenderedGate, SessionStart,
+};
+pub use excluded_hosts::{Exclusion, FollowUp, REPAIR_MARKER};
 pub use force_stop::IGNORES_STOP;
 pub use gate::{GateView, gate_view};
 pub use ids::{AttemptId, UndoId};
 pub use inventory_change::inventory_differences;
-pub use irreversible::Stays;
+pub use irreversible::IrreversibleChange;
 pub use later_actions::needed_programs;
-pub use output::{KeptLine, LINE_CHARS_MAX, LINES_MAX, Lines, OutputLine, OutputStore, Stream};
-pub use prediction::Prediction;
-pub use recovered_results::FoundOut;
-pub use service_changes::Switched;
+pub use output::{
+    LINE_CHARS_MAX, LINES_MAX, OutputLine, OutputLineRef, OutputLines, OutputStore, Stream,
+};
+pub use prediction::ActionPrediction;
+pub use recovered_results::RecoveredResult;
+pub use service_changes::ServiceChange;
 pub use state::{
-    Attempt, Closing, Drift, Ending, GateState, Life, Note, Override, Row, RowStatus, Seen,
-    Session, State, StepState, StepStatus, UndoEntry, UndoStatus,
+    Attempt, CloseReason, DriftedGate, EndReason, GateObservation, GateOverride, GateState,
+    OperatorNote, RowStatus, SessionDefinition, SessionLifecycle, State, StepRow, StepState,
+    StepStatus, UndoEntry, UndoStatus,
 };
 pub use step_status::{
-    Clock, KEPT_AT, StepCondition, awaits_recheck, blocks, clocks, no_way_back, row_gates,
-    step_condition, to_come,
+    Countdown, REPLACED_PATH_PREFIX, StepDisplayStatus, active_countdowns, awaits_recheck,
+    block_reasons, countdowns_after_end, display_status, row_gates, why_cannot_go_back,
 };
 pub use text::units::Stamp;
 
@@ -107,7 +113,7 @@ pub struct Report {
 }
 
 /// Ends the reason of every action and check whose host could not be reached. The journal keeps only the text.
-pub const NOT_REACHED: &str = "nothing was done there";
+pub const UNREACHABLE_SUFFIX: &str = "nothing was done there";
 
 /// The result of an action.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -136,7 +142,7 @@ pub enum Outcome {
 
 impl Report {
     /// A report with the finding `Holds`.
-    pub fn holds(seen: impl Into<String>) -> Self {
+    pub fn passes(seen: impl Into<String>) -> Self {
         Self::new(Finding::Holds, seen)
     }
 

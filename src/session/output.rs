@@ -20,7 +20,7 @@ pub const LINES_MAX: usize = 100_000;
 pub const LINE_CHARS_MAX: usize = 2_000;
 
 /// Lines that share a text.
-const LINES_IN_BLOCK: usize = 256;
+const LINES_PER_BLOCK: usize = 256;
 
 /// The source of a line.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -43,7 +43,7 @@ pub struct OutputLine {
 
 /// A line in the buffer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct KeptLine<'a> {
+pub struct OutputLineRef<'a> {
     pub attempt: AttemptId,
     pub host: &'a HostName,
     pub stream: Stream,
@@ -53,7 +53,7 @@ pub struct KeptLine<'a> {
 
 /// The origin of lines. Most lines share their origin with many others.
 #[derive(Debug, Clone, PartialEq, Eq)]
-struct Writer {
+struct LineOrigin {
     attempt: AttemptId,
     host: HostName,
     stream: Stream,
@@ -61,23 +61,23 @@ struct Writer {
 
 /// [`LINES_PER_BLOCK`] lines, or fewer in the newest block.
 #[derive(Debug, Default)]
-struct Block {
+struct LineBlock {
     text: String,
     /// For each line, its end in the text and the position of its origin.
     lines: Vec<(u32, u32)>,
-    writers: Vec<Writer>,
+    origins: Vec<LineOrigin>,
 }
 
 /// The kept lines, oldest first.
 #[derive(Debug, Default)]
-pub struct Lines {
-    blocks: VecDeque<Block>,
+pub struct OutputLines {
+    blocks: VecDeque<LineBlock>,
     /// Dropped lines of the oldest block.
     skipped: usize,
     count: usize,
 }
 
-impl Lines {
+impl OutputLines {
     /// Number of lines.
     pub fn len(&self) -> usize {
         self.count
@@ -89,36 +89,36 @@ impl Lines {
     }
 
     /// A line by its position.
-    pub fn get(&self, index: usize) -> Option<KeptLine<'_>> {
+    pub fn get(&self, index: usize) -> Option<OutputLineRef<'_>> {
         let index = self.skipped + index;
         self.blocks
-            .get(index / LINES_IN_BLOCK)?
-            .get(index % LINES_IN_BLOCK)
+            .get(index / LINES_PER_BLOCK)?
+            .get(index % LINES_PER_BLOCK)
     }
 
     /// The lines from this position on.
-    pub fn from(&self, index: usize) -> impl DoubleEndedIterator<Item = KeptLine<'_>> {
+    pub fn iter_from(&self, index: usize) -> impl DoubleEndedIterator<Item = OutputLineRef<'_>> {
         (index..self.count).filter_map(|index| self.get(index))
     }
 
     /// All lines.
-    pub fn iter(&self) -> impl DoubleEndedIterator<Item = KeptLine<'_>> {
-        self.from(0)
+    pub fn iter(&self) -> impl DoubleEndedIterator<Item = OutputLineRef<'_>> {
+        self.iter_from(0)
     }
 
     fn push(&mut self, line: &OutputLine) {
         if self
             .blocks
             .back()
-            .is_none_or(|block| block.lines.len() >= LINES_IN_BLOCK)
+            .is_none_or(|block| block.lines.len() >= LINES_PER_BLOCK)
         {
             if let Some(full) = self.blocks.back_mut() {
                 full.text.shrink_to_fit();
-                full.writers.shrink_to_fit();
+                full.origins.shrink_to_fit();
             }
-            self.blocks.push_back(Block {
-                lines: Vec::with_capacity(LINES_IN_BLOCK),
-                ..Block::default()
+            self.blocks.push_back(LineBlock {
+                lines: Vec::with_capacity(LINES_PER_BLOCK),
+                ..LineBlock::default()
             });
         }
         if let Some(block) = self.blocks.back_mut() {
@@ -130,23 +130,23 @@ impl Lines {
     fn drop_oldest(&mut self) {
         self.skipped += 1;
         self.count = self.count.saturating_sub(1);
-        if self.skipped >= LINES_IN_BLOCK {
+        if self.skipped >= LINES_PER_BLOCK {
             self.blocks.pop_front();
             self.skipped = 0;
         }
     }
 }
 
-impl Block {
-    fn get(&self, index: usize) -> Option<KeptLine<'_>> {
+impl LineBlock {
+    fn get(&self, index: usize) -> Option<OutputLineRef<'_>> {
         let (end, writer) = *self.lines.get(index)?;
         let start = index
             .checked_sub(1)
             .and_then(|before| self.lines.get(before))
             .map_or(0, |(end, _)| *end);
-        let writer = self.writers.get(writer as usize)?;
+        let writer = self.origins.get(writer as usize)?;
         let text = self.text.get(start as usize..end as usize)?;
-        Some(KeptLine {
+        Some(OutputLineRef {
             attempt: writer.attempt,
             host: &writer.host,
             stream: writer.stream,
@@ -156,19 +156,19 @@ impl Block {
 
     fn push(&mut self, line: &OutputLine) {
         let writer = self
-            .writers
+            .origins
             .iter()
             .position(|writer| {
                 (writer.attempt, writer.stream, &writer.host)
                     == (line.attempt, line.stream, &line.host)
             })
             .unwrap_or_else(|| {
-                self.writers.push(Writer {
+                self.origins.push(LineOrigin {
                     attempt: line.attempt,
                     host: line.host.clone(),
                     stream: line.stream,
                 });
-                self.writers.len() - 1
+                self.origins.len() - 1
             });
         self.text.extend(line.text.chars().take(LINE_CHARS_MAX));
         self.lines.push((self.text.len() as u32, writer as u32));
@@ -176,15 +176,15 @@ impl Block {
 }
 
 #[derive(Debug, Default)]
-struct Kept {
-    lines: Lines,
+struct OutputBuffer {
+    lines: OutputLines,
     dropped: u64,
 }
 
 /// The newest lines of all actions, shared by the engine and the screen.
 #[derive(Debug, Clone, Default)]
 pub struct OutputStore {
-    kept: Arc<Mutex<Kept>>,
+    buffer: Arc<Mutex<OutputBuffer>>,
 }
 
 impl OutputStore {
@@ -210,12 +210,12 @@ impl OutputStore {
     }
 
     /// Reads the lines. `read` must be quick, because it holds the lock.
-    pub fn with<R>(&self, read: impl FnOnce(&Lines) -> R) -> R {
+    pub fn with_lines<R>(&self, read: impl FnOnce(&OutputLines) -> R) -> R {
         read(&self.lock().lines)
     }
 
-    fn lock(&self) -> MutexGuard<'_, Kept> {
+    fn lock(&self) -> MutexGuard<'_, OutputBuffer> {
         // The lines are complete even if a writer has panicked.
-        self.kept.lock().unwrap_or_else(PoisonError::into_inner)
+        self.buffer.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

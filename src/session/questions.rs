@@ -1,23 +1,24 @@
 //! The questions of a step, and which answers can still change.
 
-use super::{Context, State, StepStatus, context::secret_mark, state::Life};
+use super::{
+    RenderContext, State, StepStatus, context::secret_placeholder, state::SessionLifecycle,
+};
 use runbook::{
     kind::Kind,
-    model::{Input, InputId, InputKind, Item, Step},
+    model::{ChecklistItem, Input, InputId, InputKind, Step},
     template,
 };
 
 impl State {
     /// Returns the checklist items of a step that apply. If that is unknown, an item applies.
-    pub fn checklist<'a>(&'a self, model: &'a Step) -> impl Iterator<Item = &'a Item> {
-        model
-            .checklist
-            .iter()
-            .filter(move |item| Context::here(self).comes(item.when.as_ref()) != Some(false))
+    pub fn checklist<'a>(&'a self, model: &'a Step) -> impl Iterator<Item = &'a ChecklistItem> {
+        model.checklist.iter().filter(move |item| {
+            RenderContext::local(self).applies_if_known(item.when.as_ref()) != Some(false)
+        })
     }
 
     /// Returns the current questions of a step: its own questions, and secrets that it needs again.
-    pub fn asked_by<'a>(&'a self, model: &'a Step) -> impl Iterator<Item = &'a Input> {
+    pub fn questions_of<'a>(&'a self, model: &'a Step) -> impl Iterator<Item = &'a Input> {
         model
             .inputs
             .iter()
@@ -32,35 +33,35 @@ impl State {
             .step(&model.id)
             .is_some_and(|step| step.status == StepStatus::Active);
         self.runbook()
-            .inputs()
+            .all_inputs()
             .filter(move |(step, input)| {
                 input.kind == InputKind::Secret
                     && (has_begun || step.is_none_or(|step| step.id != model.id))
                     && !self.answers.contains_key(&input.id)
-                    && (!input.optional || self.told_secrets.contains(&input.id))
+                    && (!input.optional || self.entered_secrets.contains(&input.id))
                     && self.is_asked(input)
-                    && self.needs(model, &input.id)
+                    && self.uses_secret(model, &input.id)
             })
             .map(|(_, input)| input)
     }
 
     /// Secrets that a step uses. If the step fails, one of them may be wrong.
     pub fn used_secrets<'a>(&'a self, model: &'a Step) -> impl Iterator<Item = &'a Input> {
-        let inputs = self.runbook().inputs().map(|(_, input)| input);
+        let inputs = self.runbook().all_inputs().map(|(_, input)| input);
         inputs.filter(|input| {
             input.kind == InputKind::Secret
                 && self.answers.contains_key(&input.id)
-                && self.needs(model, &input.id)
+                && self.uses_secret(model, &input.id)
         })
     }
 
     /// Why an answer cannot change any more; `None` if it can, because only checks have used it. Secrets can always be
     /// entered again.
-    pub fn answer_stands(&self, id: &InputId) -> Option<String> {
+    pub fn why_answer_is_final(&self, id: &InputId) -> Option<String> {
         let (step, input) = self.runbook().input(id)?;
         let is_final = match step.and_then(|step| self.step(&step.id)) {
             _ if input.kind == InputKind::Secret => false,
-            None => self.life != Life::Opening,
+            None => self.lifecycle != SessionLifecycle::Opening,
             Some(step) => match step.status {
                 StepStatus::Locked | StepStatus::Ready => false,
                 StepStatus::Active => step
@@ -75,13 +76,13 @@ impl State {
 
     /// True if a question is open now.
     pub fn is_asked(&self, input: &Input) -> bool {
-        Context::here(self).comes(input.when.as_ref()) == Some(true)
+        RenderContext::local(self).applies_if_known(input.when.as_ref()) == Some(true)
     }
 
     /// True if an action or a check of a step uses a secret.
-    pub(super) fn needs(&self, model: &Step, secret: &InputId) -> bool {
+    pub(super) fn uses_secret(&self, model: &Step, secret: &InputId) -> bool {
         let pending_undo = self
-            .still_changed()
+            .open_changes()
             .filter(|_| model.runs_undo())
             .map(|entry| &entry.kind);
         let in_doubt_checks = (model.in_doubt.iter())
@@ -92,14 +93,14 @@ impl State {
             .chain(in_doubt_checks)
             .chain(model.undo.actions().iter().map(|action| &action.kind))
             .chain(pending_undo)
-            .any(|kind| names(kind, secret))
+            .any(|kind| mentions_secret(kind, secret))
     }
 }
 
-fn names(kind: &Kind, secret: &InputId) -> bool {
-    let placeholder = secret_mark(secret.as_str());
+fn mentions_secret(kind: &Kind, secret: &InputId) -> bool {
+    let placeholder = secret_placeholder(secret.as_str());
     let mut is_used = false;
-    kind.clone().texts(&mut |slot| {
+    kind.clone().visit_texts(&mut |slot| {
         let text = slot.as_str();
         let names = template::names(text).unwrap_or_default();
         is_used |= text.contains(&placeholder)
@@ -111,7 +112,7 @@ fn names(kind: &Kind, secret: &InputId) -> bool {
 }
 
 /// Why a step cannot continue without a secret.
-pub(super) fn is_lost(secret: &Input) -> String {
+pub(super) fn lost_secret_message(secret: &Input) -> String {
     format!(
         "“{}” has to be entered again: it is never written down",
         secret.title

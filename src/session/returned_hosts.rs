@@ -2,8 +2,8 @@
 //! although nobody has judged its data.
 
 use super::{
-    CheckRequest, EarlierOutputs, Effect, Event, Finding, LeftOut, Purpose, Report, State,
-    decide::{Decided, Draft},
+    CheckPurpose, CheckRequest, EarlierOutputs, Effect, Event, Exclusion, Finding, Report, State,
+    decide::{DecideResult, DecisionDraft},
 };
 use runbook::{
     describe::HostLookup,
@@ -12,45 +12,44 @@ use runbook::{
 };
 
 /// The time between two checks of an excluded host.
-const AGAIN_MS: u64 = 10_000;
+const POLL_INTERVAL_MS: u64 = 10_000;
 /// The number of checks in a row that must find no service. A service that crashes and restarts is absent for moments.
-const STOPPED_AFTER: u8 = 3;
+const ABSENT_CHECKS_MIN: u8 = 3;
 /// The longest time for one check.
 const TIMEOUT_MS: u64 = 8_000;
 
-impl LeftOut {
+impl Exclusion {
     /// Returns whether its service runs, as the last check found: it does not (`Holds`), it does (`Fails`), or the
     /// host does not answer (`Unknown`).
-    pub fn is_back(&self) -> Finding {
-        self.back
+    pub fn last_finding(&self) -> Finding {
+        self.last_check
             .as_ref()
             .map_or(Finding::Unknown, |(finding, _)| *finding)
     }
 
     /// True if the host answers, and nobody has confirmed its repair yet.
-    pub fn answers_again(&self) -> bool {
-        self.seen_to.is_none() && self.is_back() != Finding::Unknown
+    pub fn has_returned(&self) -> bool {
+        self.repair_note.is_none() && self.last_finding() != Finding::Unknown
     }
 }
 
 impl State {
     /// Returns an excluded host whose service runs again, if nobody has confirmed its repair yet. It only matters once
     /// the session has changed something: until then, the service does the same as the others.
-    pub fn runs_again(&self) -> Option<&LeftOut> {
-        let mut running = self
-            .left_out
-            .iter()
-            .filter(|excluded| excluded.seen_to.is_none() && excluded.is_back() == Finding::Fails);
+    pub fn running_excluded_host(&self) -> Option<&Exclusion> {
+        let mut running = self.excluded_hosts.iter().filter(|excluded| {
+            excluded.repair_note.is_none() && excluded.last_finding() == Finding::Fails
+        });
         running.next().filter(|_| self.has_changed_anything())
     }
 
     /// Warns of an excluded host whose service runs again, and says what to do.
-    pub fn says_who_runs_again(&self) -> Option<String> {
-        let excluded = self.runs_again()?;
+    pub fn returned_host_warning(&self) -> Option<String> {
+        let excluded = self.running_excluded_host()?;
         let (host, message) = (
             &excluded.host,
             excluded
-                .back
+                .last_check
                 .as_ref()
                 .map_or("", |(_, message)| message.as_str()),
         );
@@ -67,7 +66,7 @@ impl State {
         let stop_command = stop_command.unwrap_or_default();
         // Do not offer an abort during an abort: the engineer already knows, and another session can read the log. Do
         // not offer one after a change that cannot be undone either, because it would lead to the same question.
-        let may_abort = self.ending().is_none() && self.past_return().is_none();
+        let may_abort = self.end_reason().is_none() && self.passed_point_of_no_return().is_none();
         let abort = if may_abort {
             "If it may have the good log, press A to abort: another session reads it. Else stop"
         } else {
@@ -81,14 +80,15 @@ impl State {
 
     /// Warns of excluded hosts that have not come back, before a step destroys data. Only the engineer knows
     /// whether one of them has the only good copy. After a change that cannot be undone, the warning comes too late.
-    pub fn says_who_is_away(&self, model: &Step) -> Option<String> {
+    pub fn absent_hosts_warning(&self, model: &Step) -> Option<String> {
         let away = self
-            .left_out
+            .excluded_hosts
             .iter()
-            .filter(|excluded| excluded.seen_to.is_none() && !excluded.answers_again());
+            .filter(|excluded| excluded.repair_note.is_none() && !excluded.has_returned());
         let away: Vec<&str> = away.map(|excluded| excluded.host.as_str()).collect();
-        let warns =
-            model.danger >= Danger::Destroys && !away.is_empty() && self.past_return().is_none();
+        let warns = model.danger >= Danger::Destroys
+            && !away.is_empty()
+            && self.passed_point_of_no_return().is_none();
         let (verb, pronoun) = if away.len() == 1 {
             ("IS", "it")
         } else {
@@ -106,13 +106,15 @@ impl State {
     /// True if a step waits until the service on a returned host is stopped. Steps that undo changes wait only if they
     /// start the service, or if their safety check wants it stopped everywhere.
     pub(super) fn waits_for_returned_host(&self, id: &StepId) -> bool {
-        let Some((phase, model)) = self.step_model(id).filter(|_| self.runs_again().is_some())
+        let Some((phase, model)) = self
+            .phase_and_step(id)
+            .filter(|_| self.running_excluded_host().is_some())
         else {
             return false;
         };
         let only_asks = model.actions.is_empty() && model.gates.is_empty();
         !(phase.serves || only_asks)
-            && (!phase.always || model.starts_service() || wants_all_stopped(model))
+            && (!phase.always || model.starts_service() || requires_all_stopped(model))
     }
 
     pub(super) fn main_service(&self) -> Option<&str> {
@@ -120,29 +122,31 @@ impl State {
     }
 }
 
-fn wants_all_stopped(model: &Step) -> bool {
+fn requires_all_stopped(model: &Step) -> bool {
     model
         .guard
         .iter()
         .any(|check| check.role() == Some(Role::ExpectsAllStopped))
 }
 
-impl Draft<'_> {
-    pub(super) fn watch_excluded_hosts(&mut self) {
+impl DecisionDraft<'_> {
+    pub(super) fn poll_excluded_hosts(&mut self) {
         let hosts: Vec<HostName> = self
             .state
-            .left_out
+            .excluded_hosts
             .iter()
             .map(|excluded| excluded.host.clone())
             .collect();
-        hosts.iter().for_each(|host| self.check_if_back(host, 0, 0));
+        hosts
+            .iter()
+            .for_each(|host| self.poll_excluded_host(host, 0, 0));
     }
 
-    pub(super) fn check_if_back(&mut self, host: &HostName, absent_count: u8, after_ms: u64) {
+    pub(super) fn poll_excluded_host(&mut self, host: &HostName, absent_count: u8, after_ms: u64) {
         if self
             .state
-            .is_left_out(host)
-            .is_none_or(|excluded| excluded.seen_to.is_some())
+            .exclusion(host)
+            .is_none_or(|excluded| excluded.repair_note.is_some())
         {
             return;
         }
@@ -150,29 +154,29 @@ impl Draft<'_> {
             Some(service) => (catalog().has_no_process)(service.into()),
             None => (catalog().host_answers)(),
         };
-        self.effect(Effect::Check(CheckRequest {
-            purpose: Purpose::Back {
+        self.push_effect(Effect::Check(CheckRequest {
+            purpose: CheckPurpose::HostReturned {
                 host: host.clone(),
-                missed: absent_count,
+                absent_count,
             },
             host: host.clone(),
             kind,
-            known: EarlierOutputs::new(),
-            after_ms,
+            earlier_outputs: EarlierOutputs::new(),
+            delay_ms: after_ms,
             timeout_ms: TIMEOUT_MS,
         }));
     }
 
-    pub(super) fn back_checked(
+    pub(super) fn excluded_host_checked(
         &mut self,
         host: &HostName,
         absent_count: u8,
         report: &Report,
-    ) -> Decided {
+    ) -> DecideResult {
         let Some(excluded) = self
             .state
-            .is_left_out(host)
-            .filter(|excluded| excluded.seen_to.is_none())
+            .exclusion(host)
+            .filter(|excluded| excluded.repair_note.is_none())
         else {
             return Ok(());
         };
@@ -181,9 +185,9 @@ impl Draft<'_> {
         } else {
             0
         };
-        let may_restart =
-            excluded.is_back() == Finding::Fails && (1..STOPPED_AFTER).contains(&absent_count);
-        if excluded.is_back() != report.finding && !may_restart {
+        let may_restart = excluded.last_finding() == Finding::Fails
+            && (1..ABSENT_CHECKS_MIN).contains(&absent_count);
+        if excluded.last_finding() != report.finding && !may_restart {
             let (finding, message) = (report.finding, report.seen.clone());
             self.emit(Event::HostBack {
                 host: host.clone(),
@@ -191,10 +195,10 @@ impl Draft<'_> {
                 seen: message,
             })?;
         }
-        self.check_if_back(
+        self.poll_excluded_host(
             host,
             absent_count,
-            AGAIN_MS / u64::from(self.state.inventory().pace()),
+            POLL_INTERVAL_MS / u64::from(self.state.inventory().speedup()),
         );
         Ok(())
     }

@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, sync::Arc};
 use serde_json::{Value, json};
 
 use super::{Stamp, State};
-use ::text::words::moment;
+use ::text::words::utc_time;
 use runbook::{
     kind::{Kind, Role},
     model::{HostName, Step, StepId},
@@ -13,25 +13,25 @@ use runbook::{
 
 /// A service that this session started or stopped.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Switched {
+pub struct ServiceChange {
     pub step: StepId,
     pub host: HostName,
     pub service: String,
     /// True if it was started.
-    pub on: bool,
+    pub is_start: bool,
     /// When the action started.
-    pub from: Stamp,
+    pub started_at: Stamp,
     /// When the action was done.
-    pub to: Stamp,
+    pub finished_at: Stamp,
     /// True if the service was already in that state.
-    pub idle: bool,
+    pub changed_nothing: bool,
     /// True if the step has to do it again.
-    pub again: bool,
+    pub must_repeat: bool,
 }
 
-impl Switched {
+impl ServiceChange {
     /// Returns the service that a completed action has started or stopped.
-    pub(super) fn by(
+    pub(super) fn from_action(
         kind: &Kind,
         step: &StepId,
         host: &HostName,
@@ -47,11 +47,11 @@ impl Switched {
             step: step.clone(),
             host: host.clone(),
             service: service.to_string(),
-            on: is_start,
-            from: started_at,
-            to: finished_at,
-            idle: false,
-            again: false,
+            is_start,
+            started_at,
+            finished_at,
+            changed_nothing: false,
+            must_repeat: false,
         })
     }
 
@@ -62,12 +62,18 @@ impl Switched {
 
 impl State {
     /// Hosts on which a service stays blocked after the end of this session, until another session unblocks it.
-    pub fn stays_held(&self) -> Vec<&HostName> {
+    pub fn hosts_left_blocked(&self) -> Vec<&HostName> {
         let blocking_steps = self.steps_with_models().filter(|(step, model)| {
             step.is_done()
-                && model
-                    .action_kinds()
-                    .any(|kind| matches!(kind.role(), Some(Role::Blocks { stays: true, .. })))
+                && model.action_kinds().any(|kind| {
+                    matches!(
+                        kind.role(),
+                        Some(Role::Blocks {
+                            outlasts_session: true,
+                            ..
+                        })
+                    )
+                })
         });
         blocking_steps
             .flat_map(|(step, _)| &step.rows)
@@ -81,55 +87,58 @@ impl State {
     /// this session.
     pub fn outage(&self) -> Option<(&str, Stamp, Option<Stamp>)> {
         let first = self
-            .switched
+            .service_changes
             .iter()
-            .find(|change| !change.on && !change.idle)?;
-        let since = self.down().map_or(first.from, |(since, _)| since);
+            .find(|change| !change.is_start && !change.changed_nothing)?;
+        let since = self.downtime().map_or(first.started_at, |(since, _)| since);
         let last = self
-            .switched
+            .service_changes
             .last()
-            .filter(|last| last.on && self.is_over());
-        Some((&first.service, since, last.map(|last| last.to)))
+            .filter(|last| last.is_start && self.is_over());
+        Some((&first.service, since, last.map(|last| last.finished_at)))
     }
 
     /// Since when the cluster is down because of this session, or was found down by it; and whether it still is. A
     /// service that runs with prepared flags counts as down.
-    pub fn down(&self) -> Option<(Stamp, bool)> {
+    pub fn downtime(&self) -> Option<(Stamp, bool)> {
         let service = self.main_service()?;
-        let mut stops: Vec<&Switched> = Vec::new();
+        let mut stops: Vec<&ServiceChange> = Vec::new();
         let mut since = None;
         let mut all_stopped = false;
         for change in self
-            .switched
+            .service_changes
             .iter()
             .filter(|change| change.service == service)
         {
             stops.retain(|stop| stop.host != change.host);
-            stops.extend((!change.on).then_some(change));
+            stops.extend((!change.is_start).then_some(change));
             let (group, ..) = self.inventory().host(&change.host)?;
             all_stopped = self
-                .hosts_of(group)
+                .included_hosts(group)
                 .iter()
                 .all(|host| stops.iter().any(|stop| &stop.host == host));
             if all_stopped && since.is_none() {
-                let stop_times = stops.iter().filter(|stop| !stop.idle).map(|stop| stop.from);
+                let stop_times = stops
+                    .iter()
+                    .filter(|stop| !stop.changed_nothing)
+                    .map(|stop| stop.started_at);
                 since = Some(
                     stop_times
                         .min_by_key(|from| from.utc_ms)
-                        .unwrap_or(self.session.at),
+                        .unwrap_or(self.session.opened_at),
                 );
             }
         }
-        since.map(|since| (since, all_stopped || self.has_prepared()))
+        since.map(|since| (since, all_stopped || self.has_prepared_flags()))
     }
 
     /// Says since when the cluster is down, while this session keeps it down.
-    pub fn says_down(&self) -> Option<String> {
+    pub fn describe_downtime(&self) -> Option<String> {
         let (since, _) = self
-            .down()
+            .downtime()
             .filter(|(_, is_still_down)| *is_still_down && !self.is_over())?;
         // An earlier session, or somebody else, had stopped it.
-        let before = if since == self.session.at {
+        let before = if since == self.session.opened_at {
             "before "
         } else {
             ""
@@ -137,47 +146,58 @@ impl State {
         Some(format!(
             "{} is DOWN since {before}{}",
             self.inventory().cluster,
-            moment(since.utc_ms)
+            utc_time(since.utc_ms)
         ))
     }
 
     /// The step that left services stopped, unless the undo list has an entry that starts them.
-    pub fn left_stopped(&self) -> Option<&Step> {
-        let mut lasting_stops = self.switched.iter().enumerate().rev().filter(|(at, stop)| {
-            let mut later = self.switched.iter().skip(at + 1);
-            !stop.on
-                && !stop.idle
-                && self.is_left_out(&stop.host).is_none()
-                && !later.any(|later| later.on && later.is_same_service(stop))
-        });
-        let model = self.model(&lasting_stops.next()?.1.step)?;
-        let has_no_open_undo = !self.still_changed().any(|entry| entry.step == model.id);
-        (has_no_open_undo && !self.started_after(&model.id)).then_some(model)
+    pub fn step_that_left_stopped(&self) -> Option<&Step> {
+        let mut lasting_stops =
+            self.service_changes
+                .iter()
+                .enumerate()
+                .rev()
+                .filter(|(at, stop)| {
+                    let mut later = self.service_changes.iter().skip(at + 1);
+                    !stop.is_start
+                        && !stop.changed_nothing
+                        && self.exclusion(&stop.host).is_none()
+                        && !later.any(|later| later.is_start && later.is_same_service(stop))
+                });
+        let model = self.runbook_step(&lasting_stops.next()?.1.step)?;
+        let has_no_open_undo = !self.open_changes().any(|entry| entry.step == model.id);
+        (has_no_open_undo && !self.has_later_start(&model.id)).then_some(model)
     }
 
     /// True while flags are changed by this session. A leader with such flags must not be found by others.
-    pub fn has_prepared(&self) -> bool {
-        self.still_changed()
-            .filter_map(|entry| self.model(&entry.step))
+    pub fn has_prepared_flags(&self) -> bool {
+        self.open_changes()
+            .filter_map(|entry| self.runbook_step(&entry.step))
             .any(|model| model.action_kinds().any(|kind| kind.hides_service()))
     }
 
     /// True if a later step starts services. Its result may be lost after a crash, although the services run.
-    fn started_after(&self, stop: &StepId) -> bool {
+    fn has_later_start(&self, stop: &StepId) -> bool {
         self.steps_with_models()
             .skip_while(|(step, _)| step.id != *stop)
             .skip(1)
-            .any(|(step, model)| step.rows.iter().any(|row| row.next > 0) && model.starts_service())
+            .any(|(step, model)| {
+                step.rows.iter().any(|row| row.next_action > 0) && model.starts_service()
+            })
     }
 
     /// When this session had stopped a service on each host: pairs of start and end in milliseconds UTC.
     pub(super) fn own_stops(&self) -> BTreeMap<HostName, Value> {
         let mut stops: BTreeMap<HostName, Vec<(i64, i64)>> = BTreeMap::new();
-        for stop in self.switched.iter().filter(|change| !change.on) {
+        for stop in self
+            .service_changes
+            .iter()
+            .filter(|change| !change.is_start)
+        {
             stops
                 .entry(stop.host.clone())
                 .or_default()
-                .push((stop.from.utc_ms, stop.to.utc_ms));
+                .push((stop.started_at.utc_ms, stop.finished_at.utc_ms));
         }
         stops
             .into_iter()
@@ -186,10 +206,10 @@ impl State {
     }
 
     /// Marks that a step has to start or stop its services again.
-    pub(super) fn switch_again(&mut self, step: &StepId, hosts: &[HostName]) {
-        for change in Arc::make_mut(&mut self.switched) {
+    pub(super) fn mark_service_changes_for_repeat(&mut self, step: &StepId, hosts: &[HostName]) {
+        for change in Arc::make_mut(&mut self.service_changes) {
             if &change.step == step && (hosts.is_empty() || hosts.contains(&change.host)) {
-                change.again = true;
+                change.must_repeat = true;
             }
         }
     }

@@ -9,44 +9,45 @@ use foldhash::fast::FixedState;
 use serde_json::Value;
 
 use super::{
-    Answer, AttemptId, Finding, FoundOut, GateOrder, LeftOut, Opened, Stamp, Switched, UndoId,
+    AttemptId, Exclusion, Finding, RecordedAnswer, RecoveredResult, RenderedGate, ServiceChange,
+    SessionStart, Stamp, UndoId,
 };
 use runbook::{
     inventory::{Inventory, Reach},
     kind::Kind,
     model::{
         Confirm, Danger, Gate, HostName, InputId, ItemId, Phase, Register, Runbook, Step, StepId,
-        Undo,
+        UndoPolicy,
     },
 };
 
 /// The start of a session. Only the inventory can change later.
 #[derive(Debug, Clone)]
-pub struct Session {
+pub struct SessionDefinition {
     /// The first event.
-    pub opened: Opened,
-    pub at: Stamp,
+    pub opened: SessionStart,
+    pub opened_at: Stamp,
     /// The checked runbook.
     pub runbook: Arc<Runbook>,
-    pub(super) index: HashMap<StepId, usize, FixedState>,
+    pub(super) step_positions: HashMap<StepId, usize, FixedState>,
     /// The position of each step in the runbook: phase, and step in the phase.
-    pub(super) places: Vec<(usize, usize)>,
+    pub(super) phase_positions: Vec<(usize, usize)>,
 }
 
 /// The state of a session at one moment. Each change makes a new state, which shares its unchanged parts with the old
 /// one.
 #[derive(Debug, Clone)]
 pub struct State {
-    pub session: Arc<Session>,
+    pub session: Arc<SessionDefinition>,
     /// The person who opened or last resumed it, and the machine.
     pub driver: String,
-    pub life: Life,
+    pub lifecycle: SessionLifecycle,
     /// Accepted consequences.
     pub acknowledged: Arc<BTreeSet<ItemId>>,
     /// Answers by people.
-    pub answers: Arc<BTreeMap<InputId, Answer>>,
+    pub answers: Arc<BTreeMap<InputId, RecordedAnswer>>,
     /// Secrets that were entered at some time, maybe in an earlier process.
-    pub told_secrets: Arc<BTreeSet<InputId>>,
+    pub entered_secrets: Arc<BTreeSet<InputId>>,
     /// The steps, in the runbook's order.
     pub steps: Vec<Arc<StepState>>,
     /// Outputs of actions and checks, by register, host and member.
@@ -56,52 +57,52 @@ pub struct State {
     /// The changes by this session, oldest first.
     pub undo: Arc<Vec<UndoEntry>>,
     /// Notes, oldest first.
-    pub notes: Vec<Note>,
+    pub notes: Vec<OperatorNote>,
     /// Checks that count as passed although they failed.
-    pub overrides: Vec<Override>,
+    pub overrides: Vec<GateOverride>,
     /// Results of earlier steps that have changed.
-    pub drift: Vec<Drift>,
+    pub drift: Vec<DriftedGate>,
     /// Checks of earlier steps that run again now: step, host, number.
     pub rechecking: BTreeSet<(StepId, HostName, usize)>,
     /// Services that this session started or stopped, oldest first.
-    pub switched: Arc<Vec<Switched>>,
+    pub service_changes: Arc<Vec<ServiceChange>>,
     /// In the order of their exclusion.
-    pub left_out: Vec<LeftOut>,
+    pub excluded_hosts: Vec<Exclusion>,
     /// Lost results that checks have recovered, until the engineer has seen them.
-    pub found_out: Vec<FoundOut>,
-    pub held: bool,
+    pub recovered_results: Vec<RecoveredResult>,
+    pub is_paused: bool,
     /// The time of the last resume.
-    pub resumed: Option<Stamp>,
+    pub resumed_at: Option<Stamp>,
     /// Number of the newest event.
     pub seq: u64,
     /// Time of the newest event.
-    pub at: Stamp,
+    pub last_event_at: Stamp,
     pub(super) next_attempt: u64,
     pub(super) next_epoch: u32,
 }
 
 /// The progress of a session.
 #[derive(Debug, Clone, PartialEq)]
-pub enum Life {
+pub enum SessionLifecycle {
     /// Before the start: the engineer reads the consequences and answers questions.
     Opening,
     /// The steps run.
-    Walking,
+    Running,
     /// It ends early: remaining steps are skipped, except those of the phases that always run.
-    Ending { why: Ending },
+    Ending { why: EndReason },
     /// The session is over.
     Ended {
         /// The outcome in words.
         outcome: String,
         /// Why it ended before its last step, if it did.
-        why: Option<Ending>,
+        why: Option<EndReason>,
         at: Stamp,
     },
 }
 
 /// Why a session ends before its last step.
 #[derive(Debug, Clone, PartialEq)]
-pub enum Ending {
+pub enum EndReason {
     /// The engineer aborted it.
     Abandoned { reason: String },
     /// A step has ended the procedure.
@@ -111,9 +112,9 @@ pub enum Ending {
     },
 }
 
-impl Ending {
+impl EndReason {
     /// The ending in words, for the outcome of the session and the reason of each step that does not run.
-    pub fn words(&self) -> String {
+    pub fn describe(&self) -> String {
         match self {
             Self::Abandoned { reason } => format!("aborted: {reason}"),
             Self::Early { outcome } => outcome.clone(),
@@ -121,8 +122,8 @@ impl Ending {
     }
 
     /// True if a step did not run for this reason. The first releases wrote “abandoned” into journals.
-    pub fn is_reason(&self, why: &str) -> bool {
-        why == self.words()
+    pub fn matches_reason(&self, why: &str) -> bool {
+        why == self.describe()
             || matches!(self, Self::Abandoned { reason } if why.strip_prefix("abandoned: ") == Some(reason))
     }
 }
@@ -133,23 +134,23 @@ pub struct StepState {
     pub id: StepId,
     pub status: StepStatus,
     /// The step on each host; empty before the start of the step.
-    pub rows: Vec<Row>,
+    pub rows: Vec<StepRow>,
     /// Ticked checklist items.
     pub ticked: BTreeSet<ItemId>,
     /// When it became the current step.
-    pub ready: Option<Stamp>,
-    pub started: Option<Stamp>,
+    pub ready_at: Option<Stamp>,
+    pub started_at: Option<Stamp>,
     /// When it was completed or skipped.
-    pub closed: Option<Stamp>,
+    pub closed_at: Option<Stamp>,
     /// Why it has to run again, if it was already completed.
-    pub reopened: Option<String>,
+    pub reopen_reason: Option<String>,
     /// True once someone has confirmed that Firstlight runs it.
     pub confirmed: bool,
     /// True if its phrase was typed before the last resume: then it must be typed again before a failed action runs
     /// again.
-    pub phrase_is_old: bool,
+    pub phrase_predates_resume: bool,
     /// The newest event that changed what a confirmation of this step is about.
-    pub asked_seq: u64,
+    pub prompt_seq: u64,
 }
 
 /// The progress of a step.
@@ -162,12 +163,12 @@ pub enum StepStatus {
     /// It was started.
     Active,
     /// It is over.
-    Closed(Closing),
+    Closed(CloseReason),
 }
 
 /// How a step ended.
 #[derive(Debug, Clone, PartialEq)]
-pub enum Closing {
+pub enum CloseReason {
     /// Completed on every host.
     Done,
     /// Its condition did not apply.
@@ -178,11 +179,11 @@ pub enum Closing {
 
 /// The state of a step on one host. The code calls this a row.
 #[derive(Debug, Clone)]
-pub struct Row {
+pub struct StepRow {
     pub host: HostName,
     pub status: RowStatus,
     /// The next action, counted from 0.
-    pub next: usize,
+    pub next_action: usize,
     /// The report of the last action.
     pub report: Option<String>,
     /// The checks, once they have started.
@@ -190,13 +191,13 @@ pub struct Row {
     /// Grows each time the checks start again. Older findings then no longer count.
     pub epoch: u32,
     /// When earlier results were last checked again, because a check of this host did not pass.
-    pub looked_back: Option<Stamp>,
+    pub rechecked_at: Option<Stamp>,
     /// How a person did its actions, if nobody let Firstlight do them.
     pub by_hand: Option<String>,
     /// True once an action may have changed the cluster. Refused actions have not.
     pub has_acted: bool,
     /// How often the result of an action was unknown since the last resume.
-    pub doubts: u8,
+    pub doubt_count: u8,
 }
 
 /// How often an action runs again without asking after an unknown result, counted since the last resume. The limit
@@ -214,7 +215,7 @@ pub enum RowStatus {
     Stopped {
         why: String,
         /// True if it may run again without asking.
-        again: bool,
+        auto_retry: bool,
     },
     /// It is unknown whether the action has happened.
     InDoubt {
@@ -227,7 +228,7 @@ pub enum RowStatus {
     /// Completed.
     Done { at: Stamp },
     /// The host is excluded.
-    LeftOut { reason: String },
+    Excluded { reason: String },
 }
 
 impl RowStatus {
@@ -243,8 +244,8 @@ impl RowStatus {
         matches!(self, Self::Done { .. })
     }
 
-    pub(super) fn is_left_out(&self) -> bool {
-        matches!(self, Self::LeftOut { .. })
+    pub(super) fn is_excluded(&self) -> bool {
+        matches!(self, Self::Excluded { .. })
     }
 
     /// True while an action is running or its result is unknown.
@@ -259,40 +260,40 @@ impl RowStatus {
 
     /// True if nothing more will happen here.
     pub fn is_over(&self) -> bool {
-        matches!(self, Self::Done { .. } | Self::LeftOut { .. })
+        matches!(self, Self::Done { .. } | Self::Excluded { .. })
     }
 }
 
 /// A check on one host. The code calls it a gate.
 #[derive(Debug, Clone)]
 pub struct GateState {
-    pub order: Arc<GateOrder>,
+    pub rendered: Arc<RenderedGate>,
     /// The newest finding.
-    pub seen: Option<Seen>,
+    pub observation: Option<GateObservation>,
     /// The engineer's reason why it counts as passed although it failed.
-    pub overridden: Option<String>,
+    pub override_reason: Option<String>,
 }
 
 impl GateState {
     /// True if it has to pass: it is needed, and nobody has overridden it.
-    pub(super) fn counts(&self) -> bool {
-        self.order.not_needed.is_none() && self.overridden.is_none()
+    pub(super) fn is_required(&self) -> bool {
+        self.rendered.not_needed.is_none() && self.override_reason.is_none()
     }
 }
 
 /// The result of a check.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Seen {
+pub struct GateObservation {
     /// Passed, failed or unknown.
     pub finding: Finding,
     /// The finding in words.
-    pub text: String,
+    pub message: String,
     /// Further lines.
     pub details: Vec<String>,
     /// The time since which the finding has not changed.
     pub since: Stamp,
     /// When it was last checked.
-    pub last: Stamp,
+    pub checked_at: Stamp,
 }
 
 /// An attempt to run an action that has no result yet.
@@ -300,7 +301,7 @@ pub struct Seen {
 pub struct Attempt {
     pub step: StepId,
     /// The host of the step. An undo may run on another host.
-    pub row: HostName,
+    pub row_host: HostName,
     /// The host on which the action runs.
     pub host: HostName,
     /// The number of the action in its step, counted from 0.
@@ -313,11 +314,11 @@ pub struct Attempt {
     pub inverse: Option<Kind>,
     /// The register of its outputs.
     pub register: Option<Register>,
-    pub since: Stamp,
+    pub started_at: Stamp,
     /// Why its result is unknown, if it is.
     pub doubt: Option<String>,
     /// True once its host was asked for a saved result.
-    pub asked: bool,
+    pub host_was_asked: bool,
 }
 
 /// A change by this session that can be undone.
@@ -330,9 +331,9 @@ pub struct UndoEntry {
     /// The action that undoes it, with all values filled in.
     pub kind: Kind,
     /// True if the action failed: then at most a part of the change is there.
-    pub is_part: bool,
+    pub is_partial: bool,
     /// True once someone has started to undo it. It is then unknown how much of the change is left.
-    pub begun: bool,
+    pub undo_started: bool,
     /// Whether it is still in place.
     pub status: UndoStatus,
 }
@@ -345,13 +346,13 @@ pub enum UndoStatus {
     Undone {
         at: Stamp,
         /// The report of the action.
-        seen: String,
+        message: String,
     },
     /// It was not undone, because someone else has put something in its place.
-    Left {
+    LeftAsFound {
         /// When that was found.
         at: Stamp,
-        seen: String,
+        message: String,
     },
     /// The engineer undid it, or decided to leave it.
     ByHand {
@@ -364,7 +365,7 @@ pub enum UndoStatus {
 
 /// A note by the engineer.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Note {
+pub struct OperatorNote {
     pub at: Stamp,
     /// The current step at that time.
     pub step: Option<StepId>,
@@ -373,31 +374,31 @@ pub struct Note {
 
 /// A check that counts as passed although it failed.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Override {
+pub struct GateOverride {
     /// When the engineer decided that.
     pub at: Stamp,
     pub step: StepId,
     pub host: HostName,
     /// The meaning of the check.
-    pub gate: String,
+    pub description: String,
     /// The earlier result.
-    pub seen: String,
+    pub message: String,
     pub reason: String,
 }
 
 /// A result of an earlier step that has changed or could not be checked again, although later steps rely on it.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Drift {
+pub struct DriftedGate {
     pub step: StepId,
     pub host: HostName,
     /// The number of the check.
     pub gate: usize,
     /// The meaning of the check.
-    pub say: String,
+    pub description: String,
     /// The new finding.
     pub finding: Finding,
     /// The finding in words.
-    pub seen: String,
+    pub message: String,
 }
 
 impl State {
@@ -410,13 +411,13 @@ impl State {
     }
 
     /// A tag of session and attempt for the names in actions that have not started.
-    pub fn name_ahead(&self) -> String {
+    pub fn placeholder_attempt_tag(&self) -> String {
         format!("{}-a0", self.session.opened.session)
     }
 
     /// The position of a step.
     pub fn position(&self, id: &StepId) -> Option<usize> {
-        self.session.index.get(id).copied()
+        self.session.step_positions.get(id).copied()
     }
 
     pub fn step(&self, id: &StepId) -> Option<&StepState> {
@@ -424,22 +425,23 @@ impl State {
     }
 
     /// A step of the runbook, with its phase.
-    pub fn step_model(&self, id: &StepId) -> Option<(&Phase, &Step)> {
-        self.model_at(self.position(id)?)
+    pub fn phase_and_step(&self, id: &StepId) -> Option<(&Phase, &Step)> {
+        self.phase_and_step_at(self.position(id)?)
     }
 
     /// Returns a step of the runbook.
-    pub fn model(&self, id: &StepId) -> Option<&Step> {
-        Some(self.step_model(id)?.1)
+    pub fn runbook_step(&self, id: &StepId) -> Option<&Step> {
+        Some(self.phase_and_step(id)?.1)
     }
 
     /// Returns the title of a step, or its id if the runbook does not have it.
-    pub(super) fn title<'a>(&'a self, id: &'a StepId) -> &'a str {
-        self.model(id).map_or(id.as_str(), |model| &model.title)
+    pub(super) fn step_title<'a>(&'a self, id: &'a StepId) -> &'a str {
+        self.runbook_step(id)
+            .map_or(id.as_str(), |model| &model.title)
     }
 
     /// Returns the row of a host in a step.
-    pub fn row(&self, step: &StepId, host: &HostName) -> Option<&Row> {
+    pub fn row(&self, step: &StepId, host: &HostName) -> Option<&StepRow> {
         self.step(step)?.row(host)
     }
 
@@ -449,29 +451,29 @@ impl State {
         step: &StepId,
         host: &HostName,
         gate: usize,
-    ) -> Option<(&Row, &GateState)> {
+    ) -> Option<(&StepRow, &GateState)> {
         let row = self.row(step, host)?;
         Some((row, row.gates.get(gate)?))
     }
 
     /// Returns a gate as the runbook defines it.
-    pub(super) fn gate_model(&self, step: &StepId, gate: usize) -> Option<&Gate> {
-        self.model(step)?.gates.get(gate)
+    pub(super) fn runbook_gate(&self, step: &StepId, gate: usize) -> Option<&Gate> {
+        self.runbook_step(step)?.gates.get(gate)
     }
 
     pub(super) fn gate_register(&self, step: &StepId, gate: usize) -> Option<&Register> {
-        self.gate_model(step, gate)?.register.as_ref()
+        self.runbook_gate(step, gate)?.register.as_ref()
     }
 
     /// Returns the step of the runbook at this position, with its phase.
-    pub(super) fn model_at(&self, position: usize) -> Option<(&Phase, &Step)> {
-        let &(phase, step) = self.session.places.get(position)?;
+    pub(super) fn phase_and_step_at(&self, position: usize) -> Option<(&Phase, &Step)> {
+        let &(phase, step) = self.session.phase_positions.get(position)?;
         let phase = self.session.runbook.phases.get(phase)?;
         Some((phase, phase.steps.get(step)?))
     }
 
     /// The current step: the first one that is not over.
-    pub fn current(&self) -> Option<&StepState> {
+    pub fn current_step(&self) -> Option<&StepState> {
         self.all_steps().find(|step| !step.is_closed())
     }
 
@@ -481,8 +483,8 @@ impl State {
     }
 
     /// True if no earlier step is open.
-    pub fn has_its_turn(&self, id: &StepId) -> bool {
-        self.current().is_some_and(|current| &current.id == id)
+    pub fn is_current(&self, id: &StepId) -> bool {
+        self.current_step().is_some_and(|current| &current.id == id)
     }
 
     pub(super) fn all_steps(&self) -> impl Iterator<Item = &StepState> {
@@ -500,7 +502,7 @@ impl State {
         &self,
     ) -> impl DoubleEndedIterator<Item = (&StepState, &Phase, &Step)> {
         self.steps.iter().enumerate().filter_map(|(at, step)| {
-            let (phase, model) = self.model_at(at)?;
+            let (phase, model) = self.phase_and_step_at(at)?;
             Some((&**step, phase, model))
         })
     }
@@ -512,7 +514,7 @@ impl State {
     }
 
     /// True if the host saves the result of this attempt, so that Firstlight can ask for it later.
-    pub fn is_kept(&self, attempt: &Attempt) -> bool {
+    pub fn host_saves_result(&self, attempt: &Attempt) -> bool {
         let host = self.inventory().host(&attempt.host);
         attempt.kind.can_reattach()
             && host.is_some_and(|(_, _, host)| matches!(host.reach, Reach::Ssh(_)))
@@ -527,32 +529,32 @@ impl State {
 
     /// The changes that are still in place, newest first. Changes on excluded hosts are in [`Self::follow_ups`]
     /// instead.
-    pub fn still_changed(&self) -> impl Iterator<Item = &UndoEntry> {
+    pub fn open_changes(&self) -> impl Iterator<Item = &UndoEntry> {
         self.undo
             .iter()
             .rev()
             .filter(|entry| entry.status == UndoStatus::Open)
             .filter(|entry| {
-                self.is_left_out(&entry.host).is_none() && self.replaced(entry).is_none()
+                self.exclusion(&entry.host).is_none() && self.replacing_step(entry).is_none()
             })
     }
 
     /// The completed step that has replaced what another step changed, so that the change cannot be undone any more.
-    pub fn replaced(&self, entry: &UndoEntry) -> Option<&Step> {
-        self.past_return()
+    pub fn replacing_step(&self, entry: &UndoEntry) -> Option<&Step> {
+        self.passed_point_of_no_return()
             .filter(|step| step.settles.contains(&entry.step))
     }
 
     /// True if an action may run again without asking, although its result is unknown.
     pub(super) fn may_repeat(&self, attempt: &Attempt) -> bool {
-        let row = self.row(&attempt.step, &attempt.row);
+        let row = self.row(&attempt.step, &attempt.row_host);
         self.is_idempotent(attempt)
-            && row.is_some_and(|row| attempt.undoes.is_some() || row.doubts <= REPEATS_MAX)
+            && row.is_some_and(|row| attempt.undoes.is_some() || row.doubt_count <= REPEATS_MAX)
     }
 
     /// True if the runbook allows another run of this action.
     pub(super) fn is_idempotent(&self, attempt: &Attempt) -> bool {
-        self.model(&attempt.step)
+        self.runbook_step(&attempt.step)
             .is_some_and(|step| step.idempotent)
     }
 
@@ -564,10 +566,10 @@ impl State {
 
     /// Steps that failed after they may have changed something, and whose runbook has its own actions to undo them.
     /// These actions count only after the step is complete, or after an abort.
-    pub fn half_done(&self) -> impl Iterator<Item = (&Step, &Row)> {
-        let steps = self
-            .steps_with_phases()
-            .filter(|(_, phase, model)| !phase.always && matches!(model.undo, Undo::Actions(_)));
+    pub fn half_done_rows(&self) -> impl Iterator<Item = (&Step, &StepRow)> {
+        let steps = self.steps_with_phases().filter(|(_, phase, model)| {
+            !phase.always && matches!(model.undo, UndoPolicy::Actions(_))
+        });
         steps.flat_map(|(step, _, model)| {
             let stopped = step.rows.iter().filter(|row| {
                 row.has_acted && row.status.is_stopped() && !self.has_undo(&step.id, &row.host)
@@ -577,46 +579,48 @@ impl State {
     }
 
     /// Number of changes that are still in place, without those of failed actions.
-    pub fn changes(&self) -> usize {
-        self.still_changed().filter(|entry| !entry.is_part).count()
+    pub fn open_change_count(&self) -> usize {
+        self.open_changes()
+            .filter(|entry| !entry.is_partial)
+            .count()
     }
 
     /// Changes that were not undone, because someone else has put something in their place, newest first.
-    pub fn left_as_found(&self) -> impl Iterator<Item = &UndoEntry> {
+    pub fn changes_left_as_found(&self) -> impl Iterator<Item = &UndoEntry> {
         self.undo
             .iter()
             .rev()
-            .filter(|entry| matches!(entry.status, UndoStatus::Left { .. }))
+            .filter(|entry| matches!(entry.status, UndoStatus::LeftAsFound { .. }))
     }
 
     /// The last step that cannot be undone, if it has changed something.
-    pub fn past_return(&self) -> Option<&Step> {
+    pub fn passed_point_of_no_return(&self) -> Option<&Step> {
         let acted = self.steps.iter().filter(|step| step.has_acted());
-        let mut models = acted.filter_map(|step| self.model(&step.id));
+        let mut models = acted.filter_map(|step| self.runbook_step(&step.id));
         models.rfind(|model| model.danger == Danger::PointOfNoReturn)
     }
 
     /// A step that cannot be undone, with the host, while its action is running or in doubt.
-    pub fn undecided(&self) -> Option<(&Step, &HostName)> {
+    pub fn pending_point_of_no_return(&self) -> Option<(&Step, &HostName)> {
         self.attempts
             .values()
             .filter(|attempt| attempt.undoes.is_none())
-            .filter_map(|attempt| Some((self.model(&attempt.step)?, &attempt.host)))
+            .filter_map(|attempt| Some((self.runbook_step(&attempt.step)?, &attempt.host)))
             .find(|(model, _)| model.danger == Danger::PointOfNoReturn)
     }
 
     /// Why the session ends or ended before its last step; `None` if it did not.
-    pub fn ending(&self) -> Option<&Ending> {
-        match &self.life {
-            Life::Ending { why } => Some(why),
-            Life::Ended { why, .. } => why.as_ref(),
-            Life::Opening | Life::Walking => None,
+    pub fn end_reason(&self) -> Option<&EndReason> {
+        match &self.lifecycle {
+            SessionLifecycle::Ending { why } => Some(why),
+            SessionLifecycle::Ended { why, .. } => why.as_ref(),
+            SessionLifecycle::Opening | SessionLifecycle::Running => None,
         }
     }
 
     /// True once the session is over.
     pub fn is_over(&self) -> bool {
-        matches!(self.life, Life::Ended { .. })
+        matches!(self.lifecycle, SessionLifecycle::Ended { .. })
     }
 }
 
@@ -627,24 +631,24 @@ impl StepState {
             status: StepStatus::Locked,
             rows: Vec::new(),
             ticked: BTreeSet::new(),
-            ready: None,
-            started: None,
-            closed: None,
-            reopened: None,
+            ready_at: None,
+            started_at: None,
+            closed_at: None,
+            reopen_reason: None,
             confirmed: false,
-            phrase_is_old: false,
-            asked_seq: 0,
+            phrase_predates_resume: false,
+            prompt_seq: 0,
         }
     }
 
     /// The step on this host.
-    pub fn row(&self, host: &HostName) -> Option<&Row> {
+    pub fn row(&self, host: &HostName) -> Option<&StepRow> {
         self.rows.iter().find(|row| &row.host == host)
     }
 
     /// True if it was completed.
     pub fn is_done(&self) -> bool {
-        self.status == StepStatus::Closed(Closing::Done)
+        self.status == StepStatus::Closed(CloseReason::Done)
     }
 
     pub(super) fn is_active_or_done(&self) -> bool {
@@ -657,12 +661,12 @@ impl StepState {
     }
 
     /// True if it runs or ran without this excluded host.
-    pub(super) fn is_without(&self, host: &HostName) -> bool {
-        self.row(host).is_some_and(|row| row.status.is_left_out())
+    pub(super) fn excludes_host(&self, host: &HostName) -> bool {
+        self.row(host).is_some_and(|row| row.status.is_excluded())
     }
 
     /// Returns the hosts whose rows pass a test.
-    pub(super) fn hosts_where(&self, predicate: impl Fn(&Row) -> bool) -> Vec<HostName> {
+    pub(super) fn hosts_where(&self, predicate: impl Fn(&StepRow) -> bool) -> Vec<HostName> {
         let rows = self.rows.iter().filter(|row| predicate(row));
         rows.map(|row| row.host.clone()).collect()
     }
@@ -673,15 +677,15 @@ impl StepState {
     }
 
     /// True if part of the step failed, and its phrase must be typed again before that part runs again.
-    pub fn asks_again(&self) -> bool {
+    pub fn needs_phrase_again(&self) -> bool {
         let mut rows = self.rows.iter();
         self.status == StepStatus::Active
-            && self.phrase_is_old
+            && self.phrase_predates_resume
             && rows.any(|row| row.status.is_stopped() || row.status.is_verifying())
     }
 
     /// True if the step was started by marking it as done by hand, so nobody has confirmed that Firstlight runs it.
-    pub fn is_only_claimed(&self, model: &Step) -> bool {
+    pub fn is_unconfirmed(&self, model: &Step) -> bool {
         self.status == StepStatus::Active && !self.confirmed && model.confirm != Confirm::None
     }
 }

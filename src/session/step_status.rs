@@ -1,17 +1,17 @@
 //! Describes the progress of a step, and why it is blocked. All pages show these texts unchanged.
 
 use super::{
-    Closing, Context, GateView, RowStatus, Serves, Stamp, State, StepState, StepStatus,
-    cluster_health,
+    Availability, CloseReason, GateView, RenderContext, RowStatus, Stamp, State, StepState,
+    StepStatus, cluster_health,
     gate::gate_view,
-    questions::is_lost,
-    state::{Life, Row},
+    questions::lost_secret_message,
+    state::{SessionLifecycle, StepRow},
 };
 use runbook::model::{Danger, HostName, Input, Step, StepId, Target};
 
 /// The status that views show for a step.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum StepCondition {
+pub enum StepDisplayStatus {
     /// An earlier step comes first.
     Locked,
     /// It waits for the engineer.
@@ -35,58 +35,61 @@ pub enum StepCondition {
 }
 
 /// The status to show for a step at this moment.
-pub fn step_condition(state: &State, step: &StepState, now: Stamp) -> StepCondition {
+pub fn display_status(state: &State, step: &StepState, now: Stamp) -> StepDisplayStatus {
     match &step.status {
-        StepStatus::Locked => StepCondition::Locked,
-        StepStatus::Ready => StepCondition::Ready,
-        StepStatus::Closed(Closing::Done) if !reports_no_problem(state, step) => {
-            StepCondition::Failed
+        StepStatus::Locked => StepDisplayStatus::Locked,
+        StepStatus::Ready => StepDisplayStatus::Ready,
+        StepStatus::Closed(CloseReason::Done) if !reports_no_problem(state, step) => {
+            StepDisplayStatus::Failed
         }
-        StepStatus::Closed(Closing::Done) => StepCondition::Done,
-        StepStatus::Closed(Closing::NotNeeded { .. }) => StepCondition::NotNeeded,
-        StepStatus::Closed(Closing::Skipped { .. }) => StepCondition::Skipped,
-        StepStatus::Active if !state.has_its_turn(&step.id) => StepCondition::Blocked,
-        StepStatus::Active => active_condition(state, step, now),
+        StepStatus::Closed(CloseReason::Done) => StepDisplayStatus::Done,
+        StepStatus::Closed(CloseReason::NotNeeded { .. }) => StepDisplayStatus::NotNeeded,
+        StepStatus::Closed(CloseReason::Skipped { .. }) => StepDisplayStatus::Skipped,
+        StepStatus::Active if !state.is_current(&step.id) => StepDisplayStatus::Blocked,
+        StepStatus::Active => active_display_status(state, step, now),
     }
 }
 
 /// False for a step that only reports the state of the cluster, and has found a problem.
 fn reports_no_problem(state: &State, step: &StepState) -> bool {
-    let health_step = state.step_model(&step.id).filter(|(phase, _)| phase.serves);
-    health_step.is_none_or(|(_, model)| cluster_health::step_result(model, step) == Serves::Yes)
+    let health_step = state
+        .phase_and_step(&step.id)
+        .filter(|(phase, _)| phase.serves);
+    health_step
+        .is_none_or(|(_, model)| cluster_health::step_availability(model, step) == Availability::Up)
 }
 
-fn active_condition(state: &State, step: &StepState, now: Stamp) -> StepCondition {
+fn active_display_status(state: &State, step: &StepState, now: Stamp) -> StepDisplayStatus {
     if state.waits_for_returned_host(&step.id) && !state.is_busy() {
-        return StepCondition::Blocked;
+        return StepDisplayStatus::Blocked;
     }
     let any =
         |predicate: fn(&RowStatus) -> bool| step.rows.iter().any(|row| predicate(&row.status));
     if any(RowStatus::is_in_doubt) {
-        return StepCondition::InDoubt;
+        return StepDisplayStatus::InDoubt;
     }
     if any(RowStatus::is_stopped) {
-        return StepCondition::Failed;
+        return StepDisplayStatus::Failed;
     }
     if any(|status| matches!(status, RowStatus::Running { .. } | RowStatus::Waiting)) {
-        return StepCondition::Running;
+        return StepDisplayStatus::Running;
     }
-    let Some(model) = state.model(&step.id) else {
-        return StepCondition::Verifying;
+    let Some(model) = state.runbook_step(&step.id) else {
+        return StepDisplayStatus::Verifying;
     };
     let overdue = step
         .rows
         .iter()
         .any(|row| row_gates(model, row, now).iter().any(|gate| gate.overdue));
     if overdue {
-        StepCondition::Blocked
+        StepDisplayStatus::Blocked
     } else {
-        StepCondition::Verifying
+        StepDisplayStatus::Verifying
     }
 }
 
 /// All checks of a host at this moment; empty before they start.
-pub fn row_gates(model: &Step, row: &Row, now: Stamp) -> Vec<GateView> {
+pub fn row_gates(model: &Step, row: &StepRow, now: Stamp) -> Vec<GateView> {
     let since = match row.status {
         RowStatus::Verifying { since } => since,
         _ => now,
@@ -105,29 +108,29 @@ pub fn awaits_recheck(state: &State, model: &Step) -> bool {
 }
 
 /// The reasons why a step is blocked, each with its host if it concerns only one. Empty if the step can continue.
-pub fn blocks(state: &State, id: &StepId, now: Stamp) -> Vec<(Option<HostName>, String)> {
-    let (Some(step), Some(model)) = (state.step(id), state.model(id)) else {
+pub fn block_reasons(state: &State, id: &StepId, now: Stamp) -> Vec<(Option<HostName>, String)> {
+    let (Some(step), Some(model)) = (state.step(id), state.runbook_step(id)) else {
         return Vec::new();
     };
     match &step.status {
         StepStatus::Closed(_) => Vec::new(),
         StepStatus::Locked => vec![(None, locked_reason(state, id))],
-        StepStatus::Ready => not_ready(state, step, model)
+        StepStatus::Ready => not_ready_reasons(state, step, model)
             .into_iter()
             .map(|why| (None, why))
             .collect(),
         StepStatus::Active => {
             let row_reasons = step.rows.iter().flat_map(|row| {
-                row_blocks(model, row, now)
+                row_block_reasons(model, row, now)
                     .into_iter()
                     .map(|why| (Some(row.host.clone()), why))
             });
             let returned_host = state
-                .says_who_runs_again()
-                .filter(|_| state.has_its_turn(id));
+                .returned_host_warning()
+                .filter(|_| state.is_current(id));
             let step_reasons = returned_host
                 .into_iter()
-                .chain(out_of_turn(state, id))
+                .chain(why_not_current(state, id))
                 .map(|why| (None, why));
             step_reasons.chain(row_reasons).collect()
         }
@@ -135,58 +138,61 @@ pub fn blocks(state: &State, id: &StepId, now: Stamp) -> Vec<(Option<HostName>, 
 }
 
 /// Why a started step cannot continue: an earlier step has to run again first.
-pub(super) fn out_of_turn(state: &State, id: &StepId) -> Option<String> {
-    let current = state.current()?;
+pub(super) fn why_not_current(state: &State, id: &StepId) -> Option<String> {
+    let current = state.current_step()?;
     if &current.id != id {
         return Some(format!(
             "continues after {}, which has to run again first",
-            title(state, &current.id)
+            quoted_title(state, &current.id)
         ));
     }
-    let drifted = title(state, &state.drifted()?.id);
+    let drifted = quoted_title(state, &state.first_invalidated_step()?.id);
     Some(format!(
         "{drifted} has to run again first: Firstlight runs it when no action is running and no result is unknown"
     ))
 }
 
-fn title(state: &State, id: &StepId) -> String {
-    format!("“{}”", state.title(id))
+fn quoted_title(state: &State, id: &StepId) -> String {
+    format!("“{}”", state.step_title(id))
 }
 
 fn locked_reason(state: &State, id: &StepId) -> String {
-    if state.life == Life::Opening {
+    if state.lifecycle == SessionLifecycle::Opening {
         return "the consequences are not accepted yet".to_owned();
     }
-    match state.current() {
+    match state.current_step() {
         Some(current) if &current.id != id => {
-            format!("comes after {}", title(state, &current.id))
+            format!("comes after {}", quoted_title(state, &current.id))
         }
         _ => "its turn has not come".to_owned(),
     }
 }
 
 /// Why the session cannot go back to a step; `None` if it can. Only steps that changed nothing can simply run again.
-pub fn no_way_back(state: &State, id: &StepId) -> Option<String> {
+pub fn why_cannot_go_back(state: &State, id: &StepId) -> Option<String> {
     let position = state.position(id)?;
     let Some(current) = state.current_position() else {
         return Some("all steps are completed".to_owned());
     };
     let always = state
-        .model_at(position)
+        .phase_and_step_at(position)
         .is_some_and(|(phase, _)| phase.always);
-    match &state.life {
-        Life::Walking => {}
+    match &state.lifecycle {
+        SessionLifecycle::Running => {}
         // The phases that always run can be repeated until the end.
-        Life::Ending { .. } if always => {}
-        Life::Ending { .. } => return Some("the session is ending".to_owned()),
-        Life::Opening | Life::Ended { .. } => {
+        SessionLifecycle::Ending { .. } if always => {}
+        SessionLifecycle::Ending { .. } => return Some("the session is ending".to_owned()),
+        SessionLifecycle::Opening | SessionLifecycle::Ended { .. } => {
             return Some("the session has not started, or it is over".to_owned());
         }
     }
     if position >= current {
         return Some("that step is not completed".to_owned());
     }
-    if !state.attempts.is_empty() || !state.rechecking.is_empty() || state.drifted().is_some() {
+    if !state.attempts.is_empty()
+        || !state.rechecking.is_empty()
+        || state.first_invalidated_step().is_some()
+    {
         return Some(
             "an action is running, has an unknown result, or has to run again first".to_owned(),
         );
@@ -196,37 +202,39 @@ pub fn no_way_back(state: &State, id: &StepId) -> Option<String> {
     let has_acted_before = before.any(|step| step.has_acted());
     let changed = since
         .iter()
-        .filter(|step| !(has_acted_before && state.runs_again_with(id, &step.id)))
+        .filter(|step| !(has_acted_before && state.reruns_with(id, &step.id)))
         .find(|step| {
-            let can_repeat = state.step_model(&step.id).is_some_and(|(phase, model)| {
-                // The steps of the cleanup are made to run more than once.
-                let is_cleanup =
-                    phase.always && model.idempotent && model.danger == Danger::Changes;
-                model.danger == Danger::Reads
-                    || is_cleanup && !state.still_changed().any(|entry| entry.step == step.id)
-            });
+            let can_repeat = state
+                .phase_and_step(&step.id)
+                .is_some_and(|(phase, model)| {
+                    // The steps of the cleanup are made to run more than once.
+                    let is_cleanup =
+                        phase.always && model.idempotent && model.danger == Danger::Changes;
+                    model.danger == Danger::Reads
+                        || is_cleanup && !state.open_changes().any(|entry| entry.step == step.id)
+                });
             !can_repeat && step.has_acted()
         });
     changed.map(|step| {
         format!(
             "{} may have changed something since then; A aborts, and shows first what that would do",
-            title(state, &step.id)
+            quoted_title(state, &step.id)
         )
     })
 }
 
 /// Lists the missing answers and confirmations of the current step.
-pub(super) fn not_ready(state: &State, step: &StepState, model: &Step) -> Vec<String> {
+pub(super) fn not_ready_reasons(state: &State, step: &StepState, model: &Step) -> Vec<String> {
     let mut missing = Vec::new();
     missing.extend(
         state
-            .says_who_runs_again()
+            .returned_host_warning()
             .filter(|_| model.has_changes() && state.waits_for_returned_host(&step.id)),
     );
-    missing.extend(state.left_out_target(model).map(|excluded| {
+    missing.extend(state.excluded_target(model).map(|excluded| {
         format!(
             "{}, and this step would run there: press b to choose another host",
-            excluded.words()
+            excluded.describe()
         )
     }));
     let unticked = state
@@ -239,23 +247,23 @@ pub(super) fn not_ready(state: &State, step: &StepState, model: &Step) -> Vec<St
             more => format!("tick {more} boxes"),
         });
     }
-    let context = Context::here(state);
-    missing.extend(not_known(state, model, &context));
+    let context = RenderContext::local(state);
+    missing.extend(undecidable_conditions(state, model, &context));
     let lost_secrets: Vec<&Input> = state.lost_secrets(model).collect();
     for input in model
         .inputs
         .iter()
         .filter(|input| !lost_secrets.contains(input))
     {
-        let is_asked = context.comes(input.when.as_ref()) != Some(false);
+        let is_asked = context.applies_if_known(input.when.as_ref()) != Some(false);
         if is_asked && !input.optional && context.answer(input).is_none() {
             missing.push(format!("“{}” is not answered", input.title));
         }
     }
-    missing.extend(lost_secrets.into_iter().map(is_lost));
+    missing.extend(lost_secrets.into_iter().map(lost_secret_message));
     if missing.is_empty()
         && let Target::Host(host) = &model.on
-        && let Err(error) = context.text(host)
+        && let Err(error) = context.render(host)
     {
         // The step that would have found the host was skipped, or did not pass its checks.
         missing.push(format!(
@@ -266,17 +274,17 @@ pub(super) fn not_ready(state: &State, step: &StepState, model: &Step) -> Vec<St
 }
 
 /// Reports if it will never be known whether a step is needed, or whether the session should have ended before it.
-fn not_known(state: &State, model: &Step, context: &Context<'_>) -> Vec<String> {
-    if state.life != Life::Walking {
+fn undecidable_conditions(state: &State, model: &Step, context: &RenderContext<'_>) -> Vec<String> {
+    if state.lifecycle != SessionLifecycle::Running {
         return Vec::new();
     }
     let needed = model
         .when
         .as_ref()
-        .and_then(|when| context.never_known(when));
+        .and_then(|when| context.why_never_known(when));
     let needed = needed.map(|why| format!("it is unknown whether this step is needed: {why}"));
     let ended = state.done_models().filter_map(|earlier| {
-        let why = context.never_known(&earlier.ends.as_ref()?.when)?;
+        let why = context.why_never_known(&earlier.ends.as_ref()?.when)?;
         Some(format!(
             "it is unknown whether the session ends with “{}”: {why}",
             earlier.title
@@ -285,19 +293,22 @@ fn not_known(state: &State, model: &Step, context: &Context<'_>) -> Vec<String> 
     needed.into_iter().chain(ended).collect()
 }
 
-fn row_blocks(model: &Step, row: &Row, now: Stamp) -> Vec<String> {
+fn row_block_reasons(model: &Step, row: &StepRow, now: Stamp) -> Vec<String> {
     match &row.status {
         RowStatus::Waiting
         | RowStatus::Running { .. }
         | RowStatus::Done { .. }
-        | RowStatus::LeftOut { .. } => Vec::new(),
+        | RowStatus::Excluded { .. } => Vec::new(),
         RowStatus::Stopped { why, .. } => vec![why.clone()],
         RowStatus::InDoubt { why, .. } => vec![format!("unknown whether it happened: {why}")],
         RowStatus::Verifying { .. } => {
             let views = row_gates(model, row, now);
-            let not_passed = views.iter().zip(&row.gates).filter(|(view, _)| !view.open);
+            let not_passed = views
+                .iter()
+                .zip(&row.gates)
+                .filter(|(view, _)| !view.has_passed);
             not_passed
-                .map(|(view, gate)| format!("{}: {}", gate.order.say, view.reason))
+                .map(|(view, gate)| format!("{}: {}", gate.rendered.say, view.reason))
                 .collect()
         }
     }
@@ -305,46 +316,48 @@ fn row_blocks(model: &Step, row: &Row, now: Stamp) -> Vec<String> {
 
 /// A coming event with a known time.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Clock {
+pub struct Countdown {
     /// The event.
     pub title: String,
     /// When, in milliseconds UTC. This may be in the past.
     pub at_ms: i64,
     /// Its consequences, if they are known.
-    pub means: Option<String>,
+    pub consequences: Option<String>,
 }
 
 /// Events that were still to come when the session ended, because nobody waited for them.
-pub fn to_come(state: &State, now: Stamp) -> Vec<Clock> {
+pub fn countdowns_after_end(state: &State, now: Stamp) -> Vec<Countdown> {
     let pending = state.runbook().clocks.iter().filter(|clock| {
         let until = clock.until.as_ref().and_then(|until| state.step(until));
         !until.is_some_and(StepState::is_done)
     });
     pending
-        .filter_map(|clock| known(state, clock))
+        .filter_map(|clock| render_countdown(state, clock))
         .filter(|clock| clock.at_ms > now.utc_ms)
         .collect()
 }
 
 /// The runbook's events with a known time whose steps are not over, in the runbook's order.
-pub fn clocks(state: &State) -> Vec<Clock> {
+pub fn active_countdowns(state: &State) -> Vec<Countdown> {
     let shown = state.runbook().clocks.iter().filter(|clock| {
         let until = clock.until.as_ref().and_then(|until| state.step(until));
         !state.is_over() && !until.is_some_and(StepState::is_closed)
     });
-    shown.filter_map(|clock| known(state, clock)).collect()
+    shown
+        .filter_map(|clock| render_countdown(state, clock))
+        .collect()
 }
 
-fn known(state: &State, clock: &runbook::model::Clock) -> Option<Clock> {
-    let context = Context::here(state);
-    let at_ms = context.text(&clock.at).ok()?.trim().parse().ok()?;
-    let means = context.known(clock.means.as_ref());
-    Some(Clock {
+fn render_countdown(state: &State, clock: &runbook::model::RunbookClock) -> Option<Countdown> {
+    let context = RenderContext::local(state);
+    let at_ms = context.render(&clock.at).ok()?.trim().parse().ok()?;
+    let means = context.render_if_known(clock.means.as_ref());
+    Some(Countdown {
         title: clock.title.clone(),
         at_ms,
-        means,
+        consequences: means,
     })
 }
 
 /// An undo action writes this before the path of the files that it has replaced.
-pub const KEPT_AT: &str = "what stood there is at ";
+pub const REPLACED_PATH_PREFIX: &str = "what stood there is at ";

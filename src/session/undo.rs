@@ -9,22 +9,22 @@ use super::{
 use runbook::{
     kind::Kind,
     model::{
-        Action, Condition, Confirm, Danger, HostName, Order, Phase, PhaseId, Runbook, Step, StepId,
-        Target, Undo, With,
+        Action, Condition, Confirm, ConfirmedWith, Danger, HostName, Phase, PhaseId, RowOrder,
+        Runbook, Step, StepId, Target, UndoPolicy,
     },
     text::Text,
 };
 
 /// The id of the step that is added to a runbook without a cleanup.
-pub(super) const PUT_BACK: &str = "put-back-changes";
+pub(super) const UNDO_STEP_ID: &str = "put-back-changes";
 /// Longest time for undoing one change, in milliseconds.
 const TIMEOUT_MS: u64 = 120_000;
 
 impl State {
     pub(super) fn register_undo(&mut self, attempt: &Attempt, is_partial: bool) {
         let uses_inverse = self
-            .model(&attempt.step)
-            .is_some_and(|step| step.undo == Undo::Inverse);
+            .runbook_step(&attempt.step)
+            .is_some_and(|step| step.undo == UndoPolicy::Inverse);
         let Some(kind) = attempt.inverse.clone().filter(|_| uses_inverse) else {
             return;
         };
@@ -49,8 +49,8 @@ impl State {
             step: step.clone(),
             host: host.clone(),
             kind,
-            is_part: is_partial,
-            begun: false,
+            is_partial,
+            undo_started: false,
             status: UndoStatus::Open,
         });
     }
@@ -66,7 +66,7 @@ impl State {
 impl UndoStatus {
     /// True if it can still be undone.
     pub fn is_open(&self) -> bool {
-        matches!(self, Self::Open | Self::Left { .. })
+        matches!(self, Self::Open | Self::LeftAsFound { .. })
     }
 }
 
@@ -84,7 +84,7 @@ pub(super) fn with_undo_phase(mut runbook: Runbook) -> Runbook {
         title: "Undo".to_owned(),
         always: true,
         serves: false,
-        steps: vec![put_back()],
+        steps: vec![undo_step()],
     };
     // Before the phase that checks whether the cluster is up.
     let position = runbook
@@ -96,9 +96,9 @@ pub(super) fn with_undo_phase(mut runbook: Runbook) -> Runbook {
     runbook
 }
 
-fn put_back() -> Step {
+fn undo_step() -> Step {
     Step {
-        id: StepId::from(PUT_BACK),
+        id: StepId::from(UNDO_STEP_ID),
         title: "Undo the changes of this session".to_owned(),
         why: Text::from("The session was aborted: Firstlight undoes its changes, newest first."),
         expect: Text::from("Each change is undone and checked. The list of changes is empty."),
@@ -107,7 +107,7 @@ fn put_back() -> Step {
         ),
         by_hand_when: None,
         on: Target::Local,
-        order: Order::Parallel,
+        order: RowOrder::Parallel,
         when: Some(Condition::Is {
             text: Text::from("{{ session.ending }}"),
             values: vec![Text::from("abandoned")],
@@ -117,7 +117,7 @@ fn put_back() -> Step {
         inputs: Vec::new(),
         guard: Vec::new(),
         confirm: Confirm::Key,
-        with: vec![With::Abandon],
+        with: vec![ConfirmedWith::Abandon],
         decision: None,
         actions: vec![Action {
             kind: Kind::undo_everything(),
@@ -125,7 +125,7 @@ fn put_back() -> Step {
             when: None,
         }],
         gates: Vec::new(),
-        undo: Undo::None("this step is the undo".to_owned()),
+        undo: UndoPolicy::None("this step is the undo".to_owned()),
         idempotent: true,
         in_doubt: None,
         timeout_ms: TIMEOUT_MS,

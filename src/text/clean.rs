@@ -6,19 +6,19 @@
 use unicode_width::UnicodeWidthChar as _;
 
 /// Columns between tab stops.
-const TAB: usize = 8;
+const TAB_WIDTH: usize = 8;
 
 /// Sanitizes a text as one line. Line ends inside it become spaces.
 pub fn line(text: impl AsRef<[u8]>) -> String {
     let bytes = trim_line_end(text.as_ref());
-    let mut out = Line {
+    let mut out = LineBuilder {
         text: String::with_capacity(bytes.len()),
         columns: 0,
     };
     for chunk in bytes.utf8_chunks() {
         out.push_text(chunk.valid());
         for byte in chunk.invalid() {
-            out.push_str(&format!("\\x{byte:02x}"));
+            out.push_ascii(&format!("\\x{byte:02x}"));
         }
     }
     out.text
@@ -88,34 +88,34 @@ fn trim_line_end(mut bytes: &[u8]) -> &[u8] {
 }
 
 /// Builds a line, and counts its columns for the tab stops.
-struct Line {
+struct LineBuilder {
     text: String,
     columns: usize,
 }
 
-impl Line {
+impl LineBuilder {
     fn push_text(&mut self, text: &str) {
         if text.bytes().all(|byte| matches!(byte, b' '..=b'~')) {
-            return self.push_str(text);
+            return self.push_ascii(text);
         }
         let mut rest = text;
         while let Some(char) = rest.chars().next() {
-            if let Some(after) = after_sequence(rest) {
+            if let Some(after) = strip_escape_sequence(rest) {
                 rest = after;
                 continue;
             }
             rest = rest.get(char.len_utf8()..).unwrap_or_default();
             match char {
-                '\t' => self.push_str(&" ".repeat(TAB - self.columns % TAB)),
-                '\n' => self.push_str(" "),
+                '\t' => self.push_ascii(&" ".repeat(TAB_WIDTH - self.columns % TAB_WIDTH)),
+                '\n' => self.push_ascii(" "),
                 '\r' if rest.starts_with('\n') => {}
                 '\0'..='\u{1f}' | '\u{7f}' => {
                     // In the usual notation: `^[` for escape, `^?` for delete.
                     let letter = char::from_u32(u32::from(char) ^ 0x40).unwrap_or('?');
-                    self.push_str(&format!("^{letter}"));
+                    self.push_ascii(&format!("^{letter}"));
                 }
                 _ if char.is_control() || is_hidden(char) => {
-                    self.push_str(&format!("<{:04x}>", u32::from(char)));
+                    self.push_ascii(&format!("<{:04x}>", u32::from(char)));
                 }
                 _ => {
                     self.text.push(char);
@@ -126,7 +126,7 @@ impl Line {
     }
 
     /// Adds characters that are one column wide.
-    fn push_str(&mut self, text: &str) {
+    fn push_ascii(&mut self, text: &str) {
         self.text.push_str(text);
         self.columns += text.len();
     }
@@ -134,19 +134,21 @@ impl Line {
 
 /// Returns the text after the escape sequence at its start. An unfinished sequence does not count, because it would hide the
 /// text after it.
-fn after_sequence(text: &str) -> Option<&str> {
+fn strip_escape_sequence(text: &str) -> Option<&str> {
     let mut rest = text.chars();
     match rest.next()? {
         '\u{1b}' => {}
-        '\u{9b}' => return after_control(rest.as_str()),
-        '\u{90}' | '\u{98}' | '\u{9d}' | '\u{9e}' | '\u{9f}' => return after_string(rest.as_str()),
+        '\u{9b}' => return strip_control_sequence(rest.as_str()),
+        '\u{90}' | '\u{98}' | '\u{9d}' | '\u{9e}' | '\u{9f}' => {
+            return strip_control_string(rest.as_str());
+        }
         _ => return None,
     }
     match rest.next()? {
-        '[' => after_control(rest.as_str()),
-        ']' | 'P' | 'X' | '^' | '_' => after_string(rest.as_str()),
+        '[' => strip_control_sequence(rest.as_str()),
+        ']' | 'P' | 'X' | '^' | '_' => strip_control_string(rest.as_str()),
         // Two characters, some with others between them (`ESC ( B`).
-        ' '..='/' => one_of(
+        ' '..='/' => strip_char_in(
             rest.as_str()
                 .trim_start_matches(|char| matches!(char, ' '..='/')),
             '0'..='~',
@@ -157,19 +159,19 @@ fn after_sequence(text: &str) -> Option<&str> {
 }
 
 /// Parameters, then one final character (ECMA-48, control sequences).
-fn after_control(text: &str) -> Option<&str> {
-    one_of(
+fn strip_control_sequence(text: &str) -> Option<&str> {
+    strip_char_in(
         text.trim_start_matches(|char| matches!(char, ' '..='?')),
         '@'..='~',
     )
 }
 
-fn one_of(text: &str, range: std::ops::RangeInclusive<char>) -> Option<&str> {
+fn strip_char_in(text: &str, range: std::ops::RangeInclusive<char>) -> Option<&str> {
     text.strip_prefix(|char| range.contains(&char))
 }
 
 /// Ends with BEL or the string terminator. Another escape character ends it too, and starts a new sequence.
-fn after_string(text: &str) -> Option<&str> {
+fn strip_control_string(text: &str) -> Option<&str> {
     let end = text.find(|char: char| char.is_control() && !matches!(char, '\u{8}'..='\u{d}'))?;
     let rest = text.get(end..)?;
     match rest

@@ -2,67 +2,70 @@
 
 use std::borrow::Cow;
 
-const UTF8_MARK: &[u8] = b"\xef\xbb\xbf";
+const UTF8_BOM: &[u8] = b"\xef\xbb\xbf";
 /// This many bytes are enough to recognize the encoding.
-const BEGIN: usize = 4;
+const DETECT_BYTES: usize = 4;
 
 /// Converts the bytes of a file into UTF-8, in pieces of any size.
 #[derive(Debug, Default)]
 pub struct Decoder {
-    form: Form,
+    encoding: TextEncoding,
     /// Bytes for the next call: too few to recognize the encoding, or half a character.
-    waiting: Vec<u8>,
+    pending: Vec<u8>,
     out: Vec<u8>,
 }
 
 #[derive(Debug, Default, Clone, Copy, PartialEq, Eq)]
-enum Form {
+enum TextEncoding {
     #[default]
-    Beginning,
+    Undetected,
     Utf8,
     Utf16 {
-        little: bool,
+        little_endian: bool,
     },
 }
 
 impl Decoder {
     /// Converts the next bytes.
     pub fn feed<'b>(&'b mut self, bytes: &'b [u8]) -> &'b [u8] {
-        if self.form == Form::Utf8 {
+        if self.encoding == TextEncoding::Utf8 {
             return bytes;
         }
-        self.waiting.extend_from_slice(bytes);
-        if self.form == Form::Beginning {
-            if self.waiting.len() < BEGIN {
+        self.pending.extend_from_slice(bytes);
+        if self.encoding == TextEncoding::Undetected {
+            if self.pending.len() < DETECT_BYTES {
                 return &[];
             }
-            self.tell();
+            self.detect_encoding();
         }
-        self.decoded(false)
+        self.decode_pending(false)
     }
 
     /// Converts the last bytes.
     pub fn finish(&mut self) -> &[u8] {
-        if self.form == Form::Beginning {
-            self.tell();
+        if self.encoding == TextEncoding::Undetected {
+            self.detect_encoding();
         }
-        self.decoded(true)
+        self.decode_pending(true)
     }
 
-    fn tell(&mut self) {
-        let (form, bom_len) = detect(&self.waiting);
-        self.form = form;
-        self.waiting.drain(..bom_len);
+    fn detect_encoding(&mut self) {
+        let (form, bom_len) = detect(&self.pending);
+        self.encoding = form;
+        self.pending.drain(..bom_len);
     }
 
     /// Converts the pending bytes, without half a character at the end.
-    fn decoded(&mut self, is_last: bool) -> &[u8] {
+    fn decode_pending(&mut self, is_last: bool) -> &[u8] {
         self.out.clear();
-        let Form::Utf16 { little } = self.form else {
-            std::mem::swap(&mut self.out, &mut self.waiting);
+        let TextEncoding::Utf16 {
+            little_endian: little,
+        } = self.encoding
+        else {
+            std::mem::swap(&mut self.out, &mut self.pending);
             return &self.out;
         };
-        let (pairs, _) = self.waiting.as_chunks::<2>();
+        let (pairs, _) = self.pending.as_chunks::<2>();
         let to_unit: fn([u8; 2]) -> u16 = if little {
             u16::from_le_bytes
         } else {
@@ -77,7 +80,7 @@ impl Decoder {
         {
             units.pop();
         }
-        self.waiting.drain(..units.len() * 2);
+        self.pending.drain(..units.len() * 2);
         for char in char::decode_utf16(units) {
             let char = char.unwrap_or(char::REPLACEMENT_CHARACTER);
             self.out
@@ -88,21 +91,41 @@ impl Decoder {
 }
 
 /// Returns the encoding of a text that begins with these bytes, and the length of its byte order mark.
-fn detect(head: &[u8]) -> (Form, usize) {
+fn detect(head: &[u8]) -> (TextEncoding, usize) {
     match head {
-        [0xff, 0xfe, ..] => (Form::Utf16 { little: true }, 2),
-        [0xfe, 0xff, ..] => (Form::Utf16 { little: false }, 2),
+        [0xff, 0xfe, ..] => (
+            TextEncoding::Utf16 {
+                little_endian: true,
+            },
+            2,
+        ),
+        [0xfe, 0xff, ..] => (
+            TextEncoding::Utf16 {
+                little_endian: false,
+            },
+            2,
+        ),
         // No mark, but ASCII letters with a zero next to each.
-        [1..=127, 0, 1..=127, 0, ..] => (Form::Utf16 { little: true }, 0),
-        [0, 1..=127, 0, 1..=127, ..] => (Form::Utf16 { little: false }, 0),
-        _ if head.starts_with(UTF8_MARK) => (Form::Utf8, UTF8_MARK.len()),
-        _ => (Form::Utf8, 0),
+        [1..=127, 0, 1..=127, 0, ..] => (
+            TextEncoding::Utf16 {
+                little_endian: true,
+            },
+            0,
+        ),
+        [0, 1..=127, 0, 1..=127, ..] => (
+            TextEncoding::Utf16 {
+                little_endian: false,
+            },
+            0,
+        ),
+        _ if head.starts_with(UTF8_BOM) => (TextEncoding::Utf8, UTF8_BOM.len()),
+        _ => (TextEncoding::Utf8, 0),
     }
 }
 
 /// Converts a whole text, and removes its byte order mark.
-pub fn whole(bytes: &[u8]) -> Cow<'_, [u8]> {
-    if let (Form::Utf8, bom_len) = detect(bytes) {
+pub fn to_utf8(bytes: &[u8]) -> Cow<'_, [u8]> {
+    if let (TextEncoding::Utf8, bom_len) = detect(bytes) {
         return Cow::Borrowed(bytes.get(bom_len..).unwrap_or_default());
     }
     let mut decoder = Decoder::default();
@@ -131,14 +154,14 @@ mod tests {
         };
         let forms = [
             text.as_bytes().to_vec(),
-            [UTF8_MARK, text.as_bytes()].concat(),
+            [UTF8_BOM, text.as_bytes()].concat(),
             [b"\xff\xfe".as_slice(), &utf16(true)].concat(),
             [b"\xfe\xff".as_slice(), &utf16(false)].concat(),
             utf16(true),
             utf16(false),
         ];
         for form in forms {
-            assert_eq!(*whole(&form), *text.as_bytes());
+            assert_eq!(*to_utf8(&form), *text.as_bytes());
             for portion in [1, 3, 1000] {
                 let (mut decoder, mut all) = (Decoder::default(), Vec::new());
                 form.chunks(portion)
@@ -155,7 +178,7 @@ mod tests {
             let mut decoder = Decoder::default();
             let all = [decoder.feed(short).to_vec(), decoder.finish().to_vec()].concat();
             assert_eq!(all, short);
-            assert_eq!(*whole(short), *short);
+            assert_eq!(*to_utf8(short), *short);
         }
     }
 }

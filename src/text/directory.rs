@@ -22,7 +22,7 @@ pub struct FileEntry {
 /// Why a directory or a file could not be read.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 #[serde(rename_all = "snake_case")]
-pub enum SourceError {
+pub enum DirError {
     /// The directory or file does not exist.
     #[error("no such file or directory")]
     NotFound,
@@ -54,9 +54,9 @@ pub enum SourceError {
     Io(String),
 }
 
-impl SourceError {
+impl DirError {
     /// Returns the text of the system error that the real program would get.
-    pub fn reason(&self) -> String {
+    pub fn os_message(&self) -> String {
         let message = match self {
             Self::NotFound | Self::NoParent => "No such file or directory",
             Self::Denied => "Permission denied",
@@ -72,13 +72,13 @@ impl SourceError {
 }
 
 /// A directory as bytes.
-pub trait Source {
+pub trait DirSource {
     /// The directory, as the real program would print it in errors.
     fn path(&self) -> &str;
     /// Returns all names in the directory. If it does not exist: [`DirError::NotFound`].
-    fn list(&self) -> Result<Vec<FileEntry>, SourceError>;
+    fn list(&self) -> Result<Vec<FileEntry>, DirError>;
     /// Reads `len` bytes of a file from `offset`, or fewer at its end. Never allocates more than the file has.
-    fn read_at(&self, name: &str, offset: u64, len: u64) -> Result<Vec<u8>, SourceError>;
+    fn read_at(&self, name: &str, offset: u64, len: u64) -> Result<Vec<u8>, DirError>;
     /// Like [`Self::read_at`], but reads into an existing buffer, whose content is replaced even after an error.
     fn read_into(
         &self,
@@ -86,22 +86,22 @@ pub trait Source {
         offset: u64,
         len: u64,
         buffer: &mut Vec<u8>,
-    ) -> Result<(), SourceError> {
+    ) -> Result<(), DirError> {
         buffer.clear();
         *buffer = self.read_at(name, offset, len)?;
         Ok(())
     }
     /// Returns the next offset from `offset` on that is not in a hole. Returns `offset` if the source cannot
     /// tell, and the file's length if only a hole follows.
-    fn data_from(&self, _name: &str, offset: u64) -> u64 {
+    fn next_data_offset(&self, _name: &str, offset: u64) -> u64 {
         offset
     }
     /// Reads a whole file of at most `limit` bytes.
-    fn read(&self, name: &str, limit: u64) -> Result<Vec<u8>, SourceError> {
+    fn read(&self, name: &str, limit: u64) -> Result<Vec<u8>, DirError> {
         let bytes = self.read_at(name, 0, limit.saturating_add(1))?;
         let len = bytes.len() as u64;
         if len > limit {
-            Err(SourceError::TooLarge { len, limit })
+            Err(DirError::TooLarge { len, limit })
         } else {
             Ok(bytes)
         }
@@ -110,26 +110,26 @@ pub trait Source {
 
 /// A directory in memory.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Files {
+pub struct MemoryDir {
     path: String,
     by_name: BTreeMap<String, Vec<u8>>,
-    missing: bool,
+    is_missing: bool,
 }
 
-impl Files {
+impl MemoryDir {
     /// Creates a directory at `path` with these files.
     pub fn new(path: impl Into<String>, files: BTreeMap<String, Vec<u8>>) -> Self {
         Self {
             path: path.into(),
             by_name: files,
-            missing: false,
+            is_missing: false,
         }
     }
 
     /// Creates a directory that does not exist.
-    pub fn absent(path: impl Into<String>) -> Self {
+    pub fn missing(path: impl Into<String>) -> Self {
         Self {
-            missing: true,
+            is_missing: true,
             ..Self::new(path, BTreeMap::new())
         }
     }
@@ -145,14 +145,14 @@ impl Files {
     }
 }
 
-impl Source for Files {
+impl DirSource for MemoryDir {
     fn path(&self) -> &str {
         &self.path
     }
 
-    fn list(&self) -> Result<Vec<FileEntry>, SourceError> {
-        if self.missing {
-            return Err(SourceError::NotFound);
+    fn list(&self) -> Result<Vec<FileEntry>, DirError> {
+        if self.is_missing {
+            return Err(DirError::NotFound);
         }
         Ok(self
             .by_name
@@ -165,8 +165,8 @@ impl Source for Files {
             .collect())
     }
 
-    fn read_at(&self, name: &str, offset: u64, len: u64) -> Result<Vec<u8>, SourceError> {
-        let bytes = self.by_name.get(name).ok_or(SourceError::NotFound)?;
+    fn read_at(&self, name: &str, offset: u64, len: u64) -> Result<Vec<u8>, DirError> {
+        let bytes = self.by_name.get(name).ok_or(DirError::NotFound)?;
         let start = usize::try_from(offset)
             .unwrap_or(usize::MAX)
             .min(bytes.len());

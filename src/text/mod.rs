@@ -11,5 +11,5 @@ pub mod units;
 pub mod words;
 mod wrap;
 
-pub use archive_format::Packed;
-pub use wrap::{cut, cut_front, hang, wrap};
+pub use archive_format::ArchiveFormat;
+pub use wrap::{truncate, truncate_start, wrap, wrap_hanging};

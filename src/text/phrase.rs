@@ -6,8 +6,8 @@ use super::clean::is_hidden;
 
 /// Replaces characters that only web pages and word processors use: every space becomes a normal one, and invisible
 /// characters are removed. Tabs and line ends stay.
-pub fn typed(text: &str) -> Cow<'_, str> {
-    if !text.chars().any(is_odd) {
+pub fn normalize(text: &str) -> Cow<'_, str> {
+    if !text.chars().any(is_unusual) {
         return Cow::Borrowed(text);
     }
     Cow::Owned(text.chars().filter_map(keyboard_char).collect())
@@ -17,31 +17,37 @@ fn keyboard_char(char: char) -> Option<char> {
     match char {
         NO_BREAK_HYPHEN => Some('-'),
         _ if is_hidden(char) => None,
-        _ if is_odd(char) => Some(' '),
+        _ if is_unusual(char) => Some(' '),
         _ => Some(char),
     }
 }
 
 /// Returns the first character that [`normalize`] changes, such as U+00A0, and its position, counted from 1.
-pub fn odd(text: &str) -> Option<(String, usize)> {
-    let (index, char) = text.chars().enumerate().find(|(_, char)| is_odd(*char))?;
+pub fn first_unusual_char(text: &str) -> Option<(String, usize)> {
+    let (index, char) = text
+        .chars()
+        .enumerate()
+        .find(|(_, char)| is_unusual(*char))?;
     Some((format!("U+{:04X}", u32::from(char)), index + 1))
 }
 
 const NO_BREAK_HYPHEN: char = '\u{2011}';
 
-fn is_odd(char: char) -> bool {
+fn is_unusual(char: char) -> bool {
     !char.is_ascii() && (char == NO_BREAK_HYPHEN || is_hidden(char) || char.is_whitespace())
 }
 
 /// Returns whether two phrases look the same. All kinds of spaces are equal, and invisible characters are ignored.
 /// Upper and lower case are different.
 pub fn is_same(typed: &str, expected: &str) -> bool {
-    seen(typed) == seen(expected)
+    comparable(typed) == comparable(expected)
 }
 
-fn seen(text: &str) -> String {
-    typed(text).split_whitespace().collect::<Vec<_>>().join(" ")
+fn comparable(text: &str) -> String {
+    normalize(text)
+        .split_whitespace()
+        .collect::<Vec<_>>()
+        .join(" ")
 }
 
 #[cfg(test)]
@@ -50,9 +56,12 @@ mod tests {
 
     #[test]
     fn pasted_text_is_normalized() {
-        assert_eq!(typed("go\u{a0}on\u{200b}\n\tü"), "go on\n\tü");
-        assert_eq!(odd("ü go\u{a0}on"), Some(("U+00A0".to_owned(), 5)));
-        assert_eq!(odd("ü go on"), None);
+        assert_eq!(normalize("go\u{a0}on\u{200b}\n\tü"), "go on\n\tü");
+        assert_eq!(
+            first_unusual_char("ü go\u{a0}on"),
+            Some(("U+00A0".to_owned(), 5))
+        );
+        assert_eq!(first_unusual_char("ü go on"), None);
     }
 
     #[test]

@@ -18,7 +18,7 @@ pub fn duration(ms: u64) -> String {
 }
 
 /// Like [`duration`], for a `Duration`.
-pub fn span(time: Duration) -> String {
+pub fn std_duration(time: Duration) -> String {
     duration(u64::try_from(time.as_millis()).unwrap_or(u64::MAX))
 }
 
@@ -52,7 +52,7 @@ pub fn clock(ms: u64) -> String {
 }
 
 /// A time in UTC, without milliseconds.
-pub fn moment(ms: i64) -> String {
+pub fn utc_time(ms: i64) -> String {
     let time = jiff::Timestamp::from_millisecond(ms);
     time.map_or_else(
         |_| "a time beyond any calendar".to_owned(),
@@ -133,7 +133,7 @@ mod tests {
             (clock(2_467_000), clock(9_667_000)),
             ("41:07".to_owned(), "02:41:07".to_owned())
         );
-        assert_eq!(moment(1_795_363_493_636), "2026-11-22 16:04:53 UTC");
+        assert_eq!(utc_time(1_795_363_493_636), "2026-11-22 16:04:53 UTC");
     }
 
     #[test]

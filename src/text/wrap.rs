@@ -3,21 +3,26 @@
 use unicode_width::{UnicodeWidthChar as _, UnicodeWidthStr as _};
 
 /// A word that is longer than a line can be broken after one of these characters.
-const JOINTS: &str = "/,;:=&?_-";
+const BREAK_CHARS: &str = "/,;:=&?_-";
 
 /// Breaks a clean text into lines of at most `width` columns. Words are broken only if they do not fit on a line.
 pub fn wrap(text: &str, width: usize) -> Vec<String> {
     text.split('\n')
-        .flat_map(|paragraph| fill(paragraph, width, width))
+        .flat_map(|paragraph| wrap_paragraph(paragraph, width, width))
         .collect()
 }
 
 /// Like [`wrap`], with one prefix for the first line and another for the others. White space is collapsed.
-pub fn hang(first_prefix: &str, other_prefix: &str, text: &str, width: usize) -> Vec<String> {
+pub fn wrap_hanging(
+    first_prefix: &str,
+    other_prefix: &str,
+    text: &str,
+    width: usize,
+) -> Vec<String> {
     let words = text.split_whitespace().collect::<Vec<_>>().join(" ");
     let first_width = width.saturating_sub(first_prefix.width());
     let other_width = width.saturating_sub(other_prefix.width());
-    let mut lines = fill(&words, first_width, other_width);
+    let mut lines = wrap_paragraph(&words, first_width, other_width);
     for (index, line) in lines.iter_mut().enumerate() {
         line.insert_str(
             0,
@@ -33,24 +38,24 @@ pub fn hang(first_prefix: &str, other_prefix: &str, text: &str, width: usize) ->
 }
 
 /// Breaks one paragraph, with different widths for the first line and the others.
-fn fill(text: &str, first_width: usize, other_width: usize) -> Vec<String> {
+fn wrap_paragraph(text: &str, first_width: usize, other_width: usize) -> Vec<String> {
     let mut paragraph = Paragraph {
         lines: Vec::new(),
         line: String::new(),
         used: 0,
         width: first_width.max(1),
-        others: other_width.max(1),
+        next_width: other_width.max(1),
     };
     for part in text.split_inclusive(' ') {
         let word = part.trim_end_matches(' ');
-        paragraph.make_room(word.width());
+        paragraph.break_unless_fits(word.width());
         // A very long path or list is broken after one of its separators.
         let fits = paragraph.used + word.width() <= paragraph.width;
-        for piece in word.split_inclusive(|char: char| !fits && JOINTS.contains(char)) {
-            paragraph.make_room(piece.width());
+        for piece in word.split_inclusive(|char: char| !fits && BREAK_CHARS.contains(char)) {
+            paragraph.break_unless_fits(piece.width());
             for char in piece.chars() {
                 let columns = char.width().unwrap_or(0);
-                paragraph.make_room(columns);
+                paragraph.break_unless_fits(columns);
                 paragraph.line.push(char);
                 paragraph.used += columns;
             }
@@ -72,12 +77,12 @@ struct Paragraph {
     /// Width of the current line.
     width: usize,
     /// Width of the lines after the first.
-    others: usize,
+    next_width: usize,
 }
 
 impl Paragraph {
     /// Starts a new line if this many columns do not fit on the current one.
-    fn make_room(&mut self, columns: usize) {
+    fn break_unless_fits(&mut self, columns: usize) {
         if self.used > 0 && self.used + columns > self.width {
             self.end_line();
         }
@@ -86,16 +91,16 @@ impl Paragraph {
     fn end_line(&mut self) {
         let line = std::mem::take(&mut self.line);
         self.lines.push(line.trim_end().to_owned());
-        (self.width, self.used) = (self.others, 0);
+        (self.width, self.used) = (self.next_width, 0);
     }
 }
 
 /// Returns the start of a clean text that fits into `width`, with `ellipsis` if it was cut.
-pub fn cut(text: &str, width: usize, ellipsis: char) -> String {
+pub fn truncate(text: &str, width: usize, ellipsis: char) -> String {
     if text.width() <= width {
         return text.to_owned();
     }
-    let mut out: String = fitting(text.chars(), width).into_iter().collect();
+    let mut out: String = take_fitting(text.chars(), width).into_iter().collect();
     // Do not cut inside a word if the whole words before it fill half of the width.
     let in_word = !text
         .get(out.len()..)
@@ -112,11 +117,11 @@ pub fn cut(text: &str, width: usize, ellipsis: char) -> String {
 }
 
 /// Returns the end of a clean text that fits, after `ellipsis`. For a path, the name at the end matters most.
-pub fn cut_front(text: &str, width: usize, ellipsis: char) -> String {
+pub fn truncate_start(text: &str, width: usize, ellipsis: char) -> String {
     if text.width() <= width {
         return text.to_owned();
     }
-    let kept = fitting(text.chars().rev(), width);
+    let kept = take_fitting(text.chars().rev(), width);
     (width > 0)
         .then_some(ellipsis)
         .into_iter()
@@ -125,7 +130,7 @@ pub fn cut_front(text: &str, width: usize, ellipsis: char) -> String {
 }
 
 /// Returns the first characters that fit and leave a column for the ellipsis.
-fn fitting(chars: impl Iterator<Item = char>, width: usize) -> Vec<char> {
+fn take_fitting(chars: impl Iterator<Item = char>, width: usize) -> Vec<char> {
     let mut used = 1;
     chars
         .take_while(|char| {
@@ -164,7 +169,7 @@ mod tests {
             ("", vec!["-"]),
             ("a abcdefgh b", vec!["- a", "    abcde", "    fgh b"]),
         ] {
-            assert_eq!(hang("- ", "    ", text, 9), lines, "{text}");
+            assert_eq!(wrap_hanging("- ", "    ", text, 9), lines, "{text}");
         }
     }
 
@@ -179,7 +184,7 @@ mod tests {
             ("ab", 0, "", ""),
         ] {
             assert_eq!(
-                (cut(text, width, '…'), cut_front(text, width, '…')),
+                (truncate(text, width, '…'), truncate_start(text, width, '…')),
                 (front.to_owned(), back.to_owned())
             );
         }

@@ -41,6 +41,6 @@ pub(super) fn open_pages(ui: &UiState) -> Vec<Activity> {
         _ => None,
     });
     pages.extend(ui.open_table().map(|_| Activity::Table));
-    pages.extend(ui.long.then_some(Activity::Details));
+    pages.extend(ui.shows_details.then_some(Activity::Details));
     pages
 }

@@ -19,48 +19,48 @@ use super::{
     activity::{self, Activity, OnActivity},
     background_colour,
     dialog::{NewInventory, Preview},
-    handlers::{self, LEAVE_ASK, Pressed, Request, Situation},
-    input::Input,
+    handlers::{self, KeyPress, LEAVE_REQUEST_ID, Situation, UiRequest},
+    input::InputThreads,
     messages, mouse, pending_decision,
-    table_viewer::{self, Loaded},
+    table_viewer::{self, LoadedTable},
     terminal::{self, Screen},
     theme::Theme,
-    ui_state::{Facts, UiState},
-    view::{self, Info, Scene},
-    wakeup::{Remote, Wake, Wakes, spawn},
+    ui_state::{FrameLayout, UiState},
+    view::{self, Scene, StaticInfo},
+    wakeup::{UiWaker, Wakeup, Wakeups, spawn},
     window_title,
 };
-use engine::{Handle, Health, LeaderBoard, LeaderSeen, Snapshot};
+use engine::{EngineHandle, LeaderDisplay, SessionSnapshot, SharedLeader, WriteAccess};
 use runbook::model::{HostName, InputId, StepId};
 use session::{Command, Refusal, State};
 use text::{table::Table, units::Stamp};
 
 /// Most frames a second for changes that no key has caused.
 const FRAMES_PER_SECOND: u64 = 20;
-const FRAME: Duration = Duration::from_millis(1_000 / FRAMES_PER_SECOND);
+const FRAME_INTERVAL: Duration = Duration::from_millis(1_000 / FRAMES_PER_SECOND);
 /// Time between two frames for the clocks.
-const TICK: Duration = Duration::from_secs(1);
+const CLOCK_INTERVAL: Duration = Duration::from_secs(1);
 /// Time between two frames while a step runs, for the spinner.
-const TURN: Duration = Duration::from_millis(250);
+const SPINNER_INTERVAL: Duration = Duration::from_millis(250);
 /// After a wait of this length the bell rings, because the engineer may have looked away.
-pub const LONG: Duration = Duration::from_secs(20);
+pub const LONG_WAIT: Duration = Duration::from_secs(20);
 /// How often new output is read while an action runs.
-const OUTPUT_LOOK: Duration = Duration::from_millis(100);
+const OUTPUT_POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// A frame that is written within this time counts as visible since the start of the write: the engineer may answer it
 /// at once. A slower frame counts from its end.
-const QUICK: Duration = Duration::from_millis(100);
+const QUICK_FRAME_MAX: Duration = Duration::from_millis(100);
 /// A key that repeats within this time is being held.
-const HELD: Duration = Duration::from_millis(150);
+const KEY_REPEAT_MAX: Duration = Duration::from_millis(150);
 
 const BELL: &str = "\u{7}";
 
 /// How the wizard ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum TuiEnd {
+pub enum TuiExit {
     /// The session is not over: the engineer left it, or the caller ended the wizard.
     Left,
     /// The caller has to resume the session at once, with the corrected inventory.
-    Mended,
+    InventoryChanged,
     /// The session is over.
     Over,
     /// The terminal is gone. The process should exit without waiting for the threads that read it.
@@ -68,75 +68,75 @@ pub enum TuiEnd {
 }
 
 /// Stores a secret. Secrets never become part of the session.
-pub type KeepSecret = Box<dyn Fn(&InputId, String) + Send>;
+pub type StoreSecretFn = Box<dyn Fn(&InputId, String) + Send>;
 
 /// Reads a saved table. The argument is its entry in the step's output (`file`, `sha256`). It runs on its own
 /// thread and may be slow.
-pub type OpenTable = Arc<dyn Fn(&serde_json::Value) -> Result<Table, String> + Send + Sync>;
+pub type OpenTableFn = Arc<dyn Fn(&serde_json::Value) -> Result<Table, String> + Send + Sync>;
 
 /// Makes the preview of a step, as lines. It runs on its own thread and may be slow.
-pub type Foresee = Arc<dyn Fn(&State, &StepId) -> Vec<String> + Send + Sync>;
+pub type PreviewFn = Arc<dyn Fn(&State, &StepId) -> Vec<String> + Send + Sync>;
 
 /// Reads the inventory again. Returns the changes, or why the session cannot use it. It runs on its own thread.
-pub type Reread = Arc<dyn Fn(&State) -> Result<Vec<String>, String> + Send + Sync>;
+pub type ReloadInventoryFn = Arc<dyn Fn(&State) -> Result<Vec<String>, String> + Send + Sync>;
 
 /// Checks a host that should be repaired. Returns what is still to be done there. It runs on its own thread.
-pub type StillToDo = Arc<dyn Fn(&State, &HostName) -> Option<String> + Send + Sync>;
+pub type RemainingRepairsFn = Arc<dyn Fn(&State, &HostName) -> Option<String> + Send + Sync>;
 
 /// Options of the wizard.
 pub struct TuiOptions {
     /// Colours and symbols.
     pub theme: Theme,
     /// True if the colours follow the terminal's background.
-    pub ask_colours: bool,
+    pub detect_background: bool,
     /// True if the terminal has a window title.
-    pub window: bool,
+    pub has_window_title: bool,
     pub clock: fn() -> Stamp,
     /// Events from other threads.
-    pub wakes: Wakes,
+    pub wakeups: Wakeups,
     /// True for a resumed session.
     pub resumed: bool,
     /// A message that is shown first.
     pub warning: Option<String>,
     /// A sentence about the speed of a practice cluster.
-    pub practice: Option<String>,
+    pub practice_note: Option<String>,
     /// The length of earlier outages, for an exercise on a real cluster.
-    pub outage: Option<String>,
+    pub outage_note: Option<String>,
     /// Path of the report.
-    pub report: Option<String>,
+    pub report_path: Option<String>,
     /// Opens tables. Without it, tables cannot be shown.
-    pub open_table: Option<OpenTable>,
+    pub open_table: Option<OpenTableFn>,
     /// Makes previews. Without it, there are none.
-    pub foresee: Option<Foresee>,
+    pub preview: Option<PreviewFn>,
     /// Reads the inventory again. Without it, the session keeps its inventory.
-    pub reread: Option<Reread>,
+    pub reload_inventory: Option<ReloadInventoryFn>,
     /// Checks hosts that should be repaired. Without it, the engineer's confirmation is enough.
-    pub still_to_do: Option<StillToDo>,
+    pub remaining_repairs: Option<RemainingRepairsFn>,
     /// Stores secrets. Without it, none can be entered.
-    pub keep_secret: Option<KeepSecret>,
+    pub store_secret: Option<StoreSecretFn>,
     /// Receives mistyped phrases and opened help pages.
     pub on_activity: Option<OnActivity>,
 }
 
 impl TuiOptions {
     /// Options with nothing but a clock and events.
-    pub fn new(clock: fn() -> Stamp, wakes: Wakes) -> Self {
+    pub fn new(clock: fn() -> Stamp, wakes: Wakeups) -> Self {
         Self {
             theme: Theme::default(),
-            ask_colours: false,
-            window: true,
+            detect_background: false,
+            has_window_title: true,
             clock,
-            wakes,
+            wakeups: wakes,
             resumed: false,
             warning: None,
-            practice: None,
-            outage: None,
-            report: None,
+            practice_note: None,
+            outage_note: None,
+            report_path: None,
             open_table: None,
-            foresee: None,
-            reread: None,
-            still_to_do: None,
-            keep_secret: None,
+            preview: None,
+            reload_inventory: None,
+            remaining_repairs: None,
+            store_secret: None,
             on_activity: None,
         }
     }
@@ -144,25 +144,25 @@ impl TuiOptions {
 
 /// Runs the wizard on the calling thread, which owns the terminal until this returns. Use a separate thread, not one
 /// of the async runtime: this blocks, possibly for ever if nobody reads the terminal.
-pub fn run(handle: Handle, options: TuiOptions) -> io::Result<TuiEnd> {
-    let remote = options.wakes.remote.clone();
+pub fn run(handle: EngineHandle, options: TuiOptions) -> io::Result<TuiExit> {
+    let remote = options.wakeups.waker.clone();
     let mut app = App::new(handle, options)?;
-    if app.options.ask_colours && app.screen.send(background_colour::QUERY).is_err()
+    if app.options.detect_background && app.screen.send(background_colour::QUERY).is_err()
         || app.draw().is_err()
     {
-        return Ok(TuiEnd::TerminalLost);
+        return Ok(TuiExit::TerminalLost);
     }
     watch_snapshots(app.snapshots.clone(), remote)?;
-    let Ok(input) = Input::start(app.remote().sender(), app.started) else {
-        return Ok(TuiEnd::TerminalLost);
+    let Ok(input) = InputThreads::start(app.waker().sender(), app.started) else {
+        return Ok(TuiExit::TerminalLost);
     };
     // If the terminal breaks after the first frame, it is gone.
-    let end = app.serve().unwrap_or(TuiEnd::TerminalLost);
-    input.stop(end == TuiEnd::TerminalLost);
-    let is_writing = matches!(app.snapshot.health, Health::Writing);
+    let end = app.run_loop().unwrap_or(TuiExit::TerminalLost);
+    input.stop(end == TuiExit::TerminalLost);
+    let is_writing = matches!(app.snapshot.access, WriteAccess::Writable);
     drop(app);
     // The terminal is restored, and stays silent until the hosts have answered.
-    if is_writing && matches!(end, TuiEnd::Left | TuiEnd::Over) {
+    if is_writing && matches!(end, TuiExit::Left | TuiExit::Over) {
         drop(writeln!(
             io::stderr(),
             "firstlight: leaving, after saving the session record on the hosts. If a host does not answer, this takes up to 30s."
@@ -173,44 +173,44 @@ pub fn run(handle: Handle, options: TuiOptions) -> io::Result<TuiEnd> {
 
 struct App {
     screen: Screen,
-    snapshots: watch::Receiver<Snapshot>,
-    snapshot: Snapshot,
+    snapshots: watch::Receiver<SessionSnapshot>,
+    snapshot: SessionSnapshot,
     output: session::OutputStore,
-    output_seen: (usize, u64),
-    board: LeaderBoard,
-    leader: Option<LeaderSeen>,
-    asks: Sender<(u64, Command)>,
+    output_len: (usize, u64),
+    leader_board: SharedLeader,
+    leader: Option<LeaderDisplay>,
+    commands: Sender<(u64, Command)>,
     options: TuiOptions,
-    info: Info,
+    info: StaticInfo,
     ui: UiState,
     started: Instant,
-    drawn: Instant,
+    last_frame: Instant,
     dirty: bool,
     urgent: bool,
     last_key: Option<(crossterm::event::KeyCode, Duration)>,
-    end: Option<TuiEnd>,
+    exit: Option<TuiExit>,
     /// When the running steps were started; `None` while the engineer has to decide something.
-    works: Option<Instant>,
+    working_since: Option<Instant>,
     /// Number of excluded hosts that answer again.
-    back: usize,
+    returned_hosts: usize,
 }
 
 impl App {
-    fn new(mut handle: Handle, options: TuiOptions) -> io::Result<Self> {
+    fn new(mut handle: EngineHandle, options: TuiOptions) -> io::Result<Self> {
         let snapshot = handle.snapshots.borrow_and_update().clone();
         let started = Instant::now();
         terminal::flush_input();
-        let mut screen = Screen::take(options.window)?;
-        screen.listen_to_mouse(true)?;
-        let info = Info {
-            practice: options.practice.clone(),
-            outage: options.outage.clone(),
-            report: options.report.clone(),
+        let mut screen = Screen::acquire(options.has_window_title)?;
+        screen.capture_mouse(true)?;
+        let info = StaticInfo {
+            practice_note: options.practice_note.clone(),
+            outage_note: options.outage_note.clone(),
+            report_path: options.report_path.clone(),
         };
         let snapshots = handle.snapshots.clone();
         let output = handle.output.clone();
         let board = handle.leader.clone();
-        let commands = carry_asks(handle, &options.wakes.remote)?;
+        let commands = spawn_command_sender(handle, &options.wakeups.waker)?;
         let resumed = options.resumed && !snapshot.state.is_over();
         let message = options
             .warning
@@ -220,11 +220,11 @@ impl App {
             screen,
             snapshots,
             snapshot,
-            output_seen: output.len(),
+            output_len: output.len(),
             output,
             leader: board.get(),
-            board,
-            asks: commands,
+            leader_board: board,
+            commands,
             options,
             info,
             ui: UiState {
@@ -232,28 +232,30 @@ impl App {
                 ..UiState::default()
             },
             started,
-            drawn: started,
+            last_frame: started,
             dirty: true,
             urgent: true,
             last_key: None,
-            end: None,
-            works: None,
-            back: 0,
+            exit: None,
+            working_since: None,
+            returned_hosts: 0,
         })
     }
 
-    fn remote(&self) -> &Remote {
-        &self.options.wakes.remote
+    fn waker(&self) -> &UiWaker {
+        &self.options.wakeups.waker
     }
 
-    fn serve(&mut self) -> io::Result<TuiEnd> {
-        self.take_changes();
+    fn run_loop(&mut self) -> io::Result<TuiExit> {
+        self.handle_state_change();
         loop {
-            if let Some(end) = self.end {
+            if let Some(end) = self.exit {
                 return Ok(end);
             }
-            let since_frame = self.drawn.elapsed();
-            if self.dirty && (self.urgent || since_frame >= FRAME) || since_frame >= self.tick() {
+            let since_frame = self.last_frame.elapsed();
+            if self.dirty && (self.urgent || since_frame >= FRAME_INTERVAL)
+                || since_frame >= self.frame_interval()
+            {
                 self.draw()?;
             } else {
                 self.wait(since_frame)?;
@@ -262,31 +264,35 @@ impl App {
     }
 
     /// Shorter while a step runs: the spinner turns.
-    fn tick(&self) -> Duration {
-        if self.works.is_some() { TURN } else { TICK }
+    fn frame_interval(&self) -> Duration {
+        if self.working_since.is_some() {
+            SPINNER_INTERVAL
+        } else {
+            CLOCK_INTERVAL
+        }
     }
 
     /// Rings the bell after a long wait, and if an excluded host comes back after the end: it may already act in the
     /// cluster.
-    fn notice(&mut self) {
+    fn ring_bell_if_needed(&mut self) {
         let state = &self.snapshot.state;
         let returned = state
-            .left_out
+            .excluded_hosts
             .iter()
-            .filter(|host| host.answers_again())
+            .filter(|host| host.has_returned())
             .count();
-        if returned > self.back && state.is_over() {
+        if returned > self.returned_hosts && state.is_over() {
             drop(self.screen.send(BELL));
             // The top of the last page says what to do about this host.
             self.ui.scroll = 0;
         }
-        self.back = returned;
+        self.returned_hosts = returned;
         let is_working = pending_decision::shows_progress(self.situation(), &self.ui);
-        match self.works {
-            None if is_working => self.works = Some(Instant::now()),
+        match self.working_since {
+            None if is_working => self.working_since = Some(Instant::now()),
             Some(since) if !is_working => {
-                self.works = None;
-                if since.elapsed() >= LONG {
+                self.working_since = None;
+                if since.elapsed() >= LONG_WAIT {
                     // If the terminal is gone, the next frame notices it.
                     drop(self.screen.send(BELL));
                 }
@@ -297,102 +303,104 @@ impl App {
 
     fn wait(&mut self, since_frame: Duration) -> io::Result<()> {
         let busy = self.snapshot.state.is_busy();
-        let mut limit = self.tick().saturating_sub(since_frame);
+        let mut limit = self.frame_interval().saturating_sub(since_frame);
         if busy {
-            limit = limit.min(OUTPUT_LOOK);
+            limit = limit.min(OUTPUT_POLL_INTERVAL);
         }
         if self.dirty {
-            limit = limit.min(FRAME.saturating_sub(since_frame));
+            limit = limit.min(FRAME_INTERVAL.saturating_sub(since_frame));
         }
-        if let Ok(wake) = self.options.wakes.receiver.recv_timeout(limit) {
-            self.take(wake)?;
+        if let Ok(wake) = self.options.wakeups.receiver.recv_timeout(limit) {
+            self.handle_wakeup(wake)?;
         }
         // If a key opened a dialog, draw it before the next key is handled.
-        while self.end.is_none()
+        while self.exit.is_none()
             && !self.urgent
-            && let Ok(wake) = self.options.wakes.receiver.try_recv()
+            && let Ok(wake) = self.options.wakeups.receiver.try_recv()
         {
-            self.take(wake)?;
+            self.handle_wakeup(wake)?;
         }
-        self.take_flags()?;
-        let (leader, output) = (self.board.get(), self.output.len());
-        self.dirty |= leader != self.leader || output != self.output_seen;
-        (self.leader, self.output_seen) = (leader, output);
+        self.handle_flags()?;
+        let (leader, output) = (self.leader_board.get(), self.output.len());
+        self.dirty |= leader != self.leader || output != self.output_len;
+        (self.leader, self.output_len) = (leader, output);
         Ok(())
     }
 
-    fn take(&mut self, wake: Wake) -> io::Result<()> {
+    fn handle_wakeup(&mut self, wake: Wakeup) -> io::Result<()> {
         let open_before = activity::open_pages(&self.ui);
         match wake {
-            Wake::Key(event, read_at) => {
+            Wakeup::Key(event, read_at) => {
                 let last = self.last_key.replace((event.code, read_at));
                 let held = last.is_some_and(|(code, last_at)| {
-                    code == event.code && read_at.saturating_sub(last_at) < HELD
+                    code == event.code && read_at.saturating_sub(last_at) < KEY_REPEAT_MAX
                 });
                 self.with_ui(|situation, ui| {
-                    handlers::key(
+                    handlers::handle_key(
                         situation,
                         ui,
-                        Pressed {
+                        KeyPress {
                             event,
-                            read: read_at,
-                            held,
+                            read_at,
+                            is_held: held,
                         },
                     );
                 });
             }
-            Wake::Mouse(event, read_at) => {
-                self.with_ui(|situation, ui| mouse::mouse(situation, ui, event, read_at));
+            Wakeup::Mouse(event, read_at) => {
+                self.with_ui(|situation, ui| mouse::handle_mouse(situation, ui, event, read_at));
             }
-            Wake::Paste(text) => {
-                self.with_ui(|situation, ui| handlers::paste(situation, ui, &text));
+            Wakeup::Paste(text) => {
+                self.with_ui(|situation, ui| handlers::handle_paste(situation, ui, &text));
             }
-            Wake::Loaded(request_id, result) => {
+            Wakeup::TableLoaded(request_id, result) => {
                 self.with_ui(|situation, ui| {
-                    table_viewer::loaded(situation, ui, request_id, result);
+                    table_viewer::handle_loaded(situation, ui, request_id, result);
                 });
             }
-            Wake::Preview(request_id, lines) => Preview::arrived(&mut self.ui, request_id, lines),
-            Wake::NewInventory(request_id, result) => {
-                NewInventory::arrived(&mut self.ui, request_id, result);
+            Wakeup::Preview(request_id, lines) => {
+                Preview::handle_result(&mut self.ui, request_id, lines)
             }
-            Wake::Answered(request_id, answer) if request_id != LEAVE_ASK => {
+            Wakeup::NewInventory(request_id, result) => {
+                NewInventory::handle_result(&mut self.ui, request_id, result);
+            }
+            Wakeup::Reply(request_id, answer) if request_id != LEAVE_REQUEST_ID => {
                 if matches!(answer, Err(Refusal::WrongPhrase { .. })) {
-                    self.report(Activity::MistypedPhrase);
+                    self.report_activity(Activity::MistypedPhrase);
                 }
-                handlers::answered(&mut self.ui, request_id, answer);
+                handlers::handle_reply(&mut self.ui, request_id, answer);
                 // The reply may let confirmed steps continue.
                 self.with_ui(pending_decision::run_confirmed);
             }
             other => {
-                self.take_from_outside(other);
+                self.handle_background_wakeup(other);
                 return Ok(());
             }
         }
         for page in activity::open_pages(&self.ui) {
             if !open_before.contains(&page) {
-                self.report(page);
+                self.report_activity(page);
             }
         }
         (self.dirty, self.urgent) = (true, true);
-        self.perform()
+        self.execute_requests()
     }
 
     /// Handles the events that need no frame at once.
-    fn take_from_outside(&mut self, wake: Wake) {
+    fn handle_background_wakeup(&mut self, wake: Wakeup) {
         match wake {
             // Draw every cell: the terminal may have cut the text while its size changed, even if the size is the same
             // again.
-            Wake::Resize => {
+            Wakeup::Resize => {
                 self.dirty = true;
-                self.screen.forget();
+                self.screen.invalidate();
             }
-            Wake::Background(colours) if self.options.ask_colours => {
+            Wakeup::Background(colours) if self.options.detect_background => {
                 self.options.theme.colours = colours;
                 self.dirty = true;
             }
-            Wake::Answered(LEAVE_ASK, _) => self.finish(),
-            Wake::Lost => self.end = Some(TuiEnd::TerminalLost),
+            Wakeup::Reply(LEAVE_REQUEST_ID, _) => self.finish(),
+            Wakeup::TerminalLost => self.exit = Some(TuiExit::TerminalLost),
             _ => {}
         }
     }
@@ -405,55 +413,56 @@ impl App {
         result
     }
 
-    fn report(&self, activity: Activity) {
+    fn report_activity(&self, activity: Activity) {
         if let Some(on_activity) = &self.options.on_activity {
             on_activity(&self.snapshot.state, activity);
         }
     }
 
-    fn take_flags(&mut self) -> io::Result<()> {
-        let flags = self.remote().take_flags();
+    fn handle_flags(&mut self) -> io::Result<()> {
+        let flags = self.waker().take_flags();
         if flags.quit {
             self.finish();
         }
         if flags.continued {
-            self.screen.retake()?;
+            self.screen.reacquire()?;
             (self.dirty, self.urgent) = (true, true);
         }
         if flags.changed {
-            self.take_changes();
+            self.handle_state_change();
         }
         Ok(())
     }
 
-    fn take_changes(&mut self) {
+    fn handle_state_change(&mut self) {
         self.snapshot = self.snapshots.borrow_and_update().clone();
-        self.with_ui(handlers::changed);
-        self.notice();
+        self.with_ui(handlers::handle_state_change);
+        self.ring_bell_if_needed();
         self.dirty = true;
-        drop(self.perform());
+        drop(self.execute_requests());
     }
 
-    fn perform(&mut self) -> io::Result<()> {
+    fn execute_requests(&mut self) -> io::Result<()> {
         std::mem::take(&mut self.ui.requests)
             .into_iter()
-            .try_for_each(|request| self.perform_one(request))
+            .try_for_each(|request| self.execute(request))
     }
 
     /// Slow requests run on their own threads, so that the screen does not freeze. The wizard may have ended when they
     /// send their results.
-    fn perform_one(&mut self, request: Request) -> io::Result<()> {
-        let (sender, state) = (self.remote().sender(), Arc::clone(&self.snapshot.state));
+    fn execute(&mut self, request: UiRequest) -> io::Result<()> {
+        let (sender, state) = (self.waker().sender(), Arc::clone(&self.snapshot.state));
         match request {
             // Check the host first: it counts as repaired only if nothing is left to do there.
-            Request::Ask(request_id, Command::MarkRepaired { host, how }) => {
-                let (check, commands) = (self.options.still_to_do.clone(), self.asks.clone());
+            UiRequest::Send(request_id, Command::MarkRepaired { host, how }) => {
+                let (check, commands) = (
+                    self.options.remaining_repairs.clone(),
+                    self.commands.clone(),
+                );
                 spawn("tui-returned", move || {
                     match check.and_then(|check| check(&state, &host)) {
                         Some(why) => {
-                            drop(
-                                sender.send(Wake::Answered(request_id, Err(Refusal::NotYet(why)))),
-                            );
+                            drop(sender.send(Wakeup::Reply(request_id, Err(Refusal::NotYet(why)))));
                         }
                         None => {
                             drop(commands.send((request_id, Command::MarkRepaired { host, how })));
@@ -461,79 +470,85 @@ impl App {
                     }
                 })?;
             }
-            Request::Ask(request_id, command) => {
-                if self.asks.send((request_id, command)).is_err() {
+            UiRequest::Send(request_id, command) => {
+                if self.commands.send((request_id, command)).is_err() {
                     self.finish();
                 }
             }
-            Request::Secret(input, secret) => {
-                if let Some(store) = &self.options.keep_secret {
+            UiRequest::StoreSecret(input, secret) => {
+                if let Some(store) = &self.options.store_secret {
                     store(&input, secret);
                 }
             }
-            Request::Load(request_id, file) if let Some(open) = self.options.open_table.clone() => {
+            UiRequest::LoadTable(request_id, file)
+                if let Some(open) = self.options.open_table.clone() =>
+            {
                 spawn("tui-table", move || {
-                    let loaded = open(&file.evidence).map(|table| Arc::new(Loaded::new(table)));
-                    drop(sender.send(Wake::Loaded(request_id, loaded)));
+                    let loaded =
+                        open(&file.evidence).map(|table| Arc::new(LoadedTable::new(table)));
+                    drop(sender.send(Wakeup::TableLoaded(request_id, loaded)));
                 })?;
             }
-            Request::Load(request_id, _) => {
+            UiRequest::LoadTable(request_id, _) => {
                 let why = "tables cannot be opened here".to_owned();
                 self.with_ui(|situation, ui| {
-                    table_viewer::loaded(situation, ui, request_id, Err(why));
+                    table_viewer::handle_loaded(situation, ui, request_id, Err(why));
                 });
             }
-            Request::Preview(request_id, step)
-                if let Some(preview) = self.options.foresee.clone() =>
+            UiRequest::Preview(request_id, step)
+                if let Some(preview) = self.options.preview.clone() =>
             {
                 spawn("tui-foresee", move || {
-                    drop(sender.send(Wake::Preview(request_id, preview(&state, &step))));
+                    drop(sender.send(Wakeup::Preview(request_id, preview(&state, &step))));
                 })?;
             }
-            Request::Preview(request_id, _) => {
+            UiRequest::Preview(request_id, _) => {
                 let why = "you are only watching this session: there is no preview";
-                Preview::arrived(&mut self.ui, request_id, vec![why.to_owned()]);
+                Preview::handle_result(&mut self.ui, request_id, vec![why.to_owned()]);
             }
-            Request::Reread(request_id) if let Some(reload) = self.options.reread.clone() => {
+            UiRequest::ReloadInventory(request_id)
+                if let Some(reload) = self.options.reload_inventory.clone() =>
+            {
                 spawn("tui-inventory", move || {
-                    drop(sender.send(Wake::NewInventory(request_id, reload(&state))));
+                    drop(sender.send(Wakeup::NewInventory(request_id, reload(&state))));
                 })?;
             }
-            Request::Reread(request_id) => {
+            UiRequest::ReloadInventory(request_id) => {
                 let why = "You are only watching this session. Only the person who drives it can change its inventory.";
-                NewInventory::arrived(&mut self.ui, request_id, Err(why.to_owned()));
+                NewInventory::handle_result(&mut self.ui, request_id, Err(why.to_owned()));
             }
-            Request::Copy(text) => self.screen.copy(&text)?,
-            Request::Redraw => self.screen.forget(),
-            Request::Mouse(listen) => self.screen.listen_to_mouse(listen)?,
-            Request::Suspend => {
+            UiRequest::Copy(text) => self.screen.copy(&text)?,
+            UiRequest::Redraw => self.screen.invalidate(),
+            UiRequest::CaptureMouse(listen) => self.screen.capture_mouse(listen)?,
+            UiRequest::Suspend => {
                 if !self.screen.suspend()? {
-                    self.ui
-                        .say("not suspended: there is no shell that could continue Firstlight");
+                    self.ui.show_message(
+                        "not suspended: there is no shell that could continue Firstlight",
+                    );
                 }
             }
-            Request::End => self.finish(),
+            UiRequest::Exit => self.finish(),
         }
         Ok(())
     }
 
     fn finish(&mut self) {
         let over = self.snapshots.borrow().state.is_over();
-        self.end = Some(match (over, self.ui.take_over) {
-            (true, _) => TuiEnd::Over,
-            (false, true) => TuiEnd::Mended,
-            (false, false) => TuiEnd::Left,
+        self.exit = Some(match (over, self.ui.has_new_inventory) {
+            (true, _) => TuiExit::Over,
+            (false, true) => TuiExit::InventoryChanged,
+            (false, false) => TuiExit::Left,
         });
     }
 
     fn situation(&self) -> Situation<'_> {
         Situation {
             state: &self.snapshot.state,
-            health: &self.snapshot.health,
+            health: &self.snapshot.access,
             output: &self.output,
             leader: self.leader.as_ref(),
             now: (self.options.clock)(),
-            takes_secrets: self.options.keep_secret.is_some(),
+            can_store_secrets: self.options.store_secret.is_some(),
         }
     }
 
@@ -541,11 +556,11 @@ impl App {
         let theme = self.options.theme;
         let situation = Situation {
             state: &self.snapshot.state,
-            health: &self.snapshot.health,
+            health: &self.snapshot.access,
             output: &self.output,
             leader: self.leader.as_ref(),
             now: (self.options.clock)(),
-            takes_secrets: self.options.keep_secret.is_some(),
+            can_store_secrets: self.options.store_secret.is_some(),
         };
         let scene = Scene {
             situation,
@@ -553,7 +568,7 @@ impl App {
             theme,
             info: &self.info,
         };
-        let mut layout = Facts::default();
+        let mut layout = FrameLayout::default();
         let mut began = self.started.elapsed();
         self.screen.draw(|frame| {
             let area = frame.area();
@@ -564,11 +579,12 @@ impl App {
             began = self.started.elapsed();
         })?;
         let ended = self.started.elapsed();
-        let is_quick = ended.saturating_sub(began) <= QUICK;
-        self.ui.drawn(layout, if is_quick { began } else { ended });
+        let is_quick = ended.saturating_sub(began) <= QUICK_FRAME_MAX;
+        self.ui
+            .record_frame(layout, if is_quick { began } else { ended });
         self.screen
-            .entitle(&theme.clean(&window_title::title(self.situation(), &self.ui)))?;
-        self.drawn = Instant::now();
+            .set_title(&theme.clean(&window_title::title(self.situation(), &self.ui)))?;
+        self.last_frame = Instant::now();
         let opened_dialog =
             self.ui.decided.is_some() && self.with_ui(pending_decision::ask_for_phrase);
         (self.dirty, self.urgent) = (opened_dialog, opened_dialog);
@@ -577,13 +593,16 @@ impl App {
 }
 
 /// Starts a thread that sends commands to the engine, one at a time, and passes the replies to the main loop.
-fn carry_asks(handle: Handle, remote: &Remote) -> io::Result<Sender<(u64, Command)>> {
+fn spawn_command_sender(
+    handle: EngineHandle,
+    remote: &UiWaker,
+) -> io::Result<Sender<(u64, Command)>> {
     let (commands, queue) = channel::<(u64, Command)>();
     let sender = remote.sender();
     spawn("tui-ask", move || {
         for (request_id, command) in queue {
-            let answer = handle.ask_blocking(command);
-            if sender.send(Wake::Answered(request_id, answer)).is_err() {
+            let answer = handle.send_blocking(command);
+            if sender.send(Wakeup::Reply(request_id, answer)).is_err() {
                 return;
             }
         }
@@ -592,12 +611,15 @@ fn carry_asks(handle: Handle, remote: &Remote) -> io::Result<Sender<(u64, Comman
 }
 
 /// Starts a thread that reports new states of the session. It ends with the engine.
-fn watch_snapshots(mut snapshots: watch::Receiver<Snapshot>, remote: Remote) -> io::Result<()> {
+fn watch_snapshots(
+    mut snapshots: watch::Receiver<SessionSnapshot>,
+    remote: UiWaker,
+) -> io::Result<()> {
     let runtime = tokio::runtime::Builder::new_current_thread().build()?;
     spawn("tui-snapshots", move || {
         runtime.block_on(async {
             while snapshots.changed().await.is_ok() {
-                remote.changed();
+                remote.notify_changed();
             }
         });
     })?;

@@ -4,18 +4,18 @@ use super::{
     evidence_files, exclusion, go_back,
     handlers::Situation,
     keymap::{Intent, KeyContext},
-    model::{self, Item},
+    model::{self, PageItem},
     pending_decision, secret,
     step_keys::failed_checks,
     ui_state::{UiState, page_context},
 };
-use session::{RowStatus, StepCondition, StepStatus, step_condition};
+use session::{RowStatus, StepDisplayStatus, StepStatus, display_status};
 
 /// True if a command does something at this moment.
-pub fn is_useful(
+pub fn is_available(
     situation: Situation<'_>,
     ui: &UiState,
-    selected: Option<&Item>,
+    selected: Option<&PageItem>,
     intent: Intent,
 ) -> bool {
     let state = situation.state;
@@ -40,7 +40,7 @@ pub fn is_useful(
     } else if pending_decision::shows_progress(situation, ui) {
         match intent {
             // The page already reports a host that has returned.
-            Intent::ExcludeHost if state.runs_again().is_some() => {}
+            Intent::ExcludeHost if state.running_excluded_host().is_some() => {}
             Intent::Activate
             | Intent::Retry
             | Intent::Override
@@ -56,54 +56,59 @@ pub fn is_useful(
     }
     let context = page_context(state);
     let in_steps = context == KeyContext::Running;
-    let is_current = in_steps && state.has_its_turn(&step.id);
-    let condition = step_condition(state, step, situation.now);
-    let asks_again =
-        step.asks_again() && matches!(condition, StepCondition::Failed | StepCondition::Blocked);
-    let can_run_again = step.is_only_claimed(model) || asks_again;
-    let on_host = selected.and_then(Item::host).is_some();
+    let is_current = in_steps && state.is_current(&step.id);
+    let condition = display_status(state, step, situation.now);
+    let asks_again = step.needs_phrase_again()
+        && matches!(
+            condition,
+            StepDisplayStatus::Failed | StepDisplayStatus::Blocked
+        );
+    let can_run_again = step.is_unconfirmed(model) || asks_again;
+    let on_host = selected.and_then(PageItem::host).is_some();
     let mut rows = step.rows.iter();
     match intent {
         Intent::ToggleDetails => is_current && pending_decision::has_decisions(state),
         Intent::Activate => {
             context == KeyContext::Plan
                 || on_host
-                || is_current && matches!(selected, Some(Item::Ask(_)))
+                || is_current && matches!(selected, Some(PageItem::Question(_)))
         }
         // Not on the first page: Enter does the same there.
         Intent::Run => is_current && (step.status == StepStatus::Ready || can_run_again),
         Intent::Acknowledge => match selected {
-            Some(Item::Consequence(id)) => !state.acknowledged.contains(id),
-            Some(Item::Check(_)) => is_current,
+            Some(PageItem::Consequence(id)) => !state.acknowledged.contains(id),
+            Some(PageItem::ChecklistItem(_)) => is_current,
             _ => false,
         },
         Intent::ResolveDoubt => {
             is_current && rows.any(|row| matches!(row.status, RowStatus::InDoubt { .. }))
         }
         Intent::Retry if model.actions.is_empty() => {
-            is_current && condition == StepCondition::Blocked
+            is_current && condition == StepDisplayStatus::Blocked
         }
         Intent::Retry => {
             is_current
                 && !can_run_again
-                && rows.any(|row| model::is_stopped(row) || model::checks_since(row).is_some())
+                && rows.any(|row| model::is_stopped(row) || model::checks_started(row).is_some())
         }
         Intent::Override => is_current && !failed_checks(situation, &step.id).is_empty(),
         Intent::ByHand => in_steps && !step.is_closed(),
         Intent::Skip => is_current && model.may_skip,
-        Intent::ExcludeHost => exclusion::is_useful(situation, ui),
-        Intent::GoBack => go_back::is_useful(state, ui),
+        Intent::ExcludeHost => exclusion::is_available(situation, ui),
+        Intent::GoBack => go_back::can_go_back(state, ui),
         Intent::Drift => model::has_drifted(state),
         Intent::Copy => in_steps || context == KeyContext::Over && ui.viewing.is_some(),
         Intent::NextRow => selected.is_some(),
-        Intent::Preview => !step.is_closed() && !model::only_looks(model),
+        Intent::Preview => !step.is_closed() && !model::is_read_only(model),
         Intent::Evidence => on_host,
         Intent::CurrentStep => ui.viewing.is_some(),
         Intent::UndoList => {
-            !state.undo.is_empty() || state.left_stopped().is_some() || !state.stays().is_empty()
+            !state.undo.is_empty()
+                || state.step_that_left_stopped().is_some()
+                || !state.irreversible_changes().is_empty()
         }
         Intent::Search | Intent::Output => !situation.output.is_empty(),
-        Intent::OpenTable => evidence_files::any_table(state),
+        Intent::OpenTable => evidence_files::has_any_table(state),
         Intent::Pause | Intent::ReloadInventory | Intent::Abandon => in_steps,
         _ => true,
     }

@@ -12,11 +12,11 @@ const ANSWER_MAX: usize = 40;
 
 /// The meaning of a key event.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum Heard {
+pub(super) enum FilteredKey {
     /// The engineer pressed it.
     Key,
     /// It is a part of the terminal's answer.
-    Part,
+    AnswerPart,
     /// It ends the answer.
     Answer(Colours),
 }
@@ -31,7 +31,7 @@ pub(super) struct AnswerFilter {
 }
 
 impl AnswerFilter {
-    pub(super) fn take(&mut self, key: KeyEvent) -> Heard {
+    pub(super) fn push(&mut self, key: KeyEvent) -> FilteredKey {
         let after_esc = std::mem::replace(&mut self.after_esc, key.code == KeyCode::Esc);
         let (alt, control) = (
             key.modifiers.contains(KeyModifiers::ALT),
@@ -40,9 +40,9 @@ impl AnswerFilter {
         let Some(mut answer) = self.answer.take() else {
             if key.code == KeyCode::Char(']') && (alt || after_esc) && !self.is_answered {
                 self.answer = Some(String::new());
-                return Heard::Part;
+                return FilteredKey::AnswerPart;
             }
-            return Heard::Key;
+            return FilteredKey::Key;
         };
         match key.code {
             // The answer ends with `ESC \` or with BEL, which is Ctrl-G.
@@ -50,22 +50,22 @@ impl AnswerFilter {
             KeyCode::Char('g') if control => {}
             KeyCode::Esc if !answer.is_empty() => {
                 self.answer = Some(answer);
-                return Heard::Part;
+                return FilteredKey::AnswerPart;
             }
-            KeyCode::Char(letter) if !control && continues(&answer, letter) => {
+            KeyCode::Char(letter) if !control && can_continue(&answer, letter) => {
                 answer.push(letter);
                 self.answer = Some(answer);
-                return Heard::Part;
+                return FilteredKey::AnswerPart;
             }
-            _ => return Heard::Key,
+            _ => return FilteredKey::Key,
         }
         self.is_answered = true;
-        Heard::Answer(colours(&answer).unwrap_or(Colours::Dark))
+        FilteredKey::Answer(parse_colours(&answer).unwrap_or(Colours::Dark))
     }
 }
 
 /// True if an answer can continue with this letter.
-fn continues(answer: &str, letter: char) -> bool {
+fn can_continue(answer: &str, letter: char) -> bool {
     match "11;".chars().nth(answer.len()) {
         Some(expected) => letter == expected,
         None => {
@@ -75,7 +75,7 @@ fn continues(answer: &str, letter: char) -> bool {
 }
 
 /// Reads `11;rgb:RRRR/GGGG/BBBB`. Each part has one to four hexadecimal digits.
-fn colours(answer: &str) -> Option<Colours> {
+fn parse_colours(answer: &str) -> Option<Colours> {
     let (_, parts) = answer.split_once(':')?;
     let mut parts = parts.split('/');
     let mut brightness = 0.0;
@@ -96,17 +96,17 @@ mod tests {
     use super::*;
 
     /// Returns the letters that count as keys, and the answer. `^` is Esc alone.
-    fn heard(letters: &str) -> (String, Option<Colours>) {
+    fn filter_keys(letters: &str) -> (String, Option<Colours>) {
         let (mut filter, mut keys, mut answer) = (AnswerFilter::default(), String::new(), None);
         for letter in letters.chars() {
             let code = match letter {
                 '^' => KeyCode::Esc,
                 letter => KeyCode::Char(letter),
             };
-            match filter.take(KeyEvent::from(code)) {
-                Heard::Key => keys.push(letter),
-                Heard::Part => {}
-                Heard::Answer(colours) => answer = Some(colours),
+            match filter.push(KeyEvent::from(code)) {
+                FilteredKey::Key => keys.push(letter),
+                FilteredKey::AnswerPart => {}
+                FilteredKey::Answer(colours) => answer = Some(colours),
             }
         }
         (keys, answer)
@@ -114,10 +114,10 @@ mod tests {
 
     #[test]
     fn an_answer_in_pieces_is_no_key() {
-        let light = heard("x^]11;rgb:ffff/ffff/dddd^\\y");
+        let light = filter_keys("x^]11;rgb:ffff/ffff/dddd^\\y");
         assert_eq!(light, ("x^y".to_owned(), Some(Colours::Light)));
-        let dark = heard("^]11;rgb:1/2/3^\\^]");
+        let dark = filter_keys("^]11;rgb:1/2/3^\\^]");
         assert_eq!(dark, ("^^]".to_owned(), Some(Colours::Dark)));
-        assert_eq!(heard("]11;rgb:"), ("]11;rgb:".to_owned(), None));
+        assert_eq!(filter_keys("]11;rgb:"), ("]11;rgb:".to_owned(), None));
     }
 }

@@ -4,24 +4,24 @@ use ratatui::{buffer::Buffer, layout::Rect};
 
 use crate::{
     doc::Doc,
-    mouse::Touched,
-    theme::{Role, Theme},
-    ui_state::Facts,
+    mouse::ClickTarget,
+    theme::{TextRole, Theme},
+    ui_state::FrameLayout,
 };
 
 /// Narrower areas have no scroll marks.
-const MARKS_FROM: u16 = 12;
+const SCROLL_MARKS_WIDTH_MIN: u16 = 12;
 
 pub struct Canvas<'a> {
     pub theme: Theme,
     pub buf: &'a mut Buffer,
     /// The sizes and positions of everything that was drawn so far.
-    pub facts: Facts,
+    pub layout: FrameLayout,
 }
 
 impl Canvas<'_> {
     /// Writes as much of a clean text as fits into the first line of an area. Returns the area to the right of it.
-    pub fn write(&mut self, area: Rect, role: Role, text: &str) -> Rect {
+    pub fn write(&mut self, area: Rect, role: TextRole, text: &str) -> Rect {
         if area.is_empty() {
             return area;
         }
@@ -36,12 +36,16 @@ impl Canvas<'_> {
     }
 
     /// Draws a horizontal line with a title at the top of an area. Returns the area below it.
-    pub fn rule(&mut self, area: Rect, title: &str) -> Rect {
+    pub fn draw_rule(&mut self, area: Rect, title: &str) -> Rect {
         let width = usize::from(area.width);
-        self.write(area, Role::Dim, &self.theme.level().repeat(width));
+        self.write(
+            area,
+            TextRole::Dim,
+            &self.theme.horizontal_bar().repeat(width),
+        );
         self.write(
             right_of(area, 1),
-            Role::Dim,
+            TextRole::Dim,
             &self.theme.cut(title, width.saturating_sub(2)),
         );
         below(area, 1)
@@ -49,7 +53,7 @@ impl Canvas<'_> {
 
     /// Draws a page like [`Doc::draw`], with marks at the right edge if there is more text above or below. Its
     /// visible items react to a click.
-    pub fn scrolled(&mut self, doc: &Doc, area: Rect, scroll: usize) -> usize {
+    pub fn draw_scrolled(&mut self, doc: &Doc, area: Rect, scroll: usize) -> usize {
         let scroll = doc.draw(area, self.buf, scroll);
         let until = scroll + usize::from(area.height);
         for (first, last, item) in &doc.items {
@@ -60,19 +64,19 @@ impl Canvas<'_> {
                     height: (end - top) as u16,
                     ..area
                 };
-                self.spot(lines, Touched::Item(item.clone()));
+                self.add_click_target(lines, ClickTarget::Item(item.clone()));
             }
         }
-        if area.width >= MARKS_FROM && area.height >= 2 {
+        if area.width >= SCROLL_MARKS_WIDTH_MIN && area.height >= 2 {
             let edge = last_columns(area, 1);
             if scroll > 0 {
-                self.write(edge, Role::Strong, self.theme.sign("↑", "^"));
+                self.write(edge, TextRole::Strong, self.theme.symbol("↑", "^"));
             }
             if scroll + usize::from(area.height) < doc.len() {
                 self.write(
                     split_bottom(edge, 1).1,
-                    Role::Strong,
-                    self.theme.sign("↓", "v"),
+                    TextRole::Strong,
+                    self.theme.symbol("↓", "v"),
                 );
             }
         }
@@ -80,14 +84,14 @@ impl Canvas<'_> {
     }
 
     /// Lets an area react to a click.
-    pub fn spot(&mut self, area: Rect, target: Touched) {
-        self.facts.spots.push((area, target));
+    pub fn add_click_target(&mut self, area: Rect, target: ClickTarget) {
+        self.layout.click_targets.push((area, target));
     }
 }
 
 /// Width of the text in this area. The last column is for the marks of [`Canvas::draw_scrolled`].
-pub fn beside_marks(area: Rect) -> u16 {
-    area.width - u16::from(area.width >= MARKS_FROM)
+pub fn text_width(area: Rect) -> u16 {
+    area.width - u16::from(area.width >= SCROLL_MARKS_WIDTH_MIN)
 }
 
 /// An area without its first rows.

@@ -3,14 +3,14 @@
 use std::fmt::Display;
 
 /// Joins the items of an iterator.
-pub trait Joined: Iterator<Item: Display> + Sized {
+pub trait JoinDisplay: Iterator<Item: Display> + Sized {
     fn joined(self, separator: &str) -> String {
         let texts: Vec<_> = self.map(|item| item.to_string()).collect();
         texts.join(separator)
     }
 }
 
-impl<I: Iterator<Item: Display>> Joined for I {}
+impl<I: Iterator<Item: Display>> JoinDisplay for I {}
 
 /// The value after a prefix; an empty text without a value.
 pub fn prefixed(prefix: &str, value: Option<impl Display>) -> String {
@@ -23,7 +23,7 @@ pub fn only_if<T: Default>(condition: bool, text: T) -> T {
 }
 
 /// The number of characters in the longest text.
-pub fn longest<'a>(texts: impl Iterator<Item = &'a String>) -> usize {
+pub fn max_chars<'a>(texts: impl Iterator<Item = &'a String>) -> usize {
     texts.map(|text| text.chars().count()).max().unwrap_or(0)
 }
 

@@ -2,39 +2,39 @@
 //! back to that step and then returns to the decision automatically.
 
 use super::{
-    compose::Joined, dialog::Choices, model::is_done, pending_decision::answer_now,
+    compose::JoinDisplay, dialog::Choices, model::is_done, pending_decision::current_answer,
     ui_state::UiState,
 };
-use runbook::model::{Decision, HostName, Input, InputId, LOCAL, Step, StepId};
-use session::{Answer, Command, Given, State, no_way_back};
+use runbook::model::{DecisionScreen, HostName, Input, InputId, LOCAL, Step, StepId};
+use session::{Command, GivenAnswer, RecordedAnswer, State, why_cannot_go_back};
 
 /// True if a step was completed, and the session can go back to it.
 fn can_run_again(state: &State, step: &Step) -> bool {
-    is_done(state, &step.id) && no_way_back(state, &step.id).is_none()
+    is_done(state, &step.id) && why_cannot_go_back(state, &step.id).is_none()
 }
 
 /// The step whose findings a decision uses, if they can still be corrected.
-pub fn rests_on<'a>(state: &'a State, decision: &Decision) -> Option<&'a Step> {
+pub fn correctable_step<'a>(state: &'a State, decision: &DecisionScreen) -> Option<&'a Step> {
     let from = &decision.table.as_ref()?.from;
     state.runbook().all_steps().find(|step| {
         step.registers().any(|register| register == from)
-            && state.asked_by(step).any(has_offers)
+            && state.questions_of(step).any(has_offers)
             && can_run_again(state, step)
     })
 }
 
 fn has_offers(input: &Input) -> bool {
-    !input.kind.offers().is_empty()
+    !input.kind.choice_values().is_empty()
 }
 
 /// The completed step that a question belongs to, if it can run again with another answer.
-pub fn answered_before<'a>(state: &'a State, id: &InputId) -> Option<&'a Step> {
+pub fn correctable_step_of_input<'a>(state: &'a State, id: &InputId) -> Option<&'a Step> {
     let (step, _) = state.runbook().input(id)?;
     step.filter(|step| can_run_again(state, step))
 }
 
 /// The answer that the step detected itself: its output with the same name as the question.
-fn found<'a>(state: &'a State, step: &Step, input: &Input) -> Option<&'a str> {
+fn detected_answer<'a>(state: &'a State, step: &Step, input: &Input) -> Option<&'a str> {
     let local = HostName::from(LOCAL);
     let answers = step.registers().filter_map(|register| {
         state
@@ -48,30 +48,31 @@ fn found<'a>(state: &'a State, step: &Step, input: &Input) -> Option<&'a str> {
 }
 
 /// The answer that a person gave.
-fn said(state: &State, input: &Input) -> Option<String> {
+fn given_answer(state: &State, input: &Input) -> Option<String> {
     state.answers.get(&input.id)?;
-    answer_now(state, input)
+    current_answer(state, input)
 }
 
 /// True if the evidence has answered the questions of this step, and no decision shows them.
 pub fn has_findings(state: &State, id: &StepId) -> bool {
-    state.model(id).is_some_and(|model| {
+    state.runbook_step(id).is_some_and(|model| {
         model.decision.is_none()
             && model
                 .inputs
                 .iter()
-                .any(|input| found(state, model, input).is_some())
+                .any(|input| detected_answer(state, model, input).is_some())
     })
 }
 
 /// The questions of a step, each with its current answer.
-pub fn questions<'a>(state: &'a State, step: &'a Step) -> Vec<(&'a Input, String)> {
+pub fn correctable_questions<'a>(state: &'a State, step: &'a Step) -> Vec<(&'a Input, String)> {
     let questions = state
-        .asked_by(step)
+        .questions_of(step)
         .filter(|input| has_offers(input))
         .map(|input| {
-            let found = found(state, step, input).map(|finding| format!("found: {finding}"));
-            let given = said(state, input).map(|given| format!("your answer: {given}"));
+            let found =
+                detected_answer(state, step, input).map(|finding| format!("found: {finding}"));
+            let given = given_answer(state, input).map(|given| format!("your answer: {given}"));
             (input, found.iter().chain(&given).joined(", "))
         });
     questions.collect()
@@ -89,9 +90,9 @@ pub fn commands(state: &State, step: &Step, id: &InputId, value: &str) -> Vec<Co
     }];
     for other in step.inputs.iter().filter(|other| &other.id != id) {
         let given = match state.answers.get(&other.id) {
-            Some(Answer::Text(text)) => Given::Text(text.clone()),
-            Some(Answer::Picked { value, .. }) => Given::Pick(value.clone()),
-            Some(Answer::Secret) | None => continue,
+            Some(RecordedAnswer::Text(text)) => GivenAnswer::Text(text.clone()),
+            Some(RecordedAnswer::Picked { value, .. }) => GivenAnswer::Pick(value.clone()),
+            Some(RecordedAnswer::Secret) | None => continue,
         };
         commands.push(Command::Answer {
             input: other.id.clone(),
@@ -100,29 +101,30 @@ pub fn commands(state: &State, step: &Step, id: &InputId, value: &str) -> Vec<Co
     }
     commands.push(Command::Answer {
         input: id.clone(),
-        given: Given::Text(value.to_owned()),
+        given: GivenAnswer::Text(value.to_owned()),
     });
     commands
 }
 
 /// Handles the chosen answer.
-pub fn take(state: &State, ui: &mut UiState, step: &StepId, input: &InputId, value: &str) {
+pub fn apply(state: &State, ui: &mut UiState, step: &StepId, input: &InputId, value: &str) {
     ui.dialog = None;
-    let Some(model) = state.model(step) else {
+    let Some(model) = state.runbook_step(step) else {
         return;
     };
     for command in commands(state, model, input, value) {
-        ui.ask(command);
+        ui.send(command);
     }
-    ui.agreed.corrects(model, input, value);
+    ui.confirmations.record_correction(model, input, value);
 }
 
 /// Opens the list of questions, at the first answer that differs from the evidence.
-pub fn open(state: &State, ui: &mut UiState, step: StepId) {
-    let first_differing = state.model(&step).and_then(|model| {
-        let questions = questions(state, model);
+pub fn open_dialog(state: &State, ui: &mut UiState, step: StepId) {
+    let first_differing = state.runbook_step(&step).and_then(|model| {
+        let questions = correctable_questions(state, model);
         questions.iter().position(|(input, _)| {
-            said(state, input).is_some_and(|given| found(state, model, input) != Some(&given))
+            given_answer(state, input)
+                .is_some_and(|given| detected_answer(state, model, input) != Some(&given))
         })
     });
     Choices::Correct(step).open(ui, first_differing);

@@ -10,9 +10,9 @@ use ratatui::{
 use unicode_width::UnicodeWidthStr as _;
 
 use super::{
-    compose::{Joined, only_if},
-    model::Item,
-    theme::{Role, Theme},
+    compose::{JoinDisplay, only_if},
+    model::PageItem,
+    theme::{TextRole, Theme},
 };
 use session::Finding;
 use text::wrap;
@@ -26,14 +26,14 @@ pub struct Doc {
     pub width: u16,
     /// Columns for the mark of the selection.
     margin: usize,
-    pub selected: Option<Item>,
+    pub selected: Option<PageItem>,
     lines: Vec<Line<'static>>,
     /// First and last line of the selected item.
     pub selected_lines: Option<(usize, usize)>,
     /// First and last line of each item.
-    pub items: Vec<(usize, usize, Item)>,
+    pub items: Vec<(usize, usize, PageItem)>,
     /// The number of lines that must have been visible before anything on the page can be confirmed.
-    pub decisive: usize,
+    pub required_lines: usize,
 }
 
 impl Doc {
@@ -47,7 +47,7 @@ impl Doc {
     }
 
     /// A page with items to select.
-    pub fn selecting(theme: Theme, width: u16, selected: Option<Item>) -> Self {
+    pub fn with_selection(theme: Theme, width: u16, selected: Option<PageItem>) -> Self {
         Self {
             margin: 2,
             selected,
@@ -56,8 +56,8 @@ impl Doc {
     }
 
     /// Returns the page that `write` fills as plain text, for the record or for the line mode.
-    pub fn record(width: u16, write: impl FnOnce(&mut Self)) -> String {
-        let mut doc = Self::new(Theme::RECORDED, width);
+    pub fn render_text(width: u16, write: impl FnOnce(&mut Self)) -> String {
+        let mut doc = Self::new(Theme::PLAIN_TEXT, width);
         write(&mut doc);
         doc.lines
             .iter()
@@ -75,12 +75,12 @@ impl Doc {
     }
 
     /// The columns that remain if `used` are occupied.
-    pub fn room(&self, used: usize) -> usize {
+    pub fn remaining_width(&self, used: usize) -> usize {
         usize::from(self.width).saturating_sub(used)
     }
 
     /// Appends the first lines of another page, with a note if it has more.
-    pub fn take(&mut self, other: Self, max_lines: usize) {
+    pub fn append(&mut self, other: Self, max_lines: usize) {
         let has_more = other.len() > max_lines;
         self.lines.extend(
             other
@@ -89,7 +89,7 @@ impl Doc {
                 .take(max_lines.saturating_sub(has_more.into())),
         );
         if has_more {
-            self.text(Role::Dim, "and more, in the evidence of the step");
+            self.text(TextRole::Dim, "and more, in the evidence of the step");
         }
     }
 
@@ -101,67 +101,81 @@ impl Doc {
     }
 
     /// Adds a paragraph.
-    pub fn text(&mut self, role: Role, text: &str) {
-        self.marked(Role::Plain, "", role, text);
+    pub fn text(&mut self, role: TextRole, text: &str) {
+        self.marked(TextRole::Plain, "", role, text);
     }
 
     /// Adds the first lines of a paragraph, with a note how to see the rest.
-    pub fn begin_of(&mut self, text: &str, max_lines: usize) {
+    pub fn truncated_text(&mut self, text: &str, max_lines: usize) {
         let before = self.len();
-        self.text(Role::Plain, text);
+        self.text(TextRole::Plain, text);
         if self.len() - before > max_lines {
             self.lines.truncate(before + max_lines);
-            self.text(Role::Dim, "\u{2026} m shows the rest");
+            self.text(TextRole::Dim, "\u{2026} m shows the rest");
         }
     }
 
     /// Adds a plain paragraph after a dim label.
     pub fn fact(&mut self, label: &str, text: &str) {
-        self.labelled(label, Role::Plain, text);
+        self.labelled(label, TextRole::Plain, text);
     }
 
     /// Adds a paragraph after a dim label.
-    pub fn labelled(&mut self, label: &str, role: Role, text: &str) {
-        self.marked(Role::Dim, label, role, text);
+    pub fn labelled(&mut self, label: &str, role: TextRole, text: &str) {
+        self.marked(TextRole::Dim, label, role, text);
     }
 
     /// Adds a paragraph after a label, both as a warning.
     pub fn warning(&mut self, label: &str, text: &str) {
-        self.marked(Role::Warn, label, Role::Warn, text);
+        self.marked(TextRole::Warn, label, TextRole::Warn, text);
     }
 
     /// Adds a message that needs attention.
     pub fn message(&mut self, text: &str) {
-        self.marked(Role::Warn, "! ", Role::Strong, text);
+        self.marked(TextRole::Warn, "! ", TextRole::Strong, text);
     }
 
     /// Adds a paragraph after the symbol of a finding.
     pub fn finding(&mut self, indent: &str, finding: Finding, text: &str) {
         let (symbol, role) = self.theme.finding(finding);
-        self.marked(role, &format!("{indent}{symbol} "), Role::Plain, text);
+        self.marked(role, &format!("{indent}{symbol} "), TextRole::Plain, text);
     }
 
     /// Adds a paragraph after a mark, such as a symbol, with its own role.
-    pub fn marked(&mut self, mark_role: Role, mark: &str, role: Role, text: &str) {
-        self.put(None, mark_role, mark, role, text);
+    pub fn marked(&mut self, mark_role: TextRole, mark: &str, role: TextRole, text: &str) {
+        self.push_paragraph(None, mark_role, mark, role, text);
     }
 
     /// Adds a paragraph after a mark, as an item that can be selected.
-    pub fn item(&mut self, item: Item, mark_role: Role, mark: &str, role: Role, text: &str) {
-        self.put(Some(item), mark_role, mark, role, text);
+    pub fn item(
+        &mut self,
+        item: PageItem,
+        mark_role: TextRole,
+        mark: &str,
+        role: TextRole,
+        text: &str,
+    ) {
+        self.push_paragraph(Some(item), mark_role, mark, role, text);
     }
 
     /// Adds an item with a box to tick.
-    pub fn checkbox(&mut self, item: Item, is_ticked: bool, text: &str) {
+    pub fn checkbox(&mut self, item: PageItem, is_ticked: bool, text: &str) {
         let (role, mark) = if is_ticked {
-            (Role::Good, "[x] ")
+            (TextRole::Good, "[x] ")
         } else {
-            (Role::Strong, "[ ] ")
+            (TextRole::Strong, "[ ] ")
         };
-        self.item(item, role, mark, Role::Plain, text.trim_end());
+        self.item(item, role, mark, TextRole::Plain, text.trim_end());
     }
 
-    fn put(&mut self, item: Option<Item>, mark_role: Role, mark: &str, role: Role, text: &str) {
+    fn push_paragraph(
+        &mut self,
+        item: Option<PageItem>,
+        mark_role: TextRole,
+        mark: &str,
+        role: TextRole,
+        text: &str,
+    ) {
         let (theme, first) = (self.theme, self.len());
         if first >= LINES_MAX {
             return;
@@ -169,13 +183,16 @@ impl Doc {
         let selected = item.is_some() && item == self.selected;
         let label = theme.clean_line(mark);
         let hang = self.margin + label.width().min(usize::from(self.width / 2));
-        for piece in wrap(&theme.clean(text), self.room(hang).max(1)) {
+        for piece in wrap(&theme.clean(text), self.remaining_width(hang).max(1)) {
             let mut line = Line::default();
             if self.len() > first {
                 line.push_span(" ".repeat(hang));
             } else {
                 line.push_span(if selected {
-                    Span::styled(format!("{} ", theme.cursor()), theme.style(Role::Strong))
+                    Span::styled(
+                        format!("{} ", theme.cursor()),
+                        theme.style(TextRole::Strong),
+                    )
                 } else {
                     Span::raw(only_if(self.margin > 0, "  "))
                 });
@@ -184,10 +201,10 @@ impl Doc {
             line.push_span(Span::styled(piece, theme.style(role)));
             if selected {
                 // The selection is a bar over the whole width, in one colour.
-                line.push_span(" ".repeat(self.room(line.width())));
+                line.push_span(" ".repeat(self.remaining_width(line.width())));
                 for span in &mut line.spans {
                     let strong = span.style.add_modifier & Modifier::BOLD;
-                    span.style = theme.style(Role::Selected).add_modifier(strong);
+                    span.style = theme.style(TextRole::Selected).add_modifier(strong);
                 }
             }
             self.lines.push(line);
@@ -215,7 +232,7 @@ pub fn scroll_to(scroll: usize, height: usize, (first, last): (usize, usize)) ->
 }
 
 /// The first visible entry of a list, so that the one at `index` is in the middle.
-pub fn centred(index: usize, height: usize, count: usize) -> usize {
+pub fn centred_start(index: usize, height: usize, count: usize) -> usize {
     index
         .saturating_sub(height / 2)
         .min(count.saturating_sub(height))

@@ -2,7 +2,7 @@
 
 use crossterm::event::KeyCode;
 
-use super::key::Key;
+use super::key::KeyCombo;
 
 /// Longest text in characters. A pasted list of a few thousand task ids fits.
 const CHARS_MAX: usize = 256 * 1024;
@@ -15,7 +15,7 @@ pub struct Editor {
 
 impl Editor {
     /// A field with a text and the cursor at its end.
-    pub fn with(text: &str) -> Self {
+    pub fn with_text(text: &str) -> Self {
         let mut editor = Self::default();
         editor.paste(text);
         editor
@@ -26,12 +26,12 @@ impl Editor {
     }
 
     /// The text before the cursor.
-    pub fn before(&self) -> &str {
+    pub fn before_cursor(&self) -> &str {
         &self.before
     }
 
     /// Handles a key; false if the field does not use it.
-    pub fn key(&mut self, key: Key) -> bool {
+    pub fn handle_key(&mut self, key: KeyCombo) -> bool {
         match (key.code, key.ctrl) {
             (KeyCode::Char('u'), true) => self.before.clear(),
             (KeyCode::Char('k'), true) => self.after.clear(),

@@ -26,11 +26,11 @@ pub struct SavedFile {
 impl SavedFile {
     /// True if the wizard can open it as a table.
     pub fn is_table(&self) -> bool {
-        self.path.ends_with(text::table::FILE_ENDS)
+        self.path.ends_with(text::table::FILE_SUFFIX)
     }
 
     /// True for the same file, even under another name.
-    pub fn same_as(&self, other: &Self) -> bool {
+    pub fn is_same_file(&self, other: &Self) -> bool {
         let (this, other) = (&self.evidence, &other.evidence);
         this.get("file") == other.get("file") && this.get("sha256") == other.get("sha256")
     }
@@ -38,7 +38,7 @@ impl SavedFile {
 
 /// Adds the files of a step that the list does not have yet.
 fn add_files(state: &State, step: &StepId, files: &mut Vec<SavedFile>) {
-    let Some(model) = state.model(step) else {
+    let Some(model) = state.runbook_step(step) else {
         return;
     };
     // A decision also shows the table of an earlier step.
@@ -52,24 +52,25 @@ fn add_files(state: &State, step: &StepId, files: &mut Vec<SavedFile>) {
             continue;
         };
         // Show the step's title: the register is a name for the author of the runbook.
-        let title = model::source_of(state, register).map_or(&register.0, |step| &step.title);
+        let title =
+            model::step_with_register(state, register).map_or(&register.0, |step| &step.title);
         for (host, value) in outputs.iter() {
             let name = if outputs.len() > 1 {
                 &format!("{title}, {host}")
             } else {
                 title
             };
-            walk(name, value, DEPTH_MAX, &mut step_files);
+            collect_files(name, value, DEPTH_MAX, &mut step_files);
         }
     }
     for file in step_files {
-        if !files.iter().any(|listed| listed.same_as(&file)) {
+        if !files.iter().any(|listed| listed.is_same_file(&file)) {
             files.push(file);
         }
     }
 }
 
-pub fn of_step(state: &State, step: &StepId) -> Vec<SavedFile> {
+pub fn for_step(state: &State, step: &StepId) -> Vec<SavedFile> {
     let mut files = Vec::new();
     add_files(state, step, &mut files);
     files
@@ -79,7 +80,7 @@ pub fn of_step(state: &State, step: &StepId) -> Vec<SavedFile> {
 pub fn all(state: &State) -> Vec<SavedFile> {
     let mut files = Vec::new();
     for step in state
-        .current()
+        .current_step()
         .into_iter()
         .chain(state.steps.iter().rev().map(AsRef::as_ref))
     {
@@ -92,19 +93,19 @@ pub fn all(state: &State) -> Vec<SavedFile> {
     files
 }
 
-pub fn any_table(state: &State) -> bool {
+pub fn has_any_table(state: &State) -> bool {
     let mut files = Vec::new();
     state
         .outputs
         .values()
         .flat_map(|hosts| hosts.values())
         .any(|value| {
-            walk("", value, DEPTH_MAX, &mut files);
+            collect_files("", value, DEPTH_MAX, &mut files);
             files.iter().any(SavedFile::is_table)
         })
 }
 
-fn walk(name: &str, value: &Value, depth: usize, files: &mut Vec<SavedFile>) {
+fn collect_files(name: &str, value: &Value, depth: usize, files: &mut Vec<SavedFile>) {
     let Some(members) = value.as_object() else {
         return;
     };
@@ -130,12 +131,12 @@ fn walk(name: &str, value: &Value, depth: usize, files: &mut Vec<SavedFile>) {
         } else {
             format!("{name}: {member}")
         };
-        walk(&name, value, depth - 1, files);
+        collect_files(&name, value, depth - 1, files);
     }
 }
 
 /// The table whose rows can answer a question, if there is one.
-pub fn of_input(state: &State, id: &InputId) -> Option<SavedFile> {
+pub fn table_for_input(state: &State, id: &InputId) -> Option<SavedFile> {
     let InputKind::Rows { from, table } = &model::input(state, id)?.kind else {
         return None;
     };
@@ -146,7 +147,7 @@ pub fn of_input(state: &State, id: &InputId) -> Option<SavedFile> {
         .values()
         .filter_map(|value| value.get(table))
     {
-        walk(from.as_str(), value, 0, &mut files);
+        collect_files(from.as_str(), value, 0, &mut files);
     }
     files.into_iter().next()
 }

@@ -16,38 +16,38 @@ use rustix::{
 };
 
 use super::{
-    background_colour::{AnswerFilter, Heard},
+    background_colour::{AnswerFilter, FilteredKey},
     terminal::Tty,
-    wakeup::{Wake, spawn},
+    wakeup::{Wakeup, spawn},
 };
 
 /// How often the size is checked. A signal to another thread does not end a wait.
-const WAIT: Timespec = Timespec {
+const RESIZE_POLL_INTERVAL: Timespec = Timespec {
     tv_sec: 0,
     tv_nsec: 250_000_000,
 };
 
-pub(super) struct Input {
+pub(super) struct InputThreads {
     stop: UnixStream,
     reader: JoinHandle<()>,
 }
 
-impl Input {
+impl InputThreads {
     /// Starts both threads. The times of keys count from `started`.
-    pub(super) fn start(sender: SyncSender<Wake>, started: Instant) -> io::Result<Self> {
+    pub(super) fn start(sender: SyncSender<Wakeup>, started: Instant) -> io::Result<Self> {
         let (stop, stopped) = UnixStream::pair()?;
         let watched = stopped.try_clone()?;
         let watch_sender = sender.clone();
         let tty = Tty::find()?;
         let watched_tty = Tty::find()?;
         spawn("tty-watch", move || {
-            if watch(&watched_tty, &watched).is_err() {
-                drop(watch_sender.send(Wake::Lost));
+            if watch_for_hangup(&watched_tty, &watched).is_err() {
+                drop(watch_sender.send(Wakeup::TerminalLost));
             }
         })?;
         let reader = spawn("tty-read", move || {
-            if read(&tty, &stopped, &sender, started).is_err() {
-                drop(sender.send(Wake::Lost));
+            if read_events(&tty, &stopped, &sender, started).is_err() {
+                drop(sender.send(Wakeup::TerminalLost));
             }
         })?;
         Ok(Self { stop, reader })
@@ -87,33 +87,33 @@ fn poll(
 }
 
 /// Waits until the wizard has ended. Fails if the terminal goes away first.
-fn watch(tty: &Tty, stop: &UnixStream) -> io::Result<()> {
+fn watch_for_hangup(tty: &Tty, stop: &UnixStream) -> io::Result<()> {
     while poll(tty, PollFlags::empty(), stop, None)?.is_some() {}
     Ok(())
 }
 
-fn read(
+fn read_events(
     tty: &Tty,
     stop: &UnixStream,
-    sender: &SyncSender<Wake>,
+    sender: &SyncSender<Wakeup>,
     started: Instant,
 ) -> io::Result<()> {
     let mut filter = AnswerFilter::default();
-    while let Some(events) = poll(tty, PollFlags::IN, stop, Some(&WAIT))? {
+    while let Some(events) = poll(tty, PollFlags::IN, stop, Some(&RESIZE_POLL_INTERVAL))? {
         // Keys that arrive together were all typed before the screen could react.
         let read = started.elapsed();
         let mut has_events = false;
         while event::poll(Duration::ZERO)? {
             has_events = true;
             let wake = match event::read()? {
-                Event::Key(key) => match filter.take(key) {
-                    Heard::Key => Wake::Key(key, read),
-                    Heard::Part => continue,
-                    Heard::Answer(colours) => Wake::Background(colours),
+                Event::Key(key) => match filter.push(key) {
+                    FilteredKey::Key => Wakeup::Key(key, read),
+                    FilteredKey::AnswerPart => continue,
+                    FilteredKey::Answer(colours) => Wakeup::Background(colours),
                 },
-                Event::Paste(text) => Wake::Paste(text),
-                Event::Resize(..) => Wake::Resize,
-                Event::Mouse(event) => Wake::Mouse(event, read),
+                Event::Paste(text) => Wakeup::Paste(text),
+                Event::Resize(..) => Wakeup::Resize,
+                Event::Mouse(event) => Wakeup::Mouse(event, read),
                 Event::FocusGained | Event::FocusLost => continue,
             };
             if sender.send(wake).is_err() {
@@ -121,7 +121,7 @@ fn read(
             }
         }
         if !has_events && events.contains(PollFlags::IN) {
-            wake(tty)?;
+            flush_pending_key(tty)?;
         }
     }
     Ok(())
@@ -129,7 +129,7 @@ fn read(
 
 /// Makes crossterm report a key that came together with a change of the size; otherwise it would wait for the next key.
 /// Setting the terminal's own settings again does that.
-fn wake(tty: &Tty) -> io::Result<()> {
+fn flush_pending_key(tty: &Tty) -> io::Result<()> {
     let settings = tcgetattr(tty)?;
     Ok(tcsetattr(tty, OptionalActions::Now, &settings)?)
 }

@@ -4,12 +4,12 @@ use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
 
 /// A key with its modifiers. Shift is part of the character.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Key {
+pub struct KeyCombo {
     pub code: KeyCode,
     pub ctrl: bool,
 }
 
-impl Key {
+impl KeyCombo {
     /// Returns `None` for a key with Alt or a similar modifier.
     pub fn from_event(event: KeyEvent) -> Option<Self> {
         let known = KeyModifiers::SHIFT | KeyModifiers::CONTROL;

@@ -3,7 +3,7 @@
 
 use crossterm::event::{KeyCode, KeyEvent};
 
-use super::{compose::unique, key::Key};
+use super::{compose::unique, key::KeyCombo};
 
 /// Declares the commands and the sections of the help page that they belong to.
 macro_rules! commands {
@@ -45,7 +45,7 @@ macro_rules! commands {
 impl Intent {
     /// The position after this command, from a position in a list or a text; `None` if the command does not move. A
     /// page has at least one line.
-    pub fn moved(self, from: usize, page: usize) -> Option<usize> {
+    pub fn move_position(self, from: usize, page: usize) -> Option<usize> {
         Some(match self {
             Self::NextItem => from.saturating_add(1),
             Self::PreviousItem => from.saturating_sub(1),
@@ -115,7 +115,7 @@ impl KeyContext {
 pub struct Binding {
     pub intent: Intent,
     /// The keys. The bottom line shows the first one.
-    pub keys: &'static [Key],
+    pub keys: &'static [KeyCombo],
     pub contexts: &'static [KeyContext],
     /// One or two words for the bottom line and the list of commands.
     pub label: &'static str,
@@ -129,7 +129,7 @@ impl Binding {
         self.keys
             .first()
             .copied()
-            .map(Key::name)
+            .map(KeyCombo::name)
             .unwrap_or_default()
     }
 }
@@ -158,19 +158,19 @@ const DIALOGS: &[KeyContext] = contexts!([Output Row Read Choose Type Confirm]);
 /// A character, a named key, or `(ctrl CHARACTER)`.
 macro_rules! key {
     ($char:literal) => {
-        Key {
+        KeyCombo {
             code: KeyCode::Char($char),
             ctrl: false,
         }
     };
     ((ctrl $char:literal)) => {
-        Key {
+        KeyCombo {
             code: KeyCode::Char($char),
             ctrl: true,
         }
     };
     ($code:ident) => {
-        Key {
+        KeyCombo {
             code: KeyCode::$code,
             ctrl: false,
         }
@@ -341,8 +341,8 @@ table! {
 }
 
 /// Returns the meaning of a key in a context.
-pub fn intent(context: KeyContext, event: KeyEvent) -> Option<Intent> {
-    let key = Key::from_event(event)?;
+pub fn intent_for(context: KeyContext, event: KeyEvent) -> Option<Intent> {
+    let key = KeyCombo::from_event(event)?;
     BINDINGS
         .iter()
         .find(|binding| binding.contexts.contains(&context) && binding.keys.contains(&key))
@@ -350,8 +350,8 @@ pub fn intent(context: KeyContext, event: KeyEvent) -> Option<Intent> {
 }
 
 /// Returns the meaning that a key would have on the page of a step.
-pub fn elsewhere(event: KeyEvent) -> Option<&'static Binding> {
-    binding(KeyContext::Running, intent(KeyContext::Running, event)?)
+pub fn step_page_binding(event: KeyEvent) -> Option<&'static Binding> {
+    binding(KeyContext::Running, intent_for(KeyContext::Running, event)?)
 }
 
 /// The first entry for each intent of a context.

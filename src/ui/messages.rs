@@ -1,7 +1,7 @@
 //! The texts that several parts of the wizard share. Texts of the session, such as the reasons for a block, are shown
 //! unchanged.
 
-use crate::compose::Joined;
+use crate::compose::JoinDisplay;
 use runbook::Mode;
 use session::State;
 
@@ -9,20 +9,21 @@ use session::State;
 pub const NOT_DRAWN: &str =
     "that key came before this was on the screen; read it, then press it again";
 pub const MORE_BELOW: &str = "there is more below: PgDn shows it";
-pub const HELD_DOWN: &str = "a key that is held down does not confirm";
+pub const KEY_HELD: &str = "a key that is held down does not confirm";
 pub const NO_PASTE: &str = "type it: a paste does not confirm";
-pub const CHOOSE: &str =
+pub const CHOOSE_AN_ANSWER: &str =
     "no answer is recommended here: choose one by its number or with the arrows";
 
 // Keys that have nothing to do at this moment.
-pub const ALL_SHOWN: &str = "there is no more evidence for this question; m shows the whole step";
+pub const NO_MORE_EVIDENCE: &str =
+    "there is no more evidence for this question; m shows the whole step";
 pub const NOTHING_CHANGED: &str = "this session has not changed anything yet";
 pub const NO_NOTES_YET: &str =
     "you can write notes after the start: on this page, what you type may be a password";
 pub const NOTHING_MARKED: &str = "no row is marked: space marks a row, a marks all rows shown";
-pub const NONE_SHOWN: &str = "no row matches; Esc shows all rows again";
+pub const NO_ROW_MATCHES: &str = "no row matches; Esc shows all rows again";
 
-pub fn not_here(label: &str) -> String {
+pub fn not_available(label: &str) -> String {
     format!("{label}: nothing to show or do here")
 }
 
@@ -33,7 +34,7 @@ pub const RESUMED: &str =
     "resumed: checking the results of earlier steps; any that changed will be listed";
 
 /// The mode, for the top line.
-pub fn mode(mode: Mode, practice: bool) -> &'static str {
+pub fn mode_label(mode: Mode, practice: bool) -> &'static str {
     match (practice, mode) {
         (true, Mode::Recovery) => "PRACTICE",
         (true, Mode::Training) => "PRACTICE TRAINING",
@@ -55,9 +56,9 @@ pub fn mode_sentence(mode: Mode, practice: bool) -> &'static str {
 }
 
 /// Changes that are not on the undo list, one per line; empty if there are none.
-pub fn not_listed(state: &State) -> String {
+pub fn unlisted_changes(state: &State) -> String {
     let remaining = state
-        .stays()
+        .irreversible_changes()
         .into_iter()
         .map(|remaining| format!("STILL IN PLACE, not undone by Firstlight: {remaining}"));
     left_stopped(state)
@@ -68,8 +69,8 @@ pub fn not_listed(state: &State) -> String {
 
 /// Describes the services that a step has left stopped, if there are any.
 pub fn left_stopped(state: &State) -> Option<String> {
-    let title = &state.left_stopped()?.title;
-    let until = if state.ending().is_some() {
+    let title = &state.step_that_left_stopped()?.title;
+    let until = if state.end_reason().is_some() {
         "someone starts them"
     } else {
         "the session continues"

@@ -48,17 +48,22 @@ mod window_title;
 mod tests;
 
 pub use activity::{Activity, OnActivity};
-pub use app::{Foresee, LONG, OpenTable, Reread, StillToDo, TuiEnd, TuiOptions, run};
-pub use correction::{answered_before, commands as corrections, questions, rests_on};
+pub use app::{
+    LONG_WAIT, OpenTableFn, PreviewFn, ReloadInventoryFn, RemainingRepairsFn, TuiExit, TuiOptions,
+    run,
+};
+pub use correction::{
+    commands as corrections, correctable_questions, correctable_step, correctable_step_of_input,
+};
 pub use dialog::{abandon_text, by_hand_text, undo_text};
 pub use exclusion::seems_dead;
 pub use messages::mode_sentence;
-pub use pending_decision::{Offer, first_asked, offers, proposed};
+pub use pending_decision::{Offer, decision_question, offers, proposed_answer};
 pub use svg::snapshot_svg;
-pub use terminal::put_back;
-pub use theme::{Colours, Signs, Theme};
+pub use terminal::restore_terminal;
+pub use theme::{Colours, SymbolSet, Theme};
 pub use view::{
-    RECORD_WIDTH, cluster_text, evidence_text, lists_text, offers_text, page_text, question_text,
-    waited_for,
+    RECORD_WIDTH, awaited_check, cluster_text, evidence_text, offers_text, page_text,
+    question_text, tables_text,
 };
-pub use wakeup::{Remote, Wakes, remote};
+pub use wakeup::{UiWaker, Wakeups, wakeup_channel};

@@ -3,29 +3,32 @@
 
 use std::{borrow::Borrow, collections::BTreeMap};
 
-use super::compose::{Joined, grouped, only_if};
+use super::compose::{JoinDisplay, grouped, only_if};
 use runbook::{
     kind::Kind,
     model::{
         Confirm, Danger, HostName, Input, InputId, ItemId, LOCAL, Register, Step, StepId, Target,
     },
     plan, template,
-    text::Slot,
+    text::TextSlot,
 };
-use session::{Closing, Context, Life, Row, RowStatus, State, StepState, StepStatus, row_gates};
+use session::{
+    CloseReason, RenderContext, RowStatus, SessionLifecycle, State, StepRow, StepState, StepStatus,
+    row_gates,
+};
 use text::{units::Stamp, words::duration};
 
 /// The status of a completed step.
-pub const DONE: StepStatus = StepStatus::Closed(Closing::Done);
+pub const DONE: StepStatus = StepStatus::Closed(CloseReason::Done);
 
 /// The state of a step, with its description in the runbook.
 pub fn step<'a>(state: &'a State, id: &StepId) -> Option<(&'a StepState, &'a Step)> {
-    state.step(id).zip(state.model(id))
+    state.step(id).zip(state.runbook_step(id))
 }
 
 /// The state and the description of the current step.
 pub fn current(state: &State) -> Option<(&StepState, &Step)> {
-    step(state, &state.current()?.id)
+    step(state, &state.current_step()?.id)
 }
 
 /// The state and the description of each step.
@@ -38,7 +41,7 @@ pub fn steps(state: &State) -> impl Iterator<Item = (&StepState, &Step)> {
 
 /// The title of a step; empty if the runbook does not have it.
 pub fn title<'a>(state: &'a State, id: &StepId) -> &'a str {
-    state.model(id).map_or("", |model| &model.title)
+    state.runbook_step(id).map_or("", |model| &model.title)
 }
 
 pub fn input<'a>(state: &'a State, id: &InputId) -> Option<&'a Input> {
@@ -46,7 +49,7 @@ pub fn input<'a>(state: &'a State, id: &InputId) -> Option<&'a Input> {
 }
 
 /// The first step that stores outputs under this name.
-pub fn source_of<'a>(state: &'a State, register: &Register) -> Option<&'a Step> {
+pub fn step_with_register<'a>(state: &'a State, register: &Register) -> Option<&'a Step> {
     state
         .runbook()
         .all_steps()
@@ -54,7 +57,7 @@ pub fn source_of<'a>(state: &'a State, register: &Register) -> Option<&'a Step> 
 }
 
 /// The rows of a step; none if the runbook does not have it.
-pub fn rows<'a>(state: &'a State, id: &StepId) -> &'a [Row] {
+pub fn rows<'a>(state: &'a State, id: &StepId) -> &'a [StepRow] {
     state.step(id).map_or(&[], |step| &step.rows)
 }
 
@@ -63,16 +66,22 @@ pub fn is_done(state: &State, id: &StepId) -> bool {
 }
 
 pub fn is_not_needed(step: &StepState) -> bool {
-    matches!(step.status, StepStatus::Closed(Closing::NotNeeded { .. }))
+    matches!(
+        step.status,
+        StepStatus::Closed(CloseReason::NotNeeded { .. })
+    )
 }
 
 /// True if no action of the step changes anything.
-pub fn only_looks(model: &Step) -> bool {
-    model.actions.iter().all(|action| action.kind.looks())
+pub fn is_read_only(model: &Step) -> bool {
+    model
+        .actions
+        .iter()
+        .all(|action| action.kind.is_read_only())
 }
 
 /// True if the action has failed on this host, or has an unknown result.
-pub fn is_stopped(row: &Row) -> bool {
+pub fn is_stopped(row: &StepRow) -> bool {
     matches!(
         row.status,
         RowStatus::Stopped { .. } | RowStatus::InDoubt { .. }
@@ -80,7 +89,7 @@ pub fn is_stopped(row: &Row) -> bool {
 }
 
 /// When the checks of a host started; `None` if they are not running.
-pub fn checks_since(row: &Row) -> Option<Stamp> {
+pub fn checks_started(row: &StepRow) -> Option<Stamp> {
     match row.status {
         RowStatus::Verifying { since } => Some(since),
         _ => None,
@@ -88,15 +97,15 @@ pub fn checks_since(row: &Row) -> Option<Stamp> {
 }
 
 /// When the session ended.
-pub fn ended(state: &State) -> Option<Stamp> {
-    match state.life {
-        Life::Ended { at, .. } => Some(at),
+pub fn end_time(state: &State) -> Option<Stamp> {
+    match state.lifecycle {
+        SessionLifecycle::Ended { at, .. } => Some(at),
         _ => None,
     }
 }
 
 /// The reports of a step, each with the hosts that share it.
-pub fn reports(step: &StepState) -> Vec<(&String, Vec<&HostName>)> {
+pub fn grouped_reports(step: &StepState) -> Vec<(&String, Vec<&HostName>)> {
     grouped(
         step.rows
             .iter()
@@ -115,45 +124,45 @@ pub fn ms_between(from_ms: i64, to_ms: i64) -> u64 {
 }
 
 /// A duration without its milliseconds.
-pub fn whole_seconds(ms: u64) -> String {
+pub fn duration_in_seconds(ms: u64) -> String {
     duration(ms / 1_000 * 1_000)
 }
 
 /// True if results of earlier steps have changed, or if steps have to run again because of that.
 pub fn has_drifted(state: &State) -> bool {
-    state.drift_that_counts().next().is_some()
+    state.relevant_drift().next().is_some()
         || state
             .steps
             .iter()
-            .any(|step| !step.is_closed() && step.reopened.is_some())
+            .any(|step| !step.is_closed() && step.reopen_reason.is_some())
 }
 
 /// With more hosts than this, texts give a number instead of names.
-pub const FEW: usize = 10;
+pub const NAMED_HOSTS_MAX: usize = 10;
 /// From this many consecutive names on, only the first and the last are shown.
-const COUNTED_FROM: usize = 3;
+const RANGE_LEN_MIN: usize = 3;
 
 /// Something on a page that can be selected.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Item {
+pub enum PageItem {
     Consequence(ItemId),
     /// An item of the step's checklist.
-    Check(ItemId),
+    ChecklistItem(ItemId),
     /// A question.
-    Ask(InputId),
+    Question(InputId),
     /// One of the offered answers to a question.
     Offer(InputId, String),
     /// The offer to correct a finding of this earlier step.
-    Correct(StepId),
+    Correction(StepId),
     /// A host of the step.
     Row(HostName),
     /// A check on a host.
     Gate(HostName, usize),
     /// An entry in the list of a dialog.
-    Entry(usize),
+    ListEntry(usize),
 }
 
-impl Item {
+impl PageItem {
     pub fn host(&self) -> Option<&HostName> {
         match self {
             Self::Row(host) | Self::Gate(host, _) => Some(host),
@@ -177,18 +186,18 @@ pub enum HostProgress {
     Waiting,
     Done,
     /// The host is excluded.
-    LeftOut,
+    Excluded,
 }
 
 impl HostProgress {
-    pub fn of(model: &Step, row: &Row, now: Stamp) -> Self {
+    pub fn for_row(model: &Step, row: &StepRow, now: Stamp) -> Self {
         match row.status {
             RowStatus::Stopped { .. } => Self::Failed,
             RowStatus::InDoubt { .. } => Self::InDoubt,
             RowStatus::Verifying { .. }
                 if row_gates(model, row, now)
                     .iter()
-                    .any(|gate| gate.overdue && !gate.open) =>
+                    .any(|gate| gate.overdue && !gate.has_passed) =>
             {
                 Self::Blocked
             }
@@ -196,11 +205,11 @@ impl HostProgress {
             RowStatus::Running { .. } => Self::Running,
             RowStatus::Waiting => Self::Waiting,
             RowStatus::Done { .. } => Self::Done,
-            RowStatus::LeftOut { .. } => Self::LeftOut,
+            RowStatus::Excluded { .. } => Self::Excluded,
         }
     }
 
-    fn word(self) -> &'static str {
+    fn label(self) -> &'static str {
         match self {
             Self::Failed => "FAILED",
             Self::InDoubt => "RESULT UNKNOWN",
@@ -209,51 +218,58 @@ impl HostProgress {
             Self::Running => "running",
             Self::Waiting => "waiting",
             Self::Done => "done",
-            Self::LeftOut => "excluded",
+            Self::Excluded => "excluded",
         }
     }
 }
 
 /// The hosts of a step in the order of the page. In long lists, hosts that need attention come first, and completed
 /// ones last.
-pub fn listed(state: &State, step: &StepState, model: &Step, now: Stamp) -> Vec<HostName> {
-    if step.rows.len() <= FEW {
-        return hosts(state, step, model);
+pub fn hosts_in_page_order(
+    state: &State,
+    step: &StepState,
+    model: &Step,
+    now: Stamp,
+) -> Vec<HostName> {
+    if step.rows.len() <= NAMED_HOSTS_MAX {
+        return step_hosts(state, step, model);
     }
-    let mut rows: Vec<&Row> = step.rows.iter().collect();
-    rows.sort_by_cached_key(|row| HostProgress::of(model, row, now));
+    let mut rows: Vec<&StepRow> = step.rows.iter().collect();
+    rows.sort_by_cached_key(|row| HostProgress::for_row(model, row, now));
     rows.into_iter().map(|row| row.host.clone()).collect()
 }
 
 /// Counts hosts by their progress, if there are too many to see it at a glance.
-pub fn tally(step: &StepState, model: &Step, now: Stamp) -> Option<String> {
-    if step.rows.len() <= FEW {
+pub fn progress_summary(step: &StepState, model: &Step, now: Stamp) -> Option<String> {
+    if step.rows.len() <= NAMED_HOSTS_MAX {
         return None;
     }
     let mut counts: BTreeMap<HostProgress, usize> = BTreeMap::new();
     for row in &step.rows {
-        *counts.entry(HostProgress::of(model, row, now)).or_default() += 1;
+        *counts
+            .entry(HostProgress::for_row(model, row, now))
+            .or_default() += 1;
     }
     let parts = counts
         .into_iter()
-        .map(|(progress, count)| format!("{count} {}", progress.word()));
+        .map(|(progress, count)| format!("{count} {}", progress.label()));
     Some(parts.joined(", "))
 }
 
 /// Joins host names. Consecutive numbers become a range, such as `s1 to s9`.
-pub fn names(hosts: &[impl Borrow<HostName>]) -> String {
+pub fn host_list(hosts: &[impl Borrow<HostName>]) -> String {
     let hosts: Vec<&HostName> = hosts.iter().map(Borrow::borrow).collect();
     let mut entries = Vec::new();
     let mut rest = hosts.as_slice();
     while let Some(first) = rest.first() {
         let pairs = rest.iter().zip(rest.iter().skip(1));
-        let mut parts = pairs.map(|(host, next)| counts_on(host.as_str(), next.as_str()));
+        let mut parts = pairs.map(|(host, next)| consecutive_pattern(host.as_str(), next.as_str()));
         let more = match parts.next().flatten() {
             Some(pattern) => 1 + parts.take_while(|part| *part == Some(pattern)).count(),
             None => 0,
         };
         let (entry, count) = match rest.get(more) {
-            Some(last) if more >= COUNTED_FROM => (format!("{first} to {last}"), more + 1),
+            Some(last) if more >= RANGE_LEN_MIN => (format!("{first} to {last}"), more + 1),
             _ => (first.to_string(), 1),
         };
         entries.push(entry);
@@ -263,7 +279,7 @@ pub fn names(hosts: &[impl Borrow<HostName>]) -> String {
 }
 
 /// The text before and after the number in a name, if `next` has the next number and the same text.
-fn counts_on<'a>(name: &'a str, next: &str) -> Option<(&'a str, &'a str)> {
+fn consecutive_pattern<'a>(name: &'a str, next: &str) -> Option<(&'a str, &'a str)> {
     let common_len = name
         .bytes()
         .zip(next.bytes())
@@ -283,17 +299,17 @@ fn counts_on<'a>(name: &'a str, next: &str) -> Option<(&'a str, &'a str)> {
 }
 
 /// True once the results of the hosts are more useful than the explanation of the step.
-pub fn rows_first(step: &StepState) -> bool {
+pub fn shows_rows_first(step: &StepState) -> bool {
     !matches!(step.status, StepStatus::Locked | StepStatus::Ready) && !step.rows.is_empty()
 }
 
 /// The hosts on which a step runs or will run.
-pub fn hosts(state: &State, step: &StepState, model: &Step) -> Vec<HostName> {
+pub fn step_hosts(state: &State, step: &StepState, model: &Step) -> Vec<HostName> {
     match &model.on {
         _ if !step.rows.is_empty() => step.rows.iter().map(|row| row.host.clone()).collect(),
         Target::Local => vec![LOCAL.into()],
-        Target::Group(group) => state.hosts_of(group),
-        Target::Host(text) => vec![HostName(Context::here(state).show(text))],
+        Target::Group(group) => state.included_hosts(group),
+        Target::Host(text) => vec![HostName(RenderContext::local(state).display(text))],
     }
 }
 
@@ -303,15 +319,15 @@ pub fn is_done_on(step: &StepState, host: &HostName) -> bool {
 }
 
 /// The commands of a step, with one entry for all hosts that run the same ones.
-pub fn commands(
+pub fn grouped_commands(
     state: &State,
     step: &StepState,
     model: &Step,
 ) -> Vec<(Vec<String>, Vec<HostName>)> {
     // A reopened step runs only where it is needed again.
     let is_rerun = step.status == StepStatus::Ready;
-    let mut hosts = hosts(state, step, model);
-    hosts.retain(|host| state.is_left_out(host).is_none() && !(is_rerun && is_done_on(step, host)));
+    let mut hosts = step_hosts(state, step, model);
+    hosts.retain(|host| state.exclusion(host).is_none() && !(is_rerun && is_done_on(step, host)));
     grouped(
         hosts
             .into_iter()
@@ -321,7 +337,7 @@ pub fn commands(
 
 /// The commands to do a step by hand, each with its hosts. `only_host` limits them to one host; otherwise completed
 /// hosts are omitted.
-pub fn typed_by_hand(
+pub fn manual_commands(
     state: &State,
     id: &StepId,
     only_host: Option<&HostName>,
@@ -329,58 +345,68 @@ pub fn typed_by_hand(
     let Some((step, model)) = step(state, id) else {
         return Vec::new();
     };
-    grouped(hosts(state, step, model).into_iter().filter_map(|host| {
-        let is_wanted = match only_host {
-            Some(only_host) => *only_host == host,
-            None => !is_done_on(step, &host) && state.is_left_out(&host).is_none(),
-        };
-        // Some hosts have nothing to do, such as the host whose log is copied to the others.
-        let context = Context::new(state, &host);
-        let mut conditions = model.actions.iter().map(|action| action.when.as_ref());
-        let is_idle = context.comes(model.by_hand_when.as_ref()) == Some(false)
-            || !model.actions.is_empty()
-                && conditions.all(|when| context.comes(when) == Some(false));
-        if !is_wanted || is_idle {
-            return None;
-        }
-        let commands = context.typed(&model.by_hand);
-        Some((
-            state.inventory().with_destinations(commands.trim_end()),
-            host,
-        ))
-    }))
+    grouped(
+        step_hosts(state, step, model)
+            .into_iter()
+            .filter_map(|host| {
+                let is_wanted = match only_host {
+                    Some(only_host) => *only_host == host,
+                    None => !is_done_on(step, &host) && state.exclusion(&host).is_none(),
+                };
+                // Some hosts have nothing to do, such as the host whose log is copied to the others.
+                let context = RenderContext::new(state, &host);
+                let mut conditions = model.actions.iter().map(|action| action.when.as_ref());
+                let is_idle = context.applies_if_known(model.by_hand_when.as_ref()) == Some(false)
+                    || !model.actions.is_empty()
+                        && conditions.all(|when| context.applies_if_known(when) == Some(false));
+                if !is_wanted || is_idle {
+                    return None;
+                }
+                let commands = context.render_commands(&model.by_hand);
+                Some((
+                    state
+                        .inventory()
+                        .resolve_ssh_destinations(commands.trim_end()),
+                    host,
+                ))
+            }),
+    )
 }
 
 /// The commands of a step on one host.
 pub fn host_commands(state: &State, model: &Step, host: &HostName) -> Vec<String> {
-    let context = Context::new(state, host);
+    let context = RenderContext::new(state, host);
     model
         .actions
         .iter()
-        .filter(|action| context.comes(action.when.as_ref()) != Some(false))
+        .filter(|action| context.applies_if_known(action.when.as_ref()) != Some(false))
         .map(|action| {
-            plan::describe_on(&shown_kind(&context, &action.kind), state.inventory(), host)
+            plan::describe_on(
+                &render_for_display(&context, &action.kind),
+                state.inventory(),
+                host,
+            )
         })
         .collect()
 }
 
 /// Fills in the values of an action. Values that are not known yet keep their names.
-pub fn shown_kind(context: &Context<'_>, kind: &Kind) -> Kind {
+pub fn render_for_display(context: &RenderContext<'_>, kind: &Kind) -> Kind {
     let mut rendered = kind.clone();
     if template::render_kind(&mut rendered, context).is_ok() {
         return rendered;
     }
     let mut partial = kind.clone();
-    partial.texts(&mut |slot| {
-        if let Slot::Plain(text) | Slot::Private(text) = slot {
-            text.0 = context.show(text);
+    partial.visit_texts(&mut |slot| {
+        if let TextSlot::Plain(text) | TextSlot::Private(text) = slot {
+            text.0 = context.display(text);
         }
     });
     partial
 }
 
 /// The number of a step, such as `2.1`: phase and step, both counted from 1.
-pub fn number(state: &State, id: &StepId) -> String {
+pub fn step_number(state: &State, id: &StepId) -> String {
     for (phase_index, phase) in state.runbook().phases.iter().enumerate() {
         if let Some(step_index) = phase.steps.iter().position(|step| &step.id == id) {
             return format!("{}.{}", phase_index + 1, step_index + 1);
@@ -390,9 +416,9 @@ pub fn number(state: &State, id: &StepId) -> String {
 }
 
 /// When this process began to wait for a step. The time before a resume does not count.
-pub fn waits_since(state: &State, step: &StepState) -> Option<Stamp> {
-    let since = step.started.or(step.ready)?;
-    let resumed = state.resumed.filter(|_| !step.is_closed());
+pub fn waiting_since(state: &State, step: &StepState) -> Option<Stamp> {
+    let since = step.started_at.or(step.ready_at)?;
+    let resumed = state.resumed_at.filter(|_| !step.is_closed());
     resumed
         .filter(|at| at.utc_ms > since.utc_ms)
         .or(Some(since))
@@ -403,13 +429,16 @@ pub fn ago(now: Stamp, then: Stamp) -> String {
 }
 
 /// True between the start and the end of the session.
-pub fn is_walking(state: &State) -> bool {
-    matches!(state.life, Life::Walking | Life::Ending { .. })
+pub fn is_in_progress(state: &State) -> bool {
+    matches!(
+        state.lifecycle,
+        SessionLifecycle::Running | SessionLifecycle::Ending { .. }
+    )
 }
 
 /// True if a step shows what it will do before it runs. A read-only step does not, unless it would use an answer that
 /// nobody has given.
-pub fn asks_first(state: &State, model: &Step) -> bool {
+pub fn needs_confirmation(state: &State, model: &Step) -> bool {
     let mut unanswered = model
         .inputs
         .iter()
@@ -443,7 +472,7 @@ mod tests {
             ("", ""),
         ] {
             let hosts: Vec<HostName> = given.split_whitespace().map(HostName::from).collect();
-            assert_eq!(names(&hosts), expected);
+            assert_eq!(host_list(&hosts), expected);
         }
     }
 }

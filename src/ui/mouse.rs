@@ -6,83 +6,92 @@ use ratatui::layout::Position;
 use std::time::Duration;
 
 use super::{
-    handlers::{self, Pressed, Situation},
-    model::Item,
+    handlers::{self, KeyPress, Situation},
+    model::PageItem,
     step_keys,
     ui_state::UiState,
 };
 use runbook::model::StepId;
 
 /// Lines for one notch of the wheel.
-const NOTCH: isize = 3;
+const WHEEL_LINES: isize = 3;
 
 /// The things that a click can hit.
 #[derive(Clone)]
-pub enum Touched {
+pub enum ClickTarget {
     /// An item of the page, or an entry of a dialog.
-    Item(Item),
+    Item(PageItem),
     /// A key of the bottom line.
     Key(KeyEvent),
     /// A step in the list of steps.
     Step(StepId),
     /// A row of a table, by its position.
-    Place(usize),
+    TableRow(usize),
 }
 
 /// Handles an event of the mouse.
-pub fn mouse(situation: Situation<'_>, ui: &mut UiState, event: MouseEvent, read_at: Duration) {
+pub fn handle_mouse(
+    situation: Situation<'_>,
+    ui: &mut UiState,
+    event: MouseEvent,
+    read_at: Duration,
+) {
     let key = match event.kind {
         MouseEventKind::Down(MouseButton::Left) => {
-            click(situation, ui, Position::new(event.column, event.row))
+            handle_click(situation, ui, Position::new(event.column, event.row))
         }
-        MouseEventKind::ScrollDown => turn(situation, ui, NOTCH, KeyCode::Down),
-        MouseEventKind::ScrollUp => turn(situation, ui, -NOTCH, KeyCode::Up),
+        MouseEventKind::ScrollDown => handle_wheel(situation, ui, WHEEL_LINES, KeyCode::Down),
+        MouseEventKind::ScrollUp => handle_wheel(situation, ui, -WHEEL_LINES, KeyCode::Up),
         _ => None,
     };
     if let Some(event) = key {
-        handlers::key(
+        handlers::handle_key(
             situation,
             ui,
-            Pressed {
+            KeyPress {
                 event,
-                read: read_at,
-                held: false,
+                read_at,
+                is_held: false,
             },
         );
     }
 }
 
 /// Handles a click, or returns the key that it stands for.
-fn click(situation: Situation<'_>, ui: &mut UiState, at: Position) -> Option<KeyEvent> {
-    let (_, target) = ui.facts.spots.iter().rfind(|(area, _)| area.contains(at))?;
+fn handle_click(situation: Situation<'_>, ui: &mut UiState, at: Position) -> Option<KeyEvent> {
+    let (_, target) = ui
+        .layout
+        .click_targets
+        .iter()
+        .rfind(|(area, _)| area.contains(at))?;
     match target.clone() {
-        Touched::Key(event) => return Some(event),
-        Touched::Item(Item::Entry(at)) => {
+        ClickTarget::Key(event) => return Some(event),
+        ClickTarget::Item(PageItem::ListEntry(at)) => {
             let dialog = ui.dialog.as_mut()?;
-            *dialog.kind.content_mut().list(situation)?.0 = at;
+            *dialog.kind.content_mut().list_selection(situation)?.0 = at;
             dialog.revision += 1;
         }
-        Touched::Item(item) => {
+        ClickTarget::Item(item) => {
             ui.message = None;
             ui.select(Some(item));
-            if let Some(Item::Check(_) | Item::Consequence(_)) = ui.selected {
+            if let Some(PageItem::ChecklistItem(_) | PageItem::Consequence(_)) = ui.selected {
                 step_keys::acknowledge(situation, ui);
             }
         }
-        Touched::Step(step) => handlers::look_at_step(situation.state, ui, &step),
-        Touched::Place(at) => ui.table.as_mut()?.browse.move_to(at),
+        ClickTarget::Step(step) => handlers::show_step(situation.state, ui, &step),
+        ClickTarget::TableRow(at) => ui.table.as_mut()?.browse.move_to(at),
     }
     None
 }
 
 /// Scrolls the page. If something covers it, this returns the key for that instead.
-fn turn(
+fn handle_wheel(
     situation: Situation<'_>,
     ui: &mut UiState,
     lines: isize,
     key: KeyCode,
 ) -> Option<KeyEvent> {
-    if !ui.context(situation.state).is_page() {
+    if !ui.key_context(situation.state).is_page() {
         return Some(key.into());
     }
     ui.follow_selected = false;

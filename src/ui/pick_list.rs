@@ -5,17 +5,17 @@ use unicode_width::UnicodeWidthStr;
 
 use super::{
     canvas::width_with_gaps,
-    compose::{Joined, only_if},
-    theme::{Role, Theme},
+    compose::{JoinDisplay, only_if},
+    theme::{TextRole, Theme},
 };
-use session::is_fit;
-use text::cut_front;
-use text::table::{ColumnKind, shown_as};
+use session::is_usable;
+use text::table::{ColumnKind, format_cell};
+use text::truncate_start;
 
 /// Columns with long texts are not made narrower than this.
-const NARROWEST: usize = 12;
+const COLUMN_WIDTH_MIN: usize = 12;
 /// Members that are not shown.
-const SILENT: [&str; 5] = ["rank", "timestamp_ms", "sha256", "path", "framework_id"];
+const HIDDEN_MEMBERS: [&str; 5] = ["rank", "timestamp_ms", "sha256", "path", "framework_id"];
 /// The member that lists why an entry is unusable or suspicious.
 const PROBLEMS: &str = "problems";
 /// Members whose names do not say what they are.
@@ -40,9 +40,9 @@ pub struct ListLayout {
     /// Each entry's line, and whether the entry is usable.
     pub lines: Vec<(String, bool)>,
     /// Members that are shortened or missing in the lines.
-    pub short: Vec<String>,
+    pub shortened: Vec<String>,
     /// For each entry, the members that its own line shortens or omits: their names, and their complete texts.
-    pub cut: Vec<Vec<(String, String)>>,
+    pub full_texts: Vec<Vec<(String, String)>>,
 }
 
 /// Lays out entries in at most `width` columns. Long texts are shortened first. If that is not enough, the last columns
@@ -50,41 +50,41 @@ pub struct ListLayout {
 pub fn lay_out(theme: Theme, entries: &[Value], show: &[String], width: usize) -> ListLayout {
     let mut columns = show
         .iter()
-        .map(|name| Column::of(theme, entries, name))
+        .map(|name| ListColumn::new(theme, entries, name))
         .collect();
     // Two columns are for the mark of unusable entries.
     let space = width.saturating_sub(2);
     fit_to(&mut columns, space);
     let headings = columns
         .iter()
-        .map(|column| column.filled(theme, &column.head));
+        .map(|column| column.fit(theme, &column.heading));
     let mut layout = ListLayout {
         heading: format!("  {}", theme.cut(headings.joined("  ").trim_end(), space)),
         lines: Vec::new(),
-        short: Vec::new(),
-        cut: vec![Vec::new(); entries.len()],
+        shortened: Vec::new(),
+        full_texts: vec![Vec::new(); entries.len()],
     };
     for (index, entry) in entries.iter().enumerate() {
         let cells = columns
             .iter()
-            .filter_map(|column| Some(column.filled(theme, column.cells.get(index)?)));
-        let mark = if is_fit(entry) {
+            .filter_map(|column| Some(column.fit(theme, column.cells.get(index)?)));
+        let mark = if is_usable(entry) {
             "  "
         } else {
-            theme.sign("✗ ", "x ")
+            theme.symbol("✗ ", "x ")
         };
         layout.lines.push((
             format!("{mark}{}", theme.cut(cells.joined("  ").trim_end(), space)),
-            is_fit(entry),
+            is_usable(entry),
         ));
     }
     for name in show {
         let column = columns.iter().find(|column| column.name == *name);
-        if column.is_none_or(|column| column.width < column.natural) {
-            layout.short.push(name.clone());
+        if column.is_none_or(|column| column.width < column.natural_width) {
+            layout.shortened.push(name.clone());
         }
-        for (entry, cut) in entries.iter().zip(&mut layout.cut) {
-            let text = theme.clean_line(&whole_cell(entry, name));
+        for (entry, cut) in entries.iter().zip(&mut layout.full_texts) {
+            let text = theme.clean_line(&full_cell(entry, name));
             if text.width() > column.map_or(0, |column| column.width) {
                 cut.push((label(name), text));
             }
@@ -94,25 +94,29 @@ pub fn lay_out(theme: Theme, entries: &[Value], show: &[String], width: usize) -
 }
 
 /// The role of an entry's line.
-pub fn role(is_usable: bool) -> Role {
-    if is_usable { Role::Plain } else { Role::Bad }
+pub fn role(is_usable: bool) -> TextRole {
+    if is_usable {
+        TextRole::Plain
+    } else {
+        TextRole::Bad
+    }
 }
 
-struct Column {
+struct ListColumn {
     name: String,
-    head: String,
+    heading: String,
     cells: Vec<String>,
     width: usize,
-    natural: usize,
-    right: bool,
+    natural_width: usize,
+    is_right_aligned: bool,
     /// True if the ends of the texts are shown, not their beginnings.
-    alike: bool,
+    cuts_front: bool,
     /// Width of the directory that all texts share.
-    common: usize,
+    common_prefix_width: usize,
 }
 
-impl Column {
-    fn of(theme: Theme, entries: &[Value], name: &str) -> Self {
+impl ListColumn {
+    fn new(theme: Theme, entries: &[Value], name: &str) -> Self {
         let cells: Vec<_> = entries
             .iter()
             .map(|entry| theme.clean_line(&cell(entry, name)))
@@ -124,27 +128,27 @@ impl Column {
             .fold(head.width(), usize::max);
         Self {
             name: name.to_owned(),
-            alike: begins_alike(&cells),
-            common: common_directory(&cells),
-            head,
+            cuts_front: has_long_common_prefix(&cells),
+            common_prefix_width: common_directory_width(&cells),
+            heading: head,
             cells,
             width: natural,
-            natural,
-            right: entries
+            natural_width: natural,
+            is_right_aligned: entries
                 .iter()
                 .any(|entry| entry.get(name).is_some_and(Value::is_number)),
         }
     }
 
     /// Cuts or fills a text to the width of the column.
-    fn filled(&self, theme: Theme, text: &str) -> String {
-        let text = if self.alike {
-            cut_front(text, self.width, theme.ellipsis())
+    fn fit(&self, theme: Theme, text: &str) -> String {
+        let text = if self.cuts_front {
+            truncate_start(text, self.width, theme.ellipsis())
         } else {
             theme.cut(text, self.width)
         };
         let blanks = " ".repeat(self.width.saturating_sub(text.width()));
-        if self.right {
+        if self.is_right_aligned {
             blanks + &text
         } else {
             text + &blanks
@@ -153,26 +157,29 @@ impl Column {
 }
 
 /// The width of a line with all columns.
-fn width_of(columns: &[Column]) -> usize {
+fn line_width(columns: &[ListColumn]) -> usize {
     width_with_gaps(columns.iter().map(|column| column.width))
 }
 
-fn fit_to(columns: &mut Vec<Column>, space: usize) {
-    let mut total_width = width_of(columns);
+fn fit_to(columns: &mut Vec<ListColumn>, space: usize) {
+    let mut total_width = line_width(columns);
     // The common prefix carries no information: remove it first.
-    for column in columns.iter_mut().filter(|column| column.common > 1) {
+    for column in columns
+        .iter_mut()
+        .filter(|column| column.common_prefix_width > 1)
+    {
         let excess = total_width.saturating_sub(space);
         let reduction = excess
-            .min(column.common - 1)
-            .min(column.width.saturating_sub(column.head.width()));
+            .min(column.common_prefix_width - 1)
+            .min(column.width.saturating_sub(column.heading.width()));
         total_width -= reduction;
         column.width -= reduction;
-        column.alike |= reduction > 0;
+        column.cuts_front |= reduction > 0;
     }
-    while width_of(columns) > space {
+    while line_width(columns) > space {
         let long = columns
             .iter_mut()
-            .filter(|column| column.width > NARROWEST && !column.right);
+            .filter(|column| column.width > COLUMN_WIDTH_MIN && !column.is_right_aligned);
         if let Some(widest) = long.max_by_key(|column| column.width) {
             widest.width -= 1;
             continue;
@@ -180,25 +187,29 @@ fn fit_to(columns: &mut Vec<Column>, space: usize) {
         let Some(dropped) = columns
             .iter()
             .skip(1)
-            .rposition(|column| column.natural > NARROWEST)
+            .rposition(|column| column.natural_width > COLUMN_WIDTH_MIN)
         else {
             return;
         };
         columns.remove(dropped + 1);
         for column in columns.iter_mut() {
-            column.width = column.natural;
+            column.width = column.natural_width;
         }
     }
 }
 
 /// The details of an entry that its line does not show, problems first.
-pub fn details(entry: &Value, show: &[String], short: &[String]) -> Vec<(String, Role)> {
+pub fn details(entry: &Value, show: &[String], short: &[String]) -> Vec<(String, TextRole)> {
     let mut lines = Vec::new();
     let problems = entry.get(PROBLEMS).and_then(Value::as_array);
-    let role = if is_fit(entry) { Role::Warn } else { Role::Bad };
+    let role = if is_usable(entry) {
+        TextRole::Warn
+    } else {
+        TextRole::Bad
+    };
     for problem in problems.into_iter().flatten() {
-        let prefix = only_if(!is_fit(entry), "not usable: ");
-        lines.push((format!("{prefix}{}", text_of(problem)), role));
+        let prefix = only_if(!is_usable(entry), "not usable: ");
+        lines.push((format!("{prefix}{}", value_text(problem)), role));
     }
     let Some(members) = entry.as_object() else {
         return lines;
@@ -210,12 +221,13 @@ pub fn details(entry: &Value, show: &[String], short: &[String]) -> Vec<(String,
     {
         lines.push((
             format!("{} {}", label(name), cell(entry, name)),
-            Role::Plain,
+            TextRole::Plain,
         ));
     }
     let mut others: Vec<String> = Vec::new();
     for (name, value) in members {
-        let is_hidden = SILENT.contains(&name.as_str()) || name == PROBLEMS || value.is_object();
+        let is_hidden =
+            HIDDEN_MEMBERS.contains(&name.as_str()) || name == PROBLEMS || value.is_object();
         let text = cell(entry, name);
         if is_hidden || show.contains(name) || text.is_empty() {
             continue;
@@ -223,13 +235,13 @@ pub fn details(entry: &Value, show: &[String], short: &[String]) -> Vec<(String,
         let detail = format!("{} {text}", label(name));
         // Long texts get their own line; short ones share lines.
         if detail.chars().count() > 40 {
-            lines.push((detail, Role::Plain));
+            lines.push((detail, TextRole::Plain));
         } else {
             others.push(detail);
         }
     }
     if !others.is_empty() {
-        lines.push((others.join(", "), Role::Dim));
+        lines.push((others.join(", "), TextRole::Dim));
     }
     lines
 }
@@ -241,11 +253,11 @@ fn label(name: &str) -> String {
 }
 
 /// Replaces the signs in a list such as `+4 -1 tasks, ~1 hosts` by words.
-fn changes_in_words(text: &str) -> String {
-    text.split(", ").map(change_in_words).joined(", ")
+fn describe_changes(text: &str) -> String {
+    text.split(", ").map(describe_change).joined(", ")
 }
 
-fn change_in_words(part: &str) -> String {
+fn describe_change(part: &str) -> String {
     let mut counts = Vec::new();
     let mut rest = part;
     while let Some((word, after)) = rest.split_once(' ') {
@@ -273,49 +285,49 @@ fn change_in_words(part: &str) -> String {
 }
 
 fn cell(entry: &Value, name: &str) -> String {
-    whole_cell(entry, name)
+    full_cell(entry, name)
         .chars()
         .take(DETAIL_CHARS_MAX)
         .collect()
 }
 
-fn whole_cell(entry: &Value, name: &str) -> String {
+fn full_cell(entry: &Value, name: &str) -> String {
     let text = match entry.get(name) {
         Some(Value::Null) => "unknown".to_owned(),
-        Some(value) => text_of(value),
+        Some(value) => value_text(value),
         None => String::new(),
     };
     let kind = match name {
-        "changes" => return changes_in_words(&text),
+        "changes" => return describe_changes(&text),
         "bytes" | "size" => ColumnKind::Bytes,
         name if name.ends_with("_ms") => ColumnKind::Time,
         _ => ColumnKind::Text,
     };
-    shown_as(kind, &text)
+    format_cell(kind, &text)
 }
 
-fn text_of(value: &Value) -> String {
+fn value_text(value: &Value) -> String {
     match value {
         Value::String(text) => text.clone(),
         Value::Null => String::new(),
-        Value::Array(items) => items.iter().map(text_of).joined("; "),
+        Value::Array(items) => items.iter().map(value_text).joined("; "),
         other => other.to_string(),
     }
 }
 
 /// True if the texts have such a long common beginning that it does not tell them apart.
-fn begins_alike(texts: &[String]) -> bool {
+fn has_long_common_prefix(texts: &[String]) -> bool {
     let Some((first, others)) = texts.split_first() else {
         return false;
     };
-    let prefix: String = first.chars().take(NARROWEST).collect();
-    first.width() > NARROWEST
+    let prefix: String = first.chars().take(COLUMN_WIDTH_MIN).collect();
+    first.width() > COLUMN_WIDTH_MIN
         && !others.is_empty()
         && others.iter().all(|text| text.starts_with(&prefix))
 }
 
 /// Returns the width of the directory that all texts begin with, such as the role and the environment of jobs.
-fn common_directory(texts: &[String]) -> usize {
+fn common_directory_width(texts: &[String]) -> usize {
     let Some((first, others)) = texts.split_first().filter(|(_, others)| !others.is_empty()) else {
         return 0;
     };
@@ -329,12 +341,12 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::theme::{Colours, Signs};
+    use crate::theme::{Colours, SymbolSet};
 
     #[test]
     fn a_list_fits_its_width_and_what_it_leaves_out_is_below() {
         let theme = Theme {
-            signs: Signs::Ascii,
+            symbols: SymbolSet::Ascii,
             colours: Colours::None,
         };
         let entry = |hour: u32, fit: &str| {
@@ -363,7 +375,7 @@ mod tests {
                 lines.clone().all(|line| line.width() <= width),
                 "{layout:#?}"
             );
-            let texts: Vec<String> = details(&entries[1], &show, &layout.short)
+            let texts: Vec<String> = details(&entries[1], &show, &layout.shortened)
                 .into_iter()
                 .map(|(text, _)| text)
                 .collect();
@@ -379,7 +391,7 @@ mod tests {
             }
             assert!(layout.lines[1].0.starts_with("x ") && !layout.lines[1].1 && layout.lines[0].1);
         }
-        assert_eq!(lay_out(theme, &entries, &show, 200).short, [""; 0]);
+        assert_eq!(lay_out(theme, &entries, &show, 200).shortened, [""; 0]);
     }
 
     #[test]
@@ -399,14 +411,14 @@ mod tests {
             ),
             ("", ""),
         ] {
-            assert_eq!(changes_in_words(given), expected);
+            assert_eq!(describe_changes(given), expected);
         }
     }
 
     #[test]
     fn jobs_lose_what_they_share_before_owners_are_cut() {
         let theme = Theme {
-            signs: Signs::Ascii,
+            symbols: SymbolSet::Ascii,
             colours: Colours::None,
         };
         let entry = |name: &str, owner: &str| json!({ "job": format!("payments/production/{name}"), "owners": [owner] });
@@ -422,11 +434,11 @@ mod tests {
         let layout = lay_out(theme, &entries, &show, 40);
         assert!(!layout.lines[1].0.contains(long));
         assert!(
-            layout.cut[1].contains(&("owners".to_owned(), long.to_owned())),
+            layout.full_texts[1].contains(&("owners".to_owned(), long.to_owned())),
             "{layout:#?}"
         );
         assert!(
-            layout.cut[0].iter().all(|(name, _)| name == "job"),
+            layout.full_texts[0].iter().all(|(name, _)| name == "job"),
             "{layout:#?}"
         );
     }

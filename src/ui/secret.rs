@@ -4,21 +4,21 @@
 use crossterm::event::KeyCode;
 
 use super::{
-    handlers::{Pressed, Request, Situation},
-    key::Key,
-    model::{self, Item},
-    selection::selected,
+    handlers::{KeyPress, Situation, UiRequest},
+    key::KeyCombo,
+    model::{self, PageItem},
+    selection::selected_item,
     step_keys,
     ui_state::UiState,
 };
 use runbook::model::{HostName, InputId, InputKind, StepId};
-use session::{Command, Given, Life, State};
+use session::{Command, GivenAnswer, SessionLifecycle, State};
 
 /// Secrets that are entered again one after the other, and the commands that follow.
 #[derive(Default)]
-pub struct Entering {
+pub struct SecretQueue {
     inputs: Vec<InputId>,
-    then: Vec<Command>,
+    commands: Vec<Command>,
 }
 
 pub fn is_secret(state: &State, id: &InputId) -> bool {
@@ -27,7 +27,7 @@ pub fn is_secret(state: &State, id: &InputId) -> bool {
 
 /// True on a first page that asks for a secret. Notes are refused there: the text could be a secret in the wrong place.
 pub fn may_be_typed(state: &State) -> bool {
-    state.life == Life::Opening
+    state.lifecycle == SessionLifecycle::Opening
         && state
             .runbook()
             .inputs
@@ -38,7 +38,7 @@ pub fn may_be_typed(state: &State) -> bool {
 /// Opens the question for a secret again, once, if the current step needs it: secrets are lost when the process ends.
 pub fn ask_for_lost(situation: Situation<'_>, ui: &mut UiState) {
     let state = situation.state;
-    if ui.dialog.is_some() || !model::is_walking(state) || !situation.is_writing() {
+    if ui.dialog.is_some() || !model::is_in_progress(state) || !situation.is_writing() {
         return;
     }
     let lost = model::current(state).and_then(|(_, model)| {
@@ -55,29 +55,30 @@ pub fn ask_for_lost(situation: Situation<'_>, ui: &mut UiState) {
 /// The selected question, if it asks for a secret now.
 fn selected_secret(situation: Situation<'_>, ui: &UiState) -> Option<InputId> {
     let state = situation.state;
-    let Some(Item::Ask(id)) = selected(situation, ui) else {
+    let Some(PageItem::Question(id)) = selected_item(situation, ui) else {
         return None;
     };
-    let is_asked = state.life == Life::Opening
+    let is_asked = state.lifecycle == SessionLifecycle::Opening
         || ui
             .shown_step(state)
-            .is_some_and(|(step, _)| state.has_its_turn(&step.id));
+            .is_some_and(|(step, _)| state.is_current(&step.id));
     (is_asked && is_secret(state, &id)).then_some(id)
 }
 
 /// Handles a key while a secret is selected; false if the key has its usual meaning.
-pub fn key(situation: Situation<'_>, ui: &mut UiState, pressed: Pressed) -> bool {
-    let Some((key, id)) = Key::from_event(pressed.event).zip(selected_secret(situation, ui)) else {
+pub fn handle_key(situation: Situation<'_>, ui: &mut UiState, pressed: KeyPress) -> bool {
+    let Some((key, id)) = KeyCombo::from_event(pressed.event).zip(selected_secret(situation, ui))
+    else {
         return false;
     };
     match key.code {
-        KeyCode::Esc => pass(ui, id),
+        KeyCode::Esc => postpone(ui, id),
         KeyCode::Char(_) if !key.ctrl => {
             step_keys::open_answer(situation, ui, &id);
             if let Some(dialog) = &mut ui.dialog
                 && let Some(editor) = dialog.kind.content_mut().editor()
             {
-                editor.key(key);
+                editor.handle_key(key);
             }
         }
         _ => return false,
@@ -93,16 +94,16 @@ pub fn open_selected(situation: Situation<'_>, ui: &mut UiState) {
 }
 
 /// Leaves a secret for later. Keys are commands again, and the question is selected only on request.
-pub fn pass(ui: &mut UiState, id: InputId) {
-    ui.secrets_passed.push(id);
+pub fn postpone(ui: &mut UiState, id: InputId) {
+    ui.secrets_postponed.push(id);
     ui.selected = None;
-    ui.entering = None;
-    ui.say("not entered; keys are commands again, and Tab returns to the question");
+    ui.secret_queue = None;
+    ui.show_message("not entered; keys are commands again, and Tab returns to the question");
 }
 
 /// Runs a step again on these hosts. Asks for its secrets first, because one of them may be wrong.
 pub fn retry(situation: Situation<'_>, ui: &mut UiState, step: &StepId, hosts: Vec<HostName>) {
-    let Some(model) = situation.state.model(step) else {
+    let Some(model) = situation.state.runbook_step(step) else {
         return;
     };
     let inputs = situation
@@ -117,28 +118,21 @@ pub fn retry(situation: Situation<'_>, ui: &mut UiState, step: &StepId, hosts: V
             host,
         })
         .collect();
-    next(
-        situation,
-        ui,
-        Entering {
-            inputs,
-            then: commands,
-        },
-    );
+    ask_next(situation, ui, SecretQueue { inputs, commands });
 }
 
-fn next(situation: Situation<'_>, ui: &mut UiState, entering: Entering) {
+fn ask_next(situation: Situation<'_>, ui: &mut UiState, entering: SecretQueue) {
     ui.dialog = None;
-    if situation.takes_secrets
+    if situation.can_store_secrets
         && let Some(id) = entering.inputs.first()
     {
         step_keys::open_answer(situation, ui, id);
-        ui.entering = Some(entering);
+        ui.secret_queue = Some(entering);
     } else {
         entering
-            .then
+            .commands
             .into_iter()
-            .for_each(|command| ui.ask(command));
+            .for_each(|command| ui.send(command));
     }
 }
 
@@ -148,14 +142,15 @@ pub fn submit(situation: Situation<'_>, ui: &mut UiState, input: InputId, typed:
         return ui.refuse("type it, or press Esc to enter it later");
     }
     ui.selected = None;
-    let mut entering = ui.entering.take().unwrap_or_default();
+    let mut entering = ui.secret_queue.take().unwrap_or_default();
     entering.inputs.retain(|id| *id != input);
     if !typed.is_empty() {
-        ui.requests.push(Request::Secret(input.clone(), typed));
-        ui.ask(Command::Answer {
+        ui.requests
+            .push(UiRequest::StoreSecret(input.clone(), typed));
+        ui.send(Command::Answer {
             input,
-            given: Given::Secret,
+            given: GivenAnswer::Secret,
         });
     }
-    next(situation, ui, entering);
+    ask_next(situation, ui, entering);
 }

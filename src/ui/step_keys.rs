@@ -5,27 +5,33 @@ use super::{
     doc::Doc,
     editor::Editor,
     evidence_files,
-    handlers::{Situation, evidence},
+    handlers::{Situation, open_evidence},
     messages,
-    model::{self, Item},
+    model::{self, PageItem},
     pending_decision, secret,
-    selection::selected,
+    selection::selected_item,
     table_viewer,
     ui_state::UiState,
     view::{self, RECORD_WIDTH},
 };
 use runbook::model::{Confirm, Danger, HostName, InputId, InputKind, ItemId, Step, StepId};
-use session::{Command, Context, Given, Life, RowStatus, State, StepState, StepStatus, row_gates};
+use session::{
+    Command, GivenAnswer, RenderContext, RowStatus, SessionLifecycle, State, StepState, StepStatus,
+    row_gates,
+};
 
 /// The current step, if it is on the screen; otherwise a message says that it is not.
-pub fn current<'a>(state: &'a State, ui: &mut UiState) -> Option<(&'a StepState, &'a Step)> {
+pub fn require_current_step<'a>(
+    state: &'a State,
+    ui: &mut UiState,
+) -> Option<(&'a StepState, &'a Step)> {
     let current = ui
         .shown_step(state)
-        .filter(|(step, _)| state.has_its_turn(&step.id));
+        .filter(|(step, _)| state.is_current(&step.id));
     match current {
         // Follow the current step again.
         Some(_) => ui.viewing = None,
-        None => ui.say("this is not the current step; c shows the current one"),
+        None => ui.show_message("this is not the current step; c shows the current one"),
     }
     current
 }
@@ -33,41 +39,43 @@ pub fn current<'a>(state: &'a State, ui: &mut UiState) -> Option<(&'a StepState,
 /// Runs the current step, or opens the dialog that shows what will run.
 pub fn run(situation: Situation<'_>, ui: &mut UiState) {
     let state = situation.state;
-    if state.life == Life::Opening {
-        if dialog::is_accepted(situation, ui, &Command::Begin) {
-            ui.open(dialog::Begin);
+    if state.lifecycle == SessionLifecycle::Opening {
+        if dialog::check_command(situation, ui, &Command::Begin) {
+            ui.open_dialog(dialog::Begin);
         }
         return;
     }
-    let Some((step, model)) = current(state, ui) else {
+    let Some((step, model)) = require_current_step(state, ui) else {
         return;
     };
     let id = step.id.clone();
     let is_waiting = step.status == StepStatus::Ready;
     if is_waiting
-        && pending_decision::to_be_given(state, model)
+        && pending_decision::answers_to_send(state, model)
             .iter()
             .any(|(_, answer)| answer.is_none())
     {
-        return ui.say(messages::CHOOSE);
+        return ui.show_message(messages::CHOOSE_AN_ANSWER);
     }
     let is_decision = pending_decision::pending_decision(situation, ui).is_some();
     // A decision has already shown what will run.
     let asks_first =
-        model::asks_first(state, model) && !(is_decision && model.confirm == Confirm::Key);
+        model::needs_confirmation(state, model) && !(is_decision && model.confirm == Confirm::Key);
     let has_phrase = matches!(model.confirm, Confirm::Phrase(_));
-    if is_waiting && (has_phrase || !asks_first) && answer_proposed(state, ui, model) {
+    if is_waiting && (has_phrase || !asks_first) && send_proposed_answers(state, ui, model) {
         return;
     }
     let shown = if is_decision {
         view::question_text(state, &id, RECORD_WIDTH)
     } else {
-        Doc::record(RECORD_WIDTH, |doc| view::confirm_body(state, &id, doc))
+        Doc::render_text(RECORD_WIDTH, |doc| {
+            view::write_confirmation(state, &id, doc)
+        })
     };
     let seen_seq = state.seq;
-    let ready = is_waiting && session::blocks(state, &id, situation.now).is_empty();
-    if !(ready && asks_first || step.is_only_claimed(model) || step.asks_again()) {
-        return ui.ask(Command::Run {
+    let ready = is_waiting && session::block_reasons(state, &id, situation.now).is_empty();
+    if !(ready && asks_first || step.is_unconfirmed(model) || step.needs_phrase_again()) {
+        return ui.send(Command::Run {
             step: id,
             typed: None,
             shown,
@@ -75,27 +83,27 @@ pub fn run(situation: Situation<'_>, ui: &mut UiState) {
         });
     }
     // The pause must end first: in the dialog, "p" would be a letter.
-    if state.held {
-        return ui.say("paused: press p to continue, then confirm");
+    if state.is_paused {
+        return ui.show_message("paused: press p to continue, then confirm");
     }
     // The checks of earlier results may still choose another step.
     if ready && session::awaits_recheck(state, model) {
-        return ui.say(
+        return ui.show_message(
             "Firstlight is still checking the results of earlier steps: try again in a moment",
         );
     }
     let phrase = match &model.confirm {
-        Confirm::Phrase(phrase) => match Context::here(state).text(phrase) {
+        Confirm::Phrase(phrase) => match RenderContext::local(state).render(phrase) {
             Ok(phrase) => Some((phrase, Editor::default())),
             Err(error) => {
-                return ui.say(&format!(
+                return ui.show_message(&format!(
                     "the confirmation phrase of this step is not known yet: {error}"
                 ));
             }
         },
         Confirm::None | Confirm::Key => None,
     };
-    ui.open(dialog::Run {
+    ui.open_dialog(dialog::Run {
         step: id,
         shown,
         seen_seq,
@@ -105,27 +113,28 @@ pub fn run(situation: Situation<'_>, ui: &mut UiState) {
 
 /// Records the proposed answers of a step, as far as nobody has given them yet. The step runs afterwards. Returns false
 /// if there are none.
-pub fn answer_proposed(state: &State, ui: &mut UiState, model: &Step) -> bool {
-    let proposed = pending_decision::to_be_given(state, model).into_iter();
+pub fn send_proposed_answers(state: &State, ui: &mut UiState, model: &Step) -> bool {
+    let proposed = pending_decision::answers_to_send(state, model).into_iter();
     let given: Vec<_> = proposed
-        .filter_map(|(input, answer)| Some((input, Given::Text(answer?))))
+        .filter_map(|(input, answer)| Some((input, GivenAnswer::Text(answer?))))
         .collect();
     if given.is_empty() {
         return false;
     }
-    pending_decision::answer_first(ui, &model.id, given);
+    pending_decision::answer_then_run(ui, &model.id, given);
     true
 }
 
 /// Handles Enter on the page of a step.
-pub fn act(situation: Situation<'_>, ui: &mut UiState) {
-    match selected(situation, ui) {
-        _ if act_runs(situation, ui) => run(situation, ui),
-        Some(Item::Ask(id)) => match evidence_files::of_input(situation.state, &id) {
+pub fn activate(situation: Situation<'_>, ui: &mut UiState) {
+    match selected_item(situation, ui) {
+        _ if enter_runs_step(situation, ui) => run(situation, ui),
+        Some(PageItem::Question(id)) => match evidence_files::table_for_input(situation.state, &id)
+        {
             Some(file) => table_viewer::open(ui, file, Some(id)),
             None => open_answer(situation, ui, &id),
         },
-        Some(Item::Row(_) | Item::Gate(..)) => evidence(situation, ui),
+        Some(PageItem::Row(_) | PageItem::Gate(..)) => open_evidence(situation, ui),
         _ => {}
     }
 }
@@ -138,17 +147,17 @@ pub fn open_answer(situation: Situation<'_>, ui: &mut UiState, id: &InputId) {
     let (input, current_answer) = (id.clone(), view::answer_text(situation.state, question));
     match &question.kind {
         InputKind::Text(_) | InputKind::Rows { .. } | InputKind::Duration | InputKind::Path => {
-            let editor = Editor::with(&current_answer.unwrap_or_default());
-            ui.open(dialog::Answer {
+            let editor = Editor::with_text(&current_answer.unwrap_or_default());
+            ui.open_dialog(dialog::Answer {
                 input,
                 editor,
                 is_secret: false,
             });
         }
-        InputKind::Secret if !situation.takes_secrets => {
-            ui.say("this session cannot take a secret");
+        InputKind::Secret if !situation.can_store_secrets => {
+            ui.show_message("this session cannot take a secret");
         }
-        InputKind::Secret => ui.open(dialog::Answer {
+        InputKind::Secret => ui.open_dialog(dialog::Answer {
             input,
             editor: Editor::default(),
             is_secret: true,
@@ -169,39 +178,39 @@ pub fn open_answer(situation: Situation<'_>, ui: &mut UiState, id: &InputId) {
 }
 
 /// True if Enter runs the step, because there is nothing to open.
-pub fn act_runs(situation: Situation<'_>, ui: &UiState) -> bool {
+pub fn enter_runs_step(situation: Situation<'_>, ui: &UiState) -> bool {
     let is_ready = ui.shown_step(situation.state).is_some_and(|(step, _)| {
-        step.status == StepStatus::Ready && situation.state.has_its_turn(&step.id)
+        step.status == StepStatus::Ready && situation.state.is_current(&step.id)
     });
-    is_ready && selected(situation, ui).is_none_or(|item| item.host().is_some())
+    is_ready && selected_item(situation, ui).is_none_or(|item| item.host().is_some())
 }
 
 /// Accepts the selected consequence or ticks the selected item, and selects the next one that is open.
 pub fn acknowledge(situation: Situation<'_>, ui: &mut UiState) {
     let state = situation.state;
-    ui.select(selected(situation, ui));
+    ui.select(selected_item(situation, ui));
     match ui.selected.clone() {
-        Some(_) if !ui.facts.selected_seen => {
-            ui.say("this item was out of sight: read it, then press space again");
+        Some(_) if !ui.layout.is_selection_visible => {
+            ui.show_message("this item was out of sight: read it, then press space again");
         }
-        Some(Item::Consequence(id)) => {
+        Some(PageItem::Consequence(id)) => {
             let mut items = state.runbook().consequences.iter();
             let shown = items
                 .find(|item| item.id == id)
-                .map(|item| Context::here(state).show(&item.text))
+                .map(|item| RenderContext::local(state).display(&item.text))
                 .unwrap_or_default();
             if let Some(next) = items.find(|item| !state.acknowledged.contains(&item.id)) {
-                ui.selected = Some(Item::Consequence(next.id.clone()));
+                ui.selected = Some(PageItem::Consequence(next.id.clone()));
             }
-            ui.ask(Command::Acknowledge { item: id, shown });
+            ui.send(Command::Acknowledge { item: id, shown });
         }
-        Some(Item::Check(id)) => tick(state, ui, id),
+        Some(PageItem::ChecklistItem(id)) => tick(state, ui, id),
         _ => {}
     }
 }
 
 fn tick(state: &State, ui: &mut UiState, item: ItemId) {
-    let Some((step, model)) = current(state, ui) else {
+    let Some((step, model)) = require_current_step(state, ui) else {
         return;
     };
     let on = !step.ticked.contains(&item);
@@ -210,10 +219,10 @@ fn tick(state: &State, ui: &mut UiState, item: ItemId) {
         .skip_while(|entry| entry.id != item)
         .skip(1);
     if on && let Some(next) = later.find(|entry| !step.ticked.contains(&entry.id)) {
-        ui.selected = Some(Item::Check(next.id.clone()));
+        ui.selected = Some(PageItem::ChecklistItem(next.id.clone()));
     }
 
-    ui.ask(Command::Tick {
+    ui.send(Command::Tick {
         step: step.id.clone(),
         item,
         on,
@@ -221,30 +230,30 @@ fn tick(state: &State, ui: &mut UiState, item: ItemId) {
 }
 
 pub fn choose_failed_check(situation: Situation<'_>, ui: &mut UiState) {
-    let Some((step, _)) = current(situation.state, ui) else {
+    let Some((step, _)) = require_current_step(situation.state, ui) else {
         return;
     };
     let failed = failed_checks(situation, &step.id);
     if failed.is_empty() {
-        return ui.say("this step has no failed check");
+        return ui.show_message("this step has no failed check");
     }
     let selected = failed.iter().position(|check| match &ui.selected {
-        Some(Item::Gate(host, gate)) => check.host == *host && check.gate == *gate,
-        Some(Item::Row(host)) => check.host == *host,
+        Some(PageItem::Gate(host, gate)) => check.host == *host && check.gate == *gate,
+        Some(PageItem::Row(host)) => check.host == *host,
         _ => false,
     });
     Choices::FailedChecks(step.id.clone()).open(ui, selected);
 }
 
-pub fn by_hand(state: &State, ui: &mut UiState) {
+pub fn open_manual(state: &State, ui: &mut UiState) {
     let Some((step, model)) = ui.shown_step(state) else {
         return;
     };
     let chosen = ui.chosen_host().cloned();
-    if chosen.is_some() || !model::hosts(state, step, model).is_empty() {
+    if chosen.is_some() || !model::step_hosts(state, step, model).is_empty() {
         // Before the start of a step, it can only be done by hand on all hosts: nobody has confirmed the others.
         let host = chosen.filter(|_| step.status != StepStatus::Ready);
-        ui.open(dialog::Manual {
+        ui.open_dialog(dialog::Manual {
             step: step.id.clone(),
             host,
         });
@@ -253,10 +262,10 @@ pub fn by_hand(state: &State, ui: &mut UiState) {
 
 pub fn retry(situation: Situation<'_>, ui: &mut UiState) {
     let state = situation.state;
-    let Some((step, model)) = current(state, ui) else {
+    let Some((step, model)) = require_current_step(state, ui) else {
         return;
     };
-    let stopped = stopped(state, &step.id);
+    let stopped = stopped_hosts(state, &step.id);
     // If the step has failed on another host, the engineer means that one.
     let chosen = ui
         .chosen_host()
@@ -265,7 +274,7 @@ pub fn retry(situation: Situation<'_>, ui: &mut UiState) {
     if chosen.is_none() && stopped.len() > 1
         || stopped
             .iter()
-            .any(|host| state.ignores_stop(&step.id, host).is_some())
+            .any(|host| state.force_stop_action(&step.id, host).is_some())
     {
         return Choices::Retry(step.id.clone()).open(ui, None);
     }
@@ -275,18 +284,18 @@ pub fn retry(situation: Situation<'_>, ui: &mut UiState) {
         // If no host is selected or has failed, checks are repeated on every host that has not passed them.
         None => {
             step.rows.len() == 1
-                || model.danger == Danger::Reads && model::checks_since(row).is_some()
+                || model.danger == Danger::Reads && model::checks_started(row).is_some()
         }
     });
     let hosts: Vec<_> = rows.map(|row| row.host.clone()).collect();
     if hosts.is_empty() {
-        return ui.say("nothing in this step has failed");
+        return ui.show_message("nothing in this step has failed");
     }
     secret::retry(situation, ui, &step.id, hosts);
 }
 
 /// Hosts on which the action has failed or has an unknown result.
-pub fn stopped(state: &State, id: &StepId) -> Vec<HostName> {
+pub fn stopped_hosts(state: &State, id: &StepId) -> Vec<HostName> {
     model::rows(state, id)
         .iter()
         .filter(|row| model::is_stopped(row))
@@ -295,8 +304,8 @@ pub fn stopped(state: &State, id: &StepId) -> Vec<HostName> {
 }
 
 /// Asks about an action with an unknown result: on the selected host if there is one.
-pub fn settle(state: &State, ui: &mut UiState) {
-    let doubt = state.current().and_then(|step| {
+pub fn resolve_doubt(state: &State, ui: &mut UiState) {
+    let doubt = state.current_step().and_then(|step| {
         let preferred = ui.chosen_host().and_then(|host| step.row(host));
         preferred
             .into_iter()
@@ -308,7 +317,7 @@ pub fn settle(state: &State, ui: &mut UiState) {
     });
     match doubt {
         Some(attempt) => Choices::UnknownResult(attempt).open(ui, None),
-        None => ui.say("no action of this step has an unknown result"),
+        None => ui.show_message("no action of this step has an unknown result"),
     }
 }
 
@@ -328,15 +337,15 @@ pub fn failed_checks(situation: Situation<'_>, id: &StepId) -> Vec<FailedCheck> 
     for row in step
         .rows
         .iter()
-        .filter(|row| model::checks_since(row).is_some())
+        .filter(|row| model::checks_started(row).is_some())
     {
         for (gate, (view, result)) in row_gates(model, row, situation.now)
             .iter()
             .zip(&row.gates)
             .enumerate()
         {
-            if !view.open {
-                let line = format!("{}: {}: {}", row.host, result.order.say, view.reason);
+            if !view.has_passed {
+                let line = format!("{}: {}: {}", row.host, result.rendered.say, view.reason);
                 failed.push(FailedCheck {
                     host: row.host.clone(),
                     gate,

@@ -22,7 +22,7 @@ pub fn snapshot_svg(buffer: &Buffer, title: &str) -> String {
     let mut body = String::new();
     for (row, cells) in buffer.content.chunks(columns.max(1)).enumerate() {
         let mut left = MARGIN;
-        for run in cells.chunk_by(|cell, next| look(cell) == look(next)) {
+        for run in cells.chunk_by(|cell, next| cell_style(cell) == cell_style(next)) {
             body += &elements(run, left, MARGIN + row * CELL_HEIGHT);
             left += run.len() * CELL_WIDTH;
         }
@@ -39,7 +39,7 @@ pub fn snapshot_svg(buffer: &Buffer, title: &str) -> String {
 
 /// Neighbouring cells with the same style become one text that is stretched to their width.
 fn elements(run: &[Cell], left: usize, top: usize) -> String {
-    let (foreground, background, modifier) = run.first().map(look).unwrap_or_default();
+    let (foreground, background, modifier) = run.first().map(cell_style).unwrap_or_default();
     let width = run.len() * CELL_WIDTH;
     let text: String = run.iter().map(Cell::symbol).collect();
     let rect = background.map(|background| format!("<rect x=\"{left}\" y=\"{top}\" width=\"{width}\" height=\"{CELL_HEIGHT}\" fill=\"{background}\"/>\n"));
@@ -54,8 +54,11 @@ fn elements(run: &[Cell], left: usize, top: usize) -> String {
 }
 
 /// The colour of a cell's text, that of its background, and whether it is bold or dim.
-fn look(cell: &Cell) -> (&'static str, Option<&'static str>, Modifier) {
-    let (foreground, background) = (named(cell.fg).unwrap_or(FOREGROUND), named(cell.bg));
+fn cell_style(cell: &Cell) -> (&'static str, Option<&'static str>, Modifier) {
+    let (foreground, background) = (
+        hex_colour(cell.fg).unwrap_or(FOREGROUND),
+        hex_colour(cell.bg),
+    );
     let weight = cell.modifier & (Modifier::BOLD | Modifier::DIM);
     if cell.modifier.contains(Modifier::REVERSED) {
         (background.unwrap_or(BACKGROUND), Some(foreground), weight)
@@ -65,7 +68,7 @@ fn look(cell: &Cell) -> (&'static str, Option<&'static str>, Modifier) {
 }
 
 /// The colours of the theme.
-fn named(color: Color) -> Option<&'static str> {
+fn hex_colour(color: Color) -> Option<&'static str> {
     match color {
         Color::Green => Some("#a3be8c"),
         Color::Yellow => Some("#ebcb8b"),

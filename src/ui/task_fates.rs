@@ -29,8 +29,8 @@ const FATES: [(&str, &str); 19] = [
 ];
 
 /// Replaces the names, so that a filter finds the labels on the screen. Other tables stay as they are.
-pub(super) fn in_words(table: Table) -> Table {
-    let Some(column) = table.column(COLUMN) else {
+pub(super) fn with_labels(table: Table) -> Table {
+    let Some(column) = table.column_index(COLUMN) else {
         return table;
     };
     let Ok(mut relabelled) = Table::new(table.title(), table.columns().to_vec()) else {
@@ -71,7 +71,7 @@ mod tests {
 
     #[test]
     fn names_become_words() {
-        let columns = ["job", COLUMN].map(|name| Column::grouping(name, name));
+        let columns = ["job", COLUMN].map(|name| Column::groupable(name, name));
         let mut table = Table::new("tasks", columns.to_vec()).unwrap();
         let rows = [
             ("a", "pending-runs", "KILLED later"),
@@ -82,7 +82,7 @@ mod tests {
                 .push(key, ["j", name], [format!("{name}: why")])
                 .unwrap();
         }
-        let changed = in_words(table);
+        let changed = with_labels(table);
         for (row, (key, _, words)) in rows.into_iter().enumerate() {
             assert_eq!((changed.key(row), changed.cell(row, 1)), (key, words));
             assert_eq!(
@@ -99,8 +99,8 @@ mod tests {
 
     #[test]
     fn other_tables_stay_as_they_are() {
-        let mut table = Table::new("jobs", vec![Column::grouping("job", "Job")]).unwrap();
+        let mut table = Table::new("jobs", vec![Column::groupable("job", "Job")]).unwrap();
         table.push("a", ["killed"], [""; 0]).unwrap();
-        assert_eq!(in_words(table).cell(0, 0), "killed");
+        assert_eq!(with_labels(table).cell(0, 0), "killed");
     }
 }

@@ -40,26 +40,26 @@ use ratatui::{
 const FRAME_BYTES: usize = 64 * 1024;
 
 /// A stop signal has reached every thread after this time.
-const STOP_ARRIVES: Duration = Duration::from_millis(50);
+const STOP_SIGNAL_DELAY: Duration = Duration::from_millis(50);
 /// People need longer than this to type `fg`: if `suspend` returns earlier, the process was not stopped.
-const NOT_STOPPED: Duration = Duration::from_millis(150);
+const SUSPENSION_MIN: Duration = Duration::from_millis(150);
 
 /// Used if the terminal reports no size, as serial consoles do.
-const USUAL_SIZE: Rect = Rect::new(0, 0, 80, 24);
+const DEFAULT_SIZE: Rect = Rect::new(0, 0, 80, 24);
 
 /// Reports clicks and the wheel, but not movements (xterm modes 1000 and 1006).
 const MOUSE_ON: &str = "\u{1b}[?1000h\u{1b}[?1006h";
 const MOUSE_OFF: &str = "\u{1b}[?1006l\u{1b}[?1000l";
 /// Lets the terminal remember its window title, so that it can be restored.
-const KEEP_TITLE: &str = "\u{1b}[22;2t";
-const OLD_TITLE: &str = "\u{1b}[23;2t";
+const SAVE_TITLE: &str = "\u{1b}[22;2t";
+const RESTORE_TITLE: &str = "\u{1b}[23;2t";
 
 /// True while the wizard has the terminal.
-static TAKEN: AtomicBool = AtomicBool::new(false);
+static IS_ACQUIRED: AtomicBool = AtomicBool::new(false);
 /// The thread that owns the terminal.
 static OWNER: Mutex<Option<ThreadId>> = Mutex::new(None);
 /// Panic messages of other threads. They are printed after the terminal is restored.
-static HELD_BACK: Mutex<Vec<String>> = Mutex::new(Vec::new());
+static DEFERRED_PANICS: Mutex<Vec<String>> = Mutex::new(Vec::new());
 static HOOK: Once = Once::new();
 
 type Backend = CrosstermBackend<BufWriter<Stdout>>;
@@ -72,60 +72,60 @@ pub(super) struct Screen {
     /// Size of the frames.
     area: Rect,
     /// True if the next frame redraws every cell.
-    whole: bool,
+    needs_full_redraw: bool,
     /// The last window title; `None` outside of a window.
     title: Option<String>,
     /// True while the terminal reports the mouse.
-    mouse: bool,
+    captures_mouse: bool,
 }
 
 impl Screen {
     /// Sets up the terminal. `window` is true for a terminal emulator, which has a window title.
-    pub(super) fn take(window: bool) -> io::Result<Self> {
-        install_hook();
+    pub(super) fn acquire(window: bool) -> io::Result<Self> {
+        install_panic_hook();
         *OWNER.lock().unwrap_or_else(PoisonError::into_inner) = Some(std::thread::current().id());
         // After the poll crossterm notices changes of the size, even before the first key. Poll only here: if the terminal
         // is gone, crossterm would never return.
-        let modes_set = take_modes().and_then(|()| crossterm::event::poll(Duration::ZERO));
+        let modes_set = enter_modes().and_then(|()| crossterm::event::poll(Duration::ZERO));
         let backend = CrosstermBackend::new(BufWriter::with_capacity(FRAME_BYTES, io::stdout()));
         // A fixed size, because some terminals report none.
-        let viewport = Viewport::Fixed(USUAL_SIZE);
+        let viewport = Viewport::Fixed(DEFAULT_SIZE);
         let terminal =
             modes_set.and_then(|_| Terminal::with_options(backend, TerminalOptions { viewport }));
         Ok(Self {
-            terminal: ManuallyDrop::new(terminal.inspect_err(|_| drop(put_back()))?),
-            area: USUAL_SIZE,
+            terminal: ManuallyDrop::new(terminal.inspect_err(|_| drop(restore_terminal()))?),
+            area: DEFAULT_SIZE,
             // Clear the screen: a killed wizard may have left its last frame there.
-            whole: true,
+            needs_full_redraw: true,
             title: window.then(String::new),
-            mouse: false,
+            captures_mouse: false,
         })
     }
 
     /// Draws a frame and writes it in one piece.
     pub(super) fn draw(&mut self, draw: impl FnOnce(&mut Frame<'_>)) -> io::Result<()> {
         queue!(self.terminal.backend_mut(), BeginSynchronizedUpdate)?;
-        let cleared = self.fit();
+        let cleared = self.update_size();
         let drawn = cleared.and_then(|()| self.terminal.draw(draw).map(|_| ()));
         let ended = execute!(self.terminal.backend_mut(), EndSynchronizedUpdate);
         drawn.and(ended)
     }
 
     /// Redraws every cell with the next frame.
-    pub(super) fn forget(&mut self) {
-        self.whole = true;
+    pub(super) fn invalidate(&mut self) {
+        self.needs_full_redraw = true;
     }
 
     /// Adapts to the size of the terminal, and clears the screen if the size has changed. `Terminal::clear` is no
     /// option: it asks the terminal for the cursor position, and the thread that reads the keys would get the answer.
-    fn fit(&mut self) -> io::Result<()> {
+    fn update_size(&mut self) -> io::Result<()> {
         let size = self.terminal.backend().size()?;
         let area = if size.width == 0 || size.height == 0 {
-            USUAL_SIZE
+            DEFAULT_SIZE
         } else {
             Rect::new(0, 0, size.width, size.height)
         };
-        if std::mem::take(&mut self.whole) || area != self.area {
+        if std::mem::take(&mut self.needs_full_redraw) || area != self.area {
             self.area = area;
             self.terminal.resize(area)?;
         }
@@ -146,7 +146,7 @@ impl Screen {
     }
 
     /// Sets the window title.
-    pub(super) fn entitle(&mut self, title: &str) -> io::Result<()> {
+    pub(super) fn set_title(&mut self, title: &str) -> io::Result<()> {
         if self.title.as_ref().is_none_or(|current| current == title) {
             return Ok(());
         }
@@ -155,8 +155,8 @@ impl Screen {
     }
 
     /// Switches the reports of the mouse on or off. While they are off, the mouse selects text.
-    pub(super) fn listen_to_mouse(&mut self, listen: bool) -> io::Result<()> {
-        self.mouse = listen;
+    pub(super) fn capture_mouse(&mut self, listen: bool) -> io::Result<()> {
+        self.captures_mouse = listen;
         self.send(if listen { MOUSE_ON } else { MOUSE_OFF })
     }
 
@@ -167,41 +167,45 @@ impl Screen {
     /// The signal goes to the whole process group, as after Ctrl-Z in a terminal. A script that waits for this process
     /// has to stop too, or its shell never notices.
     pub(super) fn suspend(&mut self) -> io::Result<bool> {
-        put_back()?;
+        restore_terminal()?;
         let started = Instant::now();
         let sent = rustix::process::kill_current_process_group(rustix::process::Signal::TSTP);
         // The signal goes to the process, not to this thread, and may take a moment to arrive. Taking the terminal
         // earlier would let the shell reset its modes.
-        std::thread::sleep(STOP_ARRIVES);
-        let stopped = started.elapsed() > NOT_STOPPED;
-        self.take_again()?;
+        std::thread::sleep(STOP_SIGNAL_DELAY);
+        let stopped = started.elapsed() > SUSPENSION_MIN;
+        self.reenter_modes()?;
         sent.map_err(io::Error::from).map(|()| stopped)
     }
 
     /// Sets the terminal's modes again, after someone else has stopped and continued the process. Fails if the terminal
     /// is gone: the kernel also continues a process whose terminal hangs up.
-    pub(super) fn retake(&mut self) -> io::Result<()> {
+    pub(super) fn reacquire(&mut self) -> io::Result<()> {
         // Keep the old mode that crossterm remembers: it is the mode of the shell.
         disable_raw_mode()?;
         // The terminal still remembers the old window title: do not let it remember the wizard's, too.
-        drop(execute!(io::stdout(), Print(OLD_TITLE)));
+        drop(execute!(io::stdout(), Print(RESTORE_TITLE)));
         self.title = self.title.take().map(|_| String::new());
-        self.take_again()
+        self.reenter_modes()
     }
 
-    fn take_again(&mut self) -> io::Result<()> {
-        take_modes()?;
-        self.listen_to_mouse(self.mouse)?;
+    fn reenter_modes(&mut self) -> io::Result<()> {
+        enter_modes()?;
+        self.capture_mouse(self.captures_mouse)?;
         flush_input();
-        self.forget();
+        self.invalidate();
         Ok(())
     }
 }
 
 impl Drop for Screen {
     fn drop(&mut self) {
-        drop(put_back());
-        for text in std::mem::take(&mut *HELD_BACK.lock().unwrap_or_else(PoisonError::into_inner)) {
+        drop(restore_terminal());
+        for text in std::mem::take(
+            &mut *DEFERRED_PANICS
+                .lock()
+                .unwrap_or_else(PoisonError::into_inner),
+        ) {
             drop(writeln!(io::stderr(), "{text}"));
         }
     }
@@ -241,20 +245,20 @@ pub(super) fn flush_input() {
     }
 }
 
-fn take_modes() -> io::Result<()> {
-    TAKEN.store(true, Ordering::Release);
+fn enter_modes() -> io::Result<()> {
+    IS_ACQUIRED.store(true, Ordering::Release);
     enable_raw_mode()?;
     execute!(
         io::stdout(),
-        Print(KEEP_TITLE),
+        Print(SAVE_TITLE),
         EnterAlternateScreen,
         EnableBracketedPaste
     )
 }
 
 /// Restores the terminal if the wizard owns it. Tries every step, and returns the first error.
-pub fn put_back() -> io::Result<()> {
-    if !TAKEN.swap(false, Ordering::AcqRel) {
+pub fn restore_terminal() -> io::Result<()> {
+    if !IS_ACQUIRED.swap(false, Ordering::AcqRel) {
         return Ok(());
     }
     let raw = disable_raw_mode();
@@ -267,7 +271,7 @@ pub fn put_back() -> io::Result<()> {
     let rest = modes.and(execute!(
         io::stdout(),
         LeaveAlternateScreen,
-        Print(OLD_TITLE),
+        Print(RESTORE_TITLE),
         Show
     ));
     raw.and(rest)
@@ -275,16 +279,18 @@ pub fn put_back() -> io::Result<()> {
 
 /// Installs the panic hook. It restores the terminal before it reports a panic of the owner, and keeps reports of
 /// other threads until the end.
-fn install_hook() {
+fn install_panic_hook() {
     HOOK.call_once(|| {
         let previous_hook = std::panic::take_hook();
         std::panic::set_hook(Box::new(move |info| {
             let owner = *OWNER.lock().unwrap_or_else(PoisonError::into_inner);
             let is_owner = owner == Some(std::thread::current().id());
             if is_owner {
-                drop(put_back());
-            } else if TAKEN.load(Ordering::Acquire) {
-                let mut deferred = HELD_BACK.lock().unwrap_or_else(PoisonError::into_inner);
+                drop(restore_terminal());
+            } else if IS_ACQUIRED.load(Ordering::Acquire) {
+                let mut deferred = DEFERRED_PANICS
+                    .lock()
+                    .unwrap_or_else(PoisonError::into_inner);
                 if deferred.len() < 32 {
                     deferred.push(format!("a defect of firstlight: {info}"));
                 }

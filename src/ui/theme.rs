@@ -6,7 +6,7 @@
 use ratatui::style::{Color, Modifier, Style};
 use unicode_width::UnicodeWidthChar as _;
 
-use session::{Finding, StepCondition};
+use session::{Finding, StepDisplayStatus};
 use text::clean;
 
 /// Longer texts are cut, with a mark at the end.
@@ -16,16 +16,16 @@ const TEXT_CHARS_MAX: usize = 16_000;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Theme {
     /// The symbols.
-    pub signs: Signs,
+    pub symbols: SymbolSet,
     pub colours: Colours,
 }
 
 /// The symbols of the terminal's font.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub enum Signs {
+pub enum SymbolSet {
     /// The symbols of a terminal in a window.
     #[default]
-    Fine,
+    Unicode,
     /// The symbols of Linux's own console: letters and lines, and ASCII for everything else.
     Console,
     /// Only ASCII.
@@ -46,7 +46,7 @@ pub enum Colours {
 
 /// The purpose of a text, which decides its colour.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Role {
+pub enum TextRole {
     Plain,
     /// Labels and less important texts.
     Dim,
@@ -69,14 +69,14 @@ pub enum Role {
 
 impl Theme {
     /// For texts in the record.
-    pub const RECORDED: Self = Self {
-        signs: Signs::Fine,
+    pub const PLAIN_TEXT: Self = Self {
+        symbols: SymbolSet::Unicode,
         colours: Colours::None,
     };
 
     /// The Unicode symbol, or its ASCII replacement if the font does not have it.
-    pub fn sign<T>(self, unicode: T, ascii: T) -> T {
-        if self.signs == Signs::Fine {
+    pub fn symbol<T>(self, unicode: T, ascii: T) -> T {
+        if self.symbols == SymbolSet::Unicode {
             unicode
         } else {
             ascii
@@ -84,21 +84,25 @@ impl Theme {
     }
 
     /// The style of a text with this role.
-    pub fn style(self, role: Role) -> Style {
+    pub fn style(self, role: TextRole) -> Style {
         let plain = Style::default();
         let shape = match role {
-            Role::Plain | Role::Good | Role::Warn | Role::Busy => plain,
-            Role::Dim if self.colours == Colours::None => plain,
-            Role::Dim => plain.add_modifier(Modifier::DIM),
-            Role::Strong | Role::Bad => plain.add_modifier(Modifier::BOLD),
-            Role::Selected | Role::Recovery | Role::Drill => plain.add_modifier(Modifier::REVERSED),
+            TextRole::Plain | TextRole::Good | TextRole::Warn | TextRole::Busy => plain,
+            TextRole::Dim if self.colours == Colours::None => plain,
+            TextRole::Dim => plain.add_modifier(Modifier::DIM),
+            TextRole::Strong | TextRole::Bad => plain.add_modifier(Modifier::BOLD),
+            TextRole::Selected | TextRole::Recovery | TextRole::Drill => {
+                plain.add_modifier(Modifier::REVERSED)
+            }
         };
         let (dark, light) = match role {
-            Role::Plain | Role::Dim | Role::Strong | Role::Selected => return shape,
-            Role::Good => (Color::Green, Color::Indexed(28)),
-            Role::Warn => (Color::Yellow, Color::Indexed(130)),
-            Role::Bad | Role::Recovery => (Color::Red, Color::Indexed(124)),
-            Role::Busy | Role::Drill => (Color::Cyan, Color::Indexed(25)),
+            TextRole::Plain | TextRole::Dim | TextRole::Strong | TextRole::Selected => {
+                return shape;
+            }
+            TextRole::Good => (Color::Green, Color::Indexed(28)),
+            TextRole::Warn => (Color::Yellow, Color::Indexed(130)),
+            TextRole::Bad | TextRole::Recovery => (Color::Red, Color::Indexed(124)),
+            TextRole::Busy | TextRole::Drill => (Color::Cyan, Color::Indexed(25)),
         };
         match self.colours {
             Colours::Dark => shape.fg(dark),
@@ -108,39 +112,39 @@ impl Theme {
     }
 
     /// The symbol, the word and the role of a step's condition.
-    pub fn condition(self, condition: StepCondition) -> (char, &'static str, Role) {
+    pub fn condition(self, condition: StepDisplayStatus) -> (char, &'static str, TextRole) {
         let (unicode, ascii, word, role) = match condition {
-            StepCondition::Locked => ('·', '.', "later", Role::Dim),
-            StepCondition::Ready => ('▸', '>', "ready", Role::Strong),
-            StepCondition::Running => ('●', '*', "running", Role::Busy),
-            StepCondition::Verifying => ('○', 'o', "checking", Role::Busy),
-            StepCondition::Blocked => ('■', '#', "BLOCKED", Role::Bad),
-            StepCondition::InDoubt => ('?', '?', "RESULT UNKNOWN", Role::Bad),
-            StepCondition::Failed => ('✗', 'x', "FAILED", Role::Bad),
-            StepCondition::Done => ('✓', 'v', "done", Role::Good),
-            StepCondition::NotNeeded => ('-', '-', "not needed", Role::Dim),
-            StepCondition::Skipped => ('»', 's', "skipped", Role::Warn),
+            StepDisplayStatus::Locked => ('·', '.', "later", TextRole::Dim),
+            StepDisplayStatus::Ready => ('▸', '>', "ready", TextRole::Strong),
+            StepDisplayStatus::Running => ('●', '*', "running", TextRole::Busy),
+            StepDisplayStatus::Verifying => ('○', 'o', "checking", TextRole::Busy),
+            StepDisplayStatus::Blocked => ('■', '#', "BLOCKED", TextRole::Bad),
+            StepDisplayStatus::InDoubt => ('?', '?', "RESULT UNKNOWN", TextRole::Bad),
+            StepDisplayStatus::Failed => ('✗', 'x', "FAILED", TextRole::Bad),
+            StepDisplayStatus::Done => ('✓', 'v', "done", TextRole::Good),
+            StepDisplayStatus::NotNeeded => ('-', '-', "not needed", TextRole::Dim),
+            StepDisplayStatus::Skipped => ('»', 's', "skipped", TextRole::Warn),
         };
-        (self.sign(unicode, ascii), word, role)
+        (self.symbol(unicode, ascii), word, role)
     }
 
     /// The symbol and the role of a finding.
-    pub fn finding(self, finding: Finding) -> (char, Role) {
+    pub fn finding(self, finding: Finding) -> (char, TextRole) {
         match finding {
-            Finding::Holds => (self.sign('✓', 'v'), Role::Good),
-            Finding::Fails => (self.sign('✗', 'x'), Role::Bad),
-            Finding::Unknown => ('?', Role::Warn),
+            Finding::Holds => (self.symbol('✓', 'v'), TextRole::Good),
+            Finding::Fails => (self.symbol('✗', 'x'), TextRole::Bad),
+            Finding::Unknown => ('?', TextRole::Warn),
         }
     }
 
     /// The mark of the selected item.
     pub fn cursor(self) -> char {
-        self.sign('▸', '>')
+        self.symbol('▸', '>')
     }
 
     /// A vertical line.
-    pub fn upright(self) -> &'static str {
-        if self.signs == Signs::Ascii {
+    pub fn vertical_bar(self) -> &'static str {
+        if self.symbols == SymbolSet::Ascii {
             "|"
         } else {
             "│"
@@ -148,8 +152,8 @@ impl Theme {
     }
 
     /// A horizontal line.
-    pub fn level(self) -> &'static str {
-        if self.signs == Signs::Ascii {
+    pub fn horizontal_bar(self) -> &'static str {
+        if self.symbols == SymbolSet::Ascii {
             "-"
         } else {
             "─"
@@ -158,12 +162,12 @@ impl Theme {
 
     /// The mark at the end of a cut text.
     pub fn ellipsis(self) -> char {
-        self.sign('…', '~')
+        self.symbol('…', '~')
     }
 
     /// Cuts a clean text to this width.
     pub fn cut(self, text: &str, width: usize) -> String {
-        text::cut(text, width, self.ellipsis())
+        text::truncate(text, width, self.ellipsis())
     }
 
     /// Cleans a text and cuts it to this width.
@@ -181,10 +185,10 @@ impl Theme {
         let end = text.char_indices().nth(TEXT_CHARS_MAX).map(|(at, _)| at);
         let mut out = clean::lines(&text[..end.unwrap_or(text.len())], usize::MAX).join("\n");
         out.extend(end.map(|_| self.ellipsis()));
-        match self.signs {
-            Signs::Fine => out,
-            Signs::Console => to_ascii(&out, is_latin),
-            Signs::Ascii => to_ascii(&out, |_| false),
+        match self.symbols {
+            SymbolSet::Unicode => out,
+            SymbolSet::Console => to_ascii(&out, is_latin),
+            SymbolSet::Ascii => to_ascii(&out, |_| false),
         }
     }
 }

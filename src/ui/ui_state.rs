@@ -8,17 +8,17 @@ use std::time::Duration;
 
 use super::{
     dialog::{Dialog, DialogKind},
-    handlers::Request,
+    handlers::UiRequest,
     keymap::KeyContext,
-    model::{self, Item},
-    mouse::Touched,
-    pending_decision::Agreed,
-    secret::Entering,
-    table_viewer::TableUi,
+    model::{self, PageItem},
+    mouse::ClickTarget,
+    pending_decision::ConfirmationTracker,
+    secret::SecretQueue,
+    table_viewer::TableViewer,
 };
 use ratatui::layout::Rect;
 use runbook::model::{HostName, InputId, Step, StepId};
-use session::{Command, Life, State, StepState};
+use session::{Command, SessionLifecycle, State, StepState};
 
 /// The state of the wizard's screen.
 #[derive(Default)]
@@ -30,76 +30,76 @@ pub struct UiState {
     /// The step that the engineer chose to see; `None` shows the current one.
     pub viewing: Option<StepId>,
     /// The current step when the session state was last received.
-    pub turn: Option<StepId>,
+    pub last_current_step: Option<StepId>,
     /// Confirmations that also cover later steps.
-    pub agreed: Agreed,
+    pub confirmations: ConfirmationTracker,
     /// The decision that the engineer has just made, until the next page is on the screen.
     pub decided: Option<StepId>,
     /// True while the page of the step is shown instead of its decision.
-    pub long: bool,
+    pub shows_details: bool,
     /// The question that was last visible to its end, and since when. Keys pressed before that were not meant for it.
-    pub read: Option<(Asked, Duration)>,
+    pub visible_question: Option<(QuestionId, Duration)>,
     /// The selected item of the page.
-    pub selected: Option<Item>,
+    pub selected: Option<PageItem>,
     /// First visible line of the page.
     pub scroll: usize,
     /// True while the page scrolls along with the selection.
     pub follow_selected: bool,
     /// The full-screen output, if it is open.
-    pub output: Option<OutputUi>,
+    pub output: Option<OutputView>,
     /// The last search in the output.
     pub query: String,
     /// The table that was opened last.
-    pub table: Option<TableUi>,
+    pub table: Option<TableViewer>,
     /// The open dialog.
     pub dialog: Option<Dialog>,
     /// The message in response to the last key.
     pub message: Option<String>,
     /// True once the engineer has asked to leave when no action runs.
-    pub leaving: bool,
+    pub is_leaving: bool,
     /// True once a corrected inventory is accepted: the caller resumes the session with it after the wizard has ended.
-    pub take_over: bool,
+    pub has_new_inventory: bool,
     /// True while the results of earlier steps are checked after a resume.
-    pub looked_back: bool,
+    pub is_rechecking: bool,
     /// How many changed results were already listed in a dialog.
     pub drift_shown: usize,
     /// Secrets for which the wizard has opened the question again.
     pub secrets_asked: Vec<InputId>,
     /// Secrets that the engineer will enter later.
-    pub secrets_passed: Vec<InputId>,
+    pub secrets_postponed: Vec<InputId>,
     /// The secrets that are being entered again.
-    pub entering: Option<Entering>,
+    pub secret_queue: Option<SecretQueue>,
     /// True while the terminal handles the mouse itself.
-    pub mouse_left: bool,
+    pub is_mouse_released: bool,
     /// The id of the next request.
-    pub next_number: u64,
+    pub next_request_id: u64,
     /// Requests that the main loop has not executed yet.
-    pub requests: Vec<Request>,
+    pub requests: Vec<UiRequest>,
     /// Sizes and positions in the newest frame.
-    pub facts: Facts,
+    pub layout: FrameLayout,
 }
 
 /// The state of the full-screen output.
 #[derive(Clone, Copy, Default)]
-pub struct OutputUi {
+pub struct OutputView {
     /// First visible line, counted from the first line ever written; `None` follows the newest line.
     pub top: Option<u64>,
     /// The line that the last search found.
-    pub found: Option<u64>,
+    pub matched_line: Option<u64>,
     /// Columns hidden on the left.
-    pub left: usize,
+    pub hidden_left: usize,
 }
 
 /// A question on a page: the position of its step, and the newest event that changed its contents.
-pub type Asked = (usize, u64);
+pub type QuestionId = (usize, u64);
 /// The first page, before any step.
-pub const PLAN: Asked = (usize::MAX, 0);
+pub const PLAN_QUESTION: QuestionId = (usize::MAX, 0);
 
 /// Sizes and positions in a frame. The next key needs them, for example to scroll by a page.
 #[derive(Default)]
-pub struct Facts {
+pub struct FrameLayout {
     /// Areas that react to a click.
-    pub spots: Vec<(Rect, Touched)>,
+    pub click_targets: Vec<(Rect, ClickTarget)>,
     /// Visible lines of the page.
     pub page_height: usize,
     /// First visible line of the page.
@@ -109,11 +109,11 @@ pub struct Facts {
     /// Lines of the whole page.
     pub page_lines: usize,
     /// First and last line of each item that can be selected.
-    pub places: Vec<(usize, usize, Item)>,
+    pub item_lines: Vec<(usize, usize, PageItem)>,
     /// The question of the page, if everything that matters for it is visible.
-    pub asks: Option<Asked>,
+    pub visible_question: Option<QuestionId>,
     /// True if the first line of the selected item is visible.
-    pub selected_seen: bool,
+    pub is_selection_visible: bool,
     /// Visible lines of output.
     pub output_height: usize,
     /// First visible line of output.
@@ -125,7 +125,7 @@ pub struct Facts {
     /// Position of the first visible row.
     pub table_top: usize,
     /// Columns of the table that are hidden on the right.
-    pub table_right: usize,
+    pub table_hidden_right: usize,
     /// First visible line of the row that is shown in full.
     pub row_scroll: usize,
     /// Visible lines of the dialog.
@@ -133,24 +133,24 @@ pub struct Facts {
     /// First visible line of the dialog.
     pub dialog_scroll: usize,
     /// True if the dialog is large enough to be read.
-    pub dialog_read: bool,
+    pub is_dialog_readable: bool,
     /// The position of the text cursor.
     pub cursor: Option<(u16, u16)>,
 }
 
 impl UiState {
     /// Returns the context that decides what keys mean now.
-    pub fn context(&self, state: &State) -> KeyContext {
+    pub fn key_context(&self, state: &State) -> KeyContext {
         match (&self.dialog, self.open_table(), self.output) {
-            (Some(dialog), ..) => dialog.form().context,
+            (Some(dialog), ..) => dialog.options().context,
             (_, Some(table), _) => table.context(),
             (.., Some(_)) => KeyContext::Output,
             _ => page_context(state),
         }
     }
 
-    pub fn open_table(&self) -> Option<&TableUi> {
-        self.table.as_ref().filter(|table| table.open)
+    pub fn open_table(&self) -> Option<&TableViewer> {
+        self.table.as_ref().filter(|table| table.is_open)
     }
 
     /// The step to show: the chosen one, else the current one, else the last one.
@@ -167,13 +167,13 @@ impl UiState {
     }
 
     /// Selects an item, and scrolls to it.
-    pub fn select(&mut self, item: Option<Item>) {
+    pub fn select(&mut self, item: Option<PageItem>) {
         self.selected = item;
         self.follow_selected = true;
     }
 
     /// Opens a dialog.
-    pub fn open(&mut self, content: impl Into<DialogKind>) {
+    pub fn open_dialog(&mut self, content: impl Into<DialogKind>) {
         self.dialog = Some(Dialog::new(content.into()));
     }
 
@@ -182,16 +182,16 @@ impl UiState {
     }
 
     /// True while the dialog for the confirmation of a step is open.
-    pub fn asks_to_run(&self) -> bool {
+    pub fn is_confirming_run(&self) -> bool {
         matches!(self.dialog_kind(), Some(DialogKind::Run(_)))
     }
 
     /// Shows a message until the next key.
-    pub fn say(&mut self, message: &str) {
+    pub fn show_message(&mut self, message: &str) {
         self.message = Some(message.to_owned());
     }
 
-    pub fn says(&self, message: &str) -> bool {
+    pub fn is_showing(&self, message: &str) -> bool {
         self.message.as_deref() == Some(message)
     }
 
@@ -199,55 +199,55 @@ impl UiState {
     pub fn refuse(&mut self, why: &str) {
         match &mut self.dialog {
             Some(dialog) => dialog.refusal = Some(why.to_owned()),
-            None => self.say(why),
+            None => self.show_message(why),
         }
     }
 
     /// Copies a text to the clipboard.
     pub fn copy(&mut self, text: String) {
-        self.say("copied to the clipboard");
-        self.requests.push(Request::Copy(text));
+        self.show_message("copied to the clipboard");
+        self.requests.push(UiRequest::Copy(text));
     }
 
     /// Allocates the id of a request.
-    pub fn number(&mut self) -> u64 {
-        self.next_number += 1;
-        self.next_number - 1
+    pub fn new_request_id(&mut self) -> u64 {
+        self.next_request_id += 1;
+        self.next_request_id - 1
     }
 
     /// Sends a command to the engine.
-    pub fn ask(&mut self, command: Command) {
-        let request_id = self.number();
-        self.agreed.asks(request_id, &command);
-        self.requests.push(Request::Ask(request_id, command));
+    pub fn send(&mut self, command: Command) {
+        let request_id = self.new_request_id();
+        self.confirmations.record_command(request_id, &command);
+        self.requests.push(UiRequest::Send(request_id, command));
     }
 
     /// Sends the command of a dialog, which stays open until the engine accepts it.
-    pub fn ask_and_wait(&mut self, command: Command) {
+    pub fn send_and_wait(&mut self, command: Command) {
         if let Some(dialog) = &mut self.dialog {
-            dialog.waiting = Some(self.next_number);
+            dialog.pending_request = Some(self.next_request_id);
             dialog.refusal = None;
         }
-        self.ask(command);
+        self.send(command);
     }
 
     /// Stores the layout of a frame. `at` is when it was on the screen.
-    pub fn drawn(&mut self, layout: Facts, at: Duration) {
+    pub fn record_frame(&mut self, layout: FrameLayout, at: Duration) {
         self.scroll = layout.page_scroll;
-        if let Some(question) = layout
-            .asks
-            .filter(|question| self.read.is_none_or(|(visible, _)| visible != *question))
-        {
-            self.read = Some((question, at));
+        if let Some(question) = layout.visible_question.filter(|question| {
+            self.visible_question
+                .is_none_or(|(visible, _)| visible != *question)
+        }) {
+            self.visible_question = Some((question, at));
         }
-        if let Some(table) = self.table.as_mut().filter(|table| table.open) {
+        if let Some(table) = self.table.as_mut().filter(|table| table.is_open) {
             table.top = layout.table_top;
-            if table.row.is_some() {
+            if table.detail_row.is_some() {
                 table.row_scroll = layout.row_scroll;
             }
         }
         if let Some(dialog) = &mut self.dialog
-            && layout.dialog_read
+            && layout.is_dialog_readable
             && dialog
                 .drawn
                 .is_none_or(|(revision, _)| revision != dialog.revision)
@@ -255,15 +255,15 @@ impl UiState {
             dialog.drawn = Some((dialog.revision, at));
             dialog.first_drawn.get_or_insert(at);
         }
-        self.facts = layout;
+        self.layout = layout;
     }
 }
 
 /// Returns the key context of the page, whatever covers it.
 pub fn page_context(state: &State) -> KeyContext {
-    match state.life {
-        Life::Opening => KeyContext::Plan,
-        Life::Walking | Life::Ending { .. } => KeyContext::Running,
-        Life::Ended { .. } => KeyContext::Over,
+    match state.lifecycle {
+        SessionLifecycle::Opening => KeyContext::Plan,
+        SessionLifecycle::Running | SessionLifecycle::Ending { .. } => KeyContext::Running,
+        SessionLifecycle::Ended { .. } => KeyContext::Over,
     }
 }

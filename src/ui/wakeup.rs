@@ -14,15 +14,15 @@ use std::{
 
 use crossterm::event::{KeyEvent, MouseEvent};
 
-use super::{table_viewer::Loaded, theme::Colours};
+use super::{table_viewer::LoadedTable, theme::Colours};
 use session::Refusal;
 
 /// The size of the channel. People do not type this many keys ahead, and a paste is a single event.
-const WAKES_MAX: usize = 1_024;
+const WAKEUPS_MAX: usize = 1_024;
 
 /// An event for the main loop.
 #[derive(Debug)]
-pub(super) enum Wake {
+pub(super) enum Wakeup {
     /// A key, and when it was read, counted from the start.
     Key(KeyEvent, Duration),
     /// A click or the wheel, and when.
@@ -33,9 +33,9 @@ pub(super) enum Wake {
     /// The terminal has another size.
     Resize,
     /// The engine's reply to a command.
-    Answered(u64, Result<u64, Refusal>),
+    Reply(u64, Result<u64, Refusal>),
     /// A table, or why it cannot be read.
-    Loaded(u64, Result<Arc<Loaded>, String>),
+    TableLoaded(u64, Result<Arc<LoadedTable>, String>),
     /// The preview of a step.
     Preview(u64, Vec<String>),
     /// The changes in the inventory, or why the session cannot use it.
@@ -43,25 +43,25 @@ pub(super) enum Wake {
     /// A flag was set.
     Flags,
     /// The terminal is gone.
-    Lost,
+    TerminalLost,
 }
 
 /// Sends events from outside, for example from the signal handlers.
 #[derive(Debug, Clone)]
-pub struct Remote {
-    sender: SyncSender<Wake>,
-    flags: Arc<Flags>,
+pub struct UiWaker {
+    sender: SyncSender<Wakeup>,
+    flags: Arc<WakeFlags>,
 }
 
 /// The receiving end of the events.
 #[derive(Debug)]
-pub struct Wakes {
-    pub(super) receiver: Receiver<Wake>,
-    pub(super) remote: Remote,
+pub struct Wakeups {
+    pub(super) receiver: Receiver<Wakeup>,
+    pub(super) waker: UiWaker,
 }
 
 #[derive(Debug, Default)]
-struct Flags {
+struct WakeFlags {
     changed: AtomicBool,
     continued: AtomicBool,
     queued: AtomicBool,
@@ -69,31 +69,37 @@ struct Flags {
 }
 
 /// Flags that were set since they were last read.
-pub(super) struct Flagged {
+pub(super) struct RaisedFlags {
     pub changed: bool,
     pub continued: bool,
     pub quit: bool,
 }
 
 /// Creates both ends.
-pub fn remote() -> (Remote, Wakes) {
-    let (sender, receiver) = sync_channel(WAKES_MAX);
-    let remote = Remote {
+pub fn wakeup_channel() -> (UiWaker, Wakeups) {
+    let (sender, receiver) = sync_channel(WAKEUPS_MAX);
+    let remote = UiWaker {
         sender,
         flags: Arc::default(),
     };
-    (remote.clone(), Wakes { receiver, remote })
+    (
+        remote.clone(),
+        Wakeups {
+            receiver,
+            waker: remote,
+        },
+    )
 }
 
-impl Remote {
+impl UiWaker {
     /// Reports a new state or new output.
-    pub fn changed(&self) {
+    pub fn notify_changed(&self) {
         self.raise(&self.flags.changed);
     }
 
     /// Reports that the process was stopped and continues (SIGCONT): the wizard sets the terminal up again and redraws
     /// it.
-    pub fn continued(&self) {
+    pub fn notify_continued(&self) {
         self.raise(&self.flags.continued);
     }
 
@@ -102,13 +108,13 @@ impl Remote {
         self.raise(&self.flags.quit);
     }
 
-    pub(super) fn sender(&self) -> SyncSender<Wake> {
+    pub(super) fn sender(&self) -> SyncSender<Wakeup> {
         self.sender.clone()
     }
 
-    pub(super) fn take_flags(&self) -> Flagged {
+    pub(super) fn take_flags(&self) -> RaisedFlags {
         self.flags.queued.store(false, Ordering::Release);
-        Flagged {
+        RaisedFlags {
             changed: self.flags.changed.swap(false, Ordering::AcqRel),
             continued: self.flags.continued.swap(false, Ordering::AcqRel),
             quit: self.flags.quit.swap(false, Ordering::AcqRel),
@@ -119,7 +125,7 @@ impl Remote {
     fn raise(&self, flag: &AtomicBool) {
         flag.store(true, Ordering::Release);
         if !self.flags.queued.swap(true, Ordering::AcqRel) {
-            drop(self.sender.try_send(Wake::Flags));
+            drop(self.sender.try_send(Wakeup::Flags));
         }
     }
 }

@@ -7,11 +7,11 @@ pub fn title(situation: Situation<'_>, ui: &UiState) -> String {
     let state = situation.state;
     let opened = &state.session.opened;
     let cluster = &state.inventory().cluster;
-    let mode = messages::mode(opened.mode, opened.inventory.practice);
+    let mode = messages::mode_label(opened.mode, opened.inventory.practice);
     let status = match model::current(state).or_else(|| model::steps(state).last()) {
         _ if state.is_over() => state
-            .service()
-            .map_or("over".to_owned(), |service| service.words()),
+            .cluster_health()
+            .map_or("over".to_owned(), |service| service.summary()),
         Some((_, step)) if pending_decision::shows_progress(situation, ui) => step.title.clone(),
         Some((_, step)) => format!("? {}", step.title),
         None => String::new(),

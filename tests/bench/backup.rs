@@ -158,7 +158,7 @@ fn measure(how: &str, path: &str) -> Result<()> {
         }
         "read" => {
             let summary = read_backup_from(file);
-            if !summary.is_fit() {
+            if !summary.is_usable() {
                 return Err(format!("{:?}", summary.problems()).into());
             }
         }

@@ -10,7 +10,7 @@ use std::{error::Error, fmt::Write as _, io::Read, time::Duration};
 
 use firstlight::{
     aurora::{brief::TaskBrief, types::ScheduleStatus},
-    impact::{BackupSide, CsvOf, Fate, LiveSide, assess, outcome, predict},
+    impact::{BackupSide, CsvRows, LiveSide, TaskFate, assess, outcome, predict},
     mesos::state::MasterState,
 };
 
@@ -58,7 +58,7 @@ pub fn run(args: &[String]) -> Result<()> {
 
     let live = LiveSide {
         at_ms: Some(TAKEN_MS + 3_600_000),
-        ..LiveSide::of_master(state)
+        ..LiveSide::from_master(state)
     };
     let before = resident()?;
     let (impact, took) = timed(|| assess(&backup, &live));
@@ -68,7 +68,7 @@ pub fn run(args: &[String]) -> Result<()> {
         impact.headline()
     );
     let assessed = took;
-    for (fate, count) in impact.counts.some() {
+    for (fate, count) in impact.counts.nonzero() {
         println!("  {count:>9} {}", fate.name());
     }
     let ((_, prediction), took) = timed(|| predict(&backup, &live));
@@ -84,13 +84,13 @@ pub fn run(args: &[String]) -> Result<()> {
     );
     let (text, took) = timed(|| impact.to_text(80));
     println!("text: {took:.1?}, {} lines", text.lines().count());
-    let (csv, took) = timed(|| impact.to_csv(CsvOf::Tasks));
+    let (csv, took) = timed(|| impact.to_csv(CsvRows::Tasks));
     println!("csv: {took:.1?}, {} rows", csv.lines().count());
     println!(
         "peak of the whole program, the answer in memory included: {} MB",
         peak()?
     );
-    if impact.counts.of(Fate::Killed) == 0 || impact.counts.of(Fate::Restarted) == 0 {
+    if impact.counts.get(TaskFate::Killed) == 0 || impact.counts.get(TaskFate::Restarted) == 0 {
         return Err("nothing was compared".into());
     }
     if assessed > AIM && !cfg!(debug_assertions) {

@@ -19,9 +19,9 @@ use std::{
 
 use firstlight::{
     inventory::load_inventory,
-    journal::{FileDisk, Head, Journal, LineHash, MemoryDisk, read},
+    journal::{FileDisk, Journal, JournalHead, LineHash, MemoryDisk, read},
     runbook::{Mode, kind::Kind},
-    session::{AttemptId, Event, Finding, GateOrder, Opened, Outcome, Report, State},
+    session::{AttemptId, Event, Finding, Outcome, RenderedGate, Report, SessionStart, State},
     units::Stamp,
 };
 
@@ -78,7 +78,7 @@ phases:
         gates:
           - process: { absent: web }
 ";
-    let opened = Opened {
+    let opened = SessionStart {
         session: "bench".to_owned(),
         mode: Mode::Training,
         operator: "ada".to_owned(),
@@ -131,7 +131,7 @@ phases:
 fn round(list: &mut Vec<Event>, attempt: AttemptId, host: &str, kind: &Kind, gate: &Kind) {
     let step = || "stop".into();
     let report =
-        Report::holds(format!("stopped {host}")).with_details(vec!["exit code 0".to_owned()]);
+        Report::passes(format!("stopped {host}")).with_details(vec!["exit code 0".to_owned()]);
     list.push(Event::AttemptStarted {
         attempt,
         step: step(),
@@ -149,7 +149,7 @@ fn round(list: &mut Vec<Event>, attempt: AttemptId, host: &str, kind: &Kind, gat
         outcome: Outcome::Done(report),
         took_ms: 230,
     });
-    let order = GateOrder {
+    let order = RenderedGate {
         kind: gate.clone(),
         say: "web does not run".to_owned(),
         not_needed: None,
@@ -184,7 +184,7 @@ fn round(list: &mut Vec<Event>, attempt: AttemptId, host: &str, kind: &Kind, gat
 /// Reads and folds the journal of all events; returns how long the folding took.
 fn fold(events: &[(Stamp, Event)]) -> Result<Duration> {
     let disk = MemoryDisk::default();
-    let mut journal = Journal::on(Box::new(disk.clone()), Head::EMPTY);
+    let mut journal = Journal::new(Box::new(disk.clone()), JournalHead::EMPTY);
     let encoding = Instant::now();
     for (at, event) in events {
         journal.append(*at, std::slice::from_ref(event))?;
@@ -197,7 +197,8 @@ fn fold(events: &[(Stamp, Event)]) -> Result<Duration> {
         let (records, _) = read(bytes.as_slice(), Path::new("bench"))?;
         read_best = read_best.min(reading.elapsed());
         let folding = Instant::now();
-        let state = State::fold(records.into_iter().map(|record| (record.at, record.event)))?;
+        let state =
+            State::from_events(records.into_iter().map(|record| (record.at, record.event)))?;
         fold_best = fold_best.min(folding.elapsed());
         if state.seq != events.len() as u64 {
             return Err("the fold is of other events".into());
@@ -228,7 +229,7 @@ fn appends(events: &[(Stamp, Event)]) -> Result<()> {
         .append(true)
         .create_new(true)
         .open(dir.path().join("journal"))?;
-    let mut journal = Journal::on(Box::new(FileDisk(file)), Head::EMPTY);
+    let mut journal = Journal::new(Box::new(FileDisk(file)), JournalHead::EMPTY);
     let (mut bare_times, mut journal_times) = (Vec::new(), Vec::new());
     // Alternate, so that other disk activity affects both equally.
     for ((at, event), len) in events.iter().zip(lengths).take(APPENDS) {

@@ -17,7 +17,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use firstlight::logscan::{Clock, Scan, Scanner, Table};
+use firstlight::logscan::{LogClock, LogScan, PatternTable, Scanner};
 
 const MB: u64 = 2048;
 const RUNS: usize = 5;
@@ -89,7 +89,7 @@ fn timed<T>(work: impl FnOnce() -> T) -> (T, Duration) {
 /// The patterns as one regular expression per line, in a form that both programs accept.
 fn alternation() -> String {
     let mut out = String::new();
-    for pattern in Table::embedded().patterns() {
+    for pattern in PatternTable::built_in().patterns() {
         let mut rest = pattern.text.as_str();
         if let Some(after) = rest.strip_prefix("{}") {
             rest = after;
@@ -175,8 +175,8 @@ fn make(path: &Path, size: u64) -> Result<u64> {
     Ok(written)
 }
 
-fn scan(path: &Path) -> Result<Scan> {
-    let mut scanner = Scanner::new(Clock::fixed(NOW_MS, 0));
+fn scan(path: &Path) -> Result<LogScan> {
+    let mut scanner = Scanner::new(LogClock::fixed(NOW_MS, 0));
     let mut file = File::open(path)?;
     let mut bytes = vec![0; 256 * 1024];
     loop {

@@ -57,7 +57,7 @@ fn picture(place: &Path) -> Result<String> {
         seed: 1,
         speed: SPEED_DEFAULT,
         zookeeper: false,
-        secret: false,
+        hide_scenario: false,
         program: PathBuf::from(OWN),
     };
     let cluster = Cluster::create(&options)?;

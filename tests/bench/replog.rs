@@ -27,10 +27,10 @@ use firstlight::{
         log_entry::{LogEntry, Op, Transaction},
         types::{ScheduledTask, TaskEvent},
     },
-    hosts::Disk,
+    hosts::LocalDirectory,
     replog::{
-        Action, ActionKind, Changes, Files, METADATA_KEY, Status, Writer, encode_action,
-        encode_metadata, inspect, key_of,
+        ActionKind, DbWriter, FileChanges, LogAction, METADATA_KEY, MemoryDir, VotingStatus,
+        encode_action, encode_key, encode_metadata, inspect,
     },
 };
 use rustix::time::{ClockId, clock_gettime};
@@ -104,7 +104,7 @@ fn size(dir: &Path) -> Result<u64> {
     fs::read_dir(dir)?.try_fold(0, |sum, entry| Ok(sum + entry?.metadata()?.len()))
 }
 
-fn apply(dir: &Path, changes: Changes) -> Result<()> {
+fn apply(dir: &Path, changes: FileChanges) -> Result<()> {
     for (name, bytes) in changes.write {
         fs::write(dir.join(name), bytes)?;
     }
@@ -118,9 +118,9 @@ fn apply(dir: &Path, changes: Changes) -> Result<()> {
 fn make(dir: &Path, megabytes: u64) -> Result<usize> {
     fs::create_dir(dir)?;
     let (mut writer, _, changes) =
-        Writer::open(&Files::new("log", std::collections::BTreeMap::new()))?;
+        DbWriter::open(&MemoryDir::new("log", std::collections::BTreeMap::new()))?;
     apply(dir, changes)?;
-    let voting = encode_metadata(Status::Voting, 1);
+    let voting = encode_metadata(VotingStatus::Voting, 1);
     let (name, bytes) = writer.append(&[(METADATA_KEY, Some(&voting))]);
     let mut open = fs::OpenOptions::new()
         .append(true)
@@ -136,7 +136,7 @@ fn make(dir: &Path, megabytes: u64) -> Result<usize> {
         let kind = Some(ActionKind::Append {
             len: payload.len() as u64,
         });
-        let action = Action {
+        let action = LogAction {
             position,
             promised: 1,
             performed: Some(1),
@@ -145,10 +145,10 @@ fn make(dir: &Path, megabytes: u64) -> Result<usize> {
         };
         let value = encode_action(&action, &payload);
         written += value.len() as u64;
-        let (_, bytes) = writer.append(&[(&key_of(position), Some(&value))]);
+        let (_, bytes) = writer.append(&[(&encode_key(position), Some(&value))]);
         open.write_all(&bytes)?;
         if writer.is_full() {
-            apply(dir, writer.flush_at(2))?;
+            apply(dir, writer.flush_to_level(2))?;
             let log = fs::read_dir(dir)?.filter_map(|entry| Some(entry.ok()?.path()));
             let log = log
                 .filter(|path| path.extension().is_some_and(|kind| kind == "log"))
@@ -173,7 +173,7 @@ fn transaction(position: u64, random: &mut fastrand::Rng) -> Vec<u8> {
         message: Some(message),
         ..TaskEvent::default()
     }]);
-    LogEntry::Transaction(Transaction::of(&[Op::SaveTasks(vec![task])])).encode()
+    LogEntry::Transaction(Transaction::from_ops(&[Op::SaveTasks(vec![task])])).encode()
 }
 
 /// Returns the wall-clock and CPU seconds that some work takes.
@@ -192,7 +192,7 @@ fn timed<T>(work: impl FnOnce() -> T) -> (T, [f64; 2]) {
 
 /// Runs in the child process. Prints both times, and the peak resident memory in MB.
 fn measure(path: &Path) -> Result<()> {
-    let (inspection, [clock, processor]) = timed(|| inspect(&Disk::new(path)));
+    let (inspection, [clock, processor]) = timed(|| inspect(&LocalDirectory::new(path)));
     let summary = &inspection.summary;
     if summary.content.transactions == 0 {
         return Err(format!("{:?}", summary.findings).into());

@@ -37,7 +37,8 @@ pub fn run() {
     };
     if let Ok(away) = std::env::var("FIRSTLIGHT_BENCH_AWAY") {
         let away = Duration::from_secs_f64(away.parse::<f64>().unwrap() / 1000.0);
-        let far = |host: &crate::rig::Host| crate::rig::far_away(&host.address, host.port, away);
+        let far =
+            |host: &crate::rig::Host| crate::rig::delaying_proxy(&host.address, host.port, away);
         let ways = rig
             .hosts
             .iter()

@@ -14,10 +14,12 @@ use crate::pty::{Pty, Result};
 use firstlight::{
     engine::system_clock,
     inventory::load_inventory,
-    journal::Sessions,
+    journal::SessionStore,
     runbook::{Mode, kind::Kind},
-    session::{AttemptId, Event, Evidence, Finding, GateOrder, Opened, Outcome, Report},
-    table::{self, Browse, Column, ColumnKind, Index, Table},
+    session::{
+        AttemptId, Event, Finding, GateEvidence, Outcome, RenderedGate, Report, SessionStart,
+    },
+    table::{self, Column, ColumnKind, Table, TableBrowser, TableIndex},
 };
 use portable_pty::CommandBuilder;
 
@@ -52,14 +54,14 @@ fn staged() -> Result<Table> {
     let mut table = Table::new(
         "staged tasks",
         vec![
-            Column::grouping("role", "role"),
-            Column::grouping("env", "env"),
-            Column::grouping("job", "job"),
-            Column::of("instance", "inst", ColumnKind::Number),
-            Column::grouping("status", "status"),
-            Column::grouping("host", "host"),
-            Column::of("ram", "ram", ColumnKind::Bytes),
-            Column::of("since", "since", ColumnKind::Time),
+            Column::groupable("role", "role"),
+            Column::groupable("env", "env"),
+            Column::groupable("job", "job"),
+            Column::with_kind("instance", "inst", ColumnKind::Number),
+            Column::groupable("status", "status"),
+            Column::groupable("host", "host"),
+            Column::with_kind("ram", "ram", ColumnKind::Bytes),
+            Column::with_kind("since", "since", ColumnKind::Time),
         ],
     )?;
     let mut seed = 1_u64;
@@ -126,18 +128,18 @@ fn model(table: &Table) -> Result<()> {
     let read = table::read(&mut file.as_slice())?;
     println!("read them                     {:.1?}", start.elapsed());
     let start = Instant::now();
-    let index = Index::of(&read);
+    let index = TableIndex::new(&read);
     println!("index them                    {:.1?}", start.elapsed());
-    let mut browse = Browse::of(&read);
+    let mut browse = TableBrowser::new(&read);
     let mut times = Vec::new();
     for _ in 0..ROUNDS {
         for text in TYPED {
             for end in 1..=text.len() {
                 let start = Instant::now();
-                browse.type_filter(&read, &index, text.get(..end).unwrap_or(text));
+                browse.set_filter(&read, &index, text.get(..end).unwrap_or(text));
                 times.push(start.elapsed());
             }
-            browse.type_filter(&read, &index, "");
+            browse.set_filter(&read, &index, "");
         }
     }
     report("a letter of a filter, model", times);
@@ -266,7 +268,7 @@ phases:
         danger: reads
         confirm: key
         inputs:
-          - { id: doomed, title: 'Which are left out?', type: rows, from: staged, table: table, optional: true }
+          - { id: doomed, title: 'Which are left out?', type: rows, from: staged, table, optional: true }
         gates:
           - files: { exists: { path: /bin/sh } }
             say: the shell is there
@@ -275,8 +277,8 @@ phases:
 /// Creates a session that is at its second step. The first step has saved the table.
 fn session(place: &Path, table: &Table) -> Result<String> {
     let id = "2026-03-01-bench-table".to_owned();
-    let sessions = Sessions::at(place.join("firstlight/sessions"));
-    let opened = Opened {
+    let sessions = SessionStore::new(place.join("firstlight/sessions"));
+    let opened = SessionStart {
         session: id.clone(),
         mode: Mode::Recovery,
         operator: "ada".to_owned(),
@@ -330,14 +332,14 @@ fn walk(list: &mut Vec<Event>, kept: serde_json::Value) -> Result<()> {
         register: Some("staged".into()),
         timeout_ms: 60_000,
     });
-    let report = Report::holds("exit code 0").with_outputs(serde_json::json!({ "table": kept }));
+    let report = Report::passes("exit code 0").with_outputs(serde_json::json!({ "table": kept }));
     list.push(Event::AttemptFinished {
         attempt,
         outcome: Outcome::Done(report),
         took_ms: 230,
     });
     let gate: Kind = serde_json::from_str(r#"{"files":{"exists":{"path":"/bin/sh"}}}"#)?;
-    let order = GateOrder {
+    let order = RenderedGate {
         kind: gate,
         say: "the shell is there".to_owned(),
         not_needed: None,
@@ -358,7 +360,7 @@ fn walk(list: &mut Vec<Event>, kept: serde_json::Value) -> Result<()> {
         details: Vec::new(),
         outputs: serde_json::Value::Null,
     });
-    let evidence = vec![Evidence {
+    let evidence = vec![GateEvidence {
         seen,
         at_utc_ms: 1_772_337_906_000,
     }];

@@ -23,10 +23,13 @@ use crate::pty::{Pty, Result};
 use firstlight::{
     engine::system_clock,
     inventory::{Inventory, load_inventory},
-    journal::Sessions,
+    journal::SessionStore,
     practice::{Cluster, Options, SPEED_DEFAULT, Scenario},
     runbook::{Mode, kind::Kind},
-    session::{AttemptId, Event, Evidence, Finding, GateOrder, LINES_MAX, Opened, Outcome, Report},
+    session::{
+        AttemptId, Event, Finding, GateEvidence, LINES_MAX, Outcome, RenderedGate, Report,
+        SessionStart,
+    },
     shipped::RUNBOOKS,
 };
 use portable_pty::CommandBuilder;
@@ -123,7 +126,7 @@ fn session(place: &Path, number: usize) -> Result<String> {
             speed: SPEED_DEFAULT,
             zookeeper: false,
             machines: None,
-            secret: false,
+            hide_scenario: false,
             program: program(),
         };
         Cluster::create(&options)?;
@@ -137,12 +140,12 @@ fn session(place: &Path, number: usize) -> Result<String> {
     Ok(id)
 }
 
-fn sessions(place: &Path) -> Sessions {
-    Sessions::at(place.join("firstlight/sessions"))
+fn sessions(place: &Path) -> SessionStore {
+    SessionStore::new(place.join("firstlight/sessions"))
 }
 
-fn opened(id: &str, runbook: &str, inventory: Inventory) -> Opened {
-    Opened {
+fn opened(id: &str, runbook: &str, inventory: Inventory) -> SessionStart {
+    SessionStart {
         session: id.to_owned(),
         mode: Mode::Recovery,
         operator: "ada".to_owned(),
@@ -516,7 +519,7 @@ fn done_step(list: &mut Vec<Event>, number: usize) -> Result<()> {
             register: None,
             timeout_ms: 60_000,
         });
-        let report = Report::holds("exit code 0")
+        let report = Report::passes("exit code 0")
             .with_details(vec!["nothing on standard output".to_owned()]);
         list.push(Event::AttemptFinished {
             attempt,
@@ -524,7 +527,7 @@ fn done_step(list: &mut Vec<Event>, number: usize) -> Result<()> {
             took_ms: 230,
         });
         let gate: Kind = serde_json::from_str(r#"{"files":{"exists":{"path":"/bin/sh"}}}"#)?;
-        let order = GateOrder {
+        let order = RenderedGate {
             kind: gate,
             say: "the shell is there".to_owned(),
             not_needed: None,
@@ -545,7 +548,7 @@ fn done_step(list: &mut Vec<Event>, number: usize) -> Result<()> {
             details: vec!["125688 bytes".to_owned()],
             outputs: serde_json::Value::Null,
         });
-        let evidence = vec![Evidence {
+        let evidence = vec![GateEvidence {
             seen,
             at_utc_ms: 1_772_337_906_000,
         }];

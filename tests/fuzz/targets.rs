@@ -13,8 +13,8 @@ use firstlight::{
         flags_file::FlagsFile,
         log_entry::{self, LogEntry, Reassembler},
         selection::Selection,
-        snapshot::{self, BriefSink},
-        tbinary::{self, Reader},
+        snapshot::{self, SnapshotSink},
+        tbinary::{self, ThriftReader},
         tjson,
         types::{
             HostAttributes, HostMaintenanceRequest, QuotaConfiguration, ScheduledTask,
@@ -25,11 +25,12 @@ use firstlight::{
     },
     inventory::load_inventory,
     journal,
-    logscan::{Clock, Scanner},
+    logscan::{LogClock, Scanner},
     mesos::state::MasterState,
     replog::{
-        Action, ActionKind, ComparedReplica, Files, Profile, Record, ReplicaGroup, Span, compare,
-        crc_masked, encode_action, encode_metadata, initialized_files, inspect, inspect_as, key_of,
+        ActionKind, ComparedReplica, LevelDbVersion, LogAction, MemoryDir, MesosRecord,
+        PositionSpan, ReplicaGroup, compare, crc_masked, encode_action, encode_key,
+        encode_metadata, initialized_files, inspect, inspect_as,
     },
     runbook::load_runbook,
     table,
@@ -88,7 +89,7 @@ impl Told {
     }
 }
 
-impl BriefSink for Told {
+impl SnapshotSink for Told {
     fn task(&mut self, task: &TaskBrief<'_>) {
         self.tasks.push(format!("{task:?}"));
     }
@@ -119,13 +120,13 @@ fn snapshot(bytes: &[u8]) {
     let mut told = Told::default();
     let walked = snapshot::walk_from(bytes, &mut told);
     assert_eq!(snapshot::list_tasks(bytes).is_ok(), walked.error.is_none());
-    let mut reader = Reader::new(bytes);
-    let (Ok(fields), Ok(whole)) = (reader.structure(), snapshot::decode_snapshot(bytes)) else {
+    let mut reader = ThriftReader::new(bytes);
+    let (Ok(fields), Ok(whole)) = (reader.read_struct(), snapshot::decode_snapshot(bytes)) else {
         assert!(
             walked.error.is_some(),
             "the walk finds no error in what does not decode"
         );
-        assert!(!summary.is_fit(), "a backup that does not decode is fit");
+        assert!(!summary.is_usable(), "a backup that does not decode is fit");
         return;
     };
     assert_eq!(walked.error, None, "{fields:?}");
@@ -143,7 +144,7 @@ fn snapshot(bytes: &[u8]) {
         .tasks
         .iter()
         .flat_map(|set| &set.0)
-        .map(|task| format!("{:?}", TaskBrief::of(task)));
+        .map(|task| format!("{:?}", TaskBrief::from_task(task)));
     assert_eq!(told.tasks, tasks.collect::<Vec<_>>());
     let mut wanted = Told::default();
     whole
@@ -244,7 +245,7 @@ fn mesos_state(bytes: &[u8]) {
     match (whole, piecewise) {
         (Ok(whole), Ok(piecewise)) => {
             assert_eq!(format!("{whole:?}"), format!("{piecewise:?}"));
-            let _ = (whole.is_leading(), whole.aurora().count());
+            let _ = (whole.is_leading(), whole.aurora_frameworks().count());
         }
         (Err(_), Err(_)) => {}
         (whole, piecewise) => panic!("{:?} and {:?}", whole.is_ok(), piecewise.is_ok()),
@@ -265,25 +266,27 @@ fn rows(bytes: &[u8]) {
     let mut twice = Vec::new();
     table::write(&again, &mut twice).unwrap();
     assert_eq!(twice, written);
-    let index = table::Index::of(&read);
-    let mut browse = table::Browse::of(&read);
+    let index = table::TableIndex::new(&read);
+    let mut browse = table::TableBrowser::new(&read);
     // What is typed, and where it is sorted and grouped, comes from the bytes as well.
     let typed: String = read.title().chars().take(40).collect();
-    browse.type_filter(&read, &index, &typed);
+    browse.set_filter(&read, &index, &typed);
     browse.sort_by(
         &read,
         &index,
         (!read.columns().is_empty()).then(|| (bytes.len() % read.columns().len(), true)),
     );
-    browse.mark_shown(&index);
-    assert!(browse.marked_shown() <= browse.marked() && browse.shown().len() <= read.len());
+    browse.toggle_shown(&index);
+    assert!(
+        browse.marked_shown_count() <= browse.marked_count() && browse.shown().len() <= read.len()
+    );
 }
 
 /// A record's line with the checksum that it should have, so that what is behind it is reached.
 fn journal_lines(bytes: &[u8]) {
     let path = Path::new("journal.jsonl");
     drop(journal::read(bytes, path));
-    let first = journal::LineHash::of(b"");
+    let first = journal::LineHash::from_line(b"");
     let body = bytes.strip_suffix(b"\n").unwrap_or(bytes);
     let body = body
         .len()
@@ -305,7 +308,7 @@ fn journal_lines(bytes: &[u8]) {
 
 fn runbook(bytes: &[u8]) {
     match load_runbook("fuzz.yaml", bytes) {
-        Ok(runbook) => assert!(runbook.steps().count() > 0),
+        Ok(runbook) => assert!(runbook.steps_with_phases().count() > 0),
         Err(problems) => assert!(!problems.to_string().is_empty()),
     }
 }
@@ -326,18 +329,18 @@ fn inventory(bytes: &[u8]) {
 }
 
 /// The files of a log that was just initialized, with some of them replaced.
-fn directory(changed: impl IntoIterator<Item = (String, Vec<u8>)>) -> Files {
+fn directory(changed: impl IntoIterator<Item = (String, Vec<u8>)>) -> MemoryDir {
     let mut files: BTreeMap<String, Vec<u8>> = initialized_files()
         .into_iter()
         .map(|(name, bytes)| (name.to_owned(), bytes))
         .collect();
     files.extend(changed);
-    Files::new("/log", files)
+    MemoryDir::new("/log", files)
 }
 
 /// Reads the directory as both libraries would, twice: the same bytes give the same verdict.
-fn look_into(files: &Files) {
-    for profile in [Profile::Leveldb119, Profile::Leveldb123] {
+fn look_into(files: &MemoryDir) {
+    for profile in [LevelDbVersion::Leveldb119, LevelDbVersion::Leveldb123] {
         let inspection = inspect_as(files, profile);
         let view = &inspection.mesos_view;
         assert_eq!(view.opens, view.error.is_none());
@@ -355,7 +358,7 @@ fn look_into(files: &Files) {
             .map_or(u64::MAX, |at| at.action.position);
         if view.begin.unwrap_or(0) <= first {
             assert_eq!(
-                inspection.lines(files, Span::ALL, &mut |_| ()),
+                inspection.describe_positions(files, PositionSpan::ALL, &mut |_| ()),
                 inspection.content
             );
         }
@@ -511,25 +514,26 @@ fn leveldb_manifest(bytes: &[u8]) {
 }
 
 fn record(bytes: &[u8]) {
-    let _ = firstlight::replog::key(bytes);
-    let Ok(record) = firstlight::replog::decode(bytes) else {
+    let _ = firstlight::replog::parse_key(bytes);
+    let Ok(record) = firstlight::replog::decode_record(bytes) else {
         return;
     };
     let encoded = match &record {
-        Record::Metadata { status, promised } => encode_metadata(*status, *promised),
-        Record::Action(action, range) => {
+        MesosRecord::Metadata { status, promised } => encode_metadata(*status, *promised),
+        MesosRecord::Action(action, range) => {
             let payload = range.clone().map_or(&[][..], |range| &bytes[range]);
             let encoded = encode_action(action, payload);
-            let Ok(Record::Action(again, place)) = firstlight::replog::decode(&encoded) else {
+            let Ok(MesosRecord::Action(again, place)) = firstlight::replog::decode_record(&encoded)
+            else {
                 panic!("{action:?}")
             };
             assert_eq!(&again, action);
             assert_eq!(place.map_or(&[][..], |range| &encoded[range]), payload);
             return;
         }
-        Record::Promise { .. } | Record::PartMissing(_) => return,
+        MesosRecord::Promise { .. } | MesosRecord::PartMissing(_) => return,
     };
-    assert_eq!(firstlight::replog::decode(&encoded), Ok(record));
+    assert_eq!(firstlight::replog::decode_record(&encoded), Ok(record));
 }
 
 /// Directory to file to ranges in the pool.
@@ -584,7 +588,7 @@ fn log_directory(bytes: &[u8]) {
             )
         })
         .collect();
-    let whole = Files::new("/log", files.clone());
+    let whole = MemoryDir::new("/log", files.clone());
     for step in script.as_chunks::<6>().0.iter().take(16) {
         let [file, what, a, b, c, value] = *step;
         let name = files
@@ -612,7 +616,7 @@ fn log_directory(bytes: &[u8]) {
             _ => drop(files.remove(&name)),
         }
     }
-    let mutated = Files::new("/log", files);
+    let mutated = MemoryDir::new("/log", files);
     look_into(&mutated);
     let (one, other) = (inspect(&whole), inspect(&mutated));
     let compared =
@@ -649,7 +653,7 @@ fn log_values(bytes: &[u8]) {
         wal.extend(log_record(&batch));
         wal.resize(at + 32_768, 0);
     };
-    let voting = encode_metadata(firstlight::replog::Status::Voting, 1);
+    let voting = encode_metadata(firstlight::replog::VotingStatus::Voting, 1);
     put(1, b"0000000000", &voting);
     let mut count = 0;
     while let Some((head, after)) = rest.split_first_chunk::<2>() {
@@ -660,14 +664,18 @@ fn log_values(bytes: &[u8]) {
         let kind = Some(ActionKind::Append {
             len: payload.len() as u64,
         });
-        let action = Action {
+        let action = LogAction {
             position: count,
             promised: 1,
             performed: Some(1),
             learned: Some(true),
             kind,
         };
-        put(count + 1, &key_of(count), &encode_action(&action, payload));
+        put(
+            count + 1,
+            &encode_key(count),
+            &encode_action(&action, payload),
+        );
     }
     let files = directory([(initialized("0", ".log"), wal)]);
     look_into(&files);
@@ -675,7 +683,7 @@ fn log_values(bytes: &[u8]) {
     let content = &inspection.content;
     assert_eq!((content.entries, content.unread), (count, 0));
     let (mut lines, mut noops) = (0, 0);
-    inspection.lines(&files, Span::ALL, &mut |line| {
+    inspection.describe_positions(&files, PositionSpan::ALL, &mut |line| {
         lines += 1;
         noops += u64::from(line.class.as_deref() == Some("noop"));
     });
@@ -685,19 +693,19 @@ fn log_values(bytes: &[u8]) {
 }
 
 fn log_lines(bytes: &[u8]) {
-    let clock = Clock::fixed(1_795_388_400_000, 0);
+    let clock = LogClock::fixed(1_795_388_400_000, 0);
     let text = String::from_utf8_lossy(bytes);
     let mut scanner = Scanner::new(clock);
-    text.lines().for_each(|line| scanner.line(line));
+    text.lines().for_each(|line| scanner.feed_line(line));
     let scan = scanner.finish();
     assert!(scan.matched <= scan.lines || text.contains("MESSAGE") || text.contains("log"));
     drop(scan.diagnoses());
-    drop(firstlight::logscan::leadership(&[
-        firstlight::logscan::HostLogSummary::of(&scan),
+    drop(firstlight::logscan::judge_leadership(&[
+        firstlight::logscan::HostLogSummary::from_scan(&scan),
     ]));
     // Bytes in any portions are the same lines.
     let fed = |size: usize| {
-        let mut scanner = Scanner::new(Clock::fixed(1_795_388_400_000, 0));
+        let mut scanner = Scanner::new(LogClock::fixed(1_795_388_400_000, 0));
         bytes.chunks(size).for_each(|portion| scanner.feed(portion));
         scanner.finish()
     };
@@ -705,11 +713,11 @@ fn log_lines(bytes: &[u8]) {
     if bytes.len() < 8192 {
         assert_eq!(fed(7), whole);
     }
-    drop(firstlight::logscan::across(&BTreeMap::from([
+    drop(firstlight::logscan::diagnose_cluster(&BTreeMap::from([
         ("a".to_owned(), whole),
         ("b".to_owned(), scan),
     ])));
-    let _ = firstlight::logscan::Table::with_own(&text);
+    let _ = firstlight::logscan::PatternTable::with_user_patterns(&text);
 }
 
 fn selection(bytes: &[u8]) {
@@ -718,7 +726,8 @@ fn selection(bytes: &[u8]) {
     };
     // Nothing is meant by a selection that says nothing.
     assert!(
-        !selection.fits(&ScheduledTask::default()) || String::from_utf8_lossy(bytes).contains('=')
+        !selection.matches(&ScheduledTask::default())
+            || String::from_utf8_lossy(bytes).contains('=')
     );
 }
 

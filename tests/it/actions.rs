@@ -16,7 +16,7 @@ use tempfile::TempDir;
 
 use firstlight::{
     actions::{
-        Secrets, Sink, Stop, World, attempt, check,
+        Environment, Secrets, Sink, StopSignal, attempt, check,
         kinds::{Files, Http, Port, Process, Service},
         predict,
     },
@@ -27,8 +27,8 @@ use firstlight::{
         text::{ShellText, Text},
     },
     session::{
-        ActionRequest, AttemptId, CheckRequest, EarlierOutputs, Finding, Outcome, OutputStore,
-        Purpose, Report, Stream,
+        ActionRequest, AttemptId, CheckPurpose, CheckRequest, EarlierOutputs, Finding, Outcome,
+        OutputStore, Report, Stream,
     },
 };
 
@@ -36,7 +36,7 @@ const TIMEOUT_MS: u64 = 10_000;
 
 struct Bench {
     dir: TempDir,
-    world: World,
+    world: Environment,
     output: OutputStore,
     secrets: Secrets,
 }
@@ -61,7 +61,7 @@ impl Bench {
         .unwrap();
         let secrets = Secrets::default();
         let stub = Path::new(env!("CARGO_BIN_EXE_firstlight"));
-        let world = World::with_stub(Arc::new(inventory), secrets.clone(), Some(stub));
+        let world = Environment::with_stub(Arc::new(inventory), secrets.clone(), Some(stub));
         Self {
             dir,
             world,
@@ -86,7 +86,7 @@ impl Bench {
             host,
             kind,
             guards,
-            known: EarlierOutputs::new(),
+            earlier_outputs: EarlierOutputs::new(),
             timeout_ms,
         }
     }
@@ -107,7 +107,7 @@ impl Bench {
             &self.world,
             &self.order(kind, Vec::new(), TIMEOUT_MS),
             &self.sink(),
-            &Stop::never(),
+            &StopSignal::never(),
         )
         .await
     }
@@ -127,7 +127,7 @@ impl Bench {
     }
 
     async fn look_for(&self, kind: Kind, timeout_ms: u64) -> Report {
-        let purpose = Purpose::Happened {
+        let purpose = CheckPurpose::Happened {
             attempt: AttemptId(1),
         };
         let host = HostName::from(LOCAL);
@@ -137,8 +137,8 @@ impl Bench {
                 purpose,
                 host,
                 kind,
-                known: EarlierOutputs::new(),
-                after_ms: 0,
+                earlier_outputs: EarlierOutputs::new(),
+                delay_ms: 0,
                 timeout_ms,
             },
         )
@@ -150,7 +150,7 @@ impl Bench {
     }
 
     fn lines(&self, stream: Stream) -> Vec<String> {
-        self.output.with(|lines| {
+        self.output.with_lines(|lines| {
             lines
                 .iter()
                 .filter(|line| line.stream == stream)
@@ -239,7 +239,7 @@ async fn command_outcome_is_done_failed_or_in_doubt() {
 
 #[tokio::test]
 async fn command_stdout_is_captured_as_outputs() {
-    use firstlight::runbook::kind::Capture;
+    use firstlight::runbook::kind::CaptureMode;
     let bench = Bench::new();
     let with = |line: &str, capture| {
         Kind::from(Command {
@@ -249,22 +249,25 @@ async fn command_stdout_is_captured_as_outputs() {
     };
     let cases = [
         (
-            with("printf 'a\\nb\\n'", Capture::Text),
+            with("printf 'a\\nb\\n'", CaptureMode::Text),
             json!({ "text": "a\nb" }),
         ),
         (
-            with("printf 'a\\nb\\n'", Capture::Lines),
+            with("printf 'a\\nb\\n'", CaptureMode::Lines),
             json!({ "lines": ["a", "b"] }),
         ),
-        (with("echo '{\"n\": 1}'", Capture::Json), json!({ "n": 1 })),
-        (with("echo x", Capture::Nothing), json!(null)),
+        (
+            with("echo '{\"n\": 1}'", CaptureMode::Json),
+            json!({ "n": 1 }),
+        ),
+        (with("echo x", CaptureMode::Nothing), json!(null)),
     ];
     for (kind, wanted) in cases {
         assert_eq!(bench.done(kind).await.outputs, wanted);
     }
     assert!(
         bench
-            .failed(with("echo x", Capture::Json))
+            .failed(with("echo x", CaptureMode::Json))
             .await
             .contains("not print a JSON object")
     );
@@ -279,7 +282,7 @@ async fn timeout_kills_the_process_group_and_is_in_doubt() {
         bench.text("child")
     );
     let order = bench.order(run(&line), Vec::new(), 500);
-    let outcome = attempt(&bench.world, &order, &bench.sink(), &Stop::never()).await;
+    let outcome = attempt(&bench.world, &order, &bench.sink(), &StopSignal::never()).await;
     assert!(
         matches!(&outcome, Outcome::InDoubt { why } if why.contains("took too long")),
         "{outcome:?}"
@@ -291,7 +294,7 @@ async fn timeout_kills_the_process_group_and_is_in_doubt() {
 #[tokio::test]
 async fn stopping_ends_a_command_and_is_in_doubt() {
     let bench = Bench::new();
-    let (stopper, stop) = Stop::pair();
+    let (stopper, stop) = StopSignal::pair();
     let order = bench.order(
         run(&format!("echo $$ > {}; sleep 600", bench.text("pid"))),
         Vec::new(),
@@ -371,7 +374,7 @@ async fn hostile_output_is_sanitized_for_display_and_saved_raw() {
 async fn endless_output_times_out_and_its_file_is_bounded() {
     let bench = Bench::new();
     let order = bench.order(run("yes"), Vec::new(), 400);
-    let outcome = attempt(&bench.world, &order, &bench.sink(), &Stop::never()).await;
+    let outcome = attempt(&bench.world, &order, &bench.sink(), &StopSignal::never()).await;
     assert!(matches!(outcome, Outcome::InDoubt { .. }), "{outcome:?}");
     assert!(fs::metadata(bench.path("output")).unwrap().len() < 70 * 1024 * 1024);
 }
@@ -381,7 +384,7 @@ async fn secrets_reach_the_environment_and_nothing_else() {
     let bench = Bench::new();
     bench
         .secrets
-        .put(InputId::from("password"), "hunter2".to_owned());
+        .insert(InputId::from("password"), "hunter2".to_owned());
     let mark = Text::from("\u{27e6}secret:password\u{27e7}");
     let env = BTreeMap::from([("PASSWORD".to_owned(), mark.clone())]);
     let kind = Kind::from(Command {
@@ -416,7 +419,7 @@ async fn action_runs_only_if_its_guards_pass() {
         (reads("sleep 600"), "is unknown"),
     ] {
         let order = bench.order(touch.clone(), vec![guard], 600);
-        let outcome = attempt(&bench.world, &order, &bench.sink(), &Stop::never()).await;
+        let outcome = attempt(&bench.world, &order, &bench.sink(), &StopSignal::never()).await;
         assert!(
             matches!(&outcome, Outcome::Refused { why } if why.contains(word)),
             "{outcome:?}"
@@ -426,7 +429,7 @@ async fn action_runs_only_if_its_guards_pass() {
     fs::write(bench.path("here"), "").unwrap();
     let order = bench.order(touch, vec![here], TIMEOUT_MS);
     assert!(matches!(
-        attempt(&bench.world, &order, &bench.sink(), &Stop::never()).await,
+        attempt(&bench.world, &order, &bench.sink(), &StopSignal::never()).await,
         Outcome::Done(_)
     ));
     assert!(bench.path("done").exists());
@@ -449,7 +452,7 @@ async fn service_and_process_checks_follow_start_and_stop() {
         &[],
     )
     .await;
-    assert!(foreseen.would.contains("does not run"), "{foreseen:?}");
+    assert!(foreseen.summary.contains("does not run"), "{foreseen:?}");
     bench.done(Kind::from(Service::Start(daemon()))).await;
     until("it runs", || {
         fs::read_to_string(bench.path("pid")).is_ok_and(|text| text.ends_with('\n'))
@@ -647,7 +650,7 @@ async fn http_distinguishes_failed_in_doubt_and_unknown() {
             Vec::new(),
             700,
         );
-        let found = match attempt(&bench.world, &order, &bench.sink(), &Stop::never()).await {
+        let found = match attempt(&bench.world, &order, &bench.sink(), &StopSignal::never()).await {
             Outcome::Done(_) => "done",
             Outcome::Failed { .. } => "failed",
             Outcome::InDoubt { .. } => "in doubt",
@@ -661,7 +664,7 @@ async fn http_distinguishes_failed_in_doubt_and_unknown() {
     });
     assert_eq!(bench.check(contains).await.finding, Finding::Fails);
     let capture = Kind::from(Http {
-        capture: firstlight::runbook::kind::Capture::Json,
+        capture: firstlight::runbook::kind::CaptureMode::Json,
         ..http(&ok)
     });
     assert_eq!(bench.check(capture).await.outputs, json!({ "a": 1 }));
@@ -743,7 +746,10 @@ async fn a_directory_moves_aside_and_back() {
     )
     .await;
     assert_eq!(foreseen.possible, Finding::Holds, "{foreseen:?}");
-    assert!(foreseen.would.contains("2 files, 15 bytes"), "{foreseen:?}");
+    assert!(
+        foreseen.summary.contains("2 files, 15 bytes"),
+        "{foreseen:?}"
+    );
     assert!(log.join("CURRENT").exists(), "a prediction moved something");
     bench.done(Kind::from(aside.clone())).await;
     assert_eq!(fs::read_dir(&log).unwrap().count(), 0);
@@ -831,7 +837,7 @@ async fn save_deleted_recovers_files_that_a_process_has_open() {
     )
     .await;
     assert!(
-        foreseen.would.contains("would save 2 deleted files"),
+        foreseen.summary.contains("would save 2 deleted files"),
         "{foreseen:?}"
     );
     let report = bench.done(Kind::from(save.clone())).await;
@@ -1411,7 +1417,7 @@ async fn line_edit_is_undone_unless_someone_changed_the_file() {
     fs::set_permissions(&path, fs::Permissions::from_mode(0o640)).unwrap();
     let lines = json!({ "STATE=": "existing", "TOKEN=": "x y" });
     let mut edit = kind(json!({ "edit": { "set": { "file": file, "lines": lines } } }));
-    edit.settle_names("a1");
+    edit.assign_attempt_names("a1");
     let has = kind(json!({ "edit": { "has": { "file": file, "lines": lines } } }));
     assert_eq!(bench.check(has.clone()).await.finding, Finding::Fails);
     let predicted = predict(
@@ -1474,7 +1480,7 @@ async fn tally_counts_and_ranks_the_results_of_all_hosts() {
         json!({ "cluster": "west", "groups": { "all": { "hosts": hosts } } }),
     )
     .unwrap();
-    bench.world = World::with_stub(Arc::new(inventory), bench.secrets.clone(), None);
+    bench.world = Environment::with_stub(Arc::new(inventory), bench.secrets.clone(), None);
     let found = [("a", json!("9")), ("b", json!(10)), ("c", json!("unknown"))];
     let found = found.map(|(host, revision)| {
         (
@@ -1485,15 +1491,15 @@ async fn tally_counts_and_ranks_the_results_of_all_hosts() {
     let known = EarlierOutputs::from([("member".into(), BTreeMap::from(found))]);
     let weigh =
         json!({ "found": "member", "count": { "full": { "data": "yes" } }, "most": "revision" });
-    let purpose = Purpose::Happened {
+    let purpose = CheckPurpose::Happened {
         attempt: AttemptId(1),
     };
     let asked = CheckRequest {
         purpose,
         host: HostName::from(LOCAL),
         kind: kind(json!({ "tally": weigh })),
-        known,
-        after_ms: 0,
+        earlier_outputs: known,
+        delay_ms: 0,
         timeout_ms: TIMEOUT_MS,
     };
     let report = check(&bench.world, &asked).await;

@@ -11,9 +11,9 @@ use std::{
 };
 
 use firstlight::{
-    actions::{Secrets, Sink, Stop, World, attempt, check, predict},
+    actions::{Environment, Secrets, Sink, StopSignal, attempt, check, predict},
     aurora::{
-        api::Method,
+        api::ApiMethod,
         tjson,
         types::{AssignedTask, Response, ResponseCode, ResultMember, ScheduledTask},
         value::{Seq, TType, Value as Wire},
@@ -24,8 +24,8 @@ use firstlight::{
         model::{HostName, LOCAL, Register, StepId},
     },
     session::{
-        ActionRequest, AttemptId, CheckRequest, EarlierOutputs, Finding, LEFT_OUT, Outcome,
-        Purpose, Report,
+        ActionRequest, AttemptId, CheckPurpose, CheckRequest, EXCLUDED_HOSTS_REGISTER,
+        EarlierOutputs, Finding, Outcome, Report,
     },
 };
 use serde_json::{Value, json};
@@ -34,7 +34,7 @@ use crate::zk;
 
 /// The state of the scripted scheduler, and the calls that it has received.
 #[derive(Default)]
-pub struct Held {
+pub struct SchedulerState {
     cluster: String,
     pub ready: bool,
     staged: Option<Vec<String>>,
@@ -47,7 +47,7 @@ pub struct Held {
     drops_commit: bool,
 }
 
-pub type Shared = Arc<Mutex<Held>>;
+pub type Shared = Arc<Mutex<SchedulerState>>;
 
 pub fn server(held: &Shared) -> String {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
@@ -116,9 +116,9 @@ fn task(id: &str) -> ScheduledTask {
     }
 }
 
-fn call(held: &mut Held, body: &str) -> Option<String> {
+fn call(held: &mut SchedulerState, body: &str) -> Option<String> {
     let message = tjson::decode_message(body.as_bytes()).unwrap();
-    let method = Method::from_name(&message.name).unwrap();
+    let method = ApiMethod::from_name(&message.name).unwrap();
     held.calls.push(message.name.clone());
     let response = |code, text: &str| Response::new(code, &held.cluster).with_detail(text);
     let ok = || Response::new(ResponseCode::Ok, &held.cluster);
@@ -140,17 +140,17 @@ fn call(held: &mut Held, body: &str) -> Option<String> {
         )
     };
     let wanted = || {
-        firstlight::aurora::api::query_of(&message.body)
+        firstlight::aurora::api::query_from_args(&message.body)
             .task_ids
             .map(|ids| ids.0)
     };
     let response = match method {
-        Method::GetRoleSummary | Method::GetTasksWithoutConfigs if !held.ready => {
+        ApiMethod::GetRoleSummary | ApiMethod::GetTasksWithoutConfigs if !held.ready => {
             response(ResponseCode::ErrorTransient, "Storage is not READY")
         }
-        Method::GetRoleSummary => tasks(ResultMember::RoleSummary, &[]),
-        Method::GetTasksWithoutConfigs => tasks(ResultMember::ScheduleStatus, &held.stored),
-        Method::QueryRecovery => match (&held.staged, wanted()) {
+        ApiMethod::GetRoleSummary => tasks(ResultMember::RoleSummary, &[]),
+        ApiMethod::GetTasksWithoutConfigs => tasks(ResultMember::ScheduleStatus, &held.stored),
+        ApiMethod::QueryRecovery => match (&held.staged, wanted()) {
             (None, _) => none(),
             (Some(staged), Some(ids)) => {
                 let found: Vec<String> = staged
@@ -162,15 +162,15 @@ fn call(held: &mut Held, body: &str) -> Option<String> {
             }
             (Some(staged), None) => tasks(ResultMember::QueryRecovery, staged),
         },
-        Method::StageRecovery if held.staged.is_some() => {
+        ApiMethod::StageRecovery if held.staged.is_some() => {
             response(ResponseCode::Error, "Another backup is already loaded.")
         }
-        Method::StageRecovery => {
+        ApiMethod::StageRecovery => {
             let answer = ok();
             held.staged = Some(held.stored.clone());
             answer
         }
-        Method::DeleteRecoveryTasks => {
+        ApiMethod::DeleteRecoveryTasks => {
             let answer = ok();
             let gone = wanted().unwrap();
             held.staged
@@ -179,9 +179,9 @@ fn call(held: &mut Held, body: &str) -> Option<String> {
                 .retain(|id| !gone.contains(id));
             answer
         }
-        Method::CommitRecovery if held.drops_commit => return None,
-        Method::CommitRecovery if held.staged.is_none() => none(),
-        Method::CommitRecovery | Method::UnloadRecovery => {
+        ApiMethod::CommitRecovery if held.drops_commit => return None,
+        ApiMethod::CommitRecovery if held.staged.is_none() => none(),
+        ApiMethod::CommitRecovery | ApiMethod::UnloadRecovery => {
             let answer = ok();
             held.staged = None;
             answer
@@ -191,19 +191,19 @@ fn call(held: &mut Held, body: &str) -> Option<String> {
     Some(String::from_utf8(tjson::encode_message(&method.reply(1, &response)).unwrap()).unwrap())
 }
 
-pub fn world(hosts: &Value) -> World {
+pub fn world(hosts: &Value) -> Environment {
     let inventory: Inventory = serde_json::from_value(json!({
         "cluster": "west", "groups": { "schedulers": { "hosts": hosts } },
     }))
     .unwrap();
-    World::with_stub(
+    Environment::with_stub(
         Arc::new(inventory),
         Secrets::default(),
         Some(Path::new(env!("CARGO_BIN_EXE_firstlight"))),
     )
 }
 
-fn alone() -> World {
+fn single_host_world() -> Environment {
     world(&json!([{ "name": "s1", "reach": "local" }]))
 }
 
@@ -211,42 +211,42 @@ fn kind(value: Value) -> Kind {
     serde_json::from_value(value).unwrap()
 }
 
-pub async fn see(world: &World, value: Value, known: &EarlierOutputs) -> Report {
-    let purpose = Purpose::Happened {
+pub async fn run_check(world: &Environment, value: Value, known: &EarlierOutputs) -> Report {
+    let purpose = CheckPurpose::Happened {
         attempt: AttemptId(1),
     };
     let order = CheckRequest {
         purpose,
         host: HostName::from("s1"),
         kind: kind(value),
-        known: known.clone(),
-        after_ms: 0,
+        earlier_outputs: known.clone(),
+        delay_ms: 0,
         timeout_ms: 10_000,
     };
     check(world, &order).await
 }
 
-async fn run(world: &World, value: Value) -> Outcome {
+async fn run(world: &Environment, value: Value) -> Outcome {
     let order = ActionRequest {
         attempt: AttemptId(1),
         step: StepId::from("s"),
         host: HostName::from(LOCAL),
         kind: kind(value),
         guards: Vec::new(),
-        known: EarlierOutputs::new(),
+        earlier_outputs: EarlierOutputs::new(),
         timeout_ms: 10_000,
     };
-    attempt(world, &order, &Sink::none(), &Stop::never()).await
+    attempt(world, &order, &Sink::none(), &StopSignal::never()).await
 }
 
-pub fn held(staged: Option<&[&str]>) -> Shared {
+pub fn scheduler_state(staged: Option<&[&str]>) -> Shared {
     let ids = |ids: &[&str]| ids.iter().map(|id| (*id).to_owned()).collect::<Vec<_>>();
-    let held = Held {
+    let held = SchedulerState {
         cluster: "west".to_owned(),
         ready: true,
         staged: staged.map(ids),
         stored: ids(&["a", "b", "c"]),
-        ..Held::default()
+        ..SchedulerState::default()
     };
     Arc::new(Mutex::new(held))
 }
@@ -257,7 +257,7 @@ fn calls(held: &Shared) -> Vec<String> {
 
 #[tokio::test]
 async fn backup_is_staged_trimmed_and_committed_once() {
-    let (world, held) = (alone(), held(None));
+    let (world, held) = (single_host_world(), scheduler_state(None));
     let url = server(&held);
     let at = |rest: Value| {
         let mut members = json!({ "url": url, "cluster": "west" });
@@ -269,7 +269,7 @@ async fn backup_is_staged_trimmed_and_committed_once() {
     };
     let staged = |tasks: &str| json!({ "aurora": { "staged": at(json!({ "tasks": tasks })) } });
     assert_eq!(
-        see(&world, staged("none"), &EarlierOutputs::new())
+        run_check(&world, staged("none"), &EarlierOutputs::new())
             .await
             .finding,
         Finding::Holds
@@ -285,14 +285,14 @@ async fn backup_is_staged_trimmed_and_committed_once() {
             .count(),
         1
     );
-    let seen = see(&world, staged("3"), &EarlierOutputs::new()).await;
+    let seen = run_check(&world, staged("3"), &EarlierOutputs::new()).await;
     assert_eq!(
         (seen.finding, &seen.outputs["tasks"]),
         (Finding::Holds, &json!(3)),
         "{seen:?}"
     );
     assert_eq!(
-        see(&world, staged("none"), &EarlierOutputs::new())
+        run_check(&world, staged("none"), &EarlierOutputs::new())
             .await
             .finding,
         Finding::Fails
@@ -331,7 +331,7 @@ async fn backup_is_staged_trimmed_and_committed_once() {
 
 #[tokio::test]
 async fn a_lost_commit_is_in_doubt_and_not_repeated() {
-    let (world, held) = (alone(), held(Some(&["a"])));
+    let (world, held) = (single_host_world(), scheduler_state(Some(&["a"])));
     held.lock().unwrap().drops_commit = true;
     let commit = json!({ "aurora": { "commit": { "url": server(&held), "cluster": "west", "tasks": "1" } } });
     assert!(matches!(run(&world, commit).await, Outcome::InDoubt { .. }));
@@ -340,7 +340,7 @@ async fn a_lost_commit_is_in_doubt_and_not_repeated() {
 
 #[tokio::test]
 async fn actions_refuse_another_cluster_and_storage_that_is_not_ready() {
-    let (world, held) = (alone(), held(Some(&["a"])));
+    let (world, held) = (single_host_world(), scheduler_state(Some(&["a"])));
     let url = server(&held);
     let nowhere =
         json!({ "aurora": { "unload": { "url": "http://127.0.0.1:1", "cluster": "west" } } });
@@ -364,14 +364,16 @@ async fn actions_refuse_another_cluster_and_storage_that_is_not_ready() {
     }
     let ready = json!({ "aurora": { "ready": { "url": url, "cluster": "west", "tasks": "3" } } });
     assert_eq!(
-        see(&world, ready.clone(), &EarlierOutputs::new())
+        run_check(&world, ready.clone(), &EarlierOutputs::new())
             .await
             .finding,
         Finding::Holds
     );
     held.lock().unwrap().ready = false;
     assert_eq!(
-        see(&world, ready, &EarlierOutputs::new()).await.finding,
+        run_check(&world, ready, &EarlierOutputs::new())
+            .await
+            .finding,
         Finding::Fails
     );
     let backup = json!({ "aurora": { "backup": { "url": url, "cluster": "west" } } });
@@ -384,7 +386,7 @@ async fn actions_refuse_another_cluster_and_storage_that_is_not_ready() {
 
 #[tokio::test]
 async fn leader_and_vars_checks_read_the_gauges() {
-    let (one, other) = (held(None), held(None));
+    let (one, other) = (scheduler_state(None), scheduler_state(None));
     let urls = [server(&one), server(&other)];
     one.lock().unwrap().vars =
         "scheduler_lifecycle_LEADER_AWAITING_REGISTRATION 1\nframework_registered 0\n".to_owned();
@@ -395,25 +397,27 @@ async fn leader_and_vars_checks_read_the_gauges() {
         { "name": "s2", "reach": "local", "vars": { "api_url": urls[1] } },
     ]));
     let leader = json!({ "leader": { "among": "schedulers", "url_var": "api_url", "connect": "none", "prepared": true } });
-    let seen = see(&world, leader.clone(), &EarlierOutputs::new()).await;
+    let seen = run_check(&world, leader.clone(), &EarlierOutputs::new()).await;
     assert_eq!(seen.finding, Finding::Holds, "{seen:?}");
     assert_eq!(seen.outputs["name"], "s1");
     assert!(seen.seen.contains("only /vars says so"), "{}", seen.seen);
     let mut wrong = leader.clone();
     wrong["leader"]["is"] = json!("s2");
     assert_eq!(
-        see(&world, wrong, &EarlierOutputs::new()).await.finding,
+        run_check(&world, wrong, &EarlierOutputs::new())
+            .await
+            .finding,
         Finding::Fails
     );
     one.lock().unwrap().ready = false;
     assert!(
-        see(&world, leader.clone(), &EarlierOutputs::new())
+        run_check(&world, leader.clone(), &EarlierOutputs::new())
             .await
             .seen
             .contains("not ready")
     );
     other.lock().unwrap().vars = "scheduler_lifecycle_ACTIVE 1\n".to_owned();
-    let both = see(&world, leader, &EarlierOutputs::new()).await;
+    let both = run_check(&world, leader, &EarlierOutputs::new()).await;
     assert!(
         both.finding == Finding::Fails
             && both
@@ -444,7 +448,7 @@ async fn leader_and_vars_checks_read_the_gauges() {
     ];
     for (has, any, wanted) in cases {
         assert_eq!(
-            see(
+            run_check(
                 &world,
                 vars(has.clone(), any.clone()),
                 &EarlierOutputs::new()
@@ -465,7 +469,9 @@ async fn leader_and_vars_checks_read_the_gauges() {
     ] {
         let asked = json!({ "vars": { "url": urls[0], "at_least": { name: count } } });
         assert_eq!(
-            see(&world, asked, &EarlierOutputs::new()).await.finding,
+            run_check(&world, asked, &EarlierOutputs::new())
+                .await
+                .finding,
             wanted,
             "{name} {count}"
         );
@@ -474,7 +480,7 @@ async fn leader_and_vars_checks_read_the_gauges() {
 
 #[tokio::test]
 async fn master_check_reports_running_and_lost_tasks() {
-    let (world, held) = (alone(), held(None));
+    let (world, held) = (single_host_world(), scheduler_state(None));
     let url = server(&held);
     let state = |active: bool, ids: &[&str]| {
         let tasks: Vec<Value> = ids
@@ -493,13 +499,13 @@ async fn master_check_reports_running_and_lost_tasks() {
         json!({ "master": members })
     };
     assert_eq!(
-        see(&world, master(json!({})), &EarlierOutputs::new())
+        run_check(&world, master(json!({})), &EarlierOutputs::new())
             .await
             .finding,
         Finding::Unknown
     );
     held.lock().unwrap().state = state(false, &["a", "b"]);
-    let before = see(
+    let before = run_check(
         &world,
         master(json!({ "registered": false })),
         &EarlierOutputs::new(),
@@ -515,12 +521,12 @@ async fn master_check_reports_running_and_lost_tasks() {
     )]);
     held.lock().unwrap().state = state(true, &["b", "c"]);
     assert_eq!(
-        see(&world, master(json!({ "registered": false })), &known)
+        run_check(&world, master(json!({ "registered": false })), &known)
             .await
             .finding,
         Finding::Fails
     );
-    let after = see(
+    let after = run_check(
         &world,
         master(json!({ "registered": true, "since": "before" })),
         &known,
@@ -535,7 +541,7 @@ async fn master_check_reports_running_and_lost_tasks() {
 /// Aurora's framework can have any name, and a master can be configured to hide it from some users.
 #[tokio::test]
 async fn master_check_does_not_miss_a_renamed_or_hidden_framework() {
-    let (world, held) = (alone(), held(None));
+    let (world, held) = (single_host_world(), scheduler_state(None));
     let url = server(&held);
     let aurora =
         json!([{ "id": "www-prod-web-0-0b0f", "name": "www/prod/web", "state": "TASK_RUNNING" }]);
@@ -607,7 +613,7 @@ async fn master_check_does_not_miss_a_renamed_or_hidden_framework() {
                     .to_string();
             held.counters = counters.to_string();
         }
-        let seen = see(
+        let seen = run_check(
             &world,
             json!({ "master": { "url": url, "registered": false } }),
             &EarlierOutputs::new(),
@@ -620,9 +626,9 @@ async fn master_check_does_not_miss_a_renamed_or_hidden_framework() {
 
 #[tokio::test]
 async fn backups_are_decoded_and_ordered() {
-    let world = alone();
+    let world = single_host_world();
     let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data/aurora/backups");
-    let seen = see(
+    let seen = run_check(
         &world,
         json!({ "backups": { "dir": dir } }),
         &EarlierOutputs::new(),
@@ -642,21 +648,21 @@ async fn backups_are_decoded_and_ordered() {
     assert!(ranks.is_sorted(), "{ranks:?}");
     let fit = backups.iter().find(|entry| entry["fit"] == "yes").unwrap();
     let one = |sha256: &Value, age: &str| json!({ "backup": { "path": fit["path"], "sha256": sha256, "max_age": age } });
-    let found = see(&world, one(&fit["sha256"], "2h"), &EarlierOutputs::new()).await;
+    let found = run_check(&world, one(&fit["sha256"], "2h"), &EarlierOutputs::new()).await;
     assert_eq!(
         (found.finding, &found.outputs["tasks"]),
         (Finding::Holds, &fit["tasks"]),
         "{found:?}"
     );
     assert_eq!(
-        see(&world, one(&json!("00"), "2h"), &EarlierOutputs::new())
+        run_check(&world, one(&json!("00"), "2h"), &EarlierOutputs::new())
             .await
             .finding,
         Finding::Fails
     );
     let bad = backups.iter().find(|entry| entry["fit"] == "no").unwrap();
     assert_eq!(
-        see(
+        run_check(
             &world,
             json!({ "backup": { "path": bad["path"] } }),
             &EarlierOutputs::new()
@@ -665,7 +671,7 @@ async fn backups_are_decoded_and_ordered() {
         .finding,
         Finding::Fails
     );
-    let gone = see(
+    let gone = run_check(
         &world,
         json!({ "backups": { "dir": "/no/such/dir" } }),
         &EarlierOutputs::new(),
@@ -686,8 +692,8 @@ async fn backup_with_a_non_utf8_name_is_skipped() {
         [0],
     )
     .unwrap();
-    let seen = see(
-        &alone(),
+    let seen = run_check(
+        &single_host_world(),
         json!({ "backups": { "dir": dir.path() } }),
         &EarlierOutputs::new(),
     )
@@ -740,7 +746,7 @@ async fn prediction_finds_why_initialize_log_would_fail() {
         ),
     ] {
         let found = predict(
-            &alone(),
+            &single_host_world(),
             &HostName::from(LOCAL),
             &asked,
             &EarlierOutputs::new(),
@@ -753,7 +759,7 @@ async fn prediction_finds_why_initialize_log_would_fail() {
             Finding::Holds
         };
         assert!(
-            found.possible == expected && found.would.contains(refused.unwrap_or("would write")),
+            found.possible == expected && found.summary.contains(refused.unwrap_or("would write")),
             "{found:?}"
         );
     }
@@ -775,7 +781,7 @@ async fn replicas_are_read_and_get_a_verdict() {
             .extend(rest.as_object().unwrap().clone());
         json!({ "replica": members })
     };
-    let seen = see(
+    let seen = run_check(
         &world,
         replica(json!({ "status": "EMPTY", "blank": true, "unlocked": true })),
         &EarlierOutputs::new(),
@@ -783,7 +789,7 @@ async fn replicas_are_read_and_get_a_verdict() {
     .await;
     assert_eq!(seen.finding, Finding::Holds, "{seen:?}");
     assert_eq!(
-        see(
+        run_check(
             &world,
             replica(json!({ "status": "VOTING" })),
             &EarlierOutputs::new()
@@ -793,7 +799,7 @@ async fn replicas_are_read_and_get_a_verdict() {
         Finding::Fails
     );
     assert_eq!(
-        see(
+        run_check(
             &world,
             replica(json!({ "snapshot": "1" })),
             &EarlierOutputs::new()
@@ -803,7 +809,7 @@ async fn replicas_are_read_and_get_a_verdict() {
         Finding::Fails
     );
     assert_eq!(
-        see(
+        run_check(
             &world,
             replica(json!({ "owner": "nobody-like-this" })),
             &EarlierOutputs::new()
@@ -820,7 +826,7 @@ async fn replicas_are_read_and_get_a_verdict() {
     // Actions must apply to the same log that was judged, and that log must not have been in use.
     let state = seen.outputs["state"].clone();
     assert_eq!(
-        see(
+        run_check(
             &world,
             replica(json!({ "unchanged": state })),
             &EarlierOutputs::new()
@@ -831,7 +837,7 @@ async fn replicas_are_read_and_get_a_verdict() {
     );
     fs::write(path.join("LOG"), "looked at by another program").unwrap();
     assert_eq!(
-        see(
+        run_check(
             &world,
             replica(json!({ "unchanged": state })),
             &EarlierOutputs::new()
@@ -841,7 +847,7 @@ async fn replicas_are_read_and_get_a_verdict() {
         Finding::Holds
     );
     fs::write(path.join("000099.log"), "").unwrap();
-    let changed = see(
+    let changed = run_check(
         &world,
         replica(json!({ "unchanged": state })),
         &EarlierOutputs::new(),
@@ -860,11 +866,11 @@ async fn replicas_are_read_and_get_a_verdict() {
             Register::from("replicas"),
             [(HostName::from("s1"), outputs)].into(),
         )]);
-        let judged = see(&world, at_rest.clone(), &known).await;
+        let judged = run_check(&world, at_rest.clone(), &known).await;
         assert_eq!(judged.finding, wanted, "{judged:?}");
     }
     let verdict = json!({ "verdict": { "replicas": "replicas", "quorum": "2", "flapping": "unsure", "messages": "unsure", "damaged": "yes" } });
-    let judged = see(&world, verdict, &known).await;
+    let judged = run_check(&world, verdict, &known).await;
     assert_eq!(judged.finding, Finding::Holds, "{judged:?}");
     assert!(
         judged.outputs["decision"].is_string() && judged.outputs["reason"].is_string(),
@@ -992,7 +998,7 @@ async fn new_log_begins_after_every_old_log_that_may_remain() {
         let out: &[&str] = if aside.contains(&"out") { &["s3"] } else { &[] };
         let known = EarlierOutputs::from([
             (
-                Register::from(LEFT_OUT),
+                Register::from(EXCLUDED_HOSTS_REGISTER),
                 found(out, &json!("its disk died")),
             ),
             (Register::from("stopped"), found(&two, &json!({}))),
@@ -1004,7 +1010,7 @@ async fn new_log_begins_after_every_old_log_that_may_remain() {
             (Register::from("quorum"), found(&[LOCAL], &quorum)),
         ]);
         let asked = json!({ "log_begin": { "replicas": "stopped", "aside": "aside", "logs": "logs", "quorum": "quorum" } });
-        let seen = see(&world, asked, &known).await;
+        let seen = run_check(&world, asked, &known).await;
         assert_eq!(
             (&seen.outputs["at"], &seen.outputs["sure"]),
             (&json!(at), &json!(sure)),
@@ -1054,7 +1060,7 @@ async fn newest_backup_is_compared_with_the_age_limit() {
         let found = [("s1", first), ("s2", second)]
             .map(|(host, list)| (HostName::from(host), json!({ "backups": list })));
         let known = EarlierOutputs::from([(Register::from("early"), BTreeMap::from(found))]);
-        let seen = see(
+        let seen = run_check(
             &world,
             json!({ "newest_backup": { "backups": "early", "max_age": "2h" } }),
             &known,
@@ -1075,7 +1081,7 @@ async fn newest_backup_is_compared_with_the_age_limit() {
 
 #[tokio::test]
 async fn log_lines_includes_rotated_files() {
-    let world = alone();
+    let world = single_host_world();
     let dir = tempfile::TempDir::new().unwrap();
     let log = dir.path().join("scheduler.log");
     let elected = "I1122 16:03:37.694 [main, SchedulerLifecycle] Elected as leading scheduler!\n";
@@ -1094,7 +1100,7 @@ async fn log_lines_includes_rotated_files() {
         format!("nothing\n{elected}half a line, Elected as leading"),
     )
     .unwrap();
-    let seen = see(
+    let seen = run_check(
         &world,
         json!({ "log_lines": { "file": log } }),
         &EarlierOutputs::new(),
@@ -1109,7 +1115,7 @@ async fn log_lines_includes_rotated_files() {
         &packed(&elected.repeat(1000))[..40],
     )
     .unwrap();
-    let seen = see(
+    let seen = run_check(
         &world,
         json!({ "log_lines": { "file": dir.path() } }),
         &EarlierOutputs::new(),
@@ -1148,7 +1154,7 @@ async fn log_lines_includes_rotated_files() {
     ];
     for (rest, wanted) in cases {
         assert_eq!(
-            see(&world, lines(rest.clone()), &EarlierOutputs::new())
+            run_check(&world, lines(rest.clone()), &EarlierOutputs::new())
                 .await
                 .finding,
             wanted,
@@ -1170,7 +1176,7 @@ async fn log_lines_includes_rotated_files() {
     for nowhere in ["/no/such/log", "relative", &pipe, &missing] {
         let nowhere = json!({ "log_lines": { "file": nowhere } });
         assert_eq!(
-            see(&world, nowhere.clone(), &EarlierOutputs::new())
+            run_check(&world, nowhere.clone(), &EarlierOutputs::new())
                 .await
                 .finding,
             Finding::Unknown,
@@ -1203,8 +1209,8 @@ async fn xz_log_is_decompressed_on_its_host() {
         &packed.stdout[..packed.stdout.len() - 20],
     )
     .unwrap();
-    let seen = see(
-        &alone(),
+    let seen = run_check(
+        &single_host_world(),
         json!({ "log_lines": { "file": log } }),
         &EarlierOutputs::new(),
     )
@@ -1234,7 +1240,7 @@ async fn times_without_a_zone_use_the_time_zone_of_the_host() {
     for zone in ["UTC", "+02:00", "+05:30"] {
         let world =
             world(&json!([{ "name": "s1", "reach": "local", "vars": { "timezone": zone } }]));
-        let seen = see(
+        let seen = run_check(
             &world,
             json!({ "log_lines": { "file": log } }),
             &EarlierOutputs::new(),
@@ -1248,7 +1254,7 @@ async fn times_without_a_zone_use_the_time_zone_of_the_host() {
     );
     let world =
         world(&json!([{ "name": "s1", "reach": "local", "vars": { "timezone": "Middle/Earth" } }]));
-    let seen = see(
+    let seen = run_check(
         &world,
         json!({ "log_lines": { "file": log } }),
         &EarlierOutputs::new(),
@@ -1269,7 +1275,10 @@ async fn asks_the_journal() {
         let asked: Value = serde_json::from_str(asked.to_str().unwrap()).unwrap();
         println!(
             "{}",
-            serde_json::to_string(&see(&alone(), asked, &EarlierOutputs::new()).await).unwrap()
+            serde_json::to_string(
+                &run_check(&single_host_world(), asked, &EarlierOutputs::new()).await
+            )
+            .unwrap()
         );
     }
 }
@@ -1366,17 +1375,21 @@ fn log_lines_reads_a_unit_from_the_systemd_journal() {
 
 #[tokio::test]
 async fn zookeeper_checks_are_unknown_without_an_ensemble() {
-    let world = alone();
+    let world = single_host_world();
     for connect in ["none", "127.0.0.1:1"] {
         let serverset =
             json!({ "serverset": { "connect": connect, "path": "/aurora", "is": "absent" } });
         assert_eq!(
-            see(&world, serverset, &EarlierOutputs::new()).await.finding,
+            run_check(&world, serverset, &EarlierOutputs::new())
+                .await
+                .finding,
             Finding::Unknown
         );
         let node = json!({ "zookeeper": { "connect": connect, "path": "/aurora" } });
         assert_eq!(
-            see(&world, node, &EarlierOutputs::new()).await.finding,
+            run_check(&world, node, &EarlierOutputs::new())
+                .await
+                .finding,
             Finding::Unknown
         );
     }
@@ -1388,12 +1401,12 @@ fn the_group_of_replicas_is_counted() {
     let Some(ensemble) = zk::ensemble::shared() else {
         return;
     };
-    let _guard = ensemble.with_others();
+    let _guard = ensemble.lock_shared();
     zk::run(count_the_group(&ensemble.connect(), ensemble));
 }
 
 async fn count_the_group(connect: &str, ensemble: &zk::ensemble::Ensemble) {
-    let world = alone();
+    let world = single_host_world();
     let client = ensemble.writer().await;
     let group = |most: &str| json!({ "log_group": { "connect": connect, "path": "/counted/replicated-log", "at_most": most } });
     let known = EarlierOutputs::from([(
@@ -1404,7 +1417,7 @@ async fn count_the_group(connect: &str, ensemble: &zk::ensemble::Ensemble) {
     let lasting =
         zookeeper_client::CreateMode::Persistent.with_acls(zookeeper_client::Acls::anyone_all());
     assert_eq!(
-        see(&world, group("0"), &EarlierOutputs::new())
+        run_check(&world, group("0"), &EarlierOutputs::new())
             .await
             .finding,
         Finding::Holds,
@@ -1434,14 +1447,14 @@ async fn count_the_group(connect: &str, ensemble: &zk::ensemble::Ensemble) {
             )
             .await
             .unwrap();
-        let seen = see(&world, quorum(connect), &known).await;
+        let seen = run_check(&world, quorum(connect), &known).await;
         assert_eq!(
             (seen.finding, &seen.outputs["group"]),
             (Finding::Holds, &json!(word)),
             "{seen:?}"
         );
     }
-    let seen = see(&world, quorum(connect), &known).await;
+    let seen = run_check(&world, quorum(connect), &known).await;
     assert!(
         seen.seen.contains("DANGER: 4 replicas") && seen.seen.contains("10.0.0.9:8083"),
         "{seen:?}"
@@ -1450,38 +1463,40 @@ async fn count_the_group(connect: &str, ensemble: &zk::ensemble::Ensemble) {
         seen.details.iter().any(|line| line.starts_with("DANGER")),
         "{seen:?}"
     );
-    let seen = see(&world, group("0"), &EarlierOutputs::new()).await;
+    let seen = run_check(&world, group("0"), &EarlierOutputs::new()).await;
     assert!(
         seen.finding == Finding::Fails && seen.seen.contains("10.0.0.1:8083"),
         "{seen:?}"
     );
     assert_eq!(
-        see(&world, group("4"), &EarlierOutputs::new())
+        run_check(&world, group("4"), &EarlierOutputs::new())
             .await
             .finding,
         Finding::Holds
     );
     let ours = json!({ "log_group": { "connect": connect, "path": "/counted/replicated-log", "among": "schedulers" } });
-    let seen = see(&world, ours, &EarlierOutputs::new()).await;
+    let seen = run_check(&world, ours, &EarlierOutputs::new()).await;
     assert!(
         seen.finding == Finding::Fails && seen.seen.contains("another scheduler is running"),
         "{seen:?}"
     );
     // Without an ensemble the result is unknown, not a failure.
-    let seen = see(&world, quorum("127.0.0.1:1"), &known).await;
+    let seen = run_check(&world, quorum("127.0.0.1:1"), &known).await;
     assert_eq!(
         (seen.finding, &seen.outputs["group"]),
         (Finding::Holds, &json!("unknown")),
         "{seen:?}"
     );
     assert_eq!(
-        see(&world, quorum("none"), &known).await.outputs["group"],
+        run_check(&world, quorum("none"), &known).await.outputs["group"],
         json!("not_asked")
     );
     let nowhere =
         json!({ "log_group": { "connect": "127.0.0.1:1", "path": "/x", "at_most": "0" } });
     assert_eq!(
-        see(&world, nowhere, &EarlierOutputs::new()).await.finding,
+        run_check(&world, nowhere, &EarlierOutputs::new())
+            .await
+            .finding,
         Finding::Unknown
     );
 }

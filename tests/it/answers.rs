@@ -2,7 +2,7 @@
 //! be filled in.
 
 use firstlight::{
-    headless::{Gaps, form, gaps, load_answers},
+    headless::{AnswerProblems, answers_template, load_answers, validate_answers},
     practice::Scenario,
     runbook::Mode,
     session::State,
@@ -11,17 +11,17 @@ use firstlight::{
 
 use crate::{
     e2e::rig::answers_text,
-    session::sim::{Fine, INVENTORY, Sim},
+    session::sim::{Healthy, INVENTORY, Sim},
 };
 
 /// A session of the shipped runbook that has not begun.
 fn begins(mode: Mode) -> State {
     let inventory = INVENTORY.replace("name: west", "name: practice");
-    Sim::over(&inventory, RUNBOOKS[0].yaml, mode, Fine).state
+    Sim::over(&inventory, RUNBOOKS[0].yaml, mode, Healthy).state
 }
 
-fn lacks(mode: Mode, text: &str) -> Gaps {
-    gaps(
+fn lacks(mode: Mode, text: &str) -> AnswerProblems {
+    validate_answers(
         &begins(mode),
         &load_answers("answers.yaml", text.as_bytes())
             .unwrap_or_else(|why| panic!("{why}\n{text}")),
@@ -38,7 +38,7 @@ fn shipped_answers_are_complete() {
         };
         assert_eq!(
             lacks(mode, &answers_text(scenario)),
-            Gaps::default(),
+            AnswerProblems::default(),
             "{scenario:?}"
         );
     }
@@ -145,8 +145,8 @@ fn gaps_in_answers_are_classified_as_certain_or_possible() {
 #[test]
 fn the_printed_answers_can_be_filled_in() {
     for mode in [Mode::Recovery, Mode::Training] {
-        let text = form(&begins(mode), &"0".repeat(64));
-        let Gaps { certain, possible } = lacks(mode, &text);
+        let text = answers_template(&begins(mode), &"0".repeat(64));
+        let AnswerProblems { certain, possible } = lacks(mode, &text);
         // The only gaps left are those that need a person's decision.
         let open = |what: &String| {
             what.contains("asks for the phrase") || what.contains("is not answered")

@@ -2,12 +2,14 @@
 
 use crate::aurora_client::{Script, Server, recording, run};
 use crate::aurora_codec::data;
-use firstlight::actions::tool;
-use firstlight::aurora::admin::{AdminCall, AdminError, AdminRan, CLUSTER, clusters_json, read};
-use firstlight::aurora::api::{Commit, commit_outcome};
-use firstlight::aurora::clusters::{Way, parse};
+use firstlight::actions::admin_tool;
+use firstlight::aurora::admin::{
+    AdminCall, AdminError, AdminOutput, CLUSTER, clusters_json, parse_output,
+};
+use firstlight::aurora::api::{CommitOutcome, commit_outcome};
+use firstlight::aurora::clusters::{SchedulerRoute, parse};
 use firstlight::aurora::types::{ResponseCode, ScheduleStatus, TaskQuery};
-use firstlight::client::{Client, ClientError, ClientOptions, Sent};
+use firstlight::client::{ClientError, ClientOptions, SchedulerClient, Sent};
 use firstlight::hosts::Hosts;
 use firstlight::inventory::Inventory;
 use std::os::unix::fs::PermissionsExt as _;
@@ -15,7 +17,7 @@ use std::path::Path;
 use std::time::Duration;
 
 /// Command line, output and exit code of a recording.
-fn recorded(name: &str) -> (String, AdminRan) {
+fn recorded(name: &str) -> (String, AdminOutput) {
     let text = std::fs::read_to_string(data("aurora_admin").join(format!("{name}.txt"))).unwrap();
     // One recording lacks its command line.
     let (first, rest) = if text.starts_with('$') {
@@ -29,10 +31,10 @@ fn recorded(name: &str) -> (String, AdminRan) {
     };
     (
         first.to_owned(),
-        AdminRan {
-            code,
-            out: out.to_owned(),
-            err: String::new(),
+        AdminOutput {
+            exit_code: code,
+            stdout: out.to_owned(),
+            stderr: String::new(),
         },
     )
 }
@@ -93,11 +95,11 @@ fn every_recorded_command_is_understood() {
             })
             .collect();
         assert_eq!(own, theirs, "{name}");
-        match read(&call, &ran) {
+        match parse_output(&call, &ran) {
             Ok(reply) if reply.response.code == ResponseCode::Ok => counts.0 += 1,
             Ok(reply) => {
                 assert_eq!(
-                    (reply.response.code, ran.code),
+                    (reply.response.code, ran.exit_code),
                     (ResponseCode::Error, Some(1)),
                     "{name}"
                 );
@@ -114,7 +116,7 @@ fn every_recorded_command_is_understood() {
 fn output_is_parsed_completely_and_errors_are_classified() {
     let reply = |name: &str| {
         let (line, ran) = recorded(name);
-        read(&call_of(&line).unwrap(), &ran)
+        parse_output(&call_of(&line).unwrap(), &ran)
     };
     let names = reply("02-list_backups").unwrap().names;
     assert_eq!((names.len(), names[0].as_str()), (18, "not-a-backup.txt"));
@@ -158,32 +160,35 @@ fn output_is_parsed_completely_and_errors_are_classified() {
     ));
     // One name fewer than announced means that output was lost.
     let (_, ran) = recorded("02-list_backups");
-    let cut = AdminRan {
-        out: ran.out.replace("not-a-backup.txt\n", ""),
+    let cut = AdminOutput {
+        stdout: ran.stdout.replace("not-a-backup.txt\n", ""),
         ..ran
     };
     assert!(matches!(
-        read(&AdminCall::ListBackups, &cut),
+        parse_output(&AdminCall::ListBackups, &cut),
         Err(AdminError::NoResult(_))
     ));
 }
 
 #[test]
 fn commit_through_aurora_admin_has_the_same_three_outcomes() {
-    let outcome = |ran: &AdminRan| match read(&AdminCall::Commit, ran) {
+    let outcome = |ran: &AdminOutput| match parse_output(&AdminCall::Commit, ran) {
         Ok(reply) => commit_outcome(&reply.response),
         Err(error) => match ClientError::from(error) {
-            error if error.sent() == Sent::No => Commit::NotCommitted {
+            error if error.sent() == Sent::No => CommitOutcome::NotCommitted {
                 text: error.to_string(),
             },
-            error => Commit::Unknown {
+            error => CommitOutcome::Unknown {
                 why: error.to_string(),
             },
         },
     };
-    assert_eq!(outcome(&recorded("55-dr-commit").1), Commit::Committed);
+    assert_eq!(
+        outcome(&recorded("55-dr-commit").1),
+        CommitOutcome::Committed
+    );
     assert!(
-        matches!(outcome(&recorded("15-commit_nothing_staged").1), Commit::NotCommitted { text } if text == "No backup loaded.")
+        matches!(outcome(&recorded("15-commit_nothing_staged").1), CommitOutcome::NotCommitted { text } if text == "No backup loaded.")
     );
     for refused in [
         "22-nobody-listens",
@@ -191,13 +196,16 @@ fn commit_through_aurora_admin_has_the_same_three_outcomes() {
         "30-get_scheduler-no-leader",
     ] {
         assert!(
-            matches!(outcome(&recorded(refused).1), Commit::NotCommitted { .. }),
+            matches!(
+                outcome(&recorded(refused).1),
+                CommitOutcome::NotCommitted { .. }
+            ),
             "{refused}"
         );
     }
     for unknown in ["05b-stage_huge_length", "50-dr-list-no-bypass"] {
         assert!(
-            matches!(outcome(&recorded(unknown).1), Commit::Unknown { .. }),
+            matches!(outcome(&recorded(unknown).1), CommitOutcome::Unknown { .. }),
             "{unknown}"
         );
     }
@@ -208,28 +216,32 @@ fn commit_through_aurora_admin_has_the_same_three_outcomes() {
         (Some(0), "", false),
         (Some(0), ok, true),
     ] {
-        let found = outcome(&AdminRan {
-            code,
-            out: out.to_owned(),
-            err: String::new(),
+        let found = outcome(&AdminOutput {
+            exit_code: code,
+            stdout: out.to_owned(),
+            stderr: String::new(),
         });
-        assert_eq!(found == Commit::Committed, committed, "{code:?} {out:?}");
+        assert_eq!(
+            found == CommitOutcome::Committed,
+            committed,
+            "{code:?} {out:?}"
+        );
         assert!(
-            committed || matches!(found, Commit::Unknown { .. }),
+            committed || matches!(found, CommitOutcome::Unknown { .. }),
             "{found:?}"
         );
     }
-    let told = AdminRan {
-        code: Some(127),
-        out: "sh: aurora_admin: not found".to_owned(),
-        err: String::new(),
+    let told = AdminOutput {
+        exit_code: Some(127),
+        stdout: "sh: aurora_admin: not found".to_owned(),
+        stderr: String::new(),
     };
-    assert!(matches!(outcome(&told), Commit::NotCommitted { .. }));
+    assert!(matches!(outcome(&told), CommitOutcome::NotCommitted { .. }));
 }
 
 /// A program that prints a recording and notes how it was called.
 fn stub(dir: &Path, recording: &str, code: i32) -> String {
-    let text = recorded(recording).1.out;
+    let text = recorded(recording).1.stdout;
     std::fs::write(dir.join("says"), text).unwrap();
     let path = dir.join("aurora_admin");
     let script = format!(
@@ -241,23 +253,23 @@ fn stub(dir: &Path, recording: &str, code: i32) -> String {
     path.display().to_string()
 }
 
-fn client(server: &Server, program: &str) -> Client {
+fn client(server: &Server, program: &str) -> SchedulerClient {
     let hosts = Hosts::new(
         &Inventory::default(),
         Some(Path::new(env!("CARGO_BIN_EXE_firstlight"))),
     );
-    let command = tool(
+    let command = admin_tool(
         vec![program.to_owned()],
         Some("KERBEROS".to_owned()),
         &hosts,
     )
     .unwrap();
     let options = ClientOptions {
-        command: Some(command),
+        admin_tool: Some(command),
         total_timeout: Duration::from_secs(20),
         ..ClientOptions::default()
     };
-    Client::new(&format!("{}/api", server.url), options).unwrap()
+    SchedulerClient::new(&format!("{}/api", server.url), options).unwrap()
 }
 
 #[test]
@@ -301,7 +313,7 @@ fn admin_calls_use_aurora_admin_and_reads_use_http() {
         clusters_json(&server.url, Some("KERBEROS")).into_bytes()
     );
     let entry = parse(&clusters).unwrap().clusters.remove(CLUSTER).unwrap();
-    assert_eq!(entry.way(), Way::Direct(&server.url));
+    assert_eq!(entry.route(), SchedulerRoute::Direct(&server.url));
     assert_eq!(server.requests().len(), 2);
 }
 
@@ -318,7 +330,11 @@ fn commit_runs_aurora_admin_exactly_once() {
             "200-leader-GET-vars.json.http",
         ))]);
         let outcome = run(client(&server, &program).commit_recovery());
-        assert_eq!(outcome == Commit::Committed, committed, "{outcome:?}");
+        assert_eq!(
+            outcome == CommitOutcome::Committed,
+            committed,
+            "{outcome:?}"
+        );
         assert_eq!(
             std::fs::read_to_string(dir.path().join("called"))
                 .unwrap()
@@ -332,7 +348,7 @@ fn commit_runs_aurora_admin_exactly_once() {
     ))]);
     let outcome = run(client(&server, "/no/such/aurora_admin").commit_recovery());
     assert!(
-        matches!(outcome, Commit::NotCommitted { .. }),
+        matches!(outcome, CommitOutcome::NotCommitted { .. }),
         "{outcome:?}"
     );
 }

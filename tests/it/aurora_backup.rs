@@ -7,11 +7,12 @@
 
 use crate::aurora_codec::data;
 use firstlight::aurora::log_entry::{
-    self, EntryClass, Frame, LogEntry, LogEntryError, Op, Reassembler, Skipped, Step, Transaction,
+    self, EntryClass, LogEntry, LogEntryError, LogFrame, Op, Reassembled, Reassembler,
+    SkippedFrames, Transaction,
 };
 use firstlight::aurora::snapshot::{self, ProblemCode};
 use firstlight::aurora::types::{JobKey, ScheduleStatus, SchedulerMetadata, Snapshot, TaskQuery};
-use firstlight::backups::{BackupReport, Seen};
+use firstlight::backups::{BackupFileInfo, BackupReport};
 use firstlight::replog::{ActionKind, inspect};
 use proptest::prelude::*;
 use std::collections::BTreeSet;
@@ -58,7 +59,7 @@ fn each_recorded_backup_has_its_verdict() {
             .map(|problem| problem.code)
             .collect();
         assert_eq!(codes, verdict, "{name}: {summary:?}");
-        assert_eq!(summary.is_fit(), verdict.is_empty(), "{name}");
+        assert_eq!(summary.is_usable(), verdict.is_empty(), "{name}");
     }
 }
 
@@ -107,8 +108,8 @@ fn populated_backup_has_the_expected_counts() {
     assert_eq!(rows.len(), 37);
     assert!(rows.iter().all(|row| row.job.matches('/').count() == 2));
 
-    let report = BackupReport::of(
-        Seen {
+    let report = BackupReport::new(
+        BackupFileInfo {
             path: "x",
             sha256: None,
             now_ms: 0,
@@ -122,7 +123,7 @@ fn populated_backup_has_the_expected_counts() {
 #[test]
 fn backup_without_tasks_is_usable_with_a_warning() {
     let summary = snapshot::read_backup(&backup("scheduler-backup-2026-11-22-16-03"));
-    assert!(summary.is_fit() && summary.has(ProblemCode::NoTasks));
+    assert!(summary.is_usable() && summary.has(ProblemCode::NoTasks));
 }
 
 #[test]
@@ -210,7 +211,7 @@ fn incomplete_or_inconsistent_snapshot_is_reported() {
     no_id.quotas = None;
     let summary = snapshot::read_backup(&snapshot::encode_snapshot(&no_id));
     assert!(
-        summary.is_fit()
+        summary.is_usable()
             && summary.has(ProblemCode::NoFrameworkId)
             && summary.has(ProblemCode::KeptInSql)
     );
@@ -254,7 +255,7 @@ fn task_query_without_a_filter_is_empty_and_matches_all() {
 #[test]
 fn snapshot_round_trips_through_log_frames() {
     let state = state();
-    let entry = LogEntry::of_snapshot(&state);
+    let entry = LogEntry::from_snapshot(&state);
     let bytes = entry.encode();
     assert_eq!(
         bytes[7..9],
@@ -274,7 +275,7 @@ fn snapshot_round_trips_through_log_frames() {
             .map(|payload| reassembler.push(payload).unwrap())
             .collect();
         let last = steps.pop().unwrap();
-        assert!(steps.iter().all(|step| *step == Step::default()));
+        assert!(steps.iter().all(|step| *step == Reassembled::default()));
         assert_eq!(last.entry.unwrap().into_snapshot().unwrap().unwrap(), state);
         assert_eq!(reassembler.finish(), None);
     }
@@ -282,7 +283,7 @@ fn snapshot_round_trips_through_log_frames() {
 
 #[test]
 fn frames_follow_auroras_rules() {
-    let entry = LogEntry::of_snapshot(&state()).encode();
+    let entry = LogEntry::from_snapshot(&state()).encode();
     let noop = LogEntry::Noop.encode();
     assert_eq!(noop, [2, 0, 3, 1, 0]);
     let frames = log_entry::split_into_frames(&entry, 1500);
@@ -304,32 +305,39 @@ fn frames_follow_auroras_rules() {
     let step = cut.push(&noop).unwrap();
     assert_eq!(
         step,
-        Step {
+        Reassembled {
             entry: Some(LogEntry::Noop),
-            skipped: Some(Skipped::Aborted { required, found: 1 })
+            skipped: Some(SkippedFrames::Aborted { required, found: 1 })
         }
     );
     let step = cut.push(&frames[1]).unwrap();
     assert_eq!(
         step,
-        Step {
+        Reassembled {
             entry: None,
-            skipped: Some(Skipped::ChunkWithoutHeader)
+            skipped: Some(SkippedFrames::ChunkWithoutHeader)
         }
     );
     cut.push(&frames[0]).unwrap();
     let step = cut.push(&frames[0]).unwrap();
-    assert_eq!(step.skipped, Some(Skipped::Aborted { required, found: 0 }));
-    assert_eq!(cut.finish(), Some(Skipped::Aborted { required, found: 0 }));
+    assert_eq!(
+        step.skipped,
+        Some(SkippedFrames::Aborted { required, found: 0 })
+    );
+    assert_eq!(
+        cut.finish(),
+        Some(SkippedFrames::Aborted { required, found: 0 })
+    );
 
     let mut wrong = Reassembler::new();
-    let LogEntry::Frame(Frame::Header { chunk_count, .. }) = LogEntry::decode(&frames[0]).unwrap()
+    let LogEntry::Frame(LogFrame::Header { chunk_count, .. }) =
+        LogEntry::decode(&frames[0]).unwrap()
     else {
         panic!("no header")
     };
     wrong
         .push(
-            &LogEntry::Frame(Frame::Header {
+            &LogEntry::Frame(LogFrame::Header {
                 chunk_count,
                 checksum: vec![0; 16],
             })
@@ -376,7 +384,7 @@ fn transaction_operations_round_trip() {
             fields: firstlight::aurora::value::Struct::new().with(2, "token"),
         },
     ];
-    let bytes = LogEntry::Transaction(Transaction::of(&ops)).encode();
+    let bytes = LogEntry::Transaction(Transaction::from_ops(&ops)).encode();
     assert_eq!(
         log_entry::classify(&bytes),
         EntryClass::Transaction { ops: 11 }
@@ -429,7 +437,7 @@ fn replay(name: &str) -> Replay {
                 assert!(
                     transaction
                         .operations()
-                        .all(|op| op.is_some_and(|op| Op::name_of(op.id()).is_some())),
+                        .all(|op| op.is_some_and(|op| Op::name_for_id(op.id()).is_some())),
                     "{name}"
                 );
                 assert_eq!(
@@ -502,7 +510,7 @@ proptest! {
     #[test]
     fn truncated_backup_is_unusable_and_bit_flips_do_not_panic(at in 0..41_144_usize, bit in 0..8_u8, cut in 0..41_144_usize) {
         let whole = backup("scheduler-backup-2026-11-22-16-04");
-        prop_assert!(!snapshot::read_backup(&whole[..cut]).is_fit());
+        prop_assert!(!snapshot::read_backup(&whole[..cut]).is_usable());
         let mut flipped = whole;
         flipped[at] ^= 1 << bit;
         let _ = snapshot::read_backup(&flipped);
@@ -511,7 +519,7 @@ proptest! {
 
     #[test]
     fn random_bytes_are_not_a_usable_backup(bytes in prop::collection::vec(any::<u8>(), 0..300)) {
-        prop_assert!(!snapshot::read_backup(&bytes).is_fit());
+        prop_assert!(!snapshot::read_backup(&bytes).is_usable());
         let _ = log_entry::classify(&bytes);
         let _ = Reassembler::new().push(&bytes);
     }

@@ -6,17 +6,18 @@
 )]
 
 use crate::aurora_codec::{self, data};
-use firstlight::aurora::api::{Commit, Method, is_backup_name};
+use firstlight::aurora::api::{ApiMethod, CommitOutcome, is_backup_name};
 use firstlight::aurora::secret::Secret;
 use firstlight::aurora::types::{
     JobKey, JobUpdateQuery, JobUpdateStatus, MaintenanceMode, Response, ResponseCode, TaskQuery,
 };
-use firstlight::aurora::value::{Message, MessageKind, Struct};
-use firstlight::aurora::vars::Lifecycle;
+use firstlight::aurora::value::{MessageKind, Struct, ThriftMessage};
+use firstlight::aurora::vars::SchedulerLifecycle;
 use firstlight::aurora::version::AuroraVersion;
 use firstlight::aurora::{tbinary, tjson};
 use firstlight::client::{
-    Client, ClientError, ClientOptions, Credentials, LeaderHealth, Login, Protocol, Sent,
+    BasicLogin, ClientError, ClientOptions, Credentials, LeaderHealth, Protocol, SchedulerClient,
+    Sent,
 };
 use std::io::{Read, Write};
 use std::net::{TcpListener, TcpStream};
@@ -73,8 +74,8 @@ impl Server {
         )
     }
 
-    fn client(&self) -> Client {
-        Client::new(&self.url, quick()).unwrap()
+    fn client(&self) -> SchedulerClient {
+        SchedulerClient::new(&self.url, quick()).unwrap()
     }
 
     /// Requests seen, after all scripts have run.
@@ -211,7 +212,10 @@ fn recorded_answers_are_understood() {
         "[1,\"listBackups\",1,0,{\"1\":{\"rec\":{\"4\":{\"str\":\"UNAUTHENTICATED\"},\"5\":{\"str\":\"VU5BVVRIRU5USUNBVEVE\"}}}}]"
     );
     let message = tjson::decode_message(body.as_bytes()).unwrap();
-    assert_eq!(Method::from_name(&message.name), Some(Method::ListBackups));
+    assert_eq!(
+        ApiMethod::from_name(&message.name),
+        Some(ApiMethod::ListBackups)
+    );
 }
 
 #[test]
@@ -237,7 +241,7 @@ fn each_failure_maps_to_its_own_error() {
     run(async {
         let error = client.list_backups().await.unwrap_err();
         assert!(
-            matches!(&error, ClientError::Status { status: 503, start, .. } if !start.contains('\u{1b}')),
+            matches!(&error, ClientError::Status { status: 503, body_start: start, .. } if !start.contains('\u{1b}')),
             "{error:?}"
         );
         let error = client.get_role_summary().await.unwrap_err();
@@ -262,7 +266,7 @@ fn each_failure_maps_to_its_own_error() {
         );
         let error = client.list_backups().await.unwrap_err();
         assert!(
-            matches!(&error, ClientError::NotThrift { start, .. } if start == "<html>proxy</html>"),
+            matches!(&error, ClientError::NotThrift { body_start: start, .. } if start == "<html>proxy</html>"),
             "{error:?}"
         );
         assert_eq!(error.sent(), Sent::Yes);
@@ -283,7 +287,7 @@ fn each_failure_maps_to_its_own_error() {
         );
         let error = client.list_backups().await.unwrap_err();
         assert!(
-            matches!(&error, ClientError::Broken { .. }) && error.sent() == Sent::Maybe,
+            matches!(&error, ClientError::ConnectionLost { .. }) && error.sent() == Sent::Maybe,
             "{error:?}"
         );
     });
@@ -293,7 +297,7 @@ fn each_failure_maps_to_its_own_error() {
         10,
         "nothing is sent twice, no redirect is followed"
     );
-    let gone = Client::new(&url, quick()).unwrap();
+    let gone = SchedulerClient::new(&url, quick()).unwrap();
     let error = run(gone.list_backups()).unwrap_err();
     assert!(
         matches!(&error, ClientError::Connect { .. }) && error.sent() == Sent::No,
@@ -309,7 +313,7 @@ fn body_size_is_limited_with_or_without_content_length() {
         Script::Flood(head, vec![b'x'; 65_536]),
         Script::Say(announced),
     ]);
-    let client = Client::new(
+    let client = SchedulerClient::new(
         &server.url,
         ClientOptions {
             body_bytes_max: 1 << 20,
@@ -404,9 +408,9 @@ fn a_commit_has_three_outcomes() {
     for (index, wanted) in wanted.into_iter().enumerate() {
         let found = run(client.commit_recovery());
         let kind = match &found {
-            Commit::Committed => committed,
-            Commit::NotCommitted { .. } => not,
-            Commit::Unknown { .. } => unknown,
+            CommitOutcome::Committed => committed,
+            CommitOutcome::NotCommitted { .. } => not,
+            CommitOutcome::Unknown { .. } => unknown,
         };
         assert_eq!(kind, wanted, "row {index}: {found:?}");
     }
@@ -416,7 +420,10 @@ fn a_commit_has_three_outcomes() {
         "a commit is never sent twice"
     );
     assert!(
-        matches!(run(client.commit_recovery()), Commit::NotCommitted { .. }),
+        matches!(
+            run(client.commit_recovery()),
+            CommitOutcome::NotCommitted { .. }
+        ),
         "nobody listens"
     );
 }
@@ -468,7 +475,10 @@ fn dangerous_requests_are_refused_before_they_are_sent() {
     assert!(is_backup_name("scheduler-backup-2026-11-22-16-04"));
     for url in ["h:8081", "https://u@h:1", "http://u:p@h:1", "ftp://h"] {
         assert!(
-            matches!(Client::new(url, quick()), Err(ClientError::BadUrl { .. })),
+            matches!(
+                SchedulerClient::new(url, quick()),
+                Err(ClientError::BadUrl { .. })
+            ),
             "{url}"
         );
     }
@@ -478,14 +488,14 @@ fn dangerous_requests_are_refused_before_they_are_sent() {
 fn credentials_are_sent_and_not_shown() {
     let server = Server::recorded(&["401-basic-root-listBackups.json"]);
     let options = ClientOptions {
-        credentials: Credentials::Basic(Login {
+        credentials: Credentials::Basic(BasicLogin {
             user: "root".to_owned(),
             password: Secret::new("hunter2".to_owned()),
         }),
         legacy_session: false,
         ..quick()
     };
-    let client = Client::new(&server.url, options).unwrap();
+    let client = SchedulerClient::new(&server.url, options).unwrap();
     assert!(!format!("{client:?}").contains("hunter2"));
     run(client.list_backups()).unwrap();
     let requests = server.requests();
@@ -503,7 +513,7 @@ fn vars_health_and_leaderhealth_pages_are_parsed() {
     let server = Server::recorded(&["200-leader-GET-vars.json.http"]);
     let client = server.client();
     let vars = run(client.vars()).unwrap();
-    assert_eq!(vars.lifecycle(), Ok(Lifecycle::Active));
+    assert_eq!(vars.lifecycle(), Ok(SchedulerLifecycle::Active));
     drop(server);
 
     let server = Server::start(vec![
@@ -519,7 +529,7 @@ fn vars_health_and_leaderhealth_pages_are_parsed() {
     run(async {
         assert_eq!(
             client.vars().await.unwrap().lifecycle(),
-            Ok(Lifecycle::LeaderAwaitingRegistration)
+            Ok(SchedulerLifecycle::LeaderAwaitingRegistration)
         );
         assert!(client.health().await.unwrap());
         let mut seen = Vec::new();
@@ -532,7 +542,7 @@ fn vars_health_and_leaderhealth_pages_are_parsed() {
                 LeaderHealth::Leads,
                 LeaderHealth::Follows,
                 LeaderHealth::NoLeader,
-                LeaderHealth::NotThere
+                LeaderHealth::PageMissing
             ]
         );
     });
@@ -552,7 +562,7 @@ fn read_calls_return_typed_results_in_json_and_binary() {
             .iter()
             .map(|name| Script::Say(recording(&format!("{name}.{form}"))));
         let server = Server::start(scripts.collect());
-        let client = Client::new(
+        let client = SchedulerClient::new(
             &server.url,
             ClientOptions {
                 protocol,
@@ -627,7 +637,7 @@ fn the_release_decides_what_is_sent_and_offered() {
     let of = |text: &str| AuroraVersion::parse(text).unwrap();
     let server = Server::start(vec![]);
     let client = |version: AuroraVersion| {
-        Client::new(&server.url, ClientOptions { version, ..quick() }).unwrap()
+        SchedulerClient::new(&server.url, ClientOptions { version, ..quick() }).unwrap()
     };
     run(async {
         let query = JobUpdateQuery::active();
@@ -636,7 +646,7 @@ fn the_release_decides_what_is_sent_and_offered() {
             .await
             .unwrap_err();
         assert!(
-            matches!(&error, ClientError::NotOffered { .. }) && error.sent() == Sent::No,
+            matches!(&error, ClientError::Unsupported { .. }) && error.sent() == Sent::No,
             "{error}"
         );
         // Aurora 0.5 and later ignore `slave_host`, which would leave an empty query. A blank term
@@ -663,7 +673,8 @@ fn the_release_decides_what_is_sent_and_offered() {
 
     let sent = |version: AuroraVersion| {
         let server = Server::recorded(&["096-deleteRecoveryTasks-by-taskid.json"]);
-        let client = Client::new(&server.url, ClientOptions { version, ..quick() }).unwrap();
+        let client =
+            SchedulerClient::new(&server.url, ClientOptions { version, ..quick() }).unwrap();
         let by_role = TaskQuery {
             role: Some("www".to_owned()),
             ..TaskQuery::default()
@@ -702,9 +713,9 @@ fn client_discovers_the_aurora_version() {
     let server = Server::recorded(&["200-leader-GET-vars.json.http", "031-getRoleSummary.bin"]);
     let url = server.url.clone();
     run(async {
-        let client = Client::new(&url, quick())
+        let client = SchedulerClient::new(&url, quick())
             .unwrap()
-            .discover()
+            .detect_version()
             .await
             .unwrap();
         assert_eq!(client.version().to_string(), "0.23.0-SNAPSHOT");
@@ -736,7 +747,7 @@ fn kerberos_error_names_the_workaround() {
         );
         assert!(matches!(
             client.commit_recovery().await,
-            Commit::NotCommitted { .. }
+            CommitOutcome::NotCommitted { .. }
         ));
         let error = client.list_backups().await.unwrap_err();
         assert!(
@@ -750,34 +761,39 @@ fn kerberos_error_names_the_workaround() {
 
 /// Repeats the call of a recorded request. `None` for unsupported methods, and for requests that
 /// are refused before they are sent.
-async fn again(client: &Client, message: &Message) -> Option<Result<(), ClientError>> {
-    let query = firstlight::aurora::api::query_of(&message.body);
+async fn again(
+    client: &SchedulerClient,
+    message: &ThriftMessage,
+) -> Option<Result<(), ClientError>> {
+    let query = firstlight::aurora::api::query_from_args(&message.body);
     let text = message.body.str(1).map(str::to_owned);
-    Some(match Method::from_name(&message.name)? {
-        Method::StageRecovery => client
+    Some(match ApiMethod::from_name(&message.name)? {
+        ApiMethod::StageRecovery => client
             .stage_recovery(text.as_deref().unwrap_or_default())
             .await
             .map(drop),
-        Method::QueryRecovery => client.query_recovery(&query).await.map(drop),
-        Method::DeleteRecoveryTasks => client.delete_recovery_tasks(&query).await.map(drop),
-        Method::UnloadRecovery => client.unload_recovery().await.map(drop),
-        Method::ListBackups => client.list_backups().await.map(drop),
-        Method::PerformBackup => client.perform_backup().await.map(drop),
-        Method::Snapshot => client.snapshot().await.map(drop),
-        Method::GetRoleSummary => client.get_role_summary().await.map(drop),
-        Method::GetTasksWithoutConfigs => client.get_tasks_without_configs(&query).await.map(drop),
-        Method::GetTasksStatus => client.get_tasks_status(&query).await.map(drop),
-        Method::GetJobs => client.get_jobs(text.as_deref()).await.map(drop),
-        Method::GetQuota => client
+        ApiMethod::QueryRecovery => client.query_recovery(&query).await.map(drop),
+        ApiMethod::DeleteRecoveryTasks => client.delete_recovery_tasks(&query).await.map(drop),
+        ApiMethod::UnloadRecovery => client.unload_recovery().await.map(drop),
+        ApiMethod::ListBackups => client.list_backups().await.map(drop),
+        ApiMethod::PerformBackup => client.perform_backup().await.map(drop),
+        ApiMethod::Snapshot => client.snapshot().await.map(drop),
+        ApiMethod::GetRoleSummary => client.get_role_summary().await.map(drop),
+        ApiMethod::GetTasksWithoutConfigs => {
+            client.get_tasks_without_configs(&query).await.map(drop)
+        }
+        ApiMethod::GetTasksStatus => client.get_tasks_status(&query).await.map(drop),
+        ApiMethod::GetJobs => client.get_jobs(text.as_deref()).await.map(drop),
+        ApiMethod::GetQuota => client
             .get_quota(text.as_deref().unwrap_or_default())
             .await
             .map(drop),
-        Method::GetJobUpdateSummaries => client
+        ApiMethod::GetJobUpdateSummaries => client
             .get_job_update_summaries(&JobUpdateQuery::default())
             .await
             .map(drop),
-        Method::MaintenanceStatus => client.maintenance_status(&["h"]).await.map(drop),
-        Method::CommitRecovery => return None,
+        ApiMethod::MaintenanceStatus => client.maintenance_status(&["h"]).await.map(drop),
+        ApiMethod::CommitRecovery => return None,
     })
 }
 
@@ -828,7 +844,7 @@ fn every_recorded_exchange_replays_with_the_same_result() {
             continue;
         };
         let server = Server::start(vec![Script::Say(bytes)]);
-        let client = Client::new(
+        let client = SchedulerClient::new(
             &server.url,
             ClientOptions {
                 protocol,
@@ -848,7 +864,13 @@ fn every_recorded_exchange_replays_with_the_same_result() {
         }
         let reply = decode(&body).filter(|reply| reply.kind == MessageKind::Reply);
         let response = reply.map(|reply| {
-            Response::from_struct(reply.body.rec(0).cloned().unwrap_or_else(Struct::new))
+            Response::from_struct(
+                reply
+                    .body
+                    .get_struct(0)
+                    .cloned()
+                    .unwrap_or_else(Struct::new),
+            )
         });
         let kind = match (status, response, &result) {
             (200, Some(response), Ok(())) => {

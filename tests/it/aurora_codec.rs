@@ -6,7 +6,7 @@
 )]
 
 use firstlight::aurora::types::{self, Response, ResponseCode};
-use firstlight::aurora::value::{Map, Message, MessageKind, Seq, Struct, TType, Value};
+use firstlight::aurora::value::{Map, MessageKind, Seq, Struct, TType, ThriftMessage, Value};
 use firstlight::aurora::{tbinary, tjson};
 use proptest::prelude::*;
 use std::collections::BTreeMap;
@@ -20,7 +20,7 @@ pub fn data(path: &str) -> PathBuf {
 }
 
 /// A message in the old form, without a version.
-fn old_form(message: &Message) -> Vec<u8> {
+fn old_form(message: &ThriftMessage) -> Vec<u8> {
     let mut bytes = i32::try_from(message.name.len())
         .unwrap()
         .to_be_bytes()
@@ -210,7 +210,7 @@ fn typed_responses_keep_everything() {
         if message.kind != MessageKind::Reply {
             continue;
         }
-        let fields = message.body.rec(0).unwrap().clone();
+        let fields = message.body.get_struct(0).unwrap().clone();
         let response = Response::from_struct(fields.clone());
         assert_eq!(
             response.to_struct().canonical(),
@@ -282,7 +282,8 @@ fn unusual_values_encode_as_tjson() {
         )
         .with(5, "a\"\\\u{8}\u{1}é\u{1f600}/");
     let text =
-        String::from_utf8(tjson::encode_message(&Message::call("m", -1, body)).unwrap()).unwrap();
+        String::from_utf8(tjson::encode_message(&ThriftMessage::call("m", -1, body)).unwrap())
+            .unwrap();
     assert_eq!(
         text,
         "[1,\"m\",1,-1,{\"1\":{\"dbl\":\"NaN\"},\"2\":{\"dbl\":\"-Infinity\"},\"3\":{\"str\":\"/wA\"},\
@@ -391,7 +392,7 @@ macro_rules! keeps {
         }
         let twice = types::$type::from_struct(once.clone()).to_struct();
         prop_assert_eq!(&twice, &once, "{}", stringify!($type));
-        let message = Message::reply("m", 0, once);
+        let message = ThriftMessage::reply("m", 0, once);
         prop_assert_eq!(&tbinary::decode_message(&tbinary::encode_message(&message)).unwrap(), &message);
         prop_assert_eq!(&tjson::decode_message(&tjson::encode_message(&message).unwrap()).unwrap(), &message);
     })*};
@@ -422,7 +423,7 @@ proptest! {
 
     #[test]
     fn trees_round_trip_in_both_forms(value in tree(), seqid in any::<i32>(), name in "[a-zA-Z]{1,20}") {
-        let message = Message::reply(&name, seqid, value);
+        let message = ThriftMessage::reply(&name, seqid, value);
         prop_assert_eq!(&tbinary::decode_message(&tbinary::encode_message(&message)).unwrap(), &message);
         prop_assert_eq!(&tjson::decode_message(&tjson::encode_message(&message).unwrap()).unwrap(), &message);
     }

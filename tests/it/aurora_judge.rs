@@ -10,9 +10,10 @@ use firstlight::aurora::flags::{
     parse_data_bytes,
 };
 use firstlight::aurora::leader::{
-    self, Agreement, LogSight, Member, Roster, RosterEntry, Sight, Source, VarsSight, Znode,
+    self, LeaderAgreement, LeaderObservation, LeaderSource, LogObservation, Roster, RosterEntry,
+    ServersetMember, VarsObservation, Znode,
 };
-use firstlight::aurora::vars::{Lifecycle, LifecycleUnknown, VarValue, Vars, VarsError};
+use firstlight::aurora::vars::{LifecycleUnknown, SchedulerLifecycle, VarValue, Vars, VarsError};
 use proptest::prelude::*;
 use std::time::Duration;
 
@@ -27,19 +28,19 @@ fn recorded_variables_are_read_in_both_forms() {
         (
             "200-leader-GET-vars",
             Some("200-leader-GET-vars.json"),
-            Lifecycle::Active,
+            SchedulerLifecycle::Active,
             Some(true),
         ),
         (
             "200-standby-GET-vars",
             Some("200-standby-GET-vars.json"),
-            Lifecycle::StoragePrepared,
+            SchedulerLifecycle::StoragePrepared,
             Some(false),
         ),
         (
             "530-noleader-GET-vars",
             None,
-            Lifecycle::LeaderAwaitingRegistration,
+            SchedulerLifecycle::LeaderAwaitingRegistration,
             Some(false),
         ),
     ] {
@@ -89,8 +90,8 @@ fn missing_vars_are_unknown_and_bad_pages_are_errors() {
     assert_eq!(
         two.lifecycle(),
         Err(LifecycleUnknown::Several(vec![
-            Lifecycle::Active,
-            Lifecycle::Dead
+            SchedulerLifecycle::Active,
+            SchedulerLifecycle::Dead
         ]))
     );
     let none = Vars::parse_lines("scheduler_lifecycle_ACTIVE 0\n").unwrap();
@@ -254,19 +255,22 @@ fn recorded_znodes_name_the_leader() {
     assert_eq!(sequences, [30, 32, 33]);
     assert_eq!(
         leader::by_members(&nodes, &three, "http"),
-        Sight::Leader("s1".to_owned())
+        LeaderObservation::Leader("s1".to_owned())
     );
     assert!(
-        matches!(leader::by_ballots(&nodes, &three), Sight::Unknown(_)),
+        matches!(
+            leader::by_ballots(&nodes, &three),
+            LeaderObservation::Unknown(_)
+        ),
         "three schedulers share the address"
     );
     assert_eq!(
         leader::by_ballots(&nodes, &roster(&[("s1", 18081)])),
-        Sight::Leader("s1".to_owned())
+        LeaderObservation::Leader("s1".to_owned())
     );
     assert_eq!(
         leader::by_members(&nodes, &roster(&[("s2", 18082)]), "http"),
-        Sight::Stranger("127.0.0.1:18081".to_owned())
+        LeaderObservation::NotInInventory("127.0.0.1:18081".to_owned())
     );
     let prepared = znodes("10-dr-procedure-elected-unregistered.txt");
     assert_eq!(
@@ -274,7 +278,7 @@ fn recorded_znodes_name_the_leader() {
             leader::by_members(&prepared, &three, "http"),
             leader::ballots(&prepared).len()
         ),
-        (Sight::Nobody, 2)
+        (LeaderObservation::Nobody, 2)
     );
 }
 
@@ -298,7 +302,7 @@ fn old_and_unusual_znodes_are_parsed() {
     ];
     assert_eq!(
         leader::by_ballots(&old, &one),
-        Sight::Leader("s1".to_owned())
+        LeaderObservation::Leader("s1".to_owned())
     );
     let latch = [
         node("_c_ffff-latch-0000000001", ""),
@@ -306,18 +310,22 @@ fn old_and_unusual_znodes_are_parsed() {
     ];
     assert!(matches!(
         leader::by_ballots(&latch, &one),
-        Sight::Unknown(_)
+        LeaderObservation::Unknown(_)
     ));
     assert_eq!(
         leader::by_ballots(&[node("other", "x"), node("_c_x-lock-abc", "y")], &one),
-        Sight::Nobody
+        LeaderObservation::Nobody
     );
     let json =
         r#"{"serviceEndpoint":{"host":"s1","port":1},"status":"ALIVE","shard":3,"later":[]}"#;
-    assert!(Member::parse(json.as_bytes(), "http").unwrap().is_alive());
+    assert!(
+        ServersetMember::parse(json.as_bytes(), "http")
+            .unwrap()
+            .is_alive()
+    );
     assert_eq!(
         leader::by_members(&[node("member_1", json)], &one, "http"),
-        Sight::Leader("s1".to_owned())
+        LeaderObservation::Leader("s1".to_owned())
     );
     assert!(matches!(
         leader::by_members(
@@ -325,7 +333,7 @@ fn old_and_unusual_znodes_are_parsed() {
             &one,
             "http"
         ),
-        Sight::Several(_)
+        LeaderObservation::Several(_)
     ));
     for data in [
         json.replace("ALIVE", "DEAD"),
@@ -335,7 +343,7 @@ fn old_and_unusual_znodes_are_parsed() {
         assert!(
             matches!(
                 leader::by_members(&[node("member_1", &data)], &one, "http"),
-                Sight::Unknown(_)
+                LeaderObservation::Unknown(_)
             ),
             "{data}"
         );
@@ -344,17 +352,21 @@ fn old_and_unusual_znodes_are_parsed() {
 
 #[test]
 fn leader_sources_agree_disagree_or_are_unknown() {
-    let host = |name: &str| Sight::Leader(name.to_owned());
-    let unknown = || Sight::Unknown("silent".to_owned());
-    let (vars, ballots, logs, members) =
-        (Source::Vars, Source::Ballots, Source::Logs, Source::Members);
-    let agree = Agreement::Agree("a".to_owned());
+    let host = |name: &str| LeaderObservation::Leader(name.to_owned());
+    let unknown = || LeaderObservation::Unknown("silent".to_owned());
+    let (vars, ballots, logs, members) = (
+        LeaderSource::Vars,
+        LeaderSource::Ballots,
+        LeaderSource::Logs,
+        LeaderSource::Members,
+    );
+    let agree = LeaderAgreement::Agree("a".to_owned());
     for (index, (sights, wanted)) in [
         (
             vec![
                 (vars, host("a")),
                 (ballots, host("a")),
-                (members, Sight::Nobody),
+                (members, LeaderObservation::Nobody),
             ],
             Some(agree.clone()),
         ),
@@ -362,35 +374,44 @@ fn leader_sources_agree_disagree_or_are_unknown() {
             vec![
                 (vars, host("a")),
                 (ballots, unknown()),
-                (logs, Sight::Nobody),
+                (logs, LeaderObservation::Nobody),
             ],
             Some(agree),
         ),
         (vec![(vars, host("a")), (ballots, host("b"))], None),
-        (vec![(vars, Sight::Nobody), (ballots, host("b"))], None),
-        (vec![(vars, host("a")), (ballots, Sight::Nobody)], None),
         (
-            vec![(vars, Sight::Several(vec![])), (ballots, host("a"))],
+            vec![(vars, LeaderObservation::Nobody), (ballots, host("b"))],
+            None,
+        ),
+        (
+            vec![(vars, host("a")), (ballots, LeaderObservation::Nobody)],
+            None,
+        ),
+        (
+            vec![
+                (vars, LeaderObservation::Several(vec![])),
+                (ballots, host("a")),
+            ],
             None,
         ),
         (
             vec![
                 (vars, host("a")),
-                (members, Sight::Stranger("x".to_owned())),
+                (members, LeaderObservation::NotInInventory("x".to_owned())),
             ],
             None,
         ),
         (
             vec![
-                (vars, Sight::Nobody),
-                (ballots, Sight::Nobody),
-                (members, Sight::Nobody),
+                (vars, LeaderObservation::Nobody),
+                (ballots, LeaderObservation::Nobody),
+                (members, LeaderObservation::Nobody),
             ],
-            Some(Agreement::None),
+            Some(LeaderAgreement::None),
         ),
         (
-            vec![(vars, unknown()), (ballots, Sight::Nobody)],
-            Some(Agreement::Unknown("silent".to_owned())),
+            vec![(vars, unknown()), (ballots, LeaderObservation::Nobody)],
+            Some(LeaderAgreement::Unknown("silent".to_owned())),
         ),
     ]
     .into_iter()
@@ -400,18 +421,21 @@ fn leader_sources_agree_disagree_or_are_unknown() {
         match wanted {
             Some(wanted) => assert_eq!(found, wanted, "row {index}"),
             None => assert!(
-                matches!(found, Agreement::Disagree(_)),
+                matches!(found, LeaderAgreement::Disagree(_)),
                 "row {index}: {found:?}"
             ),
         }
     }
-    assert!(matches!(leader::agreement(&[]), Agreement::Unknown(_)));
+    assert!(matches!(
+        leader::agreement(&[]),
+        LeaderAgreement::Unknown(_)
+    ));
 }
 
 #[test]
 fn silent_scheduler_makes_the_leader_unknown_not_absent() {
-    let answered = |state| VarsSight::Answered(Ok(state));
-    let of = |sights: Vec<VarsSight>| {
+    let answered = |state| VarsObservation::Answered(Ok(state));
+    let of = |sights: Vec<VarsObservation>| {
         leader::by_vars(
             &sights
                 .into_iter()
@@ -420,28 +444,39 @@ fn silent_scheduler_makes_the_leader_unknown_not_absent() {
                 .collect::<Vec<_>>(),
         )
     };
-    let standby = || answered(Lifecycle::StoragePrepared);
+    let standby = || answered(SchedulerLifecycle::StoragePrepared);
     assert_eq!(
         of(vec![
             standby(),
-            answered(Lifecycle::LeaderAwaitingRegistration)
+            answered(SchedulerLifecycle::LeaderAwaitingRegistration)
         ]),
-        Sight::Leader("s1".to_owned())
+        LeaderObservation::Leader("s1".to_owned())
     );
-    assert_eq!(of(vec![standby(), VarsSight::Refused]), Sight::Nobody);
+    assert_eq!(
+        of(vec![standby(), VarsObservation::Refused]),
+        LeaderObservation::Nobody
+    );
     assert!(matches!(
-        of(vec![standby(), VarsSight::Silent("timeout".to_owned())]),
-        Sight::Unknown(_)
+        of(vec![
+            standby(),
+            VarsObservation::NoAnswer("timeout".to_owned())
+        ]),
+        LeaderObservation::Unknown(_)
     ));
     assert!(matches!(
         of(vec![
-            answered(Lifecycle::Active),
-            answered(Lifecycle::Active)
+            answered(SchedulerLifecycle::Active),
+            answered(SchedulerLifecycle::Active)
         ]),
-        Sight::Several(_)
+        LeaderObservation::Several(_)
     ));
-    let log = |elected, ended| Some(LogSight { elected, ended });
-    let logs = |sights: &[Option<LogSight>]| {
+    let log = |elected, ended| {
+        Some(LogObservation {
+            elected_at: elected,
+            ended_at: ended,
+        })
+    };
+    let logs = |sights: &[Option<LogObservation>]| {
         leader::by_logs(
             &sights
                 .iter()
@@ -452,13 +487,16 @@ fn silent_scheduler_makes_the_leader_unknown_not_absent() {
     };
     assert_eq!(
         logs(&[log(Some(5), None), log(Some(9), Some(7))]),
-        Sight::Leader("s1".to_owned())
+        LeaderObservation::Leader("s1".to_owned())
     );
     assert_eq!(
         logs(&[log(Some(5), None), log(Some(9), Some(10))]),
-        Sight::Nobody
+        LeaderObservation::Nobody
     );
-    assert!(matches!(logs(&[None, log(None, None)]), Sight::Unknown(_)));
+    assert!(matches!(
+        logs(&[None, log(None, None)]),
+        LeaderObservation::Unknown(_)
+    ));
 }
 
 proptest! {
@@ -473,6 +511,6 @@ proptest! {
         let _ = MasterAddress::parse(&text);
         let _ = Flags::parse_line(&text);
         let node = Znode { name: text.clone(), data: text.into_bytes() };
-        let _ = (node.sequence(), node.is_ballot(), Member::parse(&node.data, "http"));
+        let _ = (node.sequence(), node.is_ballot(), ServersetMember::parse(&node.data, "http"));
     }
 }

@@ -9,8 +9,8 @@ use crate::aurora_backup::backup;
 use firstlight::aurora::brief::TaskBrief;
 use firstlight::aurora::schema::SetOf;
 use firstlight::aurora::snapshot::{
-    self, BackupSummary, BriefSink, ELEMENT_BYTES_MAX, Fit, GROUPS_MAX, JobCount, LISTED_MAX,
-    ProblemCode, WalkError, read_backup, read_backup_from, walk_from,
+    self, BackupSummary, ELEMENT_BYTES_MAX, GROUPS_MAX, JobCount, LISTED_MAX, ProblemCode,
+    SnapshotSink, Usability, WalkError, read_backup, read_backup_from, walk_from,
 };
 use firstlight::aurora::types::{
     AssignedTask, HostAttributes, Identity, JobConfiguration, JobKey, JobUpdate, JobUpdateDetails,
@@ -24,13 +24,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Read};
 
 /// Returns its bytes in chunks of a fixed size, and is interrupted now and then.
-struct Portions<'a> {
+struct ChunkedReader<'a> {
     left: &'a [u8],
     size: usize,
     reads: usize,
 }
 
-impl<'a> Portions<'a> {
+impl<'a> ChunkedReader<'a> {
     fn new(left: &'a [u8], size: usize) -> Self {
         Self {
             left,
@@ -40,7 +40,7 @@ impl<'a> Portions<'a> {
     }
 }
 
-impl Read for Portions<'_> {
+impl Read for ChunkedReader<'_> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         self.reads += 1;
         if self.reads.is_multiple_of(5) {
@@ -70,7 +70,7 @@ impl Read for Failing<'_> {
 #[derive(Default)]
 struct Seen(Vec<String>);
 
-impl BriefSink for Seen {
+impl SnapshotSink for Seen {
     fn task(&mut self, task: &TaskBrief<'_>) {
         self.0.push(format!("{task:?}"));
     }
@@ -113,7 +113,7 @@ impl Expected {
         let mut of = Self::default();
         let mut ids = BTreeSet::new();
         for task in snapshot.tasks.iter().flat_map(|tasks| tasks.iter()) {
-            let (brief, active) = (TaskBrief::of(task), task.status.is_active());
+            let (brief, active) = (TaskBrief::from_task(task), task.status.is_active());
             of.tasks += 1;
             of.active += u64::from(active);
             *of.by_status.entry(task.status.to_string()).or_default() += 1;
@@ -222,7 +222,7 @@ fn streaming_matches_full_decoding_for_recorded_backups() {
     ] {
         let bytes = backup(name);
         let whole = snapshot::decode_snapshot(&bytes).unwrap();
-        let summary = read_backup_from(Portions::new(&bytes, 4093));
+        let summary = read_backup_from(ChunkedReader::new(&bytes, 4093));
         assert_eq!(
             Expected::of_summary(&summary),
             Expected::of_whole(&whole),
@@ -233,16 +233,16 @@ fn streaming_matches_full_decoding_for_recorded_backups() {
         let mut seen = Seen::default();
         let walked = walk_from(&bytes[..], &mut seen);
         assert_eq!(
-            (walked.error, walked.end, walked.trailing),
+            (walked.error, walked.end, walked.trailing_bytes),
             (None, bytes.len() as u64, 0)
         );
         let tasks = whole.tasks.unwrap_or_default();
         for (seen, task) in seen.0.iter().zip(tasks.iter()) {
-            assert_eq!(*seen, format!("{:?}", TaskBrief::of(task)), "{name}");
+            assert_eq!(*seen, format!("{:?}", TaskBrief::from_task(task)), "{name}");
         }
         assert_eq!(seen.0.len(), tasks.len());
         assert_eq!(
-            (walked.unknown.total, walked.mistyped.total),
+            (walked.unknown_fields.total, walked.mistyped_fields.total),
             (0, 0),
             "{name}"
         );
@@ -319,13 +319,13 @@ fn chunk_size_does_not_change_the_summary() {
         let expected = read_backup(&bytes);
         for size in [1, 7, 899] {
             assert_eq!(
-                read_backup_from(Portions::new(&bytes, size)),
+                read_backup_from(ChunkedReader::new(&bytes, size)),
                 expected,
                 "{damaged} in portions of {size}"
             );
         }
     }
-    assert!(read_backup(&whole).is_fit());
+    assert!(read_backup(&whole).is_usable());
 }
 
 #[test]
@@ -361,7 +361,7 @@ fn a_failing_stream_is_unknown_not_damaged() {
     for cut in [0, 1, 100, 20_000, bytes.len()] {
         let summary = read_backup_from(Failing(&bytes[..cut]));
         assert_eq!(codes(&summary), [ProblemCode::ReadFailed], "after {cut}");
-        assert!(matches!(summary.fit, Fit::Unknown(_)) && !summary.is_fit());
+        assert!(matches!(summary.usability, Usability::Unknown(_)) && !summary.is_usable());
         assert!(
             summary.problems()[0].message.contains("the disk is gone"),
             "{:?}",
@@ -504,7 +504,7 @@ fn hostile_lengths_and_nesting_are_refused() {
     ];
     for (what, bytes, code) in table {
         for size in [1, bytes.len()] {
-            let summary = read_backup_from(Portions::new(&bytes, size));
+            let summary = read_backup_from(ChunkedReader::new(&bytes, size));
             assert_eq!(codes(&summary), [code], "{what}: {summary:?}");
             assert_eq!(summary.size, bytes.len() as u64, "{what}");
         }
@@ -533,7 +533,7 @@ fn oversized_element_makes_the_verdict_unknown() {
     assert_eq!(walked.size, start.len() as u64 + bytes);
     let summary = read_backup_from((&start[..]).chain(io::repeat(b'x').take(bytes)));
     assert_eq!(codes(&summary), [ProblemCode::TooLarge]);
-    assert!(matches!(summary.fit, Fit::Unknown(_)));
+    assert!(matches!(summary.usability, Usability::Unknown(_)));
 }
 
 #[test]
@@ -597,7 +597,7 @@ fn unknown_and_mistyped_fields_are_named() {
         .collect();
     assert_eq!(places, [("tasks/9", 1), ("tasks/assignedTask/task/77", 2)]);
     assert!(
-        summary.is_fit() && summary.has(ProblemCode::UnknownTaskFields),
+        summary.is_usable() && summary.has(ProblemCode::UnknownTaskFields),
         "{:?}",
         summary.problems()
     );
@@ -629,7 +629,7 @@ fn snapshot_written_by_a_restore_is_recognized() {
     state.metadata.as_mut().unwrap().details = Some(details.into_iter().collect());
     let summary = read_backup(&snapshot::encode_snapshot(&state));
     assert!(
-        summary.is_fit()
+        summary.is_usable()
             && summary.writer.made_by_restore
             && summary.has(ProblemCode::MadeByRestore)
     );
@@ -674,7 +674,7 @@ fn backups_of_old_releases_are_understood() {
     state.locks = Some(SetOf(vec![lock]));
     let summary = read_backup(&snapshot::encode_snapshot(&state));
     assert!(
-        summary.is_fit() && summary.has(ProblemCode::StoredJobs),
+        summary.is_usable() && summary.has(ProblemCode::StoredJobs),
         "{summary:?}"
     );
     assert_eq!(
@@ -766,7 +766,7 @@ impl Read for Roles {
 fn group_counts_are_bounded_with_too_many_roles() {
     let tasks = GROUPS_MAX as u32 + 20_000;
     let summary = read_backup_from(Roles::new(tasks));
-    assert!(summary.is_fit(), "{:?}", summary.problems());
+    assert!(summary.is_usable(), "{:?}", summary.problems());
     assert_eq!(summary.counts.tasks, u64::from(tasks));
     for (what, map, more) in [
         (
@@ -982,12 +982,12 @@ proptest! {
     fn streaming_matches_full_decoding_for_any_state(seed in any::<u64>(), tasks in 0..40_usize, size in 1..3000_usize) {
         let state = made_state(seed, tasks);
         let bytes = snapshot::encode_snapshot(&state);
-        let summary = read_backup_from(Portions::new(&bytes, size));
+        let summary = read_backup_from(ChunkedReader::new(&bytes, size));
         prop_assert_eq!(Expected::of_summary(&summary), Expected::of_whole(&state));
-        prop_assert!(summary.is_fit(), "{:?}", summary.problems());
+        prop_assert!(summary.is_usable(), "{:?}", summary.problems());
         let mut seen = Seen::default();
-        walk_from(Portions::new(&bytes, size), &mut seen);
-        let whole: Vec<_> = state.tasks.iter().flat_map(|tasks| tasks.iter()).map(|task| format!("{:?}", TaskBrief::of(task))).collect();
+        walk_from(ChunkedReader::new(&bytes, size), &mut seen);
+        let whole: Vec<_> = state.tasks.iter().flat_map(|tasks| tasks.iter()).map(|task| format!("{:?}", TaskBrief::from_task(task))).collect();
         prop_assert_eq!(seen.0, whole);
     }
 
@@ -1000,7 +1000,7 @@ proptest! {
         }
         let summary = read_backup(&bytes);
         // Compare as text, because a flipped bit can produce a NaN.
-        prop_assert_eq!(format!("{:?}", read_backup_from(Portions::new(&bytes, size))), format!("{summary:?}"));
+        prop_assert_eq!(format!("{:?}", read_backup_from(ChunkedReader::new(&bytes, size))), format!("{summary:?}"));
         prop_assert_eq!(summary.size, bytes.len() as u64);
         // The full decoder refuses exactly the inputs that the streaming reader refuses.
         let damaged = summary.has(ProblemCode::Truncated) || summary.has(ProblemCode::Undecodable);

@@ -1,10 +1,12 @@
 //! The client over TLS: a private certificate authority, and untrusted servers.
 
-use crate::actions_aurora::{see, world};
+use crate::actions_aurora::{run_check, world};
 use crate::aurora_client::recording;
-use firstlight::aurora::api::Commit;
+use firstlight::aurora::api::CommitOutcome;
 use firstlight::aurora::secret::Secret;
-use firstlight::client::{Client, ClientError, ClientOptions, Credentials, Login, Sent, Trust};
+use firstlight::client::{
+    BasicLogin, ClientError, ClientOptions, Credentials, SchedulerClient, Sent, Trust,
+};
 use firstlight::session::{EarlierOutputs, Finding};
 use rcgen::{BasicConstraints, CertificateParams, IsCa, Issuer, KeyPair};
 use serde_json::{Value, json};
@@ -91,7 +93,7 @@ async fn http_check_presents_its_client_certificate() {
             .extend(more.as_object().unwrap().clone());
         json!({ "http": http })
     };
-    let whole = see(
+    let whole = run_check(
         &world,
         ask(json!({ "ca": ca, "cert": cert, "key": key })),
         &EarlierOutputs::new(),
@@ -105,7 +107,7 @@ async fn http_check_presents_its_client_certificate() {
         (json!({ "ca": key }), "no certificate"),
         (json!({ "ca": "/no/such" }), "/no/such"),
     ] {
-        let refused = see(&world, ask(more), &EarlierOutputs::new()).await;
+        let refused = run_check(&world, ask(more), &EarlierOutputs::new()).await;
         assert!(
             refused.finding == Finding::Unknown && refused.seen.contains(why),
             "{refused:?}"
@@ -149,7 +151,7 @@ async fn serve(
 }
 
 fn options(trust: Trust) -> ClientOptions {
-    let login = Login {
+    let login = BasicLogin {
         user: "root".to_owned(),
         password: Secret::new("hunter2".to_owned()),
     };
@@ -167,7 +169,8 @@ async fn client_trusts_a_proxy_signed_by_the_configured_ca() {
     let (authority, config) = certificates("localhost");
     let (port, seen) = serve(config, recording("401-basic-root-listBackups.json")).await;
     let trust = Trust::Authorities(authority.into_bytes());
-    let client = Client::new(&format!("https://localhost:{port}/west"), options(trust)).unwrap();
+    let client =
+        SchedulerClient::new(&format!("https://localhost:{port}/west"), options(trust)).unwrap();
     client.list_backups().await.unwrap();
     let seen = seen.lock().await;
     assert!(
@@ -182,7 +185,7 @@ async fn client_sends_nothing_to_an_untrusted_server() {
     let (other, _) = certificates("localhost");
     let (_, config) = certificates("localhost");
     let (port, seen) = serve(config, recording("040-listBackups.json")).await;
-    let client = Client::new(
+    let client = SchedulerClient::new(
         &format!("https://localhost:{port}"),
         options(Trust::Authorities(other.into_bytes())),
     )
@@ -195,13 +198,14 @@ async fn client_sends_nothing_to_an_untrusted_server() {
     assert_eq!(error.sent(), Sent::No);
     assert!(matches!(
         client.commit_recovery().await,
-        Commit::NotCommitted { .. }
+        CommitOutcome::NotCommitted { .. }
     ));
 
     let (authority, config) = certificates("another.example");
     let (port, _) = serve(config, recording("040-listBackups.json")).await;
     let trust = Trust::Authorities(authority.into_bytes());
-    let client = Client::new(&format!("https://localhost:{port}"), options(trust)).unwrap();
+    let client =
+        SchedulerClient::new(&format!("https://localhost:{port}"), options(trust)).unwrap();
     assert!(matches!(
         client.list_backups().await,
         Err(ClientError::Connect { .. })
@@ -218,7 +222,7 @@ fn ca_file_without_a_valid_certificate_is_an_error() {
             "PEM",
         ),
     ] {
-        let error = Client::new(
+        let error = SchedulerClient::new(
             "https://localhost",
             options(Trust::Authorities(pem.as_bytes().to_vec())),
         )
@@ -284,7 +288,7 @@ async fn a_server_is_trusted_by_its_own_certificate() {
         std::fs::write(&ca, named.unwrap_or(&certificate)).unwrap();
         let http =
             json!({ "url": format!("https://localhost:{port}/health"), "body": "[]", "ca": ca });
-        let seen = see(&world, json!({ "http": http }), &EarlierOutputs::new()).await;
+        let seen = run_check(&world, json!({ "http": http }), &EarlierOutputs::new()).await;
         assert_eq!(
             seen.finding, expected,
             "{name} {year} {of_authority}: {seen:?}"

@@ -9,7 +9,7 @@ use crate::aurora_codec::data;
 use firstlight::aurora::snapshot::{decode_snapshot, encode_snapshot};
 use firstlight::aurora::types::{JobKey, MaintenanceMode, ScheduleStatus, Snapshot};
 use firstlight::backups::{
-    BackupDiff, Before, ItemKind, diff, diff_schema, list_schema, report_schema,
+    BackupDiff, DiffBase, ItemKind, diff, diff_schema, list_schema, report_schema,
 };
 use proptest::prelude::*;
 use serde_json::{Value, json};
@@ -57,10 +57,10 @@ fn populated() -> Snapshot {
 
 /// Validates the subset of JSON Schema that the schemas use: required members, member types, and no
 /// undeclared members.
-pub fn fits(schema: &Value, root: &Value, value: &Value, at: &str) {
+pub fn assert_matches_schema(schema: &Value, root: &Value, value: &Value, at: &str) {
     if let Some(name) = schema["$ref"].as_str() {
         let shape = &root["$defs"][name.rsplit('/').next().unwrap()];
-        return fits(shape, root, value, at);
+        return assert_matches_schema(shape, root, value, at);
     }
     if let Some(any) = schema["anyOf"].as_array() {
         let one = any
@@ -69,7 +69,7 @@ pub fn fits(schema: &Value, root: &Value, value: &Value, at: &str) {
         assert!(one, "{at}");
         if !value.is_null() && any.iter().any(|shape| shape["type"] == "null") {
             let shape = any.iter().find(|shape| shape["type"] != "null").unwrap();
-            fits(shape, root, value, at);
+            assert_matches_schema(shape, root, value, at);
         }
         return;
     }
@@ -105,13 +105,13 @@ pub fn fits(schema: &Value, root: &Value, value: &Value, at: &str) {
             schema.get("additionalProperties"),
         ) {
             (Some(shape), _) | (None, Some(shape)) => {
-                fits(shape, root, member, &format!("{at}/{name}"));
+                assert_matches_schema(shape, root, member, &format!("{at}/{name}"));
             }
             (None, None) => panic!("{at}/{name} is not in the schema"),
         }
     }
     for member in value.as_array().into_iter().flatten() {
-        fits(&schema["items"], root, member, &format!("{at}[]"));
+        assert_matches_schema(&schema["items"], root, member, &format!("{at}[]"));
     }
 }
 
@@ -195,7 +195,7 @@ fn every_recorded_backup_gets_its_report_and_exit_code() {
         let output = run(&["inspect", &path, "--json"]);
         assert_eq!(code(&output), exit, "{name}");
         let report = json_of(&output);
-        fits(&schema, &schema, &report, name);
+        assert_matches_schema(&schema, &schema, &report, name);
         assert_eq!(report["fit"], json!(exit == 0), "{name}");
         assert_eq!(
             report["problems"][0]["code"].as_str(),
@@ -395,7 +395,7 @@ fn directories_are_listed_newest_first() {
     assert_eq!(code(&output), 0);
     let list = json_of(&output);
     let schema = list_schema().to_value();
-    fits(&schema, &schema, &list, "list");
+    assert_matches_schema(&schema, &schema, &list, "list");
     let times: Vec<_> = list["backups"]
         .as_array()
         .unwrap()
@@ -490,7 +490,7 @@ fn two_backups_are_compared() {
     assert_eq!(code(&output), 14);
     let found = json_of(&output);
     let schema = diff_schema().to_value();
-    fits(&schema, &schema, &found, "diff");
+    assert_matches_schema(&schema, &schema, &found, "diff");
     assert_eq!(
         (
             &found["tasks"]["added"]["count"],
@@ -523,7 +523,7 @@ fn two_backups_are_compared() {
 }
 
 fn compared(before: &Snapshot, after: &Snapshot) -> BackupDiff {
-    let before = Before::read(encode_snapshot(before).as_slice()).unwrap();
+    let before = DiffBase::read(encode_snapshot(before).as_slice()).unwrap();
     diff(&before, encode_snapshot(after).as_slice()).unwrap()
 }
 
@@ -628,7 +628,7 @@ proptest! {
         prop_assert_eq!((found.cron_jobs.removed as usize, found.cron_jobs.added), (changes.cron_jobs_gone, 0));
         prop_assert_eq!(found.quotas.changed, u64::from(changes.quota));
         prop_assert_eq!((found.hosts.changed, found.hosts.added), (u64::from(changes.host), 0));
-        prop_assert!(!found.job_updates.any() && !found.maintenance_requests.any() && !found.framework_changed);
+        prop_assert!(!found.job_updates.has_changes() && !found.maintenance_requests.has_changes() && !found.framework_changed);
         prop_assert_eq!(found.jobs.added, u64::from(changes.add > 0));
         let nothing = changes.remove.is_empty() && changes.restate.is_empty() && changes.add == 0;
         prop_assert_eq!(found.equal, nothing && changes.cron_jobs_gone == 0 && !changes.quota && !changes.host);
@@ -666,5 +666,5 @@ fn diff_skips_data_that_is_stored_as_sql() {
     let mut after = before.clone();
     after.quotas = None;
     let found = compared(&before, &after);
-    assert!(!found.quotas.compared && !found.quotas.any() && found.cron_jobs.compared);
+    assert!(!found.quotas.compared && !found.quotas.has_changes() && found.cron_jobs.compared);
 }

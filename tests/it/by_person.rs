@@ -9,7 +9,7 @@ use std::{
 
 use rustix::process::{Pid, Signal, kill_process};
 
-use crate::{plain::answered, screen::PROGRAM, terminal::Place};
+use crate::{plain::answered, screen::PROGRAM, terminal::WorkDir};
 
 /// Longest wait for anything.
 const BOUND: Duration = Duration::from_mins(1);
@@ -73,8 +73,8 @@ const INVENTORY: &str = "{format: 1, cluster: {name: attic, practice: true}, gro
 const ANSWERS: &str = "{format: 1, runbook: keep, mode: recovery, plan: practice, acknowledge: {all: true}, run: {all: true}, wait: 60s}";
 
 /// Creates a working directory with the runbook, the inventory and the answers.
-fn place() -> Place {
-    let place = Place::new();
+fn place() -> WorkDir {
+    let place = WorkDir::new();
     let dir = place.path("").display().to_string();
     let runbook = RUNBOOK
         .replace("DIR", &dir)
@@ -85,7 +85,7 @@ fn place() -> Place {
     place
 }
 
-fn program(place: &Place, name: &str, args: &[&str]) -> Command {
+fn program(place: &WorkDir, name: &str, args: &[&str]) -> Command {
     let mut command = Command::new(name);
     command
         .args(args)

@@ -5,7 +5,7 @@ use std::{fs, process::Command};
 use firstlight::exit::Exit;
 
 use crate::{
-    e2e::rig::{Rig, WALK},
+    e2e::rig::{RECOVERY_TIMEOUT, Rig},
     plain::answered_seeing,
     screen::{PROGRAM, Terminal, program},
 };
@@ -90,7 +90,7 @@ fn debrief_reveals_the_fault_and_the_surprise() {
         "--surprises",
         "helpful-colleague",
     ]);
-    let ran = drill.wait(WALK).expect(9);
+    let ran = drill.wait(RECOVERY_TIMEOUT).expect(9);
     let (before, page) = ran.out.split_once("DEBRIEF").unwrap();
     assert!(!names_a_fault(before), "{before}");
     for says in [
@@ -124,7 +124,7 @@ fn a_full_disk_stops_the_recovery_until_there_is_space() {
         "--surprises",
         "full-disk",
     ];
-    let ran = rig.start(&args).wait(WALK).expect(0);
+    let ran = rig.start(&args).wait(RECOVERY_TIMEOUT).expect(0);
     let (before, page) = ran.out.split_once("DEBRIEF").unwrap();
     assert!(
         before.contains("No space left on device. This is practice: delete "),
@@ -177,7 +177,7 @@ fn drill_continues_when_a_colleague_takes_over() {
     terminal.wait("Who takes over?");
     terminal.confirm("Ben");
     terminal.wait("q leave");
-    terminal.walk(|text| text.contains("The session is over"));
+    terminal.follow_until(|text| text.contains("The session is over"));
     terminal.press("?");
     terminal.wait("See more before you decide");
     terminal.press("\u{1b}");

@@ -15,7 +15,7 @@ use crate::{
     e2e::rig::print_end,
     plain::answered,
     screen::{PROGRAM, Terminal, program},
-    wizard::stands_at,
+    wizard::shows_decision,
 };
 
 /// The number of keys in the practice cluster, and in its snapshot.
@@ -111,7 +111,7 @@ impl Drill {
 
     /// Asserts that every member serves this many keys, and that only the old data remains next to
     /// its directory.
-    fn holds(&self, keys: usize) {
+    fn assert_keys(&self, keys: usize) {
         for member in ["m1", "m2", "m3"] {
             assert_eq!(self.keys(member), keys, "{member}");
             let beside = std::fs::read_dir(self.cluster().join(member)).unwrap();
@@ -180,7 +180,7 @@ fn headless_recovery_restores_every_key_from_the_survivor() {
             "{member} runs on after the drill"
         );
     }
-    drill.holds(KEYS);
+    drill.assert_keys(KEYS);
     let report = drill.firstlight(&["report", "last"]);
     assert!(report.contains("Still changed\n\nNothing"), "{report}");
 }
@@ -197,7 +197,7 @@ fn snapshot_is_restored_if_no_member_survived() {
         "{}",
         String::from_utf8_lossy(&out.stderr)
     );
-    drill.holds(IN_SNAPSHOT);
+    drill.assert_keys(IN_SNAPSHOT);
 }
 
 #[test]
@@ -236,7 +236,7 @@ fn training_on_a_healthy_cluster_works_in_plain_mode() {
     let (code, said) = answered(&mut command);
     assert_eq!(code, Some(0), "{said}");
     assert!(said.contains("practice-etcd is UP"), "{said}");
-    drill.holds(KEYS);
+    drill.assert_keys(KEYS);
 }
 
 #[test]
@@ -250,7 +250,8 @@ fn wizard_resumes_a_killed_recovery() {
     let mut terminal = Terminal::run(program(&drill.args(&dir, &[]), &drill.state()), (24, 80));
     terminal.wait("Enter accepts 3 consequences");
     terminal.press("\r");
-    terminal.walk(|text| stands_at(text, "What do you want to restore to practice-etcd?"));
+    terminal
+        .follow_until(|text| shows_decision(text, "What do you want to restore to practice-etcd?"));
     terminal.signal(Signal::KILL);
     terminal.code();
     let refused = drill.run(&["--headless"]);
@@ -260,11 +261,11 @@ fn wizard_resumes_a_killed_recovery() {
         "a new cluster would take the place of the one at work"
     );
     let mut terminal = Terminal::run(program(&["resume", "last"], &drill.state()), (45, 140));
-    let last = terminal.walk(|text| text.contains("The session is over"));
+    let last = terminal.follow_until(|text| text.contains("The session is over"));
     assert!(last.contains("practice-etcd is UP"), "{last}");
     terminal.press("q");
     assert_eq!(terminal.code(), 0, "{}", terminal.text());
-    drill.holds(KEYS);
+    drill.assert_keys(KEYS);
 }
 
 #[test]
@@ -278,12 +279,14 @@ fn abandon_restores_the_old_data() {
     let mut terminal = Terminal::run(program(&drill.args(&dir, &[]), &drill.state()), (24, 80));
     terminal.wait("Enter accepts 3 consequences");
     terminal.press("\r");
-    terminal.walk(|text| stands_at(text, "Start practice-etcd from surviving data"));
+    terminal.follow_until(|text| shows_decision(text, "Start practice-etcd from surviving data"));
     terminal.press("A");
     terminal.wait("Type “abort”");
     terminal.press("abort\t");
     terminal.confirm("the disks came back");
-    terminal.walk(|text| text.contains("practice-etcd is DOWN") && !text.contains("DOWN since"));
+    terminal.follow_until(|text| {
+        text.contains("practice-etcd is DOWN") && !text.contains("DOWN since")
+    });
     terminal.press("q");
     assert_eq!(terminal.code(), 23, "{}", terminal.text());
     for member in ["m2", "m3"] {

@@ -8,14 +8,15 @@ use std::{
 };
 
 use firstlight::{
-    actions::{Evidence, Secrets, Sink, Stop, World, attempt, check, predict},
+    actions::{Environment, EvidenceStore, Secrets, Sink, StopSignal, attempt, check, predict},
     inventory::load_inventory,
     runbook::{
         kind::Kind,
         model::{HostName, StepId},
     },
     session::{
-        ActionRequest, AttemptId, CheckRequest, EarlierOutputs, Finding, Outcome, Purpose, Report,
+        ActionRequest, AttemptId, CheckPurpose, CheckRequest, EarlierOutputs, Finding, Outcome,
+        Report,
     },
 };
 use serde_json::{Value, json};
@@ -38,7 +39,7 @@ const FORMS: [&str; 9] = [
 
 struct Bench {
     dir: TempDir,
-    world: World,
+    world: Environment,
 }
 
 impl Bench {
@@ -67,10 +68,10 @@ impl Bench {
         let inventory = load_inventory("west.yaml", yaml.as_bytes())
             .unwrap_or_else(|problems| panic!("{problems}"));
         let stub = Path::new(env!("CARGO_BIN_EXE_firstlight"));
-        let world = World::with_stub(Arc::new(inventory), Secrets::default(), Some(stub));
+        let world = Environment::with_stub(Arc::new(inventory), Secrets::default(), Some(stub));
         let session = dir.path().join("session");
         fs::create_dir(&session).unwrap();
-        let world = world.keeping(Evidence::in_session(session));
+        let world = world.with_evidence(EvidenceStore::in_session(session));
         Self { dir, world }
     }
 
@@ -90,10 +91,10 @@ impl Bench {
             host,
             kind,
             guards,
-            known: EarlierOutputs::new(),
+            earlier_outputs: EarlierOutputs::new(),
             timeout_ms: TIMEOUT_MS,
         };
-        attempt(&self.world, &order, &Sink::none(), &Stop::never()).await
+        attempt(&self.world, &order, &Sink::none(), &StopSignal::never()).await
     }
 
     async fn done(&self, kind: Kind) -> Report {
@@ -111,7 +112,7 @@ impl Bench {
     }
 
     async fn check(&self, kind: Kind) -> Report {
-        let purpose = Purpose::Happened {
+        let purpose = CheckPurpose::Happened {
             attempt: AttemptId(1),
         };
         let host = HostName::from("s1");
@@ -121,8 +122,8 @@ impl Bench {
                 purpose,
                 host,
                 kind,
-                known: EarlierOutputs::new(),
-                after_ms: 0,
+                earlier_outputs: EarlierOutputs::new(),
+                delay_ms: 0,
                 timeout_ms: TIMEOUT_MS,
             },
         )
@@ -187,7 +188,7 @@ async fn every_form_is_edited_and_restored_byte_for_byte() {
             kept.into_iter().any(|bytes| bytes == before),
             "{name}: kept in the session"
         );
-        let happened = bench.check(edit.did_it_happen().unwrap()).await;
+        let happened = bench.check(edit.happened_check().unwrap()).await;
         assert_eq!(happened.finding, Finding::Holds, "{name}: {happened:?}");
         assert!(
             bench
@@ -245,12 +246,12 @@ async fn shell_scripts_are_edited_and_restored() {
         fs::write(bench.path("flags"), before).unwrap();
         let edit = bench.edit("flags", &json!({}));
         assert_ne!(
-            bench.check(edit.did_it_happen().unwrap()).await.finding,
+            bench.check(edit.happened_check().unwrap()).await.finding,
             Finding::Holds,
             "{text}"
         );
         bench.done(edit.clone()).await;
-        let happened = bench.check(edit.did_it_happen().unwrap()).await;
+        let happened = bench.check(edit.happened_check().unwrap()).await;
         assert_eq!(happened.finding, Finding::Holds, "{text}: {happened:?}");
         assert!(
             bench
@@ -270,7 +271,7 @@ async fn shell_scripts_are_edited_and_restored() {
     let edit = bench.edit("flags", &json!({}));
     assert!(bench.failed(edit.clone()).await.contains("`look-it-up`"));
     assert_eq!(
-        bench.check(edit.did_it_happen().unwrap()).await.finding,
+        bench.check(edit.happened_check().unwrap()).await.finding,
         Finding::Unknown
     );
     assert_eq!(fs::read_to_string(bench.path("flags")).unwrap(), text);
@@ -365,7 +366,7 @@ async fn edit_sets_only_flags_that_the_release_knows() {
         );
         assert!(!text.contains("gc_executor_path"));
         assert_eq!(
-            bench.check(edit.did_it_happen().unwrap()).await.finding,
+            bench.check(edit.happened_check().unwrap()).await.finding,
             Finding::Holds
         );
     }
@@ -407,7 +408,7 @@ async fn flags_behind_commands_are_read_and_written_through_them() {
         0o600
     );
     assert_eq!(
-        bench.check(edit.did_it_happen().unwrap()).await.finding,
+        bench.check(edit.happened_check().unwrap()).await.finding,
         Finding::Holds
     );
     let undo = edit.inverse().unwrap();
@@ -425,14 +426,14 @@ async fn context_access_list_and_other_attributes_survive_an_edit() {
     let file = bench.path("debian");
     fs::write(&file, data("debian")).unwrap();
     fs::set_permissions(&file, fs::Permissions::from_mode(0o640)).unwrap();
-    let Some(attributes) = Attributes::given(file.clone()) else {
+    let Some(attributes) = Attributes::set_on(file.clone()) else {
         return;
     };
     let edit = bench.edit("debian", &json!({}));
     bench.done(edit.clone()).await;
-    attributes.are_there("edited");
+    attributes.assert_present("edited");
     bench.done(edit.inverse().unwrap()).await;
-    attributes.are_there("put back");
+    attributes.assert_present("put back");
     assert_eq!(
         fs::metadata(&file).unwrap().permissions().mode() & 0o777,
         0o640

@@ -17,8 +17,8 @@ use std::{
 };
 
 use firstlight::{
-    aurora::{api::Commit, types::TaskQuery},
-    client::{Client, ClientError, ClientOptions, Sent},
+    aurora::{api::CommitOutcome, types::TaskQuery},
+    client::{ClientError, ClientOptions, SchedulerClient, Sent},
 };
 
 /// The limit of a body in these tests, in bytes.
@@ -30,7 +30,7 @@ const CALL_MS_MAX: u64 = 20_000;
 const CALL_MAX: Duration = Duration::from_millis(CALL_MS_MAX);
 
 /// Responds on a connection after the request has been read.
-type Answer = fn(&mut TcpStream, &AtomicUsize);
+type Responder = fn(&mut TcpStream, &AtomicUsize);
 
 /// Answers every connection in the same way until it is dropped.
 struct Server {
@@ -41,7 +41,7 @@ struct Server {
 }
 
 impl Server {
-    fn start(answer: Answer) -> Self {
+    fn start(answer: Responder) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let url = format!("http://{}", listener.local_addr().unwrap());
         let (sent, calls) = (Arc::new(AtomicUsize::new(0)), Arc::new(AtomicUsize::new(0)));
@@ -85,7 +85,7 @@ impl Drop for Server {
     }
 }
 
-fn say(stream: &mut TcpStream, sent: &AtomicUsize, bytes: &[u8]) -> bool {
+fn try_write(stream: &mut TcpStream, sent: &AtomicUsize, bytes: &[u8]) -> bool {
     let fine = stream.write_all(bytes).is_ok();
     if fine {
         sent.fetch_add(bytes.len(), Ordering::SeqCst);
@@ -93,18 +93,24 @@ fn say(stream: &mut TcpStream, sent: &AtomicUsize, bytes: &[u8]) -> bool {
     fine
 }
 
-fn whole(stream: &mut TcpStream, sent: &AtomicUsize, status: &str, headers: &str, body: &[u8]) {
+fn write_response(
+    stream: &mut TcpStream,
+    sent: &AtomicUsize,
+    status: &str,
+    headers: &str,
+    body: &[u8],
+) {
     let head = format!(
         "HTTP/1.1 {status}\r\nConnection: close\r\n{headers}Content-Length: {}\r\n\r\n",
         body.len()
     );
-    say(stream, sent, head.as_bytes());
-    say(stream, sent, body);
+    try_write(stream, sent, head.as_bytes());
+    try_write(stream, sent, body);
 }
 
 /// Sends one byte at a time, forever. Each pause is shorter than the read timeout.
 fn drip(stream: &mut TcpStream, sent: &AtomicUsize) {
-    while say(stream, sent, b" ") {
+    while try_write(stream, sent, b" ") {
         pause(Duration::from_millis(50));
     }
 }
@@ -115,8 +121,8 @@ fn pause(time: Duration) {
     assert!(never.recv_timeout(time).is_err());
 }
 
-fn forever(stream: &mut TcpStream, sent: &AtomicUsize, piece: &[u8]) {
-    while say(stream, sent, piece) {}
+fn write_forever(stream: &mut TcpStream, sent: &AtomicUsize, piece: &[u8]) {
+    while try_write(stream, sent, piece) {}
 }
 
 /// Short timeouts for a slow server. Other cases get long ones, so that a busy machine does not cause a timeout.
@@ -144,7 +150,7 @@ fn run<T>(future: impl Future<Output = T>) -> T {
 }
 
 /// Makes every kind of call once, and returns the results.
-fn every_call(client: &Client) -> Vec<(&'static str, Result<(), ClientError>)> {
+fn every_call(client: &SchedulerClient) -> Vec<(&'static str, Result<(), ClientError>)> {
     run(async {
         vec![
             ("listBackups", client.list_backups().await.map(drop)),
@@ -160,18 +166,18 @@ fn every_call(client: &Client) -> Vec<(&'static str, Result<(), ClientError>)> {
 
 struct Case {
     name: &'static str,
-    answer: Answer,
+    answer: Responder,
     /// Substrings of each call's error, with `URL` in place of the address.
-    says: &'static [&'static str],
+    error_parts: &'static [&'static str],
     /// Calls that succeed anyway.
-    well: &'static [&'static str],
+    succeeding_calls: &'static [&'static str],
     sent: Sent,
 }
 
 impl Case {
     /// Whether the client must time out.
-    fn slow(&self) -> bool {
-        self.says.contains(&" did not answer in time: ")
+    fn is_slow(&self) -> bool {
+        self.error_parts.contains(&" did not answer in time: ")
     }
 }
 
@@ -181,199 +187,199 @@ const CASES: &[Case] = &[
     Case {
         name: "a byte at a time, in the head",
         answer: |stream, sent| {
-            say(stream, sent, b"HTTP/1.1 200 OK\r\nX-Slow:");
+            try_write(stream, sent, b"HTTP/1.1 200 OK\r\nX-Slow:");
             drip(stream, sent);
         },
-        says: &["URL", " did not answer in time: "],
-        well: &[],
+        error_parts: &["URL", " did not answer in time: "],
+        succeeding_calls: &[],
         sent: Sent::Maybe,
     },
     Case {
         name: "a byte at a time, in the body",
         answer: |stream, sent| {
-            say(
+            try_write(
                 stream,
                 sent,
                 b"HTTP/1.1 200 OK\r\nContent-Length: 60000\r\n\r\n",
             );
             drip(stream, sent);
         },
-        says: &["URL", " did not answer in time: "],
-        well: &[],
+        error_parts: &["URL", " did not answer in time: "],
+        succeeding_calls: &[],
         sent: Sent::Maybe,
     },
     Case {
         name: "nothing, with the connection open",
         answer: |stream, _| drop(stream.read(&mut [0; 1])),
-        says: &["URL", " did not answer in time: "],
-        well: &[],
+        error_parts: &["URL", " did not answer in time: "],
+        succeeding_calls: &[],
         sent: Sent::Maybe,
     },
     Case {
         name: "promises to go on, without end",
         answer: |stream, sent| {
-            while say(stream, sent, b"HTTP/1.1 100 Continue\r\n\r\n") {
+            while try_write(stream, sent, b"HTTP/1.1 100 Continue\r\n\r\n") {
                 pause(Duration::from_millis(10));
             }
         },
-        says: &["URL", " did not answer in time: "],
-        well: &[],
+        error_parts: &["URL", " did not answer in time: "],
+        succeeding_calls: &[],
         sent: Sent::Maybe,
     },
     Case {
         name: "not HTTP",
         answer: |stream, sent| {
-            say(
+            try_write(
                 stream,
                 sent,
                 b"\x00\xff\x1b]0;owned\x07 SSH-2.0-OpenSSH_9.2\r\n\r\n",
             );
         },
-        says: &["the connection to URL", " broke: "],
-        well: &[],
+        error_parts: &["the connection to URL", " broke: "],
+        succeeding_calls: &[],
         sent: Sent::Maybe,
     },
     Case {
         name: "headers without end",
         answer: |stream, sent| {
-            say(stream, sent, b"HTTP/1.1 200 OK\r\n");
-            forever(
+            try_write(stream, sent, b"HTTP/1.1 200 OK\r\n");
+            write_forever(
                 stream,
                 sent,
                 b"X-More: and more and more and more and more and more\r\n",
             );
         },
-        says: &["the connection to URL", " broke: "],
-        well: &[],
+        error_parts: &["the connection to URL", " broke: "],
+        succeeding_calls: &[],
         sent: Sent::Maybe,
     },
     Case {
         name: "one header without end",
         answer: |stream, sent| {
-            say(stream, sent, b"HTTP/1.1 200 OK\r\nX-Long: ");
-            forever(stream, sent, &[b'a'; 4096]);
+            try_write(stream, sent, b"HTTP/1.1 200 OK\r\nX-Long: ");
+            write_forever(stream, sent, &[b'a'; 4096]);
         },
-        says: &["the connection to URL", " broke: "],
-        well: &[],
+        error_parts: &["the connection to URL", " broke: "],
+        succeeding_calls: &[],
         sent: Sent::Maybe,
     },
     Case {
         name: "10 GB announced",
         answer: |stream, sent| {
-            say(
+            try_write(
                 stream,
                 sent,
                 b"HTTP/1.1 200 OK\r\nContent-Length: 10737418240\r\n\r\n",
             );
-            forever(stream, sent, &[b'['; 4096]);
+            write_forever(stream, sent, &[b'['; 4096]);
         },
-        says: &["the answer of URL", " is longer than 65536 bytes"],
-        well: &[],
+        error_parts: &["the answer of URL", " is longer than 65536 bytes"],
+        succeeding_calls: &[],
         sent: Sent::Yes,
     },
     Case {
         name: "chunks without end",
         answer: |stream, sent| {
-            say(stream, sent, CHUNKED.as_bytes());
+            try_write(stream, sent, CHUNKED.as_bytes());
             let mut piece = b"1000\r\n".to_vec();
             piece.extend_from_slice(&[b'a'; 4096]);
             piece.extend_from_slice(b"\r\n");
-            forever(stream, sent, &piece);
+            write_forever(stream, sent, &piece);
         },
-        says: &["the answer of URL", " is longer than 65536 bytes"],
-        well: &[],
+        error_parts: &["the answer of URL", " is longer than 65536 bytes"],
+        succeeding_calls: &[],
         sent: Sent::Yes,
     },
     Case {
         name: "a chunk that says it is endless",
         answer: |stream, sent| {
-            say(stream, sent, CHUNKED.as_bytes());
-            say(stream, sent, b"ffffffffffffffff\r\n");
-            forever(stream, sent, &[b'a'; 4096]);
+            try_write(stream, sent, CHUNKED.as_bytes());
+            try_write(stream, sent, b"ffffffffffffffff\r\n");
+            write_forever(stream, sent, &[b'a'; 4096]);
         },
-        says: &["URL"],
-        well: &[],
+        error_parts: &["URL"],
+        succeeding_calls: &[],
         sent: Sent::Yes,
     },
     Case {
         name: "a length of a chunk that is no number",
         answer: |stream, sent| {
-            say(stream, sent, CHUNKED.as_bytes());
-            say(stream, sent, b"-1\r\nabc\r\n");
+            try_write(stream, sent, CHUNKED.as_bytes());
+            try_write(stream, sent, b"-1\r\nabc\r\n");
         },
-        says: &["the connection to URL", " broke: "],
-        well: &[],
+        error_parts: &["the connection to URL", " broke: "],
+        succeeding_calls: &[],
         sent: Sent::Maybe,
     },
     Case {
         name: "closed in the middle of the body",
         answer: |stream, sent| {
-            say(
+            try_write(
                 stream,
                 sent,
                 b"HTTP/1.1 200 OK\r\nContent-Length: 1000\r\n\r\n[1,\"listBackups\",2,1,{",
             );
         },
-        says: &["the connection to URL", " broke: "],
-        well: &[],
+        error_parts: &["the connection to URL", " broke: "],
+        succeeding_calls: &[],
         sent: Sent::Maybe,
     },
     Case {
         name: "closed in the middle of the head",
         answer: |stream, sent| {
-            say(stream, sent, b"HTTP/1.1 200 OK\r\nContent-Le");
+            try_write(stream, sent, b"HTTP/1.1 200 OK\r\nContent-Le");
         },
-        says: &["the connection to URL", " broke: "],
-        well: &[],
+        error_parts: &["the connection to URL", " broke: "],
+        succeeding_calls: &[],
         sent: Sent::Maybe,
     },
     Case {
         name: "two lengths",
         answer: |stream, sent| {
-            say(
+            try_write(
                 stream,
                 sent,
                 b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\nContent-Length: 20\r\n\r\nOKOKOKOK",
             );
         },
-        says: &["the connection to URL", " broke: "],
-        well: &[],
+        error_parts: &["the connection to URL", " broke: "],
+        succeeding_calls: &[],
         sent: Sent::Maybe,
     },
     Case {
         name: "a page for a browser",
         answer: |stream, sent| {
             let body = b"<html>\x1b[2J<title>Sign in</title>\xc2\x9b31m\xff</html>";
-            whole(stream, sent, "200 OK", "Content-Type: text/html\r\n", body);
+            write_response(stream, sent, "200 OK", "Content-Type: text/html\r\n", body);
         },
-        says: &["URL", " did not answer in "],
-        well: &["/leaderhealth"],
+        error_parts: &["URL", " did not answer in "],
+        succeeding_calls: &["/leaderhealth"],
         sent: Sent::Yes,
     },
     Case {
         name: "an empty answer",
-        answer: |stream, sent| whole(stream, sent, "200 OK", "", b""),
-        says: &["URL", " did not answer in "],
-        well: &["/leaderhealth"],
+        answer: |stream, sent| write_response(stream, sent, "200 OK", "", b""),
+        error_parts: &["URL", " did not answer in "],
+        succeeding_calls: &["/leaderhealth"],
         sent: Sent::Yes,
     },
     Case {
         name: "a length that is too short",
         answer: |stream, sent| {
-            say(
+            try_write(
                 stream,
                 sent,
                 b"HTTP/1.1 200 OK\r\nContent-Length: 12\r\n\r\n[1,\"listBackups\",2,1,{\"0\":{\"rec\":{}}}]",
             );
         },
-        says: &["URL", " did not answer in "],
-        well: &["/leaderhealth"],
+        error_parts: &["URL", " did not answer in "],
+        succeeding_calls: &["/leaderhealth"],
         sent: Sent::Yes,
     },
     Case {
         name: "packed, though nobody asked",
         answer: |stream, sent| {
-            whole(
+            write_response(
                 stream,
                 sent,
                 "200 OK",
@@ -381,15 +387,15 @@ const CASES: &[Case] = &[
                 b"\x1f\x8b\x08\0\0\0\0\0\0\x03\xed\xc1",
             );
         },
-        says: &["URL", " did not answer in "],
-        well: &["/leaderhealth"],
+        error_parts: &["URL", " did not answer in "],
+        succeeding_calls: &["/leaderhealth"],
         sent: Sent::Yes,
     },
     Case {
         name: "lists within lists",
-        answer: |stream, sent| whole(stream, sent, "200 OK", "", &[b'['; 60_000]),
-        says: &["URL", " did not answer in "],
-        well: &["/leaderhealth"],
+        answer: |stream, sent| write_response(stream, sent, "200 OK", "", &[b'['; 60_000]),
+        error_parts: &["URL", " did not answer in "],
+        succeeding_calls: &["/leaderhealth"],
         sent: Sent::Yes,
     },
     Case {
@@ -399,20 +405,20 @@ const CASES: &[Case] = &[
                 "[1,\"listBackups\",2,1,{}",
                 "{\"1\":{\"rec\":".repeat(5_000)
             );
-            whole(stream, sent, "200 OK", "", body.as_bytes());
+            write_response(stream, sent, "200 OK", "", body.as_bytes());
         },
-        says: &["URL", " did not answer in "],
-        well: &["/leaderhealth"],
+        error_parts: &["URL", " did not answer in "],
+        succeeding_calls: &["/leaderhealth"],
         sent: Sent::Yes,
     },
     Case {
         name: "a list that says it has 2 thousand million members",
         answer: |stream, sent| {
             let body = b"[1,\"listBackups\",2,1,{\"0\":{\"rec\":{\"3\":{\"lst\":[\"str\",2147483647,\"a\"]}}}}]";
-            whole(stream, sent, "200 OK", "", body);
+            write_response(stream, sent, "200 OK", "", body);
         },
-        says: &["URL", " did not answer in "],
-        well: &["/leaderhealth"],
+        error_parts: &["URL", " did not answer in "],
+        succeeding_calls: &["/leaderhealth"],
         sent: Sent::Yes,
     },
 ];
@@ -421,20 +427,23 @@ const CASES: &[Case] = &[
 fn bad_responses_fail_within_the_time_and_size_limits() {
     std::thread::scope(|scope| {
         // The cases run in parallel, because most of them only wait.
-        let runs: Vec<_> = CASES.iter().map(|case| scope.spawn(|| one(case))).collect();
+        let runs: Vec<_> = CASES
+            .iter()
+            .map(|case| scope.spawn(|| check_case(case)))
+            .collect();
         for run in runs {
             run.join().unwrap();
         }
     });
 }
 
-fn one(case: &Case) {
+fn check_case(case: &Case) {
     let name = case.name;
     let server = Server::start(case.answer);
-    let client = Client::new(&server.url, options(case.slow())).unwrap();
+    let client = SchedulerClient::new(&server.url, options(case.is_slow())).unwrap();
     let begun = Instant::now();
     for (call, result) in every_call(&client) {
-        if case.well.contains(&call) {
+        if case.succeeding_calls.contains(&call) {
             assert_eq!(result, Ok(()), "{name}: {call}");
             continue;
         }
@@ -442,7 +451,7 @@ fn one(case: &Case) {
             panic!("{name}: {call} is well")
         };
         let text = error.to_string();
-        for part in case.says {
+        for part in case.error_parts {
             let part = part.replace("URL", &server.url);
             assert!(
                 text.contains(&part),
@@ -475,10 +484,10 @@ fn one(case: &Case) {
 fn a_bad_response_leaves_the_result_of_a_commit_unknown() {
     for case in CASES {
         let server = Server::start(case.answer);
-        let client = Client::new(&server.url, options(case.slow())).unwrap();
+        let client = SchedulerClient::new(&server.url, options(case.is_slow())).unwrap();
         let outcome = run(client.commit_recovery());
         assert!(
-            matches!(outcome, Commit::Unknown { .. }),
+            matches!(outcome, CommitOutcome::Unknown { .. }),
             "{}: {outcome:?}",
             case.name
         );
@@ -493,8 +502,8 @@ fn a_bad_response_leaves_the_result_of_a_commit_unknown() {
 
 #[test]
 fn a_redirect_to_another_host_is_reported_and_not_followed() {
-    let redirect: Answer = |stream, sent| {
-        whole(
+    let redirect: Responder = |stream, sent| {
+        write_response(
             stream,
             sent,
             "302 Found",
@@ -503,7 +512,7 @@ fn a_redirect_to_another_host_is_reported_and_not_followed() {
         );
     };
     let server = Server::start(redirect);
-    let client = Client::new(&server.url, options(false)).unwrap();
+    let client = SchedulerClient::new(&server.url, options(false)).unwrap();
     for (call, result) in every_call(&client) {
         let error = result.unwrap_err();
         let text = error.to_string();
@@ -520,7 +529,7 @@ fn a_redirect_to_another_host_is_reported_and_not_followed() {
 }
 
 /// An invalid backup file, and the expected exit code.
-struct Bad {
+struct BadFile {
     name: &'static str,
     make: fn(&std::path::Path),
     /// Exit codes: 12 unusable, 13 unreadable, 0 usable.
@@ -532,7 +541,7 @@ fn write(path: &std::path::Path, bytes: &[u8]) {
 }
 
 /// `{4: {n tasks}}`, where each task has its own role.
-fn of_many_roles(count: i32) -> Vec<u8> {
+fn backup_with_roles(count: i32) -> Vec<u8> {
     let mut bytes = vec![0x0a, 0, 1, 0, 0, 1, 0x9a, 0xd0, 0, 0, 0, 0x0e, 0, 4, 0x0c];
     bytes.extend_from_slice(&count.to_be_bytes());
     for number in 0..count {
@@ -554,8 +563,8 @@ fn of_many_roles(count: i32) -> Vec<u8> {
     bytes
 }
 
-const BAD: &[Bad] = &[
-    Bad {
+const BAD_FILES: &[BadFile] = &[
+    BadFile {
         name: "a length of 2 GB in 100 bytes",
         make: |path| {
             let mut bytes = vec![0x0b, 0, 1, 0x7f, 0xff, 0xff, 0xff];
@@ -564,7 +573,7 @@ const BAD: &[Bad] = &[
         },
         code: 13,
     },
-    Bad {
+    BadFile {
         name: "a set of 2 thousand million tasks in 100 bytes",
         make: |path| {
             let mut bytes = vec![0x0e, 0, 4, 0x0c, 0x7f, 0xff, 0xff, 0xff];
@@ -573,52 +582,52 @@ const BAD: &[Bad] = &[
         },
         code: 13,
     },
-    Bad {
+    BadFile {
         name: "structs within structs",
         make: |path| write(path, &[0x0c, 0, 6].repeat(100_000)),
         code: 13,
     },
-    Bad {
+    BadFile {
         name: "lists within lists",
         make: |path| write(path, &[0x0f, 0, 6, 0x0f, 0, 0, 0, 1].repeat(50_000)),
         code: 13,
     },
-    Bad {
+    BadFile {
         name: "zeros",
         make: |path| write(path, &[0; 4096]),
         code: 12,
     },
-    Bad {
+    BadFile {
         name: "a text",
         make: |path| write(path, b"\x1b[2Jthis is no backup at all, but a text"),
         code: 13,
     },
-    Bad {
+    BadFile {
         name: "20,000 roles",
-        make: |path| write(path, &of_many_roles(20_000)),
+        make: |path| write(path, &backup_with_roles(20_000)),
         code: 12,
     },
-    Bad {
+    BadFile {
         name: "a directory",
         make: |path| std::fs::create_dir(path).unwrap(),
         code: 13,
     },
-    Bad {
+    BadFile {
         name: "nothing there",
         make: |_| (),
         code: 13,
     },
-    Bad {
+    BadFile {
         name: "a device",
         make: |path| std::os::unix::fs::symlink("/dev/zero", path).unwrap(),
         code: 13,
     },
-    Bad {
+    BadFile {
         name: "a loop",
         make: |path| std::os::unix::fs::symlink(path, path).unwrap(),
         code: 13,
     },
-    Bad {
+    BadFile {
         name: "a pipe that nobody writes to",
         make: |path| {
             rustix::fs::mknodat(
@@ -651,7 +660,7 @@ fn verify(path: &std::path::Path) -> (Option<i32>, String) {
 
 #[test]
 fn verify_rejects_malicious_files_in_bounded_time_and_memory() {
-    for bad in BAD {
+    for bad in BAD_FILES {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("scheduler-backup-2026-11-22-16-17");
         (bad.make)(&path);
@@ -675,7 +684,7 @@ fn verify_rejects_malicious_files_in_bounded_time_and_memory() {
 fn verify_terminates_on_a_file_that_keeps_growing() {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("scheduler-backup-2026-11-22-16-17");
-    write(&path, &of_many_roles(2_000));
+    write(&path, &backup_with_roles(2_000));
     let (stop, stopped) = mpsc::channel::<()>();
     let mut file = std::fs::OpenOptions::new()
         .append(true)

@@ -14,11 +14,12 @@ use firstlight::{
         types::{MaintenanceMode, ResourceAggregate, ScheduleStatus as S, Snapshot},
     },
     impact::{
-        self, BackupSide, Change, CsvOf, Fate, FrameworkFate, Impact, Instances, LiveSide, Master,
-        Prediction, SchedulerSide, TaskTable, Truth, Verdict, VersionFit,
-        outcome::{self, FrameworkSeen},
+        self, BackupSide, CsvRows, FrameworkFate, ImpactPrediction, ImpactVerdict, Instances,
+        LiveSide, LiveStatus, MasterAnswer, RestoreImpact, RevertedChange, SchedulerSide, TaskFate,
+        TaskTable, VersionCompatibility,
+        outcome::{self, FrameworkOutcome},
     },
-    mesos::state::{Counted, MasterState, Standing, StateError, TaskState},
+    mesos::state::{FrameworkStatus, MasterCounters, MasterState, MasterStateError, TaskState},
 };
 use proptest::prelude::*;
 use serde_json::{Value, json};
@@ -121,14 +122,14 @@ fn parsed(state: &Value) -> MasterState {
 }
 
 fn live(release: &str, tasks: &[Row<'_>]) -> LiveSide {
-    LiveSide::of_master(parsed(&state_json(
+    LiveSide::from_master(parsed(&state_json(
         release,
         vec![framework_json(release, FRAMEWORK, "Aurora", false, tasks)],
     )))
 }
 
 /// A backup of these tasks: id, job, instance, state.
-fn side(tasks: &[(&str, &str, i32, S)]) -> BackupSide {
+fn backup_side(tasks: &[(&str, &str, i32, S)]) -> BackupSide {
     let mut side = BackupSide {
         timestamp_ms: Some(1_795_363_493_636),
         framework_id: Some(FRAMEWORK.to_owned()),
@@ -163,14 +164,14 @@ fn brief<'a>(id: &'a str, job: &'a str, instance: i32, status: S) -> TaskBrief<'
 
 #[test]
 fn a_tasks_fate_follows_from_its_backup_state_and_live_state() {
-    use Fate as F;
+    use TaskFate as F;
     let states = [
-        Truth::Runs,
-        Truth::Gone,
-        Truth::Ended,
-        Truth::Ending,
-        Truth::Unreachable,
-        Truth::Unknown,
+        LiveStatus::Running,
+        LiveStatus::Gone,
+        LiveStatus::Ended,
+        LiveStatus::Ending,
+        LiveStatus::Unreachable,
+        LiveStatus::Unknown,
     ];
     let gone = [F::Ending, F::Unreachable, F::Unknown];
     let with = |runs, gone_, ended| [runs, gone_, ended, gone[0], gone[1], gone[2]].map(Some);
@@ -250,10 +251,10 @@ fn a_tasks_fate_follows_from_its_backup_state_and_live_state() {
             );
         }
     }
-    for fate in Fate::ALL {
+    for fate in TaskFate::ALL {
         assert_eq!(serde_json::to_value(fate).unwrap(), json!(fate.name()));
-        assert!(!fate.words().is_empty());
-        let kinds = [fate.kills(), fate.keeps(), fate.is_unknown()];
+        assert!(!fate.describe().is_empty());
+        let kinds = [fate.is_killed(), fate.is_kept(), fate.is_unknown()];
         assert!(
             kinds.into_iter().filter(|so| *so).count() <= 1,
             "{fate:?} is of one kind"
@@ -303,8 +304,8 @@ fn master_states_of_every_release_are_parsed() {
         );
         let framework = state.framework("F").unwrap();
         assert_eq!(
-            (framework.standing, framework.is_aurora()),
-            (Standing::Disconnected, Some(true)),
+            (framework.status, framework.is_aurora()),
+            (FrameworkStatus::Disconnected, Some(true)),
             "{release}"
         );
         assert_eq!(framework.registered_ms, Some(1_795_000_000_123));
@@ -324,7 +325,7 @@ fn master_states_of_every_release_are_parsed() {
             (TaskState::Running, "www/prod/web")
         );
         assert_eq!(state.agents.host(task.agent_id), Some("host-0.example.com"));
-        assert_eq!(task.amount, (Some(0.5), Some(128.0), Some(64.0)));
+        assert_eq!(task.resources, (Some(0.5), Some(128.0), Some(64.0)));
         let newest = (release != "0.18.0").then_some(1_795_363_410_500);
         assert_eq!(task.newest_status_ms, newest);
     }
@@ -340,29 +341,29 @@ fn framework_status_is_read_in_the_format_of_each_release() {
     let state = parsed(&old);
     let framework = state.framework(FRAMEWORK).unwrap();
     assert_eq!(
-        (framework.standing, framework.tasks.len()),
-        (Standing::Recovered, 1)
+        (framework.status, framework.tasks.len()),
+        (FrameworkStatus::Recovered, 1)
     );
 
     let mut recovered = framework_json("1.6.1", FRAMEWORK, "Aurora", false, &tasks);
     recovered["recovered"] = json!(true);
     let state = parsed(&state_json("1.6.1", vec![recovered]));
     assert_eq!(
-        state.framework(FRAMEWORK).unwrap().standing,
-        Standing::Recovered
+        state.framework(FRAMEWORK).unwrap().status,
+        FrameworkStatus::Recovered
     );
 
     for (active, connected, standing) in [
-        (json!(true), json!(true), Standing::Active),
-        (json!(false), json!(true), Standing::Inactive),
-        (json!(false), json!(false), Standing::Disconnected),
-        (json!(true), Value::Null, Standing::Active),
-        (Value::Null, Value::Null, Standing::Disconnected),
+        (json!(true), json!(true), FrameworkStatus::Active),
+        (json!(false), json!(true), FrameworkStatus::Inactive),
+        (json!(false), json!(false), FrameworkStatus::Disconnected),
+        (json!(true), Value::Null, FrameworkStatus::Active),
+        (Value::Null, Value::Null, FrameworkStatus::Disconnected),
     ] {
         let mut framework = framework_json("1.6.1", FRAMEWORK, "Aurora", true, &[]);
         (framework["active"], framework["connected"]) = (active, connected);
         let state = parsed(&state_json("1.6.1", vec![framework]));
-        assert_eq!(state.framework(FRAMEWORK).unwrap().standing, standing);
+        assert_eq!(state.framework(FRAMEWORK).unwrap().status, standing);
     }
 
     let mut state = state_json(
@@ -375,15 +376,15 @@ fn framework_status_is_read_in_the_format_of_each_release() {
     ]);
     let state = parsed(&state);
     assert_eq!(
-        state.framework(FRAMEWORK).unwrap().standing,
-        Standing::Removed
+        state.framework(FRAMEWORK).unwrap().status,
+        FrameworkStatus::Removed
     );
     assert_eq!(
-        state.framework("G").unwrap().standing,
-        Standing::Active,
+        state.framework("G").unwrap().status,
+        FrameworkStatus::Active,
         "one that is there again is there"
     );
-    assert_eq!(state.aurora().count(), 1);
+    assert_eq!(state.aurora_frameworks().count(), 1);
 }
 
 #[test]
@@ -404,7 +405,10 @@ fn malformed_states_are_refused_and_malformed_tasks_are_counted() {
     ] {
         let error = MasterState::from_slice(text.as_bytes()).unwrap_err();
         assert!(error.to_string().contains(why), "{text}: {error}");
-        assert_eq!(matches!(error, StateError::NoFrameworks), text == "{}");
+        assert_eq!(
+            matches!(error, MasterStateError::NoFrameworks),
+            text == "{}"
+        );
     }
     let deep = format!(r#"{{"x": {}, "frameworks": []}}"#, "[".repeat(200_000));
     assert!(MasterState::from_slice(deep.as_bytes()).is_err());
@@ -434,13 +438,13 @@ fn malformed_states_are_refused_and_malformed_tasks_are_counted() {
     framework["tasks"].as_array_mut().unwrap().extend(odd);
     let state = parsed(&state_json("1.6.1", vec![framework]));
     let tasks = &state.framework(FRAMEWORK).unwrap().tasks;
-    assert_eq!((tasks.len(), tasks.odd, tasks.twice), (3, 2, 1));
+    assert_eq!((tasks.len(), tasks.ignored, tasks.duplicates), (3, 2, 1));
     assert_eq!(tasks.find("twice").unwrap().state, TaskState::Running);
-    let impact = impact::assess(&side(&[]), &LiveSide::of_master(state));
+    let impact = impact::assess(&backup_side(&[]), &LiveSide::from_master(state));
     assert_eq!(
         (
-            impact.counts.of(Fate::Killed),
-            impact.counts.of(Fate::Unknown)
+            impact.counts.get(TaskFate::Killed),
+            impact.counts.get(TaskFate::Unknown)
         ),
         (2, 1)
     );
@@ -454,13 +458,13 @@ fn malformed_states_are_refused_and_malformed_tasks_are_counted() {
 #[test]
 fn the_verdict_depends_on_the_status_of_the_framework() {
     let task = ("a-b-c-0-x", "a/b/c", "TASK_RUNNING", "agent-0");
-    let backup = side(&[
+    let backup = backup_side(&[
         ("a-b-c-0-x", "a/b/c", 0, S::Running),
         ("a-b-c-1-y", "a/b/c", 1, S::Finished),
     ]);
     let of = |id: &str, active| framework_json("1.6.1", id, "Aurora", active, &[task]);
     let judged = |backup: &BackupSide, state: Value| {
-        impact::assess(backup, &LiveSide::of_master(parsed(&state)))
+        impact::assess(backup, &LiveSide::from_master(parsed(&state)))
     };
 
     for (active, fate) in [
@@ -470,7 +474,7 @@ fn the_verdict_depends_on_the_status_of_the_framework() {
         let impact = judged(&backup, state_json("1.6.1", vec![of(FRAMEWORK, active)]));
         assert_eq!(
             (impact.framework.fate, impact.verdict),
-            (fate, Verdict::KillsNone)
+            (fate, ImpactVerdict::KillsNone)
         );
         assert_eq!(
             (
@@ -484,12 +488,12 @@ fn the_verdict_depends_on_the_status_of_the_framework() {
     let impact = judged(&backup, state_json("1.6.1", vec![of("other", true)]));
     assert_eq!(
         (impact.framework.fate, impact.verdict),
-        (FrameworkFate::NotListed, Verdict::MustNotRestore)
+        (FrameworkFate::NotListed, ImpactVerdict::MustNotRestore)
     );
     assert_eq!(
         (
-            impact.counts.of(Fate::Orphaned),
-            impact.counts.of(Fate::Restarted)
+            impact.counts.get(TaskFate::Orphaned),
+            impact.counts.get(TaskFate::Restarted)
         ),
         (1, 1)
     );
@@ -507,12 +511,12 @@ fn the_verdict_depends_on_the_status_of_the_framework() {
     let impact = judged(&backup, removed);
     assert_eq!(
         (impact.framework.fate, impact.verdict),
-        (FrameworkFate::Removed, Verdict::MustNotRestore)
+        (FrameworkFate::Removed, ImpactVerdict::MustNotRestore)
     );
     assert_eq!(
         (
-            impact.counts.of(Fate::Stuck),
-            impact.counts.of(Fate::History)
+            impact.counts.get(TaskFate::Stuck),
+            impact.counts.get(TaskFate::History)
         ),
         (1, 1)
     );
@@ -525,12 +529,12 @@ fn the_verdict_depends_on_the_status_of_the_framework() {
     let impact = judged(&without, state_json("1.6.1", vec![of(FRAMEWORK, false)]));
     assert_eq!(
         (impact.framework.fate, impact.verdict),
-        (FrameworkFate::NotInBackup, Verdict::MustNotRestore)
+        (FrameworkFate::NotInBackup, ImpactVerdict::MustNotRestore)
     );
     assert_eq!(
         (
-            impact.counts.of(Fate::Orphaned),
-            impact.counts.of(Fate::Restarted)
+            impact.counts.get(TaskFate::Orphaned),
+            impact.counts.get(TaskFate::Restarted)
         ),
         (1, 1)
     );
@@ -541,12 +545,12 @@ fn the_verdict_depends_on_the_status_of_the_framework() {
     let impact = judged(&backup, standby);
     assert_eq!(
         (impact.framework.fate, impact.verdict),
-        (FrameworkFate::Unknown, Verdict::Unknown)
+        (FrameworkFate::Unknown, ImpactVerdict::Unknown)
     );
     assert_eq!(
         (
-            impact.counts.of(Fate::Unknown),
-            impact.counts.of(Fate::History)
+            impact.counts.get(TaskFate::Unknown),
+            impact.counts.get(TaskFate::History)
         ),
         (1, 1)
     );
@@ -554,15 +558,15 @@ fn the_verdict_depends_on_the_status_of_the_framework() {
     // The user may lack the permission to see every framework.
     let none = state_json("1.6.1", vec![]);
     let counted = |frameworks| {
-        let counted = Some(Counted {
+        let counted = Some(MasterCounters {
             frameworks,
             active: 0,
             running: 0,
         });
         impact::assess(
             &backup,
-            &LiveSide::of_master(MasterState {
-                counted,
+            &LiveSide::from_master(MasterState {
+                counters: counted,
                 ..parsed(&none)
             }),
         )
@@ -592,12 +596,12 @@ fn the_verdict_depends_on_the_status_of_the_framework() {
     let mut early = state_json("1.6.1", vec![]);
     early["recovered_slaves"] = json!([{ "id": "agent-0", "hostname": "h" }]);
     early["slaves"] = json!([]);
-    assert_eq!(judged(&backup, early).verdict, Verdict::Unknown);
+    assert_eq!(judged(&backup, early).verdict, ImpactVerdict::Unknown);
 
-    let silent = impact::assess(&backup, &LiveSide::silent("no connection"));
+    let silent = impact::assess(&backup, &LiveSide::without_answers("no connection"));
     assert_eq!(
         (silent.verdict, silent.live.running),
-        (Verdict::Unknown, None)
+        (ImpactVerdict::Unknown, None)
     );
     assert!(
         silent
@@ -610,7 +614,7 @@ fn the_verdict_depends_on_the_status_of_the_framework() {
 /// A master does not report when a scheduler disconnected, so the known times only bound the time of removal.
 #[test]
 fn the_time_of_framework_removal_is_reported_as_far_as_known() {
-    let backup = side(&[]);
+    let backup = backup_side(&[]);
     // The framework registered at 1,795,000,000 s, and its failover timeout is three weeks.
     let came_ms = 1_795_000_000_123;
     let weeks_ms = 1_814_400_000;
@@ -644,7 +648,7 @@ fn the_time_of_framework_removal_is_reported_as_far_as_known() {
 
 #[test]
 fn a_task_on_an_agent_that_has_not_reregistered_is_unknown() {
-    let backup = side(&[
+    let backup = backup_side(&[
         ("t0", "a/b/c", 0, S::Running),
         ("t1", "a/b/c", 1, S::Running),
     ]);
@@ -659,25 +663,25 @@ fn a_task_on_an_agent_that_has_not_reregistered_is_unknown() {
             &[known],
         )],
     );
-    let impact = impact::assess(&backup, &LiveSide::of_master(parsed(&state)));
+    let impact = impact::assess(&backup, &LiveSide::from_master(parsed(&state)));
     assert_eq!(
         (
-            impact.counts.of(Fate::Restarted),
-            impact.counts.of(Fate::Kept)
+            impact.counts.get(TaskFate::Restarted),
+            impact.counts.get(TaskFate::Kept)
         ),
         (1, 1)
     );
     state["recovered_slaves"] = json!([{ "id": "agent-0" }]);
     state["slaves"] = json!([{ "id": "agent-1", "hostname": "host-1" }]);
-    let impact = impact::assess(&backup, &LiveSide::of_master(parsed(&state)));
+    let impact = impact::assess(&backup, &LiveSide::from_master(parsed(&state)));
     assert_eq!(
         (
-            impact.counts.of(Fate::Unknown),
-            impact.counts.of(Fate::Kept)
+            impact.counts.get(TaskFate::Unknown),
+            impact.counts.get(TaskFate::Kept)
         ),
         (1, 1)
     );
-    assert_eq!(impact.verdict, Verdict::Unknown);
+    assert_eq!(impact.verdict, ImpactVerdict::Unknown);
 }
 
 #[test]
@@ -716,14 +720,14 @@ fn the_recorded_backup_is_compared_with_masters_of_every_release() {
             "agent-1",
         ));
         let impact = impact::assess(&side, &live(release, &rows));
-        assert_eq!(impact.verdict, Verdict::Kills, "{release}");
+        assert_eq!(impact.verdict, ImpactVerdict::Kills, "{release}");
         assert_eq!(
-            (impact.kills(), impact.counts.of(Fate::Kept) as usize),
+            (impact.kills(), impact.counts.get(TaskFate::Kept) as usize),
             (2, running.len() - 1),
             "{release}"
         );
         assert_eq!(
-            impact.counts.of(Fate::Restarted),
+            impact.counts.get(TaskFate::Restarted),
             1 + statuses.get("ASSIGNED").copied().unwrap_or(0) as u64
                 + statuses.get("STARTING").copied().unwrap_or(0) as u64
                 + statuses.get("RESTARTING").copied().unwrap_or(0) as u64
@@ -735,12 +739,15 @@ fn the_recorded_backup_is_compared_with_masters_of_every_release() {
             .iter()
             .find(|job| job.job == "www/prod/new")
             .unwrap();
-        assert_eq!(new.instances[&Fate::Killed], Instances("7,9".to_owned()));
+        assert_eq!(
+            new.instances[&TaskFate::Killed],
+            Instances("7,9".to_owned())
+        );
         assert_eq!(
             (new.killed_resources.cpus, new.killed_resources.ram_mb),
             (1.0, 256.0)
         );
-        let killed: Vec<&str> = impact.tasks.ids_of(Fate::Killed).collect();
+        let killed: Vec<&str> = impact.tasks.ids_with(TaskFate::Killed).collect();
         assert_eq!(
             killed,
             ["1795363600000-www-prod-new-7-1f", "www-prod-new-9-2f"]
@@ -751,7 +758,7 @@ fn the_recorded_backup_is_compared_with_masters_of_every_release() {
                 .jobs
                 .items
                 .iter()
-                .filter(|item| item.change == Change::Vanishes)
+                .filter(|item| item.change == RevertedChange::Vanishes)
                 .count(),
             1
         );
@@ -764,7 +771,7 @@ fn the_recorded_backup_is_compared_with_masters_of_every_release() {
                 .cron_jobs
                 .items
                 .iter()
-                .all(|item| item.change == Change::InBackup)
+                .all(|item| item.change == RevertedChange::InBackup)
         );
     }
 }
@@ -820,20 +827,29 @@ fn crons_quotas_updates_and_maintenance_are_compared_with_a_scheduler() {
         ..live("1.6.1", &[])
     };
     let impact = impact::assess(&side, &seen);
-    let changes = |items: &[impact::Item]| {
+    let changes = |items: &[impact::RevertedItem]| {
         items
             .iter()
             .map(|item| item.change)
             .collect::<BTreeSet<_>>()
     };
-    assert_eq!(impact.version.fit, VersionFit::Same, "{:?}", impact.version);
+    assert_eq!(
+        impact.version.fit,
+        VersionCompatibility::Same,
+        "{:?}",
+        impact.version
+    );
     let crons = &impact.reverted.cron_jobs;
     assert!(crons.compared);
     assert_eq!(
         changes(&crons.items),
-        [Change::Vanishes, Change::ComesBack, Change::Changes]
-            .into_iter()
-            .collect()
+        [
+            RevertedChange::Vanishes,
+            RevertedChange::ComesBack,
+            RevertedChange::Changes
+        ]
+        .into_iter()
+        .collect()
     );
     assert!(
         crons
@@ -845,9 +861,13 @@ fn crons_quotas_updates_and_maintenance_are_compared_with_a_scheduler() {
     let quotas = &impact.reverted.quotas;
     assert_eq!(
         changes(&quotas.items),
-        [Change::Vanishes, Change::ComesBack, Change::Changes]
-            .into_iter()
-            .collect()
+        [
+            RevertedChange::Vanishes,
+            RevertedChange::ComesBack,
+            RevertedChange::Changes
+        ]
+        .into_iter()
+        .collect()
     );
     assert!(
         impact
@@ -855,7 +875,7 @@ fn crons_quotas_updates_and_maintenance_are_compared_with_a_scheduler() {
             .maintenance
             .items
             .iter()
-            .any(|item| item.name == "elsewhere" && item.change == Change::Vanishes)
+            .any(|item| item.name == "elsewhere" && item.change == RevertedChange::Vanishes)
     );
     let active = side.updates.len();
     assert_eq!(impact.reverted.updates.items.len(), active);
@@ -871,7 +891,7 @@ fn crons_quotas_updates_and_maintenance_are_compared_with_a_scheduler() {
 
 #[test]
 fn backup_and_scheduler_versions_are_checked_for_compatibility() {
-    use VersionFit as V;
+    use VersionCompatibility as V;
     for (from, by, in_sql, fit) in [
         (Some("0.22.0"), Some("0.22.0"), false, V::Same),
         (Some("0.22.0"), Some("0.22.1"), false, V::Reads),
@@ -892,8 +912,8 @@ fn backup_and_scheduler_versions_are_checked_for_compatibility() {
     ] {
         let backup = BackupSide {
             build_version: from.map(str::to_owned),
-            in_sql,
-            ..side(&[])
+            has_sql: in_sql,
+            ..backup_side(&[])
         };
         let live = LiveSide {
             installed_version: by.map(str::to_owned),
@@ -906,7 +926,7 @@ fn backup_and_scheduler_versions_are_checked_for_compatibility() {
 
 /// A backup and a cluster with one or two tasks of each kind.
 fn small() -> (BackupSide, LiveSide) {
-    let backup = side(&[
+    let backup = backup_side(&[
         ("www-prod-web-0-a", "www/prod/web", 0, S::Running),
         ("www-prod-web-1-b", "www/prod/web", 1, S::Running),
         ("www-prod-web-2-c", "www/prod/web", 2, S::Running),
@@ -987,10 +1007,13 @@ fn the_impact_is_exported_as_text_json_and_csv() {
             .all(|line| line.chars().count() <= 80 || !line.trim().contains(' ')),
         "{text}"
     );
-    insta::assert_snapshot!("impact_tasks_csv", impact.to_csv(CsvOf::Tasks));
-    insta::assert_snapshot!("impact_jobs_csv", impact.to_csv(CsvOf::Jobs));
+    insta::assert_snapshot!("impact_tasks_csv", impact.to_csv(CsvRows::Tasks));
+    insta::assert_snapshot!("impact_jobs_csv", impact.to_csv(CsvRows::Jobs));
     let json = serde_json::to_string_pretty(&impact).unwrap();
-    assert_eq!(serde_json::from_str::<Impact>(&json).unwrap(), impact);
+    assert_eq!(
+        serde_json::from_str::<RestoreImpact>(&json).unwrap(),
+        impact
+    );
     let web = impact
         .by_job
         .iter()
@@ -1000,12 +1023,12 @@ fn the_impact_is_exported_as_text_json_and_csv() {
         (web.owners.as_slice(), web.owners_by_role),
         (&["owner@example.com".to_owned()][..], true)
     );
-    assert_eq!(web.instances[&Fate::Killed].0, "0-2,7");
+    assert_eq!(web.instances[&TaskFate::Killed].0, "0-2,7");
 }
 
 #[test]
 fn hostile_names_do_not_reach_a_terminal_or_a_formula() {
-    let mut backup = side(&[]);
+    let mut backup = backup_side(&[]);
     let mut task = brief("=cmd()|x\u{1b}[2J", "r\u{202e}/e/n\n", 0, S::Running);
     task.contact_email = Some("@SUM(1)");
     backup.add(&task);
@@ -1015,7 +1038,7 @@ fn hostile_names_do_not_reach_a_terminal_or_a_formula() {
         !text.contains('\u{1b}') && !text.contains('\u{202e}'),
         "{text:?}"
     );
-    let csv = impact.to_csv(CsvOf::Tasks);
+    let csv = impact.to_csv(CsvRows::Tasks);
     assert!(
         csv.contains("'=cmd()") && csv.contains("'@SUM") && !csv.contains('\u{1b}'),
         "{csv:?}"
@@ -1033,7 +1056,7 @@ fn instance_numbers_are_shown_as_ranges() {
             "-2147483648,5-6,2147483647",
         ),
     ] {
-        assert_eq!(Instances::of(numbers).0, text);
+        assert_eq!(Instances::new(numbers).0, text);
     }
 }
 
@@ -1043,9 +1066,9 @@ fn the_outcome_is_compared_with_the_prediction() {
     let (impact, prediction) = impact::predict(&backup, &before);
     assert_eq!((prediction.kills, impact.kills()), (6, 6));
     let json = serde_json::to_string(&prediction).unwrap();
-    let prediction: Prediction = serde_json::from_str(&json).unwrap();
+    let prediction: ImpactPrediction = serde_json::from_str(&json).unwrap();
     let mut ids = BTreeSet::new();
-    prediction.each(|_, id, _| assert!(ids.insert(id.to_owned())));
+    prediction.for_each_task(|_, id, _| assert!(ids.insert(id.to_owned())));
     assert_eq!((ids.len(), prediction.unnamed), (10, 0));
 
     // As predicted: the killed tasks are gone, the lost tasks have replacements, and the framework is active.
@@ -1085,7 +1108,7 @@ fn the_outcome_is_compared_with_the_prediction() {
         let framework = framework_json("1.6.1", FRAMEWORK, "Aurora", active, tasks);
         outcome::compare(
             &prediction,
-            &LiveSide::of_master(parsed(&state_json("1.6.1", vec![framework]))),
+            &LiveSide::from_master(parsed(&state_json("1.6.1", vec![framework]))),
         )
     };
     let outcome = seen(true, &after);
@@ -1096,15 +1119,15 @@ fn the_outcome_is_compared_with_the_prediction() {
     );
     assert_eq!(
         (outcome.new.count, outcome.framework),
-        (0, FrameworkSeen::AsPredicted)
+        (0, FrameworkOutcome::AsPredicted)
     );
     // Each lost instance runs again, is awaited, or is gone for good. The three counts add up to the total.
-    let lots = |outcome: &impact::Outcome| {
+    let lots = |outcome: &impact::RestoreOutcome| {
         let sum = |of: fn(&impact::LostJob) -> u64| outcome.lost_sum(of);
         let parts = [
             sum(|job| job.again),
             sum(|job| job.awaited),
-            sum(impact::LostJob::for_good),
+            sum(impact::LostJob::lost_for_good),
         ];
         assert_eq!(
             parts.iter().sum::<u64>(),
@@ -1159,7 +1182,10 @@ fn the_outcome_is_compared_with_the_prediction() {
     );
     assert_eq!(
         (outcome.new.ids.as_slice(), outcome.framework),
-        (&["ads-prod-late-0-z".to_owned()][..], FrameworkSeen::NotYet)
+        (
+            &["ads-prod-late-0-z".to_owned()][..],
+            FrameworkOutcome::NotYet
+        )
     );
     let text = outcome.to_text(80);
     assert!(
@@ -1168,7 +1194,7 @@ fn the_outcome_is_compared_with_the_prediction() {
         "{text}"
     );
 
-    let silent = outcome::compare(&prediction, &LiveSide::silent("no answer in time"));
+    let silent = outcome::compare(&prediction, &LiveSide::without_answers("no answer in time"));
     assert!(silent.unknown.is_some() && !silent.is_as_predicted());
 
     // Tasks that the master does not list are not gone if their agent is missing, or if it hides them.
@@ -1179,14 +1205,14 @@ fn the_outcome_is_compared_with_the_prediction() {
         (failed_over, "have not reconnected"),
         (state_json("1.6.1", Vec::new()), "to this user"),
     ] {
-        let outcome = outcome::compare(&prediction, &LiveSide::of_master(parsed(&state)));
+        let outcome = outcome::compare(&prediction, &LiveSide::from_master(parsed(&state)));
         assert_eq!(outcome.lost(), 0);
         assert!(outcome.unknown.unwrap().contains(why));
     }
 }
 
 /// A second implementation of the table of fates, which follows the rules as the prose states them.
-fn naive(status: Option<S>, state: Option<&str>) -> Option<Fate> {
+fn naive(status: Option<S>, state: Option<&str>) -> Option<TaskFate> {
     let transient = [S::Restarting, S::Preempting, S::Draining];
     let live = matches!(
         state,
@@ -1217,7 +1243,7 @@ fn naive(status: Option<S>, state: Option<&str>) -> Option<Fate> {
         (Some(_), None) => "restarted",
     };
     Some(
-        Fate::ALL
+        TaskFate::ALL
             .into_iter()
             .find(|fate| fate.name() == word)
             .unwrap(),
@@ -1253,7 +1279,7 @@ proptest! {
                 (id, job.to_owned(), *instance, statuses[*status % statuses.len()], STATES.get(*state).copied())
             })
             .collect();
-        let mut backup = side(&[]);
+        let mut backup = backup_side(&[]);
         for (id, job, instance, status, _) in &named {
             if let Some(status) = status {
                 backup.add(&brief(id, job, *instance, *status));
@@ -1265,9 +1291,9 @@ proptest! {
             .collect();
         let (impact, prediction) = impact::predict(&backup, &live("1.6.1", &rows));
 
-        let mut counts: BTreeMap<Fate, u64> = BTreeMap::new();
-        let mut by_job: BTreeMap<(String, Fate), BTreeSet<i32>> = BTreeMap::new();
-        let mut listed: BTreeSet<(String, Fate)> = BTreeSet::new();
+        let mut counts: BTreeMap<TaskFate, u64> = BTreeMap::new();
+        let mut by_job: BTreeMap<(String, TaskFate), BTreeSet<i32>> = BTreeMap::new();
+        let mut listed: BTreeSet<(String, TaskFate)> = BTreeSet::new();
         for (id, job, instance, status, state) in &named {
             let Some(fate) = naive(*status, *state) else { continue };
             *counts.entry(fate).or_default() += 1;
@@ -1276,33 +1302,33 @@ proptest! {
                 by_job.entry((job.clone(), fate)).or_default().insert(*instance);
             }
         }
-        for fate in Fate::ALL {
-            prop_assert_eq!(impact.counts.of(fate), counts.get(&fate).copied().unwrap_or(0), "{:?}", fate);
+        for fate in TaskFate::ALL {
+            prop_assert_eq!(impact.counts.get(fate), counts.get(&fate).copied().unwrap_or(0), "{:?}", fate);
         }
-        let found: BTreeSet<(String, Fate)> =
+        let found: BTreeSet<(String, TaskFate)> =
             impact.tasks.iter().map(|task| (task.id.into_owned(), task.fate.unwrap())).collect();
         prop_assert_eq!(&found, &listed);
-        let instances: BTreeMap<(String, Fate), String> = impact
+        let instances: BTreeMap<(String, TaskFate), String> = impact
             .by_job
             .iter()
             .flat_map(|job| job.instances.iter().map(|(fate, of)| ((job.job.clone(), *fate), of.0.clone())))
             .collect();
-        let expected: BTreeMap<(String, Fate), String> = by_job
+        let expected: BTreeMap<(String, TaskFate), String> = by_job
             .into_iter()
-            .map(|(key, of)| (key, Instances::of(&of.into_iter().collect::<Vec<_>>()).0))
+            .map(|(key, of)| (key, Instances::new(&of.into_iter().collect::<Vec<_>>()).0))
             .collect();
         prop_assert_eq!(instances, expected);
-        let sums = |groups: &[impact::Group]| groups.iter().map(|group| group.counts.kills()).sum::<u64>();
+        let sums = |groups: &[impact::ImpactGroup]| groups.iter().map(|group| group.counts.kills()).sum::<u64>();
         prop_assert_eq!(sums(&impact.by_role), impact.kills());
         prop_assert_eq!(sums(&impact.by_environment), impact.kills());
         prop_assert_eq!(impact.by_job.iter().map(|job| job.counts.kills()).sum::<u64>(), impact.kills());
 
         let mut predicted = 0;
-        prediction.each(|_, id, fate| {
+        prediction.for_each_task(|_, id, fate| {
             predicted += 1;
-            assert!(fate != Fate::History && named.iter().any(|(known, ..)| known == id));
+            assert!(fate != TaskFate::History && named.iter().any(|(known, ..)| known == id));
         });
-        prop_assert_eq!(predicted, impact.counts.sum(|fate| fate != Fate::History));
+        prop_assert_eq!(predicted, impact.counts.sum(|fate| fate != TaskFate::History));
         let text = impact.to_text(80);
         prop_assert!(text.lines().all(|line| line.chars().count() <= 80));
     }
@@ -1310,7 +1336,7 @@ proptest! {
 
 #[test]
 fn the_schedulers_tasks_are_used_if_the_master_is_unreachable() {
-    let backup = side(&[
+    let backup = backup_side(&[
         ("t0", "a/b/c", 0, S::Running),
         ("t1", "a/b/c", 1, S::Running),
     ]);
@@ -1319,25 +1345,25 @@ fn the_schedulers_tasks_are_used_if_the_master_is_unreachable() {
         tasks.add(&brief(id, "a/b/c", 2, status)).unwrap();
     }
     let live = LiveSide {
-        master: Master::Silent("no connection".to_owned()),
+        master: MasterAnswer::NoAnswer("no connection".to_owned()),
         scheduler: Some(SchedulerSide {
             tasks: Some(tasks),
             ..SchedulerSide::default()
         }),
-        ..LiveSide::silent("")
+        ..LiveSide::without_answers("")
     };
     let impact = impact::assess(&backup, &live);
     assert_eq!(
         (
             impact.kills(),
-            impact.counts.of(Fate::Restarted),
-            impact.counts.of(Fate::Kept)
+            impact.counts.get(TaskFate::Restarted),
+            impact.counts.get(TaskFate::Kept)
         ),
         (1, 1, 1)
     );
     assert_eq!(
         (impact.verdict, impact.live.master),
-        (Verdict::Kills, false)
+        (ImpactVerdict::Kills, false)
     );
     assert!(
         impact
@@ -1348,13 +1374,13 @@ fn the_schedulers_tasks_are_used_if_the_master_is_unreachable() {
 }
 
 /// A master on loopback that returns the same response to every request, until it is dropped.
-struct Answering {
+struct FakeMaster {
     url: String,
     stop: std::sync::Arc<std::sync::atomic::AtomicBool>,
     thread: Option<std::thread::JoinHandle<()>>,
 }
 
-impl Answering {
+impl FakeMaster {
     fn with(head: &str, body: &str) -> Self {
         use std::io::{Read as _, Write as _};
         let listener = std::net::TcpListener::bind(("127.0.0.1", 0)).unwrap();
@@ -1388,7 +1414,7 @@ impl Answering {
     }
 }
 
-impl Drop for Answering {
+impl Drop for FakeMaster {
     fn drop(&mut self) {
         self.stop.store(true, std::sync::atomic::Ordering::SeqCst);
         drop(std::net::TcpStream::connect(
@@ -1436,7 +1462,7 @@ fn backup_impact_reports_its_verdict_in_the_exit_code() {
         )
         .to_string()
     };
-    let quiet = Answering::with("200 OK", &state(&rows, FRAMEWORK));
+    let quiet = FakeMaster::with("200 OK", &state(&rows, FRAMEWORK));
     let (code, text) = command(&[path, "--master", &quiet.url]);
     assert!(
         code == 0 && text.contains("No running task will be killed"),
@@ -1449,17 +1475,17 @@ fn backup_impact_reports_its_verdict_in_the_exit_code() {
         "TASK_RUNNING",
         "agent-1",
     ));
-    let killing = Answering::with("200 OK", &state(&rows, FRAMEWORK));
+    let killing = FakeMaster::with("200 OK", &state(&rows, FRAMEWORK));
     let (code, text) = command(&[path, "--master", &killing.url]);
     assert!(
         code == 15 && text.contains("1 task of 1 job will be KILLED"),
         "{code}: {text}"
     );
     let (code, text) = command(&[path, "--master", &killing.url, "--json"]);
-    let impact: Impact = serde_json::from_str(&text).unwrap();
+    let impact: RestoreImpact = serde_json::from_str(&text).unwrap();
     assert_eq!(
         (code, impact.verdict, impact.kills(), impact.live.scheduler),
-        (15, Verdict::Kills, 1, false)
+        (15, ImpactVerdict::Kills, 1, false)
     );
     let (code, text) = command(&[path, "--master", &killing.url, "--csv"]);
     assert!(
@@ -1471,18 +1497,18 @@ fn backup_impact_reports_its_verdict_in_the_exit_code() {
 
     // A standby redirects to the leading master.
     let to = killing.url.trim_start_matches("http:");
-    let other = Answering::with(
+    let other = FakeMaster::with(
         &format!("307 Temporary Redirect\r\nlocation: {to}/state"),
         "",
     );
     assert_eq!(command(&[path, "--master", &other.url]).0, 15);
-    let circle = Answering::with(
+    let circle = FakeMaster::with(
         "307 Temporary Redirect\r\nlocation: //127.0.0.1:1/state",
         "",
     );
     assert_eq!(command(&[path, "--master", &circle.url]).0, 16);
 
-    let foreign = Answering::with("200 OK", &state(&rows, "another"));
+    let foreign = FakeMaster::with("200 OK", &state(&rows, "another"));
     let (code, text) = command(&[path, "--master", &foreign.url]);
     assert!(
         code == 12 && text.contains("MUST NOT be restored"),
@@ -1505,7 +1531,7 @@ fn backup_impact_reports_its_verdict_in_the_exit_code() {
             "{name}"
         );
     }
-    let html = Answering::with("200 OK", "<html>not a master</html>");
+    let html = FakeMaster::with("200 OK", "<html>not a master</html>");
     assert_eq!(command(&[path, "--master", &html.url]).0, 16);
     assert_eq!(command(&[path, "--master", "http://127.0.0.1:1"]).0, 16);
     assert_eq!(command(&[path]).0, 2, "a cluster or a master is named");

@@ -1,7 +1,7 @@
 //! Inventories: ssh settings, the commands for working by hand, and names of firewall rules.
 
 use firstlight::runbook::{
-    inventory::{BlockName, Reach, SshReach, inventory_yaml, load_inventory},
+    inventory::{FirewallRuleName, Reach, SshReach, inventory_yaml, load_inventory},
     model::HostName,
 };
 
@@ -132,22 +132,30 @@ fn manual_commands_match_the_service_manager_and_sudo_user() {
         ),
     ] {
         let inventory = load_inventory("west.yaml", text(service, reach).as_bytes()).unwrap();
-        let typed = |doing: &str| inventory.typed(&HostName::from("h"), "s", doing).unwrap();
+        let typed = |doing: &str| {
+            inventory
+                .service_command_lines(&HostName::from("h"), "s", doing)
+                .unwrap()
+        };
         assert_eq!(
             (typed("start").as_str(), typed("hold").as_str()),
             (start, hold)
         );
-        assert!(inventory.typed(&HostName::from("h"), "s", "what").is_none());
+        assert!(
+            inventory
+                .service_command_lines(&HostName::from("h"), "s", "what")
+                .is_none()
+        );
     }
 }
 #[test]
 fn firewall_block_names_are_short_distinct_and_validated() {
-    let name = BlockName::new("10.0.0.1:8081", "20260301-040506-west-abcd").unwrap();
+    let name = FirewallRuleName::new("10.0.0.1:8081", "20260301-040506-west-abcd").unwrap();
     assert_eq!(
-        name.earlier_table(),
+        name.legacy_table(),
         "firstlight_20260301-040506-west-abcd_8081"
     );
-    let long = BlockName::new("65535", &"a".repeat(200)).unwrap();
+    let long = FirewallRuleName::new("65535", &"a".repeat(200)).unwrap();
     assert!(
         long.table().len() <= 31 && long.nft_comment().len() == 128,
         "{}",
@@ -155,20 +163,20 @@ fn firewall_block_names_are_short_distinct_and_validated() {
     );
     assert_ne!(
         name.table(),
-        BlockName::new("8081", "20260301-040506-west-abce")
+        FirewallRuleName::new("8081", "20260301-040506-west-abce")
             .unwrap()
             .table()
     );
     assert!(name.chain().len() <= 28, "{}", name.chain());
     assert_ne!(
         name.chain(),
-        BlockName::new("8082", "20260301-040506-west-abcd")
+        FirewallRuleName::new("8082", "20260301-040506-west-abcd")
             .unwrap()
             .chain()
     );
     assert_ne!(
         name.chain(),
-        BlockName::new("8081", "20260301-040506-west-abce")
+        FirewallRuleName::new("8081", "20260301-040506-west-abce")
             .unwrap()
             .chain()
     );
@@ -180,6 +188,9 @@ fn firewall_block_names_are_short_distinct_and_validated() {
         ("x:", "a"),
         ("a", "a"),
     ] {
-        assert!(BlockName::new(port, session).is_err(), "{port} {session}");
+        assert!(
+            FirewallRuleName::new(port, session).is_err(),
+            "{port} {session}"
+        );
     }
 }

@@ -15,12 +15,12 @@ use std::{
 use firstlight::{
     inventory::Inventory,
     journal::{
-        Damage, Elsewhere, Fault, Head, Holder, Journal, JournalError, LineHash, MemoryDisk,
-        Record, Sessions, Standing, Torn, check_id, decode, encode, read, session_id,
-        sessions_root, verify,
+        DiskFault, Journal, JournalError, JournalHead, JournalHolder, JournalRecord, LineDamage,
+        LineHash, MemoryDisk, RemoteSession, SessionStore, StoredStatus, TornTail, check_id,
+        decode, encode, read, session_id, sessions_root, verify,
     },
     runbook::Mode,
-    session::{AttemptId, Event, Finding, Opened, Outcome, Report},
+    session::{AttemptId, Event, Finding, Outcome, Report, SessionStart},
     units::Stamp,
 };
 use proptest::prelude::*;
@@ -35,8 +35,8 @@ pub fn at(n: u64) -> Stamp {
     }
 }
 
-pub fn opened(id: &str) -> Opened {
-    Opened {
+pub fn opened(id: &str) -> SessionStart {
+    SessionStart {
         session: id.to_owned(),
         mode: Mode::Recovery,
         operator: "ada".to_owned(),
@@ -49,9 +49,9 @@ pub fn opened(id: &str) -> Opened {
         inventory: Inventory {
             cluster: "west".to_owned(),
             practice: true,
-            api: firstlight::inventory::Api::default(),
+            api: firstlight::inventory::ApiConfig::default(),
             zookeeper_auth: None,
-            ssh: firstlight::inventory::Ssh::default(),
+            ssh: firstlight::inventory::SshConfig::default(),
             vars: [
                 ("ratio".to_owned(), json!(0.1)),
                 ("port".to_owned(), json!(8081)),
@@ -72,7 +72,7 @@ fn note(text: &str) -> Event {
 
 /// A sequence of decisions. The events of each decision are written together.
 fn decisions() -> Vec<Vec<Event>> {
-    let done = Report::holds("stopped")
+    let done = Report::passes("stopped")
         .with_outputs(json!({"uptime": 0.300_000_000_000_000_04, "lost": ["a", "\u{1f600}"]}));
     vec![
         vec![Event::Opened(Box::new(opened(ID)))],
@@ -121,22 +121,26 @@ fn write_all(journal: &mut Journal) -> Result<usize, JournalError> {
     Ok(written)
 }
 
-fn whole() -> Vec<u8> {
+fn complete_journal() -> Vec<u8> {
     let disk = MemoryDisk::default();
-    write_all(&mut Journal::on(Box::new(disk.clone()), Head::EMPTY)).unwrap();
+    write_all(&mut Journal::new(
+        Box::new(disk.clone()),
+        JournalHead::EMPTY,
+    ))
+    .unwrap();
     disk.written()
 }
 
-fn read_bytes(bytes: &[u8]) -> Result<(Vec<Record>, Option<Torn>), JournalError> {
+fn read_bytes(bytes: &[u8]) -> Result<(Vec<JournalRecord>, Option<TornTail>), JournalError> {
     read(bytes, Path::new("journal.jsonl"))
 }
 
-fn events_of(records: &[Record]) -> Vec<Event> {
+fn events_of(records: &[JournalRecord]) -> Vec<Event> {
     records.iter().map(|record| record.event.clone()).collect()
 }
 
 /// Asserts that the records are a prefix of the written events, in order and numbered from 1.
-fn check_prefix(records: &[Record]) {
+fn check_prefix(records: &[JournalRecord]) {
     let events = events();
     assert!(records.len() <= events.len());
     assert_eq!(events_of(records), events[..records.len()]);
@@ -148,7 +152,7 @@ fn check_prefix(records: &[Record]) {
 #[test]
 fn records_read_back_as_written() {
     let disk = MemoryDisk::default();
-    let mut journal = Journal::on(Box::new(disk.clone()), Head::EMPTY);
+    let mut journal = Journal::new(Box::new(disk.clone()), JournalHead::EMPTY);
     write_all(&mut journal).unwrap();
     let (records, torn) = read_bytes(&disk.written()).unwrap();
     assert_eq!(torn, None);
@@ -176,7 +180,7 @@ fn the_byte_format_of_a_record_is_stable() {
         String::from_utf8(line.clone()).unwrap(),
         format!("{covered},\"crc\":\"{crc:08x}\"}}\n")
     );
-    let next = encode(2, at(0), LineHash::of(&line), &Event::Held).unwrap();
+    let next = encode(2, at(0), LineHash::from_line(&line), &Event::Held).unwrap();
     let by_hand = firstlight::digest::sha256_hex(&line);
     assert!(
         String::from_utf8(next).unwrap().contains(&by_hand),
@@ -187,7 +191,7 @@ fn the_byte_format_of_a_record_is_stable() {
 #[test]
 fn a_transient_event_is_refused_and_closes_the_journal() {
     let disk = MemoryDisk::default();
-    let mut journal = Journal::on(Box::new(disk.clone()), Head::EMPTY);
+    let mut journal = Journal::new(Box::new(disk.clone()), JournalHead::EMPTY);
     let fleeting = Event::Refreshed {
         step: "a".into(),
         host: "b".into(),
@@ -209,11 +213,11 @@ fn a_transient_event_is_refused_and_closes_the_journal() {
 fn acknowledged_records_survive_a_frozen_disk() {
     let syncs = decisions().len();
     for freeze in 1..=syncs + 1 {
-        let disk = MemoryDisk::with(Fault::FreezeAtSync(freeze));
-        let mut journal = Journal::on(Box::new(disk.clone()), Head::EMPTY);
+        let disk = MemoryDisk::with_fault(DiskFault::FreezeAtSync(freeze));
+        let mut journal = Journal::new(Box::new(disk.clone()), JournalHead::EMPTY);
         let result = write_all(&mut journal);
         assert_eq!(result.is_ok(), freeze > syncs);
-        assert_eq!(journal.closed().is_some(), freeze <= syncs);
+        assert_eq!(journal.closed_reason().is_some(), freeze <= syncs);
         let acknowledged: usize = decisions().iter().take(freeze - 1).map(Vec::len).sum();
         let written = disk.written();
         // Acknowledged records survive, however much of the last write reached the disk.
@@ -234,11 +238,11 @@ fn acknowledged_records_survive_a_frozen_disk() {
 
 #[test]
 fn a_disk_error_stops_all_further_writes() {
-    let size = whole().len();
-    let full = (0..size).step_by(7).map(Fault::FullAfter);
-    for fault in full.chain((1..=decisions().len()).map(Fault::SyncFails)) {
-        let disk = MemoryDisk::with(fault);
-        let mut journal = Journal::on(Box::new(disk.clone()), Head::EMPTY);
+    let size = complete_journal().len();
+    let full = (0..size).step_by(7).map(DiskFault::FullAfter);
+    for fault in full.chain((1..=decisions().len()).map(DiskFault::SyncFails)) {
+        let disk = MemoryDisk::with_fault(fault);
+        let mut journal = Journal::new(Box::new(disk.clone()), JournalHead::EMPTY);
         assert!(
             matches!(write_all(&mut journal), Err(JournalError::Disk { .. })),
             "{fault:?}"
@@ -265,16 +269,20 @@ fn a_disk_error_stops_all_further_writes() {
 #[test]
 fn short_writes_are_completed() {
     for size in [1, 2, 100, 4096] {
-        let disk = MemoryDisk::with(Fault::ShortWrites(size));
-        write_all(&mut Journal::on(Box::new(disk.clone()), Head::EMPTY)).unwrap();
-        assert_eq!(disk.written(), whole(), "{size}");
+        let disk = MemoryDisk::with_fault(DiskFault::ShortWrites(size));
+        write_all(&mut Journal::new(
+            Box::new(disk.clone()),
+            JournalHead::EMPTY,
+        ))
+        .unwrap();
+        assert_eq!(disk.written(), complete_journal(), "{size}");
         assert_eq!(disk.syncs(), decisions().len());
     }
 }
 
 #[test]
 fn a_flipped_bit_is_always_detected() {
-    let bytes = whole();
+    let bytes = complete_journal();
     let last_line = bytes[..bytes.len() - 1]
         .iter()
         .rposition(|byte| *byte == b'\n')
@@ -300,7 +308,7 @@ fn a_flipped_bit_is_always_detected() {
 
 #[test]
 fn nul_bytes_are_damage_in_the_middle_and_a_torn_write_at_the_end() {
-    let bytes = whole();
+    let bytes = complete_journal();
     let line_ends: Vec<_> = (0..bytes.len()).filter(|n| bytes[*n] == b'\n').collect();
     let mut hole = bytes.clone();
     hole[line_ends[1] + 1..=line_ends[2]].fill(0);
@@ -310,7 +318,7 @@ fn nul_bytes_are_damage_in_the_middle_and_a_torn_write_at_the_end() {
             &error,
             JournalError::Damaged {
                 line: 3,
-                what: Damage::Nul,
+                what: LineDamage::Nul,
                 ..
             }
         ),
@@ -328,7 +336,7 @@ fn nul_bytes_are_damage_in_the_middle_and_a_torn_write_at_the_end() {
 /// No crash leaves such lines. Each is refused with its line number, even if it is the last line.
 #[test]
 fn a_journal_that_was_edited_by_hand_is_refused() {
-    let text = String::from_utf8(whole()).unwrap();
+    let text = String::from_utf8(complete_journal()).unwrap();
     let lines: Vec<_> = text.split_inclusive('\n').collect();
     let check = |lines: &[String], line: u64, part: &str| {
         let bytes = lines.concat();
@@ -416,7 +424,7 @@ fn oversized_and_deeply_nested_records_are_refused() {
         read_bytes(&endless),
         Err(JournalError::Damaged {
             line: 1,
-            what: Damage::TooLong,
+            what: LineDamage::TooLong,
             ..
         })
     ));
@@ -424,7 +432,7 @@ fn oversized_and_deeply_nested_records_are_refused() {
     assert!(encode(1, at(0), LineHash::NONE, &event).is_err());
     // A value that is nested too deeply for the reader is refused when it is written, not when it is read.
     let deep = (0..500).fold(json!(1), |value, _| json!([value]));
-    let report = Report::holds("deep").with_outputs(deep);
+    let report = Report::passes("deep").with_outputs(deep);
     let event = Event::AttemptFinished {
         attempt: AttemptId(1),
         outcome: Outcome::Done(report),
@@ -460,7 +468,7 @@ proptest! {
     #[test]
     fn any_text_and_any_value_read_back(text in any::<String>(), outputs in values(), utc_ms in any::<i64>(), mono_ms in any::<u64>()) {
         let stamp = Stamp { utc_ms, mono_ms };
-        let outcome = Outcome::Done(Report::holds(text).with_outputs(outputs));
+        let outcome = Outcome::Done(Report::passes(text).with_outputs(outputs));
         let event = Event::AttemptFinished { attempt: AttemptId(mono_ms), outcome, took_ms: 1 };
         let line = encode(9, stamp, LineHash([7; 32]), &event).unwrap();
         let record = decode(&line, 9, LineHash([7; 32])).unwrap();
@@ -470,7 +478,7 @@ proptest! {
 
     #[test]
     fn a_modified_journal_reads_as_a_prefix_or_is_refused(from in any::<prop::sample::Index>(), len in 0_usize..300, new in prop::collection::vec(any::<u8>(), 0..300)) {
-        let mut bytes = whole();
+        let mut bytes = complete_journal();
         let from = from.index(bytes.len());
         let to = (from + len).min(bytes.len());
         let _removed: Vec<_> = bytes.splice(from..to, new).collect();
@@ -540,13 +548,13 @@ fn the_sessions_directory_comes_from_xdg_state_home_or_home() {
     assert_eq!(root(None, None), None);
 }
 
-fn holder() -> Holder {
-    Holder::this_process("grace", "laptop", at(50))
+fn holder() -> JournalHolder {
+    JournalHolder::this_process("grace", "laptop", at(50))
 }
 
-fn sessions() -> (tempfile::TempDir, Sessions) {
+fn sessions() -> (tempfile::TempDir, SessionStore) {
     let temp = tempfile::tempdir().unwrap();
-    let sessions = Sessions::at(temp.path().join("state/firstlight/sessions"));
+    let sessions = SessionStore::new(temp.path().join("state/firstlight/sessions"));
     (temp, sessions)
 }
 
@@ -626,7 +634,7 @@ fn a_concurrent_reader_sees_no_damage() {
         .unwrap()
         .journal();
     let disk = MemoryDisk::default();
-    let mut journal = Journal::on(Box::new(disk.clone()), Head::EMPTY);
+    let mut journal = Journal::new(Box::new(disk.clone()), JournalHead::EMPTY);
     journal.append(at(0), &decisions()[0]).unwrap();
     let first = disk.written().len();
     (1..2_000).for_each(|n| {
@@ -664,7 +672,7 @@ fn a_torn_last_record_is_set_aside_and_the_session_continues() {
             .unwrap()
             .write_all(b"{\"v\":1,\"seq\"")
             .unwrap();
-        assert!(sessions.list().unwrap()[0].torn);
+        assert!(sessions.list().unwrap()[0].is_torn);
         let (_, torn) = sessions.open_read_only(ID).unwrap();
         assert_eq!(torn.as_ref().unwrap().offset, before.len() as u64);
         assert_ne!(
@@ -687,10 +695,10 @@ fn a_torn_last_record_is_set_aside_and_the_session_continues() {
     }
 }
 
-fn taken<'a>(copy: &'a [u8], claim: &'a str) -> Elsewhere<'a> {
-    Elsewhere {
-        copy,
-        from: Path::new("a copy"),
+fn remote_copy<'a>(copy: &'a [u8], claim: &'a str) -> RemoteSession<'a> {
+    RemoteSession {
+        journal: copy,
+        path: Path::new("a copy"),
         claim,
         why: "taken over",
     }
@@ -708,7 +716,9 @@ fn a_session_is_adopted_from_a_copy_of_its_journal() {
     journal.append(at(2), &[note("two")]).unwrap();
     let torn = [&copied[..], b"{\"v\":1,\"seq\""].concat();
     assert_eq!(
-        there.adopt(&taken(&torn, "x.1"), &holder(), at(3)).unwrap(),
+        there
+            .adopt(&remote_copy(&torn, "x.1"), &holder(), at(3))
+            .unwrap(),
         ID
     );
     let (mut other, records, end) = there.open_for_writing(ID, &holder()).unwrap();
@@ -723,7 +733,7 @@ fn a_session_is_adopted_from_a_copy_of_its_journal() {
     other.append(at(4), &[note("three")]).unwrap();
     let further = fs::read(other.dir().unwrap().journal()).unwrap();
     // The copy is refused while the session is locked here. After that, the diverged local journal is kept next to it.
-    let back = taken(&further, "x.2");
+    let back = remote_copy(&further, "x.2");
     assert!(matches!(
         here.adopt(&back, &holder(), at(5)),
         Err(JournalError::Locked { .. })
@@ -742,16 +752,17 @@ fn a_session_is_adopted_from_a_copy_of_its_journal() {
     );
     // Again, but this time the journals have not diverged.
     let last = fs::read(dir.journal()).unwrap();
-    here.adopt(&taken(&last, "x.3"), &holder(), at(6)).unwrap();
+    here.adopt(&remote_copy(&last, "x.3"), &holder(), at(6))
+        .unwrap();
     assert!(!dir.path().join("journal.other-2").exists());
     // A damaged copy is refused, and changes nothing.
     let damaged = String::from_utf8_lossy(&last).replace("one", "0ne");
     assert!(matches!(
-        here.adopt(&taken(damaged.as_bytes(), "x.4"), &holder(), at(7)),
+        here.adopt(&remote_copy(damaged.as_bytes(), "x.4"), &holder(), at(7)),
         Err(JournalError::Damaged { .. })
     ));
     assert!(matches!(
-        here.adopt(&taken(b"", "x.4"), &holder(), at(7)),
+        here.adopt(&remote_copy(b"", "x.4"), &holder(), at(7)),
         Err(JournalError::Empty(_))
     ));
     assert_eq!(dir.claim().unwrap(), "x.3");
@@ -772,7 +783,7 @@ fn a_damaged_session_is_listed_and_not_opened() {
             error,
             JournalError::Damaged {
                 line: 2,
-                what: Damage::Checksum,
+                what: LineDamage::Checksum,
                 ..
             }
         ),
@@ -784,8 +795,8 @@ fn a_damaged_session_is_listed_and_not_opened() {
         "it is left as it is"
     );
     let listing = &sessions.list().unwrap()[0];
-    assert!(matches!(&listing.standing, Standing::Damaged { why } if why.contains("line 2")));
-    assert_eq!(listing.heading.as_ref().unwrap().cluster, "west");
+    assert!(matches!(&listing.status, StoredStatus::Damaged { why } if why.contains("line 2")));
+    assert_eq!(listing.header.as_ref().unwrap().cluster, "west");
     let (records, error) = sessions.salvage(ID).unwrap();
     assert_eq!((records.len(), error.is_some()), (1, true));
     fs::write(&path, "").unwrap();
@@ -794,8 +805,8 @@ fn a_damaged_session_is_listed_and_not_opened() {
         Err(JournalError::Empty(_))
     ));
     assert!(matches!(
-        &sessions.list().unwrap()[0].standing,
-        Standing::Damaged { .. }
+        &sessions.list().unwrap()[0].status,
+        StoredStatus::Damaged { .. }
     ));
 }
 
@@ -819,25 +830,19 @@ fn unfinished_sessions_are_found_newest_first() {
     }
     // The list of sessions reports the same status.
     let listed = sessions.list().unwrap();
-    let over = |n: usize| {
-        (
-            listed[n].records,
-            listed[n].last,
-            listed[n].standing.clone(),
-        )
-    };
+    let over = |n: usize| (listed[n].records, listed[n].last, listed[n].status.clone());
     assert_eq!(
         over(0),
         (
             3,
             Some(at(6)),
-            Standing::Ended {
+            StoredStatus::Ended {
                 outcome: "done".to_owned()
             }
         )
     );
-    assert_eq!(over(1), (2, Some(at(5)), Standing::Unfinished));
-    assert_eq!(listed[0].heading.as_ref().unwrap().started, at(5));
+    assert_eq!(over(1), (2, Some(at(5)), StoredStatus::Unfinished));
+    assert_eq!(listed[0].header.as_ref().unwrap().started, at(5));
     let found = |most| -> Vec<String> {
         sessions
             .unfinished(most)

@@ -11,11 +11,11 @@ use std::{
 };
 
 use firstlight::{
-    actions::{Begun, JournalCopies, MarkPlaces, SessionMark, bring_predictions},
+    actions::{ClusterLockResult, JournalCopies, LockLocations, LockOwner, fetch_predictions},
     engine::Mirror as _,
     hosts::Hosts,
     inventory::load_inventory,
-    journal::{Journal, Sessions},
+    journal::{Journal, SessionStore},
     session::Event,
 };
 use tokio::time::timeout;
@@ -25,14 +25,14 @@ use crate::journal::{at, opened};
 const ID: &str = "20260301-040506-west-7k2m";
 const WITHIN: Duration = Duration::from_secs(30);
 
-struct Setting {
+struct CopiesFixture {
     dir: tempfile::TempDir,
-    places: MarkPlaces,
+    places: LockLocations,
     journal: Journal,
 }
 
-fn mark(session: &str) -> SessionMark {
-    SessionMark {
+fn mark(session: &str) -> LockOwner {
+    LockOwner {
         cluster: "west".to_owned(),
         session: session.to_owned(),
         claim: session.to_owned(),
@@ -42,7 +42,7 @@ fn mark(session: &str) -> SessionMark {
     }
 }
 
-impl Setting {
+impl CopiesFixture {
     async fn new() -> Self {
         let dir = tempfile::tempdir().unwrap();
         let host = |name: &str| {
@@ -59,8 +59,8 @@ impl Setting {
             host("b")
         );
         let inventory = load_inventory("west.yaml", text.as_bytes()).unwrap();
-        let places = MarkPlaces::of(&inventory, &Hosts::new(&inventory, None)).await;
-        let journal = Sessions::at(dir.path().join("sessions"))
+        let places = LockLocations::from_inventory(&inventory, &Hosts::new(&inventory, None)).await;
+        let journal = SessionStore::new(dir.path().join("sessions"))
             .create(&opened(ID), at(0))
             .unwrap();
         Self {
@@ -81,16 +81,16 @@ impl Setting {
             .join("journal.jsonl")
     }
 
-    fn own(&self) -> PathBuf {
+    fn journal_path(&self) -> PathBuf {
         self.journal.dir().unwrap().journal()
     }
 
     fn copies(&self) -> JournalCopies {
-        JournalCopies::of(self.own(), &self.places, &mark(ID), false)
+        JournalCopies::start(self.journal_path(), &self.places, &mark(ID), false)
     }
 
     /// Writes one more record, and waits for it to be on the hosts.
-    async fn one_more(&mut self, copies: &JournalCopies) -> Result<(), String> {
+    async fn append_and_mirror(&mut self, copies: &JournalCopies) -> Result<(), String> {
         self.journal
             .append(
                 at(1),
@@ -99,15 +99,15 @@ impl Setting {
                 }],
             )
             .unwrap();
-        timeout(WITHIN, copies.holds(self.journal.head()))
+        timeout(WITHIN, copies.wait_until_copied(self.journal.head()))
             .await
             .unwrap()
     }
 
     #[track_caller]
-    fn all_have_it(&self) {
+    fn assert_copies_match(&self) {
         for host in ["a", "b"] {
-            assert!(same(&self.copy(host), &self.own()), "{host}");
+            assert!(same(&self.copy(host), &self.journal_path()), "{host}");
         }
     }
 }
@@ -118,48 +118,51 @@ fn same(one: &Path, other: &Path) -> bool {
 
 #[tokio::test]
 async fn torn_and_diverged_copies_are_repaired_on_each_host() {
-    let mut setting = Setting::new().await;
+    let mut setting = CopiesFixture::new().await;
     assert!(matches!(
-        setting.places.begin(&mark(ID)).await,
-        Begun::Marked {
-            before: 0,
-            new: 2,
+        setting.places.acquire(&mark(ID)).await,
+        ClusterLockResult::Acquired {
+            already_locked: 0,
+            newly_locked: 2,
             ..
         }
     ));
     let copies = setting.copies();
-    setting.one_more(&copies).await.unwrap();
-    setting.all_have_it();
+    setting.append_and_mirror(&copies).await.unwrap();
+    setting.assert_copies_match();
     // One copy has a torn last record, and the other has diverged.
     let torn = fs::read(setting.copy("a")).unwrap();
     fs::write(setting.copy("a"), [&torn[..], b"{\"v\":1,"].concat()).unwrap();
     fs::write(setting.copy("b"), b"{}\n").unwrap();
-    setting.one_more(&copies).await.unwrap();
-    setting.all_have_it();
+    setting.append_and_mirror(&copies).await.unwrap();
+    setting.assert_copies_match();
     // Another process of the same session continues with the existing copies.
     copies.finish().await;
     assert!(matches!(
-        setting.places.begin(&mark(ID)).await,
-        Begun::Marked {
-            before: 2,
-            new: 0,
+        setting.places.acquire(&mark(ID)).await,
+        ClusterLockResult::Acquired {
+            already_locked: 2,
+            newly_locked: 0,
             ..
         }
     ));
     let copies = setting.copies();
-    setting.one_more(&copies).await.unwrap();
-    setting.all_have_it();
+    setting.append_and_mirror(&copies).await.unwrap();
+    setting.assert_copies_match();
     assert_eq!(copies.finish().await, Vec::<String>::new());
-    assert_eq!(setting.places.let_go(&mark(ID)).await, Vec::<String>::new());
+    assert_eq!(
+        setting.places.release(&mark(ID)).await,
+        Vec::<String>::new()
+    );
     assert_eq!(fs::read_dir(setting.home("a")).unwrap().count(), 0);
 }
 
 #[tokio::test]
 async fn at_least_one_host_must_store_a_copy() {
-    let mut setting = Setting::new().await;
-    setting.places.begin(&mark(ID)).await;
+    let mut setting = CopiesFixture::new().await;
+    setting.places.acquire(&mark(ID)).await;
     let copies = setting.copies();
-    setting.one_more(&copies).await.unwrap();
+    setting.append_and_mirror(&copies).await.unwrap();
     let away = |host: &str| {
         (
             setting.dir.path().join(host),
@@ -168,17 +171,17 @@ async fn at_least_one_host_must_store_a_copy() {
     };
     let [a, b] = ["a", "b"].map(away);
     fs::rename(&a.0, &a.1).unwrap();
-    setting.one_more(&copies).await.unwrap();
+    setting.append_and_mirror(&copies).await.unwrap();
     fs::rename(&b.0, &b.1).unwrap();
-    let why = setting.one_more(&copies).await.unwrap_err();
+    let why = setting.append_and_mirror(&copies).await.unwrap_err();
     assert!(
         why.contains("no host could store a copy") && why.contains("b: "),
         "{why}"
     );
     // A host that returns gets the complete journal.
     fs::rename(&a.1, &a.0).unwrap();
-    setting.one_more(&copies).await.unwrap();
-    assert!(same(&setting.copy("a"), &setting.own()));
+    setting.append_and_mirror(&copies).await.unwrap();
+    assert!(same(&setting.copy("a"), &setting.journal_path()));
     let behind = copies.finish().await;
     assert!(
         behind.len() == 1 && behind[0].starts_with("b does not have the complete session record"),
@@ -188,13 +191,13 @@ async fn at_least_one_host_must_store_a_copy() {
 
 #[tokio::test]
 async fn a_takeover_is_detected_at_the_next_record() {
-    let mut setting = Setting::new().await;
-    setting.places.begin(&mark(ID)).await;
+    let mut setting = CopiesFixture::new().await;
+    setting.places.acquire(&mark(ID)).await;
     let copies = setting.copies();
-    setting.one_more(&copies).await.unwrap();
-    assert_eq!(copies.taken(), None);
-    let claim = SessionMark::next_claim(ID, [ID].into_iter(), 7);
-    let ben = SessionMark {
+    setting.append_and_mirror(&copies).await.unwrap();
+    assert_eq!(copies.takeover_reason(), None);
+    let claim = LockOwner::next_claim(ID, [ID].into_iter(), 7);
+    let ben = LockOwner {
         claim,
         operator: "ben".to_owned(),
         ..mark(ID)
@@ -204,8 +207,8 @@ async fn a_takeover_is_detected_at_the_next_record() {
         Vec::<String>::new()
     );
     // A second takeover fails, and the previous owner can no longer write.
-    let late = SessionMark {
-        claim: SessionMark::next_claim(ID, [ID].into_iter(), 8),
+    let late = LockOwner {
+        claim: LockOwner::next_claim(ID, [ID].into_iter(), 8),
         ..ben.clone()
     };
     assert!(
@@ -216,16 +219,19 @@ async fn a_takeover_is_detected_at_the_next_record() {
             .unwrap_err()
             .contains("ben on desk")
     );
-    let why = setting.one_more(&copies).await.unwrap_err();
+    let why = setting.append_and_mirror(&copies).await.unwrap_err();
     assert!(
         why.starts_with("ben on desk took over this session"),
         "{why}"
     );
-    assert_eq!(timeout(WITHIN, copies.taken_over()).await.unwrap(), why);
-    let Begun::Others(found) = setting.places.begin(&mark(ID)).await else {
+    assert_eq!(
+        timeout(WITHIN, copies.wait_for_takeover()).await.unwrap(),
+        why
+    );
+    let ClusterLockResult::HeldByOther(found) = setting.places.acquire(&mark(ID)).await else {
         panic!("it is ben's")
     };
-    assert_eq!(found.mark, ben);
+    assert_eq!(found.owner, ben);
     // A different session is refused on the first host, and leaves nothing on the others.
     fs::rename(
         setting.home("b").join("db.session"),
@@ -234,17 +240,17 @@ async fn a_takeover_is_detected_at_the_next_record() {
     .unwrap();
     let other = setting
         .places
-        .begin(&mark("20260302-000000-west-0000"))
+        .acquire(&mark("20260302-000000-west-0000"))
         .await;
-    assert!(matches!(other, Begun::Others(_)));
+    assert!(matches!(other, ClusterLockResult::HeldByOther(_)));
     assert!(!setting.home("b").join("db.session").exists());
 }
 
 /// Anyone who takes the session over needs the prediction, to compare the outcome with it.
 #[tokio::test]
 async fn the_newest_prediction_is_copied_with_the_journal() {
-    let mut setting = Setting::new().await;
-    let evidence = setting.own().with_file_name("evidence");
+    let mut setting = CopiesFixture::new().await;
+    let evidence = setting.journal_path().with_file_name("evidence");
     fs::create_dir(&evidence).unwrap();
     fs::write(
         evidence.join("which-local-prediction.json"),
@@ -253,7 +259,7 @@ async fn the_newest_prediction_is_copied_with_the_journal() {
     .unwrap();
     fs::write(evidence.join("which-local-impact.txt"), "{}").unwrap();
     let copies = setting.copies();
-    setting.one_more(&copies).await.unwrap();
+    setting.append_and_mirror(&copies).await.unwrap();
     let names = |dir: &Path| {
         let found = fs::read_dir(dir)
             .unwrap()
@@ -269,7 +275,7 @@ async fn the_newest_prediction_is_copied_with_the_journal() {
     let (found, _) = setting.places.find_locks().await;
     let elsewhere = setting.dir.path().join("elsewhere");
     fs::create_dir(&elsewhere).unwrap();
-    bring_predictions(&setting.places, &found[0], &elsewhere)
+    fetch_predictions(&setting.places, &found[0], &elsewhere)
         .await
         .unwrap();
     assert_eq!(
@@ -279,6 +285,6 @@ async fn the_newest_prediction_is_copied_with_the_journal() {
     let brought =
         fs::read_to_string(elsewhere.join("evidence/which-local-prediction.json")).unwrap();
     assert_eq!(brought, "{\"kills\": 6}");
-    assert!(setting.places.let_go(&mark(ID)).await.is_empty());
+    assert!(setting.places.release(&mark(ID)).await.is_empty());
     assert!(!setting.home("a").join("db.session").exists());
 }

@@ -12,8 +12,8 @@ use std::{
 
 use crate::journal::{at, opened};
 use firstlight::{
-    actions::{Secrets, Sink, Stop, World, attempt, kinds::Files},
-    journal::{Holder, Journal, JournalError, Sessions},
+    actions::{Environment, Secrets, Sink, StopSignal, attempt, kinds::Files},
+    journal::{Journal, JournalError, JournalHolder, SessionStore},
     runbook::{
         kind::Kind,
         model::{HostName, LOCAL, StepId},
@@ -30,15 +30,15 @@ fn note(text: &str) -> Event {
     }
 }
 
-fn begun(root: &Path) -> (Sessions, Journal) {
-    let sessions = Sessions::at(root.join("firstlight/sessions"));
+fn start_session(root: &Path) -> (SessionStore, Journal) {
+    let sessions = SessionStore::new(root.join("firstlight/sessions"));
     let mut journal = sessions.create(&opened(ID), at(0)).unwrap();
     journal.append(at(1), &[note("one")]).unwrap();
     (sessions, journal)
 }
 
-fn resumed(sessions: &Sessions) -> usize {
-    let holder = Holder::this_process("grace", "laptop", at(50));
+fn resumed_record_count(sessions: &SessionStore) -> usize {
+    let holder = JournalHolder::this_process("grace", "laptop", at(50));
     sessions.open_for_writing(ID, &holder).unwrap().1.len()
 }
 
@@ -46,7 +46,7 @@ fn resumed(sessions: &Sessions) -> usize {
 fn the_journal_is_written_again_each_time_it_is_removed() {
     let temp = tempfile::tempdir().unwrap();
     let state = temp.path().join("state");
-    let (sessions, mut journal) = begun(&state);
+    let (sessions, mut journal) = start_session(&state);
     fs::remove_dir_all(&state).unwrap();
     let gone = journal.append(at(2), &[note("two")]).unwrap_err();
     assert!(
@@ -60,23 +60,23 @@ fn the_journal_is_written_again_each_time_it_is_removed() {
         "with what was written last"
     );
     // The session stays locked, because this process may still have an action in progress.
-    let holder = Holder::this_process("grace", "laptop", at(50));
+    let holder = JournalHolder::this_process("grace", "laptop", at(50));
     let Err(JournalError::Locked { by, .. }) = sessions.open_for_writing(ID, &holder) else {
         panic!("not locked")
     };
     assert_eq!(by.operator, "ada");
     fs::remove_dir_all(&state).unwrap();
-    let place = journal.place().unwrap();
+    let place = journal.file().unwrap();
     assert!(matches!(place.check(), Err(JournalError::Vanished { .. })));
     drop((place, journal));
-    assert_eq!(resumed(&sessions), 3);
+    assert_eq!(resumed_record_count(&sessions), 3);
 }
 
 #[test]
 fn rewriting_the_journal_waits_until_the_removal_has_ended() {
     let temp = tempfile::tempdir().unwrap();
     let state = temp.path().join("state");
-    let (sessions, mut journal) = begun(&state);
+    let (sessions, mut journal) = start_session(&state);
     let over = Arc::new(AtomicBool::new(false));
     let removes = {
         let (over, state) = (Arc::clone(&over), state.clone());
@@ -98,13 +98,13 @@ fn rewriting_the_journal_waits_until_the_removal_has_ended() {
     );
     removes.join().unwrap();
     drop(journal);
-    assert_eq!(resumed(&sessions), 3);
+    assert_eq!(resumed_record_count(&sessions), 3);
 }
 
 #[test]
 fn a_file_that_replaced_the_journal_is_not_overwritten() {
     let temp = tempfile::tempdir().unwrap();
-    let (_, mut journal) = begun(temp.path());
+    let (_, mut journal) = start_session(temp.path());
     let path = journal.dir().unwrap().journal();
     fs::remove_file(&path).unwrap();
     fs::write(&path, "somebody's").unwrap();
@@ -120,11 +120,11 @@ fn a_file_that_replaced_the_journal_is_not_overwritten() {
 #[tokio::test]
 async fn no_action_starts_after_the_journal_was_removed() {
     let temp = tempfile::tempdir().unwrap();
-    let (_, journal) = begun(&temp.path().join("state"));
+    let (_, journal) = start_session(&temp.path().join("state"));
     let inventory = Arc::new(opened(ID).inventory);
     let stub = Path::new(env!("CARGO_BIN_EXE_firstlight"));
-    let world =
-        World::with_stub(inventory, Secrets::default(), Some(stub)).on_record(journal.place());
+    let world = Environment::with_stub(inventory, Secrets::default(), Some(stub))
+        .with_journal(journal.file());
     let log = temp.path().join("log");
     let order = |to: &str| ActionRequest {
         attempt: AttemptId(1),
@@ -135,14 +135,20 @@ async fn no_action_starts_after_the_journal_was_removed() {
             to: Some(Text(temp.path().join(to).display().to_string())),
         }),
         guards: Vec::new(),
-        known: EarlierOutputs::new(),
+        earlier_outputs: EarlierOutputs::new(),
         timeout_ms: 20_000,
     };
     fs::create_dir(&log).unwrap();
-    let done = attempt(&world, &order("first"), &Sink::none(), &Stop::never()).await;
+    let done = attempt(&world, &order("first"), &Sink::none(), &StopSignal::never()).await;
     assert!(matches!(done, Outcome::Done(_)), "{done:?}");
     fs::remove_dir_all(temp.path().join("state")).unwrap();
-    let refused = attempt(&world, &order("second"), &Sink::none(), &Stop::never()).await;
+    let refused = attempt(
+        &world,
+        &order("second"),
+        &Sink::none(),
+        &StopSignal::never(),
+    )
+    .await;
     assert!(
         matches!(&refused, Outcome::Refused { why } if why.contains("someone removed or replaced the journal")),
         "{refused:?}"

@@ -3,24 +3,26 @@
 
 use std::collections::BTreeMap;
 
-use firstlight::logscan::{Clock, HostLogSummary, Scan, Scanner, Table, across, messages};
-use firstlight::replog::verdict::Answer;
+use firstlight::logscan::{
+    HostLogSummary, LogClock, LogScan, PatternTable, Scanner, diagnose_cluster, unusual_messages,
+};
+use firstlight::replog::verdict::TriageAnswer;
 
 use crate::logscan::LOGS;
 
-fn read(text: &str, table: std::sync::Arc<Table>) -> Scan {
+fn read(text: &str, table: std::sync::Arc<PatternTable>) -> LogScan {
     // 2026-11-22 23:00 UTC.
-    let mut scanner = Scanner::with(Clock::fixed(1_795_388_400_000, 0), table);
-    scanner.file("s.log", None);
+    let mut scanner = Scanner::with_patterns(LogClock::fixed(1_795_388_400_000, 0), table);
+    scanner.begin_file("s.log", None);
     scanner.feed(text.as_bytes());
     scanner.finish()
 }
 
-fn scan(text: &str) -> Scan {
-    read(text, Table::embedded())
+fn scan(text: &str) -> LogScan {
+    read(text, PatternTable::built_in())
 }
 
-fn together(logs: &[String]) -> BTreeMap<String, Scan> {
+fn scan_hosts(logs: &[String]) -> BTreeMap<String, LogScan> {
     logs.iter()
         .enumerate()
         .map(|(at, text)| (format!("s{at}"), scan(text)))
@@ -28,11 +30,11 @@ fn together(logs: &[String]) -> BTreeMap<String, Scan> {
 }
 
 /// The codes of the bad diagnoses, per host and across hosts.
-fn bad(hosts: &BTreeMap<String, Scan>) -> Vec<String> {
+fn bad_codes(hosts: &BTreeMap<String, LogScan>) -> Vec<String> {
     let all = hosts
         .values()
-        .flat_map(Scan::diagnoses)
-        .chain(across(hosts));
+        .flat_map(LogScan::diagnoses)
+        .chain(diagnose_cluster(hosts));
     all.filter(|found| found.bad)
         .map(|found| found.code)
         .collect()
@@ -41,11 +43,11 @@ fn bad(hosts: &BTreeMap<String, Scan>) -> Vec<String> {
 #[test]
 fn custom_patterns_do_not_change_built_in_results() {
     let own = "note\town\tnormal\t-\t{}e{}\ta note\ngood\town\tgood\t-\t{}a{}\tfine\nall\town\tnormal\t-\tSchedulerLifecycle {}\tours\n";
-    let table = Table::with_own(own).unwrap();
+    let table = PatternTable::with_user_patterns(own).unwrap();
     for (name, text) in LOGS.iter() {
         let (without, with) = (scan(text), read(text, table.clone()));
         assert!(with.counts.contains_key("note"), "{name}");
-        let built_in = |scan: &Scan| -> Vec<_> {
+        let built_in = |scan: &LogScan| -> Vec<_> {
             scan.counts
                 .clone()
                 .into_iter()
@@ -53,7 +55,8 @@ fn custom_patterns_do_not_change_built_in_results() {
                 .collect()
         };
         assert_eq!(built_in(&with), built_in(&without), "{name}");
-        let across = |scan: &Scan| across(&BTreeMap::from([("s".to_owned(), scan.clone())]));
+        let across =
+            |scan: &LogScan| diagnose_cluster(&BTreeMap::from([("s".to_owned(), scan.clone())]));
         assert_eq!(
             (with.diagnoses(), across(&with)),
             (without.diagnoses(), across(&without)),
@@ -127,7 +130,7 @@ fn io_errors_while_opening_the_log_are_not_reported_as_damage() {
                 "F1122 15:00:00.000000 17 replica.cpp:7] CHECK_SOME(state): IO error: {error} Failed to recover the log\n"
             ),
         ] {
-            let hosts = together(&[line.clone(), LOGS["mesos/run1-A-E.node2.log"].clone()]);
+            let hosts = scan_hosts(&[line.clone(), LOGS["mesos/run1-A-E.node2.log"].clone()]);
             let found = hosts["s0"].diagnoses();
             let told = found
                 .iter()
@@ -139,15 +142,15 @@ fn io_errors_while_opening_the_log_are_not_reported_as_damage() {
                 told.message
             );
             assert!(
-                !bad(&hosts)
+                !bad_codes(&hosts)
                     .iter()
                     .any(|code| code.contains("damaged") || code == "survivor"),
                 "{line}"
             );
             // The summary that a restore uses for its diagnosis.
-            let said = messages(&[HostLogSummary::of(&hosts["s0"])]);
+            let said = unusual_messages(&[HostLogSummary::from_scan(&hosts["s0"])]);
             assert!(
-                said.unusual == Answer::No && said.says.contains(code),
+                said.unusual == TriageAnswer::No && said.description.contains(code),
                 "{said:?}"
             );
             let opened = "I1122 15:01:00.000000 17 replica.cpp:1] Replica recovered with log positions 0 -> 9 with 0 holes and 0 unlearned\n";
@@ -169,7 +172,7 @@ fn io_errors_while_opening_the_log_are_not_reported_as_damage() {
 }
 
 /// The log of a scheduler that sends a promise request every 10 seconds, starting at second `from`.
-fn asks(address: &str, from: u32, rounds: u32) -> String {
+fn promise_requests(address: &str, from: u32, rounds: u32) -> String {
     let line = |at: u32| {
         let (minute, second) = ((from + at * 10) / 60, (from + at * 10) % 60);
         let request =
@@ -183,24 +186,24 @@ fn asks(address: &str, from: u32, rounds: u32) -> String {
 
 #[test]
 fn schedulers_isolated_by_a_loopback_address_are_reported() {
-    let loopback = |logs: &[String]| bad(&together(logs)).contains(&"loopback".to_owned());
+    let loopback = |logs: &[String]| bad_codes(&scan_hosts(logs)).contains(&"loopback".to_owned());
     // Three machines, with the same address in each log.
-    assert!(loopback(&[0, 1, 2].map(|from| asks(
+    assert!(loopback(&[0, 1, 2].map(|from| promise_requests(
         "127.0.1.1:8083",
         from,
         9
     ))));
     // Each scheduler has its own port. Then a single scheduler.
-    assert!(loopback(&[1, 2, 3].map(|port| asks(
+    assert!(loopback(&[1, 2, 3].map(|port| promise_requests(
         &format!("127.0.0.1:4000{port}"),
         port,
         9
     ))));
-    assert!(loopback(&[asks("127.0.0.1:8083", 0, 9)]));
+    assert!(loopback(&[promise_requests("127.0.0.1:8083", 0, 9)]));
     // One of three uses a loopback address, so the others do not receive its requests.
-    let others = asks("10.0.0.2:8083", 3, 9);
+    let others = promise_requests("10.0.0.2:8083", 3, 9);
     assert!(loopback(&[
-        asks("127.0.1.1:8083", 0, 9) + &others,
+        promise_requests("127.0.1.1:8083", 0, 9) + &others,
         others.clone(),
         others.clone()
     ]));
@@ -215,26 +218,26 @@ fn schedulers_isolated_by_a_loopback_address_are_reported() {
         members("log-replica(1)@127.0.1.1:8083")
     ]));
     // On one machine, the schedulers reach each other even if no quorum votes. Routable addresses are fine too.
-    let heard = asks("127.0.0.1:8081", 0, 9);
+    let heard = promise_requests("127.0.0.1:8081", 0, 9);
     let ignored = heard
         .replace("received implicit", "ignoring")
         .replace(" with", " as it is in EMPTY status\n");
     assert!(!loopback(&[heard.clone(), heard, ignored]));
-    assert!(!loopback(&[0, 1, 2].map(|from| asks(
+    assert!(!loopback(&[0, 1, 2].map(|from| promise_requests(
         "10.0.0.2:8083",
         from,
         9
     ))));
     // A cluster of one wins its election.
     let won = "I1122 15:09:00.000000 17 replica.cpp:541] Replica received write request for position 4 from __req_res__(9)@127.0.0.1:8083\n";
-    assert!(!loopback(&[asks("127.0.0.1:8083", 0, 9) + won]));
+    assert!(!loopback(&[promise_requests("127.0.0.1:8083", 0, 9) + won]));
 }
 
 #[test]
 fn loopback_is_not_reported_for_recorded_single_machine_clusters() {
     let found = |names: &[&String]| {
         let logs: Vec<String> = names.iter().map(|name| LOGS[*name].clone()).collect();
-        across(&together(&logs))
+        diagnose_cluster(&scan_hosts(&logs))
             .into_iter()
             .any(|found| found.code == "loopback")
     };

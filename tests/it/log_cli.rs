@@ -45,7 +45,7 @@ fn json_of(output: &Output) -> Value {
 }
 
 /// Writes a recorded directory to disk, and returns its path.
-fn lay(below: &Path, name: &str) -> String {
+fn write_replica(below: &Path, name: &str) -> String {
     let path = below.join(name.replace('/', "-"));
     fs::create_dir(&path).unwrap();
     for (file, bytes) in directory(name).files() {
@@ -73,7 +73,7 @@ fn state(path: &str) -> BTreeMap<PathBuf, (Vec<u8>, i64, i64, u32)> {
     files.map(one).collect()
 }
 
-fn narrow(output: &Output, what: &str) {
+fn assert_fits_80_columns(output: &Output, what: &str) {
     let text = stdout(output);
     // A command is never wrapped, so that the user can copy it.
     let fits = |line: &str| line.width() <= 80 || line.starts_with("      cp -a ");
@@ -89,7 +89,7 @@ fn inspect_agrees_with_a_real_replica_on_every_recorded_directory() {
     assert_eq!(expected.len(), names().len());
     for row in &expected {
         let name = row["dir"].as_str().unwrap();
-        let path = lay(below.path(), name);
+        let path = write_replica(below.path(), name);
         let before = state(&path);
         let output = log(&["inspect", &path, "--json"]);
         let found = json_of(&output);
@@ -120,7 +120,7 @@ fn inspect_agrees_with_a_real_replica_on_every_recorded_directory() {
             &["dump", &path],
         ] {
             let output = log(args);
-            narrow(&output, name);
+            assert_fits_80_columns(&output, name);
             assert!(stdout(&output).contains(&path), "{name}");
         }
         assert!(state(&path) == before, "{name} was touched");
@@ -149,7 +149,7 @@ fn inspect_compares_several_directories_and_gives_a_verdict() {
     );
     good.iter()
         .chain(&[empty, blank, no_current, bad_md5])
-        .for_each(|name| drop(lay(below.path(), name)));
+        .for_each(|name| drop(write_replica(below.path(), name)));
     for (dirs, exit, decision, directory) in [
         (good, 0, "healthy", None),
         ([good[0], good[1], empty], 20, "one_replica", Some(empty)),
@@ -194,7 +194,7 @@ fn inspect_compares_several_directories_and_gives_a_verdict() {
         assert_eq!(found["assumed"]["quorum"], 2);
         let output = log(&["inspect", one, two, three]);
         assert_eq!(code(&output), exit);
-        narrow(&output, decision);
+        assert_fits_80_columns(&output, decision);
         assert!(
             stdout(&output).starts_with(
                 found["verdict"]["headline"]
@@ -211,7 +211,7 @@ fn inspect_compares_several_directories_and_gives_a_verdict() {
 fn answers_that_contradict_the_evidence_are_reported() {
     let below = tempfile::tempdir().unwrap();
     let dirs: Vec<String> = (1..=3)
-        .map(|n| lay(below.path(), &format!("aurora-log/aurora-healthy/r{n}")))
+        .map(|n| write_replica(below.path(), &format!("aurora-log/aurora-healthy/r{n}")))
         .collect();
     let mut args: Vec<&str> = vec!["inspect", "--log-corrupt", "yes"];
     args.extend(dirs.iter().map(String::as_str));
@@ -235,8 +235,8 @@ fn answers_that_contradict_the_evidence_are_reported() {
 #[test]
 fn a_registration_timeout_is_not_blamed_on_the_log() {
     let temp = tempfile::tempdir().unwrap();
-    let dirs =
-        ["r1", "r2", "r3"].map(|r| lay(temp.path(), &format!("aurora-log/aurora-healthy/{r}")));
+    let dirs = ["r1", "r2", "r3"]
+        .map(|r| write_replica(temp.path(), &format!("aurora-log/aurora-healthy/{r}")));
     let file = temp.path().join("aurora.log");
     fs::write(
         &file,
@@ -254,7 +254,7 @@ fn a_registration_timeout_is_not_blamed_on_the_log() {
         "{}",
         stdout(&output)
     );
-    narrow(&output, "the log is healthy");
+    assert_fits_80_columns(&output, "the log is healthy");
     args.push("--json");
     let verdict = json_of(&log(&args))["verdict"].clone();
     assert_eq!(verdict["decision"], "not_the_log");
@@ -293,7 +293,7 @@ fn an_incomplete_last_write_is_reported_with_the_status() {
     let below = tempfile::tempdir().unwrap();
     let output = log(&[
         "inspect",
-        &lay(below.path(), "replicated-log/truncated-wal"),
+        &write_replica(below.path(), "replicated-log/truncated-wal"),
     ]);
     assert!(
         stdout(&output).contains("GOOD, except for an incomplete last write"),
@@ -307,7 +307,7 @@ fn healthy_replicas_show_no_differing_values() {
     let below = tempfile::tempdir().unwrap();
     let same: Vec<String> = (1..=3)
         .map(|n| {
-            lay(
+            write_replica(
                 below.path(),
                 &format!("replicated-log/ensemble-healthy/r{n}"),
             )
@@ -323,8 +323,8 @@ fn healthy_replicas_show_no_differing_values() {
 #[test]
 fn inspect_accepts_quorum_and_user_options() {
     let below = tempfile::tempdir().unwrap();
-    let one = lay(below.path(), "aurora-log/aurora-healthy/r1");
-    let two = lay(below.path(), "aurora-log/aurora-healthy/r2");
+    let one = write_replica(below.path(), "aurora-log/aurora-healthy/r1");
+    let two = write_replica(below.path(), "aurora-log/aurora-healthy/r2");
     let found = json_of(&log(&["inspect", &one, &two, "--quorum", "1", "--json"]));
     assert_eq!(found["assumed"]["quorum"], 1);
     assert_eq!(found["assumed"]["quorum_given"], true);
@@ -392,7 +392,7 @@ fn a_path_that_is_not_a_log_fails_quickly_and_is_named() {
             stdout(&output),
             stderr(&output)
         );
-        narrow(&output, name);
+        assert_fits_80_columns(&output, name);
         assert!(stdout(&output).contains(&path), "{name}");
         let found = json_of(&log(&["inspect", &path, "--json"]));
         let directory = &found["directories"][0];
@@ -476,7 +476,7 @@ fn no_verdict_discards_the_only_copy_of_the_state() {
     let below = tempfile::tempdir().unwrap();
     let [newest, two, three] = ["aborted-frame/r1", "framed/r1", "framed/r1"].map(|name| {
         let place = tempfile::tempdir_in(below.path()).unwrap().keep();
-        lay(&place, &format!("aurora-log/aurora-{name}"))
+        write_replica(&place, &format!("aurora-log/aurora-{name}"))
     });
     let verdict = |dirs: &[&str]| {
         let output = log(&[&["inspect", "--json"], dirs].concat());
@@ -505,7 +505,7 @@ fn no_verdict_discards_the_only_copy_of_the_state() {
         "{said}"
     );
 
-    // Two copies of one replica do not outvote a third host, even if LevelDB's `LOG` files differ.
+    // Two copies of one replica do not outvote a third host, even if LevelDB's `LOG_SUFFIX` files differ.
     fs::write(format!("{three}/LOG"), "another host's notes").unwrap();
     let empty = below.path().join("empty").display().to_string();
     fs::create_dir(&empty).unwrap();
@@ -533,7 +533,7 @@ fn no_verdict_discards_the_only_copy_of_the_state() {
     assert_eq!(verdict(&[&two, &three, "--quorum", "5"]).0, 16);
     // Another program's log does not count as an empty Aurora log.
     let foreign = ["r1", "r2", "r3"].map(|name| {
-        lay(
+        write_replica(
             below.path(),
             &format!("replicated-log/ensemble-healthy/{name}"),
         )
@@ -544,7 +544,7 @@ fn no_verdict_discards_the_only_copy_of_the_state() {
 #[test]
 fn dump_shows_holes_and_stays_within_its_range() {
     let below = tempfile::tempdir().unwrap();
-    let path = lay(below.path(), "replicated-log/voting-with-holes");
+    let path = write_replica(below.path(), "replicated-log/voting-with-holes");
     let found = json_of(&log(&["inspect", &path, "--json"]));
     let view = &found["directories"][0]["mesos_view"];
     let output = log(&["dump", &path, "--json"]);
@@ -577,9 +577,9 @@ fn dump_shows_holes_and_stays_within_its_range() {
     };
     assert!(few.lines().count() > 0 && few.lines().all(inside), "{few}");
     // The dump names the operations that the scheduler wrote.
-    let aurora = lay(below.path(), "aurora-log/aurora-healthy/r1");
+    let aurora = write_replica(below.path(), "aurora-log/aurora-healthy/r1");
     let output = log(&["dump", &aurora]);
-    narrow(&output, "dump");
+    assert_fits_80_columns(&output, "dump");
     let text = stdout(&output)
         .split_whitespace()
         .collect::<Vec<_>>()
@@ -592,7 +592,7 @@ fn dump_shows_holes_and_stays_within_its_range() {
         assert!(text.contains(part), "{part}: {text}");
     }
     // Unreadable positions are not holes.
-    let unread = lay(below.path(), "replicated-log/small-healthy");
+    let unread = write_replica(below.path(), "replicated-log/small-healthy");
     fs::remove_file(format!("{unread}/000020.ldb")).unwrap();
     assert!(
         Command::new("mkfifo")
@@ -630,10 +630,10 @@ fn dump_shows_entries_that_are_hidden_from_replicas() {
             .map(|line| serde_json::from_str(line).unwrap())
             .collect()
     };
-    let whole = lay(below.path(), "aurora-log/aurora-healthy/r1");
+    let whole = write_replica(below.path(), "aurora-log/aurora-healthy/r1");
     let seen = rows(&whole);
     assert!(seen.len() > 10 && seen.iter().all(|row| row["hidden"] == false));
-    let cut = lay(below.path(), "aurora-log/aurora-healthy/r2");
+    let cut = write_replica(below.path(), "aurora-log/aurora-healthy/r2");
     fs::write(format!("{cut}/CURRENT"), "").unwrap();
     let hidden = rows(&cut);
     let said = |rows: &[Value]| {
@@ -645,7 +645,7 @@ fn dump_shows_entries_that_are_hidden_from_replicas() {
     assert!(hidden.iter().all(|row| row["hidden"] == true));
     let output = log(&["dump", &cut]);
     assert_eq!(code(&output), 17);
-    narrow(&output, "dump");
+    assert_fits_80_columns(&output, "dump");
     let text = stdout(&output);
     assert!(
         text.contains("removeJob") && !text.contains("HOLE"),
@@ -665,7 +665,11 @@ fn dump_shows_entries_that_are_hidden_from_replicas() {
 #[test]
 fn the_recommended_copy_command_uses_the_canonical_path() {
     let below = tempfile::tempdir().unwrap();
-    let path = fs::canonicalize(lay(below.path(), "replicated-log/missing-current")).unwrap();
+    let path = fs::canonicalize(write_replica(
+        below.path(),
+        "replicated-log/missing-current",
+    ))
+    .unwrap();
     let link = below.path().join("link");
     symlink(&path, &link).unwrap();
     let advised = format!("cp -a {0} {0}.copy", path.display());
@@ -691,7 +695,8 @@ fn the_recommended_copy_command_uses_the_canonical_path() {
 #[test]
 fn a_wrong_owner_is_not_reported_as_damage() {
     let below = tempfile::tempdir().unwrap();
-    let all = [1, 2, 3].map(|n| lay(below.path(), &format!("aurora-log/aurora-healthy/r{n}")));
+    let all =
+        [1, 2, 3].map(|n| write_replica(below.path(), &format!("aurora-log/aurora-healthy/r{n}")));
     let output = log(&["inspect", &all[0], &all[1], &all[2], "--user", "65534"]);
     let text = stdout(&output);
     assert_eq!(code(&output), 17, "{text}");
@@ -732,7 +737,7 @@ fn init_only_writes_to_a_new_or_empty_directory() {
             mode,
             "{name}"
         );
-        // The files are identical to those of the real program, except for LevelDB's text file `LOG`.
+        // The files are identical to those of the real program, except for LevelDB's text file `LOG_SUFFIX`.
         for (file, bytes) in directory("replicated-log/initialized").files() {
             if file != "LOG" {
                 assert_eq!(
@@ -773,7 +778,7 @@ fn init_only_writes_to_a_new_or_empty_directory() {
         }
     }
     // Suggested commands are on one line, and quoted for a shell.
-    let spaced = lay(below.path(), "replicated-log/missing-current");
+    let spaced = write_replica(below.path(), "replicated-log/missing-current");
     let odd = at("it's a log");
     fs::rename(&spaced, &odd).unwrap();
     let quoted = shlex::try_quote(&odd).unwrap().into_owned();
@@ -805,7 +810,7 @@ fn init_can_begin_a_log_beyond_the_positions_of_an_old_one() {
     let below = tempfile::tempdir().unwrap();
     let at = |name: &str| below.path().join(name).display().to_string();
     // The old log ends at position 97, and has made no promise.
-    let old = lay(below.path(), "returning/old");
+    let old = write_replica(below.path(), "returning/old");
     let printed = at("old.json");
     fs::write(&printed, log(&["inspect", &old, "--json"]).stdout).unwrap();
     for (name, options, begin) in [
@@ -846,7 +851,7 @@ fn init_can_begin_a_log_beyond_the_positions_of_an_old_one() {
             && text.contains("begun-anew"),
         "{text}"
     );
-    let empty = lay(below.path(), "replicated-log/empty-dir");
+    let empty = write_replica(below.path(), "replicated-log/empty-dir");
     fs::write(at("no.json"), "{}").unwrap();
     for (options, says) in [
         (
@@ -878,8 +883,8 @@ fn the_json_of_inspect_matches_its_schema() {
     let printed = stdout(&run(&["schema", "log"]));
     let schema: Value = serde_json::from_str(&printed).unwrap();
     let below = tempfile::tempdir().unwrap();
-    let good = lay(below.path(), "aurora-log/aurora-healthy/r1");
-    let bad = lay(below.path(), "replicated-log/missing-current");
+    let good = write_replica(below.path(), "aurora-log/aurora-healthy/r1");
+    let bad = write_replica(below.path(), "replicated-log/missing-current");
     let missing = below.path().join("none").display().to_string();
     for dirs in [
         &[good.as_str()][..],
@@ -888,7 +893,7 @@ fn the_json_of_inspect_matches_its_schema() {
         &[&good, &bad, &missing],
     ] {
         let found = json_of(&log(&[&["inspect", "--json"], dirs].concat()));
-        crate::backup_cli::fits(&schema, &schema, &found, "log");
+        crate::backup_cli::assert_matches_schema(&schema, &schema, &found, "log");
     }
 }
 
@@ -912,14 +917,14 @@ fn a_log_is_not_declared_lost_until_every_replica_is_read() {
 #[test]
 fn a_missing_path_is_reported_before_any_advice() {
     let below = tempfile::tempdir().unwrap();
-    let good = lay(below.path(), "aurora-log/aurora-healthy/r1");
+    let good = write_replica(below.path(), "aurora-log/aurora-healthy/r1");
     let output = log(&["inspect", "/nosuch", &good, "/none"]);
     assert!(
         stdout(&output).starts_with("/nosuch or /none does not exist. If this path is right:"),
         "{}",
         stdout(&output)
     );
-    narrow(&output, "mistyped");
+    assert_fits_80_columns(&output, "mistyped");
 }
 
 /// Copies of good replicas, all changed in the same way. Nothing is lost, and the output must say so before any advice.
@@ -928,7 +933,7 @@ fn damage_from_copying_is_not_reported_as_a_lost_log() {
     let each = |change: &dyn Fn(&Path)| {
         let below = tempfile::tempdir().unwrap();
         let dirs = ["r1", "r2", "r3"]
-            .map(|name| lay(below.path(), &format!("aurora-log/aurora-healthy/{name}")));
+            .map(|name| write_replica(below.path(), &format!("aurora-log/aurora-healthy/{name}")));
         dirs.iter().for_each(|dir| change(Path::new(dir)));
         let output = log(&["inspect", &dirs[0], &dirs[1], &dirs[2]]);
         (
@@ -967,7 +972,7 @@ fn damage_from_copying_is_not_reported_as_a_lost_log() {
             each(&in_small_letters),
         ),
         (16, "*.log: missing in every directory", each(&without_logs)),
-        // The state can be read without `CURRENT`.
+        // The state can be read without `SVLOGD_CURRENT`.
         (
             19,
             "CURRENT: missing in every directory",

@@ -10,8 +10,8 @@ use firstlight::{
 use serde_json::json;
 
 use crate::{
-    actions_aurora::{see, world},
-    replog_disk::laid_out,
+    actions_aurora::{run_check, world},
+    replog_disk::write_recorded,
 };
 
 /// Used in place of a directory, for a replica that cannot be read.
@@ -22,7 +22,7 @@ async fn fits(dir: &Path, logs: [&str; 3], known: &EarlierOutputs) -> (Finding, 
     let entry = |at: usize| json!({ "name": format!("s{}", at + 1), "reach": "local", "vars": if logs[at] == UNREAD { json!({}) } else { json!({ "log_dir": dir.join(logs[at]) }) } });
     let world = world(&json!([entry(0), entry(1), entry(2)]));
     let asked = json!({ "log_fits": { "service": "scheduler", "among": "schedulers", "path_var": "log_dir", "quorum": "2", "judged": "last" } });
-    let seen = see(&world, asked, known).await;
+    let seen = run_check(&world, asked, known).await;
     (seen.finding, seen.seen)
 }
 
@@ -35,7 +35,7 @@ async fn no_scheduler_starts_on_a_log_that_could_overwrite_the_others() {
         ("old", "old"),
         ("new", "blank"),
     ] {
-        laid_out(&format!("returning/{name}"), &dir.path().join(at));
+        write_recorded(&format!("returning/{name}"), &dir.path().join(at));
     }
     fs::create_dir(dir.path().join("empty")).unwrap();
     let none = EarlierOutputs::new();
@@ -82,7 +82,7 @@ async fn no_scheduler_starts_on_a_log_that_could_overwrite_the_others() {
     let mut judged = BTreeMap::new();
     for (host, log) in [("s1", "blank"), ("s2", "one"), ("s3", "two")] {
         let world = world(&json!([{ "name": "s1", "reach": "local" }]));
-        let read = see(
+        let read = run_check(
             &world,
             json!({ "replica": { "path": dir.path().join(log) } }),
             &none,

@@ -59,7 +59,7 @@ fn scan(args: &[&str]) -> (Option<i32>, Value) {
     )
 }
 
-fn laid(dir: &Path, name: &str, bytes: impl AsRef<[u8]>) -> String {
+fn write_file(dir: &Path, name: &str, bytes: impl AsRef<[u8]>) -> String {
     let path = dir.join(name);
     fs::create_dir_all(path.parent().unwrap()).unwrap();
     fs::write(&path, bytes).unwrap();
@@ -67,7 +67,7 @@ fn laid(dir: &Path, name: &str, bytes: impl AsRef<[u8]>) -> String {
 }
 
 /// Each leadership: its host, its start, and why it ended.
-fn led(value: &Value) -> Vec<(String, i64, Value)> {
+fn leaderships(value: &Value) -> Vec<(String, i64, Value)> {
     let each = value["leaderships"].as_array().unwrap().iter();
     each.map(|led| {
         (
@@ -117,9 +117,9 @@ fn exports_of_log_stores_are_split_by_host_and_sorted_by_time() {
         ("e.log", tail),
         ("f.log", grep),
     ] {
-        let (code, value) = scan(&[&laid(dir.path(), name, &text)]);
+        let (code, value) = scan(&[&write_file(dir.path(), name, &text)]);
         assert_eq!(
-            (code, led(&value)),
+            (code, leaderships(&value)),
             (Some(17), wanted.to_vec()),
             "{name}: {value}"
         );
@@ -127,7 +127,7 @@ fn exports_of_log_stores_are_split_by_host_and_sorted_by_time() {
     // A host name on the command line overrides the names in the file.
     let (_, value) = scan(&[&format!("west={}", dir.path().join("a.json").display())]);
     assert!(
-        led(&value).iter().all(|(host, ..)| host == "west"),
+        leaderships(&value).iter().all(|(host, ..)| host == "west"),
         "{value}"
     );
 }
@@ -162,8 +162,8 @@ fn lines_of_several_unnamed_hosts_are_reported_as_mixed() {
             .map(|message| line(("", time, "I", message)) + "\n")
             .concat()
     };
-    let (_, value) = scan(&[&laid(dir.path(), "all.log", STEPS.map(step).concat())]);
-    assert_eq!(led(&value), [], "{value}");
+    let (_, value) = scan(&[&write_file(dir.path(), "all.log", STEPS.map(step).concat())]);
+    assert_eq!(leaderships(&value), [], "{value}");
     let codes: Vec<&str> = value["hosts"]["all"]["diagnoses"]
         .as_array()
         .unwrap()
@@ -187,7 +187,7 @@ fn a_log_without_scheduler_lines_is_not_reported_as_healthy() {
         |origin: &str, message: &str| format!("I1122 15:35:33.175000 17 {origin}:1] {message}\n");
     let votes = line("recover.cpp", "Replica is in VOTING status");
     let master = line("main.cpp", "Starting Mesos master") + &votes;
-    let (code, value) = scan(&[&laid(dir.path(), "master.log", &master)]);
+    let (code, value) = scan(&[&write_file(dir.path(), "master.log", &master)]);
     assert_eq!(
         (
             code,
@@ -203,7 +203,7 @@ fn a_log_without_scheduler_lines_is_not_reported_as_healthy() {
             )
         })
         .collect();
-    let cut = laid(dir.path(), "cut.log", votes + &cut);
+    let cut = write_file(dir.path(), "cut.log", votes + &cut);
     assert_eq!(scan(&[&cut]).0, Some(13));
     // The lines have no year, so it comes from the file's time.
     let written = std::time::UNIX_EPOCH + std::time::Duration::from_secs(1_795_400_000);
@@ -212,7 +212,7 @@ fn a_log_without_scheduler_lines_is_not_reported_as_healthy() {
     assert_eq!(value["hosts"]["cut"]["unread"], 4, "{value}");
     let mut tar = vec![0; 1024];
     tar[257..262].copy_from_slice(b"ustar");
-    let (code, value) = scan(&[&laid(
+    let (code, value) = scan(&[&write_file(
         dir.path(),
         "all.tar",
         [tar, master.into_bytes()].concat(),
@@ -251,7 +251,7 @@ fn quoting_wrapping_and_encoding_do_not_change_the_result() {
         .chain(plain.encode_utf16())
         .flat_map(u16::to_le_bytes)
         .collect();
-    let (_, wanted) = scan(&[&laid(dir.path(), "s.log", &plain)]);
+    let (_, wanted) = scan(&[&write_file(dir.path(), "s.log", &plain)]);
     assert_eq!(wanted["hosts"]["s"]["matched"], 4);
     let forms = [
         ("indented", each(&|line| format!("    {line}")).into_bytes()),
@@ -334,14 +334,14 @@ fn quoting_wrapping_and_encoding_do_not_change_the_result() {
         ),
     ];
     for (name, text) in forms {
-        let (code, value) = scan(&[&laid(dir.path(), "s.log", text)]);
+        let (code, value) = scan(&[&write_file(dir.path(), "s.log", text)]);
         let host = &value["hosts"]["s"];
         assert_eq!(
             (code, &host["matched"], &host["unread"]),
             (Some(17), &json!(4), &Value::Null),
             "{name}: {value}"
         );
-        assert_eq!(led(&value), led(&wanted), "{name}");
+        assert_eq!(leaderships(&value), leaderships(&wanted), "{name}");
     }
 }
 
@@ -349,12 +349,12 @@ fn quoting_wrapping_and_encoding_do_not_change_the_result() {
 fn unreadable_scheduler_lines_are_reported() {
     let dir = tempfile::tempdir().unwrap();
     let well = log("s2");
-    assert_eq!(scan(&[&laid(dir.path(), "s.log", &well)]).0, Some(0));
+    assert_eq!(scan(&[&write_file(dir.path(), "s.log", &well)]).0, Some(0));
     for more in [
         "who knows what: Lost leadership, committing suicide. (as I remember it)\n",
         "{\"__REALTIME_TIMESTAMP\":\"1795361734175000\",\"MESSAGE\":null}\n",
     ] {
-        let path = laid(dir.path(), "s.log", well.clone() + more);
+        let path = write_file(dir.path(), "s.log", well.clone() + more);
         let (code, value) = scan(&[&path]);
         assert_eq!(
             (code, &value["hosts"]["s"]["unread"]),
@@ -378,16 +378,16 @@ fn an_svlogd_directory_is_read_as_one_log_named_after_its_service() {
     let dir = tempfile::tempdir().unwrap();
     let all = log("s1");
     let (old, new) = all.split_at(all.find("E1122").unwrap());
-    laid(dir.path(), "aurora1/log/@400000006b27e34026c8a854.s", old);
-    laid(dir.path(), "aurora1/log/current", new);
-    laid(dir.path(), "aurora1/log/lock", "");
-    laid(dir.path(), "aurora2/log/current", log("s2"));
+    write_file(dir.path(), "aurora1/log/@400000006b27e34026c8a854.s", old);
+    write_file(dir.path(), "aurora1/log/current", new);
+    write_file(dir.path(), "aurora1/log/lock", "");
+    write_file(dir.path(), "aurora2/log/current", log("s2"));
     let at = |name: &str| dir.path().join(name).display().to_string();
     let (_, value) = scan(&[&at("aurora1/log"), &at("aurora2/log")]);
     let hosts: Vec<&String> = value["hosts"].as_object().unwrap().keys().collect();
     assert_eq!(hosts, ["aurora1", "aurora2"]);
     assert_eq!(
-        (led(&value)[0].2.clone(), led(&value).len()),
+        (leaderships(&value)[0].2.clone(), leaderships(&value).len()),
         (json!("lost_leadership"), 2),
         "{value}"
     );
@@ -405,7 +405,7 @@ fn the_commit_of_an_empty_backup_is_reported() {
             false,
         ),
     ] {
-        let (found, value) = scan(&[&laid(dir.path(), "s.log", &crate::logscan::LOGS[log])]);
+        let (found, value) = scan(&[&write_file(dir.path(), "s.log", &crate::logscan::LOGS[log])]);
         let nothing = value["hosts"]["s"]["diagnoses"]
             .as_array()
             .unwrap()
@@ -432,8 +432,8 @@ fn a_state_that_reverts_to_an_older_snapshot_is_reported() {
             "15:10:31",
             "SchedulerLifecycle state machine transition ACTIVE -> DEAD",
         );
-        let one = laid(dir.path(), "s1.log", led("10", "14:18") + second + &dead);
-        let other = laid(dir.path(), "s2.log", led("20", third));
+        let one = write_file(dir.path(), "s1.log", led("10", "14:18") + second + &dead);
+        let other = write_file(dir.path(), "s2.log", led("20", third));
         let (code, value) = scan(&[&one, &other]);
         let found = value["across"]
             .as_array()
@@ -513,7 +513,7 @@ fn incomplete_excerpts_are_not_reported_as_healthy() {
         ("only.log", only, 16),
         ("cut.csv", rows(40), 13),
     ] {
-        let (found, value) = scan(&[&laid(dir.path(), name, text)]);
+        let (found, value) = scan(&[&write_file(dir.path(), name, text)]);
         assert_eq!(found, Some(code), "{name}: {:?}", value["across"]);
     }
 }

@@ -31,13 +31,13 @@ fn json(args: &[&str]) -> (Option<i32>, Value) {
     (output.status.code(), value)
 }
 
-fn lay(dir: &Path, log: &str, name: &str) -> String {
+fn write_log(dir: &Path, log: &str, name: &str) -> String {
     let path = dir.join(name);
     fs::write(&path, &LOGS[log]).unwrap();
     path.display().to_string()
 }
 
-fn squeezed(bytes: &[u8]) -> Vec<u8> {
+fn gzip(bytes: &[u8]) -> Vec<u8> {
     let mut encoder = GzEncoder::new(Vec::new(), Compression::best());
     encoder.write_all(bytes).unwrap();
     encoder.finish().unwrap()
@@ -80,7 +80,7 @@ fn exit_codes_and_output_formats_are_right_for_recorded_logs() {
     for (logs, want) in cases {
         let paths: Vec<String> = logs
             .iter()
-            .map(|log| lay(dir.path(), log, &log.replace('/', "-")))
+            .map(|log| write_log(dir.path(), log, &log.replace('/', "-")))
             .collect();
         let paths: Vec<&str> = paths.iter().map(String::as_str).collect();
         let output = scan(&paths);
@@ -89,7 +89,7 @@ fn exit_codes_and_output_formats_are_right_for_recorded_logs() {
         assert!(text.lines().all(|line| line.width() <= 80), "{text}");
         let (code, value) = json(&paths);
         assert_eq!(code, Some(want));
-        crate::backup_cli::fits(&committed, &committed, &value, "log-scan");
+        crate::backup_cli::assert_matches_schema(&committed, &committed, &value, "log-scan");
     }
     let printed = Command::new(env!("CARGO_BIN_EXE_firstlight"))
         .args(["schema", "log-scan"])
@@ -157,7 +157,7 @@ fn the_worst_finding_decides_the_exit_code() {
 }
 
 /// The output with its line wrapping removed.
-fn told(output: &Output) -> String {
+fn unwrapped_stdout(output: &Output) -> String {
     let text = String::from_utf8(output.stdout.clone()).unwrap();
     assert!(text.lines().all(|line| line.width() <= 80), "{text}");
     text.split_whitespace().collect::<Vec<_>>().join(" ")
@@ -176,7 +176,7 @@ fn problem_messages_are_printed_in_full() {
     fs::write(&path, line("Elected as leading scheduler!") + &line(empty)).unwrap();
     let path = path.display().to_string();
     for more in [&[][..], &["--all"]] {
-        let text = told(&scan(&[&[path.as_str()], more].concat()));
+        let text = unwrapped_stdout(&scan(&[&[path.as_str()], more].concat()));
         assert!(
             text.contains("the state is EMPTY: every running task would be orphaned"),
             "{text}"
@@ -186,7 +186,7 @@ fn problem_messages_are_printed_in_full() {
             "{text}"
         );
     }
-    let text = told(&scan(&[&path, "--follow", "--for", "100ms"]));
+    let text = unwrapped_stdout(&scan(&[&path, "--follow", "--for", "100ms"]));
     assert!(
         text.contains(&format!("BAD 11-22 16:03:40 {empty}")),
         "{text}"
@@ -205,7 +205,7 @@ fn a_count_of_one_uses_the_singular() {
         "ZooKeeper session expired",
     ] {
         fs::write(dir.path().join("s.log"), line(text)).unwrap();
-        let text = told(&scan(&[&dir.path().display().to_string()]));
+        let text = unwrapped_stdout(&scan(&[&dir.path().display().to_string()]));
         let many = [
             "lines",
             "times",
@@ -234,7 +234,7 @@ fn holes_in_sparse_files_are_skipped_and_reported() {
     file.set_len(100 << 30).unwrap();
     let path = path.display().to_string();
     let output = scan(&[&path]);
-    let text = told(&output);
+    let text = unwrapped_stdout(&output);
     assert!(
         output.status.code() == Some(16) && text.contains("zeros 107.4 GB from byte 0 of s.log on"),
         "{text}"
@@ -261,7 +261,7 @@ fn holes_in_sparse_files_are_skipped_and_reported() {
 fn the_same_log_for_two_hosts_is_refused() {
     let dir = tempfile::tempdir().unwrap();
     let [one, copy, other] = [("1", "a"), ("1", "b"), ("3", "c")]
-        .map(|(node, name)| lay(dir.path(), &format!("mesos/run3-I.node{node}.log"), name));
+        .map(|(node, name)| write_log(dir.path(), &format!("mesos/run3-I.node{node}.log"), name));
     for second in [&one, &copy] {
         let output = scan(&[
             &format!("s1={one}"),
@@ -305,17 +305,13 @@ fn rotated_files_are_read_in_order_as_one_log() {
         |from: usize, to: usize| lines[from * lines.len() / 4..to * lines.len() / 4].concat();
     fs::write(
         dir.path().join("s.log-20261121.gz"),
-        squeezed(part(0, 1).as_bytes()),
+        gzip(part(0, 1).as_bytes()),
     )
     .unwrap();
     fs::write(dir.path().join("s.log.10"), part(1, 2)).unwrap();
-    fs::write(
-        dir.path().join("s.log.2.gz"),
-        squeezed(part(2, 3).as_bytes()),
-    )
-    .unwrap();
+    fs::write(dir.path().join("s.log.2.gz"), gzip(part(2, 3).as_bytes())).unwrap();
     fs::write(dir.path().join("s.log"), part(3, 4)).unwrap();
-    let whole = lay(dir.path(), "aurora/12-s1-registration-timeout.log", "whole");
+    let whole = write_log(dir.path(), "aurora/12-s1-registration-timeout.log", "whole");
     let (_, want) = json(&[&whole]);
     fs::remove_file(&whole).unwrap();
     let (code, got) = json(&[&dir.path().display().to_string()]);
@@ -355,7 +351,7 @@ fn unreadable_input_and_bad_options_are_reported() {
         );
     }
     // Reading stops at a compression ratio that no log reaches. A truncated file is read up to the cut.
-    let bomb: Vec<u8> = std::iter::repeat_with(|| squeezed(&vec![b'x'; 8 << 20]))
+    let bomb: Vec<u8> = std::iter::repeat_with(|| gzip(&vec![b'x'; 8 << 20]))
         .take(24)
         .flatten()
         .collect();
@@ -367,7 +363,7 @@ fn unreadable_input_and_bad_options_are_reported() {
             .unwrap()
             .contains("no log is compressed so well")
     );
-    let mut cut = squeezed(LOGS["aurora/12-s1-registration-timeout.log"].as_bytes());
+    let mut cut = gzip(LOGS["aurora/12-s1-registration-timeout.log"].as_bytes());
     cut.truncate(cut.len() / 2);
     fs::write(at("cut.log.gz"), cut).unwrap();
     let (_, value) = json(&[&at("cut.log.gz")]);
@@ -380,7 +376,7 @@ fn unreadable_input_and_bad_options_are_reported() {
     // The known lines begin in the second half, so only the number of lines is checked.
     assert!(value["hosts"]["cut"]["lines"].as_u64().unwrap() > 100);
     // A log that shows no problem up to its damage does not count as healthy.
-    let mut cut = squeezed(LOGS["aurora/06-s2-standby-bypass-commit.log"].as_bytes());
+    let mut cut = gzip(LOGS["aurora/06-s2-standby-bypass-commit.log"].as_bytes());
     cut.truncate(cut.len() - 20);
     fs::write(at("well.log.gz"), cut).unwrap();
     assert_eq!(code(&[&at("well.log.gz")]), Some(13));
@@ -390,7 +386,7 @@ fn unreadable_input_and_bad_options_are_reported() {
 #[test]
 fn xz_bzip2_and_zstd_logs_are_read_with_external_programs() {
     let dir = tempfile::tempdir().unwrap();
-    let plain = lay(
+    let plain = write_log(
         dir.path(),
         "aurora/12-s1-registration-timeout.log",
         "plain.log",
@@ -541,7 +537,7 @@ fn a_real_systemd_journal_gives_the_same_counts_as_a_file() {
         .keys()
         .find(|name| name.contains("empty-cluster"))
         .unwrap();
-    let file = lay(dir.path(), log, "scheduler.log");
+    let file = write_log(dir.path(), log, "scheduler.log");
     // The journal export format: one field per line, or a field's length and bytes.
     let mut entries = Vec::new();
     for (at, line) in LOGS[log]
@@ -672,8 +668,8 @@ fn a_directory_with_one_subdirectory_per_host_is_scanned() {
         );
         fs::create_dir_all(&logs).unwrap();
         fs::create_dir_all(&replica).unwrap();
-        lay(&logs, log, "current");
-        lay(&replica, log, "000011.log");
+        write_log(&logs, log, "current");
+        write_log(&replica, log, "000011.log");
         fs::write(replica.join("MANIFEST-000010"), "").unwrap();
     }
     let (code, value) = json(&[&dir.path().display().to_string()]);

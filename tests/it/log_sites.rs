@@ -39,7 +39,7 @@ fn scan(args: &[&str]) -> (Option<i32>, Value) {
     )
 }
 
-fn laid(dir: &Path, name: &str, text: impl AsRef<[u8]>) -> String {
+fn write_file(dir: &Path, name: &str, text: impl AsRef<[u8]>) -> String {
     let path = dir.join(name);
     fs::create_dir_all(path.parent().unwrap()).unwrap();
     fs::write(&path, text).unwrap();
@@ -56,7 +56,7 @@ fn hosts(value: &Value) -> Vec<&str> {
 }
 
 /// Each leader's host, and its start in UTC.
-fn led(value: &Value) -> Vec<String> {
+fn leaderships(value: &Value) -> Vec<String> {
     let one = |led: &Value| {
         let at = jiff::Timestamp::from_millisecond(led["started_ms"].as_i64().unwrap()).unwrap();
         format!(
@@ -73,7 +73,7 @@ fn led(value: &Value) -> Vec<String> {
         .collect()
 }
 
-fn told<'v>(value: &'v Value, code: &str) -> Vec<&'v str> {
+fn messages_with_code<'v>(value: &'v Value, code: &str) -> Vec<&'v str> {
     let hosts = value["hosts"]
         .as_object()
         .unwrap()
@@ -133,17 +133,18 @@ fn clock_skew_is_reported_and_does_not_reorder_the_leaders() {
         let paths: Vec<String> = logs
             .iter()
             .enumerate()
-            .map(|(host, log)| laid(dir.path(), &format!("s{}.log", host + 1), log))
+            .map(|(host, log)| write_file(dir.path(), &format!("s{}.log", host + 1), log))
             .collect();
         scan(&paths.iter().map(String::as_str).collect::<Vec<_>>())
     };
     let (code, value) = scanned(&site([0, 0, 0], true));
     assert_eq!(
-        (code, led(&value)),
+        (code, leaderships(&value)),
         (Some(0), story.map(str::to_owned).to_vec())
     );
     assert!(
-        told(&value, "clocks-apart").is_empty() && told(&value, "clocks-unsure").is_empty(),
+        messages_with_code(&value, "clocks-apart").is_empty()
+            && messages_with_code(&value, "clocks-unsure").is_empty(),
         "{value}"
     );
     for (ahead, said) in [
@@ -152,27 +153,30 @@ fn clock_skew_is_reported_and_does_not_reorder_the_leaders() {
         ([60, 60, 0], "the clock of s3 is 1h behind that of s1"),
     ] {
         let (code, value) = scanned(&site(ahead, true));
-        let found = told(&value, "clocks-apart");
+        let found = messages_with_code(&value, "clocks-apart");
         assert!(
             found.len() == 1 && found[0].starts_with(said),
             "{ahead:?}: {found:?}"
         );
         assert_eq!(code, Some(0));
         let by = if ahead[0] == 60 { "11:00" } else { "10:00" };
-        assert_eq!(led(&value)[0], format!("s1 22 {by}"), "{ahead:?}");
+        assert_eq!(leaderships(&value)[0], format!("s1 22 {by}"), "{ahead:?}");
         assert_eq!(
-            led(&value).iter().map(|led| &led[..2]).collect::<Vec<_>>(),
+            leaderships(&value)
+                .iter()
+                .map(|led| &led[..2])
+                .collect::<Vec<_>>(),
             ["s1", "s2", "s3"],
             "{ahead:?}"
         );
     }
     // With two hosts it is unknown which clock is right, but the order is still correct.
     let (_, value) = scanned(&site([90, 0, 0], true)[..2]);
-    assert_eq!(led(&value), story[..2]);
+    assert_eq!(leaderships(&value), story[..2]);
     assert_eq!(value["hosts"]["s1"]["clock_ahead_ms"], json!(5_400_000));
     // The logs share no event. Only the overlap of two leaders shows that a clock is wrong.
     let (_, value) = scanned(&site([30, 0, 0], false));
-    let found = told(&value, "clocks-unsure");
+    let found = messages_with_code(&value, "clocks-unsure");
     assert!(
         found.len() == 1 && found[0].starts_with("s1 and s2 led at the same time for 29m"),
         "{found:?}"
@@ -194,23 +198,23 @@ fn directories_named_after_dates_are_not_taken_for_hosts() {
         let dir = tempfile::tempdir().unwrap();
         for (day, date) in days.iter().zip(["20261122", "20261201"]) {
             for (host, log) in [("aurora1", &one), ("aurora2", &two)] {
-                laid(
+                write_file(
                     dir.path(),
                     &format!("all/{day}/{host}/scheduler.log"),
                     log.replace("20261122", date),
                 );
-                laid(
+                write_file(
                     dir.path(),
                     &format!("flat/{day}/{host}.log"),
                     log.replace("20261122", date),
                 );
-                laid(
+                write_file(
                     dir.path(),
                     &format!("sv/{host}/{day}/current"),
                     log.replace("20261122", date),
                 );
             }
-            laid(
+            write_file(
                 dir.path(),
                 &format!("one/{day}/scheduler.log"),
                 one.replace("20261122", date),
@@ -224,7 +228,7 @@ fn directories_named_after_dates_are_not_taken_for_hosts() {
             "aurora2 01 11:00",
         ];
         for name in ["flat", "sv"] {
-            assert_eq!(led(&of(name)), story, "{days:?} {name}");
+            assert_eq!(leaderships(&of(name)), story, "{days:?} {name}");
         }
         let all = of("all");
         assert_eq!(hosts(&all).len(), 2, "{days:?}: {:?}", hosts(&all));
@@ -237,15 +241,15 @@ fn directories_named_after_dates_are_not_taken_for_hosts() {
         );
         let alone = of("one");
         assert_eq!(
-            (hosts(&alone), led(&alone).len()),
+            (hosts(&alone), leaderships(&alone).len()),
             (vec!["scheduler"], 2),
             "{days:?}"
         );
     }
     // These logs cover the same time, so the directories are hosts despite their names.
     let dir = tempfile::tempdir().unwrap();
-    laid(dir.path(), "day1/current", &one);
-    laid(dir.path(), "day2/current", &two);
+    write_file(dir.path(), "day1/current", &one);
+    write_file(dir.path(), "day2/current", &two);
     assert_eq!(
         hosts(&scan(&[&dir.path().display().to_string()]).1),
         ["day1", "day2"]
@@ -256,10 +260,10 @@ fn directories_named_after_dates_are_not_taken_for_hosts() {
 fn dangling_links_are_reported_as_not_read() {
     let dir = tempfile::tempdir().unwrap();
     let [one, two, _] = site([0, 0, 0], true);
-    laid(dir.path(), "flat/aurora1.log", &one);
+    write_file(dir.path(), "flat/aurora1.log", &one);
     symlink("/nowhere/aurora2.log", dir.path().join("flat/aurora2.log")).unwrap();
-    laid(dir.path(), "deep/aurora1/log/current", &one);
-    laid(dir.path(), "deep/aurora2/log/lock", "");
+    write_file(dir.path(), "deep/aurora1/log/current", &one);
+    write_file(dir.path(), "deep/aurora2/log/lock", "");
     symlink("gone", dir.path().join("deep/aurora2/log/current")).unwrap();
     for name in ["flat", "deep"] {
         let path = dir.path().join(name).display().to_string();
@@ -300,7 +304,7 @@ fn dangling_links_are_reported_as_not_read() {
         "{error}"
     );
     // A link to a directory is followed.
-    laid(dir.path(), "elsewhere/current", &two);
+    write_file(dir.path(), "elsewhere/current", &two);
     symlink("../elsewhere", dir.path().join("deep/aurora3")).unwrap();
     fs::remove_file(dir.path().join("deep/aurora2/log/current")).unwrap();
     let (code, value) = scan(&[&dir.path().join("deep").display().to_string()]);
@@ -317,7 +321,7 @@ fn scan_refuses_replicas_and_backups() {
         .output()
         .unwrap();
     assert!(made.status.success(), "{made:?}");
-    let backup = laid(
+    let backup = write_file(
         dir.path(),
         "scheduler-backup-2026-11-22-16-04",
         b"\x0a\0\x01\0\0\x01\x9a\xac\0\0\0\0",
@@ -333,7 +337,7 @@ fn scan_refuses_replicas_and_backups() {
     }
     // Next to a log, the replica's files are skipped.
     let [one, ..] = site([0, 0, 0], true);
-    laid(dir.path(), "db/aurora1.log", one);
+    write_file(dir.path(), "db/aurora1.log", one);
     let (code, value) = scan(&[&at("db")]);
     assert_eq!((code, hosts(&value)), (Some(0), vec!["aurora1"]));
 }
@@ -354,11 +358,11 @@ fn an_ambiguous_time_zone_is_not_guessed() {
             .map(line)
             .collect::<String>()
     };
-    let started = |out: &str| led(&serde_json::from_str(out).unwrap())[0].clone();
-    let log = laid(dir.path(), "s.log", lines("CST"));
+    let started = |out: &str| leaderships(&serde_json::from_str(out).unwrap())[0].clone();
+    let log = write_file(dir.path(), "s.log", lines("CST"));
     let (code, out, _) = run(&["--json", "--zone", "UTC", &log], "UTC");
     let value: Value = serde_json::from_str(&out).unwrap();
-    let said = told(&value, "zone-unclear");
+    let said = messages_with_code(&value, "zone-unclear");
     assert_eq!((code, said.len()), (Some(13), 1));
     assert!(
         said[0].contains("Asia/Shanghai (+08:00)") && said[0].contains("--zone America/Chicago"),
@@ -395,7 +399,7 @@ fn an_ambiguous_time_zone_is_not_guessed() {
         ("EST", "s 22 15:00"),
         ("[main]", "s 22 10:00"),
     ] {
-        let log = laid(dir.path(), "s.log", lines(word));
+        let log = write_file(dir.path(), "s.log", lines(word));
         let (code, out, _) = run(&["--json", "--zone", "UTC", &log], "UTC");
         assert_eq!((code, started(&out).as_str()), (Some(0), wanted), "{word}");
     }
@@ -410,10 +414,10 @@ fn an_ambiguous_time_zone_is_not_guessed() {
         .map(|line| format!("Sun 2026-11-22 10:00:07 IST s1.test aurora[17]: {line}"))
         .concat();
     for text in [format!("time,host,message\n{table}"), behind] {
-        let log = laid(dir.path(), "s.log", &text);
+        let log = write_file(dir.path(), "s.log", &text);
         let (code, value) = scan(&[&log]);
         assert_eq!(
-            (code, told(&value, "zone-unclear").len()),
+            (code, messages_with_code(&value, "zone-unclear").len()),
             (Some(13), 1),
             "{text}"
         );
@@ -440,10 +444,10 @@ fn a_dead_leaders_term_ends_when_the_next_leader_is_elected() {
     .concat();
     let next = [at(605, "main", ELECTED), at(606, "main", REGISTERED)].concat();
     let (_, found) = scan(&[
-        &laid(dir.path(), "s1.log", died),
-        &laid(dir.path(), "s2.log", next),
+        &write_file(dir.path(), "s1.log", died),
+        &write_file(dir.path(), "s2.log", next),
     ]);
-    assert_eq!(led(&found), ["s1 22 10:00", "s2 22 10:05"]);
+    assert_eq!(leaderships(&found), ["s1 22 10:00", "s2 22 10:05"]);
     assert_eq!(
         found["leaderships"][0]["lasted_ms"],
         5 * 60_000,

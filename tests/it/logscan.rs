@@ -10,15 +10,15 @@ use std::io::Read;
 use std::sync::LazyLock;
 
 use firstlight::logscan::{
-    Clock, End, Health, HostLogSummary, NOT_TOLD, Scan, Scanner, Table, across, leadership,
-    messages,
+    HostLogSummary, INCONCLUSIVE, LeaderEnd, LineHealth, LogClock, LogScan, PatternTable, Scanner,
+    diagnose_cluster, judge_leadership, unusual_messages,
 };
-use firstlight::replog::verdict::{Answer, Leadership};
+use firstlight::replog::verdict::{LeaderStability, TriageAnswer};
 use proptest::prelude::*;
 
 /// 2026-11-22 23:00 UTC, after all recordings.
-fn clock() -> Clock {
-    Clock::fixed(1_795_388_400_000, 0)
+fn clock() -> LogClock {
+    LogClock::fixed(1_795_388_400_000, 0)
 }
 
 /// Each log: a line `@ name length`, then its bytes.
@@ -40,16 +40,16 @@ pub static LOGS: LazyLock<BTreeMap<String, String>> = LazyLock::new(|| {
     logs
 });
 
-fn scan(name: &str) -> Scan {
+fn scan(name: &str) -> LogScan {
     let mut scanner = Scanner::new(clock());
-    LOGS[name].lines().for_each(|line| scanner.line(line));
+    LOGS[name].lines().for_each(|line| scanner.feed_line(line));
     scanner.finish()
 }
 
 #[test]
 fn scheduler_logs_show_each_leadership_and_why_it_ended() {
     // For each leadership: whether it registered, how it ended, and whether its state was empty.
-    let check = |name: &str, want: &[(bool, Option<End>, bool)]| {
+    let check = |name: &str, want: &[(bool, Option<LeaderEnd>, bool)]| {
         let scan = scan(&format!("aurora/{name}"));
         let got: Vec<_> = scan
             .elections
@@ -67,40 +67,49 @@ fn scheduler_logs_show_each_leadership_and_why_it_ended() {
     };
     check(
         "01-s0-empty-cluster.log",
-        &[(true, Some(End::Shutdown), true)],
+        &[(true, Some(LeaderEnd::Shutdown), true)],
     );
     check(
         "02-s1-leader-populate-and-recordings.log",
         &[(true, None, true)],
     );
-    check("03-s1-commit-bin.log", &[(true, Some(End::Commit), true)]);
+    check(
+        "03-s1-commit-bin.log",
+        &[(true, Some(LeaderEnd::Commit), true)],
+    );
     check(
         "04-s2-standby-then-leader-then-commit-json.log",
-        &[(true, Some(End::Commit), false)],
+        &[(true, Some(LeaderEnd::Commit), false)],
     );
     check(
         "05-s3-aurora_admin-and-commit.log",
-        &[(true, Some(End::Commit), false)],
+        &[(true, Some(LeaderEnd::Commit), false)],
     );
     check("06-s2-standby-bypass-commit.log", &[]);
     check("07-s2-takes-over-after-sigkill.log", &[(true, None, false)]);
-    check("08-s2-quitquitquit.log", &[(true, Some(End::Quit), false)]);
+    check(
+        "08-s2-quitquitquit.log",
+        &[(true, Some(LeaderEnd::Quit), false)],
+    );
     check(
         "09-s1-abortabortabort.log",
-        &[(true, Some(End::Died), false)],
+        &[(true, Some(LeaderEnd::Died), false)],
     );
     check(
         "10-s2-commits-empty-backup.log",
-        &[(true, Some(End::Commit), false)],
+        &[(true, Some(LeaderEnd::Commit), false)],
     );
     check(
         "12-s1-registration-timeout.log",
-        &[(false, Some(End::RegistrationTimeout), false)],
+        &[(false, Some(LeaderEnd::RegistrationTimeout), false)],
     );
-    check("14-s1-20k-commit.log", &[(true, Some(End::Commit), true)]);
+    check(
+        "14-s1-20k-commit.log",
+        &[(true, Some(LeaderEnd::Commit), true)],
+    );
     check(
         "16-s1-dr-procedure.log",
-        &[(false, Some(End::Commit), true)],
+        &[(false, Some(LeaderEnd::Commit), true)],
     );
 }
 
@@ -116,30 +125,30 @@ fn leaderships_have_times_and_frequent_ones_count_as_flapping() {
         election.ended_ms.unwrap() - election.started_ms.unwrap(),
         15_196
     );
-    assert_eq!(leads(&[&scan]), Leadership::NotRegistering);
+    assert_eq!(leadership_of(&[&scan]), LeaderStability::NotRegistering);
     let once = &LOGS["aurora/07-s2-takes-over-after-sigkill.log"];
     let text = [0, 1, 2]
         .map(|ten| once.replace(" 16:0", &format!(" 16:{ten}")))
         .concat();
     let mut scanner = Scanner::new(clock());
-    text.lines().for_each(|line| scanner.line(line));
+    text.lines().for_each(|line| scanner.feed_line(line));
     let scan = scanner.finish();
-    assert_eq!(leads(&[&scan]), Leadership::Flapping);
-    assert_eq!(scan.elections[0].end, Some(End::Died));
+    assert_eq!(leadership_of(&[&scan]), LeaderStability::Flapping);
+    assert_eq!(scan.elections[0].end, Some(LeaderEnd::Died));
 }
 
-fn leads(scans: &[&Scan]) -> Leadership {
-    leadership(
+fn leadership_of(scans: &[&LogScan]) -> LeaderStability {
+    judge_leadership(
         &scans
             .iter()
-            .map(|scan| HostLogSummary::of(scan))
+            .map(|scan| HostLogSummary::from_scan(scan))
             .collect::<Vec<_>>(),
     )
     .0
 }
 
 /// Scans a log whose lines are one second apart.
-fn log(messages: &[&str]) -> Scan {
+fn log(messages: &[&str]) -> LogScan {
     timed(
         &messages
             .iter()
@@ -150,9 +159,9 @@ fn log(messages: &[&str]) -> Scan {
 }
 
 /// Scans a log. Each message has its time in seconds after 15:00.
-fn timed(messages: &[(usize, &str)]) -> Scan {
+fn timed(messages: &[(usize, &str)]) -> LogScan {
     let mut scanner = Scanner::new(clock());
-    scanner.file("s.log", None);
+    scanner.begin_file("s.log", None);
     for (at, message) in messages {
         // A prefix of `E ` or `F ` sets the level, and `= ` marks a complete line.
         let prefix = format!(
@@ -161,7 +170,7 @@ fn timed(messages: &[(usize, &str)]) -> Scan {
             at / 60 % 60,
             at % 60
         );
-        scanner.line(&match message.split_at_checked(2) {
+        scanner.feed_line(&match message.split_at_checked(2) {
             Some(("E ", rest)) => format!("E{prefix}000 17 log.cpp:7] {rest}"),
             Some(("F ", rest)) => format!("F{prefix}000 17 log.cpp:7] {rest}"),
             Some(("= ", rest)) => rest.to_owned(),
@@ -181,16 +190,16 @@ const TOO_LATE: &str = "Framework has not been registered within the tolerated d
 #[test]
 fn all_commands_use_one_rule_for_leaders_that_do_not_register() {
     let says = |logs: &[&[&str]]| {
-        let scans: BTreeMap<String, Scan> = logs
+        let scans: BTreeMap<String, LogScan> = logs
             .iter()
             .enumerate()
             .map(|(at, messages)| (format!("h{at}"), log(messages)))
             .collect();
-        let leads = leads(&scans.values().collect::<Vec<_>>());
-        let mesos = across(&scans)
+        let leads = leadership_of(&scans.values().collect::<Vec<_>>());
+        let mesos = diagnose_cluster(&scans)
             .iter()
             .any(|found| found.code == "mesos-side");
-        assert_eq!(mesos, leads == Leadership::NotRegistering, "{logs:?}");
+        assert_eq!(mesos, leads == LeaderStability::NotRegistering, "{logs:?}");
         leads
     };
     let late: &[&str] = &[ELECTED, TOO_LATE, DEAD];
@@ -199,12 +208,12 @@ fn all_commands_use_one_rule_for_leaders_that_do_not_register() {
         "Received error message: Framework has been removed",
         DEAD,
     ];
-    assert_eq!(says(&[late]), Leadership::NotRegistering);
-    assert_eq!(says(&[late, refused]), Leadership::NotRegistering);
+    assert_eq!(says(&[late]), LeaderStability::NotRegistering);
+    assert_eq!(says(&[late, refused]), LeaderStability::NotRegistering);
     // The next leader is still waiting for its registration.
     assert_eq!(
         says(&[late, &["", "", "", ELECTED]]),
-        Leadership::NotRegistering
+        LeaderStability::NotRegistering
     );
     // A leader that was stopped before it registered does not change the result.
     assert_eq!(
@@ -212,20 +221,23 @@ fn all_commands_use_one_rule_for_leaders_that_do_not_register() {
             late,
             &["", "", "", ELECTED, "Notifying quit listener.", DEAD]
         ]),
-        Leadership::NotRegistering
+        LeaderStability::NotRegistering
     );
     // A scheduler on another host has registered since, and leads.
     assert_eq!(
         says(&[late, &["", "", "", ELECTED, REGISTERED]]),
-        Leadership::Stable
+        LeaderStability::Stable
     );
     let no_log: &[&str] = &[ELECTED, "Timeout performing log append", DEAD];
-    assert_eq!(says(&[no_log, late]), Leadership::Unknown);
+    assert_eq!(says(&[no_log, late]), LeaderStability::Unknown);
     // A newly elected leader may still fail like the previous one. A registered leader has read the whole log.
-    assert_eq!(says(&[no_log, &["", "", "", ELECTED]]), Leadership::Unknown);
+    assert_eq!(
+        says(&[no_log, &["", "", "", ELECTED]]),
+        LeaderStability::Unknown
+    );
     assert_eq!(
         says(&[no_log, &["", "", "", ELECTED, REGISTERED]]),
-        Leadership::Stable
+        LeaderStability::Stable
     );
 }
 
@@ -353,12 +365,12 @@ proptest! {
     fn arbitrary_text_does_not_panic_the_scanner(lines in proptest::collection::vec(".{0,80}", 0..20), cut in 0_usize..4000, name in 0_usize..30) {
         let mut scanner = Scanner::new(clock());
         for line in &lines {
-            scanner.line(line);
+            scanner.feed_line(line);
         }
         let text = LOGS.values().nth(name % LOGS.len()).unwrap();
         for line in text.lines().take(50) {
-            scanner.line(&line.chars().skip(cut % 40).collect::<String>());
-            scanner.line(&line.chars().take(cut % 60).collect::<String>());
+            scanner.feed_line(&line.chars().skip(cut % 40).collect::<String>());
+            scanner.feed_line(&line.chars().take(cut % 60).collect::<String>());
         }
         scanner.finish().diagnoses();
     }
@@ -366,7 +378,7 @@ proptest! {
 
 #[test]
 fn the_messages_of_every_mesos_release_are_recognized() {
-    let table = Table::embedded();
+    let table = PatternTable::built_in();
     let rows = include_str!("../data/logscan/mesos-lines.tsv");
     for row in rows.lines().skip(1) {
         let text = row.split('\t').nth(3).unwrap();
@@ -426,11 +438,11 @@ fn syslog_and_container_prefixes_do_not_change_the_result() {
     let ways: [&dyn Fn(&str) -> String; 4] = [&short, &iso, &json, &modern];
     for way in ways {
         let mut scanner = Scanner::new(clock());
-        text.lines().for_each(|line| scanner.line(&way(line)));
+        text.lines().for_each(|line| scanner.feed_line(&way(line)));
         let got = scanner.finish();
         assert_eq!(
-            (got.matched, leads(&[&got])),
-            (want.matched, leads(&[&want])),
+            (got.matched, leadership_of(&[&got])),
+            (want.matched, leadership_of(&[&want])),
             "{}",
             way("x")
         );
@@ -447,11 +459,11 @@ fn syslog_and_container_prefixes_do_not_change_the_result() {
     let ways: [&dyn Fn(&str) -> String; 3] = [&docker, &runtime, &named];
     for way in ways {
         let mut scanner = Scanner::new(clock());
-        text.lines().for_each(|line| scanner.line(&way(line)));
+        text.lines().for_each(|line| scanner.feed_line(&way(line)));
         let got = scanner.finish();
         assert_eq!(
-            (got.matched, leads(&[&got])),
-            (want.matched, leads(&[&want])),
+            (got.matched, leadership_of(&[&got])),
+            (want.matched, leadership_of(&[&want])),
             "{}",
             way("x")
         );
@@ -491,10 +503,10 @@ fn nul_bytes_do_not_hide_lines() {
 /// A log that spans New Year, read in January.
 #[test]
 fn a_log_without_years_can_span_new_year() {
-    let mut scanner = Scanner::new(Clock::fixed(1_799_000_000_000, 0));
-    scanner.file("s.log", Some(1_798_900_000_000));
-    scanner.line("I1231 23:59:59.000 [main, L] Elected as leading scheduler!");
-    scanner.line(
+    let mut scanner = Scanner::new(LogClock::fixed(1_799_000_000_000, 0));
+    scanner.begin_file("s.log", Some(1_798_900_000_000));
+    scanner.feed_line("I1231 23:59:59.000 [main, L] Elected as leading scheduler!");
+    scanner.feed_line(
         "I0101 00:00:01.000 [main, L] SchedulerLifecycle state machine transition ACTIVE -> DEAD",
     );
     let led = scanner.finish().elections.remove(0);
@@ -527,7 +539,7 @@ fn only_lines_in_the_time_range_are_counted() {
     let middle = whole.elections[0].started_ms.unwrap();
     let part = |from, to| {
         let mut scanner = Scanner::new(clock());
-        scanner.within(from, to);
+        scanner.set_period(from, to);
         scanner.feed(LOGS["aurora/12-s1-registration-timeout.log"].as_bytes());
         scanner.finish()
     };
@@ -536,10 +548,10 @@ fn only_lines_in_the_time_range_are_counted() {
     assert_eq!((before.elections.len(), after.elections.len()), (0, 1));
     assert_eq!(before.outside + after.outside, whole.lines);
     let kind = &whole.counts["elected"];
-    assert_eq!((kind.health, kind.minutes.len()), (Health::Change, 1));
+    assert_eq!((kind.health, kind.minutes.len()), (LineHealth::Change, 1));
 }
 
-fn hosts(names: &[(&str, &str)]) -> BTreeMap<String, Scan> {
+fn hosts(names: &[(&str, &str)]) -> BTreeMap<String, LogScan> {
     names
         .iter()
         .map(|(host, name)| ((*host).to_owned(), scan(&format!("mesos/{name}"))))
@@ -549,7 +561,7 @@ fn hosts(names: &[(&str, &str)]) -> BTreeMap<String, Scan> {
 #[test]
 fn logs_of_several_hosts_give_a_combined_diagnosis() {
     let check = |names: &[(&str, &str)], want: &[&str]| {
-        let found = across(&hosts(names));
+        let found = diagnose_cluster(&hosts(names));
         let codes: Vec<&str> = found.iter().map(|one| one.code.as_str()).collect();
         assert_eq!(codes, want, "{names:?}: {found:#?}");
         assert!(
@@ -695,7 +707,7 @@ fn each_recorded_run_gets_the_right_diagnosis_and_counts() {
             );
             hosts.insert(node.to_owned(), scan);
         }
-        let found = across(&hosts);
+        let found = diagnose_cluster(&hosts);
         let got: Vec<&str> = found.iter().map(|one| one.code.as_str()).collect();
         assert_eq!(got, [code], "{run}: {found:#?}");
     }
@@ -727,7 +739,7 @@ fn each_kind_of_damage_is_reported_with_its_lines() {
             .enumerate()
             .map(|(at, messages)| (format!("h{at}"), log(messages)))
             .collect();
-        let found = across(&hosts);
+        let found = diagnose_cluster(&hosts);
         let codes: Vec<&str> = found.iter().map(|one| one.code.as_str()).collect();
         assert_eq!(codes, want, "{found:#?}");
         assert!(
@@ -799,7 +811,11 @@ fn each_kind_of_damage_is_reported_with_its_lines() {
 
 /// Leaders that take turns on three hosts. Each is elected `every` seconds after the previous one, and logs each message of
 /// `says` the given number of seconds after its election.
-fn in_turn(every: usize, leaders: usize, says: &[(usize, &str)]) -> BTreeMap<String, Scan> {
+fn rotating_leaders(
+    every: usize,
+    leaders: usize,
+    says: &[(usize, &str)],
+) -> BTreeMap<String, LogScan> {
     let mut logs = vec![Vec::new(); 3];
     for turn in 0..leaders {
         logs[turn % 3].push((turn * every, ELECTED));
@@ -815,8 +831,8 @@ fn in_turn(every: usize, leaders: usize, says: &[(usize, &str)]) -> BTreeMap<Str
 }
 
 /// The code, and the messages of the lines that support it.
-fn only(hosts: &BTreeMap<String, Scan>) -> (String, Vec<String>) {
-    let found = across(hosts);
+fn only_diagnosis(hosts: &BTreeMap<String, LogScan>) -> (String, Vec<String>) {
+    let found = diagnose_cluster(hosts);
     assert_eq!(found.len(), 1, "{found:#?}");
     let lines = found[0]
         .evidence
@@ -837,17 +853,17 @@ fn rotating_leaders_are_diagnosed_by_the_step_that_failed() {
     const SNAPSHOT: &str = "Applying snapshot taken on Sun Nov 22 16:04:53 UTC 2026";
     let check = |every: usize, says: &[(usize, &str)], want: &str, line: &str| {
         for leaders in [3, 12, 40] {
-            let hosts = in_turn(every, leaders, says);
-            let (code, lines) = only(&hosts);
+            let hosts = rotating_leaders(every, leaders, says);
+            let (code, lines) = only_diagnosis(&hosts);
             assert_eq!(code, want, "{says:?}");
             assert!(lines.iter().all(|text| text == line), "{says:?}: {lines:?}");
             let unrest = if want == "mesos-side" {
-                Leadership::NotRegistering
+                LeaderStability::NotRegistering
             } else {
-                Leadership::Flapping
+                LeaderStability::Flapping
             };
             assert_eq!(
-                leads(&hosts.values().collect::<Vec<_>>()),
+                leadership_of(&hosts.values().collect::<Vec<_>>()),
                 unrest,
                 "{says:?}"
             );
@@ -914,17 +930,17 @@ fn rotating_leaders_are_diagnosed_by_the_step_that_failed() {
         (21, DEAD),
         (22, EXITED),
     ];
-    let told: Vec<String> = across(&in_turn(300, 12, &stopped))
+    let told: Vec<String> = diagnose_cluster(&rotating_leaders(300, 12, &stopped))
         .into_iter()
         .map(|found| found.code)
         .collect();
     assert_eq!(
         told,
-        [NOT_TOLD],
+        [INCONCLUSIVE],
         "nor does a line say that any of them worked"
     );
     assert_eq!(
-        across(&in_turn(
+        diagnose_cluster(&rotating_leaders(
             300,
             12,
             &[(2, REGISTERED), (21, DEAD), (22, EXITED)]
@@ -954,17 +970,17 @@ fn the_last_hour_decides_the_diagnosis() {
         ]);
     }
     let hosts = BTreeMap::from([("h".to_owned(), timed(&lines))]);
-    assert_eq!(only(&hosts).0, "no-quorum-rotation");
+    assert_eq!(only_diagnosis(&hosts).0, "no-quorum-rotation");
 }
 
 /// The codes of the diagnoses across these hosts.
-fn codes(hosts: &[Scan]) -> Vec<String> {
+fn codes(hosts: &[LogScan]) -> Vec<String> {
     let hosts = hosts
         .iter()
         .enumerate()
         .map(|(at, scan)| (format!("h{at}"), scan.clone()))
         .collect();
-    let found = across(&hosts);
+    let found = diagnose_cluster(&hosts);
     assert!(
         found.iter().all(|one| !one.evidence.is_empty()),
         "{found:#?}"
@@ -1056,20 +1072,27 @@ fn non_voting_replicas_count_as_unusual_messages() {
         scan("mesos/run1-F.node2.log").diagnoses()[0].code,
         "replica-not-voting"
     );
-    let says = |scans: &[Scan]| messages(&scans.iter().map(HostLogSummary::of).collect::<Vec<_>>());
+    let says = |scans: &[LogScan]| {
+        unusual_messages(
+            &scans
+                .iter()
+                .map(HostLogSummary::from_scan)
+                .collect::<Vec<_>>(),
+        )
+    };
     assert_eq!(
         says(&[log(&[VOTING]), log(&[EMPTY]), log(&[EMPTY])]).unusual,
-        Answer::Yes
+        TriageAnswer::Yes
     );
     assert_eq!(
         says(&[log(&[EMPTY, VOTING]), log(&[VOTING])]).unusual,
-        Answer::No
+        TriageAnswer::No
     );
     let refused = "Could not start the writer, but can be retried";
-    assert_eq!(says(&[log(&[VOTING, refused])]).unusual, Answer::No);
+    assert_eq!(says(&[log(&[VOTING, refused])]).unusual, TriageAnswer::No);
     assert_eq!(
         says(&[log(&[VOTING, refused, refused, refused])]).unusual,
-        Answer::Yes
+        TriageAnswer::Yes
     );
 }
 
@@ -1086,9 +1109,9 @@ fn exceptions_are_classified_by_their_cause() {
         "= Caused by: c.Log$TimeoutException: Timeout reading from log.",
     ];
     for (says, end) in [
-        (&[first][..], End::ContentCorrupt),
-        (trace, End::ContentCorrupt),
-        (timeout, End::LogFailed),
+        (&[first][..], LeaderEnd::ContentCorrupt),
+        (trace, LeaderEnd::ContentCorrupt),
+        (timeout, LeaderEnd::LogFailed),
     ] {
         let scan = log(&[&[ELECTED], says, &[DEAD]].concat());
         assert_eq!(scan.elections[0].end, Some(end), "{says:?}");
@@ -1099,7 +1122,10 @@ fn exceptions_are_classified_by_their_cause() {
         (3, "= java.lang.OutOfMemoryError: Java heap space"),
         (4, DEAD),
     ];
-    assert_eq!(across(&in_turn(40, 9, &memory))[0].code, "flapping");
+    assert_eq!(
+        diagnose_cluster(&rotating_leaders(40, 9, &memory))[0].code,
+        "flapping"
+    );
 }
 
 #[test]
@@ -1108,13 +1134,13 @@ fn nul_bytes_are_counted_whether_read_or_skipped() {
     let mut read = Scanner::new(clock());
     let mut skipped = Scanner::new(clock());
     for scanner in [&mut read, &mut skipped] {
-        scanner.file("s.log", None);
+        scanner.begin_file("s.log", None);
         scanner.feed(line.as_bytes());
         scanner.feed(b"\0\0\0torn");
     }
     vec![0; 5000].chunks(999).for_each(|zeros| read.feed(zeros));
     skipped.feed(&[0; 10]);
-    skipped.zeros(4990);
+    skipped.skip_zeros(4990);
     for mut scanner in [read, skipped] {
         scanner.feed(line.as_bytes());
         let scan = scanner.finish();

@@ -22,7 +22,7 @@ fn quick() -> MasterOptions {
     }
 }
 
-fn sent_to(location: &str) -> Script {
+fn redirect_to(location: &str) -> Script {
     Script::Say(http(
         "307 Temporary Redirect",
         &format!("Location: {location}\r\n"),
@@ -38,12 +38,12 @@ fn state() -> Script {
 fn a_redirect_to_the_leading_master_is_followed_and_reported() {
     let leader = Server::start(vec![state()]);
     let at = leader.url.trim_start_matches("http:").to_owned();
-    let follower = Server::start(vec![sent_to(&format!("{at}/state"))]);
+    let follower = Server::start(vec![redirect_to(&format!("{at}/state"))]);
     let fetched = run(fetch_state(&follower.url, &quick())).unwrap();
-    assert_eq!(fetched.state.aurora().count(), 1);
-    assert_eq!(fetched.sent_on_by, [format!("{}/state", follower.url)]);
+    assert_eq!(fetched.state.aurora_frameworks().count(), 1);
+    assert_eq!(fetched.redirected_by, [format!("{}/state", follower.url)]);
     assert_eq!(fetched.url, format!("{}/state", leader.url));
-    assert!(fetched.by().contains("redirected by"));
+    assert!(fetched.describe_source().contains("redirected by"));
     assert_eq!(fetched.bytes, STATE.len() as u64);
     let request = leader.requests().remove(0);
     assert!(
@@ -61,7 +61,7 @@ fn the_next_master_is_tried_if_one_is_unreachable() {
         Duration::from_secs(20),
     ))
     .unwrap();
-    assert_eq!(found.aurora().count(), 1);
+    assert_eq!(found.aurora_frameworks().count(), 1);
     let error = run(master_state(
         "http://127.0.0.1:1,http://127.0.0.1:2",
         Duration::from_secs(20),
@@ -87,8 +87,8 @@ fn the_empty_state_of_a_standby_master_is_never_accepted() {
     let at = leader.url.trim_start_matches("http://");
     let follower = Server::start(vec![standby(&format!(r#""leader":"master@{at}","#))]);
     let fetched = run(fetch_state(&follower.url, &quick())).unwrap();
-    assert_eq!(fetched.state.aurora().count(), 1);
-    assert_eq!(fetched.sent_on_by, [format!("{}/state", follower.url)]);
+    assert_eq!(fetched.state.aurora_frameworks().count(), 1);
+    assert_eq!(fetched.redirected_by, [format!("{}/state", follower.url)]);
     for nobody in [
         "",
         r#""leader":"","#,
@@ -111,7 +111,7 @@ fn the_empty_state_of_a_standby_master_is_never_accepted() {
 fn fetch_falls_back_to_state_json_for_old_masters() {
     let server = Server::start(vec![Script::Say(http("404 Not Found", "", "")), state()]);
     let fetched = run(fetch_state(&server.url, &quick())).unwrap();
-    assert!(fetched.url.ends_with("/master/state.json") && fetched.sent_on_by.is_empty());
+    assert!(fetched.url.ends_with("/master/state.json") && fetched.redirected_by.is_empty());
 }
 
 #[test]
@@ -128,16 +128,16 @@ fn foreign_redirects_and_invalid_responses_are_refused() {
         "",
         "/state",
     ] {
-        let error = refused(vec![sent_to(elsewhere)]);
+        let error = refused(vec![redirect_to(elsewhere)]);
         assert!(
-            matches!(error, MasterError::SentElsewhere { .. }),
+            matches!(error, MasterError::BadRedirect { .. }),
             "{elsewhere}: {error}"
         );
     }
     let error = refused(vec![
-        sent_to("/master/state"),
-        sent_to("/state"),
-        sent_to("/master/state"),
+        redirect_to("/master/state"),
+        redirect_to("/state"),
+        redirect_to("/master/state"),
     ]);
     assert!(error.to_string().contains("too many redirects"), "{error}");
     for body in [

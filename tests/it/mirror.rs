@@ -7,8 +7,8 @@ use std::sync::{
 
 use async_trait::async_trait;
 use firstlight::{
-    engine::{Engine, Handle, Health, Mirror, Perform, system_clock},
-    journal::{Head, Journal, MemoryDisk},
+    engine::{Engine, EngineHandle, Executor, Mirror, WriteAccess, system_clock},
+    journal::{Journal, JournalHead, MemoryDisk},
     runbook::model::{HostName, StepId},
     session::{
         ActionRequest, CheckRequest, Command, Outcome, OutputStore, Report, RowStatus, State,
@@ -50,21 +50,21 @@ phases:
 
 /// The mirror's response about the journal.
 #[derive(Debug, Clone, PartialEq)]
-enum Place {
+enum MirrorState {
     Silent,
     Has,
     HasNot,
     TakenOver,
 }
 
-struct Fake {
-    place: watch::Sender<Place>,
-    asked: mpsc::UnboundedSender<Head>,
+struct FakeMirror {
+    place: watch::Sender<MirrorState>,
+    asked: mpsc::UnboundedSender<JournalHead>,
     newest: AtomicU64,
 }
 
-impl Fake {
-    async fn until(&self, is: impl Fn(&Place) -> bool) -> Place {
+impl FakeMirror {
+    async fn until(&self, is: impl Fn(&MirrorState) -> bool) -> MirrorState {
         let mut place = self.place.subscribe();
         let place = place.wait_for(is).await.unwrap();
         place.clone()
@@ -72,21 +72,21 @@ impl Fake {
 }
 
 #[async_trait]
-impl Mirror for Fake {
-    async fn holds(&self, head: Head) -> Result<(), String> {
+impl Mirror for FakeMirror {
+    async fn wait_until_copied(&self, head: JournalHead) -> Result<(), String> {
         self.asked.send(head).unwrap();
-        match self.until(|place| *place != Place::Silent).await {
-            Place::Has => Ok(()),
+        match self.until(|place| *place != MirrorState::Silent).await {
+            MirrorState::Has => Ok(()),
             other => Err(format!("{other:?}")),
         }
     }
 
-    fn more(&self, head: Head) {
+    fn notify_appended(&self, head: JournalHead) {
         self.newest.store(head.seq, Ordering::Relaxed);
     }
 
-    async fn taken_over(&self) -> String {
-        self.until(|place| *place == Place::TakenOver).await;
+    async fn wait_for_takeover(&self) -> String {
+        self.until(|place| *place == MirrorState::TakenOver).await;
         "ben has it".to_owned()
     }
 }
@@ -95,10 +95,10 @@ impl Mirror for Fake {
 pub struct World(pub mpsc::UnboundedSender<StepId>);
 
 #[async_trait]
-impl Perform for World {
+impl Executor for World {
     async fn attempt(&self, order: ActionRequest, _: OutputStore) -> Outcome {
         self.0.send(order.step).unwrap();
-        Outcome::Done(Report::holds("done"))
+        Outcome::Done(Report::passes("done"))
     }
 
     async fn reattach(&self, _: ActionRequest, _: OutputStore) -> Outcome {
@@ -106,44 +106,48 @@ impl Perform for World {
     }
 
     async fn check(&self, _: CheckRequest) -> Report {
-        Report::holds("seen")
+        Report::passes("seen")
     }
 
     fn stop(&self) {}
 }
 
-struct Setting {
-    handle: Handle,
-    fake: Arc<Fake>,
-    asked: mpsc::UnboundedReceiver<Head>,
+struct MirrorFixture {
+    handle: EngineHandle,
+    fake: Arc<FakeMirror>,
+    asked: mpsc::UnboundedReceiver<JournalHead>,
     done: mpsc::UnboundedReceiver<StepId>,
 }
 
-impl Setting {
+impl MirrorFixture {
     /// A session whose second step waits for its record to be mirrored.
-    async fn at_a_change() -> (Self, Head) {
+    async fn at_a_change() -> (Self, JournalHead) {
         let state = State::open(opened(RUNBOOK), system_clock()).unwrap();
-        let journal = Journal::on(Box::new(MemoryDisk::default()), Head::EMPTY);
+        let journal = Journal::new(Box::new(MemoryDisk::default()), JournalHead::EMPTY);
         let (does, done) = mpsc::unbounded_channel();
         let (asks, asked) = mpsc::unbounded_channel();
-        let fake = Arc::new(Fake {
-            place: watch::channel(Place::Silent).0,
+        let fake = Arc::new(FakeMirror {
+            place: watch::channel(MirrorState::Silent).0,
             asked: asks,
             newest: AtomicU64::new(0),
         });
         let (engine, handle) = Engine::new(state, journal, Arc::new(World(does)), system_clock);
-        tokio::spawn(engine.mirrored(Arc::clone(&fake) as Arc<dyn Mirror>).run());
+        tokio::spawn(
+            engine
+                .with_mirror(Arc::clone(&fake) as Arc<dyn Mirror>)
+                .run(),
+        );
         let mut setting = Self {
             handle,
             fake,
             asked,
             done,
         };
-        setting.handle.ask(Command::Begin).await.unwrap();
+        setting.handle.send(Command::Begin).await.unwrap();
         // A read-only step does not wait for the mirror.
         setting.run("look").await;
         assert_eq!(setting.done.recv().await.unwrap(), StepId::from("look"));
-        let ready = |state: &State| state.has_its_turn(&StepId::from("change"));
+        let ready = |state: &State| state.is_current(&StepId::from("change"));
         setting
             .handle
             .snapshots
@@ -169,15 +173,15 @@ impl Setting {
             shown: String::new(),
             seen_seq,
         };
-        self.handle.ask(run).await.unwrap();
+        self.handle.send(run).await.unwrap();
     }
 }
 
 #[tokio::test]
 async fn a_change_starts_after_its_record_is_mirrored() {
-    let (mut setting, head) = Setting::at_a_change().await;
+    let (mut setting, head) = MirrorFixture::at_a_change().await;
     assert!(head.seq <= setting.handle.snapshots.borrow().state.seq);
-    setting.fake.place.send_replace(Place::Has);
+    setting.fake.place.send_replace(MirrorState::Has);
     assert_eq!(setting.done.recv().await.unwrap(), StepId::from("change"));
     setting
         .handle
@@ -193,8 +197,8 @@ async fn a_change_starts_after_its_record_is_mirrored() {
 
 #[tokio::test]
 async fn a_change_is_refused_if_mirroring_fails_and_can_be_retried() {
-    let (mut setting, _) = Setting::at_a_change().await;
-    setting.fake.place.send_replace(Place::HasNot);
+    let (mut setting, _) = MirrorFixture::at_a_change().await;
+    setting.fake.place.send_replace(MirrorState::HasNot);
     let (step, host) = (StepId::from("change"), HostName::from("local"));
     let stopped = |state: &State| match &state.step(&step).unwrap().rows[0].status {
         RowStatus::Stopped { why, .. } => Some(why.clone()),
@@ -212,10 +216,10 @@ async fn a_change_is_refused_if_mirroring_fails_and_can_be_retried() {
     );
     drop(snapshot);
     assert!(setting.done.try_recv().is_err());
-    setting.fake.place.send_replace(Place::Has);
+    setting.fake.place.send_replace(MirrorState::Has);
     setting
         .handle
-        .ask(Command::Retry {
+        .send(Command::Retry {
             step: step.clone(),
             host,
         })
@@ -226,20 +230,23 @@ async fn a_change_is_refused_if_mirroring_fails_and_can_be_retried() {
 
 #[tokio::test]
 async fn a_session_that_is_taken_over_writes_nothing_more() {
-    let (mut setting, _) = Setting::at_a_change().await;
+    let (mut setting, _) = MirrorFixture::at_a_change().await;
     let known = setting.handle.snapshots.borrow().state.seq;
-    setting.fake.place.send_replace(Place::TakenOver);
+    setting.fake.place.send_replace(MirrorState::TakenOver);
     let snapshot = setting
         .handle
         .snapshots
-        .wait_for(|snapshot| snapshot.health != Health::Writing)
+        .wait_for(|snapshot| snapshot.access != WriteAccess::Writable)
         .await
         .unwrap();
-    assert_eq!(snapshot.health, Health::ReadOnly("ben has it".to_owned()));
+    assert_eq!(
+        snapshot.access,
+        WriteAccess::ReadOnly("ben has it".to_owned())
+    );
     drop(snapshot);
     let refused = setting
         .handle
-        .ask(Command::Note {
+        .send(Command::Note {
             text: "one more thing".to_owned(),
         })
         .await

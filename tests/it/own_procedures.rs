@@ -13,7 +13,7 @@ use firstlight::{
 
 use crate::{
     screen::PROGRAM,
-    session::sim::{Fine, Sim},
+    session::sim::{Healthy, Sim},
 };
 
 /// One host with a dummy service and a data directory.
@@ -81,7 +81,7 @@ impl Shop {
     }
 
     /// Runs a runbook with these steps, each given as its `do` and further keys. `DIR` stands for the data directory.
-    fn walk(&self, steps: &[(&str, &str)], more: &[&str]) -> (Option<i32>, String) {
+    fn run_steps(&self, steps: &[(&str, &str)], more: &[&str]) -> (Option<i32>, String) {
         let mut text = "format: 1\nid: own\ntitle: Own\nsummary: s\nneeds: { groups: { all: { vars: [dir] } }, services: [search] }\n\
                         phases:\n  - id: work\n    title: Work\n    steps:\n"
             .to_owned();
@@ -193,7 +193,7 @@ fn a_dry_run_accounts_for_earlier_steps_in_its_output_and_exit_code() {
     ] {
         let mut steps: Vec<(&str, &str)> = before.iter().map(|action| (*action, NONE)).collect();
         steps.push((then, NONE));
-        let (found, said) = shop.walk(&steps, &["--dry-run"]);
+        let (found, said) = shop.run_steps(&steps, &["--dry-run"]);
         assert!(
             found == Some(code) && said.contains(says),
             "{before:?}, {then}: {found:?}\n{said}"
@@ -219,12 +219,12 @@ fn a_missing_program_is_detected_before_anything_is_stopped() {
             stop,
             ("{ command: { argv: [touch, DIR/x] } }", lines.as_str()),
         ];
-        let (code, said) = shop.walk(&steps, &["--dry-run"]);
+        let (code, said) = shop.run_steps(&steps, &["--dry-run"]);
         assert!(
             code == Some(22) && said.contains("no-such-tool, which is not installed on s1"),
             "{check}: {said}"
         );
-        let (code, said) = shop.walk(&steps, &[]);
+        let (code, said) = shop.run_steps(&steps, &[]);
         assert!(
             code == Some(7) && said.contains("\u{201c}Step 1\u{201d} needs no-such-tool"),
             "{check}: {said}"
@@ -239,7 +239,7 @@ fn a_missing_program_is_detected_before_anything_is_stopped() {
         "{{ command: {{ shell: \"{}\" }} }}",
         install.replace('\\', "\\\\")
     );
-    let (code, said) = shop.walk(
+    let (code, said) = shop.run_steps(
         &[
             (install.as_str(), NONE),
             ("{ command: { argv: [touch, DIR/x] } }", &lines),
@@ -325,7 +325,7 @@ phases:
 /// Before and after an abort, every summary mentions a change that has no undo.
 #[test]
 fn changes_without_an_undo_are_reported_before_and_after_an_abort() {
-    let mut sim = Sim::new(BY_PERSON, Mode::Recovery, Fine);
+    let mut sim = Sim::new(BY_PERSON, Mode::Recovery, Healthy);
     sim.begin();
     assert!(abandon_text(&sim.state, 100).contains("Nothing was changed"));
     for _ in 0..2 {
@@ -334,7 +334,10 @@ fn changes_without_an_undo_are_reported_before_and_after_an_abort() {
         sim.settle(10);
     }
     let told = |state: &session::State| {
-        let all = [undo_text(state), report::brief(state, state.at, true)];
+        let all = [
+            undo_text(state),
+            report::brief(state, state.last_event_at, true),
+        ];
         assert!(
             all[0].contains("4711") && (!state.is_over() || all[1].contains("4711")),
             "{all:?}"
@@ -345,7 +348,7 @@ fn changes_without_an_undo_are_reported_before_and_after_an_abort() {
             "{all:?}"
         );
         assert_eq!(
-            state.stays().len(),
+            state.irreversible_changes().len(),
             1,
             "a step that only looks changes nothing"
         );
@@ -356,7 +359,7 @@ fn changes_without_an_undo_are_reported_before_and_after_an_abort() {
         before.contains("4711") && !before.contains("Nothing was changed"),
         "{before}"
     );
-    sim.say(&session::Command::Abandon {
+    sim.send(&session::Command::Abandon {
         reason: "too late today".to_owned(),
     })
     .unwrap();
@@ -370,14 +373,14 @@ fn changes_without_an_undo_are_reported_before_and_after_an_abort() {
 
 #[test]
 fn a_completed_session_lists_no_leftover_changes() {
-    let mut sim = Sim::new(BY_PERSON, Mode::Recovery, Fine);
+    let mut sim = Sim::new(BY_PERSON, Mode::Recovery, Healthy);
     sim.begin();
     for _ in 0..3 {
         sim.tick_all();
         sim.run().unwrap();
         sim.settle(10);
     }
-    assert!(sim.state.is_over() && sim.state.stays().is_empty());
+    assert!(sim.state.is_over() && sim.state.irreversible_changes().is_empty());
 }
 
 #[test]

@@ -13,12 +13,12 @@ use crate::screen::PROGRAM;
 
 const RUNBOOK: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/data/runbooks/drain");
 
-fn copied(from: &Path, to: &Path) {
+fn copy_tree(from: &Path, to: &Path) {
     fs::create_dir_all(to).unwrap();
     for entry in fs::read_dir(from).unwrap().map(Result::unwrap) {
         let to = to.join(entry.file_name());
         if entry.path().is_dir() {
-            copied(&entry.path(), &to);
+            copy_tree(&entry.path(), &to);
         } else {
             fs::copy(entry.path(), to).unwrap();
         }
@@ -28,7 +28,7 @@ fn copied(from: &Path, to: &Path) {
 #[test]
 fn scripts_are_sent_to_hosts_and_invalid_answers_are_refused() {
     let home = tempfile::tempdir().unwrap();
-    copied(Path::new(RUNBOOK), home.path());
+    copy_tree(Path::new(RUNBOOK), home.path());
     let mut hosts = Vec::new();
     for (name, serves) in [("a", true), ("b", false)] {
         let dir = home.path().join(name);

@@ -11,13 +11,13 @@ use std::{
 };
 
 use firstlight::{
-    actions::{Secrets, Sink, Stop, World, attempt},
+    actions::{Environment, Secrets, Sink, StopSignal, attempt},
     inventory::Inventory,
     runbook::{
         kind::Kind,
         model::{HostName, Register, StepId},
     },
-    session::{ActionRequest, AttemptId, EarlierOutputs, OWN_STOPS, Outcome},
+    session::{ActionRequest, AttemptId, EarlierOutputs, OWN_STOPS_REGISTER, Outcome},
 };
 use flate2::read::GzDecoder;
 use serde_json::{Value, json};
@@ -47,24 +47,24 @@ const STOPS: [(i64, i64); 4] = [
 ];
 const QUARTER_PAST_MS: i64 = 1_797_776_100_000;
 
-async fn seen(world: &World, host: &str, kind: Value, known: &EarlierOutputs) -> Value {
+async fn outputs_of(world: &Environment, host: &str, kind: Value, known: &EarlierOutputs) -> Value {
     let order = ActionRequest {
         attempt: AttemptId(1),
         step: StepId::from("s"),
         host: HostName::from(host),
         kind: serde_json::from_value::<Kind>(kind).unwrap(),
         guards: Vec::new(),
-        known: known.clone(),
+        earlier_outputs: known.clone(),
         timeout_ms: 30_000,
     };
-    match attempt(world, &order, &Sink::none(), &Stop::never()).await {
+    match attempt(world, &order, &Sink::none(), &StopSignal::never()).await {
         Outcome::Done(report) => report.outputs,
         other => panic!("{other:?}"),
     }
 }
 
 /// Messages that a scheduler logs during its shutdown. A killed scheduler logs none of them.
-const LAST_WORDS: [&str; 3] = [
+const SHUTDOWN_MESSAGES: [&str; 3] = [
     "[ShutdownHook",
     "Executing 3 shutdown",
     "Shutting down application",
@@ -73,11 +73,13 @@ const LAST_WORDS: [&str; 3] = [
 #[tokio::test]
 async fn the_sessions_own_stops_do_not_count_as_flapping() {
     assert_eq!(
-        told(&|_| true).await,
+        diagnose_leadership(&|_| true).await,
         [(json!("stable"), json!(1)), (json!("stable"), json!(1))],
         "as they ended"
     );
-    let killed = told(&|line| !LAST_WORDS.iter().any(|words| line.contains(words))).await;
+    let killed =
+        diagnose_leadership(&|line| !SHUTDOWN_MESSAGES.iter().any(|words| line.contains(words)))
+            .await;
     assert_eq!(
         killed,
         [(json!("flapping"), json!(4)), (json!("stable"), json!(1))],
@@ -86,7 +88,7 @@ async fn the_sessions_own_stops_do_not_count_as_flapping() {
 }
 
 /// Diagnoses the leadership from the kept log lines: first without the session's list of stops, then with it.
-async fn told(kept: &dyn Fn(&str) -> bool) -> [(Value, Value); 2] {
+async fn diagnose_leadership(kept: &dyn Fn(&str) -> bool) -> [(Value, Value); 2] {
     let dir = tempfile::tempdir().unwrap();
     let hosts: Vec<Value> = LOGS
         .iter()
@@ -97,7 +99,7 @@ async fn told(kept: &dyn Fn(&str) -> bool) -> [(Value, Value); 2] {
     }))
     .unwrap();
     let stub = Path::new(env!("CARGO_BIN_EXE_firstlight"));
-    let world = World::with_stub(Arc::new(inventory), Secrets::default(), Some(stub));
+    let world = Environment::with_stub(Arc::new(inventory), Secrets::default(), Some(stub));
     let mut logs = BTreeMap::new();
     for (name, bytes) in LOGS {
         // Lines without a year take it from the file's modification time.
@@ -119,7 +121,7 @@ async fn told(kept: &dyn Fn(&str) -> bool) -> [(Value, Value); 2] {
             .unwrap()
             .set_times(FileTimes::new().set_modified(written))
             .unwrap();
-        let outputs = seen(
+        let outputs = outputs_of(
             &world,
             name,
             json!({ "log_lines": { "file": log } }),
@@ -130,7 +132,7 @@ async fn told(kept: &dyn Fn(&str) -> bool) -> [(Value, Value); 2] {
     }
     let mut known = EarlierOutputs::from([(Register::from("logs"), logs)]);
     let told = async |known: &EarlierOutputs| {
-        let outputs = seen(
+        let outputs = outputs_of(
             &world,
             "aurora1",
             json!({ "elections": { "logs": "logs" } }),
@@ -145,7 +147,7 @@ async fn told(kept: &dyn Fn(&str) -> bool) -> [(Value, Value); 2] {
         .map(|(from, to)| (QUARTER_PAST_MS + from, QUARTER_PAST_MS + to))
         .collect();
     known.insert(
-        Register::from(OWN_STOPS),
+        Register::from(OWN_STOPS_REGISTER),
         BTreeMap::from([(HostName::from("aurora3"), json!(stops))]),
     );
     [alone, told(&known).await]

@@ -10,9 +10,9 @@ use std::{
 use firstlight::{
     actions::Secrets,
     engine::{Engine, system_clock},
-    journal::{Head, Journal, MemoryDisk},
+    journal::{Journal, JournalHead, MemoryDisk},
     plain,
-    session::{Life, State},
+    session::{SessionLifecycle, State},
 };
 use rustix::process::Signal;
 use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
@@ -21,7 +21,7 @@ use crate::{
     mirror::{RUNBOOK, World},
     screen::{PROGRAM, Terminal, program},
     session::sim::opened,
-    wizard::{Home, begin, is_whole, stands_at},
+    wizard::{Home, assert_restored, begin, shows_decision},
 };
 
 /// The time limit for a session.
@@ -110,19 +110,22 @@ async fn an_immediate_answer_is_accepted() {
     let (keyboard, lines) = unbounded_channel();
     *KEYBOARD.lock().unwrap() = Some(keyboard);
     let state = State::open(opened(RUNBOOK), system_clock()).unwrap();
-    let journal = Journal::on(Box::new(MemoryDisk::default()), Head::EMPTY);
+    let journal = Journal::new(Box::new(MemoryDisk::default()), JournalHead::EMPTY);
     let (started, _steps) = unbounded_channel();
     let (engine, handle) = Engine::new(state, journal, Arc::new(World(started)), system_clock);
     tokio::spawn(engine.run());
     let terminal = plain::Terminal {
-        say,
+        print: say,
         echo: |_| (),
         ring: || (),
         on_activity: None,
     };
     let snapshots = handle.snapshots.clone();
     plain::run(handle, lines, Secrets::default(), terminal).await;
-    assert_eq!(snapshots.borrow().state.life, Life::Walking);
+    assert_eq!(
+        snapshots.borrow().state.lifecycle,
+        SessionLifecycle::Running
+    );
 }
 
 #[test]
@@ -152,7 +155,7 @@ fn plain_mode_completes_a_recovery() {
     assert!(!said.contains('\u{1b}'), "nothing moves a cursor");
     // Each step is printed once.
     assert_eq!(said.matches("== Commit the backup\n").count(), 1, "{said}");
-    is_whole(&home, None);
+    assert_restored(&home, None);
 }
 
 #[test]
@@ -202,7 +205,7 @@ fn plain_mode_resumes_a_session_that_the_wizard_started() {
     let home = Home::new();
     let mut terminal = home.open((24, 80));
     begin(&mut terminal);
-    terminal.walk(|text| stands_at(text, "Reinitialize the replicated log"));
+    terminal.follow_until(|text| shows_decision(text, "Reinitialize the replicated log"));
     // Quitting would also stop the practice cluster, so simulate a lost connection.
     terminal.signal(Signal::KILL);
     terminal.code();
@@ -212,7 +215,7 @@ fn plain_mode_resumes_a_session_that_the_wizard_started() {
             .env("XDG_STATE_HOME", home.state()),
     );
     assert_eq!(code, Some(0), "{said}");
-    is_whole(&home, None);
+    assert_restored(&home, None);
     // On a capable terminal, the same command opens the wizard again.
     let mut terminal = Terminal::run(program(&["resume", "last"], &home.state()), (24, 80));
     terminal.wait("is over");

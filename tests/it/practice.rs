@@ -18,11 +18,11 @@ use std::{
 use firstlight::{
     aurora::{
         tjson,
-        value::{Message, Seq, Struct, TType, Value},
+        value::{Seq, Struct, TType, ThriftMessage, Value},
     },
     practice::{
-        Cluster, LOOPBACK, Options, PlannedScheduler, Reply, Scenario, Service, Verb,
-        zookeeper_installed,
+        Cluster, ControlReply, ControlVerb, LOOPBACK, Options, PlannedScheduler, PracticeService,
+        Scenario, zookeeper_installed,
     },
 };
 
@@ -33,19 +33,19 @@ const SESSION_ENDS: Duration = Duration::from_secs(8);
 const BYPASS: &str = "Bypass-Leader-Redirect: true\r\n";
 
 /// A cluster that is stopped when the test ends.
-pub struct Up {
+pub struct TestCluster {
     /// The running cluster.
     pub cluster: Cluster,
     _dir: tempfile::TempDir,
 }
 
-impl Drop for Up {
+impl Drop for TestCluster {
     fn drop(&mut self) {
         let _ = self.cluster.down();
     }
 }
 
-pub fn create(scenario: Scenario, schedulers: usize, zookeeper: bool) -> Up {
+pub fn create(scenario: Scenario, schedulers: usize, zookeeper: bool) -> TestCluster {
     let dir = tempfile::tempdir().unwrap();
     let mut options = Options::new(env!("CARGO_BIN_EXE_firstlight"));
     options.dir = Some(dir.path().join("cluster"));
@@ -53,19 +53,19 @@ pub fn create(scenario: Scenario, schedulers: usize, zookeeper: bool) -> Up {
     options.schedulers = schedulers;
     options.zookeeper = zookeeper;
     options.speed = 120.0;
-    Up {
+    TestCluster {
         cluster: Cluster::create(&options).unwrap(),
         _dir: dir,
     }
 }
 
-pub fn up(scenario: Scenario, schedulers: usize, zookeeper: bool) -> Up {
+pub fn up(scenario: Scenario, schedulers: usize, zookeeper: bool) -> TestCluster {
     let up = create(scenario, schedulers, zookeeper);
     up.cluster.start().unwrap();
     up
 }
 
-impl Up {
+impl TestCluster {
     pub fn schedulers(&self) -> &[PlannedScheduler] {
         &self.cluster.plan().schedulers
     }
@@ -97,7 +97,7 @@ impl Up {
     pub fn leader(&self) -> PlannedScheduler {
         self.wait("one leader", || {
             let leads = |scheduler: &&PlannedScheduler| {
-                status(&scheduler.http_at(), "/leaderhealth") == Some(200)
+                status(&scheduler.http_address(), "/leaderhealth") == Some(200)
             };
             let leaders: Vec<_> = self.schedulers().iter().filter(leads).collect();
             let [one] = leaders.as_slice() else {
@@ -130,20 +130,20 @@ impl Up {
         std::fs::write(&file, text).unwrap();
     }
 
-    fn all(&self, verb: Verb) {
+    fn all(&self, verb: ControlVerb) {
         self.schedulers()
             .iter()
             .for_each(|scheduler| self.serve(scheduler, verb));
     }
 
-    pub fn serve(&self, scheduler: &PlannedScheduler, verb: Verb) {
+    pub fn serve(&self, scheduler: &PlannedScheduler, verb: ControlVerb) {
         let reply = self
             .cluster
-            .service(&scheduler.name, Service::Scheduler, verb)
+            .service(&scheduler.name, PracticeService::Scheduler, verb)
             .unwrap();
         assert_eq!(
-            matches!(reply, Reply::Running { .. }),
-            verb == Verb::Start,
+            matches!(reply, ControlReply::Running { .. }),
+            verb == ControlVerb::Start,
             "{reply:?}"
         );
     }
@@ -171,7 +171,7 @@ impl Up {
         ]
     }
 
-    pub fn keep_from_mesos(&self) {
+    pub fn isolate_from_mesos(&self) {
         let edits = self.flags_without_mesos();
         let edits = edits
             .each_ref()
@@ -181,7 +181,7 @@ impl Up {
             .for_each(|scheduler| self.set_flags(scheduler, &edits));
     }
 
-    fn let_to_mesos(&self) {
+    fn reconnect_to_mesos(&self) {
         let edits = self.flags_without_mesos();
         let edits = edits
             .each_ref()
@@ -195,7 +195,7 @@ impl Up {
     pub fn unregistered_leader(&self) -> (PlannedScheduler, BTreeSet<String>) {
         self.wait("an unregistered leader", || {
             let waits = |scheduler: &PlannedScheduler| {
-                let at = scheduler.http_at();
+                let at = scheduler.http_address();
                 let state = vars(&at).get("scheduler_lifecycle_LEADER_AWAITING_REGISTRATION")
                     == Some(&1.into());
                 state
@@ -221,14 +221,14 @@ impl Up {
             std::fs::copy(&backup, to).unwrap();
         }
         let staged = call(
-            &leader.http_at(),
+            &leader.http_address(),
             "stageRecovery",
             Struct::new().with(1, name),
         )
         .unwrap();
         assert_eq!(code_of(&staged), 1, "{staged:?}");
         call(
-            &leader.http_at(),
+            &leader.http_address(),
             "queryRecovery",
             Struct::new().with(1, Struct::new()),
         )
@@ -237,12 +237,14 @@ impl Up {
 
     pub fn commit(&self, leader: &PlannedScheduler) {
         assert_eq!(
-            code_of(&call(&leader.http_at(), "commitRecovery", Struct::new()).unwrap()),
+            code_of(&call(&leader.http_address(), "commitRecovery", Struct::new()).unwrap()),
             1
         );
         // The old leader closes its port and stays; only its supervisor can end it.
         self.wait("a closed port", || {
-            status(&leader.http_at(), "/health").is_none().then_some(())
+            status(&leader.http_address(), "/health")
+                .is_none()
+                .then_some(())
         });
     }
 }
@@ -285,7 +287,7 @@ pub fn vars(at: &str) -> BTreeMap<String, serde_json::Value> {
 }
 
 fn call(at: &str, method: &str, args: Struct) -> Option<Struct> {
-    let body = tjson::encode_message(&Message::call(method, 0, args)).unwrap();
+    let body = tjson::encode_message(&ThriftMessage::call(method, 0, args)).unwrap();
     let head = format!(
         "POST /api HTTP/1.1\r\nHost: x\r\nConnection: close\r\n{BYPASS}Content-Type: application/x-thrift\r\n\
          Content-Length: {}\r\n\r\n",
@@ -293,7 +295,11 @@ fn call(at: &str, method: &str, args: Struct) -> Option<Struct> {
     );
     let (code, _, body) = send(at, &[head.as_bytes(), &body].concat())?;
     assert_eq!(code, 200);
-    tjson::decode_message(&body).ok()?.body.rec(0).cloned()
+    tjson::decode_message(&body)
+        .ok()?
+        .body
+        .get_struct(0)
+        .cloned()
 }
 
 fn code_of(response: &Struct) -> i32 {
@@ -303,9 +309,9 @@ fn code_of(response: &Struct) -> i32 {
 /// Ids of the tasks with these statuses that a result lists.
 pub fn ids(response: &Struct, member: i16, statuses: &[i32]) -> BTreeSet<String> {
     let tasks = response
-        .rec(3)
+        .get_struct(3)
         .unwrap()
-        .rec(member)
+        .get_struct(member)
         .unwrap()
         .get(1)
         .unwrap()
@@ -315,7 +321,7 @@ pub fn ids(response: &Struct, member: i16, statuses: &[i32]) -> BTreeSet<String>
     let wanted =
         tasks.filter(|task| statuses.contains(&task.get(2).and_then(Value::as_i32).unwrap()));
     wanted
-        .map(|task| task.rec(1).unwrap().str(1).unwrap().to_owned())
+        .map(|task| task.get_struct(1).unwrap().str(1).unwrap().to_owned())
         .collect()
 }
 
@@ -331,7 +337,7 @@ fn running_of(at: &str) -> Option<BTreeSet<String>> {
     (code_of(&response) == 1).then(|| ids(&response, 3, &[2]))
 }
 
-fn newest_backup(up: &Up) -> PathBuf {
+fn newest_backup(up: &TestCluster) -> PathBuf {
     let dir = up.cluster.layout().home("s1").backup_dir();
     let mut names: Vec<PathBuf> = std::fs::read_dir(dir)
         .unwrap()
@@ -344,23 +350,26 @@ fn newest_backup(up: &Up) -> PathBuf {
 fn healthy(zookeeper: bool) {
     let up = up(Scenario::Healthy, 3, zookeeper);
     let leader = up.leader();
-    assert_eq!(vars(&leader.http_at())["scheduler_lifecycle_ACTIVE"], 1);
-    assert_eq!(vars(&leader.http_at())["framework_registered"], 1);
+    assert_eq!(
+        vars(&leader.http_address())["scheduler_lifecycle_ACTIVE"],
+        1
+    );
+    assert_eq!(vars(&leader.http_address())["framework_registered"], 1);
     let running = up.running();
     assert!(running.len() >= 38, "{}", running.len());
-    assert_eq!(running_of(&leader.http_at()), Some(running.clone()));
+    assert_eq!(running_of(&leader.http_address()), Some(running.clone()));
     for other in up
         .schedulers()
         .iter()
         .filter(|scheduler| **scheduler != leader)
     {
-        assert_eq!(status(&other.http_at(), "/leaderhealth"), Some(503));
-        assert_eq!(status(&other.http_at(), "/scheduler"), Some(307));
-        assert_eq!(status(&other.http_at(), "/health"), Some(200));
+        assert_eq!(status(&other.http_address(), "/leaderhealth"), Some(503));
+        assert_eq!(status(&other.http_address(), "/scheduler"), Some(307));
+        assert_eq!(status(&other.http_address(), "/health"), Some(200));
     }
     // Both reconciliations find nothing to kill.
     up.wait("an implicit reconciliation", || {
-        (vars(&leader.http_at())
+        (vars(&leader.http_address())
             .get("reconciliation_implicit_runs")?
             .as_i64()?
             > 0)
@@ -415,11 +424,11 @@ fn the_master_is_found_again_after_a_zookeeper_outage() {
     rustix::process::kill_process(pid, rustix::process::Signal::STOP).unwrap();
     std::thread::sleep(SESSION_ENDS);
     rustix::process::kill_process(pid, rustix::process::Signal::CONT).unwrap();
-    up.serve(&leader, Verb::Stop);
-    up.serve(&leader, Verb::Start);
+    up.serve(&leader, ControlVerb::Stop);
+    up.serve(&leader, ControlVerb::Start);
     assert_eq!(up.leader(), leader);
     up.wait("it registers", || {
-        (vars(&leader.http_at())
+        (vars(&leader.http_address())
             .get("framework_registered")?
             .as_i64()?
             == 1)
@@ -431,8 +440,8 @@ fn the_master_is_found_again_after_a_zookeeper_outage() {
 fn recovery(zookeeper: bool) {
     let up = up(Scenario::CorruptLog, 3, zookeeper);
     let running = up.running();
-    up.all(Verb::Stop);
-    up.keep_from_mesos();
+    up.all(ControlVerb::Stop);
+    up.isolate_from_mesos();
     for scheduler in up.schedulers() {
         let home = up.cluster.layout().home(&scheduler.name);
         std::fs::remove_dir_all(home.log_dir()).unwrap();
@@ -451,15 +460,18 @@ fn recovery(zookeeper: bool) {
         assert!(init(""));
         assert!(!init("The log is not empty"));
     }
-    up.all(Verb::Start);
+    up.all(ControlVerb::Start);
     let (leader, _) = up.unregistered_leader();
     for scheduler in up.schedulers() {
         // The others may still be starting.
         assert_eq!(
-            up.wait("its port", || status(&scheduler.http_at(), "/leaderhealth")),
+            up.wait("its port", || status(
+                &scheduler.http_address(),
+                "/leaderhealth"
+            )),
             502
         );
-        assert_eq!(status(&scheduler.http_at(), "/scheduler"), Some(503));
+        assert_eq!(status(&scheduler.http_address(), "/scheduler"), Some(503));
     }
     let query = up.stage(&leader);
     let wanted = ids(&query, 9, &[2]);
@@ -495,9 +507,13 @@ fn recovery(zookeeper: bool) {
     up.commit(&leader);
     let reply = up
         .cluster
-        .service(&leader.name, Service::Scheduler, Verb::Status)
+        .service(
+            &leader.name,
+            PracticeService::Scheduler,
+            ControlVerb::Status,
+        )
         .unwrap();
-    assert!(matches!(reply, Reply::Running { .. }), "{reply:?}");
+    assert!(matches!(reply, ControlReply::Running { .. }), "{reply:?}");
     let next = up.wait("a leader with the backup's tasks", || {
         let others = up
             .schedulers()
@@ -506,7 +522,7 @@ fn recovery(zookeeper: bool) {
             .collect::<Vec<_>>();
         others
             .into_iter()
-            .find(|other| running_of(&other.http_at()).as_ref() == Some(&wanted))
+            .find(|other| running_of(&other.http_address()).as_ref() == Some(&wanted))
             .cloned()
     });
     let log = std::fs::read_to_string(up.cluster.layout().home(&next.name).log_file()).unwrap();
@@ -516,9 +532,9 @@ fn recovery(zookeeper: bool) {
         running,
         "nothing is killed before registration"
     );
-    up.all(Verb::Stop);
-    up.let_to_mesos();
-    up.all(Verb::Start);
+    up.all(ControlVerb::Stop);
+    up.reconnect_to_mesos();
+    up.all(ControlVerb::Start);
     let leader = up.leader();
     let kept: BTreeSet<String> = wanted
         .union(&assigned)
@@ -528,8 +544,8 @@ fn recovery(zookeeper: bool) {
     up.wait("the sweep", || {
         let now = up.running();
         // The pending, draining and missing tasks are replaced, and the assigned task runs.
-        let whole =
-            now.len() == wanted.len() + 3 && running_of(&leader.http_at()).as_ref() == Some(&now);
+        let whole = now.len() == wanted.len() + 3
+            && running_of(&leader.http_address()).as_ref() == Some(&now);
         (now.is_disjoint(&doomed) && whole).then_some(())
     });
     let log = std::fs::read_to_string(up.cluster.layout().home(&leader.name).log_file()).unwrap();
@@ -543,13 +559,13 @@ fn recovery(zookeeper: bool) {
     let hosts = Struct::new().with(1, string_set(&["agent-08"]));
     up.wait("the drained host", || {
         let response = call(
-            &leader.http_at(),
+            &leader.http_address(),
             "maintenanceStatus",
             Struct::new().with(1, hosts.clone()),
         )?;
         let status = response
-            .rec(3)?
-            .rec(10)?
+            .get_struct(3)?
+            .get_struct(10)?
             .get(1)?
             .as_items()?
             .first()?
@@ -644,28 +660,30 @@ fn invalid_flags_are_refused_and_outside_traffic_can_be_blocked() {
     let outside = || TcpStream::connect((firstlight::practice::OUTSIDE, leader.http_port)).is_ok();
     assert!(outside());
     up.cluster
-        .service("s1", Service::OutsideTraffic, Verb::Stop)
+        .service("s1", PracticeService::OutsideTraffic, ControlVerb::Stop)
         .unwrap();
     // Another cluster may have this port outside for a moment.
     up.wait("no traffic from outside", || (!outside()).then_some(()));
-    assert_eq!(status(&leader.http_at(), "/health"), Some(200));
+    assert_eq!(status(&leader.http_address(), "/health"), Some(200));
     up.cluster
-        .service("s1", Service::OutsideTraffic, Verb::Start)
+        .service("s1", PracticeService::OutsideTraffic, ControlVerb::Start)
         .unwrap();
     up.wait("traffic from outside", || outside().then_some(()));
-    up.all(Verb::Stop);
-    assert_eq!(status(&leader.http_at(), "/health"), None);
+    up.all(ControlVerb::Stop);
+    assert_eq!(status(&leader.http_address(), "/health"), None);
     up.set_flags(
         &leader,
         &[("ARGS=\"", "ARGS=\"-max_registration_delay=360min ")],
     );
-    let _ = up.cluster.service("s1", Service::Scheduler, Verb::Start);
+    let _ = up
+        .cluster
+        .service("s1", PracticeService::Scheduler, ControlVerb::Start);
     up.wait("the parser's words", || {
         let log = std::fs::read_to_string(up.cluster.layout().home("s1").log_file()).unwrap();
         log.contains("couldn't convert \"360min\" to one of [ns, us, ms, secs, mins, hrs, days]")
             .then_some(())
     });
-    assert_eq!(status(&leader.http_at(), "/health"), None);
+    assert_eq!(status(&leader.http_address(), "/health"), None);
 }
 
 #[test]
@@ -699,7 +717,7 @@ fn each_damaged_scenario_has_no_leader_and_logs_the_cause() {
         });
         for scheduler in up.schedulers() {
             assert_ne!(
-                status(&scheduler.http_at(), "/leaderhealth"),
+                status(&scheduler.http_address(), "/leaderhealth"),
                 Some(200),
                 "{scenario:?}"
             );

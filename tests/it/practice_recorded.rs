@@ -17,12 +17,12 @@ use std::{
 use firstlight::{
     aurora::{
         tbinary, tjson,
-        value::{Message, Struct, Value},
+        value::{Struct, ThriftMessage, Value},
     },
-    practice::{Cluster, PlannedScheduler, Scenario, Verb},
+    practice::{Cluster, ControlVerb, PlannedScheduler, Scenario},
 };
 
-use super::practice::{Up, create, send, up, vars};
+use super::practice::{TestCluster, create, send, up, vars};
 
 /// How much of a response must match the recording.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -54,7 +54,7 @@ fn data() -> PathBuf {
 }
 
 /// The sorted names of the recordings with this prefix. `.bin` comes before `.json`.
-fn named(begin: &str) -> Vec<String> {
+fn recordings_with_prefix(begin: &str) -> Vec<String> {
     let mut names: Vec<String> = std::fs::read_dir(data().join("http"))
         .unwrap()
         .filter_map(|entry| {
@@ -102,7 +102,7 @@ fn head_of(head: &str) -> (u16, Vec<(String, String)>) {
 
 fn message(body: &[u8]) -> Option<Struct> {
     let body = unpacked(body);
-    let message: Message = if body.first() == Some(&b'[') {
+    let message: ThriftMessage = if body.first() == Some(&b'[') {
         tjson::decode_message(&body).ok()?
     } else {
         tbinary::decode_message(&body).ok()?
@@ -120,7 +120,7 @@ fn unpacked(body: &[u8]) -> Vec<u8> {
 }
 
 /// Normalizes a value for comparison: ignores order, and the time of a cron job's next run.
-fn normal(value: &Value) -> Value {
+fn normalize(value: &Value) -> Value {
     let struct_of = |of: &Struct| {
         let summary = matches!(
             of.fields.as_slice(),
@@ -131,7 +131,8 @@ fn normal(value: &Value) -> Value {
             ]
         );
         let kept = of.fields.iter().filter(|(id, _)| !(summary && *id == 3));
-        let mut fields: Vec<(i16, Value)> = kept.map(|(id, value)| (*id, normal(value))).collect();
+        let mut fields: Vec<(i16, Value)> =
+            kept.map(|(id, value)| (*id, normalize(value))).collect();
         fields.sort_by_key(|(id, _)| *id);
         Struct { fields }
     };
@@ -139,7 +140,7 @@ fn normal(value: &Value) -> Value {
         Value::Struct(of) => Value::Struct(struct_of(of)),
         Value::List(seq) | Value::Set(seq) => {
             let mut seq = seq.clone();
-            seq.items = seq.items.iter().map(normal).collect();
+            seq.items = seq.items.iter().map(normalize).collect();
             seq.items.sort_by_key(|item| format!("{item:?}"));
             Value::List(seq)
         }
@@ -150,17 +151,17 @@ fn normal(value: &Value) -> Value {
 fn comparable(body: &[u8], depth: Depth, dirs: &[String]) -> Option<String> {
     let body = message(body)?;
     let text = match depth {
-        Depth::Whole => format!("{:?}", normal(&Value::from(body))),
+        Depth::Whole => format!("{:?}", normalize(&Value::from(body))),
         Depth::Shape => {
-            let response = body.rec(0).cloned().unwrap_or_default();
+            let response = body.get_struct(0).cloned().unwrap_or_default();
             let members = |of: Option<&Struct>| {
                 of.map(|of| of.fields.iter().map(|(id, _)| *id).collect::<BTreeSet<_>>())
             };
             format!(
                 "{:?} {:?} {:?}",
                 response.get(1),
-                response.get(6).map(normal),
-                members(response.rec(3))
+                response.get(6).map(normalize),
+                members(response.get_struct(3))
             )
         }
     };
@@ -176,19 +177,19 @@ fn comparable(body: &[u8], depth: Depth, dirs: &[String]) -> Option<String> {
 
 /// Replays recordings against a cluster, and collects the responses that differ.
 struct Replay<'a> {
-    up: &'a Up,
+    up: &'a TestCluster,
     leader: &'a str,
-    wrong: Vec<String>,
-    held: usize,
+    mismatches: Vec<String>,
+    matched: usize,
 }
 
 impl<'a> Replay<'a> {
-    fn new(up: &'a Up, leader: &'a str) -> Self {
+    fn new(up: &'a TestCluster, leader: &'a str) -> Self {
         Self {
             up,
             leader,
-            wrong: Vec::new(),
-            held: 0,
+            mismatches: Vec::new(),
+            matched: 0,
         }
     }
 
@@ -201,9 +202,9 @@ impl<'a> Replay<'a> {
             + 2;
         let request = [&request[..split], extra.as_bytes(), &request[split..]].concat();
         let response = read(name, "response");
-        let Some((_, head, body)) = send(&to.http_at(), &request) else {
+        let Some((_, head, body)) = send(&to.http_address(), &request) else {
             if !response.is_empty() {
-                self.wrong.push(format!("{name}: no answer"));
+                self.mismatches.push(format!("{name}: no answer"));
             }
             return;
         };
@@ -226,9 +227,9 @@ impl<'a> Replay<'a> {
         let recorded =
             String::from_utf8_lossy(&response[..split]).replace(RECORDED_LEADER, self.leader);
         let (wanted, got) = (head_of(&recorded), head_of(&head));
-        let before = self.wrong.len();
+        let before = self.mismatches.len();
         if wanted != got {
-            self.wrong
+            self.mismatches
                 .push(format!("{name}: recorded {wanted:?}, got {got:?}"));
         }
         let recorded = &response[split + 4..];
@@ -237,29 +238,29 @@ impl<'a> Replay<'a> {
             comparable(&body, depth, &dirs),
         );
         if wanted != got {
-            self.wrong.push(format!(
+            self.mismatches.push(format!(
                 "{name}:\n  recorded {wanted:?}\n  got      {got:?}"
             ));
         }
         let head_only = request.starts_with(b"HEAD");
         if wanted.is_none() && !head_only && body.is_empty() != recorded.is_empty() {
-            self.wrong.push(format!(
+            self.mismatches.push(format!(
                 "{name}: a body of {} bytes, recorded {}",
                 body.len(),
                 recorded.len()
             ));
         }
-        self.held += usize::from(self.wrong.len() == before);
+        self.matched += usize::from(self.mismatches.len() == before);
     }
 
     fn done(self, at_least: usize) {
         assert!(
-            self.wrong.is_empty(),
+            self.mismatches.is_empty(),
             "{} differ:\n{}",
-            self.wrong.len(),
-            self.wrong.join("\n")
+            self.mismatches.len(),
+            self.mismatches.join("\n")
         );
-        assert!(self.held >= at_least, "only {} were sent", self.held);
+        assert!(self.matched >= at_least, "only {} were sent", self.matched);
     }
 }
 
@@ -280,7 +281,7 @@ fn put_backups(cluster: &Cluster, name: &str) {
     }
 }
 
-fn leader_and_standby(up: &Up) -> (PlannedScheduler, PlannedScheduler) {
+fn leader_and_standby(up: &TestCluster) -> (PlannedScheduler, PlannedScheduler) {
     let leader = up.leader();
     let standby = up
         .schedulers()
@@ -295,9 +296,9 @@ fn leader_and_standby(up: &Up) -> (PlannedScheduler, PlannedScheduler) {
 fn leader_and_standby_pages_match_the_recordings() {
     let up = up(Scenario::Healthy, 2, false);
     let (leader, standby) = leader_and_standby(&up);
-    let at = leader.http_at();
+    let at = leader.http_address();
     let mut replay = Replay::new(&up, &at);
-    for name in named("2") {
+    for name in recordings_with_prefix("2") {
         let to = if name.contains("-standby-") {
             &standby
         } else {
@@ -306,7 +307,7 @@ fn leader_and_standby_pages_match_the_recordings() {
         if name.starts_with("200-leader-GET-mname_") {
             // The host and port in the response depend on the cluster.
             let (status, head, _) = send(
-                &to.http_at(),
+                &to.http_address(),
                 b"GET /mname/search/prod/frontend/0 HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n",
             )
             .unwrap();
@@ -352,10 +353,10 @@ fn admin_calls_match_the_recordings() {
             .unwrap();
         }
     }
-    let at = leader.http_at();
+    let at = leader.http_address();
     let mut replay = Replay::new(&up, &at);
     for begin in ["040", "050", "06", "07", "08"] {
-        for name in named(begin) {
+        for name in recordings_with_prefix(begin) {
             let depth = if begin == "040" {
                 Depth::Shape
             } else {
@@ -365,7 +366,10 @@ fn admin_calls_match_the_recordings() {
         }
     }
     for form in [".bin", ".json"] {
-        for name in named("09").into_iter().filter(|name| name.ends_with(form)) {
+        for name in recordings_with_prefix("09")
+            .into_iter()
+            .filter(|name| name.ends_with(form))
+        {
             replay.send(&leader, &name, Depth::Whole, "");
         }
     }
@@ -377,7 +381,7 @@ fn admin_calls_match_the_recordings() {
         replay.send(&leader, name, Depth::Shape, "");
     }
     for begin in ["11", "50"] {
-        for name in named(begin) {
+        for name in recordings_with_prefix(begin) {
             let depth = if name.starts_with("114") {
                 Depth::Shape
             } else {
@@ -421,7 +425,7 @@ fn an_unregistered_leader_matches_the_recordings() {
     let waits = |not: Option<&str>| {
         up.wait("an unregistered leader", || {
             let ready = |one: &&PlannedScheduler| {
-                let vars = vars(&one.http_at());
+                let vars = vars(&one.http_address());
                 let leads =
                     vars.get("scheduler_lifecycle_LEADER_AWAITING_REGISTRATION") == Some(&1.into());
                 leads
@@ -433,10 +437,13 @@ fn an_unregistered_leader_matches_the_recordings() {
     };
     let first = waits(None);
     let mut replay = Replay::new(&up, "nobody");
-    for name in ["530", "531", "532"].iter().flat_map(|begin| named(begin)) {
+    for name in ["530", "531", "532"]
+        .iter()
+        .flat_map(|begin| recordings_with_prefix(begin))
+    {
         replay.send(&first, &name, Depth::Shape, "");
     }
-    let body = tjson::encode_message(&Message::call(
+    let body = tjson::encode_message(&ThriftMessage::call(
         "stageRecovery",
         0,
         Struct::new().with(1, POPULATED),
@@ -449,22 +456,30 @@ fn an_unregistered_leader_matches_the_recordings() {
             body.len()
         )
     };
-    send(&first.http_at(), &[head(&body).as_bytes(), &body].concat()).unwrap();
-    let commit = tjson::encode_message(&Message::call("commitRecovery", 0, Struct::new())).unwrap();
     send(
-        &first.http_at(),
+        &first.http_address(),
+        &[head(&body).as_bytes(), &body].concat(),
+    )
+    .unwrap();
+    let commit =
+        tjson::encode_message(&ThriftMessage::call("commitRecovery", 0, Struct::new())).unwrap();
+    send(
+        &first.http_address(),
         &[head(&commit).as_bytes(), &commit].concat(),
     )
     .unwrap();
     up.cluster
         .service(
             &first.name,
-            firstlight::practice::Service::Scheduler,
-            Verb::Stop,
+            firstlight::practice::PracticeService::Scheduler,
+            ControlVerb::Stop,
         )
         .unwrap();
     let next = waits(Some(&first.name));
-    for name in ["01", "02", "03"].iter().flat_map(|begin| named(begin)) {
+    for name in ["01", "02", "03"]
+        .iter()
+        .flat_map(|begin| recordings_with_prefix(begin))
+    {
         // Tasks of the recorded cluster changed between the backup and these responses. Also, no defined order decides
         // which tasks are on a page.
         let moved = ["010", "011", "021", "022", "030"]
@@ -473,7 +488,7 @@ fn an_unregistered_leader_matches_the_recordings() {
         let depth = if moved { Depth::Shape } else { Depth::Whole };
         replay.send(&next, &name, depth, BYPASS);
     }
-    for name in named("533") {
+    for name in recordings_with_prefix("533") {
         replay.send(&next, &name, Depth::Shape, "");
     }
     replay.done(28);
@@ -494,9 +509,9 @@ fn authentication_matches_the_recordings() {
     up.set_flags(&only, &[("EXTRA_SCHEDULER_ARGS=\"", &extra)]);
     up.cluster.start().unwrap();
     let leader = up.leader();
-    let at = leader.http_at();
+    let at = leader.http_address();
     let mut replay = Replay::new(&up, &at);
-    for name in named("4") {
+    for name in recordings_with_prefix("4") {
         replay.send(&leader, &name, Depth::Shape, "");
     }
     replay.done(30);
@@ -514,13 +529,17 @@ fn quit_and_abort_endpoints_match_the_recordings() {
         "",
     );
     up.wait("it is back", || {
-        (vars(&leader.http_at()).get("jvm_uptime_secs")?.as_i64()? < 60).then_some(())
+        (vars(&leader.http_address())
+            .get("jvm_uptime_secs")?
+            .as_i64()?
+            < 60)
+            .then_some(())
     });
     replay.done(1);
     let leader = up.leader();
     assert!(
         send(
-            &leader.http_at(),
+            &leader.http_address(),
             &read("511-leader-POST-abortabortabort.http", "request")
         )
         .is_none()

@@ -4,15 +4,17 @@
 use std::collections::BTreeSet;
 
 use firstlight::practice::{
-    PlannedScheduler, Scenario, Verb,
-    replica_store::{Directory, ReplicaStore, write_begun, write_initialized},
+    ControlVerb, PlannedScheduler, Scenario,
+    replica_store::{Directory, ReplicaStore, write_initialized, write_starting_at},
 };
-use firstlight::replog::{Action, ActionKind, Files, OldEnds, Part, Source as _, inspect, rebuild};
+use firstlight::replog::{
+    ActionKind, DirSource as _, LogAction, MemoryDir, OldEnds, RebuildInput, inspect, rebuild,
+};
 
 use crate::{
-    practice::{Up, ids, up},
+    practice::{TestCluster, ids, up},
     replog::directory,
-    replog_disk::laid_out,
+    replog_disk::write_recorded,
 };
 
 /// Restores the newest backup on the first two hosts while the third is dead. The third then returns and leads first.
@@ -27,14 +29,14 @@ fn returning(begins_beyond: bool) -> [BTreeSet<String>; 3] {
     };
     schedulers
         .iter()
-        .for_each(|scheduler| up.serve(scheduler, Verb::Stop));
-    up.keep_from_mesos();
+        .for_each(|scheduler| up.serve(scheduler, ControlVerb::Stop));
+    up.isolate_from_mesos();
     let dir = |name: &str| up.cluster.layout().home(name).log_dir();
     // A cluster that has run for a while has written more positions than a restore does. Otherwise the states may mix.
     let (mut store, found) = ReplicaStore::open(&dir(&dead.name)).unwrap();
     for position in found.end + 1..found.end + 50 {
         let (promised, kind) = (found.promised, Some(ActionKind::Nop { tombstone: false }));
-        let action = Action {
+        let action = LogAction {
             position,
             promised,
             performed: Some(promised),
@@ -52,17 +54,17 @@ fn returning(begins_beyond: bool) -> [BTreeSet<String>; 3] {
         )
     });
     let read: Vec<_> = read.collect();
-    let begin = OldEnds::of(read.iter().map(|(name, summary)| (*name, Some(summary))))
-        .begin()
+    let begin = OldEnds::from_replicas(read.iter().map(|(name, summary)| (*name, Some(summary))))
+        .safe_first_position()
         .unwrap();
     for host in living {
         std::fs::remove_dir_all(dir(&host.name)).unwrap();
         if begins_beyond {
-            write_begun(&dir(&host.name), begin).unwrap();
+            write_starting_at(&dir(&host.name), begin).unwrap();
         } else {
             write_initialized(&dir(&host.name)).unwrap();
         }
-        up.serve(host, Verb::Start);
+        up.serve(host, ControlVerb::Start);
     }
     let (leader, nothing) = up.unregistered_leader();
     assert_eq!(nothing, BTreeSet::new());
@@ -80,7 +82,9 @@ fn returning(begins_beyond: bool) -> [BTreeSet<String>; 3] {
         seen.contains("older than the restore") && seen.contains(danger),
         "{seen}"
     );
-    living.iter().for_each(|host| up.serve(host, Verb::Stop));
+    living
+        .iter()
+        .for_each(|host| up.serve(host, ControlVerb::Stop));
     // With both other hosts running, chance decides which answers first, and the states may mix.
     let others = if begins_beyond {
         living
@@ -93,7 +97,7 @@ fn returning(begins_beyond: bool) -> [BTreeSet<String>; 3] {
 /// Starts the old replica so that it leads before the others are up. Returns the running tasks according to the leader's
 /// state.
 fn comes_back_first(
-    up: &Up,
+    up: &TestCluster,
     dead: &PlannedScheduler,
     others: &[PlannedScheduler],
 ) -> BTreeSet<String> {
@@ -109,20 +113,22 @@ fn comes_back_first(
     // It may have led before.
     let log = || std::fs::read_to_string(up.cluster.layout().home(&dead.name).log_file()).unwrap();
     let before = log().len();
-    up.serve(dead, Verb::Start);
+    up.serve(dead, ControlVerb::Start);
     up.wait("the old replica at the head", || {
         log()[before..]
             .contains("Attempting to start the writer")
             .then_some(())
     });
-    others.iter().for_each(|host| up.serve(host, Verb::Start));
+    others
+        .iter()
+        .for_each(|host| up.serve(host, ControlVerb::Start));
     up.unregistered_leader().1
 }
 
 /// The log of a real site up to a position, as files.
-pub fn cut(name: &str, last: u64) -> Files {
+pub fn cut(name: &str, last: u64) -> MemoryDir {
     let (from, to) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
-    laid_out(name, from.path());
+    write_recorded(name, from.path());
     let (store, found) = ReplicaStore::open(from.path()).unwrap();
     let actions = store.read(found.begin..=last);
     let (mut store, _) = ReplicaStore::open(to.path()).unwrap();
@@ -139,7 +145,7 @@ pub fn cut(name: &str, last: u64) -> Files {
             source.read(&file.name, u64::MAX).unwrap(),
         )
     });
-    Files::new(name, files.collect())
+    MemoryDir::new(name, files.collect())
 }
 
 /// Two hosts serve a log that was recovered from a replica that stopped early. The third host has later entries, and
@@ -152,8 +158,8 @@ fn recovered(begins_beyond: bool) -> [BTreeSet<String>; 2] {
     };
     schedulers
         .iter()
-        .for_each(|scheduler| up.serve(scheduler, Verb::Stop));
-    up.keep_from_mesos();
+        .for_each(|scheduler| up.serve(scheduler, ControlVerb::Stop));
+    up.isolate_from_mesos();
     let dir = |name: &str| up.cluster.layout().home(name).log_dir();
     let lay = |name: &str, files: &[(String, Vec<u8>)]| {
         std::fs::remove_dir_all(dir(name)).unwrap();
@@ -167,13 +173,18 @@ fn recovered(begins_beyond: bool) -> [BTreeSet<String>; 2] {
         &dead.name,
         &newer.files().clone().into_iter().collect::<Vec<_>>(),
     );
-    let ends = OldEnds::of([("dead", Some(&inspect(&newer).summary))]);
+    let ends = OldEnds::from_replicas([("dead", Some(&inspect(&newer).summary))]);
     let older = cut("site-2/older/aurora1", 7);
-    let parts = [Part {
+    let parts = [RebuildInput {
         name: "older".to_owned(),
         source: &older,
     }];
-    let built = rebuild(&parts, None, begins_beyond.then(|| ends.begin().unwrap())).unwrap();
+    let built = rebuild(
+        &parts,
+        None,
+        begins_beyond.then(|| ends.safe_first_position().unwrap()),
+    )
+    .unwrap();
     let files: Vec<(String, Vec<u8>)> = built
         .files
         .into_iter()
@@ -181,15 +192,17 @@ fn recovered(begins_beyond: bool) -> [BTreeSet<String>; 2] {
         .collect();
     for host in living {
         lay(&host.name, &files);
-        up.serve(host, Verb::Start);
+        up.serve(host, ControlVerb::Start);
     }
     let (_, first) = up.unregistered_leader();
-    living.iter().for_each(|host| up.serve(host, Verb::Stop));
+    living
+        .iter()
+        .for_each(|host| up.serve(host, ControlVerb::Stop));
     [first, comes_back_first(&up, dead, living)]
 }
 
 /// The result of `doctor` for this host's log.
-fn doctor(up: &Up, host: &str) -> String {
+fn doctor(up: &TestCluster, host: &str) -> String {
     let program = std::process::Command::new(env!("CARGO_BIN_EXE_firstlight"))
         .args(["doctor", "--json"])
         .arg(up.cluster.inventory_path())
@@ -230,10 +243,10 @@ fn doctor_reports_a_replica_whose_values_differ_from_the_others() {
     let up = up(Scenario::Healthy, 3, false);
     let schedulers = up.schedulers().to_vec();
     for (at, scheduler) in schedulers.iter().enumerate() {
-        up.serve(scheduler, Verb::Stop);
+        up.serve(scheduler, ControlVerb::Stop);
         let dir = up.cluster.layout().home(&scheduler.name).log_dir();
         std::fs::remove_dir_all(&dir).unwrap();
-        laid_out(&format!("site-2/older/aurora{}", at + 1), &dir);
+        write_recorded(&format!("site-2/older/aurora{}", at + 1), &dir);
     }
     let seen = doctor(&up, "s3");
     assert!(

@@ -11,7 +11,7 @@ use serde_json::json;
 use crate::replog::directory;
 use firstlight::{
     actions::{
-        Evidence, Secrets, Sink, Stop, World, attempt,
+        Environment, EvidenceStore, Secrets, Sink, StopSignal, attempt,
         kinds::{Files, Typed, typed},
         predict,
     },
@@ -21,23 +21,25 @@ use firstlight::{
         model::{HostName, LOCAL, Register, StepId},
         text::Text,
     },
-    session::{ActionRequest, AttemptId, EarlierOutputs, Finding, KEEPER, Outcome, Report},
+    session::{
+        ActionRequest, AttemptId, EarlierOutputs, Finding, Outcome, PATH_CREATOR_REGISTER, Report,
+    },
 };
 
-fn world() -> World {
+fn world() -> Environment {
     let inventory: Inventory = serde_json::from_value(json!({
         "cluster": "west", "vars": {}, "services": {},
         "groups": { "all": { "hosts": [{ "name": "s1", "reach": "local" }] } },
     }))
     .unwrap();
-    World::with_stub(
+    Environment::with_stub(
         Arc::new(inventory),
         Secrets::default(),
         Some(Path::new(env!("CARGO_BIN_EXE_firstlight"))),
     )
 }
 
-async fn done(world: &World, kind: Kind) -> Report {
+async fn done(world: &Environment, kind: Kind) -> Report {
     done_on(world, LOCAL, kind).await
 }
 
@@ -45,13 +47,13 @@ async fn done(world: &World, kind: Kind) -> Report {
 fn keeper(host: &str, log: &Path) -> EarlierOutputs {
     let keeper = json!({ "initialize_log": { "path": log, "with": "none", "user": "aurora" } });
     [(
-        Register::from(KEEPER),
+        Register::from(PATH_CREATOR_REGISTER),
         [(HostName::from(host), keeper)].into(),
     )]
     .into()
 }
 
-async fn done_on(world: &World, host: &str, kind: Kind) -> Report {
+async fn done_on(world: &Environment, host: &str, kind: Kind) -> Report {
     let known = match typed(&kind) {
         Typed::Files(Files::MoveBack { to, .. }) => keeper(host, Path::new(to.as_str())),
         _ => EarlierOutputs::new(),
@@ -62,10 +64,10 @@ async fn done_on(world: &World, host: &str, kind: Kind) -> Report {
         host: HostName::from(host),
         kind,
         guards: Vec::new(),
-        known,
+        earlier_outputs: known,
         timeout_ms: 20_000,
     };
-    match attempt(world, &order, &Sink::none(), &Stop::never()).await {
+    match attempt(world, &order, &Sink::none(), &StopSignal::never()).await {
         Outcome::Done(report) => report,
         other => panic!("{other:?}"),
     }
@@ -79,7 +81,7 @@ fn lay_out(log: &str, dir: &Path) {
 }
 
 /// What someone does at the path of a log after a session has moved the log aside.
-enum Since {
+enum Interference {
     /// This log is written into the directory that the session left.
     Written(&'static str),
     /// The directory is replaced by another one, with this log.
@@ -93,21 +95,21 @@ async fn undo_does_not_replace_a_log_that_someone_restored() {
     let world = world();
     for (since, theirs) in [
         // A session leaves an initialized log.
-        (Since::Written("replicated-log/initialized"), None),
-        (Since::Replaced("replicated-log/initialized"), None),
+        (Interference::Written("replicated-log/initialized"), None),
+        (Interference::Replaced("replicated-log/initialized"), None),
         (
-            Since::Written("aurora-log/aurora-restored/r1"),
+            Interference::Written("aurora-log/aurora-restored/r1"),
             Some(" tasks of framework "),
         ),
         (
-            Since::Replaced("aurora-log/aurora-healthy/r2"),
+            Interference::Replaced("aurora-log/aurora-healthy/r2"),
             Some(" tasks of framework "),
         ),
         (
-            Since::Written("replicated-log/missing-current"),
+            Interference::Written("replicated-log/missing-current"),
             Some("positions that no replica would read"),
         ),
-        (Since::File, Some("not what this session left there")),
+        (Interference::File, Some("not what this session left there")),
     ] {
         let dir = tempfile::tempdir().unwrap();
         let (log, aside) = (dir.path().join("db"), dir.path().join("db.aside"));
@@ -129,13 +131,13 @@ async fn undo_does_not_replace_a_log_that_someone_restored() {
         .into();
         let back = asked.inverse_after(&moved.outputs).unwrap();
         match since {
-            Since::Written(name) => lay_out(name, &log),
-            Since::Replaced(name) => {
+            Interference::Written(name) => lay_out(name, &log),
+            Interference::Replaced(name) => {
                 // Keep the first directory, so that the second does not reuse its inode number.
                 fs::rename(&log, dir.path().join("db.first")).unwrap();
                 lay_out(name, &log);
             }
-            Since::File => {
+            Interference::File => {
                 fs::rename(&log, dir.path().join("db.first")).unwrap();
                 fs::create_dir(&log).unwrap();
                 fs::write(log.join("notes"), "mine").unwrap();
@@ -196,7 +198,7 @@ async fn undo_does_not_replace_a_log_that_someone_restored() {
 /// A cluster of three whose logs were moved aside and reinitialized.
 struct Moved {
     _dir: tempfile::TempDir,
-    world: World,
+    world: Environment,
     logs: [PathBuf; 3],
     back: Vec<Kind>,
 }
@@ -217,7 +219,7 @@ impl Moved {
         }))
         .unwrap();
         let stub = Path::new(env!("CARGO_BIN_EXE_firstlight"));
-        let world = World::with_stub(Arc::new(inventory), Secrets::default(), Some(stub));
+        let world = Environment::with_stub(Arc::new(inventory), Secrets::default(), Some(stub));
         let mut back = Vec::new();
         for (at, log) in logs.iter().enumerate() {
             lay_out("aurora-log/aurora-bad-md5/r1", log);
@@ -226,7 +228,7 @@ impl Moved {
                 path: text,
                 to: None,
             });
-            aside.settle_names(&format!("20260301-040506-west-7k2m-a{at}"));
+            aside.assign_attempt_names(&format!("20260301-040506-west-7k2m-a{at}"));
             let moved = done_on(&world, &format!("s{}", at + 1), aside.clone()).await;
             back.push(aside.inverse_after(&moved.outputs).unwrap());
             lay_out("replicated-log/initialized", log);
@@ -295,17 +297,17 @@ async fn undo_restores_every_old_log_if_nobody_restored_a_replica() {
 }
 
 /// A directory on a host, and a session that records which files it leaves there.
-struct Place {
+struct UndoFixture {
     dir: tempfile::TempDir,
-    world: World,
+    world: Environment,
 }
 
-impl Place {
+impl UndoFixture {
     fn new() -> Self {
         let dir = tempfile::tempdir().unwrap();
         fs::create_dir(dir.path().join("session")).unwrap();
         Self {
-            world: world().keeping(Evidence::in_session(dir.path().join("session"))),
+            world: world().with_evidence(EvidenceStore::in_session(dir.path().join("session"))),
             dir,
         }
     }
@@ -321,10 +323,10 @@ impl Place {
             host: HostName::from(LOCAL),
             kind: serde_json::from_value(kind).unwrap(),
             guards: Vec::new(),
-            known: EarlierOutputs::new(),
+            earlier_outputs: EarlierOutputs::new(),
             timeout_ms: 20_000,
         };
-        match attempt(&self.world, &order, &Sink::none(), &Stop::never()).await {
+        match attempt(&self.world, &order, &Sink::none(), &StopSignal::never()).await {
             Outcome::Done(report) => report,
             other => panic!("{other:?}"),
         }
@@ -370,7 +372,7 @@ async fn undo_replaces_the_sessions_files_and_keeps_those_of_others() {
         ("", "echo theirs > data/file", true),
         ("", "rmdir data; echo theirs > data", true),
     ] {
-        let place = Place::new();
+        let place = UndoFixture::new();
         fs::create_dir(place.at("data")).unwrap();
         fs::write(place.at("data/old"), "old").unwrap();
         place.aside().await;
@@ -410,7 +412,7 @@ async fn moving_a_missing_path_creates_nothing_and_undo_cleans_up() {
         ("mkdir data; touch data/x", "", false),
         ("", "echo theirs > data", true),
     ] {
-        let place = Place::new();
+        let place = UndoFixture::new();
         let moved = place.aside().await;
         assert!(!place.at("data").exists(), "{}", moved.seen);
         if !own.is_empty() {
@@ -437,7 +439,7 @@ async fn moving_a_missing_path_creates_nothing_and_undo_cleans_up() {
 /// A later action of the session does not make the file count as the session's own.
 #[tokio::test]
 async fn undo_keeps_a_file_that_someone_added_between_two_actions() {
-    let place = Place::new();
+    let place = UndoFixture::new();
     fs::write(place.at("data"), "old").unwrap();
     place.aside().await;
     place.command("echo new > data").await;
@@ -451,7 +453,7 @@ async fn undo_keeps_a_file_that_someone_added_between_two_actions() {
 
 #[tokio::test]
 async fn undoing_a_copy_keeps_a_file_that_has_changed_since() {
-    let place = Place::new();
+    let place = UndoFixture::new();
     fs::write(place.at("new"), "new").unwrap();
     let copy = json!({ "files": { "copy": { "from": place.at("new"), "to": place.at("data") } } });
     let copied = place.run(copy.clone()).await;

@@ -4,10 +4,12 @@
 use std::{collections::HashMap, fmt::Write as _, fs, io::Read as _, path::PathBuf};
 
 use firstlight::{
-    journal::{FORMAT, LineHash, Record},
+    journal::{FORMAT, JournalRecord, LineHash},
     report,
     runbook::model::ItemId,
-    session::{Closing, Event, Life, Outcome, RowStatus, State, StepStatus, UndoStatus},
+    session::{
+        CloseReason, Event, Outcome, RowStatus, SessionLifecycle, State, StepStatus, UndoStatus,
+    },
     units::Stamp,
 };
 use serde_json::Value;
@@ -18,7 +20,7 @@ fn dir() -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/data/sessions")
 }
 
-fn records(packed: &[u8]) -> Vec<Record> {
+fn records(packed: &[u8]) -> Vec<JournalRecord> {
     let mut text = String::new();
     flate2::read::GzDecoder::new(packed)
         .read_to_string(&mut text)
@@ -30,7 +32,7 @@ fn records(packed: &[u8]) -> Vec<Record> {
             utc_ms: next().parse().unwrap(),
             mono_ms: next().parse().unwrap(),
         };
-        Record {
+        JournalRecord {
             seq: at as u64 + 1,
             at: at_time,
             event: serde_json::from_str(next()).unwrap(),
@@ -40,7 +42,7 @@ fn records(packed: &[u8]) -> Vec<Record> {
     text.lines().enumerate().map(record).collect()
 }
 
-fn replayed(records: &[Record]) -> State {
+fn replayed(records: &[JournalRecord]) -> State {
     let Event::Opened(opened) = &records[0].event else {
         panic!("{:?}", records[0].event);
     };
@@ -52,17 +54,17 @@ fn replayed(records: &[Record]) -> State {
 }
 
 /// Returns a short hash of a value.
-fn short(value: &impl serde::Serialize) -> String {
+fn short_hash(value: &impl serde::Serialize) -> String {
     let text = serde_json::to_value(value).unwrap().to_string();
-    LineHash::of(text.as_bytes()).hex()[..8].to_owned()
+    LineHash::from_line(text.as_bytes()).hex()[..8].to_owned()
 }
 
 fn state_facts(state: &State, out: &mut String) {
-    let life = match &state.life {
-        Life::Opening => "opening".to_owned(),
-        Life::Walking => "walking".to_owned(),
-        Life::Ending { .. } => "ending".to_owned(),
-        Life::Ended { why, at, .. } => {
+    let life = match &state.lifecycle {
+        SessionLifecycle::Opening => "opening".to_owned(),
+        SessionLifecycle::Running => "walking".to_owned(),
+        SessionLifecycle::Ending { .. } => "ending".to_owned(),
+        SessionLifecycle::Ended { why, at, .. } => {
             format!("ended at {}, early: {}", at.utc_ms, why.is_some())
         }
     };
@@ -70,13 +72,13 @@ fn state_facts(state: &State, out: &mut String) {
     let accepted: Vec<&str> = state.acknowledged.iter().map(ItemId::as_str).collect();
     let _ = writeln!(out, "accepted: {}", accepted.join(" "));
     for (input, answer) in state.answers.iter() {
-        let _ = writeln!(out, "answer {input}: {}", short(answer));
+        let _ = writeln!(out, "answer {input}: {}", short_hash(answer));
     }
     for step in &state.steps {
         let status = match &step.status {
-            StepStatus::Closed(Closing::Done) => "done",
-            StepStatus::Closed(Closing::NotNeeded { .. }) => "not needed",
-            StepStatus::Closed(Closing::Skipped { .. }) => "skipped",
+            StepStatus::Closed(CloseReason::Done) => "done",
+            StepStatus::Closed(CloseReason::NotNeeded { .. }) => "not needed",
+            StepStatus::Closed(CloseReason::Skipped { .. }) => "skipped",
             StepStatus::Locked => "locked",
             StepStatus::Ready => "ready",
             StepStatus::Active => "active",
@@ -90,13 +92,17 @@ fn state_facts(state: &State, out: &mut String) {
                 RowStatus::InDoubt { .. } => "in doubt",
                 RowStatus::Verifying { .. } => "verifying",
                 RowStatus::Done { .. } => "done",
-                RowStatus::LeftOut { .. } => "left out",
+                RowStatus::Excluded { .. } => "left out",
             };
             let gates = row.gates.iter().map(|gate| {
-                let seen = gate.seen.as_ref().map(|seen| seen.finding);
+                let seen = gate.observation.as_ref().map(|seen| seen.finding);
                 format!(
                     "{seen:?}{}",
-                    if gate.overridden.is_some() { "!" } else { "" }
+                    if gate.override_reason.is_some() {
+                        "!"
+                    } else {
+                        ""
+                    }
                 )
             });
             let gates: Vec<String> = gates.collect();
@@ -106,14 +112,14 @@ fn state_facts(state: &State, out: &mut String) {
     }
     for (register, hosts) in state.outputs.iter() {
         for (host, value) in hosts.iter() {
-            let _ = writeln!(out, "output {register} of {host}: {}", short(value));
+            let _ = writeln!(out, "output {register} of {host}: {}", short_hash(value));
         }
     }
     for entry in state.undo.iter() {
         let status = match &entry.status {
             UndoStatus::Open => "open",
             UndoStatus::Undone { .. } => "undone",
-            UndoStatus::Left { .. } => "left",
+            UndoStatus::LeftAsFound { .. } => "left",
             UndoStatus::ByHand { .. } => "by hand",
             UndoStatus::Settled { .. } => "settled",
         };
@@ -126,7 +132,7 @@ fn state_facts(state: &State, out: &mut String) {
         state.notes.len(),
         state.overrides.len(),
         state.drift.len(),
-        state.left_out.len()
+        state.excluded_hosts.len()
     );
 }
 
@@ -141,7 +147,7 @@ fn report_facts(name: &str, value: &Value, out: &mut String) {
         Value::Array(values) => {
             let _ = writeln!(out, "{name}: {} values", values.len());
             let all = Value::from(values.iter().map(numbers).collect::<Vec<_>>());
-            let _ = writeln!(out, "{name}: numbers {}", short(&all));
+            let _ = writeln!(out, "{name}: numbers {}", short_hash(&all));
         }
         Value::String(text) if text.contains(' ') => {}
         other => {
@@ -166,7 +172,7 @@ fn numbers(value: &Value) -> Value {
 }
 
 /// Returns the outputs of finished actions that their kind no longer declares.
-fn lost_outputs(records: &[Record]) -> Vec<String> {
+fn lost_outputs(records: &[JournalRecord]) -> Vec<String> {
     let mut started = HashMap::new();
     let mut lost = Vec::new();
     for record in records {
@@ -213,7 +219,7 @@ fn recorded_sessions_replay_to_the_same_state_and_report() {
         state_facts(&state, &mut out);
         report_facts(
             "report",
-            &report::json(&report::tell(&records, &state)),
+            &report::json(&report::build_report(&records, &state)),
             &mut out,
         );
     }

@@ -4,16 +4,16 @@ use std::{collections::BTreeSet, fs, io::Read as _};
 
 use firstlight::{
     inventory::{Inventory, load_inventory},
-    journal::{Record, Sessions, read},
+    journal::{JournalRecord, SessionStore, read},
     practice::Scenario,
     runbook::model::{HostName, StepId},
-    session::{Event, Opened},
+    session::{Event, SessionStart},
 };
 use serde_json::Value;
 
 use crate::e2e::{
     cluster_checks::Before,
-    rig::{PROGRAM, Rig, WALK, wait_for},
+    rig::{PROGRAM, RECOVERY_TIMEOUT, Rig, wait_for},
 };
 
 const RECOVERY: &[u8] = include_bytes!("../data/released/corrupt-log.jsonl.gz");
@@ -23,7 +23,7 @@ const UNFINISHED: &[u8] = include_bytes!("../data/released/unfinished.jsonl.gz")
 const RUNBOOK: &[u8] = include_bytes!("../data/released/aurora-restore-from-backup.yaml.gz");
 const ANSWERS: &str = include_str!("../data/released/corrupt-log.answers.yaml");
 /// The paths of the cluster and of the program in the unfinished session.
-const PLACES: [&str; 2] = [
+const OLD_PATHS: [&str; 2] = [
     "/home/engineer/.local/state/firstlight/practice/corrupt-log",
     "/usr/local/bin/firstlight",
 ];
@@ -36,13 +36,13 @@ fn unpacked(packed: &[u8]) -> String {
     text
 }
 
-fn records(packed: &[u8]) -> Vec<Record> {
+fn records(packed: &[u8]) -> Vec<JournalRecord> {
     let (records, torn) = read(unpacked(packed).as_bytes(), "journal.jsonl".as_ref()).unwrap();
     assert!(torn.is_none());
     records
 }
 
-fn opened(records: &[Record]) -> &Opened {
+fn opened(records: &[JournalRecord]) -> &SessionStart {
     match &records[0].event {
         Event::Opened(opened) => opened,
         other => panic!("{other:?}"),
@@ -173,22 +173,22 @@ fn the_old_runbook_runs_with_the_old_answers() {
         "--answers",
         &answers,
     ]);
-    wait_for("the schedulers are stopped", WALK, || {
+    wait_for("the schedulers are stopped", RECOVERY_TIMEOUT, || {
         (rig.seq() > 150 || walk.ended()).then_some(())
     });
     walk.signal(rustix::process::Signal::KILL);
-    walk.wait(WALK);
+    walk.wait(RECOVERY_TIMEOUT);
     rig.run(&["resume", "last", "--answers", &answers])
         .expect(0);
-    before.is_whole(&rig);
+    before.assert_recovered(&rig);
 }
 
 /// Pairs each path and address of the old cluster with its counterpart in the new one.
-fn moved(old: &Inventory, new: &Inventory, dir: &str) -> Vec<(String, String)> {
+fn replacements(old: &Inventory, new: &Inventory, dir: &str) -> Vec<(String, String)> {
     let text = |value: Option<Value>| value.unwrap().to_string().trim_matches('"').to_owned();
     let mut pairs = vec![
-        (PLACES[0].to_owned(), dir.to_owned()),
-        (PLACES[1].to_owned(), PROGRAM.to_owned()),
+        (OLD_PATHS[0].to_owned(), dir.to_owned()),
+        (OLD_PATHS[1].to_owned(), PROGRAM.to_owned()),
     ];
     // The first value contains the second one, so the order matters.
     for var in ["master_url", "mesos_master_address"] {
@@ -204,7 +204,7 @@ fn moved(old: &Inventory, new: &Inventory, dir: &str) -> Vec<(String, String)> {
 }
 
 /// Returns the names that a session gives to its files on hosts, with the action that creates each, newest first.
-fn names(session: &str, events: &[Event]) -> Vec<((StepId, HostName, usize), String)> {
+fn attempt_names(session: &str, events: &[Event]) -> Vec<((StepId, HostName, usize), String)> {
     let started = events.iter().rev().filter_map(|event| match event {
         Event::AttemptStarted {
             attempt,
@@ -240,13 +240,13 @@ fn an_old_unfinished_session_can_be_resumed() {
         &answers,
     ]);
     let started = |event: &Event| matches!(event, Event::StepDone { step } if step.as_str() == "start-initialized");
-    wait_for("the schedulers are started", WALK, || {
+    wait_for("the schedulers are started", RECOVERY_TIMEOUT, || {
         (walk.ended() || !rig.sessions().is_empty() && rig.events().iter().any(started))
             .then_some(())
     });
     walk.signal(rustix::process::Signal::KILL);
-    walk.wait(WALK);
-    let there = names(&rig.id(), &rig.events());
+    walk.wait(RECOVERY_TIMEOUT);
+    let there = attempt_names(&rig.id(), &rig.events());
     fs::remove_dir_all(rig.session()).unwrap();
     for scheduler in &rig.cluster().plan().schedulers {
         let log = rig.cluster().layout().home(&scheduler.name).log_dir();
@@ -256,17 +256,17 @@ fn an_old_unfinished_session_can_be_resumed() {
     let old = records(UNFINISHED);
     let name = rig.inventory();
     let new = load_inventory(&name, &fs::read(&name).unwrap()).unwrap();
-    let mut pairs = moved(
+    let mut pairs = replacements(
         &opened(&old).inventory,
         &new,
         &rig.path("cluster").display().to_string(),
     );
     let events: Vec<Event> = old.iter().map(|record| record.event.clone()).collect();
-    for (made_by, name) in names(&opened(&old).session, &events) {
+    for (made_by, name) in attempt_names(&opened(&old).session, &events) {
         let same = there.iter().find(|(by, _)| *by == made_by);
         pairs.extend(same.map(|(_, here)| (name, here.clone())));
     }
-    let sessions = Sessions::at(rig.state().join("firstlight/sessions"));
+    let sessions = SessionStore::new(rig.state().join("firstlight/sessions"));
     let mut journal = None;
     for record in old {
         let mut text = serde_json::to_string(&record.event).unwrap();
@@ -285,5 +285,5 @@ fn an_old_unfinished_session_can_be_resumed() {
     drop(journal);
     rig.run(&["resume", "last", "--answers", &answers])
         .expect(0);
-    before.is_whole(&rig);
+    before.assert_recovered(&rig);
 }

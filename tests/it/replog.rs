@@ -9,7 +9,10 @@ use std::collections::BTreeMap;
 use std::io::Read;
 use std::sync::LazyLock;
 
-use firstlight::replog::{Files, Inspection, Profile, Severity, Span, Status, inspect, inspect_as};
+use firstlight::replog::{
+    FindingSeverity, LevelDbVersion, MemoryDir, PositionSpan, ReplicaInspection, VotingStatus,
+    inspect, inspect_as,
+};
 use serde::Deserialize;
 
 /// Three healthy replicas of a real site, and the backup that its leader wrote last.
@@ -49,7 +52,7 @@ pub fn names() -> Vec<String> {
     PACK.0.keys().cloned().collect()
 }
 
-pub fn directory(name: &str) -> Files {
+pub fn directory(name: &str) -> MemoryDir {
     let (index, pool) = match name {
         name if name.starts_with("returning/") => &*RETURNING,
         name if name.starts_with("site/") => &*SITE,
@@ -66,7 +69,7 @@ pub fn directory(name: &str) -> Files {
                 .collect(),
         )
     });
-    Files::new("@DIR@", files.collect())
+    MemoryDir::new("@DIR@", files.collect())
 }
 
 #[derive(Debug, Deserialize)]
@@ -81,12 +84,12 @@ struct Expected {
     unlearned: Option<u64>,
     missing: Option<Vec<(u64, u64)>>,
     read_actions: Option<u64>,
-    leveldb_1_23: Option<Other>,
-    leveldb_1_4: Option<Other>,
+    leveldb_1_23: Option<OtherLibraryView>,
+    leveldb_1_4: Option<OtherLibraryView>,
 }
 
 #[derive(Debug, Deserialize)]
-struct Other {
+struct OtherLibraryView {
     error: Option<String>,
     begin: Option<u64>,
     end: Option<u64>,
@@ -161,7 +164,7 @@ fn the_view_of_leveldb_1_23_differs_as_recorded() {
             continue;
         };
         seen += 1;
-        let view = inspect_as(&directory(&row.dir), Profile::Leveldb123)
+        let view = inspect_as(&directory(&row.dir), LevelDbVersion::Leveldb123)
             .summary
             .mesos_view;
         assert_eq!(view.error, other.error, "{}", row.dir);
@@ -195,11 +198,14 @@ fn the_view_of_leveldb_1_4_differs_only_as_recorded() {
             .files()
             .iter()
             .map(|(name, bytes)| (name.replace(".ldb", ".sst"), bytes.clone()));
-        let view = inspect_as(&Files::new("@DIR@", old.collect()), Profile::Leveldb14)
-            .summary
-            .mesos_view;
+        let view = inspect_as(
+            &MemoryDir::new("@DIR@", old.collect()),
+            LevelDbVersion::Leveldb14,
+        )
+        .summary
+        .mesos_view;
         seen += usize::from(row.leveldb_1_4.is_some());
-        let want = row.leveldb_1_4.unwrap_or(Other {
+        let want = row.leveldb_1_4.unwrap_or(OtherLibraryView {
             error: row.error,
             begin: row.begin,
             end: row.end,
@@ -223,11 +229,11 @@ fn the_view_of_leveldb_1_4_differs_only_as_recorded() {
     assert_eq!(seen, 1);
 }
 
-fn codes(inspection: &Inspection) -> Vec<&str> {
+fn damage_codes(inspection: &ReplicaInspection) -> Vec<&str> {
     inspection
         .findings
         .iter()
-        .filter(|f| f.severity == Severity::Damage)
+        .filter(|f| f.severity == FindingSeverity::Damage)
         .map(|f| f.code.as_str())
         .collect()
 }
@@ -238,7 +244,7 @@ fn damage_is_reported_only_for_damaged_directories() {
         let name = format!("replicated-log/{dir}");
         let inspection = inspect(&directory(&name));
         assert_eq!(
-            codes(&inspection),
+            damage_codes(&inspection),
             damage,
             "{dir}: {:#?}",
             inspection.findings
@@ -289,10 +295,10 @@ fn damage_is_reported_only_for_damaged_directories() {
 fn zeros_inside_a_table_are_reported_as_block_damage() {
     let mut files = directory("replicated-log/sst-names");
     files.get_mut("000020.sst").unwrap()[28_346..31_886].fill(0);
-    for profile in [Profile::Leveldb14, Profile::Leveldb119] {
+    for profile in [LevelDbVersion::Leveldb14, LevelDbVersion::Leveldb119] {
         let found = inspect_as(&files, profile);
         assert_eq!(
-            codes(&found),
+            damage_codes(&found),
             ["block-checksum", "block-entry", "block-key"],
             "{:#?}",
             found.findings
@@ -319,9 +325,9 @@ fn damage_loses_the_same_data_as_in_the_real_leveldb() {
         .files()
         .iter()
         .map(|(name, bytes)| (name.replace("000028.log", "28.log"), bytes.clone()));
-    let summary = inspect(&Files::new("@DIR@", renamed.collect())).summary;
+    let summary = inspect(&MemoryDir::new("@DIR@", renamed.collect())).summary;
     assert!(
-        summary.mesos_view.end == Some(350) && summary.has("wal-misnamed"),
+        summary.mesos_view.end == Some(350) && summary.has_finding("wal-misnamed"),
         "{:?}",
         summary.findings
     );
@@ -341,7 +347,7 @@ fn damage_loses_the_same_data_as_in_the_real_leveldb() {
         let view = with("replicated-log/initialized", "000004.log", at, byte);
         assert_eq!(
             (view.opens, view.status, view.actions),
-            (true, Some(Status::Empty), 0),
+            (true, Some(VotingStatus::Empty), 0),
             "{at}"
         );
     }
@@ -349,7 +355,7 @@ fn damage_loses_the_same_data_as_in_the_real_leveldb() {
     let view = with("replicated-log/initialized", "000004.log", 6, 5);
     assert_eq!(
         (view.opens, view.status, view.actions),
-        (true, Some(Status::Empty), 0)
+        (true, Some(VotingStatus::Empty), 0)
     );
     // The type of a manifest's record is printed as the library prints a signed byte.
     let view = with("replicated-log/initialized", "MANIFEST-000002", 6, 200);
@@ -361,9 +367,9 @@ fn damage_loses_the_same_data_as_in_the_real_leveldb() {
 
 #[test]
 fn aurora_content_matches_the_recordings() {
-    use firstlight::replog::content::Replay;
+    use firstlight::replog::content::ReplayOutcome;
     let check = |dir: &str,
-                 replay: Replay,
+                 replay: ReplayOutcome,
                  (snapshots, since, noops): (usize, u64, u64),
                  newest: Option<i64>| {
         let inspection = inspect(&directory(&format!("aurora-log/{dir}")));
@@ -395,27 +401,27 @@ fn aurora_content_matches_the_recordings() {
     for r in ["r1", "r2", "r3"] {
         let healthy = check(
             &format!("aurora-healthy/{r}"),
-            Replay::FromSnapshot,
+            ReplayOutcome::FromSnapshot,
             (1, 15, 1),
             Some(1_795_366_321_878),
         );
         assert_eq!(healthy.content.snapshots[0].tasks, 37);
         check(
             &format!("aurora-noops/{r}"),
-            Replay::NoopsOnly,
+            ReplayOutcome::NoopsOnly,
             (0, 0, 3),
             None,
         );
         check(
             &format!("aurora-restored/{r}"),
-            Replay::FromSnapshot,
+            ReplayOutcome::FromSnapshot,
             (1, 0, 0),
             Some(1_795_363_493_636),
         );
     }
     let framed = check(
         "aurora-framed/r1",
-        Replay::FromSnapshot,
+        ReplayOutcome::FromSnapshot,
         (1, 2, 0),
         Some(1_795_366_495_575),
     );
@@ -430,7 +436,7 @@ fn aurora_content_matches_the_recordings() {
     );
     let aborted = check(
         "aurora-aborted-frame/r1",
-        Replay::FromSnapshot,
+        ReplayOutcome::FromSnapshot,
         (1, 6, 2),
         Some(1_795_366_495_575),
     );
@@ -444,12 +450,12 @@ fn aurora_content_matches_the_recordings() {
         (finding.positions[0].first, finding.positions[0].last),
         (21, 23)
     );
-    let bad = check("aurora-bad-md5/r1", Replay::Fatal, (0, 2, 0), None);
+    let bad = check("aurora-bad-md5/r1", ReplayOutcome::Fatal, (0, 2, 0), None);
     assert_eq!(
         (bad.content.md5_mismatches, bad.content.fatal_at),
         (1, Some(11))
     );
-    assert_eq!(codes(&bad), ["frame-md5"]);
+    assert_eq!(damage_codes(&bad), ["frame-md5"]);
 }
 
 /// Each row has a directory, the code of the finding, its file, and the lost positions.
@@ -573,11 +579,11 @@ fn findings_name_the_positions_that_are_silently_lost() {
             .map(|span| (span.first, span.last))
             .collect();
         assert_eq!(got, spans, "{dir} {code}");
-        let words = firstlight::replog::describe(&found.positions);
+        let words = firstlight::replog::describe_spans(&found.positions);
         assert!(
-            found.in_words().contains(&words),
+            found.describe().contains(&words),
             "{dir}: {}",
-            found.in_words()
+            found.describe()
         );
     }
     // Some blocks remain of the table that was truncated to two thirds.
@@ -612,7 +618,8 @@ fn every_position_has_its_recorded_class() {
     for (dir, rows) in all {
         let source = directory(&format!("aurora-log/{dir}"));
         let mut lines = Vec::new();
-        inspect(&source).lines(&source, Span::ALL, &mut |line| lines.push(line));
+        inspect(&source)
+            .describe_positions(&source, PositionSpan::ALL, &mut |line| lines.push(line));
         assert_eq!(lines.len(), rows.len(), "{dir}");
         for (row, line) in rows.iter().zip(&lines) {
             let got = (
@@ -704,7 +711,7 @@ fn the_replayed_state_equals_that_of_a_real_scheduler() {
             let Some(real) = &real else {
                 assert_eq!(
                     content.replay,
-                    firstlight::replog::content::Replay::Fatal,
+                    firstlight::replog::content::ReplayOutcome::Fatal,
                     "{name}"
                 );
                 continue;

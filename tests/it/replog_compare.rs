@@ -1,19 +1,19 @@
 //! Compares replicas: their values and ends, survivors, and what a restart of the group does.
 
 use firstlight::replog::{
-    ComparedReplica, Comparison, Files, Inspection, ReplicaGroup, Restart, Severity, Span, compare,
-    inspect,
+    ComparedReplica, FindingSeverity, MemoryDir, PositionSpan, ReplicaComparison, ReplicaGroup,
+    ReplicaInspection, RestartOutcome, compare, inspect,
 };
 
 use crate::replog::directory;
 
 /// Compares recorded directories by name. `?` is a directory that could not be read, `-` a missing one.
-fn compared(names: &[&str], group: ReplicaGroup) -> Comparison {
-    let read: Vec<Option<Inspection>> = names
+fn compared(names: &[&str], group: ReplicaGroup) -> ReplicaComparison {
+    let read: Vec<Option<ReplicaInspection>> = names
         .iter()
         .map(|name| match *name {
             "?" => None,
-            "-" => Some(inspect(&Files::absent("/log"))),
+            "-" => Some(inspect(&MemoryDir::missing("/log"))),
             name => Some(inspect(&directory(name))),
         })
         .collect();
@@ -28,7 +28,7 @@ fn compared(names: &[&str], group: ReplicaGroup) -> Comparison {
     compare(&all, group)
 }
 
-fn of(names: &[&str]) -> Comparison {
+fn with_quorum_two(names: &[&str]) -> ReplicaComparison {
     compared(
         names,
         ReplicaGroup {
@@ -38,16 +38,16 @@ fn of(names: &[&str]) -> Comparison {
     )
 }
 
-fn damage(comparison: &Comparison) -> Vec<&str> {
+fn damage(comparison: &ReplicaComparison) -> Vec<&str> {
     comparison
         .findings
         .iter()
-        .filter(|f| f.severity == Severity::Damage)
+        .filter(|f| f.severity == FindingSeverity::Damage)
         .map(|f| f.code.as_str())
         .collect()
 }
 
-fn restarts(comparison: &Comparison) -> Vec<Restart> {
+fn restarts(comparison: &ReplicaComparison) -> Vec<RestartOutcome> {
     comparison
         .members
         .iter()
@@ -79,7 +79,7 @@ fn replicas_of_one_group_agree() {
             "aurora-log/aurora-restored/r3",
         ],
     ] {
-        let all = of(&names);
+        let all = with_quorum_two(&names);
         assert_eq!(
             (all.voting, all.unknown, all.different_count),
             (3, 0, 0),
@@ -93,7 +93,7 @@ fn replicas_of_one_group_agree() {
             all.below_quorum
         );
         assert_eq!(damage(&all), Vec::<&str>::new());
-        assert_eq!(restarts(&all), [Restart::Votes; 3]);
+        assert_eq!(restarts(&all), [RestartOutcome::Votes; 3]);
         assert_eq!(all.do_not_touch, Vec::<String>::new());
     }
 }
@@ -101,8 +101,8 @@ fn replicas_of_one_group_agree() {
 #[test]
 fn a_differing_value_is_found_even_if_checksums_are_right() {
     let sound = "replicated-log/voting-healthy";
-    let all = of(&[sound, "replicated-log/corrupt-table", sound]);
-    let at = Span {
+    let all = with_quorum_two(&[sound, "replicated-log/corrupt-table", sound]);
+    let at = PositionSpan {
         first: 1019,
         last: 1019,
     };
@@ -117,13 +117,13 @@ fn a_differing_value_is_found_even_if_checksums_are_right() {
     );
     assert_eq!(damage(&all), ["values-differ"]);
     // A frame has a wrong digest. Mesos and LevelDB accept it, but it differs from the healthy replica.
-    let all = of(&[
+    let all = with_quorum_two(&[
         "aurora-log/aurora-framed/r1",
         "aurora-log/aurora-bad-md5/r1",
     ]);
     assert_eq!(
         all.different,
-        [Span {
+        [PositionSpan {
             first: 13,
             last: 13
         }]
@@ -136,11 +136,15 @@ fn the_last_good_copy_must_not_be_touched() {
     let initialized = "replicated-log/initialized";
     // One replica votes and two are empty: they are stuck forever.
     for other in [empty, "-"] {
-        let all = of(&[other, R1, other]);
+        let all = with_quorum_two(&[other, R1, other]);
         assert_eq!(all.do_not_touch, [R1], "{other}");
         assert_eq!(
             restarts(&all),
-            [Restart::StuckForEver, Restart::Votes, Restart::StuckForEver]
+            [
+                RestartOutcome::StuckForEver,
+                RestartOutcome::Votes,
+                RestartOutcome::StuckForEver
+            ]
         );
         assert!(
             damage(&all).contains(&"restart-stuck"),
@@ -150,7 +154,7 @@ fn the_last_good_copy_must_not_be_touched() {
         assert!(damage(&all).contains(&"below-quorum"));
     }
     // Two replicas were initialized: a quorum without any position silently outvotes the survivor.
-    let all = of(&[initialized, R1, initialized]);
+    let all = with_quorum_two(&[initialized, R1, initialized]);
     assert_eq!(all.do_not_touch, [R1]);
     assert!(
         damage(&all).contains(&"quorum-of-blanks"),
@@ -158,21 +162,28 @@ fn the_last_good_copy_must_not_be_touched() {
         all.findings
     );
     // If two replicas could not be read, none of this can be concluded.
-    let all = of(&["?", R1, "?"]);
+    let all = with_quorum_two(&["?", R1, "?"]);
     assert_eq!((all.unknown, damage(&all)), (2, Vec::new()));
     assert_eq!(all.below_quorum_count, 0);
     assert_eq!(
         restarts(&all),
-        [Restart::Unknown, Restart::Votes, Restart::Unknown]
+        [
+            RestartOutcome::Unknown,
+            RestartOutcome::Votes,
+            RestartOutcome::Unknown
+        ]
     );
 }
 
 #[test]
 fn a_replica_older_than_the_restore_is_not_compared() {
     let old = "returning/old";
-    for (log, severity) in [("blank", Severity::Damage), ("begun", Severity::Warning)] {
+    for (log, severity) in [
+        ("blank", FindingSeverity::Damage),
+        ("begun", FindingSeverity::Warning),
+    ] {
         let restored = ["r1", "r2"].map(|host| format!("returning/{log}/{host}"));
-        let all = of(&[&restored[0], &restored[1], old]);
+        let all = with_quorum_two(&[&restored[0], &restored[1], old]);
         let finding = all.findings.first().unwrap();
         assert_eq!(
             (finding.code.as_str(), finding.severity),
@@ -197,7 +208,7 @@ fn a_replica_older_than_the_restore_is_not_compared() {
     }
     // Two logs were reinitialized beyond the end of the third, and not restored yet. The third log is kept, and its
     // state does not come back.
-    let all = of(&["returning/new", "returning/new", old]);
+    let all = with_quorum_two(&["returning/new", "returning/new", old]);
     assert_eq!(all.do_not_touch, [old]);
     let blanks = all
         .findings
@@ -212,13 +223,13 @@ fn a_replica_older_than_the_restore_is_not_compared() {
 
 #[test]
 fn the_recovery_protocol_decides_what_a_restart_does() {
-    use Restart::{
+    use RestartOutcome::{
         CatchesUp, DoesNotStart, InitializesItself, StuckForEver, Unknown, Votes,
         WaitsForInitialize,
     };
     let (empty, starting) = ("replicated-log/empty-dir", "replicated-log/starting");
     let (recovering, broken) = ("replicated-log/recovering", "replicated-log/empty-current");
-    let check = |names: [&str; 3], auto: bool, expected: [Restart; 3]| {
+    let check = |names: [&str; 3], auto: bool, expected: [RestartOutcome; 3]| {
         let all = compared(
             &names,
             ReplicaGroup {
@@ -259,12 +270,12 @@ fn different_ends_and_a_wrong_group_size_are_reported() {
         "replicated-log/voting-healthy",
         "replicated-log/truncated-wal",
     );
-    let all = of(&[long, short, short]);
+    let all = with_quorum_two(&[long, short, short]);
     assert_eq!(all.ends_apart, 2001 - 1955);
     // A quorum accepted each learned position, but only one replica still has these.
     assert_eq!(
         all.below_quorum,
-        [Span {
+        [PositionSpan {
             first: 1956,
             last: 2001
         }]
@@ -279,5 +290,8 @@ fn different_ends_and_a_wrong_group_size_are_reported() {
             .any(|finding| finding.code == "group-size")
     );
     let text = serde_json::to_string(&all).unwrap();
-    assert_eq!(serde_json::from_str::<Comparison>(&text).unwrap(), all);
+    assert_eq!(
+        serde_json::from_str::<ReplicaComparison>(&text).unwrap(),
+        all
+    );
 }

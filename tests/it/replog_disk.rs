@@ -12,21 +12,22 @@ use std::sync::atomic::{AtomicU32, Ordering};
 
 use firstlight::practice::replica_store::ReplicaStore;
 use firstlight::replog::{
-    FileEntry, FileSort, Files, Lock, Severity, Source, SourceError, Span, Status, Summary, inspect,
+    DirEntryKind, DirError, DirSource, FileEntry, FindingSeverity, LockStatus, MemoryDir,
+    PositionSpan, ReplicaSummary, VotingStatus, inspect,
 };
-use firstlight::{cli::log::surround, hosts::Disk};
+use firstlight::{cli::log::read_directory_info, hosts::LocalDirectory};
 
 use crate::replog::directory;
 
-pub fn laid_out(name: &str, dir: &Path) {
+pub fn write_recorded(name: &str, dir: &Path) {
     fs::create_dir_all(dir).unwrap();
     for (file, bytes) in directory(name).files() {
         fs::write(dir.join(file), bytes).unwrap();
     }
 }
 
-fn look(dir: &Path) -> Summary {
-    inspect(&Disk::new(dir)).summary
+fn summary_of(dir: &Path) -> ReplicaSummary {
+    inspect(&LocalDirectory::new(dir)).summary
 }
 
 #[test]
@@ -38,7 +39,7 @@ fn inspection_changes_no_bytes_and_no_timestamps() {
     ] {
         let temp = tempfile::tempdir().unwrap();
         let dir = temp.path().join("log");
-        laid_out(name, &dir);
+        write_recorded(name, &dir);
         let old = std::time::SystemTime::UNIX_EPOCH + std::time::Duration::from_secs(1_600_000_000);
         for path in fs::read_dir(&dir)
             .unwrap()
@@ -67,10 +68,12 @@ fn inspection_changes_no_bytes_and_no_timestamps() {
             all
         };
         let before = times(&dir);
-        let inspection = inspect(&Disk::new(&dir));
+        let inspection = inspect(&LocalDirectory::new(&dir));
         let mut lines = 0;
-        inspection.lines(&Disk::new(&dir), Span::ALL, &mut |_| lines += 1);
-        let around = surround(&dir, Some("root"));
+        inspection.describe_positions(&LocalDirectory::new(&dir), PositionSpan::ALL, &mut |_| {
+            lines += 1
+        });
+        let around = read_directory_info(&dir, Some("root"));
         assert_eq!(times(&dir), before, "{name}");
         assert_eq!(lines, inspection.actions().len(), "{name}");
         assert_eq!(around.files.len(), before.len());
@@ -120,7 +123,7 @@ fn a_path_that_is_not_a_directory_is_reported() {
         ("pipe", "Not a directory"),
         ("a", "Too many levels of symbolic links"),
     ] {
-        let summary = look(&at(name));
+        let summary = summary_of(&at(name));
         let expected = format!("IO error: {}/LOCK: {error}", at(name).display());
         assert_eq!(
             summary.mesos_view.error.as_deref(),
@@ -128,25 +131,25 @@ fn a_path_that_is_not_a_directory_is_reported() {
             "{name}"
         );
         assert!(
-            summary.has("directory-unreadable"),
+            summary.has_finding("directory-unreadable"),
             "{name}: {:?}",
             summary.findings
         );
     }
-    assert!(look(&at("absent")).has("directory-missing"));
+    assert!(summary_of(&at("absent")).has_finding("directory-missing"));
     let deep = at("absent").join("log");
-    let found = look(&deep);
+    let found = summary_of(&deep);
     // A scheduler creates the parent directories too.
     assert_eq!(
         (found.mesos_view.opens, found.mesos_view.status),
-        (true, Some(Status::Empty))
+        (true, Some(VotingStatus::Empty))
     );
     assert!(
         found.findings[0].message.contains("is the path right?"),
         "{:?}",
         found.findings
     );
-    let looped = surround(&at("a"), None);
+    let looped = read_directory_info(&at("a"), None);
     assert!(
         looped
             .problem
@@ -160,35 +163,35 @@ fn a_path_that_is_not_a_directory_is_reported() {
 #[test]
 fn a_special_file_is_reported_and_not_opened() {
     type Put = fn(&Path);
-    let puts: [(&str, Put, FileSort); 4] = [
+    let puts: [(&str, Put, DirEntryKind); 4] = [
         (
             "a pipe",
             |path| assert!(Command::new("mkfifo").arg(path).status().unwrap().success()),
-            FileSort::Pipe,
+            DirEntryKind::Pipe,
         ),
         (
             "a link to itself",
             |path| symlink(path, path).unwrap(),
-            FileSort::Link,
+            DirEntryKind::Link,
         ),
         (
             "a link to a device",
             |path| symlink("/dev/zero", path).unwrap(),
-            FileSort::Link,
+            DirEntryKind::Link,
         ),
         (
             "a directory",
             |path| fs::create_dir(path).unwrap(),
-            FileSort::Directory,
+            DirEntryKind::Directory,
         ),
     ];
     for victim in ["000020.ldb", "000028.log", "MANIFEST-000025", "CURRENT"] {
         for (what, put, sort) in puts {
             let temp = tempfile::tempdir().unwrap();
-            laid_out("replicated-log/small-healthy", temp.path());
+            write_recorded("replicated-log/small-healthy", temp.path());
             fs::remove_file(temp.path().join(victim)).unwrap();
             put(&temp.path().join(victim));
-            let summary = look(temp.path());
+            let summary = summary_of(temp.path());
             assert!(
                 !summary.mesos_view.certain,
                 "{victim} as {what}: {:?}",
@@ -199,7 +202,7 @@ fn a_special_file_is_reported_and_not_opened() {
                 .iter()
                 .any(|f| f.file.as_deref() == Some(victim) && f.code.ends_with("unreadable"));
             assert!(named, "{victim} as {what}: {:?}", summary.findings);
-            let around = surround(temp.path(), None);
+            let around = read_directory_info(temp.path(), None);
             let facts = around
                 .files
                 .iter()
@@ -227,7 +230,7 @@ fn a_sparse_file_of_100_gb_is_inspected_in_limited_time() {
         "000099.log",
     ] {
         let temp = tempfile::tempdir().unwrap();
-        laid_out("replicated-log/small-healthy", temp.path());
+        write_recorded("replicated-log/small-healthy", temp.path());
         let file = File::options()
             .create(true)
             .write(true)
@@ -236,7 +239,7 @@ fn a_sparse_file_of_100_gb_is_inspected_in_limited_time() {
             .unwrap();
         file.set_len(100_000_000_000).unwrap();
         let began = std::time::Instant::now();
-        let summary = look(temp.path());
+        let summary = summary_of(temp.path());
         assert!(
             began.elapsed().as_secs() < 60,
             "{victim} takes {:?}",
@@ -265,7 +268,7 @@ fn a_sparse_file_of_100_gb_is_inspected_in_limited_time() {
                 );
             }
         }
-        let around = surround(temp.path(), None);
+        let around = read_directory_info(temp.path(), None);
         let strange = around
             .findings
             .iter()
@@ -281,20 +284,20 @@ fn links_are_followed_and_broken_links_count_as_missing() {
     for victim in ["CURRENT", "MANIFEST-000025", "000020.ldb", "000028.log"] {
         let temp = tempfile::tempdir().unwrap();
         let (dir, away) = (temp.path().join("log"), temp.path().join("away"));
-        laid_out("replicated-log/small-healthy", &dir);
-        let whole = look(&dir).mesos_view;
+        write_recorded("replicated-log/small-healthy", &dir);
+        let whole = summary_of(&dir).mesos_view;
         fs::rename(dir.join(victim), &away).unwrap();
         symlink(&away, dir.join(victim)).unwrap();
-        assert_eq!(look(&dir).mesos_view, whole, "{victim}");
-        let found = surround(&dir, None).findings;
+        assert_eq!(summary_of(&dir).mesos_view, whole, "{victim}");
+        let found = read_directory_info(&dir, None).findings;
         assert_eq!(found.len(), 1, "{found:?}");
         assert_eq!(
             (found[0].code.as_str(), found[0].severity),
-            ("file-link", Severity::Info)
+            ("file-link", FindingSeverity::Info)
         );
         // LevelDB opens the link's target, and treats a broken link like any missing file.
         fs::remove_file(&away).unwrap();
-        let summary = look(&dir);
+        let summary = summary_of(&dir);
         let view = &summary.mesos_view;
         let (code, opens, end) = match victim {
             "CURRENT" => ("current-missing", true, Some(420)),
@@ -303,7 +306,7 @@ fn links_are_followed_and_broken_links_count_as_missing() {
             _ => ("wal-missing", true, Some(350)),
         };
         assert!(
-            view.certain && summary.has(code),
+            view.certain && summary.has_finding(code),
             "{victim}: {:?}",
             summary.findings
         );
@@ -321,10 +324,16 @@ fn the_lock_file_is_not_opened_through_a_link() {
     symlink("LOCK", dir.join("000099.log")).unwrap();
     fs::hard_link(dir.join("LOCK"), dir.join("000098.log")).unwrap();
     for name in ["000099.log", "000098.log"] {
-        let refused = Disk::new(&dir).read_at(name, 0, 1).unwrap_err().to_string();
+        let refused = LocalDirectory::new(&dir)
+            .read_at(name, 0, 1)
+            .unwrap_err()
+            .to_string();
         assert!(refused.contains("never opens it"), "{refused}");
     }
-    assert!(matches!(surround(&dir, None).lock, Lock::Held { .. }));
+    assert!(matches!(
+        read_directory_info(&dir, None).lock,
+        LockStatus::Held { .. }
+    ));
 }
 
 const UNREADABLE: &str = "FIRSTLIGHT_TEST_UNREADABLE_DIR";
@@ -335,7 +344,10 @@ const NOBODY: u32 = 65_534;
 #[test]
 fn reader_without_rights() {
     if let Some(dir) = std::env::var_os(UNREADABLE) {
-        println!("{}", serde_json::to_string(&look(Path::new(&dir))).unwrap());
+        println!(
+            "{}",
+            serde_json::to_string(&summary_of(Path::new(&dir))).unwrap()
+        );
     }
 }
 
@@ -349,7 +361,7 @@ fn files_without_read_permission_count_as_unknown() {
         fs::set_permissions(path, fs::Permissions::from_mode(mode)).unwrap();
     };
     // Root can read everything, so another user has to read. `/proc/self/exe` needs no access to the build directory.
-    let looked = || -> Summary {
+    let looked = || -> ReplicaSummary {
         let mut reader = Command::new("/proc/self/exe");
         reader
             .args([
@@ -376,20 +388,20 @@ fn files_without_read_permission_count_as_unknown() {
         ("CURRENT", "current-unreadable"),
     ] {
         let _ = fs::remove_dir_all(&dir);
-        laid_out("replicated-log/small-healthy", &dir);
+        write_recorded("replicated-log/small-healthy", &dir);
         mode(&dir, 0o755);
         assert!(looked().mesos_view.certain, "{victim}");
         mode(&dir.join(victim), 0o000);
         let summary = looked();
         assert!(
-            !summary.mesos_view.certain && summary.has(code),
+            !summary.mesos_view.certain && summary.has_finding(code),
             "{victim}: {:?}",
             summary.findings
         );
         // An unreadable file is neither lost nor missing.
         assert_eq!(
-            summary.worst(),
-            Some(Severity::Warning),
+            summary.worst_severity(),
+            Some(FindingSeverity::Warning),
             "{victim}: {:?}",
             summary.findings
         );
@@ -399,12 +411,12 @@ fn files_without_read_permission_count_as_unknown() {
             (None, None, 0),
             "{victim}"
         );
-        assert_ne!(view.status, Some(Status::Empty), "{victim}");
+        assert_ne!(view.status, Some(VotingStatus::Empty), "{victim}");
     }
     mode(&dir, 0o000);
     let summary = looked();
     assert!(
-        !summary.mesos_view.certain && summary.has("directory-unreadable"),
+        !summary.mesos_view.certain && summary.has_finding("directory-unreadable"),
         "{:?}",
         summary.findings
     );
@@ -437,7 +449,7 @@ fn the_lock_holder_is_reported_and_keeps_the_lock() {
     let temp = tempfile::tempdir().unwrap();
     let dir = temp.path().join("log");
     drop(ReplicaStore::open(&dir).unwrap());
-    assert_eq!(surround(&dir, None).lock, Lock::Free);
+    assert_eq!(read_directory_info(&dir, None).lock, LockStatus::Free);
     let mut child = Command::new(std::env::current_exe().unwrap())
         .args(["--exact", "replog_disk::lock_holder", "--nocapture"])
         .env(HOLDER, &dir)
@@ -447,8 +459,8 @@ fn the_lock_holder_is_reported_and_keeps_the_lock() {
         .unwrap();
     let mut lines = BufReader::new(child.stdout.take().unwrap()).lines();
     assert!(lines.by_ref().any(|line| line.unwrap().contains("held")));
-    let around = surround(&dir, None);
-    let Lock::Held { pid, program } = &around.lock else {
+    let around = read_directory_info(&dir, None);
+    let LockStatus::Held { pid, program } = &around.lock else {
         panic!("{:?}", around.lock)
     };
     assert_eq!(*pid, i32::try_from(child.id()).ok());
@@ -459,7 +471,7 @@ fn the_lock_holder_is_reported_and_keeps_the_lock() {
             .iter()
             .any(|finding| finding.code == "lock-held")
     );
-    assert!(look(&dir).mesos_view.opens);
+    assert!(summary_of(&dir).mesos_view.opens);
     let still = ReplicaStore::open(&dir).unwrap_err().to_string();
     assert!(
         still.contains("Resource temporarily unavailable"),
@@ -467,16 +479,16 @@ fn the_lock_holder_is_reported_and_keeps_the_lock() {
     );
     drop(child.stdin.take());
     assert!(child.wait().unwrap().success());
-    assert_eq!(surround(&dir, None).lock, Lock::Free);
+    assert_eq!(read_directory_info(&dir, None).lock, LockStatus::Free);
 }
 
 #[test]
 fn owners_and_modes_are_checked_for_the_scheduler_user() {
     let temp = tempfile::tempdir().unwrap();
-    laid_out("replicated-log/initialized", temp.path());
+    write_recorded("replicated-log/initialized", temp.path());
     let own = rustix::process::geteuid().as_raw();
     let codes = |user: &str| -> Vec<String> {
-        surround(temp.path(), Some(user))
+        read_directory_info(temp.path(), Some(user))
             .findings
             .into_iter()
             .map(|finding| finding.code)
@@ -503,7 +515,7 @@ fn owners_and_modes_are_checked_for_the_scheduler_user() {
         assert_eq!(codes("games"), ["owner-other"]);
         assert!(codes("65534").contains(&"owner-directory".to_owned()));
     }
-    let around = surround(temp.path(), None);
+    let around = read_directory_info(temp.path(), None);
     assert!(around.free_bytes.is_some() && around.newest_write.is_some());
     assert_eq!(
         around.size_bytes,
@@ -516,16 +528,16 @@ fn owners_and_modes_are_checked_for_the_scheduler_user() {
 }
 
 /// A directory whose files change between one listing and the next.
-struct Moving {
-    before: Files,
-    after: Files,
+struct ChangingDir {
+    before: MemoryDir,
+    after: MemoryDir,
     lists: AtomicU32,
     /// The listing after which the files of `after` appear. `u32::MAX` alternates forever.
     from: u32,
 }
 
-impl Moving {
-    fn now(&self) -> &Files {
+impl ChangingDir {
+    fn now(&self) -> &MemoryDir {
         let lists = self.lists.load(Ordering::Relaxed);
         let later = if self.from == u32::MAX {
             lists.is_multiple_of(2)
@@ -536,22 +548,22 @@ impl Moving {
     }
 }
 
-impl Source for Moving {
+impl DirSource for ChangingDir {
     fn path(&self) -> &str {
         self.before.path()
     }
-    fn list(&self) -> Result<Vec<FileEntry>, SourceError> {
+    fn list(&self) -> Result<Vec<FileEntry>, DirError> {
         self.lists.fetch_add(1, Ordering::Relaxed);
         self.now().list()
     }
-    fn read_at(&self, name: &str, offset: u64, len: u64) -> Result<Vec<u8>, SourceError> {
+    fn read_at(&self, name: &str, offset: u64, len: u64) -> Result<Vec<u8>, DirError> {
         self.now().read_at(name, offset, len)
     }
 }
 
 #[test]
 fn a_live_directory_is_read_again_until_it_stops_changing() {
-    let moving = |from| Moving {
+    let moving = |from| ChangingDir {
         before: directory("replicated-log/ensemble-healthy/r1"),
         after: directory("replicated-log/ensemble-healthy/r3"),
         lists: AtomicU32::new(0),
@@ -559,25 +571,25 @@ fn a_live_directory_is_read_again_until_it_stops_changing() {
     };
     let summary = inspect(&moving(1)).summary;
     assert!(
-        summary.has("read-again") && summary.mesos_view.certain,
+        summary.has_finding("read-again") && summary.mesos_view.certain,
         "{:?}",
         summary.findings
     );
     assert_eq!(summary.mesos_view.promised, Some(2), "the later one");
     let summary = inspect(&moving(u32::MAX)).summary;
     assert!(
-        summary.has("directory-changing") && !summary.mesos_view.certain,
+        summary.has_finding("directory-changing") && !summary.mesos_view.certain,
         "{:?}",
         summary.findings
     );
-    assert_eq!(summary.worst(), Some(Severity::Warning));
+    assert_eq!(summary.worst_severity(), Some(FindingSeverity::Warning));
     // If a log only grows, the first read stays valid, and its last record may be half written.
     let whole = directory("replicated-log/small-healthy");
     let mut before = whole.clone();
     let log = before.get_mut("000028.log").unwrap();
     log.truncate(log.len() - 9);
-    assert!(inspect(&before).summary.has("wal-torn"));
-    let summary = inspect(&Moving {
+    assert!(inspect(&before).summary.has_finding("wal-torn"));
+    let summary = inspect(&ChangingDir {
         before,
         after: whole,
         lists: AtomicU32::new(0),
@@ -585,17 +597,17 @@ fn a_live_directory_is_read_again_until_it_stops_changing() {
     })
     .summary;
     assert!(
-        summary.has("log-grew") && summary.mesos_view.certain,
+        summary.has_finding("log-grew") && summary.mesos_view.certain,
         "{:?}",
         summary.findings
     );
-    assert!(!summary.has("wal-torn"), "{:?}", summary.findings);
+    assert!(!summary.has_finding("wal-torn"), "{:?}", summary.findings);
     // A manifest that grew lists other tables, though no name in the directory changed.
     let mut before = directory("replicated-log/small-healthy");
     before.get_mut("MANIFEST-000025").unwrap().truncate(100);
-    assert!(inspect(&before).summary.worst() == Some(Severity::Damage));
+    assert!(inspect(&before).summary.worst_severity() == Some(FindingSeverity::Damage));
     let after = directory("replicated-log/small-healthy");
-    let summary = inspect(&Moving {
+    let summary = inspect(&ChangingDir {
         before,
         after,
         lists: AtomicU32::new(0),
@@ -603,7 +615,8 @@ fn a_live_directory_is_read_again_until_it_stops_changing() {
     })
     .summary;
     assert!(
-        summary.has("read-again") && summary.worst() != Some(Severity::Damage),
+        summary.has_finding("read-again")
+            && summary.worst_severity() != Some(FindingSeverity::Damage),
         "{:?}",
         summary.findings
     );

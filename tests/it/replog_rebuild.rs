@@ -3,56 +3,61 @@
 use std::collections::BTreeMap;
 
 use firstlight::replog::{
-    Begin, Files, Inspection, Part, RebuildError, Rebuilt, Span, Status,
-    content::Replay,
-    inspect, rebuild, recover,
-    verdict::{Decision, Evidence, Leadership, Replica, Verdict, judge},
+    FirstPosition, MemoryDir, PositionSpan, RebuildError, RebuildInput, RebuildOutput,
+    ReplicaInspection, VotingStatus,
+    content::ReplayOutcome,
+    inspect, rebuild, rebuild_and_verify,
+    verdict::{LeaderStability, LogDecision, LogVerdict, ReplicaEvidence, VerdictInput, judge},
 };
 
 use crate::replog::directory;
 
 const HOSTS: [&str; 3] = ["aurora1", "aurora2", "aurora3"];
 
-fn of(story: &str) -> Vec<(String, Files)> {
+fn recorded_replicas(story: &str) -> Vec<(String, MemoryDir)> {
     HOSTS
         .map(|host| (host.to_owned(), directory(&format!("{story}/{host}"))))
         .to_vec()
 }
 
 fn built(
-    from: &[(String, Files)],
+    from: &[(String, MemoryDir)],
     base: Option<&str>,
     begin: Option<u64>,
-) -> Result<Rebuilt, RebuildError> {
-    let parts: Vec<Part<'_>> = from
+) -> Result<RebuildOutput, RebuildError> {
+    let parts: Vec<RebuildInput<'_>> = from
         .iter()
-        .map(|(name, source)| Part {
+        .map(|(name, source)| RebuildInput {
             name: name.clone(),
             source,
         })
         .collect();
-    rebuild(&parts, base, begin.map(|at| Begin::at(at).unwrap()))
+    rebuild(
+        &parts,
+        base,
+        begin.map(|at| FirstPosition::new(at).unwrap()),
+    )
 }
 
-pub fn files(built: &Rebuilt) -> Files {
+pub fn files(built: &RebuildOutput) -> MemoryDir {
     let files: BTreeMap<String, Vec<u8>> = built
         .files
         .iter()
         .map(|(name, bytes)| ((*name).to_owned(), bytes.clone()))
         .collect();
-    Files::new("built", files)
+    MemoryDir::new("built", files)
 }
 
-fn read(built: &Rebuilt) -> Inspection {
+fn read(built: &RebuildOutput) -> ReplicaInspection {
     inspect(&files(built))
 }
 
-fn spans(spans: &[Span]) -> Vec<(u64, u64)> {
+fn spans(spans: &[PositionSpan]) -> Vec<(u64, u64)> {
     spans.iter().map(|span| (span.first, span.last)).collect()
 }
 
 /// Asserts that two logs have the same state, even if one begins beyond the end of the other.
-fn same_state(one: &Inspection, other: &Inspection) {
+fn assert_same_state(one: &ReplicaInspection, other: &ReplicaInspection) {
     assert_eq!(one.content.held, other.content.held);
     assert_eq!(one.tasks(), other.tasks());
     assert_eq!(
@@ -69,7 +74,7 @@ fn same_state(one: &Inspection, other: &Inspection) {
 
 #[test]
 fn a_log_is_rebuilt_completely_without_any_manifest() {
-    let from = of("site-2/cut");
+    let from = recorded_replicas("site-2/cut");
     let whole = built(&from, None, None).unwrap();
     let report = &whole.report;
     assert_eq!(
@@ -86,11 +91,11 @@ fn a_log_is_rebuilt_completely_without_any_manifest() {
     let view = &log.mesos_view;
     assert_eq!(
         (view.status, view.begin, view.end, view.holes),
-        (Some(Status::Voting), Some(2), Some(16), Some(0))
+        (Some(VotingStatus::Voting), Some(2), Some(16), Some(0))
     );
     assert_eq!(
         (log.content.replay, log.findings.len()),
-        (Replay::FromSnapshot, 0),
+        (ReplayOutcome::FromSnapshot, 0),
         "{:#?}",
         log.findings
     );
@@ -102,12 +107,12 @@ fn a_log_is_rebuilt_completely_without_any_manifest() {
         (Some(1_100), Some(1_100), Some(0))
     );
     assert_eq!(view.end, Some(1_100 + beyond.report.entries));
-    same_state(&log, &moved);
+    assert_same_state(&log, &moved);
 }
 
 #[test]
 fn each_position_is_taken_from_any_replica_that_has_it() {
-    let from = of("site-2/holes");
+    let from = recorded_replicas("site-2/holes");
     let all = built(&from, Some("aurora2"), None).unwrap();
     assert_eq!(
         (all.report.begin, all.report.end, all.report.missing_count),
@@ -130,7 +135,7 @@ fn each_position_is_taken_from_any_replica_that_has_it() {
 
 #[test]
 fn two_logs_are_not_mixed() {
-    let from = of("site-2/older");
+    let from = recorded_replicas("site-2/older");
     let mixed = built(&from, Some("aurora1"), None).unwrap();
     let other = mixed
         .report
@@ -140,7 +145,7 @@ fn two_logs_are_not_mixed() {
         .unwrap();
     assert_eq!(spans(&other.differs), [(8, 14)], "{other:#?}");
     assert!(other.refused.is_some() && other.gives.is_empty());
-    same_state(&read(&mixed), &inspect(&from[0].1));
+    assert_same_state(&read(&mixed), &inspect(&from[0].1));
 }
 
 #[test]
@@ -160,9 +165,9 @@ fn a_healthy_log_is_rebuilt_unchanged() {
             (old.begin, old.end, old.holes),
             "{name}"
         );
-        same_state(&before, &same);
+        assert_same_state(&before, &same);
         let far = read(&built(&from, None, Some(5_000)).unwrap());
-        same_state(&before, &far);
+        assert_same_state(&before, &far);
         assert_eq!(
             (far.mesos_view.holes, far.mesos_view.unlearned),
             (Some(0), Some(0)),
@@ -174,35 +179,35 @@ fn a_healthy_log_is_rebuilt_unchanged() {
 /// The entries after the last truncation are no valid state without the snapshot that precedes them.
 #[test]
 fn a_log_without_its_snapshot_is_not_recovered() {
-    let mut from = of("site-2/cut");
+    let mut from = recorded_replicas("site-2/cut");
     for (_, files) in &mut from {
         let kept = files
             .files()
             .iter()
             .filter(|(name, _)| !name.contains(".ldb"));
-        *files = Files::new(
+        *files = MemoryDir::new(
             "cut",
             kept.map(|(name, bytes)| (name.clone(), bytes.clone()))
                 .collect(),
         );
     }
-    let parts: Vec<Part<'_>> = from
+    let parts: Vec<RebuildInput<'_>> = from
         .iter()
-        .map(|(name, source)| Part {
+        .map(|(name, source)| RebuildInput {
             name: name.clone(),
             source,
         })
         .collect();
-    for begin in [None, Some(Begin::at(1_100).unwrap())] {
-        let error = recover(&parts, None, begin).unwrap_err();
-        assert!(matches!(error, RebuildError::Unfit(_)), "{error}");
+    for begin in [None, Some(FirstPosition::new(1_100).unwrap())] {
+        let error = rebuild_and_verify(&parts, None, begin).unwrap_err();
+        assert!(matches!(error, RebuildError::Unusable(_)), "{error}");
     }
-    assert_eq!(verdict(from).decision, Decision::Reinitialize);
+    assert_eq!(verdict(from).decision, LogDecision::Reinitialize);
 }
 
 #[test]
 fn a_new_log_begins_beyond_every_old_one() {
-    let from = of("site-2/cut");
+    let from = recorded_replicas("site-2/cut");
     let error = built(&from, None, Some(16)).unwrap_err();
     assert!(
         matches!(error, RebuildError::TooLow { end: 16, .. }),
@@ -211,34 +216,35 @@ fn a_new_log_begins_beyond_every_old_one() {
     let nothing = [("blank".to_owned(), directory("replicated-log/initialized"))];
     assert_eq!(
         built(&nothing, None, None).unwrap_err(),
-        RebuildError::Nothing
+        RebuildError::NoEntries
     );
 }
 
-fn verdict(from: Vec<(String, Files)>) -> Verdict {
-    let replica =
-        |(host, files): (String, Files)| Replica::new(host, Some(inspect(&files).summary));
+fn verdict(from: Vec<(String, MemoryDir)>) -> LogVerdict {
+    let replica = |(host, files): (String, MemoryDir)| {
+        ReplicaEvidence::new(host, Some(inspect(&files).summary))
+    };
     let replicas = from.into_iter().map(replica).collect();
-    judge(&Evidence {
+    judge(&VerdictInput {
         replicas,
         quorum: 2,
-        leadership: Leadership::Stable,
-        ..Evidence::default()
+        leadership: LeaderStability::Stable,
+        ..VerdictInput::default()
     })
 }
 
 #[test]
 fn the_verdict_does_not_call_rebuildable_data_lost() {
-    let cut = verdict(of("site-2/cut"));
-    assert_eq!(cut.decision.word(), "survivor", "{cut:#?}");
+    let cut = verdict(recorded_replicas("site-2/cut"));
+    assert_eq!(cut.decision.as_str(), "survivor", "{cut:#?}");
     assert!(
         cut.lacks.is_empty() && cut.headline().contains("can be rebuilt"),
         "{cut:#?}"
     );
-    let holes = verdict(of("site-2/holes"));
+    let holes = verdict(recorded_replicas("site-2/holes"));
     assert_eq!(
         holes.decision,
-        Decision::DoNotTouchSurvivor {
+        LogDecision::DoNotTouchSurvivor {
             host: "aurora2".to_owned()
         },
         "{holes:#?}"

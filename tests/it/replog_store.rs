@@ -12,16 +12,18 @@ use firstlight::practice::damage;
 use firstlight::practice::replica_store::{
     Directory, ReplicaStore, StoreError, initialize, write_initialized,
 };
-use firstlight::replog::{Action, ActionKind, Files, Source, Status, content::Replay, inspect};
+use firstlight::replog::{
+    ActionKind, DirSource, LogAction, MemoryDir, VotingStatus, content::ReplayOutcome, inspect,
+};
 use rusty_leveldb::LdbIterator;
 
 use crate::replog::directory;
 
-fn append(position: u64, len: usize, learned: Option<bool>) -> (Action, Vec<u8>) {
+fn append(position: u64, len: usize, learned: Option<bool>) -> (LogAction, Vec<u8>) {
     let bytes: Vec<u8> = (0..len).map(|at| (at as u64 ^ position) as u8).collect();
     let kind = Some(ActionKind::Append { len: len as u64 });
     (
-        Action {
+        LogAction {
             position,
             promised: 1,
             performed: Some(1),
@@ -32,9 +34,9 @@ fn append(position: u64, len: usize, learned: Option<bool>) -> (Action, Vec<u8>)
     )
 }
 
-fn truncate(position: u64, to: u64) -> Action {
+fn truncate(position: u64, to: u64) -> LogAction {
     let kind = Some(ActionKind::Truncate { to });
-    Action {
+    LogAction {
         position,
         promised: 1,
         performed: Some(1),
@@ -103,9 +105,9 @@ fn the_store_and_a_leveldb_library_read_back_all_writes() {
     let (mut store, restored) = ReplicaStore::open(&dir).unwrap();
     assert_eq!(
         (restored.status, restored.end, restored.holes),
-        (Status::Voting, 0, 1)
+        (VotingStatus::Voting, 0, 1)
     );
-    store.set_metadata(Status::Voting, 7).unwrap();
+    store.set_metadata(VotingStatus::Voting, 7).unwrap();
     // Large values cross blocks of the log and turn it into tables.
     for position in 1..=60 {
         let (action, bytes) = append(
@@ -129,13 +131,16 @@ fn the_store_and_a_leveldb_library_read_back_all_writes() {
 
     let view = inspect(&Directory::new(&dir)).summary;
     assert!(
-        view.worst()
-            .is_none_or(|worst| worst < firstlight::replog::Severity::Damage),
+        view.worst_severity()
+            .is_none_or(|worst| worst < firstlight::replog::FindingSeverity::Damage),
         "{:#?}",
         view.findings
     );
     let (store, restored) = ReplicaStore::open(&dir).unwrap();
-    assert_eq!((restored.status, restored.promised), (Status::Voting, 7));
+    assert_eq!(
+        (restored.status, restored.promised),
+        (VotingStatus::Voting, 7)
+    );
     assert_eq!(
         (
             restored.begin,
@@ -157,7 +162,7 @@ fn the_store_and_a_leveldb_library_read_back_all_writes() {
     let mut iterator = library.new_iter().unwrap();
     let mut keys = Vec::new();
     while let Some((key, value)) = iterator.next() {
-        firstlight::replog::decode(&value).unwrap();
+        firstlight::replog::decode_record(&value).unwrap();
         keys.push(String::from_utf8(key.clone()).unwrap());
     }
     assert_eq!(keys.len(), 1 + 51 + 1);
@@ -174,7 +179,7 @@ fn the_practice_store_opens_a_recorded_log_without_loss() {
         "replicated-log/voting-with-holes",
         "replicated-log/corrupt-table-footer",
     ] {
-        let recorded: Files = directory(name);
+        let recorded: MemoryDir = directory(name);
         let temp = tempfile::tempdir().unwrap();
         for (file, bytes) in recorded.files() {
             fs::write(temp.path().join(file), bytes).unwrap();
@@ -211,12 +216,12 @@ fn damage_is_deterministic_and_found() {
         ("wipe", |dir| damage::wipe(dir).unwrap(), "directory-empty"),
         (
             "empty",
-            |dir| damage::set_status(dir, Status::Empty).unwrap(),
+            |dir| damage::set_status(dir, VotingStatus::Empty).unwrap(),
             "metadata-lost",
         ),
         (
             "recovering",
-            |dir| damage::set_status(dir, Status::Recovering).unwrap(),
+            |dir| damage::set_status(dir, VotingStatus::Recovering).unwrap(),
             "status-recovering",
         ),
     ];
@@ -228,7 +233,7 @@ fn damage_is_deterministic_and_found() {
                 filled(&dir, 40, 300);
                 let said = harm(&dir);
                 let summary = inspect(&Directory::new(&dir)).summary;
-                assert!(summary.has(code), "{name}: {:#?}", summary.findings);
+                assert!(summary.has_finding(code), "{name}: {:#?}", summary.findings);
                 (said, contents(&dir))
             })
             .collect();
@@ -247,7 +252,7 @@ fn a_broken_frame_is_fatal_for_aurora_but_not_for_mesos() {
     assert!(summary.mesos_view.opens);
     assert_eq!(
         (summary.content.replay, summary.content.md5_mismatches),
-        (Replay::Fatal, 1),
+        (ReplayOutcome::Fatal, 1),
         "{:#?}",
         summary.findings
     );
@@ -268,9 +273,9 @@ fn an_incomplete_only_snapshot_starts_an_empty_cluster() {
     let summary = inspect(&Directory::new(temp.path())).summary;
     assert_eq!(
         (summary.content.replay, summary.content.frames_aborted),
-        (Replay::EmptyByLoss, 1)
+        (ReplayOutcome::EmptyByLoss, 1)
     );
-    assert!(summary.has("snapshot-incomplete"));
+    assert!(summary.has_finding("snapshot-incomplete"));
 }
 
 #[test]
@@ -377,7 +382,7 @@ fn a_position_under_two_keys_is_learned_and_unlearned() {
         "{view:?}"
     );
     assert!(
-        inspection.summary.has("key-mismatch"),
+        inspection.summary.has_finding("key-mismatch"),
         "{:?}",
         inspection.summary.findings
     );
@@ -413,9 +418,9 @@ fn a_bad_current_file_gives_the_errors_of_leveldb() {
             "{current:?}: {damage:?}"
         );
         assert!(
-            damage.in_words().contains("(positions 100..420)"),
+            damage.describe().contains("(positions 100..420)"),
             "{}",
-            damage.in_words()
+            damage.describe()
         );
     }
 }

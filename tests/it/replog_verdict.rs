@@ -8,32 +8,34 @@ use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
 use firstlight::replog::verdict::{
-    Answer, Answers, Decision, Evidence, Leadership, Mode, Replica, Values, judge,
-    older_than_restore,
+    LeaderStability, LogDecision, ReplicaEvidence, TriageAnswer, TriageAnswers, ValueDigests,
+    VerdictInput, VerdictMode, find_stale_replicas, judge,
 };
 use firstlight::replog::{
-    Files, Profile, Source, Span, Summary, decode, inspect, inspect_as, key, subtract,
+    DirSource, LevelDbVersion, MemoryDir, PositionSpan, ReplicaSummary, decode_record, inspect,
+    inspect_as, parse_key, subtract,
 };
 use proptest::prelude::*;
 
 use crate::replog::{directory, names};
 
-fn summary(name: &str) -> Option<Summary> {
+fn summary(name: &str) -> Option<ReplicaSummary> {
     match name {
         "?" => None,
-        "absent" => Some(inspect(&Files::absent("/var/lib/aurora/log")).summary),
+        "absent" => Some(inspect(&MemoryDir::missing("/var/lib/aurora/log")).summary),
         _ => Some(inspect(&directory(name)).summary),
     }
 }
 
-fn evidence(replicas: [&str; 3]) -> Evidence {
-    let replica = |(at, name): (usize, &&str)| Replica::new(format!("h{}", at + 1), summary(name));
+fn evidence(replicas: [&str; 3]) -> VerdictInput {
+    let replica =
+        |(at, name): (usize, &&str)| ReplicaEvidence::new(format!("h{}", at + 1), summary(name));
     let replicas = replicas.iter().enumerate().map(replica).collect();
-    Evidence {
+    VerdictInput {
         replicas,
         quorum: 2,
-        leadership: Leadership::Stable,
-        ..Evidence::default()
+        leadership: LeaderStability::Stable,
+        ..VerdictInput::default()
     }
 }
 
@@ -51,25 +53,25 @@ const NO_MANIFEST: &str = "replicated-log/missing-manifest";
 #[test]
 fn three_replicas_with_quorum_two_get_the_right_verdict() {
     let host = |n: u32| format!("h{n}");
-    let check = |replicas: [&str; 3], want: Decision| {
+    let check = |replicas: [&str; 3], want: LogDecision| {
         let verdict = judge(&evidence(replicas));
         assert_eq!(verdict.decision, want, "{replicas:?}: {verdict:#?}");
         assert!(verdict.reasons.len() >= 3, "{verdict:#?}");
         let json = serde_json::to_string(&verdict).unwrap();
         assert_eq!(
-            serde_json::from_str::<firstlight::replog::verdict::Verdict>(&json).unwrap(),
+            serde_json::from_str::<firstlight::replog::verdict::LogVerdict>(&json).unwrap(),
             verdict
         );
     };
-    check(GOOD, Decision::Healthy);
+    check(GOOD, LogDecision::Healthy);
     for bad in [EMPTY, BLANK, NO_CURRENT, NO_MANIFEST, BAD_MD5, "absent"] {
         // These damaged directories have positions beyond the end of all others, which exist nowhere else.
         let third = host(3);
         let ahead = [NO_CURRENT, NO_MANIFEST].contains(&bad);
         let wanted = if ahead {
-            Decision::DoNotTouchSurvivor { host: third }
+            LogDecision::DoNotTouchSurvivor { host: third }
         } else {
-            Decision::OneReplicaOnly {
+            LogDecision::OneReplicaOnly {
                 host: third,
                 then: Vec::new(),
             }
@@ -77,21 +79,21 @@ fn three_replicas_with_quorum_two_get_the_right_verdict() {
         check([GOOD[0], GOOD[1], bad], wanted);
         check(
             [bad, GOOD[0], bad],
-            Decision::DoNotTouchSurvivor { host: host(2) },
+            LogDecision::DoNotTouchSurvivor { host: host(2) },
         );
         // Three hosts do not lose the same file. It is more likely that the file is missing from a copy.
         check(
             [bad, bad, bad],
             if ahead {
-                Decision::CannotTell
+                LogDecision::CannotTell
             } else {
-                Decision::Reinitialize
+                LogDecision::Reinitialize
             },
         );
     }
     // A recovering replica catches up from a quorum by itself. Without a quorum, it is of no use.
     let recovering = "replicated-log/recovering";
-    check([GOOD[0], GOOD[1], recovering], Decision::Healthy);
+    check([GOOD[0], GOOD[1], recovering], LogDecision::Healthy);
     let headline = judge(&evidence([GOOD[0], GOOD[1], recovering])).headline();
     assert!(
         headline.contains("Start h3: the missing entries are copied"),
@@ -99,38 +101,38 @@ fn three_replicas_with_quorum_two_get_the_right_verdict() {
     );
     check(
         [recovering, GOOD[0], recovering],
-        Decision::DoNotTouchSurvivor { host: host(2) },
+        LogDecision::DoNotTouchSurvivor { host: host(2) },
     );
-    check([recovering; 3], Decision::Reinitialize);
+    check([recovering; 3], LogDecision::Reinitialize);
     // Unknown is neither good nor bad.
-    check(["?", "?", "?"], Decision::CannotTell);
-    check([GOOD[0], "?", "?"], Decision::CannotTell);
-    check([GOOD[0], "?", EMPTY], Decision::CannotTell);
-    check(["?", "?", EMPTY], Decision::CannotTell);
-    check([GOOD[0], GOOD[1], "?"], Decision::Healthy);
-    check(["?", EMPTY, EMPTY], Decision::CannotTell);
-    check([EMPTY, BLANK, NO_CURRENT], Decision::Reinitialize);
+    check(["?", "?", "?"], LogDecision::CannotTell);
+    check([GOOD[0], "?", "?"], LogDecision::CannotTell);
+    check([GOOD[0], "?", EMPTY], LogDecision::CannotTell);
+    check(["?", "?", EMPTY], LogDecision::CannotTell);
+    check([GOOD[0], GOOD[1], "?"], LogDecision::Healthy);
+    check(["?", EMPTY, EMPTY], LogDecision::CannotTell);
+    check([EMPTY, BLANK, NO_CURRENT], LogDecision::Reinitialize);
 }
 
 #[test]
 fn the_verdict_weighs_answers_leadership_and_mode() {
     let mut survivor = evidence([EMPTY, GOOD[1], EMPTY]);
-    for answer in [Answer::Yes, Answer::No, Answer::Unsure] {
-        survivor.answers = Answers {
+    for answer in [TriageAnswer::Yes, TriageAnswer::No, TriageAnswer::Unsure] {
+        survivor.answers = TriageAnswers {
             failing_over: answer,
             unusual_messages: answer,
             log_corrupt: answer,
         };
         assert_eq!(
             judge(&survivor).decision,
-            Decision::DoNotTouchSurvivor {
+            LogDecision::DoNotTouchSurvivor {
                 host: "h2".to_owned()
             }
         );
     }
-    survivor.mode = Mode::Rollback;
+    survivor.mode = VerdictMode::Rollback;
     let verdict = judge(&survivor);
-    assert_eq!(verdict.decision, Decision::Reinitialize);
+    assert_eq!(verdict.decision, LogDecision::Reinitialize);
     assert!(
         verdict
             .reasons
@@ -139,9 +141,9 @@ fn the_verdict_weighs_answers_leadership_and_mode() {
     );
 
     let mut well = evidence(GOOD);
-    well.answers.log_corrupt = Answer::Yes;
+    well.answers.log_corrupt = TriageAnswer::Yes;
     let verdict = judge(&well);
-    assert_eq!(verdict.decision, Decision::Healthy);
+    assert_eq!(verdict.decision, LogDecision::Healthy);
     assert!(
         verdict
             .reasons
@@ -149,12 +151,12 @@ fn the_verdict_weighs_answers_leadership_and_mode() {
             .any(|reason| reason.text.starts_with("you answered yes")),
         "{verdict:#?}"
     );
-    for leadership in [Leadership::Flapping, Leadership::NotRegistering] {
+    for leadership in [LeaderStability::Flapping, LeaderStability::NotRegistering] {
         well.leadership = leadership;
-        "4 elections".clone_into(&mut well.leading);
+        "4 elections".clone_into(&mut well.leadership_description);
         let verdict = judge(&well);
         assert_eq!(
-            (verdict.decision.word(), verdict.copy_first.len()),
+            (verdict.decision.as_str(), verdict.copy_first.len()),
             ("not_the_log", 0)
         );
         assert!(verdict.headline().contains("check Mesos"), "{verdict:#?}");
@@ -169,12 +171,15 @@ fn the_verdict_weighs_answers_leadership_and_mode() {
         damaged.leadership = leadership;
         assert_eq!(
             judge(&damaged).decision,
-            Decision::DoNotTouchSurvivor {
+            LogDecision::DoNotTouchSurvivor {
                 host: "h1".to_owned()
             }
         );
     }
-    assert_eq!(judge(&Evidence::default()).decision, Decision::CannotTell);
+    assert_eq!(
+        judge(&VerdictInput::default()).decision,
+        LogDecision::CannotTell
+    );
 }
 
 /// A replica that missed a position learns an empty value for it from a replica that has truncated it.
@@ -192,22 +197,24 @@ fn values_before_the_beginning_do_not_count() {
             .concat();
             let begins = [
                 early,
-                Values::of(&inspect(&directory(name))).unwrap().to_bytes(),
+                ValueDigests::from_inspection(&inspect(&directory(name)))
+                    .unwrap()
+                    .to_bytes(),
             ]
             .concat();
-            replica.values = Some(Values::from_bytes(&begins).unwrap());
+            replica.digests = Some(ValueDigests::from_bytes(&begins).unwrap());
             replica.summary.as_mut().unwrap().mesos_view.begin = Some(137);
         }
         judge(&healthy).decision
     };
-    assert_eq!(judged(130), Decision::Healthy);
-    assert_eq!(judged(136), Decision::Healthy);
+    assert_eq!(judged(130), LogDecision::Healthy);
+    assert_eq!(judged(136), LogDecision::Healthy);
 }
 
 /// Real replicas after a restore on two hosts of three, and the log with which the third comes back.
 #[test]
 fn a_replica_that_missed_the_restore_is_not_a_survivor() {
-    let third = Decision::OneReplicaOnly {
+    let third = LogDecision::OneReplicaOnly {
         host: "h3".to_owned(),
         then: Vec::new(),
     };
@@ -219,8 +226,9 @@ fn a_replica_that_missed_the_restore_is_not_a_survivor() {
         ];
         let mut evidence = evidence(names.each_ref().map(String::as_str));
         for (replica, name) in evidence.replicas.iter_mut().zip(&names) {
-            replica.live = live;
-            replica.values = with_values.then(|| Values::of(&inspect(&directory(name))).unwrap());
+            replica.is_running = live;
+            replica.digests = with_values
+                .then(|| ValueDigests::from_inspection(&inspect(&directory(name))).unwrap());
         }
         judge(&evidence)
     };
@@ -242,11 +250,11 @@ fn a_replica_that_missed_the_restore_is_not_a_survivor() {
             );
             assert_eq!(
                 (verdict.copy_first.len(), verdict.answers[2].evidence),
-                (0, Answer::No),
+                (0, TriageAnswer::No),
                 "{verdict:#?}"
             );
             assert_eq!(
-                verdict.contrary(),
+                verdict.conflicting_hosts(),
                 ["h3"],
                 "no scheduler may be started over it"
             );
@@ -262,12 +270,12 @@ fn a_replica_that_missed_the_restore_is_not_a_survivor() {
         // The old replica already runs in the group, and does no harm.
         assert_eq!(
             judged("begun", true, with_values).decision,
-            Decision::Healthy
+            LogDecision::Healthy
         );
         let mut replicas =
             evidence(["returning/begun/r1", "returning/begun/r2", "returning/old"]).replicas;
-        replicas[2].live = true;
-        let old = older_than_restore(&replicas, 2);
+        replicas[2].is_running = true;
+        let old = find_stale_replicas(&replicas, 2);
         assert!(
             matches!(old.as_slice(), [old] if old.host == "h3" && old.may_catch_up),
             "{old:#?}"
@@ -285,7 +293,7 @@ fn a_replica_that_missed_the_restore_is_not_a_survivor() {
         let verdict = judge(&evidence([log, "returning/old", "returning/old"]));
         assert_eq!(
             (&verdict.decision, verdict.copy_first.len()),
-            (&Decision::CannotTell, 3),
+            (&LogDecision::CannotTell, 3),
             "{log}: {verdict:#?}"
         );
         assert!(verdict.reasons[0].text.contains(said), "{verdict:#?}");
@@ -298,7 +306,7 @@ fn a_replica_that_missed_the_restore_is_not_a_survivor() {
     ]));
     assert_eq!(
         (&begun.decision, begun.copy_first.as_slice()),
-        (&Decision::Reinitialize, &["h3".to_owned()][..])
+        (&LogDecision::Reinitialize, &["h3".to_owned()][..])
     );
     assert!(
         begun.reasons[0]
@@ -326,8 +334,8 @@ fn a_replica_that_missed_the_restore_is_not_a_survivor() {
 #[test]
 fn a_log_without_tasks_is_bad_if_tasks_are_running() {
     let judged = |forgets: &[usize], running: Option<u64>| {
-        let mut evidence = Evidence {
-            running,
+        let mut evidence = VerdictInput {
+            running_tasks: running,
             ..evidence(GOOD)
         };
         for at in forgets {
@@ -343,22 +351,22 @@ fn a_log_without_tasks_is_bad_if_tasks_are_running() {
         judge(&evidence)
     };
     for (forgets, running, wanted) in [
-        (&[0, 1, 2][..], Some(44), Decision::Reinitialize),
+        (&[0, 1, 2][..], Some(44), LogDecision::Reinitialize),
         // An empty cluster has not lost its tasks. Without the master, the two cases cannot be told apart.
-        (&[0, 1, 2], Some(0), Decision::Healthy),
-        (&[0, 1, 2], None, Decision::Healthy),
-        (&[], Some(44), Decision::Healthy),
+        (&[0, 1, 2], Some(0), LogDecision::Healthy),
+        (&[0, 1, 2], None, LogDecision::Healthy),
+        (&[], Some(44), LogDecision::Healthy),
         (
             &[1, 2],
             Some(44),
-            Decision::DoNotTouchSurvivor {
+            LogDecision::DoNotTouchSurvivor {
                 host: "h1".to_owned(),
             },
         ),
         (
             &[2],
             Some(44),
-            Decision::OneReplicaOnly {
+            LogDecision::OneReplicaOnly {
                 host: "h3".to_owned(),
                 then: Vec::new(),
             },
@@ -387,7 +395,7 @@ fn a_log_without_tasks_is_bad_if_tasks_are_running() {
             },
             "{verdict:#?}"
         );
-        assert_eq!(verdict.contrary(), Vec::<&str>::new());
+        assert_eq!(verdict.conflicting_hosts(), Vec::<&str>::new());
     }
 }
 
@@ -397,11 +405,11 @@ fn the_verdict_warns_that_an_excluded_host_may_have_the_log() {
     let of = |names: [&str; 3]| {
         let mut evidence = evidence(names);
         evidence.replicas.truncate(2);
-        evidence.left_out = vec!["h3".to_owned()];
+        evidence.excluded = vec!["h3".to_owned()];
         judge(&evidence)
     };
     let lost = of(["returning/new", "returning/new", "?"]);
-    assert_eq!(lost.decision, Decision::Reinitialize, "{lost:#?}");
+    assert_eq!(lost.decision, LogDecision::Reinitialize, "{lost:#?}");
     assert!(
         lost.reasons[0]
             .text
@@ -413,8 +421,8 @@ fn the_verdict_warns_that_an_excluded_host_may_have_the_log() {
     unnamed.replicas.truncate(2);
     let lost = judge(&unnamed);
     assert_eq!(
-        (lost.decision.clone(), unnamed.unnamed()),
-        (Decision::Reinitialize, 1),
+        (lost.decision.clone(), unnamed.unlisted_replicas()),
+        (LogDecision::Reinitialize, 1),
         "{lost:#?}"
     );
     assert!(
@@ -426,7 +434,7 @@ fn the_verdict_warns_that_an_excluded_host_may_have_the_log() {
     // Two replicas that agree are a quorum without the dead host. One of them may lack entries that only the other and
     // the dead host have.
     let well = of(["returning/blank/r1", "returning/blank/r2", "?"]);
-    assert_eq!(well.decision, Decision::Healthy, "{well:#?}");
+    assert_eq!(well.decision, LogDecision::Healthy, "{well:#?}");
     assert!(
         well.missing.iter().any(|missing| missing.contains("h3")),
         "{well:#?}"
@@ -448,8 +456,8 @@ fn a_replica_with_a_newer_state_than_the_quorum_is_not_wiped() {
         "returning/blank/r2",
         "returning/blank/r2",
     ]);
-    assert_eq!(judge(&two).decision, Decision::Healthy);
-    let snapshots = |at: usize, two: &mut Evidence| {
+    assert_eq!(judge(&two).decision, LogDecision::Healthy);
+    let snapshots = |at: usize, two: &mut VerdictInput| {
         two.replicas[at]
             .summary
             .as_mut()
@@ -463,7 +471,7 @@ fn a_replica_with_a_newer_state_than_the_quorum_is_not_wiped() {
         newer.last().unwrap().timestamp_ms.map(|ms| ms + 600_000);
     two.replicas[2].summary.as_mut().unwrap().content.snapshots = newer;
     let verdict = judge(&two);
-    assert_eq!(verdict.decision, Decision::CannotTell, "{verdict:#?}");
+    assert_eq!(verdict.decision, LogDecision::CannotTell, "{verdict:#?}");
     assert!(
         verdict.reasons[0]
             .text
@@ -484,7 +492,7 @@ fn a_quorum_with_a_newer_nonempty_snapshot_beats_an_old_replica() {
         .newest_snapshot()
         .and_then(|snapshot| snapshot.timestamp_ms)
         .unwrap();
-    let judged = |evidence: &mut Evidence, after: i64, tasks: u64| {
+    let judged = |evidence: &mut VerdictInput, after: i64, tasks: u64| {
         for replica in &mut evidence.replicas[..2] {
             let snapshot = &mut replica.summary.as_mut().unwrap().content.snapshots[0];
             (snapshot.restored, snapshot.timestamp_ms, snapshot.tasks) =
@@ -495,14 +503,15 @@ fn a_quorum_with_a_newer_nonempty_snapshot_beats_an_old_replica() {
             .iter_mut()
             .zip(["blank/r1", "blank/r2", "old"])
         {
-            replica.values = Values::of(&inspect(&directory(&format!("returning/{name}"))));
+            replica.digests =
+                ValueDigests::from_inspection(&inspect(&directory(&format!("returning/{name}"))));
         }
         judge(evidence).decision
     };
     let third = "h3".to_owned();
     assert_eq!(
         judged(&mut later, 3_600_000, 38),
-        Decision::OneReplicaOnly {
+        LogDecision::OneReplicaOnly {
             host: third.clone(),
             then: Vec::new()
         }
@@ -511,13 +520,13 @@ fn a_quorum_with_a_newer_nonempty_snapshot_beats_an_old_replica() {
     // either.
     assert_eq!(
         judged(&mut later, 3_600_000, 0),
-        Decision::DoNotTouchSurvivor {
+        LogDecision::DoNotTouchSurvivor {
             host: third.clone()
         }
     );
     assert_eq!(
         judged(&mut later, -1, 38),
-        Decision::DoNotTouchSurvivor { host: third }
+        LogDecision::DoNotTouchSurvivor { host: third }
     );
 }
 
@@ -526,7 +535,7 @@ fn a_quorum_with_a_newer_nonempty_snapshot_beats_an_old_replica() {
 #[test]
 fn a_restored_log_is_not_called_old() {
     let mut evidence = evidence(["returning/begun/r1", "returning/begun/r2", "returning/old"]);
-    let mark = |evidence: &mut Evidence, at: usize, restored: bool| {
+    let mark = |evidence: &mut VerdictInput, at: usize, restored: bool| {
         evidence.replicas[at]
             .summary
             .as_mut()
@@ -543,19 +552,23 @@ fn a_restored_log_is_not_called_old() {
     for live in [false, true] {
         evidence.replicas[..2]
             .iter_mut()
-            .for_each(|replica| replica.live = live);
-        let old = older_than_restore(&evidence.replicas, 2);
+            .for_each(|replica| replica.is_running = live);
+        let old = find_stale_replicas(&evidence.replicas, 2);
         assert!(
             matches!(old.as_slice(), [old] if old.host == "h3" && old.may_catch_up),
             "{old:#?}"
         );
         let verdict = judge(&evidence);
-        assert_eq!(verdict.contrary(), Vec::<&str>::new(), "{verdict:#?}");
+        assert_eq!(
+            verdict.conflicting_hosts(),
+            Vec::<&str>::new(),
+            "{verdict:#?}"
+        );
         assert!(!verdict.headline().contains("OLDER"), "{verdict:#?}");
     }
     // If no snapshot is marked as restored, the host may just have been away.
     mark(&mut evidence, 2, false);
-    let old = older_than_restore(&evidence.replicas, 2);
+    let old = find_stale_replicas(&evidence.replicas, 2);
     assert!(
         matches!(old.as_slice(), [old] if old.host == "h3" && old.may_catch_up),
         "{old:#?}"
@@ -566,18 +579,18 @@ fn a_restored_log_is_not_called_old() {
 #[test]
 fn a_position_that_every_replica_lost_is_damage() {
     let mut holed = evidence(GOOD);
-    let lost = Span {
+    let lost = PositionSpan {
         first: 140,
         last: 140,
     };
     for replica in &mut holed.replicas {
         let summary = replica.summary.as_mut().unwrap();
-        summary.mesos_view.hole_spans = vec![Span {
+        summary.mesos_view.hole_spans = vec![PositionSpan {
             first: 138,
             last: 141,
         }];
         summary.salvage.learned_spans = subtract(
-            Span {
+            PositionSpan {
                 first: 137,
                 last: 154,
             },
@@ -586,7 +599,7 @@ fn a_position_that_every_replica_lost_is_damage() {
     }
     let verdict = judge(&holed);
     assert_eq!(
-        (verdict.decision.word(), verdict.copy_first.len()),
+        (verdict.decision.as_str(), verdict.copy_first.len()),
         ("reinitialize", 3),
         "{verdict:#?}"
     );
@@ -596,15 +609,15 @@ fn a_position_that_every_replica_lost_is_damage() {
             .starts_with("1 position (140) missing on every replica"),
         "{verdict:#?}"
     );
-    assert_eq!(verdict.answers[2].evidence, Answer::Yes);
+    assert_eq!(verdict.answers[2].evidence, TriageAnswer::Yes);
     // The engineer knowingly recovered the log without this position.
     assert_eq!(
-        judge(&Evidence {
-            given_up: vec![lost],
+        judge(&VerdictInput {
+            accepted_losses: vec![lost],
             ..holed.clone()
         })
         .decision,
-        Decision::Healthy
+        LogDecision::Healthy
     );
     // One replica still has the position, or may have it.
     holed.replicas[2]
@@ -614,21 +627,21 @@ fn a_position_that_every_replica_lost_is_damage() {
         .mesos_view
         .hole_spans
         .clear();
-    assert_eq!(judge(&holed).decision, Decision::Healthy);
+    assert_eq!(judge(&holed).decision, LogDecision::Healthy);
     holed.replicas[2].summary = None;
-    assert_eq!(judge(&holed).decision, Decision::Healthy);
+    assert_eq!(judge(&holed).decision, LogDecision::Healthy);
 }
 
 #[test]
 fn an_engineers_yes_counts_if_evidence_is_missing() {
-    let mut well = Evidence {
-        leadership: Leadership::Unknown,
+    let mut well = VerdictInput {
+        leadership: LeaderStability::Unknown,
         ..evidence(GOOD)
     };
-    assert_eq!(judge(&well).decision, Decision::Healthy);
-    well.answers.unusual_messages = Answer::Yes;
+    assert_eq!(judge(&well).decision, LogDecision::Healthy);
+    well.answers.unusual_messages = TriageAnswer::Yes;
     let verdict = judge(&well);
-    assert_eq!(verdict.decision, Decision::CannotTell);
+    assert_eq!(verdict.decision, LogDecision::CannotTell);
     assert!(
         verdict
             .missing
@@ -636,24 +649,25 @@ fn an_engineers_yes_counts_if_evidence_is_missing() {
             .any(|missing| missing.contains("-native_log_file_path")),
         "{verdict:#?}"
     );
-    well.answers.failing_over = Answer::Yes;
-    assert_eq!(judge(&well).decision, Decision::NotTheLog);
+    well.answers.failing_over = TriageAnswer::Yes;
+    assert_eq!(judge(&well).decision, LogDecision::NotTheLog);
 }
 
 #[test]
 fn several_bad_replicas_are_repaired_one_after_another() {
     let names = [GOOD[0], EMPTY, GOOD[1], BLANK, GOOD[2]];
-    let replica = |(at, name): (usize, &&str)| Replica::new(format!("h{}", at + 1), summary(name));
+    let replica =
+        |(at, name): (usize, &&str)| ReplicaEvidence::new(format!("h{}", at + 1), summary(name));
     let replicas = names.iter().enumerate().map(replica).collect();
-    let verdict = judge(&Evidence {
+    let verdict = judge(&VerdictInput {
         replicas,
         quorum: 3,
-        leadership: Leadership::Stable,
-        ..Evidence::default()
+        leadership: LeaderStability::Stable,
+        ..VerdictInput::default()
     });
     assert_eq!(
         verdict.decision,
-        Decision::OneReplicaOnly {
+        LogDecision::OneReplicaOnly {
             host: "h2".to_owned(),
             then: vec!["h4".to_owned()]
         }
@@ -686,13 +700,13 @@ fn a_torn_log_does_not_contradict_the_answer_corrupt() {
         "{finding:?}"
     );
     let mut evidence = evidence(GOOD);
-    evidence.answers.log_corrupt = Answer::Yes;
+    evidence.answers.log_corrupt = TriageAnswer::Yes;
     assert!(judge(&evidence).answers[2].contradicts);
     evidence.replicas[0].summary = Some(summary);
     let verdict = judge(&evidence);
     assert_eq!(
         (verdict.answers[2].evidence, verdict.answers[2].contradicts),
-        (Answer::Unsure, false),
+        (TriageAnswer::Unsure, false),
         "{verdict:#?}"
     );
 }
@@ -700,9 +714,9 @@ fn a_torn_log_does_not_contradict_the_answer_corrupt() {
 #[test]
 fn an_undecided_verdict_lists_the_missing_evidence() {
     let mut unknown = evidence([GOOD[0], "?", "?"]);
-    unknown.leadership = Leadership::Unknown;
+    unknown.leadership = LeaderStability::Unknown;
     let verdict = judge(&unknown);
-    assert_eq!(verdict.decision, Decision::CannotTell);
+    assert_eq!(verdict.decision, LogDecision::CannotTell);
     for wanted in [
         "h2: read its log directory",
         "h3: read its log directory",
@@ -733,7 +747,7 @@ fn an_undecided_verdict_lists_the_missing_evidence() {
             .any(|missing| missing.contains("may destroy the only good copy")),
         "{blind:#?}"
     );
-    let quorum = judge(&Evidence {
+    let quorum = judge(&VerdictInput {
         quorum: 0,
         ..evidence([GOOD[0], "?", "?"])
     });
@@ -744,7 +758,7 @@ fn an_undecided_verdict_lists_the_missing_evidence() {
             .any(|missing| missing.contains("-native_log_quorum_size")),
         "{quorum:#?}"
     );
-    let group = judge(&Evidence {
+    let group = judge(&VerdictInput {
         quorum: 3,
         ..evidence([GOOD[0], GOOD[1], "?"])
     });
@@ -755,9 +769,9 @@ fn an_undecided_verdict_lists_the_missing_evidence() {
             .any(|missing| missing.contains("a quorum of 3 means 5 replicas, but 3 are given")),
         "{group:#?}"
     );
-    let nobody = judge(&Evidence {
+    let nobody = judge(&VerdictInput {
         quorum: 2,
-        ..Evidence::default()
+        ..VerdictInput::default()
     });
     assert!(
         nobody.missing.contains(&"at least one replica".to_owned()),
@@ -781,8 +795,12 @@ static SMALL: LazyLock<Vec<String>> = LazyLock::new(|| {
         .collect()
 });
 
-fn everything(source: &Files) {
-    for profile in [Profile::Leveldb14, Profile::Leveldb119, Profile::Leveldb123] {
+fn inspect_with_all_profiles(source: &MemoryDir) {
+    for profile in [
+        LevelDbVersion::Leveldb14,
+        LevelDbVersion::Leveldb119,
+        LevelDbVersion::Leveldb123,
+    ] {
         let inspection = inspect_as(source, profile);
         for at in inspection.actions().iter().take(8) {
             inspection.payload(source, at);
@@ -795,12 +813,12 @@ proptest! {
 
     #[test]
     fn arbitrary_bytes_cause_no_panic(bytes in proptest::collection::vec(any::<u8>(), 0..600)) {
-        let _ = decode(&bytes);
-        key(&bytes);
+        let _ = decode_record(&bytes);
+        parse_key(&bytes);
         for name in ["CURRENT", "MANIFEST-000002", "000004.log", "000005.ldb"] {
             let mut files: BTreeMap<String, Vec<u8>> = directory("replicated-log/initialized").files().clone();
             files.insert(name.to_owned(), bytes.clone());
-            everything(&Files::new("d", files));
+            inspect_with_all_profiles(&MemoryDir::new("d", files));
         }
     }
 
@@ -825,7 +843,7 @@ proptest! {
                 bytes.truncate(at.index(bytes.len()));
             }
         }
-        everything(&source);
+        inspect_with_all_profiles(&source);
     }
 
     /// The checksums are corrected, so that the mutations reach the decoders.
@@ -842,6 +860,6 @@ proptest! {
             let crc = firstlight::replog::crc_masked(&[&bytes[6..7 + len]]);
             bytes[..4].copy_from_slice(&crc.to_le_bytes());
         }
-        everything(&source);
+        inspect_with_all_profiles(&source);
     }
 }

@@ -17,13 +17,14 @@ use firstlight::{
         sessions,
     },
     journal::{
-        Head, Journal, LineHash, MemoryDisk, Record, Sessions, TAKEN_OVER, encode, read, session_id,
+        Journal, JournalHead, JournalRecord, LineHash, MemoryDisk, SessionStore, TAKEN_OVER,
+        encode, read, session_id,
     },
-    report::{Story, brief, html, json, markdown, tell},
+    report::{SessionReport, brief, build_report, html, json, markdown},
     runbook::{Mode, model::HostName},
     session::{
-        ActionRequest, AttemptId, CheckRequest, Command, Event, Given, Outcome, Purpose, Report,
-        RowStatus, State, StepStatus, UndoStatus,
+        ActionRequest, AttemptId, CheckPurpose, CheckRequest, Command, Event, GivenAnswer, Outcome,
+        Report, RowStatus, State, StepStatus, UndoStatus,
     },
     units::Stamp,
 };
@@ -101,7 +102,7 @@ impl World for Troubled {
                 why: "no answer for 30s".to_owned(),
             },
             (Typed::Command(_), _) => Outcome::Done(
-                Report::holds("changed `it` <b>well</b>")
+                Report::passes("changed `it` <b>well</b>")
                     .with_outputs(
                         value!({ "ratio": 0.1, "lost": ["task-1", { "id": "task-2|x" }] }),
                     )
@@ -113,9 +114,9 @@ impl World for Troubled {
 
     fn check(&mut self, check: &CheckRequest) -> Report {
         match (&check.purpose, check.host.as_str()) {
-            (Purpose::Happened { .. }, _) => Report::unknown("no answer"),
-            (Purpose::Gate { .. }, "s3") => Report::fails("something listens"),
-            (Purpose::StillSo { .. }, "s1") => Report::unknown("no answer\u{1b}[2J for 5s"),
+            (CheckPurpose::Happened { .. }, _) => Report::unknown("no answer"),
+            (CheckPurpose::Gate { .. }, "s3") => Report::fails("something listens"),
+            (CheckPurpose::Recheck { .. }, "s1") => Report::unknown("no answer\u{1b}[2J for 5s"),
             _ => report(&check.kind, check.host.as_str()),
         }
     }
@@ -124,10 +125,10 @@ impl World for Troubled {
 fn troubled() -> Sim<Troubled> {
     let mut sim = Sim::new(RUNBOOK, Mode::Recovery, Troubled);
     let say = |sim: &mut Sim<Troubled>, command: Command| {
-        sim.say(&command)
+        sim.send(&command)
             .unwrap_or_else(|why| panic!("{command:?}: {why:?}"));
     };
-    sim.give("ticket", "OPS-1 *bold*").unwrap();
+    sim.answer_input("ticket", "OPS-1 *bold*").unwrap();
     sim.begin();
     say(
         &mut sim,
@@ -190,13 +191,13 @@ fn troubled() -> Sim<Troubled> {
     );
     // A check with an unknown result is repeated forever.
     for _ in 0..30 {
-        sim.answer_one();
+        sim.run_one_effect();
     }
     say(
         &mut sim,
         Command::Answer {
             input: "how".into(),
-            given: Given::Text("well".to_owned()),
+            given: GivenAnswer::Text("well".to_owned()),
         },
     );
     sim.run().unwrap();
@@ -220,7 +221,7 @@ fn data(name: &str) -> PathBuf {
 
 fn journal_of<W>(sim: &Sim<W>) -> Vec<u8> {
     let disk = MemoryDisk::default();
-    let mut journal = Journal::on(Box::new(disk.clone()), Head::EMPTY);
+    let mut journal = Journal::new(Box::new(disk.clone()), JournalHead::EMPTY);
     for (at, event) in &sim.events {
         journal.append(*at, std::slice::from_ref(event)).unwrap();
     }
@@ -228,12 +229,12 @@ fn journal_of<W>(sim: &Sim<W>) -> Vec<u8> {
 }
 
 /// The records of a session as they are read back.
-pub fn records_of<W>(sim: &Sim<W>) -> Vec<Record> {
+pub fn records_of<W>(sim: &Sim<W>) -> Vec<JournalRecord> {
     read(journal_of(sim).as_slice(), &data("none")).unwrap().0
 }
 
-fn fold(records: &[Record]) -> State {
-    State::fold(
+fn fold(records: &[JournalRecord]) -> State {
+    State::from_events(
         records
             .iter()
             .map(|record| (record.at, record.event.clone())),
@@ -241,7 +242,7 @@ fn fold(records: &[Record]) -> State {
     .unwrap()
 }
 
-fn golden() -> (Vec<Record>, State) {
+fn golden() -> (Vec<JournalRecord>, State) {
     let path = data("v1.jsonl");
     let (records, torn) = read(fs::File::open(&path).unwrap(), &path).unwrap();
     assert_eq!(torn, None);
@@ -274,9 +275,9 @@ fn check_file(name: &str, found: &[u8]) {
 }
 
 /// Everything of a state that has a defined order.
-fn gist(state: &State) -> String {
+fn ordered_state(state: &State) -> String {
     let State {
-        life,
+        lifecycle: life,
         acknowledged,
         answers,
         steps,
@@ -286,7 +287,7 @@ fn gist(state: &State) -> String {
         overrides,
         drift,
         seq,
-        at,
+        last_event_at: at,
         ..
     } = state;
     format!(
@@ -359,14 +360,14 @@ fn a_journal_of_format_1_keeps_its_bytes_and_its_state() {
 fn a_journal_that_is_read_back_gives_the_same_state() {
     let sim = troubled();
     let (records, _) = read(journal_of(&sim).as_slice(), &data("none")).unwrap();
-    assert!(gist(&fold(&records)) == gist(&sim.refold()));
+    assert!(ordered_state(&fold(&records)) == ordered_state(&sim.replay()));
     assert_eq!(records.last().unwrap().seq, sim.state.seq);
 }
 
 #[test]
 fn the_markdown_report_shows_everything_that_happened() {
     let (records, state) = golden();
-    let text = markdown(&tell(&records, &state));
+    let text = markdown(&build_report(&records, &state));
     check_file("v1.report.md", text.as_bytes());
     for part in [
         "# RECOVERY: Stop, change \\| tell (west)",
@@ -408,10 +409,10 @@ fn a_takeover_note_does_not_shorten_the_unattended_time() {
     note.event = Event::Noted {
         text: format!("{TAKEN_OVER}ada on bastion by grace on laptop: lost"),
     };
-    let before = tell(&records, &state);
+    let before = build_report(&records, &state);
     records.insert(at, note);
-    let after = tell(&records, &state);
-    let away = |story: &Story| {
+    let after = build_report(&records, &state);
+    let away = |story: &SessionReport| {
         story
             .presences
             .iter()
@@ -421,7 +422,7 @@ fn a_takeover_note_does_not_shorten_the_unattended_time() {
     assert!(away(&before).iter().any(|away| *away > 3_600_000));
     assert_eq!(away(&before), away(&after));
     assert!(
-        markdown(&tell(&records, &state))
+        markdown(&build_report(&records, &state))
             .contains("**Resumed the session on laptop**: nobody had driven it for 1h 2m")
     );
     // The unattended time does not count as waiting for a decision.
@@ -440,7 +441,7 @@ fn a_takeover_note_does_not_shorten_the_unattended_time() {
 #[test]
 fn the_html_report_is_escaped_and_self_contained() {
     let (records, state) = golden();
-    let page = html(&tell(&records, &state));
+    let page = html(&build_report(&records, &state));
     for part in [
         "<title>RECOVERY: Stop, change | tell (west)</title>",
         "default-src 'none'; style-src",
@@ -477,7 +478,7 @@ fn the_html_report_is_escaped_and_self_contained() {
     assert!(!page.contains("<script") && !page.contains("<link") && !page.contains("@import"));
 }
 
-fn recovery() -> Vec<Record> {
+fn recovery() -> Vec<JournalRecord> {
     let packed = include_bytes!("../data/released/corrupt-log.jsonl.gz");
     let mut journal = Vec::new();
     std::io::Read::read_to_end(&mut flate2::read::GzDecoder::new(&packed[..]), &mut journal)
@@ -490,9 +491,9 @@ fn recovery() -> Vec<Record> {
 fn the_brief_shows_status_decision_and_risk_in_each_phase() {
     let records = recovery();
     let at = |step: &str| {
-        let turn = |record: &Record| matches!(&record.event, Event::StepReady { step: one } if one.as_str() == step);
+        let turn = |record: &JournalRecord| matches!(&record.event, Event::StepReady { step: one } if one.as_str() == step);
         let state = fold(&records[..=records.iter().position(turn).unwrap()]);
-        brief(&state, state.at, true)
+        brief(&state, state.last_event_at, true)
     };
     for (step, says) in [
         (
@@ -533,7 +534,7 @@ fn the_brief_shows_status_decision_and_risk_in_each_phase() {
         );
     }
     let state = fold(&records);
-    let text = brief(&state, state.at, true);
+    let text = brief(&state, state.last_event_at, true);
     assert!(
         text.contains("lost       6 tasks") && !text.contains("take over"),
         "{text}"
@@ -545,7 +546,7 @@ fn the_brief_shows_status_decision_and_risk_in_each_phase() {
 #[test]
 fn the_report_of_a_recovery_is_short_and_starts_with_a_summary() {
     let records = recovery();
-    let text = markdown(&tell(&records, &fold(&records)));
+    let text = markdown(&build_report(&records, &fold(&records)));
     let first = text.split("\n## Tasks").next().unwrap();
     for part in [
         "\n## Decisions\n",
@@ -561,7 +562,7 @@ fn the_report_of_a_recovery_is_short_and_starts_with_a_summary() {
 #[test]
 fn the_json_report_has_all_entries() {
     let (records, state) = golden();
-    let report = json(&tell(&records, &state));
+    let report = json(&build_report(&records, &state));
     let count = |member: &str| report[member].as_array().map(Vec::len);
     for (member, expected) in [
         ("presences", 2),
@@ -601,14 +602,14 @@ fn every_prefix_of_a_journal_has_a_report() {
     let (records, _) = golden();
     for len in 1..=records.len() {
         let state = fold(&records[..len]);
-        let text = markdown(&tell(&records[..len], &state));
+        let text = markdown(&build_report(&records[..len], &state));
         assert!(
             text.starts_with("# RECOVERY: ")
-                && html(&tell(&records[..len], &state)).ends_with("</html>\n")
+                && html(&build_report(&records[..len], &state)).ends_with("</html>\n")
         );
         let now = Stamp {
-            utc_ms: state.at.utc_ms + 1,
-            ..state.at
+            utc_ms: state.last_event_at.utc_ms + 1,
+            ..state.last_event_at
         };
         let brief = brief(&state, now, true);
         assert!(
@@ -616,7 +617,7 @@ fn every_prefix_of_a_journal_has_a_report() {
             "{brief}"
         );
         assert_eq!(
-            json(&tell(&records[..len], &state))["timeline"]
+            json(&build_report(&records[..len], &state))["timeline"]
                 .as_array()
                 .unwrap()
                 .len(),
@@ -638,7 +639,7 @@ fn the_report_title_marks_practice_and_training() {
         };
         opened.inventory.practice = practice;
         opened.mode = mode;
-        let text = markdown(&tell(&records, &fold(&records)));
+        let text = markdown(&build_report(&records, &fold(&records)));
         assert!(text.starts_with(expected), "{}", &text[..80]);
     }
 }
@@ -655,8 +656,8 @@ fn json_texts_keep_their_format_of_durations() {
     }
     let state = fold(&records);
     let (value, page) = (
-        json(&tell(&records, &state)).to_string(),
-        html(&tell(&records, &state)),
+        json(&build_report(&records, &state)).to_string(),
+        html(&build_report(&records, &state)),
     );
     for (in_json, said) in [
         ("999 ms", "999ms"),
@@ -677,7 +678,7 @@ fn commands_list_report_show_and_verify_a_session() {
     let temp = tempfile::tempdir().unwrap();
     let root = temp.path().join("sessions");
     assert!(
-        sessions::sessions(&root, false)
+        sessions::list_sessions(&root, false)
             .unwrap()
             .starts_with("no sessions")
     );
@@ -688,8 +689,10 @@ fn commands_list_report_show_and_verify_a_session() {
     let id = session_id(records[0].at, "west", 5);
     let mut opened = (**opened).clone();
     opened.session.clone_from(&id);
-    let mut journal = Sessions::at(&root).create(&opened, records[0].at).unwrap();
-    let line = sessions::sessions(&root, false).unwrap();
+    let mut journal = SessionStore::new(&root)
+        .create(&opened, records[0].at)
+        .unwrap();
+    let line = sessions::list_sessions(&root, false).unwrap();
     assert!(
         line.starts_with(&format!("{id}  west  recovery  test.yaml  by ada")),
         "{line}"
@@ -704,7 +707,8 @@ fn commands_list_report_show_and_verify_a_session() {
             .unwrap();
     }
     drop(journal);
-    let listed: Value = serde_json::from_str(&sessions::sessions(&root, true).unwrap()).unwrap();
+    let listed: Value =
+        serde_json::from_str(&sessions::list_sessions(&root, true).unwrap()).unwrap();
     assert_eq!(
         (&listed[0]["id"], &listed[0]["standing"]),
         (&value!(id), &value!("ended"))
@@ -763,7 +767,7 @@ fn commands_list_report_show_and_verify_a_session() {
     // For an ended session, the list reads only the beginning and the end of the journal. It reads the rest if the end
     // is invalid.
     assert!(
-        sessions::sessions(&root, false)
+        sessions::list_sessions(&root, false)
             .unwrap()
             .contains("ended: ")
     );
@@ -774,7 +778,7 @@ fn commands_list_report_show_and_verify_a_session() {
         .write_all(b"no record\n")
         .unwrap();
     assert!(
-        sessions::sessions(&root, false)
+        sessions::list_sessions(&root, false)
             .unwrap()
             .contains("DAMAGED")
     );

@@ -3,9 +3,9 @@
 use crate::session::sim::{Sim, World, report};
 use firstlight::{
     actions::kinds::{Files, Typed, typed},
-    report::{brief, markdown, tell},
+    report::{brief, build_report, markdown},
     runbook::{Mode, model::HostName},
-    session::{ActionRequest, CheckRequest, Command, Outcome, Report, kept_aside},
+    session::{ActionRequest, CheckRequest, Command, Outcome, Report, remaining_aside_paths},
 };
 
 const RUNBOOK: &str = r#"
@@ -92,7 +92,7 @@ impl World for Late {
     }
 }
 
-fn told(sim: &Sim<Late>) -> String {
+fn brief_of(sim: &Sim<Late>) -> String {
     brief(&sim.state, sim.now, true)
 }
 
@@ -103,7 +103,7 @@ fn brief_and_report_reflect_later_checks_and_removals() {
     sim.run().unwrap();
     sim.settle(30);
     let (host, reason) = (HostName::from("s3"), "unplugged".to_owned());
-    sim.say(&Command::Override {
+    sim.send(&Command::Override {
         step: "stop".into(),
         host,
         gate: 0,
@@ -112,27 +112,27 @@ fn brief_and_report_reflect_later_checks_and_removals() {
     .unwrap();
     sim.settle(30);
     assert!(
-        told(&sim).contains("unknown    nothing listens (s3, overridden: unplugged)"),
+        brief_of(&sim).contains("unknown    nothing listens (s3, overridden: unplugged)"),
         "{}",
-        told(&sim)
+        brief_of(&sim)
     );
     sim.world.is_closed = true;
     sim.run().unwrap();
     sim.settle(30);
     assert_eq!(sim.current().as_deref(), Some("purge"));
-    assert!(!told(&sim).contains("unknown"), "{}", told(&sim));
+    assert!(!brief_of(&sim).contains("unknown"), "{}", brief_of(&sim));
 
     // A successful removal counts, even if it failed on other hosts.
-    assert_eq!(kept_aside(&sim.state).len(), 3);
+    assert_eq!(remaining_aside_paths(&sim.state).len(), 3);
     sim.run().unwrap();
-    while sim.answer_one() {}
-    let kept: Vec<String> = kept_aside(&sim.state)
+    while sim.run_one_effect() {}
+    let kept: Vec<String> = remaining_aside_paths(&sim.state)
         .into_iter()
         .map(|(host, _)| host.0)
         .collect();
     assert_eq!(kept, ["s2"]);
     let records = crate::report::records_of(&sim);
-    let text = markdown(&tell(&records, &sim.refold()));
+    let text = markdown(&build_report(&records, &sim.replay()));
     assert!(
         text.contains("on s1, s3, and gone since: removed by \u{201c}Remove the old logs\u{201d}"),
         "{text}"
@@ -179,7 +179,7 @@ fn an_interrupted_and_repeated_rename_is_listed_once() {
         (sim.current().as_deref(), sim.world.tried.len()),
         (Some("purge"), 3)
     );
-    let kept: Vec<String> = kept_aside(&sim.state)
+    let kept: Vec<String> = remaining_aside_paths(&sim.state)
         .into_iter()
         .map(|(host, _)| host.0)
         .collect();

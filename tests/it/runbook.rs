@@ -3,13 +3,13 @@
 use std::{collections::BTreeMap, path::Path};
 
 use firstlight::{
-    inventory::{check_against, inventory_yaml, load_inventory},
+    inventory::{check_needs, inventory_yaml, load_inventory},
     runbook::{
         Mode,
         lint::lint_source,
         load_runbook,
-        model::{HostName, InputId, Order, StepId, Undo},
-        plan::{self, KnownValues, plan},
+        model::{HostName, InputId, RowOrder, StepId, UndoPolicy},
+        plan::{self, KnownValues, make_plan},
     },
 };
 use proptest::prelude::*;
@@ -49,16 +49,16 @@ fn the_rolling_restart_runbook_loads_and_passes_lint() {
         .unwrap_or_else(|error| panic!("{error}"));
     let inventory = load_inventory("inventory.yaml", ROLLING_INVENTORY.as_bytes())
         .unwrap_or_else(|error| panic!("{error}"));
-    check_against("inventory.yaml", &runbook, &inventory).unwrap_or_else(|error| panic!("{error}"));
+    check_needs("inventory.yaml", &runbook, &inventory).unwrap_or_else(|error| panic!("{error}"));
     assert_eq!(
         lint_source("rolling-restart.yaml", ROLLING.as_bytes()).to_string(),
         ""
     );
-    assert_eq!(runbook.steps().count(), 7);
+    assert_eq!(runbook.steps_with_phases().count(), 7);
     let rest = runbook.step(&StepId::from("restart-rest")).unwrap();
     assert_eq!(
         (rest.order, &rest.undo),
-        (Order::OneAtATime, &Undo::Inverse)
+        (RowOrder::OneAtATime, &UndoPolicy::Inverse)
     );
     let again = load_inventory("again.yaml", inventory_yaml(&inventory).as_bytes());
     assert_eq!(again.unwrap_or_else(|error| panic!("{error}")), inventory);
@@ -325,7 +325,7 @@ fn an_inventory_is_checked_against_the_needs_of_a_runbook() {
                 status: [a] }\ngroups:\n  web:\n    hosts:\n      - { name: w1, reach: local, vars: { port: 1, hom: /x } }\n";
     let inventory =
         load_inventory("i.yaml", yaml.as_bytes()).unwrap_or_else(|error| panic!("{error}"));
-    let problems = check_against("i.yaml", &runbook, &inventory)
+    let problems = check_needs("i.yaml", &runbook, &inventory)
         .unwrap_err()
         .to_string();
     let expected = "i.yaml: cluster.vars.releases: it is missing; `rolling-restart` needs it (did you mean `release`?)\n\
@@ -343,7 +343,7 @@ fn a_plan_lists_every_command_and_has_a_reproducible_digest() {
         .replace("ROOT", "/srv/web")
         .replace("PORT", "808");
     let inventory = load_inventory("i.yaml", text.as_bytes()).unwrap();
-    let bare = plan(&runbook, None, &KnownValues::default());
+    let bare = make_plan(&runbook, None, &KnownValues::default());
     assert!(
         bare.text().contains("http://127.0.0.1:<host.port>/health"),
         "{}",
@@ -355,12 +355,12 @@ fn a_plan_lists_every_command_and_has_a_reproducible_digest() {
             .map(|(id, value)| (InputId::from(id), Value::from(value)))
             .into(),
     };
-    let full = plan(&runbook, Some(&inventory), &known);
+    let full = make_plan(&runbook, Some(&inventory), &known);
     golden(&data("rolling-restart.plan.txt"), full.text());
     golden(&data("rolling-restart.plan.md"), &full.markdown());
     assert_eq!(full.digest(), firstlight::digest::sha256_hex(full.text()));
     assert_ne!(full.digest(), bare.digest());
-    let explained = bare.explained();
+    let explained = bare.explained_text();
     assert!(
         explained.contains("<host.port>: the value of that host in the inventory")
             && explained.contains("<inputs.release>: your answer to \u{201c}"),
@@ -377,7 +377,7 @@ fn a_plan_lists_every_command_and_has_a_reproducible_digest() {
 #[test]
 fn every_shipped_runbook_passes_lint() {
     for runbook in firstlight::shipped::RUNBOOKS {
-        let problems = lint_source(runbook.file, &runbook.whole());
+        let problems = lint_source(runbook.file, &runbook.with_scripts());
         assert!(problems.0.is_empty(), "{problems}");
     }
 }
@@ -403,7 +403,7 @@ proptest! {
         let end = (at + length).min(bytes.len());
         bytes.splice(at..end, put.bytes());
         match load_runbook("x.yaml", &bytes) {
-            Ok(runbook) => drop(plan(&runbook, None, &KnownValues::default()).markdown()),
+            Ok(runbook) => drop(make_plan(&runbook, None, &KnownValues::default()).markdown()),
             Err(problems) => prop_assert!(problems.has_errors()),
         }
     }
@@ -413,8 +413,8 @@ proptest! {
 #[test]
 fn a_plan_names_the_last_step_that_found_a_value() {
     let shipped = firstlight::shipped::RUNBOOKS.first().unwrap();
-    let runbook = load_runbook(shipped.file, &shipped.whole()).unwrap();
-    let explained = plan(&runbook, None, &KnownValues::default()).explained();
+    let runbook = load_runbook(shipped.file, &shipped.with_scripts()).unwrap();
+    let explained = make_plan(&runbook, None, &KnownValues::default()).explained_text();
     let words = explained.split_whitespace().collect::<Vec<_>>().join(" ");
     let first = "found by the step \u{201c}Diagnose the stopped log";
     assert!(

@@ -7,7 +7,7 @@ use serde_json::{Map, Value};
 
 use firstlight::runbook::kind::{KindType, catalog};
 
-use crate::schemas::{committed, runbook};
+use crate::schemas::{assert_committed, runbook};
 
 /// The parts of a runbook, in the order in which readers see them, by the names of their types.
 const PARTS: &[(&str, &str)] = &[
@@ -39,7 +39,7 @@ const HEAD: &str = "# Reference: every key and kind of a runbook
 
 #[test]
 fn the_committed_reference_matches_the_types() {
-    committed("assets/manual/kinds.md", &page(&runbook()));
+    assert_committed("assets/manual/kinds.md", &page(&runbook()));
 }
 
 fn page(schema: &Value) -> String {
@@ -53,7 +53,7 @@ fn page(schema: &Value) -> String {
     }
     for (name, title) in ENTRIES {
         page.part(title, page.definition(name), &|key| {
-            catalog().named(key).is_none()
+            catalog().by_name(key).is_none()
         });
     }
     for kinds in catalog().kinds.chunk_by(|a, b| a.system == b.system) {
@@ -129,13 +129,13 @@ impl<'a> Page<'a> {
         let mut with_keys = Vec::new();
         for verb in verbs {
             if let Some(word) = verb.get("const").and_then(Value::as_str) {
-                self.line(&format!("- `{word}`: {}", said(verb)));
+                self.line(&format!("- `{word}`: {}", one_line_description(verb)));
             }
             for (name, schema) in properties(verb).into_iter().flatten() {
                 let inner = self.resolved(schema);
                 match properties(inner) {
                     Some(_) => with_keys.push((name, verb, inner)),
-                    None => self.line(&format!("- `{name}`: {}", said(verb))),
+                    None => self.line(&format!("- `{name}`: {}", one_line_description(verb))),
                 }
             }
         }
@@ -162,9 +162,9 @@ impl<'a> Page<'a> {
     /// Returns the description of a key, with the words that it can have.
     fn about(&self, schema: &'a Value) -> String {
         let whole = self.resolved(schema);
-        let mut about = Some(said(schema))
+        let mut about = Some(one_line_description(schema))
             .filter(|about| !about.is_empty())
-            .unwrap_or_else(|| said(whole));
+            .unwrap_or_else(|| one_line_description(whole));
         about.push_str(&self.shapes(whole));
         about
     }
@@ -183,7 +183,7 @@ impl<'a> Page<'a> {
     fn shape(&self, one: &'a Value) -> String {
         let inner = self.resolved(one);
         if let Some(word) = inner.get("const").and_then(Value::as_str) {
-            return format!(" `{word}`: {}", said(one));
+            return format!(" `{word}`: {}", one_line_description(one));
         }
         if alternatives(inner).is_some() {
             return self.shapes(inner);
@@ -196,7 +196,7 @@ impl<'a> Page<'a> {
             (None, Some("array")) => "A list".to_owned(),
             (None, _) => "A text".to_owned(),
         };
-        format!(" {shape}: {}", said(one))
+        format!(" {shape}: {}", one_line_description(one))
     }
 }
 
@@ -213,7 +213,7 @@ fn alternatives(schema: &Value) -> Option<&Vec<Value>> {
 }
 
 /// Returns the description in one line.
-fn said(schema: &Value) -> String {
+fn one_line_description(schema: &Value) -> String {
     description(schema)
         .split_whitespace()
         .collect::<Vec<_>>()

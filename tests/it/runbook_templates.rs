@@ -9,13 +9,13 @@ use firstlight::{
     actions::kinds::{Typed, typed},
     runbook::{
         Mode,
-        compare::order,
+        compare::compare_values,
         load_runbook,
         model::Condition,
         scripts,
         template::{
-            Lookup, LookupError, RenderError, holds, parse, render, render_known, render_shell,
-            render_typed,
+            Lookup, LookupError, RenderError, evaluate, parse, render, render_commands,
+            render_known, render_shell,
         },
         text::{ShellText, Text},
     },
@@ -54,7 +54,7 @@ fn typed_commands_keep_a_value_one_word() {
             }
         }
     }
-    let typed = |text: &str, value| render_typed(&Text::from(text), &Host(value));
+    let typed = |text: &str, value| render_commands(&Text::from(text), &Host(value));
     let said = |line: &str| {
         String::from_utf8(
             Command::new("sh")
@@ -162,7 +162,7 @@ fn an_unknown_value_matters_only_if_it_decides_a_condition() {
         values: vec![Text::from(value)],
     };
     let unknown = || is("x", "yes");
-    let holds = |condition: Condition| holds(&condition, Mode::Training, &lookup).ok();
+    let holds = |condition: Condition| evaluate(&condition, Mode::Training, &lookup).ok();
     assert_eq!(holds(is("b", "yes")), Some(true));
     assert_eq!(holds(unknown()), None);
     assert_eq!(
@@ -269,7 +269,7 @@ fn only_values_of_the_same_kind_can_be_ordered() {
         ("nan", "1", None),
         ("3.4.23", "90s", None),
     ] {
-        assert_eq!(order(found, than), wanted, "{found} {than}");
+        assert_eq!(compare_values(found, than), wanted, "{found} {than}");
     }
 }
 
@@ -287,11 +287,11 @@ phases:
     steps:
       - { id: see, title: See, why: It is., expect: It is there., by_hand: ls, danger: reads, confirm: none, do: [{ command: { use: asked } }] }
 ";
-    assert_eq!(scripts::missing(yaml.as_bytes()), ["a.sh"]);
+    assert_eq!(scripts::external_names(yaml.as_bytes()), ["a.sh"]);
     let script =
         "#!/usr/bin/env bash\nset -- \"$@\" {{1,2}}\nprintf '%s|' \"$@\" '\u{fc}'\nexit 3\n";
-    let whole = scripts::with(yaml.as_bytes(), &[("a.sh".to_owned(), script.to_owned())]);
-    assert_eq!(scripts::missing(&whole), Vec::<String>::new());
+    let whole = scripts::embed(yaml.as_bytes(), &[("a.sh".to_owned(), script.to_owned())]);
+    assert_eq!(scripts::external_names(&whole), Vec::<String>::new());
     let runbook =
         load_runbook("small.yaml", &whole).unwrap_or_else(|problems| panic!("{problems}"));
     let Typed::Command(command) = typed(&runbook.phases[0].steps[0].actions[0].kind) else {

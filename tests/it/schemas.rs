@@ -27,7 +27,7 @@ fn the_committed_schemas_match_the_types() {
         ("log", log::schema().into()),
         ("log-scan", log::scan_schema().into()),
     ] {
-        committed(
+        assert_committed(
             &format!("assets/{name}.schema.json"),
             &format!("{schema:#}\n"),
         );
@@ -35,7 +35,7 @@ fn the_committed_schemas_match_the_types() {
 }
 
 /// Compares a file of the repository with a text. With `FIRSTLIGHT_BLESS` set, writes it first.
-pub fn committed(file: &str, text: &str) {
+pub fn assert_committed(file: &str, text: &str) {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join(file);
     if std::env::var_os("FIRSTLIGHT_BLESS").is_some() {
         fs::write(&path, text).unwrap();

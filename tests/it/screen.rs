@@ -14,9 +14,9 @@ pub const PROGRAM: &str = env!("CARGO_BIN_EXE_firstlight");
 /// Longest wait for a text to appear on the screen.
 const WAIT: Duration = Duration::from_secs(90);
 /// Time limit for running a session.
-const WALK: Duration = Duration::from_mins(5);
+const SESSION_TIMEOUT: Duration = Duration::from_mins(5);
 /// Pause between two reads of the screen. Keys at this interval do not count as a key that is held down.
-const LOOK: Duration = Duration::from_millis(200);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// Longest wait for a typed phrase to appear on the screen.
 const PHRASE: Duration = Duration::from_secs(2);
 /// The wizard's messages for a confirmation that came too soon after another key, or before its question was drawn.
@@ -36,9 +36,9 @@ pub struct Terminal {
     screen: Arc<Mutex<vt100::Parser>>,
     /// Everything that was ever written to it.
     written: Arc<Mutex<Vec<u8>>>,
-    before: String,
+    initial_termios: String,
     /// True once a warning was confirmed.
-    has_read: bool,
+    confirmed_warning: bool,
 }
 
 impl Drop for Terminal {
@@ -76,7 +76,7 @@ pub fn program(args: &[&str], state: &Path) -> CommandBuilder {
 }
 
 /// Returns the hint for Enter if the screen shows a decision: Enter then answers it, or runs the step.
-pub fn decides(text: &str) -> Option<&'static str> {
+pub fn decision_hint(text: &str) -> Option<&'static str> {
     let keys = text.lines().rev().find(|line| !line.trim().is_empty())?;
     ["Enter choose", "Enter continue", "Enter run  "]
         .into_iter()
@@ -108,13 +108,13 @@ impl Terminal {
             child,
             screen,
             written,
-            before,
-            has_read: false,
+            initial_termios: before,
+            confirmed_warning: false,
         }
     }
 
     /// Everything that was written to it.
-    pub fn heard(&self) -> String {
+    pub fn raw_output(&self) -> String {
         String::from_utf8_lossy(&self.written.lock().unwrap()).into_owned()
     }
 
@@ -132,13 +132,13 @@ impl Terminal {
                 return text;
             }
             assert!(Instant::now() < end, "{what}: not on\n{text}");
-            if !self.has_read && text.contains(ANYWAY) {
-                self.has_read = true;
+            if !self.confirmed_warning && text.contains(ANYWAY) {
+                self.confirmed_warning = true;
                 self.press("\r");
             } else if REFUSED.iter().any(|said| text.contains(said)) {
                 self.press("\r");
             } else {
-                std::thread::sleep(LOOK);
+                std::thread::sleep(POLL_INTERVAL);
             }
         }
     }
@@ -152,7 +152,7 @@ impl Terminal {
         let writer = self.writer.as_mut().unwrap();
         writer.write_all(keys.as_bytes()).unwrap();
         writer.flush().unwrap();
-        std::thread::sleep(LOOK);
+        std::thread::sleep(POLL_INTERVAL);
     }
 
     /// Types into a dialog, and confirms once the text is visible.
@@ -164,8 +164,8 @@ impl Terminal {
     }
 
     /// Does what the screen asks for, until `stop` returns true.
-    pub fn walk(&mut self, stop: impl Fn(&str) -> bool) -> String {
-        let end = Instant::now() + WALK;
+    pub fn follow_until(&mut self, stop: impl Fn(&str) -> bool) -> String {
+        let end = Instant::now() + SESSION_TIMEOUT;
         loop {
             let text = self.text();
             if stop(&text) {
@@ -191,7 +191,7 @@ impl Terminal {
                         .lines()
                         .any(|line| line.trim_matches([' ', '│']) == typed)
                 {
-                    std::thread::sleep(LOOK);
+                    std::thread::sleep(POLL_INTERVAL);
                 }
                 self.press("\r");
                 self.wait_until_gone("type to confirm: ");
@@ -214,7 +214,7 @@ impl Terminal {
             {
                 self.press("\r");
                 self.wait_until_gone(offered);
-            } else if let Some(offered) = decides(&text) {
+            } else if let Some(offered) = decision_hint(&text) {
                 self.press("\r");
                 self.wait_until_gone(offered);
             } else if text.contains("r shows what will run") || text.contains("r runs it") {
@@ -230,9 +230,9 @@ impl Terminal {
             {
                 // Retry an action that was refused because a host was briefly unreachable.
                 self.press("R");
-                std::thread::sleep(LOOK);
+                std::thread::sleep(POLL_INTERVAL);
             }
-            std::thread::sleep(LOOK);
+            std::thread::sleep(POLL_INTERVAL);
         }
     }
 
@@ -241,7 +241,7 @@ impl Terminal {
     fn wait_until_gone(&self, words: &str) {
         let late = Instant::now() + PHRASE;
         while Instant::now() < late && self.text().contains(words) {
-            std::thread::sleep(LOOK);
+            std::thread::sleep(POLL_INTERVAL);
         }
     }
 
@@ -254,7 +254,7 @@ impl Terminal {
     }
 
     /// Starts over with an empty screen, because the terminal emulator itself does not survive many quick resizes.
-    pub fn renew(&self, rows_cols: (u16, u16)) {
+    pub fn reset_screen(&self, rows_cols: (u16, u16)) {
         *self.screen.lock().unwrap() = parser(rows_cols);
         self.resize(rows_cols);
     }
@@ -289,13 +289,13 @@ impl Terminal {
                 "it does not end; on the screen stands\n{}",
                 self.text()
             );
-            std::thread::sleep(LOOK);
+            std::thread::sleep(POLL_INTERVAL);
         }
     }
 
     /// Asserts that the terminal's modes are the same as before the program started.
     #[track_caller]
-    pub fn is_restored(&self) {
+    pub fn assert_restored(&self) {
         let end = Instant::now() + WAIT;
         loop {
             let screen = self.screen.lock().unwrap();
@@ -311,17 +311,17 @@ impl Terminal {
                 Instant::now() < end,
                 "alternate screen, hidden cursor: {odd:?}"
             );
-            std::thread::sleep(LOOK);
+            std::thread::sleep(POLL_INTERVAL);
         }
         assert_eq!(
             format!("{:?}", self.master.as_ref().unwrap().get_termios().unwrap()),
-            self.before
+            self.initial_termios
         );
     }
 
     /// Colours that were set, by their numbers.
     pub fn colours(&self) -> Vec<u32> {
-        let text = self.heard();
+        let text = self.raw_output();
         let sequences = text.split("\u{1b}[").skip(1).filter_map(|rest| {
             let end = rest.find(|c: char| !c.is_ascii_digit() && c != ';' && c != ':')?;
             rest[end..].starts_with('m').then(|| rest[..end].to_owned())

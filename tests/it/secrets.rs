@@ -55,7 +55,7 @@ fn firstlight(home: &Path, args: &[&str]) -> Command {
     command
 }
 
-fn written(home: &Path, text: &str) -> String {
+fn grep_state(home: &Path, text: &str) -> String {
     let found = Command::new("grep")
         .args(["-rhiF", "-e", text])
         .arg(home.join(".local"))
@@ -64,19 +64,19 @@ fn written(home: &Path, text: &str) -> String {
     String::from_utf8_lossy(&found.stdout).into_owned()
 }
 
-const ASKED: &str = "{ id: password, title: The password, type: secret }";
+const PASSWORD_INPUT: &str = "{ id: password, title: The password, type: secret }";
 
 /// The password is asked for at the start, or by a step. It is mistyped at first, and begins with the colon that
 /// otherwise starts a command.
 #[test]
 fn plain_mode_asks_for_a_password_and_accepts_a_correction() {
     for (inputs, own) in [
-        (format!("inputs: [ {ASKED} ]\n"), ""),
+        (format!("inputs: [ {PASSWORD_INPUT} ]\n"), ""),
         (String::new(), "        inputs: [ PASSWORD ]\n"),
     ] {
         let home = shop(
             &inputs,
-            &own.replace("PASSWORD", ASKED),
+            &own.replace("PASSWORD", PASSWORD_INPUT),
             "test \"$PASSWORD\" = ':no'te' me' || { echo denied; exit 1; }",
         );
         let mut walk = firstlight(
@@ -109,7 +109,7 @@ fn plain_mode_asks_for_a_password_and_accepts_a_correction() {
             "{report}"
         );
         for part in ["mistyped", "note me"] {
-            assert_eq!(written(home.path(), part), "", "{said}");
+            assert_eq!(grep_state(home.path(), part), "", "{said}");
         }
     }
 }
@@ -117,7 +117,7 @@ fn plain_mode_asks_for_a_password_and_accepts_a_correction() {
 /// Neither the journal nor a dry run contains the password in any form.
 #[test]
 fn a_password_that_a_program_prints_is_masked() {
-    let home = shop(&format!("inputs: [ {ASKED} ]\n"), "", PRINTS);
+    let home = shop(&format!("inputs: [ {PASSWORD_INPUT} ]\n"), "", PRINTS);
     let args = [
         "run",
         "./export.yaml",
@@ -138,14 +138,14 @@ fn a_password_that_a_program_prints_is_masked() {
         "{}",
         String::from_utf8_lossy(&ran.stderr)
     );
-    assert!(written(home.path(), "as it is ***").contains("***"));
+    assert!(grep_state(home.path(), "as it is ***").contains("***"));
     for part in [
         "sesame",
         "b3BlbkBzZXNhbWUv",
         "vcGVuQHNlc2FtZS80",
         "wZW5Ac2VzYW1lLzQ3",
     ] {
-        assert_eq!(written(home.path(), part), "");
+        assert_eq!(grep_state(home.path(), part), "");
         assert!(
             !dry.contains(part) && !String::from_utf8_lossy(&ran.stdout).contains(part),
             "{dry}"
@@ -156,7 +156,7 @@ fn a_password_that_a_program_prints_is_masked() {
 #[test]
 fn a_process_that_knows_a_password_dumps_no_core() {
     let home = shop(
-        &format!("inputs: [ {ASKED} ]\n"),
+        &format!("inputs: [ {PASSWORD_INPUT} ]\n"),
         "",
         "touch begun; sleep 30",
     );

@@ -11,14 +11,15 @@ use std::{
 };
 
 use firstlight::{
-    actions::{Secrets, Sink, Stop, World, attempt, check},
+    actions::{Environment, Secrets, Sink, StopSignal, attempt, check},
     inventory::load_inventory,
     runbook::{
         kind::Kind,
         model::{HostName, StepId},
     },
     session::{
-        ActionRequest, AttemptId, CheckRequest, EarlierOutputs, Finding, Outcome, Purpose, Report,
+        ActionRequest, AttemptId, CheckPurpose, CheckRequest, EarlierOutputs, Finding, Outcome,
+        Report,
     },
 };
 use serde_json::json;
@@ -30,7 +31,7 @@ const OTHERS: &str = "20261129-111111-west-9999-a3";
 
 struct Bench {
     dir: TempDir,
-    world: World,
+    world: Environment,
 }
 
 impl Bench {
@@ -43,7 +44,7 @@ impl Bench {
         let inventory = load_inventory("west.yaml", yaml.as_bytes())
             .unwrap_or_else(|problems| panic!("{problems}"));
         let stub = Path::new(env!("CARGO_BIN_EXE_firstlight"));
-        let world = World::with_stub(Arc::new(inventory), Secrets::default(), Some(stub));
+        let world = Environment::with_stub(Arc::new(inventory), Secrets::default(), Some(stub));
         Self { dir, world }
     }
 
@@ -51,7 +52,7 @@ impl Bench {
         self.dir.path().join(name)
     }
 
-    fn mark(&self) -> String {
+    fn marker_path(&self) -> String {
         self.path("db.held").display().to_string()
     }
 
@@ -63,10 +64,10 @@ impl Bench {
             host,
             kind,
             guards,
-            known: EarlierOutputs::new(),
+            earlier_outputs: EarlierOutputs::new(),
             timeout_ms: TIMEOUT_MS,
         };
-        attempt(&self.world, &order, &Sink::none(), &Stop::never()).await
+        attempt(&self.world, &order, &Sink::none(), &StopSignal::never()).await
     }
 
     async fn done(&self, kind: Kind) -> String {
@@ -84,7 +85,7 @@ impl Bench {
     }
 
     async fn check(&self, kind: Kind) -> Report {
-        let purpose = Purpose::Happened {
+        let purpose = CheckPurpose::Happened {
             attempt: AttemptId(1),
         };
         let host = HostName::from("s1");
@@ -94,8 +95,8 @@ impl Bench {
                 purpose,
                 host,
                 kind,
-                known: EarlierOutputs::new(),
-                after_ms: 0,
+                earlier_outputs: EarlierOutputs::new(),
+                delay_ms: 0,
                 timeout_ms: TIMEOUT_MS,
             },
         )
@@ -220,7 +221,7 @@ fn pid_of(dir: &Path) -> Option<i32> {
 }
 
 /// Waits until `runsv` has exited. Its service has ended by then.
-fn supervise_is_free(dir: &Path) {
+fn wait_for_runsv_exit(dir: &Path) {
     let started = Instant::now();
     let free = || {
         let Ok(file) = fs::OpenOptions::new()
@@ -323,7 +324,7 @@ async fn runit_stops_blocks_and_starts_a_service() {
             .contains("the start of scheduler is blocked")
     );
     bench.done(bench.hold("scheduler", OURS)).await;
-    let mark = fs::read_to_string(bench.mark()).unwrap();
+    let mark = fs::read_to_string(bench.marker_path()).unwrap();
     let down = bench.path("sv/scheduler/down");
     for words in [
         "its log is replaced",
@@ -365,7 +366,7 @@ async fn runit_stops_blocks_and_starts_a_service() {
     );
     // The service stays down even if the manager restarts, as after a reboot.
     manager.end();
-    supervise_is_free(bench.dir.path());
+    wait_for_runsv_exit(bench.dir.path());
     let mut manager = runit(bench.dir.path());
     let started = Instant::now();
     while bench.check(told("stopped", "scheduler")).await.finding != Finding::Holds {
@@ -382,7 +383,7 @@ async fn runit_stops_blocks_and_starts_a_service() {
             .await
             .contains("unblocked the start of scheduler")
     );
-    assert!(!down.exists() && !Path::new(&bench.mark()).exists());
+    assert!(!down.exists() && !Path::new(&bench.marker_path()).exists());
     assert!(
         bench.holds("stopped", "scheduler").await,
         "letting go starts nothing"
@@ -527,7 +528,7 @@ fn systemd() -> Bench {
 }
 
 /// Returns the commands that a manager got, except the read-only ones.
-fn orders(bench: &Bench) -> Vec<String> {
+fn take_commands(bench: &Bench) -> Vec<String> {
     let told = fs::read_to_string(bench.path("told")).unwrap();
     fs::remove_file(bench.path("told")).unwrap();
     told.lines()
@@ -566,7 +567,7 @@ async fn systemd_gets_the_right_commands_and_drop_in() {
     assert!(
         fs::read_to_string(&drop_in)
             .unwrap()
-            .contains(&format!("AssertPathExists=!{}", bench.mark()))
+            .contains(&format!("AssertPathExists=!{}", bench.marker_path()))
     );
     assert!(
         bench
@@ -575,7 +576,7 @@ async fn systemd_gets_the_right_commands_and_drop_in() {
             .contains("Assertion failed")
     );
     assert!(
-        fs::read_to_string(bench.mark())
+        fs::read_to_string(bench.marker_path())
             .unwrap()
             .contains(&format!("rm -f {}", drop_in.display()))
     );
@@ -595,7 +596,7 @@ async fn systemd_gets_the_right_commands_and_drop_in() {
         "daemon-reload",
         "start aurora-scheduler",
     ];
-    assert_eq!(orders(&bench), wanted);
+    assert_eq!(take_commands(&bench), wanted);
 }
 
 #[tokio::test]
@@ -726,7 +727,7 @@ async fn upstart_gets_the_right_commands_and_override() {
     );
     bench.done(bench.release("scheduler", OURS)).await;
     assert_eq!(
-        orders(&bench),
+        take_commands(&bench),
         ["start aurora", "start aurora", "stop aurora", "stop aurora"]
     );
 }

@@ -77,9 +77,9 @@ cluster: { name: attic }
 groups: { hosts: { hosts: [{ name: here, reach: local }] } }
 ";
 
-pub struct Place(tempfile::TempDir);
+pub struct WorkDir(tempfile::TempDir);
 
-impl Place {
+impl WorkDir {
     pub fn new() -> Self {
         let place = Self(tempfile::tempdir().unwrap());
         let root = place.path("").display().to_string();
@@ -117,7 +117,7 @@ impl Place {
     }
 }
 
-fn last_of_journal(place: &Place) -> String {
+fn last_of_journal(place: &WorkDir) -> String {
     let shown = place.firstlight(&["journal", "show", "last"]);
     shown.lines().last().unwrap_or_default().to_owned()
 }
@@ -125,7 +125,7 @@ fn last_of_journal(place: &Place) -> String {
 #[test]
 #[ignore = "long"]
 fn a_session_survives_overrides_resizes_and_signals() {
-    let place = Place::new();
+    let place = WorkDir::new();
     let args = ["start", "trouble.yaml", "--cluster", "attic.yaml"];
     let mut terminal = place.open(&args, &[("NO_COLOR", "1")]);
     terminal.wait("r starts the session");
@@ -141,7 +141,7 @@ fn a_session_survives_overrides_resizes_and_signals() {
     terminal.wait("r shows what will run");
     terminal.signal(Signal::TERM);
     assert_eq!(terminal.code(), 11, "{}", terminal.text());
-    terminal.is_restored();
+    terminal.assert_restored();
     assert_eq!(terminal.colours(), Vec::<u32>::new(), "NO_COLOR is set");
     let last = last_of_journal(&place);
     assert!(
@@ -174,7 +174,7 @@ fn a_session_survives_overrides_resizes_and_signals() {
     terminal.wait("The session is over");
     terminal.press("q");
     assert_eq!(terminal.code(), 0, "{}", terminal.text());
-    terminal.is_restored();
+    terminal.assert_restored();
     let report = place.firstlight(&["report", "last"]);
     for said in ["we know that it never comes", "I made it with my own hands"] {
         assert!(report.contains(said), "{said:?} is not in\n{report}");
@@ -185,39 +185,39 @@ fn a_session_survives_overrides_resizes_and_signals() {
 #[test]
 #[ignore = "long"]
 fn a_wizard_that_was_stopped_and_continued_draws_itself_again() {
-    let place = Place::new();
+    let place = WorkDir::new();
     let mut terminal = place.open(&["start", "trouble.yaml", "--cluster", "attic.yaml"], &[]);
     let page = "Files come and go.";
     terminal.wait(page);
     terminal.signal(Signal::STOP);
     std::thread::sleep(std::time::Duration::from_millis(300));
-    terminal.renew((24, 80));
+    terminal.reset_screen((24, 80));
     assert!(!terminal.text().contains(page));
     terminal.signal(Signal::CONT);
     terminal.wait(page);
     let modes =
-        ["\u{1b}[?1049h", "\u{1b}[?2004h"].map(|mode| terminal.heard().matches(mode).count());
+        ["\u{1b}[?1049h", "\u{1b}[?2004h"].map(|mode| terminal.raw_output().matches(mode).count());
     assert_eq!(modes, [2, 2], "alternate screen, bracketed paste");
     terminal.signal(Signal::TERM);
     assert_eq!(terminal.code(), 11, "{}", terminal.text());
-    terminal.is_restored();
+    terminal.assert_restored();
 }
 
 /// A serial console never reports its background colour, and a remote terminal reports it late.
 #[test]
 fn keys_work_before_the_terminal_reports_its_background() {
-    let place = Place::new();
+    let place = WorkDir::new();
     let args = ["start", "trouble.yaml", "--cluster", "attic.yaml"];
     let mut terminal = place.open(&args, &[("FIRSTLIGHT_THEME", "")]);
     terminal.wait("r starts the session");
     terminal.press("r");
     terminal.wait("Start the session?");
-    assert!(terminal.heard().contains("\u{1b}]11;?"));
+    assert!(terminal.raw_output().contains("\u{1b}]11;?"));
     let dark_red = "38;5;124";
-    assert!(!terminal.heard().contains(dark_red));
+    assert!(!terminal.raw_output().contains(dark_red));
     terminal.press("\u{1b}]11;rgb:ffff/ffff/ffff\u{1b}\\");
     wait_for("other colours", SHORT, || {
-        terminal.heard().contains(dark_red).then_some(())
+        terminal.raw_output().contains(dark_red).then_some(())
     });
     assert!(terminal.text().contains("Start the session?"));
 }
@@ -226,7 +226,7 @@ fn keys_work_before_the_terminal_reports_its_background() {
 #[test]
 #[ignore = "long"]
 fn a_wizard_whose_terminal_hangs_up_ends() {
-    let place = Place::new();
+    let place = WorkDir::new();
     let mut terminal = place.open(&["start", "trouble.yaml", "--cluster", "attic.yaml"], &[]);
     terminal.wait("Files come and go.");
     terminal.signal(Signal::STOP);
@@ -275,13 +275,13 @@ fn resized_while_it_runs(terminal: &mut Terminal, go: &Path) {
         terminal.resize((1 + round * 7 % 50, 1 + round * 13 % 150));
     }
     // Only the output after the resizes is checked.
-    terminal.renew((30, 100));
+    terminal.reset_screen((30, 100));
     terminal.until("a whole frame", |text| {
         text.contains("runs  ") && text.contains("q leave") && text.contains("attic")
     });
     // A key that arrives together with a resize works like any other.
     for cols in 101..109 {
-        terminal.renew((30, cols));
+        terminal.reset_screen((30, cols));
         terminal.press("?");
         terminal.wait("─ Keys ─");
         terminal.press("q");

@@ -11,7 +11,7 @@ use std::{
 use firstlight::practice::Cluster;
 use rustix::process::Signal;
 
-use crate::screen::{PROGRAM, Terminal, decides, program};
+use crate::screen::{PROGRAM, Terminal, decision_hint, program};
 
 pub struct Home(tempfile::TempDir);
 
@@ -128,19 +128,19 @@ impl Drop for Home {
 }
 
 /// Returns whether the screen shows the decision with this headline.
-pub fn stands_at(text: &str, headline: &str) -> bool {
+pub fn shows_decision(text: &str, headline: &str) -> bool {
     let heading = |line: &str| {
         line.rsplit('│')
             .next()
             .is_some_and(|right| right.trim_start().starts_with(headline))
     };
-    decides(text).is_some() && text.lines().any(heading)
+    decision_hint(text).is_some() && text.lines().any(heading)
 }
 
 /// Returns whether the screen shows that every log was renamed, or already shows the next question.
 fn is_moved(text: &str) -> bool {
     text.contains("✓ Rename the log")
-        || stands_at(text, "The cluster goes back to the moment of a backup")
+        || shows_decision(text, "The cluster goes back to the moment of a backup")
 }
 
 pub fn begin(terminal: &mut Terminal) {
@@ -150,7 +150,7 @@ pub fn begin(terminal: &mut Terminal) {
 
 /// Asserts that the cluster was restored once, that none of its processes is left, and that it has these flags, if
 /// given.
-pub fn is_whole(home: &Home, flags: Option<&[(String, Vec<u8>)]>) {
+pub fn assert_restored(home: &Home, flags: Option<&[(String, Vec<u8>)]>) {
     if let Some(flags) = flags {
         assert_eq!(
             home.flags(),
@@ -194,7 +194,7 @@ fn a_recovery_in_the_wizard_survives_a_typo_and_a_kill() {
     let flags = home.flags();
     // Everything before this phrase is read-only. The answer to the diagnosis leads to the phrase, so it is asked for
     // at once.
-    terminal.walk(|text| text.contains("type to confirm: stop practice"));
+    terminal.follow_until(|text| text.contains("type to confirm: stop practice"));
     terminal.confirm("stop east");
     terminal.wait("is not the phrase");
     terminal.press("\u{15}");
@@ -202,7 +202,7 @@ fn a_recovery_in_the_wizard_survives_a_typo_and_a_kill() {
     terminal.wait("✓ Stop every");
     terminal.press("n");
     terminal.confirm("the pager woke me");
-    terminal.walk(is_moved);
+    terminal.follow_until(is_moved);
     terminal.signal(Signal::KILL);
     terminal.code();
 
@@ -210,11 +210,11 @@ fn a_recovery_in_the_wizard_survives_a_typo_and_a_kill() {
     terminal.wait("Unfinished session");
     terminal.press("\r");
     terminal.wait("resumed: ");
-    terminal.walk(|text| stands_at(text, "Overwrite the log"));
+    terminal.follow_until(|text| shows_decision(text, "Overwrite the log"));
     terminal.press("t");
     terminal.wait("what happens to each task");
     terminal.press("\u{1b}");
-    let last = terminal.walk(|text| text.contains("The session is over"));
+    let last = terminal.follow_until(|text| text.contains("The session is over"));
     assert!(last.contains("nothing is left to undo"), "{last}");
     assert!(last.contains("lost"), "{last}");
     terminal.press("q");
@@ -223,7 +223,7 @@ fn a_recovery_in_the_wizard_survives_a_typo_and_a_kill() {
         home.firstlight(&["report", "last"])
             .contains("the pager woke me")
     );
-    is_whole(&home, Some(&flags));
+    assert_restored(&home, Some(&flags));
 }
 
 #[test]
@@ -233,7 +233,7 @@ fn an_abort_in_the_wizard_undoes_all_changes() {
     let mut terminal = home.open((24, 80));
     begin(&mut terminal);
     let flags = home.flags();
-    terminal.walk(|text| stands_at(text, "Reinitialize the replicated log"));
+    terminal.follow_until(|text| shows_decision(text, "Reinitialize the replicated log"));
     assert_ne!(home.flags(), flags);
     terminal.signal(Signal::KILL);
     terminal.code();
@@ -246,7 +246,7 @@ fn an_abort_in_the_wizard_undoes_all_changes() {
         .map(|name| (name.clone(), home.tables(name)))
         .collect();
     assert!(damaged.iter().any(|(_, tables)| !tables.is_empty()));
-    terminal.walk(is_moved);
+    terminal.follow_until(is_moved);
     // A pause starts nothing new. An abort then continues the session.
     terminal.press("p");
     assert!(
@@ -260,7 +260,7 @@ fn an_abort_in_the_wizard_undoes_all_changes() {
     // The abort waits for running actions.
     terminal.wait("aborted: it was the wrong cluster");
     // The outcome first says that the cluster is down.
-    terminal.walk(|text| text.contains("practice is DOWN") && !text.contains("DOWN since"));
+    terminal.follow_until(|text| text.contains("practice is DOWN") && !text.contains("DOWN since"));
     // The log has no quorum, so no scheduler was started, and the log is unchanged.
     for (name, tables) in damaged {
         assert_eq!(home.tables(&name), tables, "the log of {name}");
@@ -321,7 +321,7 @@ fn a_recovery_takes_few_decisions_keys_and_words() {
         if text.contains("The session is over") {
             break;
         }
-        if stands_at(&text, "The cluster goes back to the moment of a backup") {
+        if shows_decision(&text, "The cluster goes back to the moment of a backup") {
             assert!(
                 !text.contains("! s"),
                 "a prepared leader is as it should be: {text}"
@@ -349,7 +349,7 @@ fn a_recovery_takes_few_decisions_keys_and_words() {
             terminal.press(" ");
             keys += 1;
             terminal.wait("[x]");
-        } else if text.contains("and starts the session") || decides(&text).is_some() {
+        } else if text.contains("and starts the session") || decision_hint(&text).is_some() {
             decisions.insert(headline.clone());
             terminal.press("\r");
             keys += 1;

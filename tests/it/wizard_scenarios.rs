@@ -32,7 +32,7 @@ fn walk(scenario: &str, code: i32, committed: usize) {
         terminal.wait("Why is it dead?");
         terminal.confirm("its power is gone");
     }
-    let last = terminal.walk(|text| text.contains("The session is over"));
+    let last = terminal.follow_until(|text| text.contains("The session is over"));
     assert!(last.contains("practice is UP"), "{last}");
     terminal.press("q");
     assert_eq!(terminal.code(), code.cast_unsigned(), "{}", terminal.text());

@@ -6,9 +6,11 @@ use std::path::Path;
 use firstlight::{
     engine::system_clock,
     inventory::load_inventory,
-    journal::Sessions,
+    journal::SessionStore,
     runbook::{Mode, kind::Kind},
-    session::{Answer, AttemptId, Event, Evidence, Opened, Outcome, Report, State},
+    session::{
+        AttemptId, Event, GateEvidence, Outcome, RecordedAnswer, Report, SessionStart, State,
+    },
     table::{self, Column, Table},
 };
 
@@ -66,8 +68,8 @@ fn staged() -> Vec<u8> {
     let mut table = Table::new(
         "staged tasks",
         vec![
-            Column::grouping("role", "role"),
-            Column::grouping("job", "job"),
+            Column::groupable("role", "role"),
+            Column::groupable("job", "job"),
         ],
     )
     .unwrap();
@@ -88,8 +90,8 @@ fn staged() -> Vec<u8> {
 
 /// Creates a session at its second step. The first step has saved the table.
 fn session(place: &Path) {
-    let sessions = Sessions::at(place.join("firstlight/sessions"));
-    let opened = Opened {
+    let sessions = SessionStore::new(place.join("firstlight/sessions"));
+    let opened = SessionStart {
         session: SESSION.to_owned(),
         mode: Mode::Recovery,
         operator: "ada".to_owned(),
@@ -112,8 +114,8 @@ fn session(place: &Path) {
     let kind: Kind =
         serde_json::from_str(r#"{"command":{"argv":["seq","0"],"reads":true,"capture":"json"}}"#)
             .unwrap();
-    let report = Report::holds("exit code 0").with_outputs(serde_json::json!({ "table": kept }));
-    let seen = vec![Evidence {
+    let report = Report::passes("exit code 0").with_outputs(serde_json::json!({ "table": kept }));
+    let seen = vec![GateEvidence {
         seen: "exit code 0".to_owned(),
         at_utc_ms: now.utc_ms,
     }];
@@ -165,11 +167,12 @@ fn resume(place: &Path) -> Terminal {
     Terminal::run(program(&["resume", SESSION], place), (24, 80))
 }
 
-fn answer(place: &Path) -> Option<Answer> {
-    let (records, _) = Sessions::at(place.join("firstlight/sessions"))
+fn answer(place: &Path) -> Option<RecordedAnswer> {
+    let (records, _) = SessionStore::new(place.join("firstlight/sessions"))
         .open_read_only(SESSION)
         .unwrap();
-    let state = State::fold(records.into_iter().map(|record| (record.at, record.event))).unwrap();
+    let state =
+        State::from_events(records.into_iter().map(|record| (record.at, record.event))).unwrap();
     state.answers.get(&"doomed".into()).cloned()
 }
 
@@ -200,7 +203,7 @@ fn marked_rows_of_a_saved_table_become_the_answer() {
     terminal.wait("Which are left out? job=job3");
     assert_eq!(
         answer(place.path()),
-        Some(Answer::Text("job=job3".to_owned()))
+        Some(RecordedAnswer::Text("job=job3".to_owned()))
     );
 }
 

@@ -9,14 +9,14 @@ use std::{
     time::Duration,
 };
 
-use super::{committed, impact_table::keep_table, staged_table, vars::page_of};
+use super::{committed, impact_table::save_table, staged_table, vars::base_url};
 use crate::{
-    client::{Answer, Client, ClientError, ClientOptions, Sent},
+    client::{ApiReply, ClientError, ClientOptions, SchedulerClient, Sent},
     client_options,
     prelude::*,
 };
 use aurora::{
-    api::Commit,
+    api::CommitOutcome,
     selection::Selection,
     types::{ScheduledTask, TaskQuery},
 };
@@ -151,15 +151,15 @@ outputs! {
 }
 
 impl Spec for Aurora {
-    fn change(&self) -> Option<Change> {
+    fn change(&self) -> Option<ChangeSpec> {
         Some(match self {
             // The steps after a lost `stage` or `commit` show whether it happened: they check what is staged, and
             // which snapshot the next leader applied. A single call cannot show it.
             Self::Stage { url, cluster, .. } => {
                 let (url, cluster) = (url.clone(), cluster.clone());
-                Change {
+                ChangeSpec {
                     inverse: Some(Self::Unload { url, cluster }.into()),
-                    ..Change::new("stages a backup")
+                    ..ChangeSpec::new("stages a backup")
                 }
             }
             Self::Unload { url, cluster } => {
@@ -169,17 +169,17 @@ impl Spec for Aurora {
                     tasks: Some(Text::from("none")),
                     digest: None,
                 };
-                Change {
-                    happened: Some(check.into()),
-                    ..Change::new("discards the staged backup")
+                ChangeSpec {
+                    happened_check: Some(check.into()),
+                    ..ChangeSpec::new("discards the staged backup")
                 }
             }
-            Self::DeleteStaged { .. } => Change::new("removes tasks from the staged backup"),
-            Self::Commit { .. } => Change {
+            Self::DeleteStaged { .. } => ChangeSpec::new("removes tasks from the staged backup"),
+            Self::Commit { .. } => ChangeSpec {
                 danger: Danger::PointOfNoReturn,
-                ..Change::new("replaces the whole state of the scheduler")
+                ..ChangeSpec::new("replaces the whole state of the scheduler")
             },
-            Self::Backup { .. } => Change::new("requests a backup"),
+            Self::Backup { .. } => ChangeSpec::new("requests a backup"),
             Self::Staged { .. } | Self::Ready { .. } | Self::Committed { .. } => return None,
         })
     }
@@ -192,12 +192,12 @@ impl Spec for Aurora {
         }
     }
 
-    fn formats(&self) -> Vec<(&Text, Format<'_>)> {
-        vec![(address(self).0, Format::Url)]
+    fn formats(&self) -> Vec<(&Text, ValueFormat<'_>)> {
+        vec![(url_and_cluster(self).0, ValueFormat::Url)]
     }
 
     fn describe(&self) -> String {
-        let (url, cluster) = address(self);
+        let (url, cluster) = url_and_cluster(self);
         let call = match self {
             Self::Stage { backup, .. } => format!("stageRecovery({backup}) in {cluster}"),
             Self::Unload { .. } => format!("unloadRecovery() in {cluster}"),
@@ -212,11 +212,14 @@ impl Spec for Aurora {
                 let same = text_if(digest.is_some(), ", the same tasks as before");
                 format!(
                     "queryRecovery() in {cluster}{}{same}",
-                    tasks_wanted(tasks.as_ref())
+                    describe_expected_tasks(tasks.as_ref())
                 )
             }
             Self::Ready { tasks, .. } => {
-                format!("answers reads in {cluster}{}", tasks_wanted(tasks.as_ref()))
+                format!(
+                    "answers reads in {cluster}{}",
+                    describe_expected_tasks(tasks.as_ref())
+                )
             }
             Self::Committed {
                 snapshot,
@@ -227,10 +230,10 @@ impl Spec for Aurora {
                 "committed in {cluster}: the logs of {among} have the snapshot of {snapshot} ms after position {after}"
             ),
         };
-        format!("{} {call}", api(url))
+        format!("{} {call}", api_url(url))
     }
 
-    fn references<'a>(&'a self, give: &mut dyn FnMut(&[&str], Reference<'a>)) {
+    fn visit_references<'a>(&'a self, give: &mut dyn FnMut(&[&str], Reference<'a>)) {
         if let Self::Committed {
             among: group,
             path_var: var,
@@ -247,11 +250,11 @@ impl Spec for Aurora {
 }
 
 /// The URL of a scheduler's API. `url` may contain the path of the API or not.
-pub(super) fn api(url: &Text) -> String {
-    format!("{}/api", page_of(url))
+pub(super) fn api_url(url: &Text) -> String {
+    format!("{}/api", base_url(url))
 }
 
-fn tasks_wanted(tasks: Option<&Text>) -> String {
+fn describe_expected_tasks(tasks: Option<&Text>) -> String {
     match tasks.map(Text::as_str) {
         None => String::new(),
         Some("none") => ", no tasks".to_owned(),
@@ -260,22 +263,22 @@ fn tasks_wanted(tasks: Option<&Text>) -> String {
 }
 
 /// Maximum number of task ids in outputs; the evidence file has all of them.
-const SAMPLE: usize = 200;
+const IDS_MAX: usize = 200;
 /// Number of tasks to delete per call: the scheduler logs each call completely.
 const DELETE_BATCH: usize = 500;
 /// Maximum number of missing ids in a message.
-const MISSING_SHOWN: usize = 5;
+const MISSING_SHOWN_MAX: usize = 5;
 /// Maximum number of jobs in outputs, those with the most tasks first.
 const JOBS_MAX: usize = 500;
 /// The scheduler's answer if no backup is staged.
 const NOTHING_STAGED: &str = "No backup loaded.";
 /// An id that no task has, to ask whether a backup is staged without fetching it.
-const NO_TASK: &str = "firstlight-no-such-task";
+const NONEXISTENT_TASK: &str = "firstlight-no-such-task";
 /// Longest wait for data: a scheduler needs some seconds to stage a large backup.
 const SILENCE_MAX: Duration = Duration::from_mins(2);
 
 #[async_trait]
-impl Action for Aurora {
+impl ActionImpl for Aurora {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         match self {
             Aurora::Staged {
@@ -283,21 +286,21 @@ impl Action for Aurora {
                 cluster,
                 tasks,
                 digest,
-            } => staged(context, url, cluster, tasks.as_ref(), digest.as_ref()).await,
+            } => check_staged(context, url, cluster, tasks.as_ref(), digest.as_ref()).await,
             Aurora::Ready {
                 url,
                 cluster,
                 tasks,
-            } => ready(context, url, cluster, tasks.as_ref()).await,
+            } => check_ready(context, url, cluster, tasks.as_ref()).await,
             Aurora::Committed { .. } => committed::check(context, self).await,
             _ => not_a_check(),
         }
     }
 
     async fn act(&self, context: &Context<'_>) -> ActionResult {
-        let (url, cluster) = address(self);
-        let client = client(context, url).or_else(|error| failed(error.to_string()))?;
-        let caller = Caller {
+        let (url, cluster) = url_and_cluster(self);
+        let client = scheduler_client(context, url).or_else(|error| failed(error.to_string()))?;
+        let caller = ChangeSender {
             context,
             client,
             cluster,
@@ -314,8 +317,11 @@ impl Action for Aurora {
         }
     }
 
-    async fn predict(&self, context: &Context<'_>) -> Result<Option<Prediction>, ActionError> {
-        let (url, cluster) = address(self);
+    async fn predict(
+        &self,
+        context: &Context<'_>,
+    ) -> Result<Option<ActionPrediction>, ActionError> {
+        let (url, cluster) = url_and_cluster(self);
         let what = match self {
             Aurora::Stage { backup, .. } => format!("stage {backup}"),
             Aurora::Unload { .. } => "unload the staged backup".to_owned(),
@@ -326,41 +332,44 @@ impl Action for Aurora {
             Aurora::Backup { .. } => "ask for a backup".to_owned(),
             _ => return Ok(None),
         };
-        let (finding, now) = match staged(context, url, cluster, None, None).await {
+        let (finding, now) = match check_staged(context, url, cluster, None, None).await {
             Ok(report) => (Finding::Holds, report.seen),
             Err(why) => (Finding::Unknown, why),
         };
         let would = format!("would {what} at {url}; now: {now}");
-        Ok(Some(Prediction::new(finding, would)))
+        Ok(Some(ActionPrediction::new(finding, would)))
     }
 }
 
 /// The message for a scheduler that refuses connections: a backup is staged only in the memory of its process.
-const GONE: &str = "that scheduler is not running, so its staged backup is gone";
+const SCHEDULER_GONE: &str = "that scheduler is not running, so its staged backup is gone";
 
 /// Creates a client for one scheduler with the remaining time.
-pub(super) fn client(context: &Context<'_>, url: &Text) -> Result<Client, ClientError> {
+pub(super) fn scheduler_client(
+    context: &Context<'_>,
+    url: &Text,
+) -> Result<SchedulerClient, ClientError> {
     let total = context.time_left();
     let options = ClientOptions {
         connect_timeout: total.mul_f32(0.5).min(Duration::from_secs(5)),
         read_timeout: total.min(SILENCE_MAX),
         total_timeout: total.mul_f32(0.95),
-        ..client_options(&context.world.inventory.api, &context.world.hosts)?
+        ..client_options(&context.env.inventory.api, &context.env.hosts)?
     };
-    Client::new(url.as_str(), options)
+    SchedulerClient::new(url.as_str(), options)
 }
 
 /// Asks a scheduler for all staged tasks.
 async fn query_staged(
     context: &Context<'_>,
     url: &Text,
-) -> Result<Answer<Vec<ScheduledTask>>, ClientError> {
-    client(context, url)?
+) -> Result<ApiReply<Vec<ScheduledTask>>, ClientError> {
+    scheduler_client(context, url)?
         .query_recovery(&TaskQuery::default())
         .await
 }
 
-fn of_cluster<T>(answer: &Answer<T>, cluster: &Text) -> Result<(), String> {
+fn verify_cluster<T>(answer: &ApiReply<T>, cluster: &Text) -> Result<(), String> {
     match answer.cluster_name.as_deref() {
         Some(name) if name == cluster.as_str() => Ok(()),
         Some(name) => Err(format!("it answered as cluster {name:?}, not {cluster}")),
@@ -373,12 +382,12 @@ fn is_nothing_staged(error: &ClientError) -> bool {
 }
 
 /// Converts the error of a reading call before a change: nothing was changed.
-fn not_begun(error: ClientError) -> ActionError {
+fn refusal_before_change(error: ClientError) -> ActionError {
     ActionError::Refused(format!("{error}; nothing was changed"))
 }
 
 /// Converts the error of a changing call.
-fn call_failed(error: ClientError) -> ActionError {
+fn change_error(error: ClientError) -> ActionError {
     let is_in_doubt = match error {
         ClientError::Status { status, .. } => status >= 500,
         ClientError::NotThrift { .. }
@@ -392,7 +401,7 @@ fn call_failed(error: ClientError) -> ActionError {
     ActionError::Failed(error.to_string())
 }
 
-fn address(aurora: &Aurora) -> (&Text, &Text) {
+fn url_and_cluster(aurora: &Aurora) -> (&Text, &Text) {
     let (Aurora::Stage { url, cluster, .. }
     | Aurora::Unload { url, cluster }
     | Aurora::DeleteStaged { url, cluster, .. }
@@ -404,70 +413,82 @@ fn address(aurora: &Aurora) -> (&Text, &Text) {
     (url, cluster)
 }
 
-struct Caller<'a> {
+struct ChangeSender<'a> {
     context: &'a Context<'a>,
-    client: Client,
+    client: SchedulerClient,
     cluster: &'a Text,
 }
 
-impl Caller<'_> {
+impl ChangeSender<'_> {
     /// Checks that the storage answers and belongs to the right cluster.
-    async fn identify(&self) -> Result<(), ActionError> {
-        let answer = self.client.get_role_summary().await.map_err(not_begun)?;
-        self.check_cluster(&answer)?;
-        self.not_stopped()
+    async fn verify_identity(&self) -> Result<(), ActionError> {
+        let answer = self
+            .client
+            .get_role_summary()
+            .await
+            .map_err(refusal_before_change)?;
+        self.refuse_other_cluster(&answer)?;
+        self.cancel_if_stopped()
     }
 
-    fn not_stopped(&self) -> Result<(), ActionError> {
+    fn cancel_if_stopped(&self) -> Result<(), ActionError> {
         self.context
             .cancel_if_stopped("stopped before anything was sent")
     }
 
-    fn check_cluster<T>(&self, answer: &Answer<T>) -> Result<(), ActionError> {
-        of_cluster(answer, self.cluster).or_else(|why| refused(format!("{why}; nothing was sent")))
+    fn refuse_other_cluster<T>(&self, answer: &ApiReply<T>) -> Result<(), ActionError> {
+        verify_cluster(answer, self.cluster)
+            .or_else(|why| refused(format!("{why}; nothing was sent")))
     }
 
     /// Returns the staged tasks that match a query; `None` if nothing is staged. Refuses the answer of another
     /// cluster.
-    async fn staged(&self, query: &TaskQuery) -> Result<Option<Vec<ScheduledTask>>, ActionError> {
+    async fn staged_tasks(
+        &self,
+        query: &TaskQuery,
+    ) -> Result<Option<Vec<ScheduledTask>>, ActionError> {
         match self.client.query_recovery(query).await {
             Ok(answer) => {
-                self.check_cluster(&answer)?;
+                self.refuse_other_cluster(&answer)?;
                 Ok(Some(answer.value))
             }
             Err(error) if is_nothing_staged(&error) => Ok(None),
-            Err(error) => Err(not_begun(error)),
+            Err(error) => Err(refusal_before_change(error)),
         }
     }
 
     async fn stage(&self, backup: &str) -> ActionResult {
-        self.identify().await?;
+        self.verify_identity().await?;
         // A scheduler can stage only one backup.
-        if self.staged(&TaskQuery::ids([NO_TASK])).await?.is_some() {
-            self.client.unload_recovery().await.map_err(call_failed)?;
+        if self
+            .staged_tasks(&TaskQuery::ids([NONEXISTENT_TASK]))
+            .await?
+            .is_some()
+        {
+            self.client.unload_recovery().await.map_err(change_error)?;
         }
         self.client
             .stage_recovery(backup)
             .await
-            .map_err(call_failed)?;
-        Ok(Report::holds(format!(
+            .map_err(change_error)?;
+        Ok(Report::passes(format!(
             "staged {backup} at {}",
             self.client.base_url()
         )))
     }
 
     async fn unload(&self) -> ActionResult {
-        let query = TaskQuery::ids([NO_TASK]);
+        let query = TaskQuery::ids([NONEXISTENT_TASK]);
         match self.client.query_recovery(&query).await {
-            Ok(answer) => of_cluster(&answer, self.cluster).map_err(ActionError::Refused)?,
+            Ok(answer) => verify_cluster(&answer, self.cluster).map_err(ActionError::Refused)?,
             Err(error) if is_nothing_staged(&error) => {
-                return Ok(Report::holds("nothing is staged: nothing to unload"));
+                return Ok(Report::passes("nothing is staged: nothing to unload"));
             }
-            Err(error) if error.is_refused() => return Ok(Report::holds(GONE)),
-            Err(error) => return Err(not_begun(error)),
+            Err(error) if error.is_refused() => return Ok(Report::passes(SCHEDULER_GONE)),
+            Err(error) => return Err(refusal_before_change(error)),
         }
-        self.client.unload_recovery().await.map_err(call_failed)?;
-        Ok(Report::holds(format!(
+        self.client.unload_recovery().await.map_err(change_error)?;
+        Ok(Report::passes(format!(
             "unloaded the staged backup at {}",
             self.client.base_url()
         )))
@@ -476,16 +497,16 @@ impl Caller<'_> {
     async fn delete(&self, tasks: &str) -> ActionResult {
         let selection = Selection::parse(tasks)
             .or_else(|error| failed(format!("{error}; nothing was sent")))?;
-        let Some(staged) = self.staged(&TaskQuery::default()).await? else {
+        let Some(staged) = self.staged_tasks(&TaskQuery::default()).await? else {
             return failed("nothing is staged; nothing was sent");
         };
         if let Selection::Ids(ids) = &selection {
-            let staged_ids = ids_of(&staged);
+            let staged_ids = task_ids(&staged);
             let missing: Vec<&str> = ids
                 .iter()
                 .map(String::as_str)
                 .filter(|id| !staged_ids.contains(id))
-                .take(MISSING_SHOWN)
+                .take(MISSING_SHOWN_MAX)
                 .collect();
             if !missing.is_empty() {
                 return failed(format!(
@@ -496,7 +517,7 @@ impl Caller<'_> {
         }
         let selected: Vec<&str> = staged
             .iter()
-            .filter(|task| selection.fits(task))
+            .filter(|task| selection.matches(task))
             .map(ScheduledTask::id)
             .collect();
         if selected.is_empty() {
@@ -505,7 +526,7 @@ impl Caller<'_> {
         let batches = selected.len().div_ceil(DELETE_BATCH);
         for (index, batch) in selected.chunks(DELETE_BATCH).enumerate() {
             // If this is interrupted, the next run with the same selection deletes the rest.
-            self.not_stopped()?;
+            self.cancel_if_stopped()?;
             self.delete_batch(batch).await?;
             self.context.sink.note(&format!(
                 "deleted {} tasks (batch {} of {batches})",
@@ -513,7 +534,7 @@ impl Caller<'_> {
                 index + 1
             ));
         }
-        Ok(Report::holds(format!(
+        Ok(Report::passes(format!(
             "deleted {} of {} tasks from the staged backup",
             selected.len(),
             staged.len()
@@ -530,8 +551,8 @@ impl Caller<'_> {
         self.client
             .delete_recovery_tasks(&query)
             .await
-            .map_err(call_failed)?;
-        match self.staged(&query).await {
+            .map_err(change_error)?;
+        match self.staged_tasks(&query).await {
             Ok(Some(remaining)) if remaining.is_empty() => Ok(()),
             Ok(Some(remaining)) => failed(format!(
                 "{} of {} tasks are still staged",
@@ -551,7 +572,7 @@ impl Caller<'_> {
                 "{tasks:?} is not a number of tasks; nothing was sent"
             ));
         };
-        let Some(staged) = self.staged(&TaskQuery::default()).await? else {
+        let Some(staged) = self.staged_tasks(&TaskQuery::default()).await? else {
             return refused("nothing is staged; nothing was sent");
         };
         if staged.len() != confirmed {
@@ -561,37 +582,37 @@ impl Caller<'_> {
             );
             return refused(why);
         }
-        if digest.is_some_and(|confirmed| confirmed.as_str() != digest_of(&staged)) {
+        if digest.is_some_and(|confirmed| confirmed.as_str() != task_ids_digest(&staged)) {
             let why = "the number of staged tasks is the confirmed one, but they are other tasks: someone else has \
                        staged something; nothing was sent";
             return refused(why);
         }
-        self.not_stopped()?;
+        self.cancel_if_stopped()?;
         self.context.sink.note(&format!(
             "commitRecovery to {}: sent once",
             self.client.base_url()
         ));
         match self.client.commit_recovery().await {
-            Commit::Committed => Ok(Report::holds(format!(
+            CommitOutcome::Committed => Ok(Report::passes(format!(
                 "committed {confirmed} tasks; the leader steps down"
             ))),
-            Commit::NotCommitted { text } => failed(format!("not committed: {text}")),
-            Commit::Unknown { why } => in_doubt(format!(
+            CommitOutcome::NotCommitted { text } => failed(format!("not committed: {text}")),
+            CommitOutcome::Unknown { why } => in_doubt(format!(
                 "{why}; it was probably committed, and is not sent again"
             )),
         }
     }
 
     async fn backup(&self) -> ActionResult {
-        self.identify().await?;
-        self.client.perform_backup().await.map_err(call_failed)?;
-        Ok(Report::holds(
+        self.verify_identity().await?;
+        self.client.perform_backup().await.map_err(change_error)?;
+        Ok(Report::passes(
             "asked for a backup; the scheduler's counters and the file show whether it was written",
         ))
     }
 }
 
-async fn staged(
+async fn check_staged(
     context: &Context<'_>,
     url: &Text,
     cluster: &Text,
@@ -604,18 +625,20 @@ async fn staged(
         Err(error) if is_nothing_staged(&error) => {
             return Ok(passes_if(expects_none, "nothing is staged"));
         }
-        Err(error) if expects_none && error.is_refused() => return Ok(Report::holds(GONE)),
+        Err(error) if expects_none && error.is_refused() => {
+            return Ok(Report::passes(SCHEDULER_GONE));
+        }
         Err(error) => return Err(error.to_string()),
     };
-    of_cluster(&answer, cluster)?;
+    verify_cluster(&answer, cluster)?;
     let tasks = &answer.value;
-    let mut report = judged(tasks.len(), expected, "staged", "staged tasks")?;
+    let mut report = compare_task_count(tasks.len(), expected, "staged", "staged tasks")?;
     let mut ids: Vec<&str> = tasks.iter().map(ScheduledTask::id).collect();
     ids.sort_unstable();
     let mut outputs = StagedTasks {
-        counts: count(tasks),
-        ids: ids.into_iter().take(SAMPLE).map(str::to_owned).collect(),
-        digest: digest_of(tasks),
+        counts: count_tasks(tasks),
+        ids: ids.into_iter().take(IDS_MAX).map(str::to_owned).collect(),
+        digest: task_ids_digest(tasks),
         ..StagedTasks::default()
     };
     if digest.is_some_and(|expected| expected.0 != outputs.digest) {
@@ -625,16 +648,16 @@ async fn staged(
     // A check that only compares the number of tasks keeps no evidence.
     if expected.is_none() {
         let details = &mut report.details;
-        let bytes = serde_json::to_vec(&json!({ "ids": ids_of(tasks) })).unwrap_or_default();
-        outputs.evidence = Some(context.keep_as_output("staged.json", bytes, details).await);
-        let table = keep_table(context, "staged", staged_table::bytes(tasks), details).await;
+        let bytes = serde_json::to_vec(&json!({ "ids": task_ids(tasks) })).unwrap_or_default();
+        outputs.evidence = Some(context.save_as_output("staged.json", bytes, details).await);
+        let table = save_table(context, "staged", staged_table::encode(tasks), details).await;
         outputs.table = Some(table.unwrap_or_default());
     }
     Ok(report.with_outputs(outputs.into()))
 }
 
 /// Whether a scheduler still has the staged backup.
-pub(super) enum Staging {
+pub(super) enum StagingStatus {
     /// It has exactly these tasks.
     Same,
     /// It does not have it and can no longer commit it.
@@ -644,34 +667,34 @@ pub(super) enum Staging {
 }
 
 /// Checks whether the tasks with this digest are still staged.
-pub(super) async fn staging(
+pub(super) async fn staging_status(
     context: &Context<'_>,
     url: &Text,
     cluster: &Text,
     digest: &Text,
-) -> Staging {
+) -> StagingStatus {
     match query_staged(context, url).await {
-        Ok(answer) => match of_cluster(&answer, cluster) {
-            Ok(()) if digest_of(&answer.value) == digest.as_str() => Staging::Same,
-            Ok(()) => Staging::Gone("something else is staged there".to_owned()),
-            Err(why) => Staging::Unknown(why),
+        Ok(answer) => match verify_cluster(&answer, cluster) {
+            Ok(()) if task_ids_digest(&answer.value) == digest.as_str() => StagingStatus::Same,
+            Ok(()) => StagingStatus::Gone("something else is staged there".to_owned()),
+            Err(why) => StagingStatus::Unknown(why),
         },
         Err(error) if is_nothing_staged(&error) => {
-            Staging::Gone("nothing is staged on the leader any more".to_owned())
+            StagingStatus::Gone("nothing is staged on the leader any more".to_owned())
         }
-        Err(error) if error.is_refused() => Staging::Gone(GONE.to_owned()),
-        Err(error) => Staging::Unknown(error.to_string()),
+        Err(error) if error.is_refused() => StagingStatus::Gone(SCHEDULER_GONE.to_owned()),
+        Err(error) => StagingStatus::Unknown(error.to_string()),
     }
 }
 
-fn ids_of(tasks: &[ScheduledTask]) -> BTreeSet<&str> {
+fn task_ids(tasks: &[ScheduledTask]) -> BTreeSet<&str> {
     tasks.iter().map(ScheduledTask::id).collect()
 }
 
 /// Returns the SHA-256 of the sorted ids, one per line, to compare two lists of tasks.
-fn digest_of(tasks: &[ScheduledTask]) -> String {
+fn task_ids_digest(tasks: &[ScheduledTask]) -> String {
     let mut digest = Sha256::new();
-    for id in ids_of(tasks) {
+    for id in task_ids(tasks) {
         digest.update(id.as_bytes());
         digest.update(b"\n");
     }
@@ -679,22 +702,27 @@ fn digest_of(tasks: &[ScheduledTask]) -> String {
 }
 
 /// Returns the staged tasks; an error if nothing is staged or if it is another cluster.
-pub(super) async fn staged_tasks(
+pub(super) async fn fetch_staged_tasks(
     context: &Context<'_>,
     url: &Text,
     cluster: Option<&Text>,
 ) -> Result<Vec<ScheduledTask>, String> {
     let answer = query_staged(context, url).await?;
     if let Some(cluster) = cluster {
-        of_cluster(&answer, cluster)?;
+        verify_cluster(&answer, cluster)?;
     }
     Ok(answer.value)
 }
 
 /// Compares a number of tasks with the expected number.
-fn judged(count: usize, expected: Option<&Text>, verb: &str, noun: &str) -> CheckResult {
+fn compare_task_count(
+    count: usize,
+    expected: Option<&Text>,
+    verb: &str,
+    noun: &str,
+) -> CheckResult {
     let Some(expected) = expected else {
-        return Ok(Report::holds(format!("{count} {noun}")));
+        return Ok(Report::passes(format!("{count} {noun}")));
     };
     if expected.as_str() == "none" {
         return Ok(Report::fails(format!(
@@ -709,7 +737,7 @@ fn judged(count: usize, expected: Option<&Text>, verb: &str, noun: &str) -> Chec
     ))
 }
 
-fn count(tasks: &[ScheduledTask]) -> TaskCounts {
+fn count_tasks(tasks: &[ScheduledTask]) -> TaskCounts {
     let mut by_job: BTreeMap<String, u64> = BTreeMap::new();
     for task in tasks {
         *by_job.entry(phrase("", task.job_key(), "")).or_default() += 1;
@@ -724,13 +752,13 @@ fn count(tasks: &[ScheduledTask]) -> TaskCounts {
     }
 }
 
-async fn ready(
+async fn check_ready(
     context: &Context<'_>,
     url: &Text,
     cluster: &Text,
     expected: Option<&Text>,
 ) -> CheckResult {
-    let client = client(context, url)?;
+    let client = scheduler_client(context, url)?;
     let roles = match client.get_role_summary().await {
         Ok(answer) => answer,
         Err(error) if error.is_transient() => {
@@ -738,18 +766,18 @@ async fn ready(
         }
         Err(error) => return Err(error.to_string()),
     };
-    of_cluster(&roles, cluster)?;
+    verify_cluster(&roles, cluster)?;
     let tasks = client
         .get_tasks_without_configs(&TaskQuery::default())
         .await?;
-    let report = judged(
+    let report = compare_task_count(
         tasks.value.len(),
         expected,
         "stored",
         "tasks in the storage, which is ready",
     )?;
     let outputs = StoredTasks {
-        counts: count(&tasks.value),
+        counts: count_tasks(&tasks.value),
         roles: roles.value.len(),
     };
     Ok(report.with_outputs(outputs.into()))

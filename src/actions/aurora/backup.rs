@@ -1,6 +1,6 @@
 //! `backup`: decodes one backup file. Passes if the backup is safe to restore and has the expected digest.
 
-use super::backups::{entry, is_stale, line, problems, report_of};
+use super::backups::{first_problems, is_stale, output_entry, read_report, summary_line};
 use crate::{
     prelude::*,
     remote_check::{self, FileProbe},
@@ -38,16 +38,16 @@ impl Probe for Backup {
 }
 
 /// Reads the file on the host of the context.
-pub(crate) async fn check_here(context: &Context<'_>, backup: &Backup) -> CheckResult {
+pub(crate) async fn check_on_host(context: &Context<'_>, backup: &Backup) -> CheckResult {
     let path = backup.path.as_str();
     let max_age = match &backup.max_age {
-        Some(text) => Some(text::units::duration::read(text.as_str())?),
+        Some(text) => Some(text::units::duration::parse(text.as_str())?),
         None => None,
     };
     if context.host.stat(path).await?.is_none() {
         return Ok(Report::fails(format!("{path} does not exist")));
     }
-    let report = report_of(&*context.host, path).await?.to_be_staged();
+    let report = read_report(&*context.host, path).await?.for_staging();
     let sha256 = report
         .sha256
         .as_deref()
@@ -57,12 +57,14 @@ pub(crate) async fn check_here(context: &Context<'_>, backup: &Backup) -> CheckR
         .as_ref()
         .is_none_or(|expected| expected.as_str().eq_ignore_ascii_case(sha256));
     let stale = max_age.is_some_and(|limit| is_stale(report.age_ms, limit));
-    let mut outputs = entry(context, &report, "");
+    let mut outputs = output_entry(context, &report, "");
     add_member(&mut outputs, "stale", yes_no(stale).into());
     let changed = text_if(
         !has_digest,
         format!("; the file has changed since it was listed (SHA-256 {sha256})"),
     );
-    let result = passes_if(has_digest && report.fit, line(&report) + &changed);
-    Ok(result.with_details(problems(&report)).with_outputs(outputs))
+    let result = passes_if(has_digest && report.fit, summary_line(&report) + &changed);
+    Ok(result
+        .with_details(first_problems(&report))
+        .with_outputs(outputs))
 }

@@ -18,10 +18,10 @@ use crate::{
     remote_check::{self, FileProbe},
 };
 use aurora::{
-    backups::{BackupReport, Before, Seen, diff, words},
+    backups::{BackupFileInfo, BackupReport, DiffBase, diff, words},
     snapshot::{BACKUP_NAME_PREFIX, BackupSummary, read_backup_from},
 };
-use hosts::{FileKind, Host, HostError};
+use hosts::{Host, HostError, PathKind};
 use runbook::kind::file_name;
 use text::digest::Sha256;
 
@@ -49,12 +49,12 @@ impl Spec for Backups {
         Some(Outputs::names())
     }
 
-    fn formats(&self) -> Vec<(&Text, Format<'_>)> {
-        let mut formats = vec![(&self.dir, Format::Path)];
+    fn formats(&self) -> Vec<(&Text, ValueFormat<'_>)> {
+        let mut formats = vec![(&self.dir, ValueFormat::Path)];
         formats.extend(
             self.master
                 .iter()
-                .map(|master| (master, Format::MasterUrls)),
+                .map(|master| (master, ValueFormat::MasterUrls)),
         );
         formats
     }
@@ -73,37 +73,37 @@ const NAMES_MAX: usize = 100_000;
 const COMPARED_MAX: usize = 3;
 /// Added to the rank of backups without tasks, so that they come last: a scheduler that started with an empty
 /// log writes such backups.
-const WITHOUT_TASKS: i64 = 1 << 60;
+const EMPTY_BACKUP_PENALTY: i64 = 1 << 60;
 /// Maximum number of reasons per backup.
 const REASONS_MAX: usize = 8;
 /// Size of one chunk, and number of chunks that wait for the decoder.
-const PIECE_BYTES: usize = 256 << 10;
-const PIECES_WAITING: usize = 4;
+const CHUNK_BYTES: usize = 256 << 10;
+const QUEUED_CHUNKS_MAX: usize = 4;
 
 #[async_trait]
 impl Probe for Backups {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let report = remote_check::check(context, FileProbe::Backups(self.clone())).await;
-        Ok(impact::beside(context, self, report).await)
+        Ok(impact::add_to_backup_list(context, self, report).await)
     }
 }
 
 /// Reads the directory on the host of the context.
-pub(crate) async fn check_here(context: &Context<'_>, backups: &Backups) -> CheckResult {
+pub(crate) async fn check_on_host(context: &Context<'_>, backups: &Backups) -> CheckResult {
     let directory = backups.dir.as_str().trim_end_matches('/');
     if context.host.stat(directory).await?.is_none() {
         return Ok(
-            Report::holds(format!("{directory} does not exist: no backups"))
+            Report::passes(format!("{directory} does not exist: no backups"))
                 .with_outputs(Outputs::default().into()),
         );
     }
-    let (paths, skipped, _) = paths_in(&*context.host, directory).await?;
+    let (paths, skipped, _) = list_paths(&*context.host, directory).await?;
     let (mut reports, mut unread) = (Vec::new(), Vec::new());
     for path in paths {
-        match report_of(&*context.host, &path).await {
-            Ok(report) => reports.push(report.to_be_staged()),
+        match read_report(&*context.host, &path).await {
+            Ok(report) => reports.push(report.for_staging()),
             // If the connection is lost, the other files cannot be read either.
-            Err(error @ (HostError::Lost { .. } | HostError::NotReached { .. })) => {
+            Err(error @ (HostError::ConnectionLost { .. } | HostError::Unreachable { .. })) => {
                 return Err(error.to_string());
             }
             Err(error) => unread.push(clean::line(format!("not read: {error}"))),
@@ -139,60 +139,63 @@ pub(crate) async fn check_here(context: &Context<'_>, backups: &Backups) -> Chec
         .zip(usable_reports.iter().skip(1))
         .take(COMPARED_MAX)
     {
-        let summary = changes(context, &before.path, &after.path).await;
+        let summary = describe_changes(context, &before.path, &after.path).await;
         changes_by_path.insert(&after.path, summary);
     }
     let (mut entries, mut details) = (Vec::new(), Vec::new());
     for report in &reports {
         let changes = changes_by_path.get(&report.path).map_or("", String::as_str);
-        entries.push(entry(context, report, changes));
+        entries.push(output_entry(context, report, changes));
         let since = format!("; changes since the previous one: {changes}");
-        details.push(line(report) + &text_if(!changes.is_empty(), since));
+        details.push(summary_line(report) + &text_if(!changes.is_empty(), since));
     }
     details.extend(unread);
-    Ok(Report::holds(message)
+    Ok(Report::passes(message)
         .with_details(details)
         .with_outputs(Outputs { backups: entries }.into()))
 }
 
 /// Reads a file of a host for the decoders, chunk by chunk, so that a large file needs no more memory.
-pub(super) struct Pieces {
-    from: mpsc::Receiver<io::Result<Vec<u8>>>,
-    piece: Vec<u8>,
-    at: usize,
+pub(super) struct FileChunkReader {
+    receiver: mpsc::Receiver<io::Result<Vec<u8>>>,
+    chunk: Vec<u8>,
+    offset: usize,
 }
 
-impl Read for Pieces {
+impl Read for FileChunkReader {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        while self.at >= self.piece.len() {
-            match self.from.blocking_recv() {
-                Some(piece) => (self.piece, self.at) = (piece?, 0),
+        while self.offset >= self.chunk.len() {
+            match self.receiver.blocking_recv() {
+                Some(piece) => (self.chunk, self.offset) = (piece?, 0),
                 None => return Ok(0),
             }
         }
-        let count = Read::read(&mut self.piece.get(self.at..).unwrap_or_default(), buffer)?;
-        self.at += count;
+        let count = Read::read(
+            &mut self.chunk.get(self.offset..).unwrap_or_default(),
+            buffer,
+        )?;
+        self.offset += count;
         Ok(count)
     }
 }
 
 /// Reads a file of a host with a decoder that runs in parallel.
-pub(super) async fn through<T: Send + 'static>(
+pub(super) async fn decode_file<T: Send + 'static>(
     host: &dyn Host,
     path: &str,
-    decode: impl FnOnce(Pieces) -> T + Send + 'static,
+    decode: impl FnOnce(FileChunkReader) -> T + Send + 'static,
 ) -> Result<T, HostError> {
     let mut file = host.reader(path).await?;
-    let (sender, from) = mpsc::channel(PIECES_WAITING);
+    let (sender, from) = mpsc::channel(QUEUED_CHUNKS_MAX);
     let decoder = tokio::task::spawn_blocking(move || {
-        decode(Pieces {
-            from,
-            piece: Vec::new(),
-            at: 0,
+        decode(FileChunkReader {
+            receiver: from,
+            chunk: Vec::new(),
+            offset: 0,
         })
     });
     loop {
-        let mut piece = vec![0; PIECE_BYTES];
+        let mut piece = vec![0; CHUNK_BYTES];
         match file.read(&mut piece).await {
             Ok(0) => break,
             Ok(count) => piece.truncate(count),
@@ -208,57 +211,57 @@ pub(super) async fn through<T: Send + 'static>(
     }
     drop(sender);
     decoder.await.map_err(|error| HostError::Io {
-        doing: "decode",
+        operation: "decode",
         path: path.to_owned(),
         why: error.to_string(),
     })
 }
 
 /// A reader that also calculates the digest.
-struct Hashing<R> {
+struct HashingReader<R> {
     inner: R,
     sha256: Sha256,
-    ended: bool,
+    at_end: bool,
 }
 
-impl<R: Read> Read for Hashing<R> {
+impl<R: Read> Read for HashingReader<R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let count = self.inner.read(buffer)?;
-        self.ended |= count == 0 && !buffer.is_empty();
+        self.at_end |= count == 0 && !buffer.is_empty();
         self.sha256.update(buffer.get(..count).unwrap_or_default());
         Ok(count)
     }
 }
 
 /// Reads the data once for both `read` and the digest; no digest if `read` stops early.
-pub(super) fn digested<R: Read, T>(
+pub(super) fn read_with_digest<R: Read, T>(
     reader: R,
     read: impl FnOnce(&mut dyn Read) -> T,
 ) -> (T, Option<String>) {
-    let mut hashing = Hashing {
+    let mut hashing = HashingReader {
         inner: reader,
         sha256: Sha256::new(),
-        ended: false,
+        at_end: false,
     };
     let result = read(&mut hashing);
-    let digest = hashing.ended.then(|| hashing.sha256.hex());
+    let digest = hashing.at_end.then(|| hashing.sha256.hex());
     (result, digest)
 }
 
 /// Reads the summary and the digest of a backup.
 pub fn read_and_digest(source: impl Read) -> (BackupSummary, Option<String>) {
-    digested(source, |reader| read_backup_from(reader))
+    read_with_digest(source, |reader| read_backup_from(reader))
 }
 
 /// Reads a backup on a host.
-pub async fn report_of(host: &dyn Host, path: &str) -> Result<BackupReport, HostError> {
+pub async fn read_report(host: &dyn Host, path: &str) -> Result<BackupReport, HostError> {
     if let Some(report) = remote_check::backup_report(host, path).await {
         return Ok(report);
     }
-    let (summary, sha256) = through(host, path, read_and_digest).await?;
+    let (summary, sha256) = decode_file(host, path, read_and_digest).await?;
     let now_ms = jiff::Timestamp::now().as_millisecond();
-    Ok(BackupReport::of(
-        Seen {
+    Ok(BackupReport::new(
+        BackupFileInfo {
             path,
             sha256: sha256.as_deref(),
             now_ms,
@@ -269,13 +272,13 @@ pub async fn report_of(host: &dyn Host, path: &str) -> Result<BackupReport, Host
 
 /// Returns the paths of the backups in a directory, the number of omitted backups and the number of other
 /// files. If there are too many, the newest are kept: their names sort last.
-pub async fn paths_in(
+pub async fn list_paths(
     host: &dyn Host,
     directory: &str,
 ) -> Result<(Vec<String>, usize, usize), HostError> {
     let entries = host.list(directory, NAMES_MAX).await?;
     let backups = entries.iter().filter(|entry| {
-        entry.stat.kind == FileKind::File && entry.name.starts_with(BACKUP_NAME_PREFIX)
+        entry.stat.kind == PathKind::File && entry.name.starts_with(BACKUP_NAME_PREFIX)
     });
     let mut paths: Vec<String> = backups
         .map(|entry| format!("{directory}/{}", entry.name))
@@ -292,11 +295,11 @@ pub(super) fn is_stale(age_ms: Option<i64>, limit: Duration) -> bool {
 }
 
 /// Returns a short summary of the changes from one backup to the next.
-async fn changes(context: &Context<'_>, before: &str, after: &str) -> String {
+async fn describe_changes(context: &Context<'_>, before: &str, after: &str) -> String {
     let compared = async {
-        let read = through(&*context.host, before, Before::read);
+        let read = decode_file(&*context.host, before, DiffBase::read);
         let before = read.await?.map_err(error_text)?;
-        let differences = through(&*context.host, after, move |pieces| diff(&before, pieces));
+        let differences = decode_file(&*context.host, after, move |pieces| diff(&before, pieces));
         differences.await?.map_err(error_text)
     };
     match compared.await {
@@ -306,27 +309,27 @@ async fn changes(context: &Context<'_>, before: &str, after: &str) -> String {
 }
 
 /// Returns the number, or the word "unknown".
-pub(super) fn known(count: Option<u64>) -> Value {
+pub(super) fn count_or_unknown(count: Option<u64>) -> Value {
     count.map_or(json!("unknown"), Value::from)
 }
 
 /// Returns the first problems and warnings of a backup.
-pub(super) fn problems(report: &BackupReport) -> Vec<String> {
+pub(super) fn first_problems(report: &BackupReport) -> Vec<String> {
     let all = report.problems.iter().chain(&report.warnings);
     all.take(REASONS_MAX)
         .map(|problem| clean::line(&problem.message))
         .collect()
 }
 
-pub(super) fn entry(context: &Context<'_>, report: &BackupReport, changes: &str) -> Value {
+pub(super) fn output_entry(context: &Context<'_>, report: &BackupReport, changes: &str) -> Value {
     let newest_first = -report.timestamp_ms.unwrap_or(0);
     let rank = match (report.fit, report.counts.tasks) {
         (false, _) => i64::MAX,
-        (true, Some(0)) => newest_first.saturating_add(WITHOUT_TASKS),
+        (true, Some(0)) => newest_first.saturating_add(EMPTY_BACKUP_PENALTY),
         (true, _) => newest_first,
     };
     json!({
-        "host": context.name.0,
+        "host": context.host_name.0,
         "name": file_name(&report.path),
         "path": report.path,
         "sha256": report.sha256.clone().unwrap_or_default(),
@@ -334,13 +337,13 @@ pub(super) fn entry(context: &Context<'_>, report: &BackupReport, changes: &str)
         "timestamp_ms": report.timestamp_ms,
         "age": words::age(report.age_ms),
         "fit": yes_no(report.fit),
-        "tasks": known(report.counts.tasks),
-        "active": known(report.counts.active_tasks),
-        "jobs": known(report.counts.jobs),
+        "tasks": count_or_unknown(report.counts.tasks),
+        "active": count_or_unknown(report.counts.active_tasks),
+        "jobs": count_or_unknown(report.counts.jobs),
         "framework_id": report.framework_id.clone().unwrap_or_default(),
         "version": report.written_by.as_ref().and_then(|writer| writer.version.clone()).unwrap_or_default(),
         "changes": text_if(!changes.is_empty(), format!("{changes} since the previous one")),
-        "problems": problems(report),
+        "problems": first_problems(report),
         "rank": rank})
 }
 
@@ -351,7 +354,7 @@ fn describe_count(number: Option<u64>, noun: &str) -> String {
     )
 }
 
-pub(super) fn line(report: &BackupReport) -> String {
+pub(super) fn summary_line(report: &BackupReport) -> String {
     let name = clean::line(file_name(&report.path));
     let problem = report.problems.first().map(|first| &first.message);
     let problem = clean::line(phrase("; not usable: ", problem, ""));

@@ -7,9 +7,9 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use tokio::{net::TcpStream, sync::Notify, time::timeout};
 
-use super::roster::text_var;
+use super::roster::rendered_var;
 use crate::{
-    World,
+    Environment,
     client::mesos::{MasterOptions, running_tasks},
     prelude::*,
 };
@@ -19,9 +19,9 @@ const PORT_VAR: &str = "http_at";
 /// Cluster variable with the base URLs of the masters.
 const MASTER_VAR: &str = "master_url";
 /// Time between two counts.
-const EVERY: Duration = Duration::from_secs(2);
+const COUNT_INTERVAL: Duration = Duration::from_secs(2);
 /// Longest wait for one answer.
-const WAIT: Duration = Duration::from_secs(2);
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Counts schedulers and tasks while a session is open.
 pub struct ClusterWatch {
@@ -32,10 +32,10 @@ pub struct ClusterWatch {
 
 impl ClusterWatch {
     /// Creates the watch of an inventory; `None` if the inventory names neither schedulers nor a master.
-    pub fn of(world: &World) -> Option<Self> {
+    pub fn for_world(world: &Environment) -> Option<Self> {
         let hosts = world.host_names();
         let ports: Vec<(String, String)> = hosts
-            .filter_map(|host| Some((host.to_string(), text_var(world, host, PORT_VAR)?)))
+            .filter_map(|host| Some((host.to_string(), rendered_var(world, host, PORT_VAR)?)))
             .collect();
         let masters = world
             .inventory
@@ -47,17 +47,17 @@ impl ClusterWatch {
     /// Counts until it is dropped, and passes each result as text. `refresh` requests a count immediately.
     pub async fn run(&self, refresh: &Notify, mut on_count: impl FnMut(String)) {
         loop {
-            on_count(self.count().await);
-            drop(timeout(EVERY, refresh.notified()).await);
+            on_count(self.status_text().await);
+            drop(timeout(COUNT_INTERVAL, refresh.notified()).await);
         }
     }
 
-    async fn count(&self) -> String {
+    async fn status_text(&self) -> String {
         let checks = self
             .ports
             .iter()
             .map(|(host, port)| host_if_down(host, port));
-        let (down, tasks) = tokio::join!(join_all(checks), self.tasks());
+        let (down, tasks) = tokio::join!(join_all(checks), self.task_count_text());
         let down: Vec<&str> = down.into_iter().flatten().collect();
         let (total, up) = (self.ports.len(), self.ports.len() - down.len());
         // If most schedulers are down, they were stopped on purpose, and their names are not useful.
@@ -69,10 +69,10 @@ impl ClusterWatch {
         schedulers.into_iter().chain(tasks).joined(", ")
     }
 
-    async fn tasks(&self) -> Option<String> {
+    async fn task_count_text(&self) -> Option<String> {
         let masters = self.masters.as_ref()?;
         let options = MasterOptions {
-            total_timeout: WAIT,
+            total_timeout: ANSWER_TIMEOUT,
             ..MasterOptions::default()
         };
         Some(match running_tasks(masters, &options).await {
@@ -84,6 +84,9 @@ impl ClusterWatch {
 
 /// Returns the host unless its port accepts a connection in time.
 async fn host_if_down<'a>(host: &'a str, port: &str) -> Option<&'a str> {
-    let is_up = matches!(timeout(WAIT, TcpStream::connect(port)).await, Ok(Ok(_)));
+    let is_up = matches!(
+        timeout(ANSWER_TIMEOUT, TcpStream::connect(port)).await,
+        Ok(Ok(_))
+    );
     (!is_up).then_some(host)
 }

@@ -6,23 +6,23 @@
 use futures_util::future::join_all;
 
 use super::{
-    api::{Aurora, Staging, staging},
+    api::{Aurora, StagingStatus, staging_status},
     log_fits,
 };
 use crate::prelude::*;
-use logs::replog::verdict::Replica;
+use logs::replog::verdict::ReplicaEvidence;
 
 /// The state of the commit in the log of one host.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Log {
+enum CommitInLog {
     /// It has the new snapshot.
-    New,
+    HasSnapshot,
     /// It is longer, but has no new snapshot.
     Grown,
     /// It ends where it ended before the commit, or earlier.
-    AsBefore,
+    Unchanged,
     /// It could not be read.
-    Unread,
+    Unreadable,
 }
 
 pub(super) async fn check(context: &Context<'_>, action: &Aurora) -> CheckResult {
@@ -45,17 +45,22 @@ pub(super) async fn check(context: &Context<'_>, action: &Aurora) -> CheckResult
         "none" => None,
         text => Some(parse_number(text, "a position")?),
     };
-    let staging = staging(context, url, cluster, digest).await;
+    let staging = staging_status(context, url, cluster, digest).await;
     let hosts = context.hosts_of(among);
     let replicas = join_all(
         hosts
             .iter()
-            .map(|host| log_fits::read(context, host, path_var)),
+            .map(|host| log_fits::read_host_replica(context, host, path_var)),
     )
     .await;
-    let logs: Vec<(&str, Log)> = replicas
+    let logs: Vec<(&str, CommitInLog)> = replicas
         .iter()
-        .map(|replica| (replica.host.as_str(), log(replica, snapshot, after)))
+        .map(|replica| {
+            (
+                replica.host.as_str(),
+                commit_in_log(replica, snapshot, after),
+            )
+        })
         .collect();
     Ok(judge(
         &logs,
@@ -64,36 +69,41 @@ pub(super) async fn check(context: &Context<'_>, action: &Aurora) -> CheckResult
     ))
 }
 
-fn log(replica: &Replica, snapshot: i64, after: Option<u64>) -> Log {
+fn commit_in_log(replica: &ReplicaEvidence, snapshot: i64, after: Option<u64>) -> CommitInLog {
     let Some(summary) = replica
         .summary
         .as_ref()
         .filter(|summary| summary.mesos_view.certain)
     else {
-        return Log::Unread;
+        return CommitInLog::Unreadable;
     };
     let mut snapshots = summary.content.snapshots.iter();
     if snapshots.any(|written| {
         written.timestamp_ms == Some(snapshot) && Some(written.positions.last) > after
     }) {
-        Log::New
+        CommitInLog::HasSnapshot
     } else if summary.mesos_view.end > after {
-        Log::Grown
+        CommitInLog::Grown
     } else {
-        Log::AsBefore
+        CommitInLog::Unchanged
     }
 }
 
 /// Returns the hosts whose log is in this state.
-fn hosts_with<'a>(logs: &[(&'a str, Log)], state: Log) -> Vec<&'a str> {
+fn hosts_with<'a>(logs: &[(&'a str, CommitInLog)], state: CommitInLog) -> Vec<&'a str> {
     let matching = logs.iter().filter(|(_, log)| *log == state);
     matching.map(|(host, _)| *host).collect()
 }
 
-fn judge(logs: &[(&str, Log)], quorum: usize, staging: &Staging) -> Report {
-    let [new, grown, unread] = [Log::New, Log::Grown, Log::Unread].map(|log| hosts_with(logs, log));
+fn judge(logs: &[(&str, CommitInLog)], quorum: usize, staging: &StagingStatus) -> Report {
+    let [new, grown, unread] = [
+        CommitInLog::HasSnapshot,
+        CommitInLog::Grown,
+        CommitInLog::Unreadable,
+    ]
+    .map(|log| hosts_with(logs, log));
     if !new.is_empty() && new.len() >= quorum {
-        return Report::holds(format!(
+        return Report::passes(format!(
             "the log of {} has the backup's snapshot",
             new.join(", ")
         ));
@@ -116,17 +126,17 @@ fn judge(logs: &[(&str, Log)], quorum: usize, staging: &Staging) -> Report {
         ));
     }
     match staging {
-        Staging::Same if grown.is_empty() => Report::fails(
+        StagingStatus::Same if grown.is_empty() => Report::fails(
             "nothing was committed: the leader still has the staged backup, and no log has changed",
         ),
-        Staging::Same => Report::unknown(format!(
+        StagingStatus::Same => Report::unknown(format!(
             "the leader still has the staged backup, but the log of {} has grown: it may be writing the backup now",
             grown.join(", ")
         )),
-        Staging::Gone(why) => Report::fails(format!(
+        StagingStatus::Gone(why) => Report::fails(format!(
             "nothing was committed: no log has the backup's snapshot, and {why}"
         )),
-        Staging::Unknown(why) => Report::unknown(format!(
+        StagingStatus::Unknown(why) => Report::unknown(format!(
             "no log has the backup's snapshot yet, and it is unknown whether the leader is writing it: {why}"
         )),
     }
@@ -138,30 +148,50 @@ mod tests {
     use session::Finding;
 
     #[test]
-    fn a_commit_counts_by_what_is_new_in_the_logs() {
-        use Log::{AsBefore, Grown, New, Unread};
-        let gone = || Staging::Gone("nothing is staged".to_owned());
-        let silent = || Staging::Unknown("no answer".to_owned());
+    fn commit_is_judged_by_new_snapshots() {
+        use CommitInLog::{Grown, HasSnapshot, Unchanged, Unreadable};
+        let gone = || StagingStatus::Gone("nothing is staged".to_owned());
+        let silent = || StagingStatus::Unknown("no answer".to_owned());
         for (logs, staging, expected) in [
-            ([New, New, AsBefore], silent(), Finding::Holds),
-            ([New, New, Unread], Staging::Same, Finding::Holds),
+            (
+                [HasSnapshot, HasSnapshot, Unchanged],
+                silent(),
+                Finding::Holds,
+            ),
+            (
+                [HasSnapshot, HasSnapshot, Unreadable],
+                StagingStatus::Same,
+                Finding::Holds,
+            ),
             // One replica is no quorum: an election may pass it over.
-            ([New, AsBefore, AsBefore], gone(), Finding::Unknown),
+            (
+                [HasSnapshot, Unchanged, Unchanged],
+                gone(),
+                Finding::Unknown,
+            ),
             // It was never sent.
             (
-                [AsBefore, AsBefore, AsBefore],
-                Staging::Same,
+                [Unchanged, Unchanged, Unchanged],
+                StagingStatus::Same,
                 Finding::Fails,
             ),
             // The leader lost its power before it wrote anything.
-            ([AsBefore, AsBefore, AsBefore], gone(), Finding::Fails),
+            ([Unchanged, Unchanged, Unchanged], gone(), Finding::Fails),
             ([Grown, Grown, Grown], gone(), Finding::Fails),
             // It may be on its way.
-            ([Grown, AsBefore, AsBefore], Staging::Same, Finding::Unknown),
-            ([AsBefore, AsBefore, AsBefore], silent(), Finding::Unknown),
-            ([AsBefore, AsBefore, Unread], gone(), Finding::Unknown),
+            (
+                [Grown, Unchanged, Unchanged],
+                StagingStatus::Same,
+                Finding::Unknown,
+            ),
+            (
+                [Unchanged, Unchanged, Unchanged],
+                silent(),
+                Finding::Unknown,
+            ),
+            ([Unchanged, Unchanged, Unreadable], gone(), Finding::Unknown),
         ] {
-            let logs: Vec<(&str, Log)> = ["s1", "s2", "s3"].into_iter().zip(logs).collect();
+            let logs: Vec<(&str, CommitInLog)> = ["s1", "s2", "s3"].into_iter().zip(logs).collect();
             let report = judge(&logs, 2, &staging);
             assert_eq!(report.finding, expected, "{logs:?}: {}", report.seen);
         }

@@ -6,38 +6,38 @@ use serde::{Deserialize as _, de::DeserializeOwned};
 
 use crate::prelude::*;
 use logs::{
-    logscan::{Election, HostLogSummary},
+    logscan::{HostLogSummary, LeaderTerm},
     replog::{
-        OldEnds, Summary,
-        verdict::{self, Leadership, Values},
+        OldEnds, ReplicaSummary,
+        verdict::{self, LeaderStability, ValueDigests},
     },
 };
-use session::OWN_STOPS;
+use session::OWN_STOPS_REGISTER;
 
 /// Returns the replica of each host that takes part, and what could not be compared. Hosts of the group without
 /// a result are unknown.
-pub(super) async fn replicas(
+pub(super) async fn load_replicas(
     context: &Context<'_>,
     register: &str,
-) -> Result<(Vec<verdict::Replica>, Vec<String>), String> {
+) -> Result<(Vec<verdict::ReplicaEvidence>, Vec<String>), String> {
     if context.register(register).is_none() {
         return Err(format!("{register} has no result yet"));
     }
-    let mut hosts = hosts_beside(context, register);
-    hosts.retain(|host| !context.is_left_out(host));
+    let mut hosts = sorted_hosts(context, register);
+    hosts.retain(|host| !context.is_excluded(host));
     let (mut replicas, mut notes, mut locks_unknown) = (Vec::new(), Vec::new(), Vec::new());
     for host in &hosts {
-        let summary = summary_of(context, register, host)?;
+        let summary = replica_summary(context, register, host)?;
         let [holder, saved] = ["lock_holder", "values"].map(|name| {
             context
                 .output_of(register, host, name)
                 .filter(|value| !value.is_null())
         });
         let values = match saved {
-            Some(saved) => context.kept(saved).await.map_err(error_text),
+            Some(saved) => context.read_evidence(saved).await.map_err(error_text),
             None => Err("its values were not saved".to_owned()),
         };
-        let values = values.and_then(|bytes| Values::from_bytes(&bytes).map_err(error_text));
+        let values = values.and_then(|bytes| ValueDigests::from_bytes(&bytes).map_err(error_text));
         if let Err(why) = &values {
             notes.push(format!(
                 "it is unknown whether {host} agrees with the others: {why}"
@@ -50,14 +50,14 @@ pub(super) async fn replicas(
             ));
         }
         let (values, live) = (values.ok(), holder.is_some());
-        replicas.push(verdict::Replica {
+        replicas.push(verdict::ReplicaEvidence {
             host: host.0.clone(),
             summary,
-            values,
-            live,
+            digests: values,
+            is_running: live,
         });
     }
-    if replicas.iter().all(|replica| replica.values.is_none()) {
+    if replicas.iter().all(|replica| replica.digests.is_none()) {
         notes.truncate(1);
     }
     notes.append(&mut locks_unknown);
@@ -65,22 +65,22 @@ pub(super) async fn replicas(
 }
 
 /// Returns the hosts of a register and all other hosts of their groups.
-pub(super) fn hosts_beside(context: &Context<'_>, register: &str) -> Vec<HostName> {
-    let mut hosts = context.hosts_around(register);
+pub(super) fn sorted_hosts(context: &Context<'_>, register: &str) -> Vec<HostName> {
+    let mut hosts = context.hosts_for_register(register);
     hosts.sort();
     hosts.dedup();
     hosts
 }
 
 /// Returns the summary of a host's replica, if there is one.
-pub(super) fn summary_of(
+pub(super) fn replica_summary(
     context: &Context<'_>,
     register: &str,
     host: &HostName,
-) -> Result<Option<Summary>, String> {
+) -> Result<Option<ReplicaSummary>, String> {
     let summary = context.output_of(register, host, "summary");
     summary
-        .map(Summary::deserialize)
+        .map(ReplicaSummary::deserialize)
         .transpose()
         .map_err(|error| {
             format!("the earlier result for the replica on {host} cannot be read: {error}")
@@ -90,10 +90,10 @@ pub(super) fn summary_of(
 /// Returns where the replicas of a register end, including those on excluded hosts.
 pub(super) fn old_ends(context: &Context<'_>, register: &str) -> Result<OldEnds, String> {
     let mut summaries = Vec::new();
-    for host in hosts_beside(context, register) {
-        summaries.push((host.0.clone(), summary_of(context, register, &host)?));
+    for host in sorted_hosts(context, register) {
+        summaries.push((host.0.clone(), replica_summary(context, register, &host)?));
     }
-    Ok(OldEnds::of(
+    Ok(OldEnds::from_replicas(
         summaries
             .iter()
             .map(|(host, summary)| (host.as_str(), summary.as_ref())),
@@ -101,18 +101,18 @@ pub(super) fn old_ends(context: &Context<'_>, register: &str) -> Result<OldEnds,
 }
 
 /// Returns the ends of the replicas as outputs, because a new log must begin after them.
-pub(super) fn ends(context: &Context<'_>, register: &str) -> Result<Ends, String> {
+pub(super) fn end_outputs(context: &Context<'_>, register: &str) -> Result<LogEndOutputs, String> {
     let old = old_ends(context, register)?;
-    Ok(Ends {
+    Ok(LogEndOutputs {
         last_position: old.highest.unwrap_or(0),
         all_read: old.unread.is_empty(),
-        new_begin: json!(old.beyond()),
+        new_begin: json!(old.safe_position()),
         unread: json!(old.unread),
     })
 }
 
 outputs! {
-    pub(super) struct Ends {
+    pub(super) struct LogEndOutputs {
         last_position: u64,
         all_read: bool,
         unread: Value,
@@ -121,41 +121,45 @@ outputs! {
 }
 
 /// Returns the path of a host's log.
-pub(super) fn path_of<'a>(context: &Context<'a>, replicas: &str, host: &str) -> Option<&'a str> {
+pub(super) fn replica_path<'a>(
+    context: &Context<'a>,
+    replicas: &str,
+    host: &str,
+) -> Option<&'a str> {
     context.output_of(replicas, &host.into(), "path")?.as_str()
 }
 
 /// Returns a summary of each host's scheduler log.
-pub(super) fn logs_of(context: &Context<'_>, register: &str) -> Vec<HostLogSummary> {
+pub(super) fn log_summaries(context: &Context<'_>, register: &str) -> Vec<HostLogSummary> {
     context
         .results(register)
         .map(|(_, outputs)| HostLogSummary {
             elections: elections_in(context, outputs),
-            from_ms: read(outputs, "from_ms"),
-            lines: read(outputs, "lines"),
-            counts: read(outputs, "counts"),
+            from_ms: output_or_default(outputs, "from_ms"),
+            lines: output_or_default(outputs, "lines"),
+            counts: output_or_default(outputs, "counts"),
         })
         .collect()
 }
 
 /// Returns the leaderships in a log. If this session stopped the leader, that is no sign of trouble.
-pub(super) fn elections_in(context: &Context<'_>, outputs: &Value) -> Vec<Election> {
-    let mut elections: Vec<Election> = read(outputs, "elections");
-    logs::logscan::ended_by(&own_stops(context), &mut elections);
+pub(super) fn elections_in(context: &Context<'_>, outputs: &Value) -> Vec<LeaderTerm> {
+    let mut elections: Vec<LeaderTerm> = output_or_default(outputs, "elections");
+    logs::logscan::mark_stopped_leaders(&own_stops(context), &mut elections);
     elections
 }
 
 /// Returns when this session stopped schedulers: begin and end in milliseconds since the epoch.
 pub(super) fn own_stops(context: &Context<'_>) -> Vec<(i64, i64)> {
     context
-        .results(OWN_STOPS)
+        .results(OWN_STOPS_REGISTER)
         .filter_map(|(_, times)| Vec::deserialize(times).ok())
         .flatten()
         .collect()
 }
 
 /// Reads an output of `log_lines`; the default if it is missing.
-fn read<T: DeserializeOwned + Default>(outputs: &Value, name: &str) -> T {
+fn output_or_default<T: DeserializeOwned + Default>(outputs: &Value, name: &str) -> T {
     outputs
         .get(name)
         .and_then(|value| T::deserialize(value).ok())
@@ -164,14 +168,16 @@ fn read<T: DeserializeOwned + Default>(outputs: &Value, name: &str) -> T {
 
 /// Combines the leadership in the logs with what was watched in ZooKeeper. If the logs show changes, a short
 /// time with a stable leader does not disprove them.
-pub(super) fn with_watched(
-    by_logs: Leadership,
+pub(super) fn combine_with_watched(
+    by_logs: LeaderStability,
     context: &Context<'_>,
     watched: Option<&str>,
-) -> Leadership {
+) -> LeaderStability {
     let observed = watched_output(context, watched, "watched");
     match (by_logs, observed.as_str()) {
-        (Leadership::Stable | Leadership::Unknown, "changing") => Leadership::Flapping,
+        (LeaderStability::Stable | LeaderStability::Unknown, "changing") => {
+            LeaderStability::Flapping
+        }
         (by_logs, _) => by_logs,
     }
 }

@@ -1,18 +1,18 @@
 //! `elections`: lists who led when, according to the logs of all hosts.
 
-use super::earlier_outputs::{elections_in, logs_of, watched_output, with_watched};
-use crate::{declare::registers, prelude::*};
+use super::earlier_outputs::{combine_with_watched, elections_in, log_summaries, watched_output};
+use crate::{declare::register_names, prelude::*};
 use aurora::backups::words;
 use logs::{
-    logscan::{Election, End, leadership, recent_elections},
-    replog::verdict::Leadership,
+    logscan::{LeaderEnd, LeaderTerm, count_recent_elections, judge_leadership},
+    replog::verdict::LeaderStability,
 };
 
 fields! {
     /// Shows who led when, and why each leadership ended, from every host's `log_lines`.
     ///
     /// Outputs:
-    /// - `leadership`: `stable`, `flapping`, `not_registering` or `unknown`
+    /// - `leadership`: `stable`, `flapping`, `is_not_registering` or `unknown`
     /// - `recent`: the number of elections in the last hour of the logs
     /// - `leader`: the host that was elected last
     /// - `story`: one line for each leadership
@@ -43,8 +43,8 @@ impl Spec for Elections {
         format!("show who led when, from `{}`", self.logs)
     }
 
-    fn registers(&self) -> Vec<&str> {
-        registers(&self.logs, &[&self.watched])
+    fn needed_registers(&self) -> Vec<&str> {
+        register_names(&self.logs, &[&self.watched])
     }
 
     fn needs_own_stops(&self) -> bool {
@@ -53,7 +53,7 @@ impl Spec for Elections {
 }
 
 /// Maximum number of listed leaderships.
-const STORY: usize = 40;
+const TIMELINE_MAX: usize = 40;
 
 #[async_trait]
 impl Probe for Elections {
@@ -61,28 +61,30 @@ impl Probe for Elections {
         let Some(results) = context.register(&self.logs) else {
             return Err(format!("{} has no result yet", self.logs));
         };
-        let mut elections: Vec<(&HostName, Election)> = Vec::new();
+        let mut elections: Vec<(&HostName, LeaderTerm)> = Vec::new();
         for (host, outputs) in results {
             for election in elections_in(context, outputs) {
                 elections.push((host, election));
             }
         }
         elections.sort_by_key(|(_, election)| election.started_ms);
-        let summaries = logs_of(context, &self.logs);
-        let (by_logs, _) = leadership(&summaries);
-        let leadership = with_watched(by_logs, context, self.watched.as_deref());
-        let recent = recent_elections(&summaries);
+        let summaries = log_summaries(context, &self.logs);
+        let (by_logs, _) = judge_leadership(&summaries);
+        let leadership = combine_with_watched(by_logs, context, self.watched.as_deref());
+        let recent = count_recent_elections(&summaries);
         let watched = watched_output(context, self.watched.as_deref(), "says");
-        let mut timeline = story(&elections);
+        let mut timeline = timeline_lines(&elections);
         if !watched.is_empty() {
             timeline.push(format!("ZooKeeper, watched: {watched}"));
         }
         let leader = phrase("", elections.last().map(|(host, _)| host), "");
         let headline = match leadership {
-            Leadership::Stable => "one stable leader",
-            Leadership::Flapping => "the leader keeps changing",
-            Leadership::NotRegistering => "leaders stop because they cannot register with Mesos",
-            Leadership::Unknown => "the leader is unknown",
+            LeaderStability::Stable => "one stable leader",
+            LeaderStability::Flapping => "the leader keeps changing",
+            LeaderStability::NotRegistering => {
+                "leaders stop because they cannot register with Mesos"
+            }
+            LeaderStability::Unknown => "the leader is unknown",
         };
         let message = format!(
             "{headline}: {} elections in the logs of {} hosts, {recent} of them recent",
@@ -96,18 +98,18 @@ impl Probe for Elections {
             story: timeline.clone(),
             page: timeline.clone(),
         };
-        Ok(Report::holds(message)
+        Ok(Report::passes(message)
             .with_details(timeline)
             .with_outputs(outputs.into()))
     }
 }
 
 /// Returns the newest leaderships, one per line, oldest first.
-fn story(elections: &[(&HostName, Election)]) -> Vec<String> {
+fn timeline_lines(elections: &[(&HostName, LeaderTerm)]) -> Vec<String> {
     elections
         .iter()
         .enumerate()
-        .skip(elections.len().saturating_sub(STORY))
+        .skip(elections.len().saturating_sub(TIMELINE_MAX))
         .map(|(index, (host, election))| {
             // Only the newest leader can still lead.
             let without_end = if index + 1 == elections.len() {
@@ -120,8 +122,8 @@ fn story(elections: &[(&HostName, Election)]) -> Vec<String> {
         .collect()
 }
 
-/// Describes one leadership; `without_end` is the text if it has no end.
-fn election_line(host: &HostName, election: &Election, without_end: &str) -> String {
+/// Describes one leadership; `strip_line_end` is the text if it has no end.
+fn election_line(host: &HostName, election: &LeaderTerm, without_end: &str) -> String {
     let started = election
         .started_ms
         .and_then(|ms| jiff::Timestamp::from_millisecond(ms).ok())
@@ -140,19 +142,19 @@ fn election_line(host: &HostName, election: &Election, without_end: &str) -> Str
     };
     let end = match election.end {
         None => without_end,
-        Some(End::Commit) => "ended by a commit",
-        Some(End::Quit) => "was told to quit",
-        Some(End::RegistrationTimeout) => "ended: Mesos did not register it in time",
-        Some(End::LostLeadership) => "ended: lost its ZooKeeper session or ballot",
-        Some(End::AutomaticFailover) => "ended: its leading timer ran out",
-        Some(End::ContentCorrupt) => "ended: the content of the log is corrupt",
-        Some(End::LogFailed) => "ended: a write or read of the log failed",
-        Some(End::MesosError) => "ended: Mesos refused the framework",
-        Some(End::OutOfMemory) => "ended: too little memory",
-        Some(End::Exception) => "ended by an error",
-        Some(End::Shutdown) => "shut down normally",
-        Some(End::Unexplained) => "ended before it registered, for an unknown reason",
-        Some(End::Died) => "crashed or was killed",
+        Some(LeaderEnd::Commit) => "ended by a commit",
+        Some(LeaderEnd::Quit) => "was told to quit",
+        Some(LeaderEnd::RegistrationTimeout) => "ended: Mesos did not register it in time",
+        Some(LeaderEnd::LostLeadership) => "ended: lost its ZooKeeper session or ballot",
+        Some(LeaderEnd::AutomaticFailover) => "ended: its leading timer ran out",
+        Some(LeaderEnd::ContentCorrupt) => "ended: the content of the log is corrupt",
+        Some(LeaderEnd::LogFailed) => "ended: a write or read of the log failed",
+        Some(LeaderEnd::MesosError) => "ended: Mesos refused the framework",
+        Some(LeaderEnd::OutOfMemory) => "ended: too little memory",
+        Some(LeaderEnd::Exception) => "ended by an error",
+        Some(LeaderEnd::Shutdown) => "shut down normally",
+        Some(LeaderEnd::Unexplained) => "ended before it registered, for an unknown reason",
+        Some(LeaderEnd::Died) => "crashed or was killed",
     };
     let empty = text_if(election.empty_state, ", with an EMPTY state");
     format!("{started} {host} led{lasted}{empty}, {end}")
@@ -163,8 +165,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn one_leader_at_most_leads_still() {
-        let led = |started_ms| Election {
+    fn only_the_newest_leader_still_leads() {
+        let led = |started_ms| LeaderTerm {
             file: String::new(),
             line: 1,
             ended_at: None,
@@ -177,7 +179,7 @@ mod tests {
             committed_nothing: false,
         };
         let [s1, s2] = ["s1", "s2"].map(|name| HostName(name.to_owned()));
-        let lines = story(&[(&s1, led(0)), (&s2, led(60_000))]);
+        let lines = timeline_lines(&[(&s1, led(0)), (&s2, led(60_000))]);
         assert_eq!(
             lines,
             [

@@ -11,18 +11,18 @@ use std::{
 };
 
 use super::{
-    api::{api, staged_tasks},
-    backups::{digested, through},
+    api::{api_url, fetch_staged_tasks},
+    backups::{decode_file, read_with_digest},
     earlier_outputs::own_stops,
-    impact_table::{self, keep_table},
+    impact_table::{self, save_table},
     master,
 };
 use crate::{kinds::Backups, prelude::*};
 use aurora::{
     brief::TaskBrief,
     impact::{
-        BackupSide, CsvOf, Fate, Impact as Assessment, JobGroup, LiveSide, Prediction, TaskTable,
-        Verdict, assess, predict,
+        BackupSide, CsvRows, ImpactPrediction, ImpactVerdict, JobGroup, LiveSide,
+        RestoreImpact as Assessment, TaskFate, TaskTable, assess, predict,
     },
     types::ScheduledTask,
 };
@@ -37,9 +37,9 @@ fields! {
     /// - `kills`, `starts`, `kept`, `unknown`, `running`: numbers of tasks. `kills` are those of the first implicit
     ///   reconciliation
     /// - `kills_text`: the tasks killed first, the tasks killed later, and the total
-    /// - `killed_jobs`: the jobs of these tasks, with `first`, `later` and `after` (`GONE` if the job itself is lost)
+    /// - `killed_jobs_output`: the jobs of these tasks, with `first`, `later` and `after` (`SCHEDULER_GONE` if the job itself is lost)
     /// - `counts`: tasks by what happens to them
-    /// - `roles`, `jobs`, `owners`, `owners_text`: the most affected ones
+    /// - `roles`, `jobs`, `owners`, `join_owners`: the most affected ones
     /// - `gone`, `gone_text`: jobs that are newer than the backup. Someone has to create them again
     /// - `goes_on`: updates and drains in the backup that continue and may kill more tasks
     /// - `reverted`: other changes that are lost
@@ -110,15 +110,15 @@ impl Spec for Impact {
         &["backup", "master"]
     }
 
-    fn formats(&self) -> Vec<(&Text, Format<'_>)> {
-        vec![(&self.master, Format::MasterUrls)]
+    fn formats(&self) -> Vec<(&Text, ValueFormat<'_>)> {
+        vec![(&self.master, ValueFormat::MasterUrls)]
     }
 
     fn describe(&self) -> String {
         let tasks = match &self.staged {
             Some(url) => format!(
                 "the tasks staged at {} and everything else in {}",
-                api(url),
+                api_url(url),
                 self.backup
             ),
             None => self.backup.to_string(),
@@ -128,9 +128,9 @@ impl Spec for Impact {
     }
 
     fn validate(&self, checker: &mut Checker<'_>, path: &DocPath) {
-        checker.url(&self.master, &path.key("master"));
+        checker.check_http_url(&self.master, &path.key("master"));
         if let Some(staged) = &self.staged {
-            checker.url(staged, &path.key("staged"));
+            checker.check_http_url(staged, &path.key("staged"));
         }
     }
 
@@ -138,8 +138,8 @@ impl Spec for Impact {
         true
     }
 
-    fn told(&self) -> Option<Told> {
-        Some(Told::LossPredicted)
+    fn report_role(&self) -> Option<ReportRole> {
+        Some(ReportRole::LossPredicted)
     }
 }
 
@@ -150,35 +150,36 @@ const LINES_MAX: usize = 200;
 /// Maximum number of jobs, roles and owners in outputs, those with the most kills first.
 const GROUPS_MAX: usize = 50;
 /// Maximum number of owners in one line.
-const OWNERS_SHOWN: usize = 12;
+const OWNERS_SHOWN_MAX: usize = 12;
 /// Maximum number of lost jobs that are named in a sentence.
-const GONE_SHOWN: usize = 3;
+const LOST_JOBS_SHOWN_MAX: usize = 3;
 /// Maximum number of items per section of reverted changes in outputs.
 const ITEMS_MAX: usize = 50;
 /// Number of newest backups per directory to compare with the running tasks.
-const BESIDE_MAX: usize = 6;
+const LISTED_BACKUPS_MAX: usize = 6;
 /// Larger backups, in bytes, are only compared once they are chosen.
-const BESIDE_BYTES_MAX: u64 = 256 << 20;
+const LISTED_BACKUP_BYTES_MAX: u64 = 256 << 20;
 
 #[async_trait]
 impl Probe for Impact {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let path = self.backup.as_str();
-        let mut side = backup(context, path, self.sha256.as_ref().map(Text::as_str)).await?;
+        let mut side =
+            read_backup_side(context, path, self.sha256.as_ref().map(Text::as_str)).await?;
         if let Some(url) = &self.staged {
-            let tasks = staged_tasks(context, url, self.cluster.as_ref()).await?;
+            let tasks = fetch_staged_tasks(context, url, self.cluster.as_ref()).await?;
             side = with_staged(side, &tasks);
         }
-        let live = live(context, self.master.as_str()).await;
+        let live = fetch_live_side(context, self.master.as_str()).await;
         let compared = tokio::task::spawn_blocking(move || predict(&side, &live)).await;
         let (impact, prediction) =
             compared.map_err(|error| format!("could not compare: {error}"))?;
-        let report = judged(&impact, self.kills_at_most.as_ref().map(Text::as_str))?;
+        let report = summary_report(&impact, self.kills_at_most.as_ref().map(Text::as_str))?;
         let mut details = Vec::new();
-        let mut outputs = outputs(&impact);
+        let mut outputs = build_outputs(&impact);
         // A check that only compares with the confirmed number keeps no evidence.
         if self.kills_at_most.is_none() {
-            outputs.files = Some(keep(context, &impact, &prediction, &mut details).await);
+            outputs.files = Some(save_evidence(context, &impact, &prediction, &mut details).await);
         }
         let text = impact.to_text(TEXT_WIDTH);
         details.extend(text.lines().take(LINES_MAX).map(clean::line));
@@ -187,10 +188,10 @@ impl Probe for Impact {
 }
 
 /// Returns what the master knows now, or the reason why it is unknown.
-pub(super) async fn live(context: &Context<'_>, url: &str) -> LiveSide {
-    let mut live = match master::state(context, url).await {
-        Ok(state) => LiveSide::of_master(state),
-        Err(why) => LiveSide::silent(why),
+pub(super) async fn fetch_live_side(context: &Context<'_>, url: &str) -> LiveSide {
+    let mut live = match master::fetch_within_deadline(context, url).await {
+        Ok(state) => LiveSide::from_master(state),
+        Err(why) => LiveSide::without_answers(why),
     };
     live.at_ms = Some(jiff::Timestamp::now().as_millisecond());
     live.stopped_ms = own_stops(context).into_iter().map(|(from, _)| from).min();
@@ -198,13 +199,13 @@ pub(super) async fn live(context: &Context<'_>, url: &str) -> LiveSide {
 }
 
 /// Reads the backup on this host and checks its digest.
-async fn backup(
+async fn read_backup_side(
     context: &Context<'_>,
     path: &str,
     sha256: Option<&str>,
 ) -> Result<BackupSide, String> {
-    let read = through(&*context.host, path, |pieces| {
-        digested(pieces, |reader| BackupSide::read(reader))
+    let read = decode_file(&*context.host, path, |pieces| {
+        read_with_digest(pieces, |reader| BackupSide::read(reader))
     });
     let (side, actual) = read.await?;
     let side = side.map_err(|error| format!("{path}: {error}"))?;
@@ -221,22 +222,24 @@ async fn backup(
 fn with_staged(mut side: BackupSide, tasks: &[ScheduledTask]) -> BackupSide {
     side.tasks = TaskTable::default();
     side.tasks_in_sql = false;
-    tasks.iter().for_each(|task| side.add(&TaskBrief::of(task)));
+    tasks
+        .iter()
+        .for_each(|task| side.add(&TaskBrief::from_task(task)));
     side
 }
 
-async fn keep(
+async fn save_evidence(
     context: &Context<'_>,
     impact: &Assessment,
-    prediction: &Prediction,
+    prediction: &ImpactPrediction,
     details: &mut Vec<String>,
 ) -> SavedFiles {
-    let tasks = impact.to_csv(CsvOf::Tasks);
-    let table = keep_table(context, "impact", impact_table::bytes(&tasks), details).await;
+    let tasks = impact.to_csv(CsvRows::Tasks);
+    let table = save_table(context, "impact", impact_table::encode(&tasks), details).await;
     let tasks_csv = context
-        .keep_as_output("impact-tasks.csv", tasks.into(), details)
+        .save_as_output("impact-tasks.csv", tasks.into(), details)
         .await;
-    let (jobs, text) = (impact.to_csv(CsvOf::Jobs), impact.to_text(TEXT_WIDTH));
+    let (jobs, text) = (impact.to_csv(CsvRows::Jobs), impact.to_text(TEXT_WIDTH));
     let json = serde_json::to_vec(impact).unwrap_or_default();
     let predicted = serde_json::to_vec(prediction).unwrap_or_default();
     SavedFiles {
@@ -247,29 +250,29 @@ async fn keep(
             .unwrap_or(json!("nowhere: no file is saved")),
         tasks_csv,
         jobs_csv: context
-            .keep_as_output("impact-jobs.csv", jobs.into(), details)
+            .save_as_output("impact-jobs.csv", jobs.into(), details)
             .await,
         text: context
-            .keep_as_output("impact.txt", text.into(), details)
+            .save_as_output("impact.txt", text.into(), details)
             .await,
-        evidence: context.keep_as_output("impact.json", json, details).await,
+        evidence: context.save_as_output("impact.json", json, details).await,
         prediction: context
-            .keep_as_output("prediction.json", predicted, details)
+            .save_as_output("prediction.json", predicted, details)
             .await,
     }
 }
 
 /// Creates the report with the most serious result in one line. `at_most` is the confirmed number of kills.
-fn judged(impact: &Assessment, at_most: Option<&str>) -> CheckResult {
+fn summary_report(impact: &Assessment, at_most: Option<&str>) -> CheckResult {
     let headline = clean::line(impact.headline());
-    if impact.verdict == Verdict::MustNotRestore || impact.framework.fate.is_stop() {
+    if impact.verdict == ImpactVerdict::MustNotRestore || impact.framework.fate.forbids_restore() {
         let why = impact
             .stops
             .first()
             .map_or(&impact.framework.words, |note| &note.message);
         return Ok(Report::fails(format!("STOP: {}", clean::line(why))));
     }
-    if impact.verdict == Verdict::Unknown {
+    if impact.verdict == ImpactVerdict::Unknown {
         let why = impact
             .unknowns
             .first()
@@ -285,13 +288,13 @@ fn judged(impact: &Assessment, at_most: Option<&str>) -> CheckResult {
             )));
         }
     }
-    Ok(Report::holds(headline))
+    Ok(Report::passes(headline))
 }
 
-fn outputs(impact: &Assessment) -> Outputs {
+fn build_outputs(impact: &Assessment) -> Outputs {
     let counts: BTreeMap<&str, u64> = impact
         .counts
-        .some()
+        .nonzero()
         .map(|(fate, count)| (fate.name(), count))
         .collect();
     let mut jobs: Vec<_> = impact.affected_jobs().collect();
@@ -302,18 +305,18 @@ fn outputs(impact: &Assessment) -> Outputs {
         .filter(|role| role.counts.kills() > 0)
         .collect();
     roles.sort_by_key(|role| Reverse(role.counts.kills()));
-    let affected = to_tell(impact);
+    let affected = jobs_with_kills(impact);
     let reverted = serde_json::to_value(&impact.reverted)
-        .map(bounded)
+        .map(truncate_sections)
         .unwrap_or_default();
-    let owners = by_owner(&affected);
+    let owners = group_by_owner(&affected);
     let owner_list: Vec<Value> = owners
         .iter()
         .take(GROUPS_MAX)
         .map(|(owner, (_, jobs))| json!({ "owner": owner, "jobs": jobs.iter().take(GROUPS_MAX).collect::<Vec<_>>() }))
         .collect();
-    let (later, going_on) = impact.besides();
-    let gone = gone(impact);
+    let (later, going_on) = impact.describe_other_kills();
+    let gone = lost_jobs(impact);
     let roles = roles
         .iter()
         .take(GROUPS_MAX)
@@ -322,29 +325,29 @@ fn outputs(impact: &Assessment) -> Outputs {
         json!({
             "job": clean::line(&job.job),
             "kills": job.counts.kills(),
-            "starts": job.counts.sum(Fate::starts),
+            "starts": job.counts.sum(TaskFate::starts_new_task),
             "owners": job.owners,
         })
     });
     Outputs {
         besides: clean::line(format!("{later}{going_on}").trim()),
         gone: gone.iter().take(GROUPS_MAX).cloned().collect(),
-        gone_text: gone_in_words(&gone),
-        killed_jobs: killed_jobs(&affected, &gone),
+        gone_text: describe_lost_jobs(&gone),
+        killed_jobs: killed_jobs_output(&affected, &gone),
         verdict: json!(impact.verdict),
         headline: clean::line(impact.headline()),
         kills: impact.kills(),
-        kills_text: impact.kills_in_words(),
+        kills_text: impact.describe_kills(),
         goes_on: going_on.trim().to_owned(),
-        starts: impact.counts.sum(Fate::starts),
-        kept: impact.counts.sum(Fate::keeps),
+        starts: impact.counts.sum(TaskFate::starts_new_task),
+        kept: impact.counts.sum(TaskFate::is_kept),
         unknown: impact.counts.unknown(),
         running: json!(impact.live.running),
         counts: json!(counts),
         roles: roles.collect(),
         jobs: jobs.collect(),
         owners: owner_list,
-        owners_text: owners_in_words(&affected),
+        owners_text: describe_owners(&affected),
         framework_id: impact.framework.id.clone().unwrap_or_default(),
         warnings: impact
             .warnings
@@ -358,10 +361,15 @@ fn outputs(impact: &Assessment) -> Outputs {
 
 /// Returns the jobs whose tasks will be killed, at the first implicit reconciliation or later, with the number
 /// of kills, most first. All lists of owners to notify are based on this function.
-pub(super) fn to_tell(impact: &Assessment) -> Vec<(&JobGroup, u64)> {
+pub(super) fn jobs_with_kills(impact: &Assessment) -> Vec<(&JobGroup, u64)> {
     let mut affected: Vec<_> = impact
         .affected_jobs()
-        .map(|job| (job, job.counts.kills() + job.counts.of(Fate::PendingRuns)))
+        .map(|job| {
+            (
+                job,
+                job.counts.kills() + job.counts.get(TaskFate::PendingRuns),
+            )
+        })
         .filter(|(_, kills)| *kills > 0)
         .collect();
     affected.sort_by_key(|&(job, kills)| (Reverse(kills), &job.job));
@@ -369,20 +377,20 @@ pub(super) fn to_tell(impact: &Assessment) -> Vec<(&JobGroup, u64)> {
 }
 
 /// Returns the jobs that were created after the backup: Aurora will not know them.
-pub(super) fn gone(impact: &Assessment) -> Vec<String> {
+pub(super) fn lost_jobs(impact: &Assessment) -> Vec<String> {
     let sections = [&impact.reverted.jobs, &impact.reverted.cron_jobs];
     let items = sections.into_iter().flat_map(|section| &section.items);
     let gone: BTreeSet<String> = items
-        .filter(|item| item.change == aurora::impact::Change::Vanishes)
+        .filter(|item| item.change == aurora::impact::RevertedChange::Vanishes)
         .map(|item| clean::line(&item.name))
         .collect();
     gone.into_iter().collect()
 }
 
 /// Describes these jobs in a sentence; empty if there are none.
-fn gone_in_words(gone: &[String]) -> String {
-    let more = gone.len().saturating_sub(GONE_SHOWN);
-    let names = gone.iter().take(GONE_SHOWN).joined(", ");
+fn describe_lost_jobs(gone: &[String]) -> String {
+    let more = gone.len().saturating_sub(LOST_JOBS_SHOWN_MAX);
+    let names = gone.iter().take(LOST_JOBS_SHOWN_MAX).joined(", ");
     let more = text_if(more > 0, format!(" and {more} more"));
     match gone.len() {
         0 => String::new(),
@@ -395,8 +403,8 @@ fn gone_in_words(gone: &[String]) -> String {
     }
 }
 
-/// Converts the jobs with kills to the output `killed_jobs`. Lost jobs come first.
-pub(super) fn killed_jobs(affected: &[(&JobGroup, u64)], gone: &[String]) -> Vec<Value> {
+/// Converts the jobs with kills to the output `killed_jobs_output`. Lost jobs come first.
+pub(super) fn killed_jobs_output(affected: &[(&JobGroup, u64)], gone: &[String]) -> Vec<Value> {
     let is_gone = |job: &JobGroup| gone.contains(&clean::line(&job.job));
     let mut affected = affected.to_vec();
     affected.sort_by_key(|(job, _)| !is_gone(job));
@@ -415,20 +423,20 @@ pub(super) fn killed_jobs(affected: &[(&JobGroup, u64)], gone: &[String]) -> Vec
 }
 
 /// Returns the owners in one line, each with the number of tasks.
-pub(super) fn owners_in_words(affected: &[(&JobGroup, u64)]) -> String {
+pub(super) fn describe_owners(affected: &[(&JobGroup, u64)]) -> String {
     let without_owner = affected
         .iter()
         .filter(|(job, _)| job.owners.is_empty())
         .count();
-    let owners: Vec<String> = by_owner(affected)
+    let owners: Vec<String> = group_by_owner(affected)
         .iter()
         .map(|(owner, (tasks, _))| format!("{owner} ({tasks})"))
         .collect();
-    owners_text(owners, without_owner)
+    join_owners(owners, without_owner)
 }
 
 /// Groups by owner: number of tasks and names of jobs.
-fn by_owner(affected: &[(&JobGroup, u64)]) -> BTreeMap<String, (u64, BTreeSet<String>)> {
+fn group_by_owner(affected: &[(&JobGroup, u64)]) -> BTreeMap<String, (u64, BTreeSet<String>)> {
     let mut owners: BTreeMap<String, (u64, BTreeSet<String>)> = BTreeMap::new();
     for (job, kills) in affected {
         for owner in &job.owners {
@@ -441,7 +449,7 @@ fn by_owner(affected: &[(&JobGroup, u64)]) -> BTreeMap<String, (u64, BTreeSet<St
 }
 
 /// Shortens long lists; each section says how many items are missing.
-fn bounded(mut reverted: Value) -> Value {
+fn truncate_sections(mut reverted: Value) -> Value {
     for section in reverted
         .as_object_mut()
         .into_iter()
@@ -458,9 +466,9 @@ fn bounded(mut reverted: Value) -> Value {
 }
 
 /// Returns the owners in one line; jobs without a known owner are counted.
-pub(super) fn owners_text(mut owners: Vec<String>, without_owner: usize) -> String {
-    let more = owners.len().saturating_sub(OWNERS_SHOWN);
-    owners.truncate(OWNERS_SHOWN);
+pub(super) fn join_owners(mut owners: Vec<String>, without_owner: usize) -> String {
+    let more = owners.len().saturating_sub(OWNERS_SHOWN_MAX);
+    owners.truncate(OWNERS_SHOWN_MAX);
     owners.extend((more > 0).then(|| format!("{more} more")));
     owners.extend(
         (without_owner > 0)
@@ -470,7 +478,11 @@ pub(super) fn owners_text(mut owners: Vec<String>, without_owner: usize) -> Stri
 }
 
 /// Adds to the list of backups what restoring each of the newest ones would do.
-pub(super) async fn beside(context: &Context<'_>, backups: &Backups, mut report: Report) -> Report {
+pub(super) async fn add_to_backup_list(
+    context: &Context<'_>,
+    backups: &Backups,
+    mut report: Report,
+) -> Report {
     let Some(master) = &backups.master else {
         return report;
     };
@@ -481,14 +493,14 @@ pub(super) async fn beside(context: &Context<'_>, backups: &Backups, mut report:
     else {
         return report;
     };
-    let live = live(context, master.as_str()).await;
+    let live = fetch_live_side(context, master.as_str()).await;
     let mut compared = 0;
     for entry in entries.iter_mut().filter(|entry| entry.is_object()) {
         let is_compared = entry["fit"] == "yes"
-            && compared < BESIDE_MAX
+            && compared < LISTED_BACKUPS_MAX
             && entry["bytes"]
                 .as_u64()
-                .is_some_and(|bytes| bytes <= BESIDE_BYTES_MAX);
+                .is_some_and(|bytes| bytes <= LISTED_BACKUP_BYTES_MAX);
         let Some(path) = entry["path"].as_str().filter(|_| is_compared) else {
             entry["impact"] = "".into();
             continue;
@@ -521,15 +533,15 @@ async fn kills_and_restarts(
     path: &str,
     live: &LiveSide,
 ) -> Result<(u64, u64), String> {
-    let side = backup(context, path, None).await;
+    let side = read_backup_side(context, path, None).await;
     let side = side.map_err(|why| format!("unknown: {}", clean::line(&why)))?;
     let impact = assess(&side, live);
     match impact.verdict {
-        Verdict::MustNotRestore => Err("MUST NOT be restored".to_owned()),
-        Verdict::Unknown => Err("unknown".to_owned()),
-        Verdict::Kills | Verdict::KillsNone => {
-            let kills = impact.kills() + impact.counts.of(Fate::PendingRuns);
-            Ok((kills, impact.counts.sum(Fate::starts)))
+        ImpactVerdict::MustNotRestore => Err("MUST NOT be restored".to_owned()),
+        ImpactVerdict::Unknown => Err("unknown".to_owned()),
+        ImpactVerdict::Kills | ImpactVerdict::KillsNone => {
+            let kills = impact.kills() + impact.counts.get(TaskFate::PendingRuns);
+            Ok((kills, impact.counts.sum(TaskFate::starts_new_task)))
         }
     }
 }

@@ -1,7 +1,7 @@
 //! `initialize_log`: creates an empty log that votes, with `mesos-log` or, if that is not installed, by writing
 //! the files.
 //!
-//! The files are byte for byte those of `mesos-log initialize`. `CURRENT` is written last, so that an
+//! The files are byte for byte those of `mesos-log initialize`. `SVLOGD_CURRENT` is written last, so that an
 //! interrupted write leaves a directory that still counts as empty. A log that begins after an older one, or
 //! that an earlier step recovered, is always written here, because `mesos-log` cannot create it.
 //!
@@ -11,15 +11,18 @@
 use super::restored_log;
 use crate::{
     kinds::{Files, Replica, ReplicaStatus, files::with_mode},
-    left_behind::Standing,
+    left_behind::DataOwner,
     needs::{self, Need},
     prelude::*,
     program::command_line,
 };
-use hosts::{Attributes, End, Entry, FileKind, HostError, Run, Stat, above, is_beside};
+use hosts::{
+    Attributes, HostError, PathKind, ProgramEnd, Run, Stat, TreeEntry, is_aside_or_lost_found,
+    parent_dir,
+};
 use logs::replog::{
-    Begin, Severity, Status, begun_files, files_around, initialized_files, inspect,
-    verdict::one_line,
+    FindingSeverity, FirstPosition, VotingStatus, files_beginning_at, files_with_wal,
+    initialized_files, inspect, verdict::describe_replica,
 };
 use text::digest::sha256_hex;
 
@@ -66,19 +69,19 @@ impl InitializeLog {
 }
 
 impl Spec for InitializeLog {
-    fn change(&self) -> Option<Change> {
-        Some(Change::new("creates a new log"))
+    fn change(&self) -> Option<ChangeSpec> {
+        Some(ChangeSpec::new("creates a new log"))
     }
 
     fn outputs(&self) -> Option<Vec<String>> {
         Some(Outputs::names())
     }
 
-    fn keeps(&self) -> Option<&Text> {
+    fn owned_path(&self) -> Option<&Text> {
         Some(&self.path)
     }
 
-    fn foreseen(&self) -> Value {
+    fn predicted_outputs(&self) -> Value {
         let begin = self.position().map(Option::unwrap_or_default);
         begin.map_or(Value::Null, |begin| Outputs { begin }.into())
     }
@@ -95,12 +98,12 @@ impl Spec for InitializeLog {
         }
     }
 
-    fn registers(&self) -> Vec<&str> {
+    fn needed_registers(&self) -> Vec<&str> {
         self.log.iter().map(String::as_str).collect()
     }
 
-    fn formats(&self) -> Vec<(&Text, Format<'_>)> {
-        vec![(&self.path, Format::Path)]
+    fn formats(&self) -> Vec<(&Text, ValueFormat<'_>)> {
+        vec![(&self.path, ValueFormat::Path)]
     }
 
     fn describe(&self) -> String {
@@ -114,14 +117,14 @@ impl Spec for InitializeLog {
             Some(begin) if begin.0 != AT_THE_START => {
                 format!("write a log that begins at position {begin} to {path} as {user}")
             }
-            _ if with.0 == OURSELVES => format!("write an initialized log to {path} as {user}"),
+            _ if with.0 == NO_PROGRAM => format!("write an initialized log to {path} as {user}"),
             _ => format!("run as {user}: {with} initialize --path={path}"),
         }
     }
 }
 
 /// Value of the program if it is not installed.
-const OURSELVES: &str = "none";
+const NO_PROGRAM: &str = "none";
 /// Maximum number of names to read from a directory that must be empty; some names make a better message.
 const NAMES_MAX: usize = 1_000;
 /// Mode of the files and of a new directory.
@@ -129,25 +132,25 @@ const FILE_MODE: u32 = 0o644;
 const DIR_MODE: u32 = 0o755;
 
 #[async_trait]
-impl Action for InitializeLog {
+impl ActionImpl for InitializeLog {
     async fn act(&self, context: &Context<'_>) -> ActionResult {
         let path = self.path.as_str().trim_end_matches('/');
-        let begin = begin(self).map_err(ActionError::Refused)?;
+        let begin = requested_begin(self).map_err(ActionError::Refused)?;
         if let Some(log) = &self.log {
-            let files = recovered(context, log).await?;
+            let files = recovered_files(context, log).await?;
             remove_blank_log(context, self, path).await?;
-            return fill(context, self, path, &files).await;
+            return write_files(context, self, path, &files).await;
         }
-        let result = match must_be_empty(context, path).await {
-            Ok(()) if begin.is_some() || self.with.0 == OURSELVES => {
-                write(context, self, path, begin).await
+        let result = match require_empty(context, path).await {
+            Ok(()) if begin.is_some() || self.with.0 == NO_PROGRAM => {
+                write_new_log(context, self, path, begin).await
             }
-            Ok(()) => run(context, self, path).await,
+            Ok(()) => run_mesos_log(context, self, path).await,
             Err(error) => Err(error),
         };
         let report = match result {
             Err(error @ (ActionError::Refused(_) | ActionError::Failed(_))) => {
-                let Some(existing) = initialized(context, self, begin).await else {
+                let Some(existing) = report_if_initialized(context, self, begin).await else {
                     return Err(error);
                 };
                 context.sink.note(&existing.seen);
@@ -155,29 +158,35 @@ impl Action for InitializeLog {
             }
             result => result?,
         };
-        let begin = begin.map_or(0, Begin::position);
+        let begin = begin.map_or(0, FirstPosition::position);
         Ok(report.with_outputs(Outputs { begin }.into()))
     }
 
-    async fn predict(&self, context: &Context<'_>) -> Result<Option<Prediction>, ActionError> {
-        let begin = begin(self).map_err(ActionError::Failed)?;
-        let would = match possible(context, self).await {
+    async fn predict(
+        &self,
+        context: &Context<'_>,
+    ) -> Result<Option<ActionPrediction>, ActionError> {
+        let begin = requested_begin(self).map_err(ActionError::Failed)?;
+        let would = match check_feasible(context, self).await {
             Ok(()) => describe_plan(self, begin),
             Err(error) => format!(
                 "change nothing: {}",
-                initialized(context, self, begin).await.ok_or(error)?.seen
+                report_if_initialized(context, self, begin)
+                    .await
+                    .ok_or(error)?
+                    .seen
             ),
         };
         Ok(Some(feasible(format!("would {would}"))))
     }
 
-    async fn standing(
+    async fn data_owner(
         &self,
         context: &Context<'_>,
         from: &str,
         to: &str,
-    ) -> Result<Standing, ActionError> {
-        restored_log::standing(context, from, to).await
+    ) -> Result<DataOwner, ActionError> {
+        restored_log::inspect_destination(context, from, to).await
     }
 }
 
@@ -186,23 +195,24 @@ fn moves_aside(kind: &Kind, path: &str) -> bool {
 }
 
 /// Refuses the request if it cannot succeed after the earlier actions.
-async fn possible(context: &Context<'_>, action: &InitializeLog) -> Result<(), ActionError> {
+async fn check_feasible(context: &Context<'_>, action: &InitializeLog) -> Result<(), ActionError> {
     let path = action.path.as_str().trim_end_matches('/');
-    if !context
-        .before
-        .is_some_and(|before| before.on(context.name).any(|kind| moves_aside(kind, path)))
-    {
-        must_be_empty(context, path).await?;
+    if !context.earlier_actions.is_some_and(|before| {
+        before
+            .on_host(context.host_name)
+            .any(|kind| moves_aside(kind, path))
+    }) {
+        require_empty(context, path).await?;
     }
     if action.log.is_none()
-        && action.with.as_str() != OURSELVES
-        && matches!(begin(action), Ok(None))
+        && action.with.as_str() != NO_PROGRAM
+        && matches!(requested_begin(action), Ok(None))
     {
-        needs::met(
+        needs::require(
             context,
             &[
                 Need::Program(action.with.as_str()),
-                Need::As(action.user.as_str()),
+                Need::RunAs(action.user.as_str()),
             ],
         )
         .await?;
@@ -210,29 +220,29 @@ async fn possible(context: &Context<'_>, action: &InitializeLog) -> Result<(), A
     // A directory that replaces another one gets its owner, a new one the owner of its parent.
     let stat = match context.stat(path).await? {
         Some(stat) => stat,
-        None => directory_above(context, path).await?,
+        None => stat_parent(context, path).await?,
     };
-    must_belong(path, &stat, action)
+    require_owner(path, &stat, action)
 }
 
-async fn directory_above(context: &Context<'_>, path: &str) -> Result<Stat, ActionError> {
-    let parent = above(path);
+async fn stat_parent(context: &Context<'_>, path: &str) -> Result<Stat, ActionError> {
+    let parent = parent_dir(path);
     let stat = context.stat(parent).await?;
     stat.ok_or_else(|| HostError::NotFound(parent.to_owned()).into())
 }
 
 /// Returns where the log must begin, if not at the start.
-fn begin(action: &InitializeLog) -> Result<Option<Begin>, String> {
+fn requested_begin(action: &InitializeLog) -> Result<Option<FirstPosition>, String> {
     action
         .position()?
-        .map(Begin::at)
+        .map(FirstPosition::new)
         .transpose()
         .map_err(error_text)
 }
 
-fn describe_plan(action: &InitializeLog, begin: Option<Begin>) -> String {
+fn describe_plan(action: &InitializeLog, begin: Option<FirstPosition>) -> String {
     let InitializeLog { path, user, .. } = action;
-    if let Some(begin) = begin.map(Begin::position) {
+    if let Some(begin) = begin.map(FirstPosition::position) {
         return format!(
             "write the files of a log that begins at position {begin} to {path}, owned by {user}"
         );
@@ -240,7 +250,7 @@ fn describe_plan(action: &InitializeLog, begin: Option<Begin>) -> String {
     if action.log.is_some() {
         return format!("write the recovered log to {path}, owned by {user}");
     }
-    if action.with.as_str() == OURSELVES {
+    if action.with.as_str() == NO_PROGRAM {
         return format!("write the files of an initialized log to {path}, owned by {user}");
     }
     format!(
@@ -251,21 +261,21 @@ fn describe_plan(action: &InitializeLog, begin: Option<Begin>) -> String {
 }
 
 /// `mesos-log` treats a database that was opened but never initialized like an empty directory.
-async fn must_be_empty(context: &Context<'_>, path: &str) -> Result<(), ActionError> {
+async fn require_empty(context: &Context<'_>, path: &str) -> Result<(), ActionError> {
     let Some(existing) = context.stat(path).await? else {
         return Ok(());
     };
-    if existing.kind != FileKind::Directory {
+    if existing.kind != PathKind::Directory {
         return refused(format!("{path} is not a directory"));
     }
-    let source = context.host.log_source(path);
+    let source = context.host.open_directory(path);
     let read = tokio::task::spawn_blocking(move || inspect(&*source).summary).await;
     let existing =
         read.map_err(|error| ActionError::Failed(format!("could not read {path}: {error}")))?;
     let (view, salvage) = (&existing.mesos_view, &existing.salvage);
-    let is_blank = view.certain && view.status == Some(Status::Empty) && view.actions == 0;
+    let is_blank = view.certain && view.status == Some(VotingStatus::Empty) && view.actions == 0;
     let is_damaged = existing.findings.iter().any(|finding| {
-        finding.severity == Severity::Damage
+        finding.severity == FindingSeverity::Damage
             && !matches!(
                 finding.code.as_str(),
                 "directory-empty" | "directory-missing"
@@ -276,15 +286,15 @@ async fn must_be_empty(context: &Context<'_>, path: &str) -> Result<(), ActionEr
     }
     refused(format!(
         "the log in {path} is not empty ({}): rename it first",
-        one_line(&existing)
+        describe_replica(&existing)
     ))
 }
 
 /// Returns a message if another program has already created exactly this log.
-async fn initialized(
+async fn report_if_initialized(
     context: &Context<'_>,
     action: &InitializeLog,
-    begin: Option<Begin>,
+    begin: Option<FirstPosition>,
 ) -> Option<Report> {
     let position = begin.map_or_else(|| "none".to_owned(), |begin| begin.position().to_string());
     let expected = Replica {
@@ -304,8 +314,8 @@ async fn initialized(
         .outputs
         .pointer("/summary/mesos_view/promised")?
         .as_u64()?;
-    (promised == begin.map_or(0, Begin::promised)).then(|| {
-        Report::holds(format!(
+    (promised == begin.map_or(0, FirstPosition::promised)).then(|| {
+        Report::passes(format!(
             "another program has already initialized the log in {path}, with the same result: VOTING, blank, owned \
              by {user}. Nothing was written. STOP THAT PROGRAM (Puppet, Chef, a cron job) until the restore is over, \
              or it may initialize a log again",
@@ -321,14 +331,14 @@ async fn remove_blank_log(
     action: &InitializeLog,
     path: &str,
 ) -> Result<(), ActionError> {
-    if initialized(context, action, None).await.is_none() {
+    if report_if_initialized(context, action, None).await.is_none() {
         return Ok(());
     }
     context.sink.note(&format!(
         "another program has initialized a blank log in {path}. Firstlight replaces it. STOP THAT PROGRAM (Puppet, \
          Chef, a cron job) until the session is over"
     ));
-    for entry in names_in(context, path).await? {
+    for entry in list_entries(context, path).await? {
         context
             .host
             .remove(&format!("{path}/{}", entry.name))
@@ -337,7 +347,7 @@ async fn remove_blank_log(
     Ok(())
 }
 
-async fn run(context: &Context<'_>, action: &InitializeLog, path: &str) -> ActionResult {
+async fn run_mesos_log(context: &Context<'_>, action: &InitializeLog, path: &str) -> ActionResult {
     if context.stat(path).await?.is_none() {
         make_directory(context, action, path).await?;
     }
@@ -353,12 +363,14 @@ async fn run(context: &Context<'_>, action: &InitializeLog, path: &str) -> Actio
     }
     context.sink.note(&command_line(&argv));
     let mut run = Run::new(argv, context.time_left());
-    run.detached = context.detached();
+    run.detached = context.next_detached_id();
     let ran = context.exec(&run, &context.sink).await?;
-    let why = ended_saying(&ran, &run);
+    let why = describe_exit_and_output(&ran, &run);
     match ran.end {
-        End::Exited(0) => Ok(Report::holds(ended(&ran, &run)).with_details(output_lines(&ran))),
-        End::Exited(_) => failed(why),
+        ProgramEnd::Exited(0) => {
+            Ok(Report::passes(describe_exit(&ran, &run)).with_details(output_lines(&ran)))
+        }
+        ProgramEnd::Exited(_) => failed(why),
         _ => in_doubt(format!("{why}; it is unknown how far it got")),
     }
 }
@@ -370,10 +382,10 @@ async fn whoami(context: &Context<'_>) -> Result<String, ActionError> {
         .exec(&run, &context.sink)
         .await
         .map_err(nothing_changed)?;
-    if ran.end != End::Exited(0) {
+    if ran.end != ProgramEnd::Exited(0) {
         return failed(format!(
             "the current user is unknown: {}",
-            ended(&ran, &run)
+            describe_exit(&ran, &run)
         ));
     }
     Ok(String::from_utf8_lossy(&ran.stdout).trim().to_owned())
@@ -382,39 +394,39 @@ async fn whoami(context: &Context<'_>) -> Result<String, ActionError> {
 type NewFiles = Vec<(&'static str, Vec<u8>)>;
 
 /// Returns the files of the log that an earlier step built.
-async fn recovered(context: &Context<'_>, register: &str) -> Result<NewFiles, ActionError> {
+async fn recovered_files(context: &Context<'_>, register: &str) -> Result<NewFiles, ActionError> {
     let log = context
         .first_result(register)
         .and_then(|outputs| outputs.get("log"));
     let Some(log) = log.filter(|log| !log.is_null()) else {
         return refused("no log was recovered: nothing was written");
     };
-    let bytes = context.kept(log).await.map_err(|error| {
+    let bytes = context.read_evidence(log).await.map_err(|error| {
         let why =
             "the recovered log is in the session's directory on the machine where it was built";
         ActionError::Refused(format!(
             "{error}: {why}. Continue there, or abort (A) and start again"
         ))
     })?;
-    Ok(files_around(bytes))
+    Ok(files_with_wal(bytes))
 }
 
-async fn write(
+async fn write_new_log(
     context: &Context<'_>,
     action: &InitializeLog,
     path: &str,
-    begin: Option<Begin>,
+    begin: Option<FirstPosition>,
 ) -> ActionResult {
-    let files = begin.map_or_else(initialized_files, begun_files);
+    let files = begin.map_or_else(initialized_files, files_beginning_at);
     // Leftovers of LevelDB would be read together with the new files.
-    if !names_in(context, path).await?.is_empty() {
+    if !list_entries(context, path).await?.is_empty() {
         return refused(format!("{path} is not empty: rename it first"));
     }
-    fill(context, action, path, &files).await
+    write_files(context, action, path, &files).await
 }
 
 /// Lists a directory; empty if it does not exist.
-async fn names_in(context: &Context<'_>, path: &str) -> Result<Vec<Entry>, ActionError> {
+async fn list_entries(context: &Context<'_>, path: &str) -> Result<Vec<TreeEntry>, ActionError> {
     if context.stat(path).await?.is_none() {
         return Ok(Vec::new());
     }
@@ -423,19 +435,19 @@ async fn names_in(context: &Context<'_>, path: &str) -> Result<Vec<Entry>, Actio
         .list(path, NAMES_MAX)
         .await
         .map_err(nothing_changed)?;
-    names.retain(|entry| !is_beside(&entry.name));
+    names.retain(|entry| !is_aside_or_lost_found(&entry.name));
     Ok(names)
 }
 
 /// Writes each file completely and checks its SHA-256. An identical file is kept.
-async fn fill(
+async fn write_files(
     context: &Context<'_>,
     action: &InitializeLog,
     path: &str,
     files: &NewFiles,
 ) -> ActionResult {
     let host = &*context.host;
-    let names = names_in(context, path).await?;
+    let names = list_entries(context, path).await?;
     if let Some(other) = names
         .iter()
         .find(|entry| !files.iter().any(|(name, _)| *name == entry.name))
@@ -447,7 +459,7 @@ async fn fill(
     }
     let directory = match context.stat(path).await? {
         Some(stat) => {
-            must_belong(path, &stat, action)?;
+            require_owner(path, &stat, action)?;
             stat.attributes
         }
         None => make_directory(context, action, path).await?,
@@ -477,12 +489,12 @@ async fn fill(
             done.len, done.sha256
         ));
     }
-    Ok(Report::holds(format!("wrote {} files to {path}", written.len())).with_details(written))
+    Ok(Report::passes(format!("wrote {} files to {path}", written.len())).with_details(written))
 }
 
 /// Checks the owner: the files get the owner of the directory, and a scheduler cannot open the files of another
 /// user.
-fn must_belong(path: &str, stat: &Stat, action: &InitializeLog) -> Result<(), ActionError> {
+fn require_owner(path: &str, stat: &Stat, action: &InitializeLog) -> Result<(), ActionError> {
     let (owner, user) = (&stat.owner, action.user.as_str());
     if owner == user {
         return Ok(());
@@ -498,8 +510,8 @@ async fn make_directory(
     action: &InitializeLog,
     path: &str,
 ) -> Result<Attributes, ActionError> {
-    let parent = directory_above(context, path).await?;
-    must_belong(above(path), &parent, action)?;
+    let parent = stat_parent(context, path).await?;
+    require_owner(parent_dir(path), &parent, action)?;
     let attributes = with_mode(parent.attributes, DIR_MODE);
     context.host.make_dir(path, &attributes).await?;
     Ok(attributes)

@@ -7,19 +7,19 @@
 use futures_util::future::try_join_all;
 
 use super::{
-    api::client,
+    api::scheduler_client,
     log_lines, log_source,
-    roster::{learn, required_var, roster, text_var},
+    roster::{build_roster, rendered_var, required_var, resolve_node_names},
 };
 use crate::{
-    World,
-    declare::among,
-    kinds::zookeeper::{ENDPOINT, NO_ENSEMBLE, candidates},
+    Environment,
+    declare::visit_group_references,
+    kinds::zookeeper::{DEFAULT_ENDPOINT, NO_ENSEMBLE, read_candidates},
     prelude::*,
 };
 use aurora::leader::{
-    Agreement, LogSight, Roster, Sight, Source, VarsSight, Znode, agreement, by_ballots, by_logs,
-    by_members, by_vars,
+    LeaderAgreement, LeaderObservation, LeaderSource, LogObservation, Roster, VarsObservation,
+    Znode, agreement, by_ballots, by_logs, by_members, by_vars,
 };
 
 fields! {
@@ -59,8 +59,8 @@ impl Spec for Leader {
         Some(Outputs::names())
     }
 
-    fn formats(&self) -> Vec<(&Text, Format<'_>)> {
-        let format = Format::ZooKeeper(self.path.as_ref());
+    fn formats(&self) -> Vec<(&Text, ValueFormat<'_>)> {
+        let format = ValueFormat::ZooKeeper(self.path.as_ref());
         self.connect
             .iter()
             .map(|connect| (connect, format))
@@ -82,9 +82,9 @@ impl Spec for Leader {
         )
     }
 
-    fn references<'a>(&'a self, give: &mut dyn FnMut(&[&str], Reference<'a>)) {
+    fn visit_references<'a>(&'a self, give: &mut dyn FnMut(&[&str], Reference<'a>)) {
         let group = &self.among;
-        among(group, ("url_var", &self.url_var), give);
+        visit_group_references(group, ("url_var", &self.url_var), give);
         self.log_var
             .iter()
             .for_each(|var| give(&["log_var"], Reference::GroupVar { group, var }));
@@ -106,32 +106,36 @@ impl Probe for Leader {
         // If a host that is excluded as dead leads anyway, the message must name it.
         let all_hosts = context.all_hosts_of(&self.among);
         let (ballots, members) = ask_ensemble(context, self, &all_hosts).await;
-        let mut observations = vec![(Source::Vars, by_vars(&vars))];
-        observations.extend(ballots.map(|observation| (Source::Ballots, observation)));
-        observations.extend(logs.map(|logs| (Source::Logs, by_logs(&logs))));
+        let mut observations = vec![(LeaderSource::Vars, by_vars(&vars))];
+        observations.extend(ballots.map(|observation| (LeaderSource::Ballots, observation)));
+        observations.extend(logs.map(|logs| (LeaderSource::Logs, by_logs(&logs))));
         // An isolated leader is not advertised, so a missing advertisement means nothing.
-        let members =
-            members.filter(|observation| !(self.prepared && *observation == Sight::Nobody));
-        observations.extend(members.map(|observation| (Source::Members, observation)));
-        let by_source = observations
-            .iter()
-            .map(|(source, observation)| format!("{source}: {}", words(observation)));
+        let members = members
+            .filter(|observation| !(self.prepared && *observation == LeaderObservation::Nobody));
+        observations.extend(members.map(|observation| (LeaderSource::Members, observation)));
+        let by_source = observations.iter().map(|(source, observation)| {
+            format!("{source}: {}", describe_observation(observation))
+        });
         let by_host = vars
             .iter()
-            .map(|(host, observation)| format!("{host} says: {}", vars_words(observation)));
+            .map(|(host, observation)| format!("{host} says: {}", describe_vars(observation)));
         let lines: Vec<String> = by_source.chain(by_host).map(clean::line).collect();
         let answers = lines
             .get(..observations.len())
             .unwrap_or_default()
             .join("; ");
-        let report = match agreement(&outweighed(&observations)) {
-            Agreement::Agree(name) => agreed(context, self, &name, &observations, &answers).await?,
-            Agreement::Disagree(_) => Report::fails(disagreed(&observations, &answers)),
-            Agreement::None => {
+        let report = match agreement(&without_outvoted_logs(&observations)) {
+            LeaderAgreement::Agree(name) => {
+                check_agreed_leader(context, self, &name, &observations, &answers).await?
+            }
+            LeaderAgreement::Disagree(_) => {
+                Report::fails(describe_disagreement(&observations, &answers))
+            }
+            LeaderAgreement::None => {
                 // A scheduler that gave up because it found no master keeps running, but is useless.
                 let refusing: Vec<&str> = vars
                     .iter()
-                    .filter(|(_, observation)| *observation == VarsSight::Refused)
+                    .filter(|(_, observation)| *observation == VarsObservation::Refused)
                     .map(|(host, _)| host.as_str())
                     .collect();
                 let refusing = text_if(
@@ -140,46 +144,57 @@ impl Probe for Leader {
                 );
                 Report::fails(format!("no scheduler leads{refusing} ({answers})"))
             }
-            Agreement::Unknown(why) => Report::unknown(format!("{why} ({answers})")),
+            LeaderAgreement::Unknown(why) => Report::unknown(format!("{why} ({answers})")),
         };
         Ok(report.with_details(lines))
     }
 }
 
 /// Ignores the logs if the schedulers and ZooKeeper agree on another leader: the log file may be old.
-fn outweighed(observations: &[(Source, Sight)]) -> Vec<(Source, Sight)> {
-    let [vars, ballots, logs] = [Source::Vars, Source::Ballots, Source::Logs].map(|expected| {
+fn without_outvoted_logs(
+    observations: &[(LeaderSource, LeaderObservation)],
+) -> Vec<(LeaderSource, LeaderObservation)> {
+    let [vars, ballots, logs] = [
+        LeaderSource::Vars,
+        LeaderSource::Ballots,
+        LeaderSource::Logs,
+    ]
+    .map(|expected| {
         let entry = observations.iter().find(|(source, _)| *source == expected);
         entry.map(|(_, observation)| observation)
     });
-    let is_outvoted = matches!(vars, Some(Sight::Leader(_))) && vars == ballots && logs != vars;
+    let is_outvoted =
+        matches!(vars, Some(LeaderObservation::Leader(_))) && vars == ballots && logs != vars;
     observations
         .iter()
-        .filter(|(source, _)| !(is_outvoted && *source == Source::Logs))
+        .filter(|(source, _)| !(is_outvoted && *source == LeaderSource::Logs))
         .cloned()
         .collect()
 }
 
-fn join_answers(observations: &[(Source, Sight)], sources: &[Source]) -> String {
+fn join_answers(
+    observations: &[(LeaderSource, LeaderObservation)],
+    sources: &[LeaderSource],
+) -> String {
     let matching = observations
         .iter()
         .filter(|(source, _)| sources.contains(source));
     matching
-        .map(|(_, observation)| words(observation))
+        .map(|(_, observation)| describe_observation(observation))
         .joined_or(", ", "not asked")
 }
 
-async fn agreed(
+async fn check_agreed_leader(
     context: &Context<'_>,
     leader: &Leader,
     name: &str,
-    observations: &[(Source, Sight)],
+    observations: &[(LeaderSource, LeaderObservation)],
     answers: &str,
 ) -> CheckResult {
-    let url = Text(required_var(context.world, &name.into(), &leader.url_var)?);
-    let confirming: Vec<&Source> = observations
+    let url = Text(required_var(context.env, &name.into(), &leader.url_var)?);
+    let confirming: Vec<&LeaderSource> = observations
         .iter()
-        .filter(|(_, observation)| matches!(observation, Sight::Leader(_)))
+        .filter(|(_, observation)| matches!(observation, LeaderObservation::Leader(_)))
         .map(|(source, _)| source)
         .collect();
     let alone = match confirming.as_slice() {
@@ -189,9 +204,12 @@ async fn agreed(
     let outputs = Outputs {
         name: name.to_owned(),
         url: url.0.clone(),
-        by_vars: join_answers(observations, &[Source::Vars]),
-        by_log: join_answers(observations, &[Source::Logs]),
-        by_zookeeper: join_answers(observations, &[Source::Members, Source::Ballots]),
+        by_vars: join_answers(observations, &[LeaderSource::Vars]),
+        by_log: join_answers(observations, &[LeaderSource::Logs]),
+        by_zookeeper: join_answers(
+            observations,
+            &[LeaderSource::Members, LeaderSource::Ballots],
+        ),
     };
     if let Some(expected) = &leader.is
         && expected.as_str() != name
@@ -200,15 +218,17 @@ async fn agreed(
             "{name} leads, not {expected} ({answers})"
         )));
     }
-    if !leader.prepared && observations.contains(&(Source::Members, Sight::Nobody)) {
+    if !leader.prepared
+        && observations.contains(&(LeaderSource::Members, LeaderObservation::Nobody))
+    {
         return Ok(Report::fails(format!(
             "{name} leads, but is not advertised, because it has not registered yet ({answers})"
         )));
     }
-    match client(context, &url)?.get_role_summary().await {
+    match scheduler_client(context, &url)?.get_role_summary().await {
         Ok(_) => {
-            let excluded_note = context.but_for();
-            Ok(Report::holds(format!(
+            let excluded_note = context.excluded_hosts_note();
+            Ok(Report::passes(format!(
                 "{name} leads, and its storage answers{alone}{excluded_note}"
             ))
             .with_outputs(outputs.into()))
@@ -221,19 +241,22 @@ async fn agreed(
 }
 
 /// Describes a disagreement, and says if it is probably temporary.
-fn disagreed(observations: &[(Source, Sight)], answers: &str) -> String {
-    let several: Vec<Source> = observations
+fn describe_disagreement(
+    observations: &[(LeaderSource, LeaderObservation)],
+    answers: &str,
+) -> String {
+    let several: Vec<LeaderSource> = observations
         .iter()
-        .filter(|(_, observation)| matches!(observation, Sight::Several(_)))
+        .filter(|(_, observation)| matches!(observation, LeaderObservation::Several(_)))
         .map(|(source, _)| *source)
         .collect();
-    if several.contains(&Source::Vars) {
+    if several.contains(&LeaderSource::Vars) {
         return format!(
             "more than one scheduler says that it leads. This is normal for some seconds after a commit, while the \
              old leader shuts down. If it does not end, the schedulers are split: {answers}"
         );
     }
-    if several.contains(&Source::Members) {
+    if several.contains(&LeaderSource::Members) {
         return format!(
             "more than one scheduler is advertised, which counts as none. The entry of a dead scheduler disappears \
              after some seconds, with its session: {answers}"
@@ -242,22 +265,22 @@ fn disagreed(observations: &[(Source, Sight)], answers: &str) -> String {
     format!("the sources do not agree: {answers}")
 }
 
-fn words(observation: &Sight) -> String {
+fn describe_observation(observation: &LeaderObservation) -> String {
     match observation {
-        Sight::Leader(name) => name.clone(),
-        Sight::Stranger(name) => format!("{name}, which is not in the inventory"),
-        Sight::Nobody => "nobody".to_owned(),
-        Sight::Several(names) => format!("several: {}", names.join(", ")),
-        Sight::Unknown(why) => format!("unknown ({why})"),
+        LeaderObservation::Leader(name) => name.clone(),
+        LeaderObservation::NotInInventory(name) => format!("{name}, which is not in the inventory"),
+        LeaderObservation::Nobody => "nobody".to_owned(),
+        LeaderObservation::Several(names) => format!("several: {}", names.join(", ")),
+        LeaderObservation::Unknown(why) => format!("unknown ({why})"),
     }
 }
 
-fn vars_words(observation: &VarsSight) -> String {
+fn describe_vars(observation: &VarsObservation) -> String {
     match observation {
-        VarsSight::Answered(Ok(state)) => state.to_string(),
-        VarsSight::Answered(Err(why)) => why.to_string(),
-        VarsSight::Refused => "nothing listens".to_owned(),
-        VarsSight::Silent(why) => why.clone(),
+        VarsObservation::Answered(Ok(state)) => state.to_string(),
+        VarsObservation::Answered(Err(why)) => why.to_string(),
+        VarsObservation::Refused => "nothing listens".to_owned(),
+        VarsObservation::NoAnswer(why) => why.clone(),
     }
 }
 
@@ -265,21 +288,21 @@ async fn ask_schedulers(
     context: &Context<'_>,
     leader: &Leader,
     hosts: &[HostName],
-) -> Result<Vec<(String, VarsSight)>, String> {
+) -> Result<Vec<(String, VarsObservation)>, String> {
     let mut clients = Vec::new();
     for host in hosts {
-        let url = Text(required_var(context.world, host, &leader.url_var)?);
-        clients.push((host.0.clone(), client(context, &url)?));
+        let url = Text(required_var(context.env, host, &leader.url_var)?);
+        clients.push((host.0.clone(), scheduler_client(context, &url)?));
     }
     // A scheduler that does not answer must leave time for the logs and for ZooKeeper.
     let timeout = context.time_left().mul_f32(0.4);
     let answers = clients.into_iter().map(|(host, client)| {
         tokio::spawn(async move {
             let observation = match tokio::time::timeout(timeout, client.vars()).await {
-                Ok(Ok(vars)) => VarsSight::Answered(vars.lifecycle()),
-                Ok(Err(error)) if error.is_refused() => VarsSight::Refused,
-                Ok(Err(error)) => VarsSight::Silent(error.to_string()),
-                Err(_) => VarsSight::Silent("no answer in time".to_owned()),
+                Ok(Ok(vars)) => VarsObservation::Answered(vars.lifecycle()),
+                Ok(Err(error)) if error.is_refused() => VarsObservation::Refused,
+                Ok(Err(error)) => VarsObservation::NoAnswer(error.to_string()),
+                Err(_) => VarsObservation::NoAnswer("no answer in time".to_owned()),
             };
             (host, observation)
         })
@@ -291,7 +314,7 @@ async fn read_logs(
     context: &Context<'_>,
     leader: &Leader,
     hosts: &[HostName],
-) -> Option<Vec<(String, Option<LogSight>)>> {
+) -> Option<Vec<(String, Option<LogObservation>)>> {
     let var = leader.log_var.as_ref()?;
     let mut observations = Vec::new();
     for name in hosts {
@@ -301,17 +324,17 @@ async fn read_logs(
 }
 
 /// Returns the newest election in the log of a host; `None` if the log cannot be read.
-async fn read_log(context: &Context<'_>, name: &HostName, log_var: &str) -> Option<LogSight> {
-    let zone = log_source::zone_of(&context.world.inventory, name).ok()?;
-    let path = text_var(context.world, name, log_var)?;
-    let host = context.world.host(name).ok()?;
-    let scan = log_lines::scan_end(&*host, &path, zone, LOG_TAIL_BYTES, context.time_left())
+async fn read_log(context: &Context<'_>, name: &HostName, log_var: &str) -> Option<LogObservation> {
+    let zone = log_source::host_zone(&context.env.inventory, name).ok()?;
+    let path = rendered_var(context.env, name, log_var)?;
+    let host = context.env.host(name).ok()?;
+    let scan = log_lines::scan_tail(&*host, &path, zone, LOG_TAIL_BYTES, context.time_left())
         .await
         .ok()?;
     let last = scan.elections.last();
-    Some(LogSight {
-        elected: last.and_then(|election| election.started_ms),
-        ended: last.and_then(|election| election.ended_ms),
+    Some(LogObservation {
+        elected_at: last.and_then(|election| election.started_ms),
+        ended_at: last.and_then(|election| election.ended_ms),
     })
 }
 
@@ -319,7 +342,7 @@ async fn ask_ensemble(
     context: &Context<'_>,
     leader: &Leader,
     hosts: &[HostName],
-) -> (Option<Sight>, Option<Sight>) {
+) -> (Option<LeaderObservation>, Option<LeaderObservation>) {
     let (Some(connect), Some(path)) = (&leader.connect, &leader.path) else {
         return (None, None);
     };
@@ -327,24 +350,26 @@ async fn ask_ensemble(
         return (None, None);
     }
     let (mut roster, nodes) = tokio::join!(
-        roster(context.world, hosts, &leader.url_var),
-        candidates(context, connect.as_str(), path.as_str()),
+        build_roster(context.env, hosts, &leader.url_var),
+        read_candidates(context, connect.as_str(), path.as_str()),
     );
     let nodes = match nodes {
         Ok(nodes) => nodes.unwrap_or_default(),
-        Err(why) => return (Some(Sight::Unknown(why)), None),
+        Err(why) => return (Some(LeaderObservation::Unknown(why)), None),
     };
-    let members = members(&mut roster, &nodes).await;
+    let members = advertised_member(&mut roster, &nodes).await;
     (Some(by_ballots(&nodes, &roster)), Some(members))
 }
 
 /// Returns who is advertised, after resolving unknown names.
-async fn members(roster: &mut Roster, nodes: &[Znode]) -> Sight {
-    let unresolved = learn(roster, nodes, ENDPOINT).await;
-    match by_members(nodes, roster, ENDPOINT) {
+async fn advertised_member(roster: &mut Roster, nodes: &[Znode]) -> LeaderObservation {
+    let unresolved = resolve_node_names(roster, nodes, DEFAULT_ENDPOINT).await;
+    match by_members(nodes, roster, DEFAULT_ENDPOINT) {
         // A name that cannot be resolved may be a scheduler of the inventory, so it does not contradict.
-        Sight::Stranger(name) if unresolved.iter().any(|host| is_named(&name, host)) => {
-            Sight::Unknown(format!(
+        LeaderObservation::NotInInventory(name)
+            if unresolved.iter().any(|host| is_same_host(&name, host)) =>
+        {
+            LeaderObservation::Unknown(format!(
                 "{name} is advertised, but this machine cannot resolve that name"
             ))
         }
@@ -354,16 +379,20 @@ async fn members(roster: &mut Roster, nodes: &[Znode]) -> Sight {
 
 /// Returns which of these hosts the nodes advertise. A stranger matches neither their advertised addresses nor
 /// their URLs.
-pub async fn advertised(world: &World, hosts: &[HostName], nodes: &[Znode]) -> Sight {
-    match members(&mut roster(world, hosts, "http_at").await, nodes).await {
-        Sight::Stranger(_) | Sight::Unknown(_) => {
-            members(&mut roster(world, hosts, "api_url").await, nodes).await
+pub async fn advertised_scheduler(
+    world: &Environment,
+    hosts: &[HostName],
+    nodes: &[Znode],
+) -> LeaderObservation {
+    match advertised_member(&mut build_roster(world, hosts, "http_at").await, nodes).await {
+        LeaderObservation::NotInInventory(_) | LeaderObservation::Unknown(_) => {
+            advertised_member(&mut build_roster(world, hosts, "api_url").await, nodes).await
         }
         observation => observation,
     }
 }
 
 /// Compares two host names, ignoring their ports.
-fn is_named(name: &str, host: &str) -> bool {
+fn is_same_host(name: &str, host: &str) -> bool {
     text::units::host::split(name).0 == text::units::host::split(host).0
 }

@@ -10,16 +10,16 @@ use tokio::{
     time::{Instant, sleep_until},
 };
 
-use super::roster::{learn, roster, text_var};
+use super::roster::{build_roster, rendered_var, resolve_node_names};
 use crate::{
-    World,
+    Environment,
     client::{EnsembleAccess, follow},
-    declare::among,
-    kinds::zookeeper::{ENDPOINT, NO_ENSEMBLE, access},
+    declare::visit_group_references,
+    kinds::zookeeper::{DEFAULT_ENDPOINT, NO_ENSEMBLE, access_to_ensemble},
     prelude::*,
     reach::ensemble_access,
 };
-use aurora::leadership::{History, LeaderStanding, Sighting};
+use aurora::leadership::{LeaderHistory, LeaderStatus, ServersetReading};
 use engine::system_clock;
 use text::units::Stamp;
 
@@ -62,8 +62,8 @@ impl Spec for Leadership {
         Some(Outputs::names())
     }
 
-    fn formats(&self) -> Vec<(&Text, Format<'_>)> {
-        vec![(&self.connect, Format::ZooKeeper(Some(&self.path)))]
+    fn formats(&self) -> Vec<(&Text, ValueFormat<'_>)> {
+        vec![(&self.connect, ValueFormat::ZooKeeper(Some(&self.path)))]
     }
 
     fn describe(&self) -> String {
@@ -73,45 +73,47 @@ impl Spec for Leadership {
         )
     }
 
-    fn references<'a>(&'a self, give: &mut dyn FnMut(&[&str], Reference<'a>)) {
-        among(&self.among, ("url_var", &self.url_var), give);
+    fn visit_references<'a>(&'a self, give: &mut dyn FnMut(&[&str], Reference<'a>)) {
+        visit_group_references(&self.among, ("url_var", &self.url_var), give);
     }
 }
 
 /// Longest time until the first reading, when the period begins.
-const FIRST_MAX: Duration = Duration::from_secs(8);
+const FIRST_READING_TIMEOUT: Duration = Duration::from_secs(8);
 /// Maximum number of lines about the changes in outputs.
-const STORY: usize = 60;
+const TIMELINE_MAX: usize = 60;
 /// Number of new leaders in one period that counts as changing. A single one may be a normal handover.
-const CHANGING: u32 = 2;
+const FLAPPING_ELECTIONS_MIN: u32 = 2;
 
-type Sightings = UnboundedReceiver<(Sighting, Stamp)>;
+type Observations = UnboundedReceiver<(ServersetReading, Stamp)>;
 
 #[async_trait]
 impl Probe for Leadership {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
-        let access = access(context, self.connect.as_str())?;
+        let access = access_to_ensemble(context, self.connect.as_str())?;
         let window =
-            text::units::duration::read(self.r#for.as_str())? / context.world.inventory.pace();
+            text::units::duration::parse(self.r#for.as_str())? / context.env.inventory.speedup();
         let hosts = context.all_hosts_of(&self.among);
-        let mut history =
-            History::new(roster(context.world, &hosts, &self.url_var).await, ENDPOINT);
+        let mut history = LeaderHistory::new(
+            build_roster(context.env, &hosts, &self.url_var).await,
+            DEFAULT_ENDPOINT,
+        );
         let (sender, receiver) = unbounded_channel();
-        let watching = sight(&access, self.path.as_str(), system_clock, sender);
+        let watching = send_observations(&access, self.path.as_str(), system_clock, sender);
         tokio::select! {
             never = watching => match never {},
-            () = gather(context, &mut history, receiver, window) => {}
+            () = record_period(context, &mut history, receiver, window) => {}
         }
-        Ok(report(&history, window))
+        Ok(period_report(&history, window))
     }
 }
 
 /// Follows the nodes and sends each observation with its time. The receiver runs in parallel, so the times are exact.
-async fn sight(
+async fn send_observations(
     access: &EnsembleAccess,
     path: &str,
     clock: fn() -> Stamp,
-    sender: UnboundedSender<(Sighting, Stamp)>,
+    sender: UnboundedSender<(ServersetReading, Stamp)>,
 ) -> Infallible {
     // The receiver only ends when this future is dropped.
     follow(access, path, move |observation| {
@@ -121,52 +123,56 @@ async fn sight(
 }
 
 /// Adds an observation to the history, after resolving unknown names.
-async fn take(history: &mut History, observation: &Sighting, at: Stamp) {
-    if let Sighting::Nodes { nodes, .. } = observation {
-        learn(history.roster_mut(), nodes, ENDPOINT).await;
+async fn record_observation(
+    history: &mut LeaderHistory,
+    observation: &ServersetReading,
+    at: Stamp,
+) {
+    if let ServersetReading::Nodes { nodes, .. } = observation {
+        resolve_node_names(history.roster_mut(), nodes, DEFAULT_ENDPOINT).await;
     }
-    history.take(observation, at);
+    history.record(observation, at);
 }
 
 /// Records the observations of a period that begins with the first successful one.
-async fn gather(
+async fn record_period(
     context: &Context<'_>,
-    history: &mut History,
-    mut receiver: Sightings,
+    history: &mut LeaderHistory,
+    mut receiver: Observations,
     window: Duration,
 ) {
-    let mut deadline = context.deadline.min(Instant::now() + FIRST_MAX);
+    let mut deadline = context.deadline.min(Instant::now() + FIRST_READING_TIMEOUT);
     let mut is_first = true;
     loop {
         tokio::select! {
             biased;
             Some((observation, at)) = receiver.recv() => {
-                if is_first && !matches!(observation, Sighting::Blind(_)) {
+                if is_first && !matches!(observation, ServersetReading::Failed(_)) {
                     is_first = false;
                     deadline = context.deadline.min(Instant::now() + window);
                 }
-                take(history, &observation, at).await;
+                record_observation(history, &observation, at).await;
             }
             () = sleep_until(deadline) => break,
         }
     }
 }
 
-fn report(history: &History, window: Duration) -> Report {
-    let mut timeline: Vec<String> = history.story().iter().map(clean::line).collect();
-    timeline.drain(..timeline.len().saturating_sub(STORY));
-    let Some(last) = history.now() else {
+fn period_report(history: &LeaderHistory, window: Duration) -> Report {
+    let mut timeline: Vec<String> = history.timeline().iter().map(clean::line).collect();
+    timeline.drain(..timeline.len().saturating_sub(TIMELINE_MAX));
+    let Some(last) = history.current() else {
         return Report::unknown("ZooKeeper did not answer in time").with_details(timeline);
     };
     if history
         .spans()
-        .all(|span| matches!(span.standing, LeaderStanding::Unknown(_)))
+        .all(|span| matches!(span.status, LeaderStatus::Unknown(_)))
     {
-        return Report::unknown(clean::line(last.standing.words())).with_details(timeline);
+        return Report::unknown(clean::line(last.status.describe())).with_details(timeline);
     }
     let elections = history.elections();
-    let no_contact = Duration::from_millis(history.blind_ms());
-    let watched = watched(history, &last.standing);
+    let no_contact = Duration::from_millis(history.gap_ms());
+    let watched = classify_period(history, &last.status);
     let headline = match watched {
         "changing" => format!("the leader keeps changing: {elections} changes"),
         "handed_over" => "the leader changed once".to_owned(),
@@ -181,11 +187,11 @@ fn report(history: &History, window: Duration) -> Report {
     let says = format!(
         "{headline}, in {} of watching ZooKeeper{gap}; now: {}",
         time_text(window),
-        last.standing.words()
+        last.status.describe()
     );
     let says = clean::line(&says);
-    let leader = match &last.standing {
-        LeaderStanding::Advertised(name) | LeaderStanding::Elected(name) => clean::line(name),
+    let leader = match &last.status {
+        LeaderStatus::Advertised(name) | LeaderStatus::Elected(name) => clean::line(name),
         _ => String::new(),
     };
     let outputs = Outputs {
@@ -196,27 +202,26 @@ fn report(history: &History, window: Duration) -> Report {
         story: timeline.clone(),
         page: timeline.clone(),
     };
-    Report::holds(says)
+    Report::passes(says)
         .with_details(timeline)
         .with_outputs(outputs.into())
 }
 
 /// Summarizes the period in one word. With a gap, the leader does not count as steady.
-fn watched(history: &History, last: &LeaderStanding) -> &'static str {
+fn classify_period(history: &LeaderHistory, last: &LeaderStatus) -> &'static str {
     match (history.elections(), last) {
-        (CHANGING.., _) => "changing",
-        (
-            _,
-            LeaderStanding::Unknown(_) | LeaderStanding::Unclear(_) | LeaderStanding::Several(_),
-        ) => "unknown",
-        _ if history.blind_ms() > 0 => "unknown",
+        (FLAPPING_ELECTIONS_MIN.., _) => "changing",
+        (_, LeaderStatus::Unknown(_) | LeaderStatus::Unclear(_) | LeaderStatus::Several(_)) => {
+            "unknown"
+        }
+        _ if history.gap_ms() > 0 => "unknown",
         (1, _) => "handed_over",
-        (_, LeaderStanding::Advertised(_) | LeaderStanding::Elected(_))
-            if history.leaders() == 1 =>
+        (_, LeaderStatus::Advertised(_) | LeaderStatus::Elected(_))
+            if history.leader_count() == 1 =>
         {
             "steady"
         }
-        (_, LeaderStanding::Nobody) if history.leaders() == 0 => "nobody",
+        (_, LeaderStatus::Nobody) if history.leader_count() == 0 => "nobody",
         // The leader appeared or disappeared within the period.
         _ => "handed_over",
     }
@@ -226,7 +231,7 @@ fn watched(history: &History, last: &LeaderStanding) -> &'static str {
 pub struct LeaderWatch {
     access: EnsembleAccess,
     path: String,
-    world: World,
+    world: Environment,
 }
 
 /// Cluster variable with the ZooKeeper servers.
@@ -238,7 +243,7 @@ const URL_VAR: &str = "api_url";
 impl LeaderWatch {
     /// Creates the watch of an inventory; `None` if it names no ZooKeeper. The error says why ZooKeeper cannot
     /// be asked.
-    pub fn of(world: &World) -> Option<Result<Self, String>> {
+    pub fn for_world(world: &Environment) -> Option<Result<Self, String>> {
         let [connect, path] = [CONNECT_VAR, PATH_VAR].map(|name| {
             let value = world.inventory.cluster_var(name)?;
             Some(value.as_str()?.trim().to_owned())
@@ -254,30 +259,33 @@ impl LeaderWatch {
     }
 
     /// Watches until it is dropped, and passes the history after each observation.
-    pub async fn run(&self, clock: fn() -> Stamp, on_change: impl FnMut(&History)) {
+    pub async fn run(&self, clock: fn() -> Stamp, on_change: impl FnMut(&LeaderHistory)) {
         let hosts: Vec<HostName> = self
             .world
             .host_names()
-            .filter(|host| text_var(&self.world, host, URL_VAR).is_some())
+            .filter(|host| rendered_var(&self.world, host, URL_VAR).is_some())
             .cloned()
             .collect();
-        let history = History::new(roster(&self.world, &hosts, URL_VAR).await, ENDPOINT);
+        let history = LeaderHistory::new(
+            build_roster(&self.world, &hosts, URL_VAR).await,
+            DEFAULT_ENDPOINT,
+        );
         let (sender, receiver) = unbounded_channel();
-        let watching = sight(&self.access, &self.path, clock, sender);
+        let watching = send_observations(&self.access, &self.path, clock, sender);
         tokio::select! {
             never = watching => match never {},
-            () = keep_telling(history, receiver, on_change) => {}
+            () = publish_changes(history, receiver, on_change) => {}
         }
     }
 }
 
-async fn keep_telling(
-    mut history: History,
-    mut receiver: Sightings,
-    mut on_change: impl FnMut(&History),
+async fn publish_changes(
+    mut history: LeaderHistory,
+    mut receiver: Observations,
+    mut on_change: impl FnMut(&LeaderHistory),
 ) {
     while let Some((observation, at)) = receiver.recv().await {
-        take(&mut history, &observation, at).await;
+        record_observation(&mut history, &observation, at).await;
         on_change(&history);
     }
 }

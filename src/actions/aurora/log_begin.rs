@@ -6,10 +6,10 @@
 use std::collections::BTreeMap;
 
 use super::{
-    earlier_outputs::{hosts_beside, old_ends},
-    roster::roster,
+    earlier_outputs::{old_ends, sorted_hosts},
+    roster::build_roster,
 };
-use crate::{declare::registers, prelude::*};
+use crate::{declare::register_names, prelude::*};
 use logs::replog::{OldEnds, group_size};
 
 fields! {
@@ -53,27 +53,27 @@ impl Spec for LogBegin {
         "find the first position of the new log".to_owned()
     }
 
-    fn registers(&self) -> Vec<&str> {
-        registers(&self.replicas, &[&self.aside, &self.quorum, &self.logs])
+    fn needed_registers(&self) -> Vec<&str> {
+        register_names(&self.replicas, &[&self.aside, &self.quorum, &self.logs])
     }
 }
 
 /// Kinds of `log_lines` for a leader that writes and a replica that receives a write.
-const WRITES: [&str; 2] = ["coordinator-write", "write-request"];
+const WRITE_LINE_KINDS: [&str; 2] = ["coordinator-write", "write-request"];
 /// The text before the position in both lines.
-const POSITION: &str = " position ";
+const POSITION_PREFIX: &str = " position ";
 /// Host variable with a scheduler's address.
 const URL_VAR: &str = "api_url";
 
 #[async_trait]
 impl Probe for LogBegin {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
-        let hosts = hosts_beside(context, &self.replicas);
+        let hosts = sorted_hosts(context, &self.replicas);
         let mut old: Vec<String> = hosts
             .iter()
             .filter(|host| match &self.aside {
                 Some(aside) => context.results(aside).all(|(moved, _)| moved != *host),
-                None => context.is_left_out(host),
+                None => context.is_excluded(host),
             })
             .map(|host| format!("{host}, whose old log was not renamed"))
             .collect();
@@ -81,7 +81,7 @@ impl Probe for LogBegin {
             .quorum
             .as_deref()
             .and_then(|register| context.first_result(register));
-        let strangers = strangers(context, quorum_outputs, &hosts).await;
+        let strangers = unknown_replicas(context, quorum_outputs, &hosts).await;
         let all_in_inventory = strangers.is_empty();
         old.extend(strangers);
         let quorum =
@@ -100,9 +100,9 @@ impl Probe for LogBegin {
                 sure: true,
                 page: vec![message.into()],
             };
-            return Ok(Report::holds(message).with_outputs(outputs.into()));
+            return Ok(Report::passes(message).with_outputs(outputs.into()));
         }
-        let written = last_written(context, self.logs.as_deref());
+        let written = last_written_positions(context, self.logs.as_deref());
         let mut ends: OldEnds = old_ends(context, &self.replicas)?;
         ends.highest = ends.highest.max(written.values().copied().max());
         // A quorum accepted every write, and any two quorums share a host. Therefore the included hosts know,
@@ -110,14 +110,14 @@ impl Probe for LogBegin {
         // excluded replica returns and becomes leader, it fills the gap position by position before it leads.
         let all_logged_writes = hosts
             .iter()
-            .all(|host| context.is_left_out(host) || written.contains_key(host));
+            .all(|host| context.is_excluded(host) || written.contains_key(host));
         if all_in_inventory
             && all_logged_writes
             && quorum.is_none_or(|quorum| written.len() >= quorum)
         {
             ends.unread.clear();
         }
-        let begin = ends.begin().map_err(|error| {
+        let begin = ends.safe_first_position().map_err(|error| {
             format!("{error}: make sure that the old replicas cannot start, and rename their logs")
         })?;
         let (at, old_replicas) = (begin.position(), clean::line(old.join("; ")));
@@ -142,13 +142,13 @@ impl Probe for LogBegin {
             sure,
             page,
         };
-        Ok(Report::holds(message).with_outputs(outputs.into()))
+        Ok(Report::passes(message).with_outputs(outputs.into()))
     }
 }
 
 /// Returns replicas that were registered in ZooKeeper while the schedulers ran, but whose address belongs to no
 /// host.
-async fn strangers(
+async fn unknown_replicas(
     context: &Context<'_>,
     counted: Option<&Value>,
     hosts: &[HostName],
@@ -162,11 +162,11 @@ async fn strangers(
         }
         return vec!["unknown replicas that were registered in ZooKeeper".to_owned()];
     };
-    let roster = roster(context.world, hosts, URL_VAR).await;
+    let roster = build_roster(context.env, hosts, URL_VAR).await;
     registered
         .iter()
         .filter_map(Value::as_str)
-        .filter(|address| roster.lacks(text::units::host::split(address).0))
+        .filter(|address| roster.is_unknown_name(text::units::host::split(address).0))
         .map(|address| format!("{address}, registered in ZooKeeper, but not in the inventory"))
         .collect()
 }
@@ -184,7 +184,7 @@ pub(super) fn parse_begin(text: &Text) -> Result<Option<u64>, String> {
 
 /// Returns the position that a line of the log names.
 fn parse_position(line: &str) -> Option<u64> {
-    let (_, rest) = line.rsplit_once(POSITION)?;
+    let (_, rest) = line.rsplit_once(POSITION_PREFIX)?;
     rest.split(|c: char| !c.is_ascii_digit())
         .next()?
         .parse()
@@ -192,12 +192,15 @@ fn parse_position(line: &str) -> Option<u64> {
 }
 
 /// Returns the highest written position in the log of each host.
-pub(super) fn last_written(context: &Context<'_>, logs: Option<&str>) -> BTreeMap<HostName, u64> {
+pub(super) fn last_written_positions(
+    context: &Context<'_>,
+    logs: Option<&str>,
+) -> BTreeMap<HostName, u64> {
     let hosts = logs.into_iter().flat_map(|logs| context.results(logs));
     hosts
         .filter_map(|(host, outputs)| {
             let samples = outputs.get("samples")?;
-            let lines = WRITES
+            let lines = WRITE_LINE_KINDS
                 .iter()
                 .filter_map(|kind| samples.get(kind)?.as_array())
                 .flatten();

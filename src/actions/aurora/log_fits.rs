@@ -10,17 +10,17 @@ use futures_util::future::join_all;
 
 use super::{
     replica,
-    roster::{required_var, text_var},
-    verdict::{given_up, parse_quorum, running},
+    roster::{rendered_var, required_var},
+    verdict::{known_lost_positions, parse_quorum, running_task_count},
 };
 use crate::{
-    declare::{among, registers},
-    kinds::{Replica, process::returned},
+    declare::{register_names, visit_group_references},
+    kinds::{Replica, process::find_returned_host},
     prelude::*,
     remote_check::{self, FileProbe},
 };
 use hosts::Host;
-use logs::replog::verdict::{self, Answer, Answers, Evidence, Values};
+use logs::replog::verdict::{self, TriageAnswer, TriageAnswers, ValueDigests, VerdictInput};
 
 fields! {
     /// Checks whether a scheduler can be started with this host's replica. It passes if no replica of the group has changed
@@ -49,8 +49,8 @@ impl Spec for LogFits {
         Some(Vec::new())
     }
 
-    fn formats(&self) -> Vec<(&Text, Format<'_>)> {
-        vec![(&self.quorum, Format::Quorum(Some(&self.among)))]
+    fn formats(&self) -> Vec<(&Text, ValueFormat<'_>)> {
+        vec![(&self.quorum, ValueFormat::Quorum(Some(&self.among)))]
     }
 
     fn describe(&self) -> String {
@@ -60,13 +60,13 @@ impl Spec for LogFits {
         )
     }
 
-    fn references<'a>(&'a self, give: &mut dyn FnMut(&[&str], Reference<'a>)) {
+    fn visit_references<'a>(&'a self, give: &mut dyn FnMut(&[&str], Reference<'a>)) {
         give(&["service"], Reference::Service(&self.service));
-        among(&self.among, ("path_var", &self.path_var), give);
+        visit_group_references(&self.among, ("path_var", &self.path_var), give);
     }
 
-    fn registers(&self) -> Vec<&str> {
-        registers(&self.judged, &[&self.running, &self.brought_back])
+    fn needed_registers(&self) -> Vec<&str> {
+        register_names(&self.judged, &[&self.running, &self.brought_back])
     }
 
     fn guards_only_starts(&self) -> bool {
@@ -75,41 +75,57 @@ impl Spec for LogFits {
 }
 
 /// The operator's answers are not used: only the files count.
-const NOT_ASKED: Answers = Answers {
-    failing_over: Answer::No,
-    unusual_messages: Answer::No,
-    log_corrupt: Answer::No,
+const NOT_ASKED: TriageAnswers = TriageAnswers {
+    failing_over: TriageAnswer::No,
+    unusual_messages: TriageAnswer::No,
+    log_corrupt: TriageAnswer::No,
 };
 /// Share of the time that may be used for reading; the rest is for the comparison.
-const READING: f64 = 0.8;
+const READ_TIME_SHARE: f64 = 0.8;
 
 #[async_trait]
 impl Probe for LogFits {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let quorum = parse_quorum(&self.quorum)?;
-        if let Some(message) = returned(context, &self.service, &self.among).await {
+        if let Some(message) = find_returned_host(context, &self.service, &self.among).await {
             return Ok(Report::fails(message));
         }
-        let path = required_var(context.world, context.name, &self.path_var)?;
-        if let Some(pid) = context.host.lock_holder(&replica::lock_of(&path)).await? {
+        let path = required_var(context.env, context.host_name, &self.path_var)?;
+        if let Some(pid) = context
+            .host
+            .lock_holder(&replica::lock_file_path(&path))
+            .await?
+        {
             return Ok(Report::fails(format!(
                 "process {pid} already uses this log, and nobody has checked it while it was stopped"
             )));
         }
         let hosts = context.hosts_of(&self.among);
-        let unchanged = join_all(hosts.iter().map(|host| is_as_judged(self, context, host))).await;
+        let unchanged = join_all(
+            hosts
+                .iter()
+                .map(|host| is_unchanged_since_verdict(self, context, host)),
+        )
+        .await;
         if unchanged.iter().all(|same| *same) {
-            return Ok(Report::holds("every log is unchanged since it was checked"));
+            return Ok(Report::passes(
+                "every log is unchanged since it was checked",
+            ));
         }
-        let replicas = join_all(hosts.iter().map(|host| read(context, host, &self.path_var))).await;
-        let evidence = Evidence {
+        let replicas = join_all(
+            hosts
+                .iter()
+                .map(|host| read_host_replica(context, host, &self.path_var)),
+        )
+        .await;
+        let evidence = VerdictInput {
             replicas,
             quorum,
             answers: NOT_ASKED,
-            left_out: context.left_out(),
-            running: running(context, self.running.as_deref()),
-            given_up: given_up(context, self.brought_back.as_deref()),
-            ..Evidence::default()
+            excluded: context.excluded_hosts(),
+            running_tasks: running_task_count(context, self.running.as_deref()),
+            accepted_losses: known_lost_positions(context, self.brought_back.as_deref()),
+            ..VerdictInput::default()
         };
         let judged = verdict::judge(&evidence);
         let reason = judged
@@ -117,32 +133,32 @@ impl Probe for LogFits {
             .first()
             .map_or("no reason was found", |reason| reason.text.as_str());
         let reason = clean::line(reason);
-        let own = context.name.as_str();
-        if let Some(host) = judged.contrary().into_iter().find(|host| {
+        let own = context.host_name.as_str();
+        if let Some(host) = judged.conflicting_hosts().into_iter().find(|host| {
             *host == own
                 || evidence
                     .replicas
                     .iter()
-                    .any(|replica| replica.live && replica.host == *host)
+                    .any(|replica| replica.is_running && replica.host == *host)
         }) {
             let why = format!("the log on {host} could undo what the others have: {reason}");
-            return Ok(not_started(&why));
+            return Ok(refuse_start(&why));
         }
-        if let Some(why) = disputed(&evidence, own) {
-            return Ok(not_started(&why));
+        if let Some(why) = unresolved_conflict(&evidence, own) {
+            return Ok(refuse_start(&why));
         }
         let is_unchanged = hosts
             .iter()
             .zip(&unchanged)
-            .any(|(host, same)| host == context.name && *same);
+            .any(|(host, same)| host == context.host_name && *same);
         Ok(if is_unchanged {
-            Report::holds(
+            Report::passes(
                 "its log is unchanged since it was checked, and no running scheduler contradicts it",
             )
-        } else if judged.lets_start() {
-            Report::holds(format!("its log matches the quorum: {reason}"))
+        } else if judged.allows_start() {
+            Report::passes(format!("its log matches the quorum: {reason}"))
         } else {
-            not_started(&format!(
+            refuse_start(&format!(
                 "its log has changed since it was checked, and {reason}"
             ))
         })
@@ -150,24 +166,24 @@ impl Probe for LogFits {
 }
 
 /// Returns whether these two logs alone show different states.
-fn tell_states_apart(own: &verdict::Replica, other: &verdict::Replica) -> bool {
+fn have_different_states(own: &verdict::ReplicaEvidence, other: &verdict::ReplicaEvidence) -> bool {
     // The running replica counts with its current content.
-    let other = verdict::Replica {
-        live: false,
+    let other = verdict::ReplicaEvidence {
+        is_running: false,
         ..other.clone()
     };
-    let both = Evidence {
+    let both = VerdictInput {
         replicas: vec![own.clone(), other],
         quorum: 1,
         answers: NOT_ASKED,
-        ..Evidence::default()
+        ..VerdictInput::default()
     };
-    verdict::judge(&both).tells_states_apart()
+    verdict::judge(&both).has_conflicting_states()
 }
 
 /// Returns the reason if a running scheduler has a different state and the replica that would show which state
 /// is right cannot be read. A new scheduler could take over the wrong state or spread its own.
-fn disputed(evidence: &Evidence, own: &str) -> Option<String> {
+fn unresolved_conflict(evidence: &VerdictInput, own: &str) -> Option<String> {
     let unread = evidence
         .replicas
         .iter()
@@ -179,8 +195,8 @@ fn disputed(evidence: &Evidence, own: &str) -> Option<String> {
     let other = evidence
         .replicas
         .iter()
-        .filter(|replica| replica.live && replica.host != own.host)
-        .find(|other| tell_states_apart(own, other))?;
+        .filter(|replica| replica.is_running && replica.host != own.host)
+        .find(|other| have_different_states(own, other))?;
     Some(format!(
         "the scheduler on {} runs with another state, and the log on {}, which would show which state is right, \
          cannot be read",
@@ -189,7 +205,7 @@ fn disputed(evidence: &Evidence, own: &str) -> Option<String> {
 }
 
 /// Refuses the start, and tells the engineer how to check all logs again.
-fn not_started(why: &str) -> Report {
+fn refuse_start(why: &str) -> Report {
     Report::fails(format!(
         "{why}. Nothing is started: go back (b) to the step that stops every scheduler. From there, all logs are \
          checked again"
@@ -197,50 +213,54 @@ fn not_started(why: &str) -> Report {
 }
 
 /// Returns a host and the directory of its replica.
-fn replica_of(
+fn locate_replica(
     context: &Context<'_>,
     name: &HostName,
     path_var: &str,
 ) -> Option<(Arc<dyn Host>, String)> {
     Some((
-        context.world.hosts.get(name)?,
-        text_var(context.world, name, path_var)?,
+        context.env.hosts.get(name)?,
+        rendered_var(context.env, name, path_var)?,
     ))
 }
 
 /// Returns whether the files of a host's log have not changed since the verdict.
-async fn is_as_judged(check: &LogFits, context: &Context<'_>, name: &HostName) -> bool {
+async fn is_unchanged_since_verdict(
+    check: &LogFits,
+    context: &Context<'_>,
+    name: &HostName,
+) -> bool {
     let judged = context
         .output_of(&check.judged, name, "state")
         .and_then(Value::as_str);
-    let Some((judged, (host, path))) = judged.zip(replica_of(context, name, &check.path_var))
+    let Some((judged, (host, path))) = judged.zip(locate_replica(context, name, &check.path_var))
     else {
         return false;
     };
-    replica::state(&*host, &path)
+    replica::files_fingerprint(&*host, &path)
         .await
         .is_ok_and(|state| state == judged)
 }
 
 /// Reads a replica; the result is unknown if there is not enough time.
-pub(super) async fn read(
+pub(super) async fn read_host_replica(
     context: &Context<'_>,
     name: &HostName,
     path_var: &str,
-) -> verdict::Replica {
-    let unread = verdict::Replica {
+) -> verdict::ReplicaEvidence {
+    let unread = verdict::ReplicaEvidence {
         host: name.0.clone(),
-        ..verdict::Replica::default()
+        ..verdict::ReplicaEvidence::default()
     };
-    let Some((host, path)) = replica_of(context, name, path_var) else {
+    let Some((host, path)) = locate_replica(context, name, path_var) else {
         return unread;
     };
     let mut remote = Context::new(
-        context.world,
+        context.env,
         name,
         host,
-        context.known,
-        context.time_left().mul_f64(READING),
+        context.earlier_outputs,
+        context.time_left().mul_f64(READ_TIME_SHARE),
     );
     remote.stop = context.stop.clone();
     let result = remote_check::read(&remote, FileProbe::Replica(Replica::at(&path))).await;
@@ -250,12 +270,12 @@ pub(super) async fn read(
         .and_then(|summary| serde_json::from_value(summary.clone()).ok());
     let values = result
         .values
-        .and_then(|bytes| Values::from_bytes(&bytes).ok());
+        .and_then(|bytes| ValueDigests::from_bytes(&bytes).ok());
     let live = !outputs["lock_holder"].is_null();
-    verdict::Replica {
+    verdict::ReplicaEvidence {
         summary,
-        values,
-        live,
+        digests: values,
+        is_running: live,
         ..unread
     }
 }

@@ -34,13 +34,13 @@ outputs! {
 
 outputs! {
     /// The part of the outputs of `quorum` that comes from ZooKeeper.
-    pub(super) struct Group {
+    pub(super) struct GroupOutputs {
         group: &'static str,
         registered: Value,
     }
 }
 
-impl Group {
+impl GroupOutputs {
     /// Returns the outputs for a group that was not read.
     pub(super) fn without_replicas(group: &'static str) -> Self {
         Self {
@@ -55,8 +55,8 @@ impl Spec for LogGroup {
         Some(Outputs::names())
     }
 
-    fn formats(&self) -> Vec<(&Text, Format<'_>)> {
-        vec![(&self.connect, Format::ZooKeeper(Some(&self.path)))]
+    fn formats(&self) -> Vec<(&Text, ValueFormat<'_>)> {
+        vec![(&self.connect, ValueFormat::ZooKeeper(Some(&self.path)))]
     }
 
     fn describe(&self) -> String {
@@ -68,7 +68,7 @@ impl Spec for LogGroup {
         )
     }
 
-    fn references<'a>(&'a self, give: &mut dyn FnMut(&[&str], Reference<'a>)) {
+    fn visit_references<'a>(&'a self, give: &mut dyn FnMut(&[&str], Reference<'a>)) {
         if let Some(group) = &self.among {
             give(&["among"], Reference::Group(group));
         }
@@ -76,7 +76,7 @@ impl Spec for LogGroup {
 }
 
 /// Maximum number of members in one line.
-const NAMED: usize = 9;
+const ADDRESSES_SHOWN_MAX: usize = 9;
 
 #[async_trait]
 impl Probe for LogGroup {
@@ -91,8 +91,8 @@ impl Probe for LogGroup {
             .among
             .as_ref()
             .map(|group| context.hosts_of(group).len());
-        let replicas = registered(context, self.connect.as_str(), path).await?;
-        let count = replicas.addresses.len() + replicas.odd.len();
+        let replicas = read_registered(context, self.connect.as_str(), path).await?;
+        let count = replicas.addresses.len() + replicas.unrecognized.len();
         let strangers = included.filter(|included| replicas.addresses.len() > *included);
         let message = match (count, strangers) {
             (0, _) => format!("no replica is registered under {path}"),
@@ -101,15 +101,15 @@ impl Probe for LogGroup {
                  is running, and it votes. Its log may have data that the others lost. Stop it, and read that log \
                  before you do anything else",
                 replicas.addresses.len(),
-                replicas.named()
+                replicas.describe()
             ),
-            _ if replicas.odd.is_empty() => {
-                format!("registered under {path}: {}", replicas.named())
+            _ if replicas.unrecognized.is_empty() => {
+                format!("registered under {path}: {}", replicas.describe())
             }
             _ => format!(
                 "registered under {path}: {}; the purpose of {} is unknown",
-                replicas.named(),
-                replicas.odd.join(", ")
+                replicas.describe(),
+                replicas.unrecognized.join(", ")
             ),
         };
         let outputs = Outputs {
@@ -127,12 +127,12 @@ struct RegisteredReplicas {
     /// Addresses of the replicas (`ip:port`), without duplicates.
     pub addresses: Vec<String>,
     /// Nodes whose data does not describe a replica.
-    pub odd: Vec<String>,
+    pub unrecognized: Vec<String>,
 }
 
 impl RegisteredReplicas {
     /// Reads the nodes. A scheduler that was killed and restarted has two nodes for some time.
-    fn of(nodes: &[Znode]) -> Self {
+    fn from_nodes(nodes: &[Znode]) -> Self {
         let mut replicas = Self::default();
         for node in nodes {
             let text = String::from_utf8_lossy(&node.data);
@@ -142,7 +142,7 @@ impl RegisteredReplicas {
                 {
                     replicas.addresses.push(clean::line(address));
                 }
-                _ => replicas.odd.push(clean::line(&node.name)),
+                _ => replicas.unrecognized.push(clean::line(&node.name)),
             }
         }
         replicas.addresses.sort();
@@ -151,43 +151,48 @@ impl RegisteredReplicas {
     }
 
     /// Describes them in one line.
-    pub fn named(&self) -> String {
-        let more = self.addresses.len().saturating_sub(NAMED);
-        let mut names: Vec<String> = self.addresses.iter().take(NAMED).cloned().collect();
+    pub fn describe(&self) -> String {
+        let more = self.addresses.len().saturating_sub(ADDRESSES_SHOWN_MAX);
+        let mut names: Vec<String> = self
+            .addresses
+            .iter()
+            .take(ADDRESSES_SHOWN_MAX)
+            .cloned()
+            .collect();
         names.extend((more > 0).then(|| format!("{more} more")));
         names.join(", ")
     }
 }
 
 /// Returns the replicas that are registered below a path; none if the path does not exist.
-async fn registered(
+async fn read_registered(
     context: &Context<'_>,
     connect: &str,
     path: &str,
 ) -> Result<RegisteredReplicas, String> {
-    let nodes = zookeeper::replicas(context, connect, path).await?;
-    Ok(RegisteredReplicas::of(&nodes.unwrap_or_default()))
+    let nodes = zookeeper::read_replica_nodes(context, connect, path).await?;
+    Ok(RegisteredReplicas::from_nodes(&nodes.unwrap_or_default()))
 }
 
 /// Compares the group with the expected number of replicas. Returns a sentence and outputs.
-pub(super) async fn beside(
+pub(super) async fn compare_group_size(
     context: &Context<'_>,
     connect: &str,
     path: &str,
     expected: usize,
-) -> (String, Group) {
-    let replicas = match registered(context, connect, path).await {
+) -> (String, GroupOutputs) {
+    let replicas = match read_registered(context, connect, path).await {
         Ok(replicas) => replicas,
         Err(why) => {
             let text = format!("it is unknown who is registered in ZooKeeper: {why}");
-            return (text, Group::without_replicas("unknown"));
+            return (text, GroupOutputs::without_replicas("unknown"));
         }
     };
     let count = replicas.addresses.len();
     let named = if count == 0 {
         "none".to_owned()
     } else {
-        replicas.named()
+        replicas.describe()
     };
     let (group, text) = match count.cmp(&expected) {
         Ordering::Greater => (
@@ -211,7 +216,7 @@ pub(super) async fn beside(
         ),
     };
     let registered = replicas.addresses.into();
-    (text, Group { group, registered })
+    (text, GroupOutputs { group, registered })
 }
 
 #[cfg(test)]
@@ -219,12 +224,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn addresses_are_counted_once_and_odd_nodes_are_named() {
+    fn addresses_are_deduplicated_and_unrecognized_nodes_listed() {
         let node = |name: &str, data: &str| Znode {
             name: name.to_owned(),
             data: data.as_bytes().to_vec(),
         };
-        let replicas = RegisteredReplicas::of(&[
+        let replicas = RegisteredReplicas::from_nodes(&[
             node("0000000001", "log-replica(1)@10.0.0.2:8083"),
             node("0000000002", "log-replica(1)@10.0.0.1:8083"),
             node("0000000003", "log-replica(1)@10.0.0.2:8083"),
@@ -236,11 +241,15 @@ mod tests {
             replicas.addresses,
             ["10.0.0.1:8083", "10.0.0.2:8083", "10.0.0.3:8083"]
         );
-        assert_eq!(replicas.odd, ["0000000005", "member_1"]);
+        assert_eq!(replicas.unrecognized, ["0000000005", "member_1"]);
         let many = RegisteredReplicas {
             addresses: (0..12).map(|n| format!("h:{n}")).collect(),
-            odd: Vec::new(),
+            unrecognized: Vec::new(),
         };
-        assert!(many.named().ends_with("h:8, 3 more"), "{}", many.named());
+        assert!(
+            many.describe().ends_with("h:8, 3 more"),
+            "{}",
+            many.describe()
+        );
     }
 }

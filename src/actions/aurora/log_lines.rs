@@ -2,7 +2,7 @@
 //! of the journal.
 //!
 //! Outputs: `count`, `lines`, `counts`, `samples`, `elections`, `from_ms` (from when leadership is judged),
-//! `bad_lines`, `diagnoses`, `page`.
+//! `count_bad_lines`, `diagnoses`, `page`.
 //!
 //! A time without a year belongs to the year in which the file was last written, a time without a zone to the
 //! zone of the host. The result says which parts were not read.
@@ -17,7 +17,8 @@ use crate::{
 use aurora::backups::words;
 use hosts::Host;
 use logs::logscan::{
-    Clock, Health, HostLogSummary, JavaDate, SNAPSHOT_APPLIED, Sample, Scan, Scanner, timed,
+    HostLogSummary, JavaDate, LineHealth, LogClock, LogScan, SNAPSHOT_APPLIED, SampleLine, Scanner,
+    unwrap_line,
 };
 use runbook::kind::file_name;
 
@@ -43,8 +44,8 @@ fields! {
 }
 
 impl Spec for LogLines {
-    fn formats(&self) -> Vec<(&Text, Format<'_>)> {
-        vec![(&self.file, Format::Log)]
+    fn formats(&self) -> Vec<(&Text, ValueFormat<'_>)> {
+        vec![(&self.file, ValueFormat::Log)]
     }
 
     fn describe(&self) -> String {
@@ -91,11 +92,11 @@ impl Spec for LogLines {
 /// Maximum length of a line that is kept until its end arrives.
 const LINE_BYTES_MAX: usize = 64 * 1024;
 /// Maximum number of examples per kind in outputs.
-const SAMPLES: usize = 3;
+const SAMPLES_MAX: usize = 3;
 /// Maximum number of elections in outputs.
-const ELECTIONS: usize = 50;
+const ELECTIONS_MAX: usize = 50;
 /// Maximum number of kept lines that contain the text.
-const MATCHES: usize = 20;
+const MATCHES_MAX: usize = 20;
 #[async_trait]
 impl Probe for LogLines {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
@@ -104,7 +105,7 @@ impl Probe for LogLines {
 }
 
 /// Reads the log on the host of the context.
-pub(crate) async fn check_here(context: &Context<'_>, check: &LogLines) -> CheckResult {
+pub(crate) async fn check_on_host(context: &Context<'_>, check: &LogLines) -> CheckResult {
     let since_ms = match &check.since {
         Some(text) => {
             let time = text.0.parse::<jiff::Timestamp>();
@@ -113,28 +114,31 @@ pub(crate) async fn check_here(context: &Context<'_>, check: &LogLines) -> Check
         }
         None => None,
     };
-    let clock = clock(log_source::zone_of(&context.world.inventory, context.name)?);
+    let clock = current_clock(log_source::host_zone(
+        &context.env.inventory,
+        context.host_name,
+    )?);
     let LogSources { sources, mut notes } =
-        log_source::sources(&*context.host, check.file.as_str()).await?;
+        log_source::find_sources(&*context.host, check.file.as_str()).await?;
     if check.contains.is_none() && check.snapshot.is_none() {
         let mut scanner = Scanner::new(clock);
-        scanner.within(since_ms, None);
+        scanner.set_period(since_ms, None);
         for source in &sources {
-            scanner.file(&source.name(), source.written_ms());
+            scanner.begin_file(&source.name(), source.written_ms());
             notes.extend(
                 log_source::read(context, source, since_ms, &mut |bytes| scanner.feed(bytes))
                     .await?,
             );
         }
-        return Ok(counted(check, &scanner.finish(), since_ms, &notes));
+        return Ok(scan_report(check, &scanner.finish(), since_ms, &notes));
     }
     let contains = check.contains.as_ref().map(|text| text.0.clone());
-    let mut finder = Finder {
+    let mut finder = LineFinder {
         clock,
         contains,
         since_ms,
         time_ms: None,
-        carry: Vec::new(),
+        partial_line: Vec::new(),
         lines: 0,
         matched: 0,
         matches: Vec::new(),
@@ -147,40 +151,40 @@ pub(crate) async fn check_here(context: &Context<'_>, check: &LogLines) -> Check
         finder.flush();
     }
     match &check.snapshot {
-        Some(expected) => snapshot(expected.as_str(), finder.snapshot.as_deref()),
-        None => Ok(contained(check, finder, &notes)),
+        Some(expected) => check_snapshot(expected.as_str(), finder.snapshot.as_deref()),
+        None => Ok(search_report(check, finder, &notes)),
     }
 }
 
-fn clock(zone: jiff::tz::TimeZone) -> Clock {
-    Clock {
+fn current_clock(zone: jiff::tz::TimeZone) -> LogClock {
+    LogClock {
         now_ms: jiff::Timestamp::now().as_millisecond(),
         zone,
     }
 }
 
 /// Scans the end of a log.
-pub(super) async fn scan_end(
+pub(super) async fn scan_tail(
     host: &dyn Host,
     log_name: &str,
     zone: jiff::tz::TimeZone,
     bytes: u64,
     timeout: Duration,
-) -> Result<Scan, String> {
-    let tail = log_source::end(host, log_name, bytes, timeout).await?;
-    let mut scanner = Scanner::new(clock(zone));
+) -> Result<LogScan, String> {
+    let tail = log_source::read_tail(host, log_name, bytes, timeout).await?;
+    let mut scanner = Scanner::new(current_clock(zone));
     scanner.feed(&tail);
     Ok(scanner.finish())
 }
 
 /// Searches for a text and for the last applied snapshot.
-struct Finder {
-    clock: Clock,
+struct LineFinder {
+    clock: LogClock,
     contains: Option<String>,
     since_ms: Option<i64>,
     time_ms: Option<i64>,
     /// The beginning of an incomplete line.
-    carry: Vec<u8>,
+    partial_line: Vec<u8>,
     lines: u64,
     matched: u64,
     matches: Vec<String>,
@@ -188,40 +192,40 @@ struct Finder {
     snapshot: Option<String>,
 }
 
-impl Finder {
+impl LineFinder {
     fn feed(&mut self, bytes: &[u8]) {
         let mut rest = bytes;
         while let Some(end) = memchr::memchr(b'\n', rest) {
             let (line, after) = rest.split_at(end);
-            if self.carry.is_empty() {
-                self.line(line);
+            if self.partial_line.is_empty() {
+                self.process_line(line);
             } else {
-                self.carry_on(line);
+                self.extend_partial_line(line);
                 self.flush();
             }
             rest = after.get(1..).unwrap_or_default();
         }
-        self.carry_on(rest);
+        self.extend_partial_line(rest);
     }
 
     /// Keeps at most [`LINE_BYTES_MAX`] bytes: the beginning of a line is enough to recognize it.
-    fn carry_on(&mut self, bytes: &[u8]) {
-        let space = LINE_BYTES_MAX.saturating_sub(self.carry.len());
-        self.carry
+    fn extend_partial_line(&mut self, bytes: &[u8]) {
+        let space = LINE_BYTES_MAX.saturating_sub(self.partial_line.len());
+        self.partial_line
             .extend_from_slice(bytes.get(..bytes.len().min(space)).unwrap_or_default());
     }
 
     /// Processes the incomplete line, if there is one.
     fn flush(&mut self) {
-        if !self.carry.is_empty() {
-            let line = std::mem::take(&mut self.carry);
-            self.line(&line);
+        if !self.partial_line.is_empty() {
+            let line = std::mem::take(&mut self.partial_line);
+            self.process_line(&line);
         }
     }
 
-    fn line(&mut self, bytes: &[u8]) {
+    fn process_line(&mut self, bytes: &[u8]) {
         let line = String::from_utf8_lossy(bytes);
-        let (time_ms, text) = timed(&line, &self.clock);
+        let (time_ms, text) = unwrap_line(&line, &self.clock);
         // A line without a time has the time of the line before it.
         self.time_ms = time_ms.or(self.time_ms);
         if self.since_ms.is_some() && self.time_ms < self.since_ms {
@@ -237,7 +241,7 @@ impl Finder {
             .is_some_and(|needle| text.contains(needle.as_str()))
         {
             self.matched += 1;
-            if self.matches.len() == MATCHES {
+            if self.matches.len() == MATCHES_MAX {
                 self.matches.remove(0);
             }
             self.matches.push(clean::line(&*text));
@@ -245,7 +249,7 @@ impl Finder {
     }
 }
 
-fn within(check: &LogLines, count: u64) -> bool {
+fn is_within_bounds(check: &LogLines, count: u64) -> bool {
     check.at_least.is_none_or(|min| count >= min) && check.at_most.is_none_or(|max| count <= max)
 }
 
@@ -258,15 +262,21 @@ fn with_notes(message: String, notes: &[String]) -> String {
 }
 
 /// Reports the number of known lines and what they mean.
-fn counted(check: &LogLines, scan: &Scan, since_ms: Option<i64>, notes: &[String]) -> Report {
-    let from_ms = since_ms.or(HostLogSummary::of(scan).from_ms);
-    let message = with_notes(story(scan), notes);
-    let report = passes_if(within(check, scan.matched), message).with_details(details(scan));
-    report.with_outputs(outputs(scan, from_ms))
+fn scan_report(
+    check: &LogLines,
+    scan: &LogScan,
+    since_ms: Option<i64>,
+    notes: &[String],
+) -> Report {
+    let from_ms = since_ms.or(HostLogSummary::from_scan(scan).from_ms);
+    let message = with_notes(describe_scan(scan), notes);
+    let report =
+        passes_if(is_within_bounds(check, scan.matched), message).with_details(detail_lines(scan));
+    report.with_outputs(build_outputs(scan, from_ms))
 }
 
 /// Reports how many lines contain the text.
-fn contained(check: &LogLines, finder: Finder, notes: &[String]) -> Report {
+fn search_report(check: &LogLines, finder: LineFinder, notes: &[String]) -> Report {
     let needle = finder.contains.unwrap_or_default();
     let message = with_notes(
         format!(
@@ -276,20 +286,20 @@ fn contained(check: &LogLines, finder: Finder, notes: &[String]) -> Report {
         notes,
     );
     let outputs = json!({ "count": finder.matched, "lines": finder.lines });
-    passes_if(within(check, finder.matched), message)
+    passes_if(is_within_bounds(check, finder.matched), message)
         .with_details(finder.matches)
         .with_outputs(outputs)
 }
 
 /// Compares the date of the last applied snapshot with the expected time.
-fn snapshot(expected: &str, applied: Option<&str>) -> CheckResult {
+fn check_snapshot(expected: &str, applied: Option<&str>) -> CheckResult {
     let at_ms = parse_number(expected, "a number of milliseconds")?;
     let at = jiff::Timestamp::from_millisecond(at_ms).map_err(error_text)?;
     let Some(date) = applied else {
         return Ok(Report::fails("no line shows that a snapshot was applied"));
     };
     let parsed = JavaDate::parse(date).ok_or_else(|| format!("{date:?} is not a date"))?;
-    let is_expected = parsed.may_be(at_ms);
+    let is_expected = parsed.may_denote(at_ms);
     let relation = if is_expected {
         "which is"
     } else {
@@ -301,9 +311,9 @@ fn snapshot(expected: &str, applied: Option<&str>) -> CheckResult {
     ))
 }
 
-fn story(scan: &Scan) -> String {
+fn describe_scan(scan: &LogScan) -> String {
     let elections = words::count(scan.elections.len() as u64, "time");
-    let (lines, bad) = (words::count(scan.lines, "line"), scan.bad_lines());
+    let (lines, bad) = (words::count(scan.lines, "line"), scan.count_bad_lines());
     let status = phrase(", replica last ", &scan.last_status, "");
     format!(
         "{lines}, {} known: elected {elections}, {bad} bad{status}",
@@ -311,7 +321,7 @@ fn story(scan: &Scan) -> String {
     )
 }
 
-fn details(scan: &Scan) -> Vec<String> {
+fn detail_lines(scan: &LogScan) -> Vec<String> {
     let diagnoses = scan.diagnoses().into_iter().map(|item| item.message);
     let counts = scan
         .counts
@@ -320,38 +330,42 @@ fn details(scan: &Scan) -> Vec<String> {
     diagnoses.chain(counts).map(clean::line).collect()
 }
 
-fn last<T>(items: &[T], count: usize) -> &[T] {
+fn last_items<T>(items: &[T], count: usize) -> &[T] {
     items.split_at(items.len().saturating_sub(count)).1
 }
 
-fn sample_line(sample: &Sample) -> String {
+fn sample_line(sample: &SampleLine) -> String {
     let file = file_name(&sample.file);
     format!("  {file}:{} {}", sample.line, sample.text)
 }
 
 /// Returns what to read first: diagnoses with their lines, then the kinds of lines with the last examples.
-fn page(scan: &Scan) -> Vec<String> {
+fn page_lines(scan: &LogScan) -> Vec<String> {
     let mut lines = Vec::new();
     for diagnosis in scan.diagnoses() {
         let sign = if diagnosis.bad { "BAD" } else { "note" };
         lines.push(format!("{sign} {}: {}", diagnosis.code, diagnosis.message));
-        lines.extend(diagnosis.evidence.iter().take(SAMPLES).map(sample_line));
+        lines.extend(diagnosis.evidence.iter().take(SAMPLES_MAX).map(sample_line));
     }
     let mut kinds: Vec<_> = scan
         .counts
         .iter()
-        .filter(|(_, kind)| kind.health != Health::Normal)
+        .filter(|(_, kind)| kind.health != LineHealth::Normal)
         .collect();
     kinds.sort_by_key(|(_, kind)| match kind.health {
-        Health::Bad => 0,
-        Health::Warn => 1,
-        Health::Change => 2,
-        Health::Good => 3,
-        Health::Normal => 4,
+        LineHealth::Bad => 0,
+        LineHealth::Warn => 1,
+        LineHealth::Change => 2,
+        LineHealth::Good => 3,
+        LineHealth::Normal => 4,
     });
     for (name, kind) in kinds {
         lines.push(format!("{} {name}: {}", kind.count, kind.meaning));
-        lines.extend(last(&kind.samples, SAMPLES).iter().map(sample_line));
+        lines.extend(
+            last_items(&kind.samples, SAMPLES_MAX)
+                .iter()
+                .map(sample_line),
+        );
     }
     if lines.is_empty() {
         lines.push(format!(
@@ -362,12 +376,12 @@ fn page(scan: &Scan) -> Vec<String> {
     lines.iter().map(clean::line).collect()
 }
 
-fn outputs(scan: &Scan, from_ms: Option<i64>) -> Value {
+fn build_outputs(scan: &LogScan, from_ms: Option<i64>) -> Value {
     let samples: Map<String, Value> = scan
         .counts
         .iter()
         .map(|(kind, count)| {
-            let lines = last(&count.samples, SAMPLES).iter();
+            let lines = last_items(&count.samples, SAMPLES_MAX).iter();
             (
                 kind.clone(),
                 lines.map(|sample| clean::line(&sample.text)).collect(),
@@ -378,12 +392,12 @@ fn outputs(scan: &Scan, from_ms: Option<i64>) -> Value {
     json!({
         "count": scan.matched,
         "lines": scan.lines,
-        "counts": HostLogSummary::of(scan).counts,
+        "counts": HostLogSummary::from_scan(scan).counts,
         "samples": samples,
-        "elections": last(&scan.elections, ELECTIONS),
+        "elections": last_items(&scan.elections, ELECTIONS_MAX),
         "from_ms": from_ms,
-        "bad_lines": scan.bad_lines(),
+        "bad_lines": scan.count_bad_lines(),
         "diagnoses": scan.diagnoses(),
-        "page": page(scan),
+        "page": page_lines(scan),
     })
 }

@@ -10,13 +10,18 @@ use jiff::tz::TimeZone;
 use tokio::io::AsyncReadExt as _;
 
 use crate::prelude::*;
-use hosts::{End, Entry, FileKind, Host, HostError, Output, Ran, Run, Stop, lock};
-use logs::logscan::{Age, JOURNAL_ARGS, Unpack, is_log, packed, rotated, whole_log};
+use hosts::{
+    Host, HostError, OutputSink, PathKind, ProgramEnd, Run, RunResult, StopSignal, TreeEntry, lock,
+};
+use logs::logscan::{
+    JOURNAL_ARGS, LogUnpacker, RotationAge, glog_info_name, may_be_log, parse_rotated_name,
+    strip_compression_suffix,
+};
 use runbook::inventory::Inventory;
 use session::Stream;
 
 /// Prefix of a unit's name.
-pub(crate) const JOURNAL: &str = "journal:";
+pub(crate) const JOURNAL_PREFIX: &str = "journal:";
 /// Variable of a host, a group or the cluster with the time zone of its logs.
 pub(crate) const ZONE_VAR: &str = "timezone";
 /// Maximum number of names in a log directory.
@@ -26,11 +31,11 @@ const FILES_MAX: usize = 200;
 /// Maximum size of a source's files; a busy scheduler writes about that much in a week.
 const BYTES_MAX: u64 = 8 << 30;
 /// Approximate compression ratio of logs.
-const PACKED: u64 = 10;
+const COMPRESSION_RATIO: u64 = 10;
 /// Number of newest journal entries to read: more than a scheduler writes in a day, about 200 MB of output.
 const ENTRIES_MAX: usize = 200_000;
 /// Number of entries to read if only the end is needed; a start with its flags has about 300.
-const ENTRIES_END: usize = 20_000;
+const TAIL_ENTRIES_MAX: usize = 20_000;
 /// Size of one read.
 const READ_BYTES: usize = 256 * 1024;
 /// The output of `journalctl` if there are no entries.
@@ -58,7 +63,7 @@ impl LogSource {
     pub(super) fn name(&self) -> String {
         match self {
             Self::File { path, .. } => path.clone(),
-            Self::Journal(unit) => format!("{JOURNAL}{unit}"),
+            Self::Journal(unit) => format!("{JOURNAL_PREFIX}{unit}"),
         }
     }
 }
@@ -70,8 +75,8 @@ pub(super) struct LogSources {
 }
 
 /// Finds the sources of a configured name.
-pub(super) async fn sources(host: &dyn Host, log_name: &str) -> Result<LogSources, String> {
-    if let Some(unit) = log_name.strip_prefix(JOURNAL) {
+pub(super) async fn find_sources(host: &dyn Host, log_name: &str) -> Result<LogSources, String> {
+    if let Some(unit) = log_name.strip_prefix(JOURNAL_PREFIX) {
         return Ok(LogSources {
             sources: vec![LogSource::Journal(unit.to_owned())],
             notes: Vec::new(),
@@ -79,14 +84,14 @@ pub(super) async fn sources(host: &dyn Host, log_name: &str) -> Result<LogSource
     }
     let metadata = host.stat(log_name).await?;
     match metadata.as_ref().map(|stat| stat.kind) {
-        Some(FileKind::Directory) => return in_directory(host, log_name).await,
-        Some(FileKind::Other) => {
+        Some(PathKind::Directory) => return sources_in_directory(host, log_name).await,
+        Some(PathKind::Other) => {
             return Err(format!("{log_name} is neither a file nor a directory"));
         }
-        Some(FileKind::Link) if host.list(log_name, NAMES_MAX).await.is_ok() => {
-            return in_directory(host, log_name).await;
+        Some(PathKind::Link) if host.list(log_name, NAMES_MAX).await.is_ok() => {
+            return sources_in_directory(host, log_name).await;
         }
-        Some(FileKind::File | FileKind::Link) | None => {}
+        Some(PathKind::File | PathKind::Link) | None => {}
     }
     let (directory, name) = log_name
         .rsplit_once('/')
@@ -95,10 +100,10 @@ pub(super) async fn sources(host: &dyn Host, log_name: &str) -> Result<LogSource
     let mut entries = host.list(directory, NAMES_MAX).await?;
     // Files with other names may be copies that somebody made.
     entries.retain(|entry| {
-        let (set, age) = rotated(&entry.name);
-        entry.name == name || set == name && age != Age::Kept
+        let (set, age) = parse_rotated_name(&entry.name);
+        entry.name == name || set == name && age != RotationAge::Copy
     });
-    let sources = chosen(directory, entries);
+    let sources = select_files(directory, entries);
     // A missing file must be reported.
     if sources.sources.is_empty() {
         Err(HostError::NotFound(log_name.to_owned()).to_string())
@@ -107,10 +112,10 @@ pub(super) async fn sources(host: &dyn Host, log_name: &str) -> Result<LogSource
     }
 }
 
-async fn in_directory(host: &dyn Host, directory: &str) -> Result<LogSources, String> {
+async fn sources_in_directory(host: &dyn Host, directory: &str) -> Result<LogSources, String> {
     let mut entries = host.list(directory, NAMES_MAX).await?;
-    entries.retain(|entry| is_log(&entry.name));
-    let sources = chosen(directory.trim_end_matches('/'), entries);
+    entries.retain(|entry| may_be_log(&entry.name));
+    let sources = select_files(directory.trim_end_matches('/'), entries);
     if sources.sources.is_empty() {
         Err(format!("{directory} contains no files"))
     } else {
@@ -119,23 +124,28 @@ async fn in_directory(host: &dyn Host, directory: &str) -> Result<LogSources, St
 }
 
 /// Selects the files and sorts each set by age. If there are too many, the oldest are omitted.
-fn chosen(directory: &str, entries: Vec<Entry>) -> LogSources {
-    let sets: BTreeSet<String> = entries.iter().map(|entry| rotated(&entry.name).0).collect();
-    let mut files: Vec<Entry> = entries
-        .into_iter()
-        .filter(|entry| whole_log(&entry.name).is_none_or(|complete| !sets.contains(&complete)))
-        .filter(|entry| matches!(entry.stat.kind, FileKind::File | FileKind::Link))
+fn select_files(directory: &str, entries: Vec<TreeEntry>) -> LogSources {
+    let sets: BTreeSet<String> = entries
+        .iter()
+        .map(|entry| parse_rotated_name(&entry.name).0)
         .collect();
-    files.sort_by_cached_key(|entry| rotated(&entry.name));
-    let mut newest: Vec<&Entry> = files.iter().collect();
+    let mut files: Vec<TreeEntry> = entries
+        .into_iter()
+        .filter(|entry| {
+            glog_info_name(&entry.name).is_none_or(|complete| !sets.contains(&complete))
+        })
+        .filter(|entry| matches!(entry.stat.kind, PathKind::File | PathKind::Link))
+        .collect();
+    files.sort_by_cached_key(|entry| parse_rotated_name(&entry.name));
+    let mut newest: Vec<&TreeEntry> = files.iter().collect();
     newest.sort_by_key(|entry| std::cmp::Reverse(entry.stat.modified_ms));
     let mut bytes: u64 = 0;
     let kept = newest
         .iter()
         .enumerate()
         .take_while(|(index, entry)| {
-            let ratio = if packed(&entry.name).is_some() {
-                PACKED
+            let ratio = if strip_compression_suffix(&entry.name).is_some() {
+                COMPRESSION_RATIO
             } else {
                 1
             };
@@ -157,7 +167,7 @@ fn chosen(directory: &str, entries: Vec<Entry>) -> LogSources {
         .map(|entry| LogSource::File {
             path: format!("{directory}/{}", entry.name).replace("//", "/"),
             // The time of a link does not tell when the log was written.
-            written_ms: (entry.stat.kind == FileKind::File).then_some(entry.stat.modified_ms),
+            written_ms: (entry.stat.kind == PathKind::File).then_some(entry.stat.modified_ms),
         })
         .collect();
     LogSources { sources, notes }
@@ -171,7 +181,7 @@ pub(super) async fn read(
     consume: &mut (dyn FnMut(&[u8]) + Send),
 ) -> Result<Option<String>, String> {
     let note = match source {
-        LogSource::File { path, .. } => file(context, path, consume).await?,
+        LogSource::File { path, .. } => read_file(context, path, consume).await?,
         LogSource::Journal(unit) => read_journal(context, unit, since_ms, consume).await?,
     };
     Ok(note.map(|note| format!("{}: {note}", source.name())))
@@ -183,10 +193,10 @@ async fn read_journal(
     since_ms: Option<i64>,
     consume: &mut (dyn FnMut(&[u8]) + Send),
 ) -> Result<Option<String>, String> {
-    let mut argv = journal(unit, ENTRIES_MAX);
+    let mut argv = journalctl_argv(unit, ENTRIES_MAX);
     argv.extend(since_ms.map(|ms| format!("--since=@{}", ms.div_euclid(1000))));
     let mut lines = 0;
-    let ran = ask(
+    let ran = stream_stdout(
         &*context.host,
         argv,
         context.time_left(),
@@ -208,7 +218,7 @@ async fn read_journal(
     Ok((!notes.is_empty()).then(|| notes.join("; ")))
 }
 
-async fn file(
+async fn read_file(
     context: &Context<'_>,
     path: &str,
     consume: &mut (dyn FnMut(&[u8]) + Send),
@@ -216,7 +226,7 @@ async fn file(
     let host = &*context.host;
     let mut reader = host.reader(path).await?;
     let mut bytes = vec![0; READ_BYTES];
-    let mut unpack = Unpack::default();
+    let mut unpack = LogUnpacker::default();
     loop {
         let count = reader
             .read(&mut bytes)
@@ -233,11 +243,11 @@ async fn file(
         .ok()
         .flatten()
         .map_or(0, |stat| stat.len);
-    let Some(program) = unpack.program(len) else {
+    let Some(program) = unpack.external_unpacker(len) else {
         return Ok(unpack.finish(consume));
     };
     let mut unpacked_bytes = 0;
-    let ran = ask(
+    let ran = stream_stdout(
         host,
         program.argv(path),
         context.time_left(),
@@ -252,22 +262,22 @@ async fn file(
 }
 
 /// Returns the last bytes of the newest log; for a journal only the messages.
-pub(super) async fn end(
+pub(super) async fn read_tail(
     host: &dyn Host,
     log_name: &str,
     bytes: u64,
     timeout: Duration,
 ) -> Result<Vec<u8>, String> {
-    if let Some(unit) = log_name.strip_prefix(JOURNAL) {
-        let mut argv = journal(unit, ENTRIES_END);
+    if let Some(unit) = log_name.strip_prefix(JOURNAL_PREFIX) {
+        let mut argv = journalctl_argv(unit, TAIL_ENTRIES_MAX);
         argv.push("--output=cat".to_owned());
         let limit = usize::try_from(bytes).unwrap_or(usize::MAX);
         let mut tail = Vec::new();
-        ask(
+        stream_stdout(
             host,
             argv,
             timeout,
-            &Stop::never(),
+            &StopSignal::never(),
             &mut |bytes: &[u8]| {
                 tail.extend_from_slice(bytes);
                 if tail.len() / 2 > limit {
@@ -280,20 +290,20 @@ pub(super) async fn end(
         return Ok(tail);
     }
     let metadata = host.stat(log_name).await?;
-    if metadata.is_some_and(|stat| stat.kind == FileKind::Directory) {
-        let newest = in_directory(host, log_name)
+    if metadata.is_some_and(|stat| stat.kind == PathKind::Directory) {
+        let newest = sources_in_directory(host, log_name)
             .await?
             .sources
             .into_iter()
             .rev()
             .max_by_key(LogSource::written_ms);
         let newest = newest.map(|source| source.name()).unwrap_or_default();
-        return Ok(host.read_end(&newest, bytes).await?);
+        return Ok(host.read_tail(&newest, bytes).await?);
     }
-    Ok(host.read_end(log_name, bytes).await?)
+    Ok(host.read_tail(log_name, bytes).await?)
 }
 
-fn journal(unit: &str, entries: usize) -> Vec<String> {
+fn journalctl_argv(unit: &str, entries: usize) -> Vec<String> {
     let mut argv = vec!["journalctl".to_owned()];
     argv.extend(JOURNAL_ARGS.map(str::to_owned));
     argv.extend([unit.to_owned(), format!("--lines={entries}")]);
@@ -301,45 +311,48 @@ fn journal(unit: &str, entries: usize) -> Vec<String> {
 }
 
 /// Passes on the output of a program while it runs.
-struct Tap<'a>(Mutex<Tapped<'a>>);
+struct StdoutTap<'a>(Mutex<TapState<'a>>);
 
-struct Tapped<'a> {
-    take: &'a mut (dyn FnMut(&[u8]) + Send),
-    begun: bool,
+struct TapState<'a> {
+    consume: &'a mut (dyn FnMut(&[u8]) + Send),
+    has_output: bool,
 }
 
-impl Output for Tap<'_> {
-    fn take(&self, stream: Stream, bytes: &[u8]) {
+impl OutputSink for StdoutTap<'_> {
+    fn receive(&self, stream: Stream, bytes: &[u8]) {
         if stream != Stream::Out {
             return;
         }
         let mut tapped = lock(&self.0);
-        if tapped.begun || !bytes.starts_with(NO_ENTRIES) {
-            (tapped.take)(bytes);
+        if tapped.has_output || !bytes.starts_with(NO_ENTRIES) {
+            (tapped.consume)(bytes);
         }
-        tapped.begun = true;
+        tapped.has_output = true;
     }
 }
 
-async fn ask(
+async fn stream_stdout(
     host: &dyn Host,
     argv: Vec<String>,
     timeout: Duration,
-    stop: &Stop,
+    stop: &StopSignal,
     consume: &mut (dyn FnMut(&[u8]) + Send),
-) -> Result<Ran, String> {
+) -> Result<RunResult, String> {
     let mut run = Run::new(argv, timeout);
-    run.keep_bytes = 0;
-    let tap = Tap(Mutex::new(Tapped {
-        take: consume,
-        begun: false,
+    run.stdout_limit = 0;
+    let tap = StdoutTap(Mutex::new(TapState {
+        consume,
+        has_output: false,
     }));
     let ran = host.exec(&run, &tap, stop).await?;
-    if ran.end == End::Exited(0) {
+    if ran.end == ProgramEnd::Exited(0) {
         return Ok(ran);
     }
     let program = run.argv.first().map_or("", String::as_str);
-    Err(format!("{program}: {}", ended_saying(&ran, &run)))
+    Err(format!(
+        "{program}: {}",
+        describe_exit_and_output(&ran, &run)
+    ))
 }
 
 /// Returns the name of a host's time zone, to send it to another machine; none if the zone of this machine has
@@ -351,11 +364,11 @@ pub(crate) fn zone_name(inventory: &Inventory, host: &HostName) -> Option<String
 }
 
 /// Returns the time zone of a host: its variable `timezone`, or that of this machine.
-pub(super) fn zone_of(inventory: &Inventory, host: &HostName) -> Result<TimeZone, String> {
+pub(super) fn host_zone(inventory: &Inventory, host: &HostName) -> Result<TimeZone, String> {
     match inventory.host_text(host, ZONE_VAR) {
         None => Ok(TimeZone::system()),
         Some(text) => {
-            text::units::zone::read(&text).map_err(|why| format!("{ZONE_VAR} of {host}: {why}"))
+            text::units::zone::parse(&text).map_err(|why| format!("{ZONE_VAR} of {host}: {why}"))
         }
     }
 }

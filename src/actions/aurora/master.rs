@@ -15,7 +15,7 @@ use crate::{
     client::mesos::{MasterOptions, fetch_state},
     prelude::*,
 };
-use aurora::mesos::state::{Framework, MasterState, Standing};
+use aurora::mesos::state::{FrameworkStatus, MasterState, MesosFramework};
 
 fields! {
     /// Asks the Mesos master for Aurora's running tasks. Outputs `tasks`, `ids` (some of them), `by_job`, `framework_id`
@@ -46,7 +46,7 @@ outputs! {
 
 outputs! {
     /// The outputs with `since`.
-    struct Compared {
+    struct ComparedOutputs {
         lost_count: usize,
         new_count: usize,
         lost: Vec<String>,
@@ -60,8 +60,8 @@ impl Spec for Master {
         self.since.is_none().then(Outputs::names)
     }
 
-    fn formats(&self) -> Vec<(&Text, Format<'_>)> {
-        vec![(&self.url, Format::MasterUrls)]
+    fn formats(&self) -> Vec<(&Text, ValueFormat<'_>)> {
+        vec![(&self.url, ValueFormat::MasterUrls)]
     }
 
     fn describe(&self) -> String {
@@ -74,30 +74,30 @@ impl Spec for Master {
         format!("GET {}/state{registered}{since}", self.url)
     }
 
-    fn registers(&self) -> Vec<&str> {
+    fn needed_registers(&self) -> Vec<&str> {
         self.since.iter().map(String::as_str).collect()
     }
 
     fn validate(&self, checker: &mut Checker<'_>, path: &DocPath) {
-        checker.url(&self.url, &path.key("url"));
+        checker.check_http_url(&self.url, &path.key("url"));
     }
 
-    fn told(&self) -> Option<Told> {
-        Some(Told::Running)
+    fn report_role(&self) -> Option<ReportRole> {
+        Some(ReportRole::RunningTasks)
     }
 }
 
 /// Maximum number of lost tasks in a message.
-const SHOWN: usize = 20;
+const LOST_SHOWN_MAX: usize = 20;
 /// Maximum number of ids in outputs; the evidence file has all of them.
-const SAMPLE: usize = 200;
+const IDS_MAX: usize = 200;
 
 #[async_trait]
 impl Probe for Master {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
-        let state = state(context, self.url.as_str()).await?;
-        let frameworks = meant(self, &state)?;
-        let registered: Vec<&Framework> = frameworks
+        let state = fetch_within_deadline(context, self.url.as_str()).await?;
+        let frameworks = select_frameworks(self, &state)?;
+        let registered: Vec<&MesosFramework> = frameworks
             .iter()
             .copied()
             .filter(|framework| is_active(framework))
@@ -113,7 +113,7 @@ impl Probe for Master {
             }
         };
         let is_registered = !registered.is_empty();
-        let (ids, by_job) = chosen.map(running).unwrap_or_default();
+        let (ids, by_job) = chosen.map(running_tasks).unwrap_or_default();
         let mut message = match chosen {
             Some(_) if is_registered => {
                 format!("{} tasks run; a scheduler is registered", ids.len())
@@ -130,17 +130,22 @@ impl Probe for Master {
         let mut details: Vec<String> = framework.into_iter().chain(jobs).collect();
         let (mut evidence, mut changes) = (json!({}), None);
         if let Some(register) = &self.since {
-            let earlier = ids_of(context, register).await?;
+            let earlier = earlier_task_ids(context, register).await?;
             let (lost, new) = (&earlier - &ids, &ids - &earlier);
             message = format!("{message}; {} lost, {} new", lost.len(), new.len());
-            details.splice(..0, lost.iter().take(SHOWN).map(|id| format!("lost: {id}")));
+            details.splice(
+                ..0,
+                lost.iter()
+                    .take(LOST_SHOWN_MAX)
+                    .map(|id| format!("lost: {id}")),
+            );
             evidence = json!({ "lost": lost, "new": new });
             changes = Some((lost, new));
         }
         let framework_id = phrase("", chosen.map(|framework| &framework.id), "");
         let mut now = Outputs {
             tasks: ids.len(),
-            ids: sample(&ids),
+            ids: first_ids(&ids),
             evidence: None,
             by_job,
             framework_id,
@@ -152,16 +157,16 @@ impl Probe for Master {
             let bytes = serde_json::to_vec(&evidence).unwrap_or_default();
             now.evidence = Some(
                 context
-                    .keep_as_output("running.json", bytes, &mut details)
+                    .save_as_output("running.json", bytes, &mut details)
                     .await,
             );
         }
         let outputs = match changes {
-            Some((lost, new)) => Compared {
+            Some((lost, new)) => ComparedOutputs {
                 lost_count: lost.len(),
                 new_count: new.len(),
-                lost: sample(&lost),
-                new: sample(&new),
+                lost: first_ids(&lost),
+                new: first_ids(&new),
                 now,
             }
             .into(),
@@ -176,24 +181,27 @@ impl Probe for Master {
     }
 }
 
-fn is_active(framework: &Framework) -> bool {
-    framework.standing == Standing::Active
+fn is_active(framework: &MesosFramework) -> bool {
+    framework.status == FrameworkStatus::Active
 }
 
 /// Returns the frameworks with the given id, or else those of Aurora. It is an error if Aurora's framework may
 /// be among the unknown or hidden ones.
-fn meant<'s>(check: &Master, state: &'s MasterState) -> Result<Vec<&'s Framework>, String> {
+fn select_frameworks<'s>(
+    check: &Master,
+    state: &'s MasterState,
+) -> Result<Vec<&'s MesosFramework>, String> {
     let listed = state
         .frameworks
         .iter()
-        .filter(|framework| framework.standing != Standing::Removed);
+        .filter(|framework| framework.status != FrameworkStatus::Removed);
     if let Some(id) = &check.framework_id {
         return Ok(listed
             .filter(|framework| framework.id == id.as_str())
             .collect());
     }
-    let known: Vec<&Framework> = state.aurora().collect();
-    let possible: Vec<&Framework> = listed
+    let known: Vec<&MesosFramework> = state.aurora_frameworks().collect();
+    let possible: Vec<&MesosFramework> = listed
         .filter(|framework| is_active(framework) && framework.is_aurora().is_none())
         .collect();
     match possible.as_slice() {
@@ -211,7 +219,7 @@ fn meant<'s>(check: &Master, state: &'s MasterState) -> Result<Vec<&'s Framework
         _ if check.registered == Some(false) && (!known.is_empty() || state.shows_all_active()) => {
             Ok(known)
         }
-        _ => state.hides().map_or(Ok(known), Err),
+        _ => state.hidden_data_reason().map_or(Ok(known), Err),
     }
 }
 
@@ -240,12 +248,15 @@ pub async fn master_state(bases: &str, timeout: Duration) -> Result<MasterState,
 }
 
 /// Calls [`master_state`] with the remaining time of a check.
-pub(super) async fn state(context: &Context<'_>, base: &str) -> Result<MasterState, String> {
+pub(super) async fn fetch_within_deadline(
+    context: &Context<'_>,
+    base: &str,
+) -> Result<MasterState, String> {
     master_state(base, context.time_left().mul_f32(0.9)).await
 }
 
 /// Returns the ids of the running tasks and their number per job. Aurora names a task after its job.
-fn running(framework: &Framework) -> (BTreeSet<String>, BTreeMap<String, u64>) {
+fn running_tasks(framework: &MesosFramework) -> (BTreeSet<String>, BTreeMap<String, u64>) {
     let (mut ids, mut by_job) = (BTreeSet::new(), BTreeMap::new());
     for task in framework.tasks.alive() {
         if ids.insert(clean::line(task.id)) {
@@ -255,12 +266,15 @@ fn running(framework: &Framework) -> (BTreeSet<String>, BTreeMap<String, u64>) {
     (ids, by_job)
 }
 
-fn sample(ids: &BTreeSet<String>) -> Vec<String> {
-    ids.iter().take(SAMPLE).cloned().collect()
+fn first_ids(ids: &BTreeSet<String>) -> Vec<String> {
+    ids.iter().take(IDS_MAX).cloned().collect()
 }
 
 /// Returns the ids of an earlier check: from its evidence file, or from its outputs if they are complete.
-async fn ids_of(context: &Context<'_>, register: &str) -> Result<BTreeSet<String>, String> {
+async fn earlier_task_ids(
+    context: &Context<'_>,
+    register: &str,
+) -> Result<BTreeSet<String>, String> {
     let Some((_, outputs)) = context
         .results(register)
         .find(|(_, outputs)| outputs.get("ids").is_some())
@@ -273,7 +287,10 @@ async fn ids_of(context: &Context<'_>, register: &str) -> Result<BTreeSet<String
         .as_u64()
         .is_some_and(|count| count != shown)
     {
-        let bytes = context.kept(&outputs["evidence"]).await.map_err(error_text);
+        let bytes = context
+            .read_evidence(&outputs["evidence"])
+            .await
+            .map_err(error_text);
         let evidence =
             bytes.and_then(|bytes| serde_json::from_slice::<Value>(&bytes).map_err(error_text));
         let evidence = evidence.map_err(|error| format!("the tasks of {register}: {error}"))?;

@@ -6,7 +6,7 @@
 use super::backups::is_stale;
 use crate::prelude::*;
 use aurora::backups::words;
-use session::is_fit;
+use session::is_usable;
 
 fields! {
     /// Compares the age of the newest usable backup of all hosts with a limit. It always passes.
@@ -43,7 +43,7 @@ fn without_backup(answer: &'static str, message: &str, warning: &str) -> CheckRe
         warning: Some(warning.to_owned()),
         ..Outputs::default()
     };
-    Ok(Report::holds(message).with_outputs(outputs.into()))
+    Ok(Report::passes(message).with_outputs(outputs.into()))
 }
 
 impl Spec for NewestBackup {
@@ -55,7 +55,7 @@ impl Spec for NewestBackup {
         "compare the age of the newest backup with the limit".to_owned()
     }
 
-    fn registers(&self) -> Vec<&str> {
+    fn needed_registers(&self) -> Vec<&str> {
         vec![&self.backups]
     }
 }
@@ -63,7 +63,7 @@ impl Spec for NewestBackup {
 #[async_trait]
 impl Probe for NewestBackup {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
-        let limit = text::units::duration::read(self.max_age.as_str())?;
+        let limit = text::units::duration::parse(self.max_age.as_str())?;
         let Some(results) = context.register(&self.backups) else {
             // If that step was skipped, this check passes with a warning.
             let advice =
@@ -72,13 +72,13 @@ impl Probe for NewestBackup {
         };
         let listed = results
             .iter()
-            .filter(|(host, _)| !context.is_left_out(host));
+            .filter(|(host, _)| !context.is_excluded(host));
         let listed = listed
             .filter_map(|(_, outputs)| outputs.get("backups")?.as_array())
             .flatten();
         // The order in which the backups are offered.
         let Some(newest) = listed
-            .filter(|entry| is_fit(entry))
+            .filter(|entry| is_usable(entry))
             .min_by_key(|entry| entry["rank"].as_i64().unwrap_or(i64::MAX))
         else {
             let advice = "No scheduler host has a usable backup, so nothing can be restored. Look for one elsewhere first.";
@@ -100,7 +100,7 @@ impl Probe for NewestBackup {
             "The newest usable backup is {how_old}, {verdict} your limit of {limit}. Look for a newer one before you \
              restore: tasks started since then are killed."
         );
-        let report = Report::holds(format!(
+        let report = Report::passes(format!(
             "{how_old}, on {host}: {relation} the limit of {limit}"
         ));
         let outputs = Outputs {

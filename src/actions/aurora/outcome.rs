@@ -5,9 +5,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::impact::{live, owners_text};
+use super::impact::{fetch_live_side, join_owners};
 use crate::prelude::*;
-use aurora::impact::{Impact, LostJob, Outcome as Observed, Prediction, outcome};
+use aurora::impact::{
+    ImpactPrediction, LostJob, RestoreImpact, RestoreOutcome as Observed, outcome,
+};
 
 fields! {
     /// Compares the prediction of `impact` with the tasks that the Mesos master knows now. It passes when all tasks that
@@ -58,8 +60,8 @@ impl Spec for Outcome {
         Some(Outputs::names())
     }
 
-    fn formats(&self) -> Vec<(&Text, Format<'_>)> {
-        vec![(&self.master, Format::MasterUrls)]
+    fn formats(&self) -> Vec<(&Text, ValueFormat<'_>)> {
+        vec![(&self.master, ValueFormat::MasterUrls)]
     }
 
     fn describe(&self) -> String {
@@ -69,16 +71,16 @@ impl Spec for Outcome {
         )
     }
 
-    fn registers(&self) -> Vec<&str> {
+    fn needed_registers(&self) -> Vec<&str> {
         vec![&self.prediction]
     }
 
     fn validate(&self, checker: &mut Checker<'_>, path: &DocPath) {
-        checker.url(&self.master, &path.key("master"));
+        checker.check_http_url(&self.master, &path.key("master"));
     }
 
-    fn told(&self) -> Option<Told> {
-        Some(Told::LossCounted)
+    fn report_role(&self) -> Option<ReportRole> {
+        Some(ReportRole::LossCounted)
     }
 }
 
@@ -96,15 +98,15 @@ impl Probe for Outcome {
         else {
             return Err(format!("there is no prediction in {}", self.prediction));
         };
-        let bytes = context.kept(&predicted["prediction"]).await.map_err(|error| {
+        let bytes = context.read_evidence(&predicted["prediction"]).await.map_err(|error| {
             format!(
                 "the prediction is on the machine that ran this session at that time, and cannot be read: {error}. \
                  Skip this step: the report shows the prediction, and the Mesos master shows the running tasks"
             )
         })?;
-        let prediction: Prediction =
+        let prediction: ImpactPrediction =
             serde_json::from_slice(&bytes).map_err(|error| format!("the prediction: {error}"))?;
-        let live = live(context, self.master.as_str()).await;
+        let live = fetch_live_side(context, self.master.as_str()).await;
         let mut observed = outcome::compare(&prediction, &live);
         // The session records the time of each check; without it, equal results stay equal.
         observed.at_ms = None;
@@ -112,33 +114,33 @@ impl Probe for Outcome {
             return Err(format!("it is unknown what happened to the tasks: {why}"));
         }
         // The prediction knows the owners best.
-        let owners = match context.kept(&predicted["evidence"]).await {
-            Ok(bytes) => serde_json::from_slice::<Impact>(&bytes)
+        let owners = match context.read_evidence(&predicted["evidence"]).await {
+            Ok(bytes) => serde_json::from_slice::<RestoreImpact>(&bytes)
                 .map(|impact| owners_by_job(&impact))
                 .unwrap_or_default(),
             Err(_) => BTreeMap::new(),
         };
-        let registered = observed.framework == outcome::FrameworkSeen::AsPredicted;
+        let registered = observed.framework == outcome::FrameworkOutcome::AsPredicted;
         let passes = registered && observed.still_alive.count == 0;
-        let mut details: Vec<String> = observed.words().iter().map(clean::line).collect();
+        let mut details: Vec<String> = observed.describe().iter().map(clean::line).collect();
         let mut outputs = observed_outputs(&observed, &prediction, &owners);
         if passes {
             let bytes = serde_json::to_vec(&observed).unwrap_or_default();
             outputs.evidence = Some(
                 context
-                    .keep_as_output("outcome.json", bytes, &mut details)
+                    .save_as_output("outcome.json", bytes, &mut details)
                     .await,
             );
         }
-        Ok(passes_if(passes, in_short(&observed))
+        Ok(passes_if(passes, summarize(&observed))
             .with_details(details)
             .with_outputs(outputs.into()))
     }
 }
 
 /// Summarizes how many tasks are gone and how many were restarted; before that, only differences.
-fn in_short(observed: &Observed) -> String {
-    let gone = match (observed.lost(), observed.lost_in_words()) {
+fn summarize(observed: &Observed) -> String {
+    let gone = match (observed.lost(), observed.describe_lost()) {
         (0, _) => "no task is gone".to_owned(),
         (1, reasons) => format!("1 task is gone ({reasons})"),
         (count, reasons) => format!("{count} tasks are gone ({reasons})"),
@@ -153,7 +155,7 @@ fn in_short(observed: &Observed) -> String {
         return format!("as predicted: {summary}");
     }
     let difference = observed
-        .words()
+        .describe()
         .first()
         .map(|sentence| clean::line(sentence.trim_end_matches('.')));
     format!(
@@ -162,7 +164,7 @@ fn in_short(observed: &Observed) -> String {
     )
 }
 
-fn owners_by_job(impact: &Impact) -> BTreeMap<String, Vec<String>> {
+fn owners_by_job(impact: &RestoreImpact) -> BTreeMap<String, Vec<String>> {
     impact
         .by_job
         .iter()
@@ -172,7 +174,7 @@ fn owners_by_job(impact: &Impact) -> BTreeMap<String, Vec<String>> {
 
 fn observed_outputs(
     observed: &Observed,
-    prediction: &Prediction,
+    prediction: &ImpactPrediction,
     owners: &BTreeMap<String, Vec<String>>,
 ) -> Outputs {
     let differing: BTreeSet<&str> = [
@@ -184,7 +186,7 @@ fn observed_outputs(
     .flat_map(|tasks| tasks.ids.iter().map(String::as_str))
     .collect();
     let mut jobs: BTreeSet<String> = BTreeSet::new();
-    prediction.each(|job, id, _| {
+    prediction.for_each_task(|job, id, _| {
         if differing.contains(id) {
             jobs.insert(job.to_owned());
         }
@@ -211,7 +213,7 @@ fn observed_outputs(
         Vec::new()
     } else {
         let gone = differing.iter().take(IDS_MAX).map(clean::line);
-        observed.words().into_iter().chain(gone).collect()
+        observed.describe().into_iter().chain(gone).collect()
     };
     let lost_jobs = observed.lost_jobs.iter().take(JOBS_MAX).map(|lost| {
         json!({
@@ -220,7 +222,7 @@ fn observed_outputs(
             "again": lost.again,
             "since_ms": lost.since_ms,
             "awaited": lost.awaited,
-            "for_good": lost.for_good(),
+            "for_good": lost.lost_for_good(),
             "unknown": lost.unknown,
             "owners": owners.get(&lost.job).into_iter().flatten().map(clean::line).collect::<Vec<_>>(),
         })
@@ -230,9 +232,9 @@ fn observed_outputs(
         killed: observed.killed.count,
         killed_besides: observed.killed_besides.count,
         killed_later: observed.killed_later.count,
-        lost_text: observed.lost_in_words(),
+        lost_text: observed.describe_lost(),
         again: observed.lost_sum(|job| job.again),
-        for_good: observed.lost_sum(LostJob::for_good),
+        for_good: observed.lost_sum(LostJob::lost_for_good),
         lost_jobs: lost_jobs.collect(),
         still_alive: observed.still_alive.count,
         kept: observed.kept,
@@ -243,7 +245,7 @@ fn observed_outputs(
         new: observed.new.count,
         lost,
         differences,
-        owners_text: owners_text(contacts.into_iter().cloned().collect(), without_owner),
+        owners_text: join_owners(contacts.into_iter().cloned().collect(), without_owner),
         evidence: None,
     }
 }

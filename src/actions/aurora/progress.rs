@@ -6,71 +6,72 @@ use std::{
 };
 
 use crate::{Sink, context::Context};
-use logs::replog::{FileEntry, Source, SourceError};
+use logs::replog::{DirError, DirSource, FileEntry};
 
 /// Time between two messages.
-const EVERY: Duration = Duration::from_secs(5);
+const MESSAGE_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Reads a replica's directory on the step's host, in a separate thread.
 pub(super) async fn read_replica<T: Send + 'static>(
     context: &Context<'_>,
     path: &str,
-    read: impl FnOnce(&dyn Source) -> T + Send + 'static,
+    read: impl FnOnce(&dyn DirSource) -> T + Send + 'static,
 ) -> Result<T, String> {
-    let source = WithProgress {
-        inner: context.host.log_source(path),
+    let source = ProgressSource {
+        inner: context.host.open_directory(path),
         sink: context.sink.clone(),
-        all: Cell::new(0),
-        read: Cell::new(0),
-        said: Cell::new(Instant::now()),
+        total_bytes: Cell::new(0),
+        read_bytes: Cell::new(0),
+        last_message: Cell::new(Instant::now()),
     };
     let read = tokio::task::spawn_blocking(move || read(&source)).await;
     read.map_err(|error| format!("could not read {path}: {error}"))
 }
 
 /// A replica's directory that reports how much of it was read.
-struct WithProgress {
-    inner: Box<dyn Source + Send>,
+struct ProgressSource {
+    inner: Box<dyn DirSource + Send>,
     sink: Sink,
     /// Total size of the files.
-    all: Cell<u64>,
-    read: Cell<u64>,
-    said: Cell<Instant>,
+    total_bytes: Cell<u64>,
+    read_bytes: Cell<u64>,
+    last_message: Cell<Instant>,
 }
 
-impl WithProgress {
-    fn tell(&self, bytes: usize) {
-        let read = self.read.get() + bytes as u64;
-        self.read.set(read);
-        if self.said.get().elapsed() >= EVERY {
-            self.said.set(Instant::now());
+impl ProgressSource {
+    fn report_progress(&self, bytes: usize) {
+        let read = self.read_bytes.get() + bytes as u64;
+        self.read_bytes.set(read);
+        if self.last_message.get().elapsed() >= MESSAGE_INTERVAL {
+            self.last_message.set(Instant::now());
             // Some files are read twice, so the message gives no percentage.
-            let (read, all) = (read >> 20, self.all.get() >> 20);
+            let (read, all) = (read >> 20, self.total_bytes.get() >> 20);
             self.sink
                 .note(&format!("{}: {read} of {all} MiB read", self.inner.path()));
         }
     }
 }
 
-impl Source for WithProgress {
+impl DirSource for ProgressSource {
     fn path(&self) -> &str {
         self.inner.path()
     }
 
-    fn list(&self) -> Result<Vec<FileEntry>, SourceError> {
+    fn list(&self) -> Result<Vec<FileEntry>, DirError> {
         let entries = self.inner.list()?;
-        self.all.set(entries.iter().map(|entry| entry.len).sum());
+        self.total_bytes
+            .set(entries.iter().map(|entry| entry.len).sum());
         Ok(entries)
     }
 
-    fn read_at(&self, name: &str, offset: u64, len: u64) -> Result<Vec<u8>, SourceError> {
+    fn read_at(&self, name: &str, offset: u64, len: u64) -> Result<Vec<u8>, DirError> {
         let bytes = self.inner.read_at(name, offset, len)?;
-        self.tell(bytes.len());
+        self.report_progress(bytes.len());
         Ok(bytes)
     }
 
-    fn data_from(&self, name: &str, offset: u64) -> u64 {
-        self.inner.data_from(name, offset)
+    fn next_data_offset(&self, name: &str, offset: u64) -> u64 {
+        self.inner.next_data_offset(name, offset)
     }
 
     fn read_into(
@@ -79,9 +80,9 @@ impl Source for WithProgress {
         offset: u64,
         len: u64,
         buffer: &mut Vec<u8>,
-    ) -> Result<(), SourceError> {
+    ) -> Result<(), DirError> {
         self.inner.read_into(name, offset, len, buffer)?;
-        self.tell(buffer.len());
+        self.report_progress(buffer.len());
         Ok(())
     }
 }

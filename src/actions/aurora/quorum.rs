@@ -1,11 +1,11 @@
 //! `quorum`: counts the votes of all known replicas, and compares them with the replicas that are registered.
 
 use super::{
-    earlier_outputs::{Ends, ends, replicas},
-    log_group::{self, Group},
+    earlier_outputs::{LogEndOutputs, end_outputs, load_replicas},
+    log_group::{self, GroupOutputs},
 };
 use crate::{kinds::zookeeper::NO_ENSEMBLE, prelude::*};
-use logs::replog::{Status, group_size, verdict::one_line};
+use logs::replog::{VotingStatus, group_size, verdict::describe_replica};
 
 fields! {
     /// Counts the voting replicas. A replica that could not be read is unknown.
@@ -41,8 +41,8 @@ outputs! {
         restart: &'static str,
         rows: Vec<String>,
         page: Vec<String>,
-        group: Group,
-        ends: Ends,
+        group: GroupOutputs,
+        ends: LogEndOutputs,
     }
 }
 
@@ -51,9 +51,9 @@ impl Spec for Quorum {
         Some(Outputs::names())
     }
 
-    fn formats(&self) -> Vec<(&Text, Format<'_>)> {
-        let zookeeper = Format::ZooKeeper(self.log_group.as_ref());
-        let mut formats = vec![(&self.quorum, Format::Quorum(None))];
+    fn formats(&self) -> Vec<(&Text, ValueFormat<'_>)> {
+        let zookeeper = ValueFormat::ZooKeeper(self.log_group.as_ref());
+        let mut formats = vec![(&self.quorum, ValueFormat::Quorum(None))];
         formats.extend(self.connect.iter().map(|connect| (connect, zookeeper)));
         formats
     }
@@ -71,7 +71,7 @@ impl Spec for Quorum {
         )
     }
 
-    fn registers(&self) -> Vec<&str> {
+    fn needed_registers(&self) -> Vec<&str> {
         vec![&self.replicas]
     }
 }
@@ -80,7 +80,7 @@ impl Spec for Quorum {
 impl Probe for Quorum {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let quorum: usize = super::verdict::parse_quorum(&self.quorum)?;
-        let (replicas, _) = replicas(context, &self.replicas).await?;
+        let (replicas, _) = load_replicas(context, &self.replicas).await?;
         let summary = replicas
             .iter()
             .filter_map(|replica| replica.summary.as_ref());
@@ -90,7 +90,7 @@ impl Probe for Quorum {
         let unknown = replicas.len() - certain.len();
         let voting = certain
             .iter()
-            .filter(|summary| summary.mesos_view.status == Some(Status::Voting))
+            .filter(|summary| summary.mesos_view.status == Some(VotingStatus::Voting))
             .count();
         let (has_quorum, restart) = if voting >= quorum {
             (
@@ -114,12 +114,15 @@ impl Probe for Quorum {
                 let description = replica
                     .summary
                     .as_ref()
-                    .map_or_else(|| "could not be read".to_owned(), one_line);
-                let live = text_if(replica.live, " (live)");
+                    .map_or_else(|| "could not be read".to_owned(), describe_replica);
+                let live = text_if(replica.is_running, " (live)");
                 clean::line(format!("{}{live}: {description}", replica.host))
             })
             .collect();
-        let (total, excluded_note) = (replicas.len() + context.left_out().len(), context.but_for());
+        let (total, excluded_note) = (
+            replicas.len() + context.excluded_hosts().len(),
+            context.excluded_hosts_note(),
+        );
         let expected = group_size(quorum);
         let size = text_if(
             expected != total,
@@ -131,11 +134,16 @@ impl Probe for Quorum {
         );
         let (registered, group) = match (&self.connect, &self.log_group) {
             (Some(connect), Some(path)) if connect.as_str().trim() != NO_ENSEMBLE => {
-                let (message, group) =
-                    log_group::beside(context, connect.as_str(), path.as_str(), expected).await;
+                let (message, group) = log_group::compare_group_size(
+                    context,
+                    connect.as_str(),
+                    path.as_str(),
+                    expected,
+                )
+                .await;
                 (Some(message), group)
             }
-            _ => (None, Group::without_replicas("not_asked")),
+            _ => (None, GroupOutputs::without_replicas("not_asked")),
         };
         let message = message + &phrase("; ", &registered, "");
         let mut details = vec![restart.to_owned()];
@@ -150,9 +158,9 @@ impl Probe for Quorum {
             rows,
             page: details.clone(),
             group,
-            ends: ends(context, &self.replicas)?,
+            ends: end_outputs(context, &self.replicas)?,
         };
-        Ok(Report::holds(message)
+        Ok(Report::passes(message)
             .with_details(details)
             .with_outputs(outputs.into()))
     }

@@ -6,22 +6,23 @@
 use futures_util::future::join_all;
 
 use super::{
-    backups::known,
-    earlier_outputs::path_of,
-    impact::live,
-    log_begin::{last_written, parse_begin},
+    backups::count_or_unknown,
+    earlier_outputs::replica_path,
+    impact::fetch_live_side,
+    log_begin::{last_written_positions, parse_begin},
     progress::read_replica,
     unknown_tasks,
 };
 use crate::{
-    declare::registers,
+    declare::register_names,
     prelude::*,
     remote_check::{self, FileProbe, FileReport},
 };
-use aurora::impact::{BackupSide, Master, assess};
+use aurora::impact::{BackupSide, MasterAnswer, assess};
 use logs::replog::{
-    Begin, Files, HeldTasks, Inspection, Part, RebuildReport, Rebuilt, describe, files_around,
-    positions, readable_files, recover, verdict::one_line,
+    FirstPosition, MemoryDir, RebuildInput, RebuildOutput, RebuildReport, ReplicaInspection,
+    TaskIndex, describe_spans, describe_with_count, files_with_wal, readable_files,
+    rebuild_and_verify, verdict::describe_replica,
 };
 use text::digest::sha256_hex;
 
@@ -75,31 +76,31 @@ impl Spec for RebuiltLog {
         )
     }
 
-    fn registers(&self) -> Vec<&str> {
-        registers(&self.replicas, &[&self.logs])
+    fn needed_registers(&self) -> Vec<&str> {
+        register_names(&self.replicas, &[&self.logs])
     }
 
     fn validate(&self, checker: &mut Checker<'_>, path: &DocPath) {
-        checker.url(&self.master, &path.key("master"));
+        checker.check_http_url(&self.master, &path.key("master"));
     }
 }
 
 /// Name of the saved file: the write-ahead log of the new database with all entries.
-const KEPT: &str = "rebuilt-log.bin";
+const SAVED_LOG_NAME: &str = "rebuilt-log.bin";
 /// Value for "keep the positions of the old log".
 const IN_PLACE: &str = "none";
 
 #[async_trait]
 impl Probe for RebuiltLog {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
-        let begin = parse_begin(&self.begin)?.map(Begin::at);
+        let begin = parse_begin(&self.begin)?.map(FirstPosition::new);
         let begin = begin.transpose().map_err(error_text)?;
         let hosts = context.results(&self.replicas).map(|(host, _)| host);
-        let hosts: Vec<&HostName> = hosts.filter(|host| !context.is_left_out(host)).collect();
+        let hosts: Vec<&HostName> = hosts.filter(|host| !context.is_excluded(host)).collect();
         let results = join_all(
             hosts
                 .iter()
-                .map(|host| readable(context, &self.replicas, host)),
+                .map(|host| fetch_readable_entries(context, &self.replicas, host)),
         )
         .await;
         let (mut sources, mut notes) = (Vec::new(), Vec::new());
@@ -110,24 +111,24 @@ impl Probe for RebuiltLog {
             }
         }
         let around = self.around.as_str().trim().to_owned();
-        let built = tokio::task::spawn_blocking(move || built(&sources, &around, begin)).await;
+        let built = tokio::task::spawn_blocking(move || build_log(&sources, &around, begin)).await;
         let (built, inspection) =
             match built.map_err(|error| format!("the log could not be built: {error}"))? {
                 Ok(built) => built,
-                Err(why) => return Ok(unfit(&why, notes)),
+                Err(why) => return Ok(unusable_report(&why, notes)),
             };
-        let written = last_written(context, self.logs.as_deref());
+        let written = last_written_positions(context, self.logs.as_deref());
         let loses = describe_loss(&built.report, written.into_values().max());
-        let mut outputs = impact(context, self.master.as_str(), &inspection).await;
+        let mut outputs = predict_impact(context, self.master.as_str(), &inspection).await;
         let mut details = vec![
-            format!("the new log: {}", one_line(&inspection)),
+            format!("the new log: {}", describe_replica(&inspection)),
             format!("lost: {loses}"),
         ];
         details.extend(built.report.replicas.iter().map(|replica| {
             let gives = if replica.gives.is_empty() {
                 "nothing more".to_owned()
             } else {
-                describe(&replica.gives)
+                describe_spans(&replica.gives)
             };
             let why = phrase("; NOT USED: ", &replica.refused, "");
             clean::line(format!(
@@ -142,55 +143,57 @@ impl Probe for RebuiltLog {
             .next()
             .map(|(_, bytes)| bytes)
             .unwrap_or_default();
-        let saved = context.keep_as_output(KEPT, log, &mut details).await;
+        let saved = context
+            .save_as_output(SAVED_LOG_NAME, log, &mut details)
+            .await;
         if saved.is_null() {
-            return Ok(unfit(
+            return Ok(unusable_report(
                 "the log cannot be saved in the session's directory",
                 details,
             ));
         }
-        add(
+        add_log_outputs(
             &mut outputs,
             &built.report,
             &loses,
-            &context.left_out(),
+            &context.excluded_hosts(),
             saved,
             &details,
         );
-        let message = format!("{}; loses {loses}", one_line(&inspection));
-        Ok(Report::holds(message)
+        let message = format!("{}; loses {loses}", describe_replica(&inspection));
+        Ok(Report::passes(message)
             .with_details(details)
             .with_outputs(outputs))
     }
 }
 
-fn built(
-    sources: &[(HostName, Files)],
+fn build_log(
+    sources: &[(HostName, MemoryDir)],
     around: &str,
-    begin: Option<Begin>,
-) -> Result<(Rebuilt, Inspection), String> {
-    let parts: Vec<Part<'_>> = sources
+    begin: Option<FirstPosition>,
+) -> Result<(RebuildOutput, ReplicaInspection), String> {
+    let parts: Vec<RebuildInput<'_>> = sources
         .iter()
-        .map(|(host, source)| Part {
+        .map(|(host, source)| RebuildInput {
             name: host.0.clone(),
             source,
         })
         .collect();
     let base = Some(around).filter(|around| parts.iter().any(|part| part.name == *around));
-    recover(&parts, base, begin).map_err(error_text)
+    rebuild_and_verify(&parts, base, begin).map_err(error_text)
 }
 
 /// Returns the readable entries of a host's replica; none if it is empty.
-async fn readable(
+async fn fetch_readable_entries(
     context: &Context<'_>,
     replicas: &str,
     name: &HostName,
-) -> Result<Option<Files>, String> {
-    let host = context.world.hosts.get(name);
+) -> Result<Option<MemoryDir>, String> {
+    let host = context.env.hosts.get(name);
     let (host, path) = host
-        .zip(path_of(context, replicas, name.as_str()))
+        .zip(replica_path(context, replicas, name.as_str()))
         .ok_or("its log is unknown")?;
-    let remote = context.on(name, host);
+    let remote = context.for_host(name, host);
     let result = remote_check::read(
         &remote,
         FileProbe::Readable {
@@ -198,45 +201,50 @@ async fn readable(
         },
     )
     .await;
-    let log = match checked(result) {
+    let log = match verify_transfer(result) {
         // The answer was too long for the program on the host, so the files are read over ssh.
-        Err(Missing::Cut) => checked(readable_here(&remote, path).await?),
+        Err(TransferError::Truncated) => {
+            verify_transfer(read_entries_on_host(&remote, path).await?)
+        }
         log => log,
     };
     match log {
         Ok(None) => Ok(None),
         Ok(Some(log)) => {
-            let files = files_around(log)
+            let files = files_with_wal(log)
                 .into_iter()
                 .map(|(name, bytes)| (name.to_owned(), bytes));
-            Ok(Some(Files::new(path, files.collect())))
+            Ok(Some(MemoryDir::new(path, files.collect())))
         }
-        Err(Missing::Cut) => Err("not everything was transferred".to_owned()),
-        Err(Missing::Unread(why)) => Err(why),
+        Err(TransferError::Truncated) => Err("not everything was transferred".to_owned()),
+        Err(TransferError::Unreadable(why)) => Err(why),
     }
 }
 
-enum Missing {
-    Cut,
-    Unread(String),
+enum TransferError {
+    Truncated,
+    Unreadable(String),
 }
 
 /// Checks that the data of a host arrived completely.
-fn checked(result: FileReport) -> Result<Option<Vec<u8>>, Missing> {
+fn verify_transfer(result: FileReport) -> Result<Option<Vec<u8>>, TransferError> {
     let digest = result.report.outputs.get("sha256").and_then(Value::as_str);
     match (digest, result.values) {
         (Some("none"), _) => Ok(None),
         (Some(expected), Some(log)) if sha256_hex(&log) == expected => Ok(Some(log)),
-        (Some(_), _) => Err(Missing::Cut),
-        (None, _) => Err(Missing::Unread(result.report.seen)),
+        (Some(_), _) => Err(TransferError::Truncated),
+        (None, _) => Err(TransferError::Unreadable(result.report.seen)),
     }
 }
 
 /// Reads the replica on the host of the context.
-pub(crate) async fn readable_here(context: &Context<'_>, path: &str) -> Result<FileReport, String> {
+pub(crate) async fn read_entries_on_host(
+    context: &Context<'_>,
+    path: &str,
+) -> Result<FileReport, String> {
     let name = path.to_owned();
     let files = read_replica(context, path, |source| {
-        readable_files(&Part { name, source })
+        readable_files(&RebuildInput { name, source })
     })
     .await?;
     let values = files
@@ -249,7 +257,7 @@ pub(crate) async fn readable_here(context: &Context<'_>, path: &str) -> Result<F
         Some(log) => (format!("{} bytes", log.len()), sha256_hex(log)),
         None => ("no entry".to_owned(), "none".to_owned()),
     };
-    let report = Report::holds(message).with_outputs(json!({ "sha256": sha256 }));
+    let report = Report::passes(message).with_outputs(json!({ "sha256": sha256 }));
     Ok(FileReport { report, values })
 }
 
@@ -259,7 +267,7 @@ fn describe_loss(report: &RebuildReport, written: Option<u64>) -> String {
     if report.missing_count > 0 {
         lost.push(format!(
             "the entries at {}",
-            positions(report.missing_count, &report.missing)
+            describe_with_count(report.missing_count, &report.missing)
         ));
     }
     if let Some(last) = written.filter(|last| *last > report.end) {
@@ -274,31 +282,39 @@ fn describe_loss(report: &RebuildReport, written: Option<u64>) -> String {
 }
 
 /// Predicts which tasks Aurora kills and restarts if it starts with this log.
-async fn impact(context: &Context<'_>, master: &str, inspection: &Inspection) -> Value {
+async fn predict_impact(
+    context: &Context<'_>,
+    master: &str,
+    inspection: &ReplicaInspection,
+) -> Value {
     if !inspection.content.held.complete {
-        return unknown_tasks::unknown("the log could not be read completely").outputs;
+        return unknown_tasks::unknown_kills_report("the log could not be read completely").outputs;
     }
-    let live = live(context, master).await;
+    let live = fetch_live_side(context, master).await;
     let framework = inspection.content.held.framework_id.clone();
     let tasks = inspection.tasks();
-    let side = BackupSide::of_log(framework.clone(), &live, |id| tasks.status(id));
-    let mut outputs = unknown_tasks::report(&assess(&side, &live)).outputs;
-    let starts = starts(&live.master, framework.as_deref(), tasks);
-    add_member(&mut outputs, "starts", known(starts));
+    let side = BackupSide::from_log(framework.clone(), &live, |id| tasks.status(id));
+    let mut outputs = unknown_tasks::impact_report(&assess(&side, &live)).outputs;
+    let starts = count_restarts(&live.master, framework.as_deref(), tasks);
+    add_member(&mut outputs, "starts", count_or_unknown(starts));
     outputs
 }
 
 /// Returns the number of tasks in the log that are no longer running.
-fn starts(master: &Master, framework: Option<&str>, tasks: &HeldTasks) -> Option<u64> {
-    let Master::Answered(state) = master else {
+fn count_restarts(
+    master: &MasterAnswer,
+    framework: Option<&str>,
+    tasks: &TaskIndex,
+) -> Option<u64> {
+    let MasterAnswer::Answered(state) = master else {
         return None;
     };
     let running = state.framework(framework?)?.tasks.alive();
-    Some(tasks.beside(running.map(|task| task.id)))
+    Some(tasks.count_not_running(running.map(|task| task.id)))
 }
 
 /// Adds the outputs that describe the new log, and extends `costs`.
-fn add(
+fn add_log_outputs(
     outputs: &mut Value,
     report: &RebuildReport,
     loses: &str,
@@ -318,9 +334,9 @@ fn add(
         let gives = if replica.refused.is_some() {
             "another log".to_owned()
         } else {
-            describe(&replica.gives)
+            describe_spans(&replica.gives)
         };
-        json!({ "host": replica.name, "holds": describe(&replica.holds), "gives": gives })
+        json!({ "host": replica.name, "holds": describe_spans(&replica.holds), "gives": gives })
     });
     let begin = report
         .begins_at
@@ -352,14 +368,14 @@ fn add(
 }
 
 /// Reports that no log can be built, and why.
-fn unfit(why: &str, notes: Vec<String>) -> Report {
+fn unusable_report(why: &str, notes: Vec<String>) -> Report {
     let why = clean::line(why);
     let mut details = vec![why.clone()];
     details.extend(notes);
     let outputs = json!({
         "fit": "no", "why": why, "from": "", "loses": "everything", "newer": "no", "begin": IN_PLACE, "kills_text": why, "page": details,
     });
-    Report::holds(format!("no log can be recovered: {why}"))
+    Report::passes(format!("no log can be recovered: {why}"))
         .with_details(details)
         .with_outputs(outputs)
 }

@@ -11,16 +11,16 @@ use serde::{Deserialize, Serialize};
 
 use super::{log_begin::parse_begin, progress::read_replica};
 use crate::{
-    context::worse,
+    context::worse_finding,
     prelude::*,
     remote_check::{self, FileProbe, FileReport},
 };
-use hosts::{FileKind, Host, is_beside};
+use hosts::{Host, PathKind, is_aside_or_lost_found};
 use logs::replog::{
-    Severity, Status, Summary, inspect,
-    verdict::{self, Values},
+    FindingSeverity, ReplicaSummary, VotingStatus, inspect,
+    verdict::{self, ValueDigests},
 };
-use runbook::kind::Field;
+use runbook::kind::KindField;
 use text::digest::Sha256;
 
 /// A replica's status in its own log.
@@ -37,9 +37,9 @@ pub enum ReplicaStatus {
     Voting,
 }
 
-impl Field for ReplicaStatus {}
+impl KindField for ReplicaStatus {}
 
-impl From<ReplicaStatus> for Status {
+impl From<ReplicaStatus> for VotingStatus {
     fn from(status: ReplicaStatus) -> Self {
         match status {
             ReplicaStatus::Empty => Self::Empty,
@@ -52,7 +52,7 @@ impl From<ReplicaStatus> for Status {
 
 fields! {
     /// Reads one replica of the log without changing it. Outputs `path`, `judgement`, `status`, `begin`, `end`, `holes`,
-    /// `findings`, `state` (identifies the files as they were read), `start_loses` (`yes` if a scheduler's start would
+    /// `findings`, `state` (identifies the files as they were read), `start_loses_data` (`yes` if a scheduler's start would
     /// delete readable data), and the values for `verdict` and `quorum`.
     pub struct Replica {
         /// The directory.
@@ -98,14 +98,14 @@ impl Replica {
 }
 
 impl Spec for Replica {
-    fn formats(&self) -> Vec<(&Text, Format<'_>)> {
-        vec![(&self.path, Format::Path)]
+    fn formats(&self) -> Vec<(&Text, ValueFormat<'_>)> {
+        vec![(&self.path, ValueFormat::Path)]
     }
 
     fn describe(&self) -> String {
         let requirements = [
             self.status
-                .map(|status| format!("status {}", Status::from(status))),
+                .map(|status| format!("status {}", VotingStatus::from(status))),
             self.blank.then(|| "no actions".to_owned()),
             self.begins
                 .as_ref()
@@ -136,11 +136,11 @@ impl Spec for Replica {
 }
 
 /// Maximum number of findings in outputs; the worst come first and are enough for a verdict.
-const FINDINGS: usize = 60;
+const FINDINGS_MAX: usize = 60;
 /// Time to wait before a directory is read again because its files changed.
-const CHANGING_PAUSE: Duration = Duration::from_secs(1);
+const REREAD_DELAY: Duration = Duration::from_secs(1);
 /// Minimum remaining time for a second reading.
-const CHANGING_LEFT_MIN: Duration = Duration::from_secs(20);
+const REREAD_TIME_LEFT_MIN: Duration = Duration::from_secs(20);
 /// Maximum number of names in a replica's directory.
 const NAMES_MAX: usize = 100_000;
 
@@ -153,11 +153,11 @@ impl Probe for Replica {
 
 /// Reads the directory on the host of the context. If the check has requirements, the digests of the values are
 /// dropped, because such a check is repeated often.
-pub(crate) async fn check_here(
+pub(crate) async fn check_on_host(
     context: &Context<'_>,
     replica: &Replica,
 ) -> Result<FileReport, String> {
-    let mut read = compared_here(context, replica).await?;
+    let mut read = check_with_values_on_host(context, replica).await?;
     if *replica != Replica::at(replica.path.as_str()) {
         read.values = None;
     }
@@ -165,40 +165,42 @@ pub(crate) async fn check_here(
 }
 
 /// Reads the directory and also returns digests of the values.
-pub(crate) async fn compared_here(
+pub(crate) async fn check_with_values_on_host(
     context: &Context<'_>,
     replica: &Replica,
 ) -> Result<FileReport, String> {
     let path = replica.path.as_str();
     let (listing, mut summary, values) = loop {
         // The list is read first, so that later changes of the files are noticed.
-        let listing = listing(&*context.host, path).await;
+        let listing = summarize_directory(&*context.host, path).await;
         let read = read_replica(context, path, |source| {
             let inspection = inspect(source);
-            let values = Values::of(&inspection).map(|values| values.to_bytes());
+            let values = ValueDigests::from_inspection(&inspection).map(|values| values.to_bytes());
             (inspection.summary, values)
         });
         let (summary, values) = read.await?;
         // A starting replica replaces its files within a short time.
-        if !summary.has("directory-changing") || context.time_left() < CHANGING_LEFT_MIN {
+        if !summary.has_finding("directory-changing") || context.time_left() < REREAD_TIME_LEFT_MIN
+        {
             break (listing, summary, values);
         }
-        tokio::time::sleep(CHANGING_PAUSE).await;
+        tokio::time::sleep(REREAD_DELAY).await;
     };
-    summary.findings.truncate(FINDINGS);
+    summary.findings.truncate(FINDINGS_MAX);
     let holder = context
         .host
-        .lock_holder(&lock_of(path))
+        .lock_holder(&lock_file_path(path))
         .await
         .map_err(error_text);
-    let (findings, lines): (Vec<_>, Vec<_>) = checks(replica, &summary, &holder, &listing)
-        .into_iter()
-        .unzip();
-    let judgement = verdict::one_line(&summary);
+    let (findings, lines): (Vec<_>, Vec<_>) =
+        unmet_requirements(replica, &summary, &holder, &listing)
+            .into_iter()
+            .unzip();
+    let judgement = verdict::describe_replica(&summary);
     let message =
         judgement.clone() + &text_if(!lines.is_empty(), format!(" ({})", lines.join("; ")));
-    let details: Vec<String> = summary.findings.iter().map(detail).collect();
-    let mut outputs = outputs(&summary, &judgement, holder.clone().ok().flatten());
+    let details: Vec<String> = summary.findings.iter().map(describe_finding).collect();
+    let mut outputs = build_outputs(&summary, &judgement, holder.clone().ok().flatten());
     if let Err(why) = holder {
         add_member(&mut outputs, "lock_unknown", why.into());
     }
@@ -208,56 +210,62 @@ pub(crate) async fn compared_here(
         json!(details)
     };
     add_member(&mut outputs, "page", page);
-    let state = listing.ok().map(|listing| listing.state);
+    let state = listing.ok().map(|listing| listing.fingerprint);
     add_member(&mut outputs, "state", state.into());
     add_member(&mut outputs, "path", path.into());
-    let report = Report::new(findings.into_iter().fold(Finding::Holds, worse), message)
-        .with_details(details)
-        .with_outputs(outputs);
+    let report = Report::new(
+        findings.into_iter().fold(Finding::Holds, worse_finding),
+        message,
+    )
+    .with_details(details)
+    .with_outputs(outputs);
     Ok(FileReport { report, values })
 }
 
 /// Describes a finding with its file and positions.
-fn detail(finding: &logs::replog::Finding) -> String {
+fn describe_finding(finding: &logs::replog::LogFinding) -> String {
     let severity = match finding.severity {
-        Severity::Damage => "damage",
-        Severity::Warning => "warning",
-        Severity::Info => "info",
+        FindingSeverity::Damage => "damage",
+        FindingSeverity::Warning => "warning",
+        FindingSeverity::Info => "info",
     };
-    clean::line(format!("{severity} {}", finding.in_words()))
+    clean::line(format!("{severity} {}", finding.describe()))
 }
 
 /// Returns which requirements are not met or cannot be checked.
-fn checks(
+fn unmet_requirements(
     replica: &Replica,
-    summary: &Summary,
+    summary: &ReplicaSummary,
     holder: &Result<Option<i32>, String>,
-    listing: &Result<Listing, String>,
+    listing: &Result<DirectorySummary, String>,
 ) -> Vec<(Finding, String)> {
     let view = &summary.mesos_view;
     let mut problems = Vec::new();
     if !view.certain {
         problems.push((Finding::Unknown, "not everything could be read".to_owned()));
     }
-    if let Some(expected) = replica.status.map(Status::from) {
+    if let Some(expected) = replica.status.map(VotingStatus::from) {
         // A replica without a directory creates an empty one.
         let status = if summary.exists {
             view.status
         } else {
-            Some(Status::Empty)
+            Some(VotingStatus::Empty)
         };
         if status != Some(expected) {
             problems.push((Finding::Fails, format!("its status must be {expected}")));
         }
     }
-    if replica.blank && view.written() > 0 {
+    if replica.blank && view.written_actions() > 0 {
         problems.push((
             Finding::Fails,
-            format!("it must be blank, but has {} entries", view.written()),
+            format!(
+                "it must be blank, but has {} entries",
+                view.written_actions()
+            ),
         ));
     }
     if let Some(expected) = &replica.begins {
-        problems.extend(begins(expected, summary));
+        problems.extend(check_begin(expected, summary));
     }
     if replica.unlocked {
         match holder {
@@ -271,17 +279,17 @@ fn checks(
             )),
         }
     }
-    if replica.sound && summary.worst() == Some(Severity::Damage) {
+    if replica.sound && summary.worst_severity() == Some(FindingSeverity::Damage) {
         problems.push((Finding::Fails, "it is damaged".to_owned()));
     }
     if let Some(expected) = &replica.snapshot {
-        problems.extend(snapshot(expected, summary));
+        problems.extend(check_snapshot(expected, summary));
     }
     if let Some(expected) = &replica.owner {
         match listing {
-            Ok(Listing { owners, .. }) if owners.iter().all(|owner| owner == expected.as_str()) => {
-            }
-            Ok(Listing { owners, .. }) => {
+            Ok(DirectorySummary { owners, .. })
+                if owners.iter().all(|owner| owner == expected.as_str()) => {}
+            Ok(DirectorySummary { owners, .. }) => {
                 problems.push((
                     Finding::Fails,
                     format!("it belongs to {}, not {expected}", owners.join(" and ")),
@@ -292,7 +300,9 @@ fn checks(
     }
     if let Some(judged) = &replica.unchanged {
         match listing {
-            Ok(Listing { state, .. }) if state == judged.as_str() => {}
+            Ok(DirectorySummary {
+                fingerprint: state, ..
+            }) if state == judged.as_str() => {}
             Ok(_) => {
                 problems.push((
                     Finding::Fails,
@@ -314,7 +324,7 @@ fn describe_start(position: Option<u64>) -> String {
     )
 }
 
-fn begins(expected: &Text, summary: &Summary) -> Option<(Finding, String)> {
+fn check_begin(expected: &Text, summary: &ReplicaSummary) -> Option<(Finding, String)> {
     let begun = summary.mesos_view.begun_at;
     let expected = match parse_begin(expected) {
         Ok(expected) => expected,
@@ -332,7 +342,7 @@ fn begins(expected: &Text, summary: &Summary) -> Option<(Finding, String)> {
     })
 }
 
-fn snapshot(expected: &Text, summary: &Summary) -> Option<(Finding, String)> {
+fn check_snapshot(expected: &Text, summary: &ReplicaSummary) -> Option<(Finding, String)> {
     let Ok(expected) = expected.0.trim().parse::<i64>() else {
         let why = format!("{:?} is not a time in milliseconds", expected.0);
         return Some((Finding::Unknown, why));
@@ -345,32 +355,34 @@ fn snapshot(expected: &Text, summary: &Summary) -> Option<(Finding, String)> {
     Some((Finding::Fails, why))
 }
 
-fn newest_snapshot_ms(summary: &Summary) -> Option<i64> {
+fn newest_snapshot_ms(summary: &ReplicaSummary) -> Option<i64> {
     summary.content.snapshots.last()?.timestamp_ms
 }
 
 /// The facts from the directory listing.
-struct Listing {
+struct DirectorySummary {
     /// Owners of the files.
     owners: Vec<String>,
     /// A digest of names, sizes and times of the log's files.
-    state: String,
+    fingerprint: String,
 }
 
 /// Files that do not belong to the log's content: any program that opens the database may write them.
-const BESIDE_THE_LOG: [&str; 3] = ["LOG", "LOG.old", "LOCK"];
+const NON_DATA_FILES: [&str; 3] = ["LOG", "LOG.old", "LOCK"];
 
 /// Returns the file that a process locks while it has the log open.
-pub(crate) fn lock_of(path: &str) -> String {
+pub(crate) fn lock_file_path(path: &str) -> String {
     format!("{}/LOCK", path.trim_end_matches('/'))
 }
 
 /// Returns a digest of names, sizes and times of the log's files, as in the output `state`.
-pub(super) async fn state(host: &dyn Host, path: &str) -> Result<String, String> {
-    listing(host, path).await.map(|listing| listing.state)
+pub(super) async fn files_fingerprint(host: &dyn Host, path: &str) -> Result<String, String> {
+    summarize_directory(host, path)
+        .await
+        .map(|listing| listing.fingerprint)
 }
 
-async fn listing(host: &dyn Host, path: &str) -> Result<Listing, String> {
+async fn summarize_directory(host: &dyn Host, path: &str) -> Result<DirectorySummary, String> {
     let (mut owners, mut digest) = (Vec::new(), Sha256::new());
     if let Some(directory) = host.stat(path).await? {
         owners.push(directory.owner);
@@ -379,9 +391,11 @@ async fn listing(host: &dyn Host, path: &str) -> Result<Listing, String> {
             .list(path, NAMES_MAX)
             .await?
             .into_iter()
-            .filter(|entry| entry.stat.kind != FileKind::Directory && !is_beside(&entry.name))
+            .filter(|entry| {
+                entry.stat.kind != PathKind::Directory && !is_aside_or_lost_found(&entry.name)
+            })
         {
-            if !BESIDE_THE_LOG.contains(&entry.name.as_str()) {
+            if !NON_DATA_FILES.contains(&entry.name.as_str()) {
                 let line = format!(
                     "{}\0{}\0{}\0",
                     entry.name, entry.stat.len, entry.stat.modified_ms
@@ -393,13 +407,13 @@ async fn listing(host: &dyn Host, path: &str) -> Result<Listing, String> {
     }
     owners.sort();
     owners.dedup();
-    Ok(Listing {
+    Ok(DirectorySummary {
         owners,
-        state: digest.hex(),
+        fingerprint: digest.hex(),
     })
 }
 
-fn outputs(summary: &Summary, judgement: &str, holder: Option<i32>) -> Value {
+fn build_outputs(summary: &ReplicaSummary, judgement: &str, holder: Option<i32>) -> Value {
     let view = &summary.mesos_view;
     let messages: Vec<&str> = summary
         .findings
@@ -415,7 +429,7 @@ fn outputs(summary: &Summary, judgement: &str, holder: Option<i32>) -> Value {
         "holes": view.holes,
         "findings": messages,
         "lock_holder": holder,
-        "start_loses": yes_no(summary.start_loses()),
+        "start_loses": yes_no(summary.start_loses_data()),
         "snapshot": newest_snapshot_ms(summary),
         "summary": summary,
     })

@@ -12,36 +12,36 @@ use serde::Deserialize as _;
 use super::roster::string_var;
 use crate::{
     kinds::{Replica, files::ENTRIES_MAX},
-    left_behind::Standing,
+    left_behind::DataOwner,
     prelude::*,
     remote_check::{self, FileProbe},
 };
-use hosts::{FileKind, Host, above};
-use logs::replog::{NOT_A_LOG, Summary, content::Replay};
+use hosts::{Host, PathKind, parent_dir};
+use logs::replog::{NOT_A_LOG, ReplicaSummary, content::ReplayOutcome};
 use runbook::kind::file_name;
 
 /// Checks what is at `to` before the old log at `from` is moved back there.
-pub(super) async fn standing(
+pub(super) async fn inspect_destination(
     context: &Context<'_>,
     from: &str,
     to: &str,
-) -> Result<Standing, ActionError> {
+) -> Result<DataOwner, ActionError> {
     let stat = context.stat(to).await?;
-    let mut status = Standing::Own;
-    if stat.is_some_and(|stat| stat.kind == FileKind::Directory) {
-        let summary = log_in(context, to).await.map_err(|why| {
-            ActionError::Unseen(format!(
+    let mut status = DataOwner::ThisSession;
+    if stat.is_some_and(|stat| stat.kind == PathKind::Directory) {
+        let summary = read_log_summary(context, to).await.map_err(|why| {
+            ActionError::Unreadable(format!(
                 "it is unknown whether someone else has put data into {to}: {why}"
             ))
         })?;
-        if summary.files > 0 && summary.has(NOT_A_LOG) {
-            status = Standing::Unknown;
-        } else if let Some(state) = state_in(&summary) {
-            return Ok(Standing::Restored(state));
+        if summary.files > 0 && summary.has_finding(NOT_A_LOG) {
+            status = DataOwner::Unknown;
+        } else if let Some(state) = describe_foreign_state(&summary) {
+            return Ok(DataOwner::SomeoneElse(state));
         }
     }
-    Ok(match on_another_host(context, from, to).await? {
-        Some(others) => Standing::RestoredBeside(format!(
+    Ok(match restored_on_another_host(context, from, to).await? {
+        Some(others) => DataOwner::RestoredElsewhere(format!(
             "someone has restored a log, and an old log next to it could undo that: {others}. Without its old log, \
              this replica copies the restored one from a quorum"
         )),
@@ -49,15 +49,15 @@ pub(super) async fn standing(
     })
 }
 
-fn unknown_log(host: &HostName, why: String) -> ActionError {
-    ActionError::Unseen(format!(
+fn unknown_log_error(host: &HostName, why: String) -> ActionError {
+    ActionError::Unreadable(format!(
         "it is unknown whether someone has restored a log on {host}: {why}"
     ))
 }
 
 /// Returns another host and its log, if somebody restored one there where this session had moved the old one
 /// away.
-async fn on_another_host(
+async fn restored_on_another_host(
     context: &Context<'_>,
     from: &str,
     to: &str,
@@ -69,21 +69,21 @@ async fn on_another_host(
     else {
         return Ok(None);
     };
-    for name in beside(context) {
-        let Some(host) = context.world.hosts.get(&name) else {
+    for name in peer_hosts(context) {
+        let Some(host) = context.env.hosts.get(&name) else {
             continue;
         };
-        let path = same_place(context, &name, to);
+        let path = corresponding_path(context, &name, to);
         let moved = was_moved(&*host, &path, session)
             .await
-            .map_err(|error| unknown_log(&name, String::from(error)))?;
+            .map_err(|error| unknown_log_error(&name, String::from(error)))?;
         if !moved {
             continue;
         }
-        let log = log_in(&context.on(&name, host), &path)
+        let log = read_log_summary(&context.for_host(&name, host), &path)
             .await
-            .map_err(|why| unknown_log(&name, why))?;
-        if let Some(state) = state_in(&log) {
+            .map_err(|why| unknown_log_error(&name, why))?;
+        if let Some(state) = describe_foreign_state(&log) {
             return Ok(Some(format!("on {name} {state}")));
         }
     }
@@ -91,28 +91,31 @@ async fn on_another_host(
 }
 
 /// Returns the other hosts of this host's groups that take part.
-fn beside(context: &Context<'_>) -> Vec<HostName> {
-    let groups = &context.world.inventory.groups;
-    let own_groups = groups
-        .iter()
-        .filter(|(_, group)| group.hosts.iter().any(|host| &host.name == context.name));
+fn peer_hosts(context: &Context<'_>) -> Vec<HostName> {
+    let groups = &context.env.inventory.groups;
+    let own_groups = groups.iter().filter(|(_, group)| {
+        group
+            .hosts
+            .iter()
+            .any(|host| &host.name == context.host_name)
+    });
     let mut hosts: Vec<HostName> = own_groups
         .flat_map(|(name, _)| context.hosts_of(name.as_str()))
         .collect();
-    hosts.retain(|host| host != context.name);
+    hosts.retain(|host| host != context.host_name);
     hosts
 }
 
 /// Returns the corresponding path on another host: the same inventory variable, or else the same path.
-fn same_place(context: &Context<'_>, other: &HostName, path: &str) -> String {
-    let world = context.world;
-    let own = world.inventory.host(context.name);
+fn corresponding_path(context: &Context<'_>, other: &HostName, path: &str) -> String {
+    let world = context.env;
+    let own = world.inventory.host(context.host_name);
     let names = own
         .into_iter()
         .flat_map(|(_, group, host)| host.vars.keys().chain(group.vars.keys()));
     names
         .filter(|name| {
-            string_var(world, context.name, name)
+            string_var(world, context.host_name, name)
                 .is_some_and(|value| value.trim_end_matches('/') == path)
         })
         .find_map(|name| string_var(world, other, name))
@@ -125,7 +128,7 @@ fn same_place(context: &Context<'_>, other: &HostName, path: &str) -> String {
 /// Returns whether this session moved something away from here and has not moved it back.
 async fn was_moved(host: &dyn Host, path: &str, session: &str) -> Result<bool, ActionError> {
     let prefix = format!("{}.aside-{session}-a", file_name(path));
-    for directory in [above(path), path] {
+    for directory in [parent_dir(path), path] {
         if host
             .stat(directory)
             .await
@@ -151,13 +154,16 @@ async fn was_moved(host: &dyn Host, path: &str, session: &str) -> Result<bool, A
 }
 
 /// Reads the log in a directory with the program on the host.
-async fn log_in(context: &Context<'_>, path: &str) -> Result<Summary, String> {
+async fn read_log_summary(context: &Context<'_>, path: &str) -> Result<ReplicaSummary, String> {
     let replica = Replica {
         blank: true,
         ..Replica::at(path)
     };
     let report = remote_check::check(context, FileProbe::Replica(replica)).await;
-    let summary = report.outputs.get("summary").map(Summary::deserialize);
+    let summary = report
+        .outputs
+        .get("summary")
+        .map(ReplicaSummary::deserialize);
     let summary = summary
         .and_then(Result::ok)
         .filter(|summary| summary.mesos_view.certain);
@@ -165,7 +171,7 @@ async fn log_in(context: &Context<'_>, path: &str) -> Result<Summary, String> {
 }
 
 /// Describes the state in a log, if this session cannot have written it.
-fn state_in(log: &Summary) -> Option<String> {
+fn describe_foreign_state(log: &ReplicaSummary) -> Option<String> {
     let held = &log.content.held;
     // A scheduler that started with an empty log also registers.
     let stored = held.tasks + held.cron_count + held.quota_count + held.update_count;
@@ -180,10 +186,13 @@ fn state_in(log: &Summary) -> Option<String> {
         ));
     }
     match log.content.replay {
-        Replay::EmptyByLoss | Replay::Fatal => Some("its log has a damaged state".to_owned()),
-        Replay::Blank | Replay::NoopsOnly | Replay::FromSnapshot | Replay::TransactionsOnly => {
-            (log.salvage.hidden > 0)
-                .then(|| "its log has positions that no replica would read".to_owned())
+        ReplayOutcome::EmptyByLoss | ReplayOutcome::Fatal => {
+            Some("its log has a damaged state".to_owned())
         }
+        ReplayOutcome::Blank
+        | ReplayOutcome::NoopsOnly
+        | ReplayOutcome::FromSnapshot
+        | ReplayOutcome::TransactionsOnly => (log.salvage.hidden > 0)
+            .then(|| "its log has positions that no replica would read".to_owned()),
     }
 }

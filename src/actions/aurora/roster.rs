@@ -7,44 +7,49 @@ use std::{collections::BTreeSet, net::IpAddr, time::Duration};
 
 use tokio::{net::lookup_host, time::timeout};
 
-use crate::{World, prelude::*};
-use aurora::leader::{Member, Roster, RosterEntry, Znode, ballot_host, leading};
+use crate::{Environment, prelude::*};
+use aurora::leader::{Roster, RosterEntry, ServersetMember, Znode, ballot_host, leading_ballots};
 
 /// Host variables with names that a scheduler may use.
-const NAMES: [&str; 4] = ["hostname", "address", "ip", "advertised"];
+const ALIAS_VARS: [&str; 4] = ["hostname", "address", "ip", "advertised"];
 /// Longest time to resolve a name.
-const RESOLVE_MAX: Duration = Duration::from_secs(2);
+const RESOLVE_TIMEOUT: Duration = Duration::from_secs(2);
 /// Longest valid name, in bytes.
 const NAME_BYTES_MAX: usize = 253;
 /// Maximum number of names to resolve from nodes: the leader and some others.
-const LEARNED_MAX: usize = 4;
+const NODE_NAMES_MAX: usize = 4;
 
 /// Returns a host variable if it is a string, without rendering it.
-pub(super) fn string_var(world: &World, host: &HostName, name: &str) -> Option<String> {
+pub(super) fn string_var(world: &Environment, host: &HostName, name: &str) -> Option<String> {
     let value = world.inventory.host_var(host, name)?;
     value.as_str().map(str::to_owned)
 }
 
 /// Returns a host variable with its placeholders rendered.
-pub(super) fn text_var(world: &World, host: &HostName, name: &str) -> Option<String> {
+pub(super) fn rendered_var(world: &Environment, host: &HostName, name: &str) -> Option<String> {
     world
         .render(host, &world.inventory.host_text(host, name)?.into())
         .ok()
 }
 
 /// Returns a rendered host variable; an error if the host does not have it.
-pub(super) fn required_var(world: &World, host: &HostName, name: &str) -> Result<String, String> {
-    text_var(world, host, name).ok_or_else(|| format!("{host} has no variable {name}"))
+pub(super) fn required_var(
+    world: &Environment,
+    host: &HostName,
+    name: &str,
+) -> Result<String, String> {
+    rendered_var(world, host, name).ok_or_else(|| format!("{host} has no variable {name}"))
 }
 
 /// Returns all known names of these hosts.
-pub(super) async fn roster(world: &World, hosts: &[HostName], url_var: &str) -> Roster {
+pub(super) async fn build_roster(world: &Environment, hosts: &[HostName], url_var: &str) -> Roster {
     let mut entries = Vec::new();
     for host in hosts {
-        let (url_host, http_port) = authority(&text_var(world, host, url_var).unwrap_or_default());
-        let mut aliases: Vec<String> = NAMES
+        let (url_host, http_port) =
+            url_host_and_port(&rendered_var(world, host, url_var).unwrap_or_default());
+        let mut aliases: Vec<String> = ALIAS_VARS
             .iter()
-            .filter_map(|name| text_var(world, host, name))
+            .filter_map(|name| rendered_var(world, host, name))
             .collect();
         aliases.push(url_host);
         aliases.retain(|alias| !alias.is_empty());
@@ -58,7 +63,7 @@ pub(super) async fn roster(world: &World, hosts: &[HostName], url_var: &str) -> 
         let names: BTreeSet<String> = entry.aliases.iter().chain([&entry.host]).cloned().collect();
         names
             .into_iter()
-            .map(|name| tokio::spawn(async move { addresses(&name).await }))
+            .map(|name| tokio::spawn(async move { resolve_name(&name).await }))
             .collect::<Vec<_>>()
     });
     let resolving: Vec<_> = resolving.collect();
@@ -71,7 +76,7 @@ pub(super) async fn roster(world: &World, hosts: &[HostName], url_var: &str) -> 
 }
 
 /// Returns host and port of a URL, the host without brackets.
-fn authority(url: &str) -> (String, Option<u16>) {
+fn url_host_and_port(url: &str) -> (String, Option<u16>) {
     let rest = url.split_once("://").map_or(url, |(_, rest)| rest);
     let (host, port) =
         text::units::host::split(rest.split(['/', '?', '#']).next().unwrap_or_default());
@@ -79,37 +84,41 @@ fn authority(url: &str) -> (String, Option<u16>) {
 }
 
 /// Resolves the names in these nodes and adds them to the roster. Returns the names that cannot be resolved.
-pub(super) async fn learn(roster: &mut Roster, nodes: &[Znode], endpoint: &str) -> Vec<String> {
-    let ballots = leading(nodes)
+pub(super) async fn resolve_node_names(
+    roster: &mut Roster,
+    nodes: &[Znode],
+    endpoint: &str,
+) -> Vec<String> {
+    let ballots = leading_ballots(nodes)
         .into_iter()
         .filter_map(|node| ballot_host(node).ok().map(str::to_owned));
     let members = nodes.iter().filter(|node| node.is_member());
-    let members =
-        members.filter_map(|node| Member::parse(&node.data, endpoint).map(|member| member.host));
+    let members = members
+        .filter_map(|node| ServersetMember::parse(&node.data, endpoint).map(|member| member.host));
     let names: BTreeSet<String> = ballots
         .chain(members)
-        .filter(|name| roster.lacks(name))
+        .filter(|name| roster.is_unknown_name(name))
         .collect();
     let mut unresolved = Vec::new();
-    for name in names.into_iter().take(LEARNED_MAX) {
+    for name in names.into_iter().take(NODE_NAMES_MAX) {
         if name.parse::<IpAddr>().is_ok() {
             continue;
         }
-        let resolved = addresses(&name).await;
+        let resolved = resolve_name(&name).await;
         if resolved.is_empty() {
             unresolved.push(name);
         } else {
-            roster.learn(&name, &resolved);
+            roster.add_alias(&name, &resolved);
         }
     }
     unresolved
 }
 
-pub(super) async fn addresses(name: &str) -> Vec<String> {
+pub(super) async fn resolve_name(name: &str) -> Vec<String> {
     if name.is_empty() || name.len() > NAME_BYTES_MAX || name.parse::<IpAddr>().is_ok() {
         return Vec::new();
     }
-    match timeout(RESOLVE_MAX, lookup_host((name, 0))).await {
+    match timeout(RESOLVE_TIMEOUT, lookup_host((name, 0))).await {
         Ok(Ok(resolved)) => resolved.map(|address| address.ip().to_string()).collect(),
         _ => Vec::new(),
     }
@@ -129,7 +138,7 @@ mod tests {
             ("s1:x", "s1", None),
             ("", "", None),
         ] {
-            assert_eq!(authority(url), (host.to_owned(), port), "{url}");
+            assert_eq!(url_host_and_port(url), (host.to_owned(), port), "{url}");
         }
     }
 }

@@ -3,16 +3,16 @@
 
 use std::net::IpAddr;
 
-use super::roster::addresses;
-use aurora::leader::Member;
+use super::roster::resolve_name;
+use aurora::leader::ServersetMember;
 use text::units::host;
 
 /// Returns whether `member` is the scheduler at `expected` (`host:port`).
 ///
 /// # Errors
 /// One is an IP address and the other a name that cannot be resolved here, so the answer is unknown.
-pub(super) async fn is_at(member: &Member, expected: &str) -> Result<bool, String> {
-    let Some(expected) = host::read(expected) else {
+pub(super) async fn is_member_at(member: &ServersetMember, expected: &str) -> Result<bool, String> {
+    let Some(expected) = host::parse(expected) else {
         return Ok(expected
             .trim()
             .eq_ignore_ascii_case(&format!("{}:{}", member.host, member.port)));
@@ -23,13 +23,16 @@ pub(super) async fn is_at(member: &Member, expected: &str) -> Result<bool, Strin
     if host::is_same(&expected.host, &member.host) {
         return Ok(true);
     }
-    let (expected_ips, member_ips) = (resolved(&expected.host).await, resolved(&member.host).await);
+    let (expected_ips, member_ips) = (
+        ip_addresses(&expected.host).await,
+        ip_addresses(&member.host).await,
+    );
     let unresolved = [(&expected.host, &expected_ips), (&member.host, &member_ips)]
         .into_iter()
         .find(|(_, ips)| ips.is_empty());
     match unresolved {
         // Two different names are two hosts, unless their addresses are equal.
-        Some(_) if !is_address(&expected.host) && !is_address(&member.host) => Ok(false),
+        Some(_) if !is_ip_address(&expected.host) && !is_ip_address(&member.host) => Ok(false),
         Some((name, _)) => Err(format!(
             "{}:{} is advertised, but it is unknown whether that is {expected}, because this machine cannot resolve \
              {name}",
@@ -41,14 +44,14 @@ pub(super) async fn is_at(member: &Member, expected: &str) -> Result<bool, Strin
     }
 }
 
-async fn resolved(host: &str) -> Vec<String> {
+async fn ip_addresses(host: &str) -> Vec<String> {
     match host.parse::<IpAddr>() {
         Ok(address) => vec![address.to_string()],
-        Err(_) => addresses(host).await,
+        Err(_) => resolve_name(host).await,
     }
 }
 
-fn is_address(host: &str) -> bool {
+fn is_ip_address(host: &str) -> bool {
     host.parse::<IpAddr>().is_ok()
 }
 
@@ -62,7 +65,7 @@ mod tests {
             let data = format!(
                 "{{\"serviceEndpoint\":{{\"host\":\"{host}\",\"port\":8081}},\"status\":\"ALIVE\"}}"
             );
-            Member::parse(data.as_bytes(), "http").unwrap()
+            ServersetMember::parse(data.as_bytes(), "http").unwrap()
         };
         for (member, expected, same) in [
             ("localhost", "localhost:8081", Some(true)),
@@ -76,7 +79,7 @@ mod tests {
             ("a.invalid", "127.0.0.1:8081", None),
         ] {
             assert_eq!(
-                is_at(&advertised(member), expected).await.ok(),
+                is_member_at(&advertised(member), expected).await.ok(),
                 same,
                 "{member} {expected}"
             );

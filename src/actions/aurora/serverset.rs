@@ -4,13 +4,13 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::same_host::is_at;
+use super::same_host::is_member_at;
 use crate::{
-    kinds::zookeeper::{ENDPOINT, candidates},
+    kinds::zookeeper::{DEFAULT_ENDPOINT, read_candidates},
     prelude::*,
 };
-use aurora::leader::Member;
-use runbook::kind::Field;
+use aurora::leader::ServersetMember;
+use runbook::kind::KindField;
 
 /// The state that a member of the serverset must have.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -24,7 +24,7 @@ pub enum Presence {
     Only,
 }
 
-impl Field for Presence {}
+impl KindField for Presence {}
 
 fields! {
     /// Checks which schedulers are advertised in ZooKeeper.
@@ -41,8 +41,8 @@ fields! {
 }
 
 impl Spec for Serverset {
-    fn formats(&self) -> Vec<(&Text, Format<'_>)> {
-        vec![(&self.connect, Format::ZooKeeper(Some(&self.path)))]
+    fn formats(&self) -> Vec<(&Text, ValueFormat<'_>)> {
+        vec![(&self.connect, ValueFormat::ZooKeeper(Some(&self.path)))]
     }
 
     fn describe(&self) -> String {
@@ -59,7 +59,7 @@ impl Spec for Serverset {
     }
 }
 
-fn describe_member(member: &Member) -> String {
+fn describe_member(member: &ServersetMember) -> String {
     let address = clean::line(format!("{}:{}", member.host, member.port));
     match &member.status {
         _ if member.is_alive() => address,
@@ -72,10 +72,10 @@ fn describe_member(member: &Member) -> String {
 impl Probe for Serverset {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let path = self.path.as_str();
-        let nodes = candidates(context, self.connect.as_str(), path).await?;
+        let nodes = read_candidates(context, self.connect.as_str(), path).await?;
         let mut members = Vec::new();
         for node in nodes.iter().flatten().filter(|node| node.is_member()) {
-            let Some(member) = Member::parse(&node.data, ENDPOINT) else {
+            let Some(member) = ServersetMember::parse(&node.data, DEFAULT_ENDPOINT) else {
                 return Err(format!(
                     "{path}/{} has no endpoint",
                     clean::line(&node.name)
@@ -86,7 +86,7 @@ impl Probe for Serverset {
         let (mut matching, mut alive) = (0, 0);
         for member in &members {
             let is_match = match &self.member {
-                Some(expected) => is_at(member, expected.as_str()).await?,
+                Some(expected) => is_member_at(member, expected.as_str()).await?,
                 None => true,
             };
             matching += usize::from(is_match);

@@ -5,29 +5,29 @@ use aurora::{types::ScheduledTask, value::Value as Wire};
 use text::table::{self, Column, ColumnKind, Table};
 
 /// Shown under every task: what happens if it is deleted.
-const MEANING: &str =
+const DELETE_WARNING: &str =
     "If you delete it, the restored scheduler does not know it: if its process runs, it is KILLED.";
 /// Maximum number of events per task, the newest last.
 const EVENTS_MAX: usize = 20;
 /// Field number of the constraints in a task's configuration.
-const CONSTRAINTS: i16 = 20;
+const CONSTRAINTS_FIELD: i16 = 20;
 /// Maximum number of constraints per task.
 const CONSTRAINTS_MAX: usize = 20;
 
 /// Returns the table in the saved format, or the reason why there is none.
-pub(super) fn bytes(tasks: &[ScheduledTask]) -> Result<Vec<u8>, String> {
+pub(super) fn encode(tasks: &[ScheduledTask]) -> Result<Vec<u8>, String> {
     let columns = vec![
         // Jobs in different environments often have the same name, so the whole key is shown.
-        Column::grouping("key", "Job"),
-        Column::grouping("role", "Role"),
-        Column::grouping("env", "Environment"),
-        Column::grouping("job", "Name"),
-        Column::of("instance", "Instance", ColumnKind::Number),
-        Column::grouping("status", "Status"),
-        Column::grouping("host", "Host"),
-        Column::of("since", "Since", ColumnKind::Time),
-        Column::of("cpus", "CPU", ColumnKind::Number),
-        Column::of("ram_mb", "RAM MB", ColumnKind::Number),
+        Column::groupable("key", "Job"),
+        Column::groupable("role", "Role"),
+        Column::groupable("env", "Environment"),
+        Column::groupable("job", "Name"),
+        Column::with_kind("instance", "Instance", ColumnKind::Number),
+        Column::groupable("status", "Status"),
+        Column::groupable("host", "Host"),
+        Column::with_kind("since", "Since", ColumnKind::Time),
+        Column::with_kind("cpus", "CPU", ColumnKind::Number),
+        Column::with_kind("ram_mb", "RAM MB", ColumnKind::Number),
     ];
     let mut table = Table::new("staged tasks", columns).map_err(error_text)?;
     for task in tasks {
@@ -53,7 +53,7 @@ pub(super) fn bytes(tasks: &[ScheduledTask]) -> Result<Vec<u8>, String> {
         ];
         let key = clean::line(task.id());
         table
-            .push(&key, &cells, details(task))
+            .push(&key, &cells, detail_lines(task))
             .map_err(error_text)?;
     }
     let mut bytes = Vec::new();
@@ -70,16 +70,16 @@ fn resources(task: &ScheduledTask) -> (Option<f64>, Option<i64>, Option<i64>) {
 }
 
 /// Formats a constraint as `name = a, b`, `name != a` or `at most n per name`.
-fn constraint(item: &Wire) -> Option<String> {
+fn describe_constraint(item: &Wire) -> Option<String> {
     let fields = item.as_struct()?;
-    let (name, rule) = (fields.str(1)?, fields.rec(2)?);
-    if let Some(limit) = rule.rec(2).and_then(|limit| limit.get(1)) {
+    let (name, rule) = (fields.str(1)?, fields.get_struct(2)?);
+    if let Some(limit) = rule.get_struct(2).and_then(|limit| limit.get(1)) {
         return Some(format!(
             "constraint: at most {} per {name}",
             limit.as_i32()?
         ));
     }
-    let values = rule.rec(1)?;
+    let values = rule.get_struct(1)?;
     let listed = values.get(2).and_then(Wire::as_items).unwrap_or_default();
     let listed: Vec<&str> = listed.iter().filter_map(Wire::as_str).collect();
     let operator = if matches!(values.get(1), Some(Wire::Bool(true))) {
@@ -93,8 +93,8 @@ fn constraint(item: &Wire) -> Option<String> {
     ))
 }
 
-fn details(task: &ScheduledTask) -> Vec<String> {
-    let mut lines = vec![MEANING.to_owned()];
+fn detail_lines(task: &ScheduledTask) -> Vec<String> {
+    let mut lines = vec![DELETE_WARNING.to_owned()];
     let config = task.assigned_task.task.as_ref();
     if let Some(owner) = config.and_then(|config| config.contact_email.as_deref()) {
         lines.push(format!("owner: {owner}"));
@@ -108,13 +108,13 @@ fn details(task: &ScheduledTask) -> Vec<String> {
     let amounts = amounts.iter().filter(|amount| !amount.is_empty());
     lines.push(format!("resources: {}", amounts.joined(", ")));
     let constraints = config
-        .and_then(|config| config.other.get(CONSTRAINTS)?.as_items())
+        .and_then(|config| config.other.get(CONSTRAINTS_FIELD)?.as_items())
         .unwrap_or_default();
     lines.extend(
         constraints
             .iter()
             .take(CONSTRAINTS_MAX)
-            .filter_map(constraint),
+            .filter_map(describe_constraint),
     );
     let events = task.task_events.as_deref().unwrap_or_default();
     let skipped = events.len().saturating_sub(EVENTS_MAX);

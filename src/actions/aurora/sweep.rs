@@ -10,13 +10,13 @@ use std::time::Duration;
 
 use super::{
     impact,
-    vars::{self, page_of},
+    vars::{self, base_url},
 };
 use crate::prelude::*;
 use aurora::{
     flags::{Flags, TimeAmount},
-    impact::{LiveSide, Master},
-    mesos::state::Standing,
+    impact::{LiveSide, MasterAnswer},
+    mesos::state::FrameworkStatus,
 };
 
 fields! {
@@ -44,25 +44,28 @@ impl Spec for Sweep {
         Some(Outputs::names())
     }
 
-    fn formats(&self) -> Vec<(&Text, Format<'_>)> {
-        vec![(&self.url, Format::Url), (&self.master, Format::MasterUrls)]
+    fn formats(&self) -> Vec<(&Text, ValueFormat<'_>)> {
+        vec![
+            (&self.url, ValueFormat::Url),
+            (&self.master, ValueFormat::MasterUrls),
+        ]
     }
 
     fn describe(&self) -> String {
         format!(
             "calculate when Aurora kills unknown tasks, from {}/vars and {}/state",
-            page_of(&self.url),
+            base_url(&self.url),
             self.master
         )
     }
 
     fn validate(&self, checker: &mut Checker<'_>, path: &DocPath) {
-        checker.url(&self.url, &path.key("url"));
-        checker.url(&self.master, &path.key("master"));
+        checker.check_http_url(&self.url, &path.key("url"));
+        checker.check_http_url(&self.master, &path.key("master"));
     }
 
-    fn told(&self) -> Option<Told> {
-        Some(Told::LossAt)
+    fn report_role(&self) -> Option<ReportRole> {
+        Some(ReportRole::LossAt)
     }
 }
 
@@ -71,31 +74,32 @@ const INITIAL_DELAY: Duration = Duration::from_mins(1);
 /// Default of `-reconciliation_schedule_spread`.
 const SCHEDULE_SPREAD: Duration = Duration::from_mins(30);
 /// A flag that only releases without reconciliation have.
-const GC_EXECUTOR: &str = "gc_executor_path";
+const GC_EXECUTOR_FLAG: &str = "gc_executor_path";
 /// Inventory variable with the speed of a practice cluster.
-const SPEED: &str = "speed";
+const SPEED_VAR: &str = "speed";
 
 #[async_trait]
 impl Probe for Sweep {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let Some(flags) = vars::fetch(context, &self.url).await?.flags() else {
-            return Ok(unknown(
+            return Ok(unknown_time_report(
                 "the scheduler does not show the flags that it was started with",
             ));
         };
-        if flags.has(GC_EXECUTOR) {
-            return Ok(unknown(
+        if flags.has(GC_EXECUTOR_FLAG) {
+            return Ok(unknown_time_report(
                 "this release has no reconciliation; the executors on each host ask at different times",
             ));
         }
-        let delay = match delay(&flags) {
+        let delay = match sweep_delay(&flags) {
             Ok(delay) => delay,
-            Err(why) => return Ok(unknown(&why)),
+            Err(why) => return Ok(unknown_time_report(&why)),
         };
-        let registered = registered_ms(&impact::live(context, self.master.as_str()).await)?;
-        let inventory = &context.world.inventory;
+        let registered =
+            registered_ms(&impact::fetch_live_side(context, self.master.as_str()).await)?;
+        let inventory = &context.env.inventory;
         let speed = inventory
-            .cluster_var(SPEED)
+            .cluster_var(SPEED_VAR)
             .and_then(|speed| speed.as_f64())
             .filter(|speed| inventory.practice && speed.is_finite() && *speed >= 1.0);
         let scaled = delay.div_f64(speed.unwrap_or(1.0));
@@ -111,17 +115,17 @@ impl Probe for Sweep {
             at,
             after,
         };
-        Ok(Report::holds(message).with_outputs(outputs.into()))
+        Ok(Report::passes(message).with_outputs(outputs.into()))
     }
 }
 
-fn unknown(why: &str) -> Report {
+fn unknown_time_report(why: &str) -> Report {
     let outputs = Outputs {
         at_ms: "unknown".into(),
         at: "unknown".into(),
         after: "unknown".into(),
     };
-    Report::holds(format!(
+    Report::passes(format!(
         "it is unknown when the scheduler kills unknown tasks: {why}"
     ))
     .with_outputs(outputs.into())
@@ -137,7 +141,7 @@ fn read_whole_minutes(flags: &Flags, name: &str, default: Duration) -> Result<Du
 }
 
 /// Returns the delay that results from the flags; the error names an unreadable value.
-fn delay(flags: &Flags) -> Result<Duration, String> {
+fn sweep_delay(flags: &Flags) -> Result<Duration, String> {
     let initial = read_whole_minutes(flags, "reconciliation_initial_delay", INITIAL_DELAY)?;
     let spread = read_whole_minutes(flags, "reconciliation_schedule_spread", SCHEDULE_SPREAD)?;
     Ok(initial.saturating_add(spread))
@@ -146,12 +150,12 @@ fn delay(flags: &Flags) -> Result<Duration, String> {
 /// Returns when Aurora's only registered scheduler registered with the master.
 fn registered_ms(live: &LiveSide) -> Result<i64, String> {
     let state = match &live.master {
-        Master::Answered(state) => state,
-        Master::Silent(why) => return Err(why.clone()),
+        MasterAnswer::Answered(state) => state,
+        MasterAnswer::NoAnswer(why) => return Err(why.clone()),
     };
     let active: Vec<_> = state
-        .aurora()
-        .filter(|framework| framework.standing == Standing::Active)
+        .aurora_frameworks()
+        .filter(|framework| framework.status == FrameworkStatus::Active)
         .collect();
     let [framework] = active.as_slice() else {
         return Err(format!(
@@ -179,7 +183,7 @@ mod tests {
             ("-reconciliation_initial_delay=soon", None),
         ];
         for (line, minutes) in cases {
-            let actual = delay(&Flags::parse_line(line))
+            let actual = sweep_delay(&Flags::parse_line(line))
                 .ok()
                 .map(|delay| delay.as_secs() / 60);
             assert_eq!(actual, minutes, "{line}");

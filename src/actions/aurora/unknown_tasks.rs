@@ -4,16 +4,16 @@
 //! them does not answer, the number of kills is reported as unknown.
 
 use super::{
-    earlier_outputs::{path_of, summary_of},
-    impact::{gone, killed_jobs, live, owners_in_words, to_tell},
+    earlier_outputs::{replica_path, replica_summary},
+    impact::{describe_owners, fetch_live_side, jobs_with_kills, killed_jobs_output, lost_jobs},
     progress::read_replica,
 };
 use crate::{
     prelude::*,
     remote_check::{self, FileProbe, FileReport},
 };
-use aurora::impact::{BackupSide, FrameworkFate, Impact, Verdict, assess};
-use logs::replog::{HeldTasks, Status, inspect};
+use aurora::impact::{BackupSide, FrameworkFate, ImpactVerdict, RestoreImpact, assess};
+use logs::replog::{TaskIndex, VotingStatus, inspect};
 
 fields! {
     /// Finds running tasks that the log does not have. If the schedulers start with this log, Aurora kills these tasks at
@@ -56,58 +56,60 @@ impl Spec for UnknownTasks {
         )
     }
 
-    fn registers(&self) -> Vec<&str> {
+    fn needed_registers(&self) -> Vec<&str> {
         vec![&self.replicas]
     }
 
     fn validate(&self, checker: &mut Checker<'_>, path: &DocPath) {
-        checker.url(&self.master, &path.key("master"));
+        checker.check_http_url(&self.master, &path.key("master"));
     }
 }
 
 #[async_trait]
 impl Probe for UnknownTasks {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
-        let (framework, held) = match held(context, &self.replicas).await {
+        let (framework, held) = match fetch_log_tasks(context, &self.replicas).await {
             Ok(held) => held,
-            Err(why) => return Ok(unknown(&why)),
+            Err(why) => return Ok(unknown_kills_report(&why)),
         };
-        let live = live(context, self.master.as_str()).await;
+        let live = fetch_live_side(context, self.master.as_str()).await;
         let impact = assess(
-            &BackupSide::of_log(framework, &live, |id| held.status(id)),
+            &BackupSide::from_log(framework, &live, |id| held.status(id)),
             &live,
         );
-        Ok(report(&impact))
+        Ok(impact_report(&impact))
     }
 }
 
 /// Returns the framework id and the tasks of the log, from the readable voting replica with the highest
 /// position.
-async fn held(
+async fn fetch_log_tasks(
     context: &Context<'_>,
     replicas: &str,
-) -> Result<(Option<String>, HeldTasks), String> {
+) -> Result<(Option<String>, TaskIndex), String> {
     let mut voting = Vec::new();
     for (host, _) in context.results(replicas) {
-        let view = summary_of(context, replicas, host)?.map(|summary| summary.mesos_view);
-        if let (Some(view), Some(path)) = (view, path_of(context, replicas, host.as_str())) {
-            voting.extend((view.status == Some(Status::Voting)).then_some((view.end, host, path)));
+        let view = replica_summary(context, replicas, host)?.map(|summary| summary.mesos_view);
+        if let (Some(view), Some(path)) = (view, replica_path(context, replicas, host.as_str())) {
+            voting.extend(
+                (view.status == Some(VotingStatus::Voting)).then_some((view.end, host, path)),
+            );
         }
     }
     voting.sort_by_key(|(end, ..)| std::cmp::Reverse(*end));
     let mut why = "no replica votes".to_owned();
     for (_, name, path) in voting {
-        let Some(host) = context.world.hosts.get(name) else {
+        let Some(host) = context.env.hosts.get(name) else {
             continue;
         };
         let result = remote_check::read(
-            &context.on(name, host),
+            &context.for_host(name, host),
             FileProbe::HeldTasks {
                 path: path.to_owned(),
             },
         )
         .await;
-        if let Some(held) = result.values.as_deref().and_then(HeldTasks::from_bytes) {
+        if let Some(held) = result.values.as_deref().and_then(TaskIndex::from_bytes) {
             let framework = result
                 .report
                 .outputs
@@ -121,13 +123,16 @@ async fn held(
 }
 
 /// Reads the log on the host of the context.
-pub(crate) async fn held_here(context: &Context<'_>, path: &str) -> Result<FileReport, String> {
+pub(crate) async fn read_tasks_on_host(
+    context: &Context<'_>,
+    path: &str,
+) -> Result<FileReport, String> {
     let inspection = read_replica(context, path, inspect).await?;
     if !(inspection.mesos_view.certain && inspection.content.held.complete) {
         return Err(format!("{path} could not be read completely"));
     }
     let message = format!("{} tasks in {path}", inspection.content.held.tasks);
-    let report = Report::holds(message)
+    let report = Report::passes(message)
         .with_outputs(json!({ "framework_id": inspection.content.held.framework_id }));
     Ok(FileReport {
         report,
@@ -135,7 +140,7 @@ pub(crate) async fn held_here(context: &Context<'_>, path: &str) -> Result<FileR
     })
 }
 
-pub(super) fn report(impact: &Impact) -> Report {
+pub(super) fn impact_report(impact: &RestoreImpact) -> Report {
     let reason = match impact.framework.fate {
         FrameworkFate::NotInBackup => {
             "the log has no framework id: the scheduler registers as a new framework"
@@ -148,7 +153,7 @@ pub(super) fn report(impact: &Impact) -> Report {
         | FrameworkFate::Disconnected
         | FrameworkFate::Recovered
         | FrameworkFate::Unknown => {
-            return adopted(impact);
+            return adopted_report(impact);
         }
     };
     let others: u64 = impact
@@ -159,40 +164,40 @@ pub(super) fn report(impact: &Impact) -> Report {
         .sum();
     let message =
         format!("{reason}. NO RUNNING TASK IS ADOPTED: {others} continue without a scheduler");
-    not_counted(&message, "every owner")
+    uncounted_report(&message, "every owner")
 }
 
 /// Aurora keeps the framework of the log, and kills the tasks that it does not know.
-fn adopted(impact: &Impact) -> Report {
-    if impact.framework.fate == FrameworkFate::Unknown || impact.verdict == Verdict::Unknown {
-        return unknown(
+fn adopted_report(impact: &RestoreImpact) -> Report {
+    if impact.framework.fate == FrameworkFate::Unknown || impact.verdict == ImpactVerdict::Unknown {
+        return unknown_kills_report(
             impact
                 .unknowns
                 .first()
                 .map_or("the Mesos master does not answer", |note| &note.message),
         );
     }
-    let (affected, message) = (to_tell(impact), impact.kills_in_words());
+    let (affected, message) = (jobs_with_kills(impact), impact.describe_kills());
     let spares = text_if(affected.is_empty(), format!("{message}."));
     let mut outputs = json!({
         "kills": impact.kills(), "kills_text": message, "spares": spares,
-        "killed_jobs": killed_jobs(&affected, &gone(impact)), "owners_text": owners_in_words(&affected),
+        "killed_jobs": killed_jobs_output(&affected, &lost_jobs(impact)), "owners_text": describe_owners(&affected),
     });
     if !affected.is_empty() {
         add_member(&mut outputs, "costs", json!(message));
     }
-    Report::holds(message).with_outputs(outputs)
+    Report::passes(message).with_outputs(outputs)
 }
 
-pub(super) fn unknown(why: &str) -> Report {
+pub(super) fn unknown_kills_report(why: &str) -> Report {
     let why = clean::line(why);
     let message = format!("It is UNKNOWN how many running tasks Aurora will kill: {why}");
-    not_counted(&message, "unknown")
+    uncounted_report(&message, "unknown")
 }
 
-fn not_counted(message: &str, owners: &str) -> Report {
+fn uncounted_report(message: &str, owners: &str) -> Report {
     let outputs = json!({
         "kills": "unknown", "kills_text": message, "costs": message, "spares": "", "killed_jobs": [], "owners_text": owners
     });
-    Report::holds(message).with_outputs(outputs)
+    Report::passes(message).with_outputs(outputs)
 }

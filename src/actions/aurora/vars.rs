@@ -4,11 +4,11 @@
 
 use std::collections::BTreeMap;
 
-use super::api::client;
-use crate::{client::ClientError, context::worse, prelude::*};
+use super::api::scheduler_client;
+use crate::{client::ClientError, context::worse_finding, prelude::*};
 
 /// Returns the base URL of a scheduler's pages. `url` may also be the URL of its API, which is a path below them.
-pub(super) fn page_of(url: &Text) -> &str {
+pub(super) fn base_url(url: &Text) -> &str {
     let url = url.as_str().trim_end_matches('/');
     url.strip_suffix("/api").unwrap_or(url)
 }
@@ -28,8 +28,8 @@ fields! {
 }
 
 impl Spec for Vars {
-    fn formats(&self) -> Vec<(&Text, Format<'_>)> {
-        vec![(&self.url, Format::Url)]
+    fn formats(&self) -> Vec<(&Text, ValueFormat<'_>)> {
+        vec![(&self.url, ValueFormat::Url)]
     }
 
     fn describe(&self) -> String {
@@ -37,16 +37,19 @@ impl Spec for Vars {
             .at_least
             .iter()
             .map(|(name, count)| format!("{name} at least {count}"));
-        let parts: Vec<String> = [listed(&self.has, ", "), listed(&self.any, " or ")]
-            .into_iter()
-            .filter(|part| !part.is_empty())
-            .chain(counts)
-            .collect();
-        format!("GET {}/vars: {}", page_of(&self.url), parts.join(", "))
+        let parts: Vec<String> = [
+            describe_pairs(&self.has, ", "),
+            describe_pairs(&self.any, " or "),
+        ]
+        .into_iter()
+        .filter(|part| !part.is_empty())
+        .chain(counts)
+        .collect();
+        format!("GET {}/vars: {}", base_url(&self.url), parts.join(", "))
     }
 
     fn validate(&self, checker: &mut Checker<'_>, path: &DocPath) {
-        checker.url(&self.url, &path.key("url"));
+        checker.check_http_url(&self.url, &path.key("url"));
         if self.has.is_empty() && self.any.is_empty() && self.at_least.is_empty() {
             checker.report(
                 path,
@@ -57,7 +60,7 @@ impl Spec for Vars {
     }
 }
 
-fn listed(pairs: &BTreeMap<String, Text>, between: &str) -> String {
+fn describe_pairs(pairs: &BTreeMap<String, Text>, between: &str) -> String {
     let pairs = pairs
         .iter()
         .map(|(name, value)| format!("{name} = {value}"));
@@ -70,7 +73,7 @@ impl Probe for Vars {
         let actual = fetch(context, &self.url).await?;
         let value = |name: &str| actual.values.get(name).map(ToString::to_string);
         let has = self.has.iter().map(|(name, expected)| {
-            let passes = value(name).is_some_and(|actual| fits(&actual, expected));
+            let passes = value(name).is_some_and(|actual| is_allowed(&actual, expected));
             (name, passes, expected.as_str().replace('|', " or "))
         });
         let at_least = self.at_least.iter().map(|(name, expected)| {
@@ -89,7 +92,7 @@ impl Probe for Vars {
                 }
                 None => {
                     lines.insert(0, format!("{name} is missing"));
-                    worst = worse(worst, Finding::Unknown);
+                    worst = worse_finding(worst, Finding::Unknown);
                 }
             }
         }
@@ -100,11 +103,11 @@ impl Probe for Vars {
                 lines.push(format!("{name} is missing"));
                 continue;
             };
-            any = finding(any == Finding::Holds || fits(&actual, expected));
+            any = finding_from_bool(any == Finding::Holds || is_allowed(&actual, expected));
             lines.push(format!("{name} is {actual}"));
         }
         if !self.any.is_empty() {
-            worst = worse(worst, any);
+            worst = worse_finding(worst, any);
         }
         let lines: Vec<String> = lines.iter().map(clean::line).collect();
         let names = self.has.keys().chain(self.at_least.keys());
@@ -118,7 +121,7 @@ impl Probe for Vars {
 }
 
 /// Returns whether a value is one of those in `allowed`, which are separated by `|`.
-fn fits(value: &str, allowed: &Text) -> bool {
+fn is_allowed(value: &str, allowed: &Text) -> bool {
     allowed
         .as_str()
         .split('|')
@@ -126,7 +129,7 @@ fn fits(value: &str, allowed: &Text) -> bool {
 }
 
 /// Returns the command-line flags that a scheduler exports.
-pub(crate) async fn flags_of(
+pub(crate) async fn fetch_flags(
     context: &Context<'_>,
     url: &Text,
 ) -> Result<aurora::flags::Flags, String> {
@@ -142,5 +145,5 @@ pub(super) async fn fetch(
     context: &Context<'_>,
     url: &Text,
 ) -> Result<aurora::vars::Vars, ClientError> {
-    client(context, url)?.vars().await
+    scheduler_client(context, url)?.vars().await
 }

@@ -2,13 +2,18 @@
 
 use serde::Deserialize as _;
 
-use super::earlier_outputs::{Ends, ends, logs_of, path_of, replicas, with_watched};
-use crate::{declare::registers, prelude::*};
+use super::earlier_outputs::{
+    LogEndOutputs, combine_with_watched, end_outputs, load_replicas, log_summaries, replica_path,
+};
+use crate::{declare::register_names, prelude::*};
 use logs::{
-    logscan::{leadership, messages},
+    logscan::{judge_leadership, unusual_messages},
     replog::{
-        Span,
-        verdict::{self, Answer, AnswerCheck, Answers, Decision, Evidence, Question},
+        PositionSpan,
+        verdict::{
+            self, AnswerCheck, LogDecision, TriageAnswer, TriageAnswers, TriageQuestion,
+            VerdictInput,
+        },
     },
 };
 
@@ -19,7 +24,7 @@ fields! {
     /// - `decision`: `healthy`, `reinitialize`, `survivor`, `one_replica`, `not_the_log` or `cannot_tell`
     /// - `headline`, `diagnosis`: the decision in words, and the situation in a few words
     /// - `reason`, `because`, `reasons`: the first reason, its beginning, and all reasons
-    /// - `way`, `way_back`: `restore` or `recover the log`, and what that does
+    /// - `way`, `describe_recovery`: `restore` or `recover the log`, and what that does
     /// - `copy_loses`: what is lost if the last good copy is written to the others
     /// - `if_left`: what happens to the cluster if nothing is done
     /// - `host`, `path`: the replica that the decision is about, and its log
@@ -92,7 +97,7 @@ outputs! {
         copy_first: Value,
         verdict: Value,
         page: Vec<String>,
-        ends: Ends,
+        ends: LogEndOutputs,
     }
 }
 
@@ -101,8 +106,8 @@ impl Spec for Verdict {
         Some(Outputs::names())
     }
 
-    fn formats(&self) -> Vec<(&Text, Format<'_>)> {
-        vec![(&self.quorum, Format::Quorum(None))]
+    fn formats(&self) -> Vec<(&Text, ValueFormat<'_>)> {
+        vec![(&self.quorum, ValueFormat::Quorum(None))]
     }
 
     fn describe(&self) -> String {
@@ -112,8 +117,8 @@ impl Spec for Verdict {
         )
     }
 
-    fn registers(&self) -> Vec<&str> {
-        registers(
+    fn needed_registers(&self) -> Vec<&str> {
+        register_names(
             &self.replicas,
             &[&self.logs, &self.watched, &self.running, &self.brought_back],
         )
@@ -125,40 +130,40 @@ impl Spec for Verdict {
 }
 
 /// Added to the advice to back up the survivor.
-const BY_HAND_ALONE: &str =
+const MANUAL_BACKUP_NOTE: &str =
     "you need that backup only if you work by hand: Firstlight renames the old logs and keeps them";
 
 #[async_trait]
 impl Probe for Verdict {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let quorum = parse_quorum(&self.quorum)?;
-        let (replicas, mut notes) = replicas(context, &self.replicas).await?;
+        let (replicas, mut notes) = load_replicas(context, &self.replicas).await?;
         let summaries = self
             .logs
             .as_ref()
-            .map(|logs| logs_of(context, logs))
+            .map(|logs| log_summaries(context, logs))
             .unwrap_or_default();
-        let (leadership, leading) = leadership(&summaries);
-        let evidence = Evidence {
+        let (leadership, leading) = judge_leadership(&summaries);
+        let evidence = VerdictInput {
             replicas,
             quorum,
-            answers: Answers {
-                failing_over: answer(&self.flapping)?,
-                unusual_messages: answer(&self.messages)?,
-                log_corrupt: answer(&self.damaged)?,
+            answers: TriageAnswers {
+                failing_over: parse_answer(&self.flapping)?,
+                unusual_messages: parse_answer(&self.messages)?,
+                log_corrupt: parse_answer(&self.damaged)?,
             },
-            leadership: with_watched(leadership, context, self.watched.as_deref()),
-            leading,
-            messages: messages(&summaries),
-            left_out: context.left_out(),
-            running: running(context, self.running.as_deref()),
-            given_up: given_up(context, self.brought_back.as_deref()),
-            ..Evidence::default()
+            leadership: combine_with_watched(leadership, context, self.watched.as_deref()),
+            leadership_description: leading,
+            messages: unusual_messages(&summaries),
+            excluded: context.excluded_hosts(),
+            running_tasks: running_task_count(context, self.running.as_deref()),
+            accepted_losses: known_lost_positions(context, self.brought_back.as_deref()),
+            ..VerdictInput::default()
         };
         if let Some(live) = evidence
             .replicas
             .iter()
-            .find(|replica| self.stopped && replica.live)
+            .find(|replica| self.stopped && replica.is_running)
         {
             let host = clean::line(&live.host);
             return Ok(Report::fails(format!(
@@ -167,8 +172,8 @@ impl Probe for Verdict {
         }
         let mut judged = verdict::judge(&evidence);
         judged.missing.append(&mut notes);
-        let (decision, host) = (judged.decision.word(), judged.decision.host());
-        let is_survivor = matches!(judged.decision, Decision::DoNotTouchSurvivor { .. });
+        let (decision, host) = (judged.decision.as_str(), judged.decision.host());
+        let is_survivor = matches!(judged.decision, LogDecision::DoNotTouchSurvivor { .. });
         let reasons: Vec<String> = judged
             .reasons
             .iter()
@@ -178,77 +183,89 @@ impl Probe for Verdict {
             .first()
             .map_or("no reason was found", String::as_str);
         let mut details = vec![judged.headline()];
-        details.extend(is_survivor.then(|| BY_HAND_ALONE.to_owned()));
-        details.extend(judged.answers.iter().map(beside).chain(reasons.clone()));
+        details.extend(is_survivor.then(|| MANUAL_BACKUP_NOTE.to_owned()));
+        details.extend(
+            judged
+                .answers
+                .iter()
+                .map(describe_answer_check)
+                .chain(reasons.clone()),
+        );
         for missing in &judged.missing {
             details.push(format!("unknown: {missing}"));
         }
         let [flapping, messages, damaged] =
-            [Question::A1, Question::A2, Question::A3].map(|question| {
+            [TriageQuestion::A1, TriageQuestion::A2, TriageQuestion::A3].map(|question| {
                 let answer = judged
                     .answers
                     .iter()
                     .find(|check| check.question == question);
-                answer.map(|check| check.evidence.word()).into()
+                answer.map(|check| check.evidence.as_str()).into()
             });
-        let report = Report::holds(format!("{decision}: {reason}{}", context.but_for()));
+        let report = Report::passes(format!(
+            "{decision}: {reason}{}",
+            context.excluded_hosts_note()
+        ));
         let outputs = Outputs {
             decision,
-            contrary: in_a_word(judged.contrary().len()),
-            initialize: judged.decision == Decision::Reinitialize,
+            contrary: none_one_or_several(judged.conflicting_hosts().len()),
+            initialize: judged.decision == LogDecision::Reinitialize,
             reason: reason.to_owned(),
             host: host.unwrap_or_default().to_owned(),
             path: host
-                .and_then(|host| path_of(context, &self.replicas, host))
+                .and_then(|host| replica_path(context, &self.replicas, host))
                 .unwrap_or_default()
                 .to_owned(),
             headline: judged.headline(),
             diagnosis: json!(judged.diagnosis()),
-            way_back: way_back(&judged, &evidence),
+            way_back: describe_recovery(&judged, &evidence),
             way: if is_survivor {
                 "recover the log"
             } else {
                 "restore a backup"
             },
-            unnamed: match evidence.unnamed() {
+            unnamed: match evidence.unlisted_replicas() {
                 0 => "none".to_owned(),
                 count => count.to_string(),
             },
-            copy_loses: json!(judged.copy_loses()),
-            if_left: json!(judged.if_left()),
+            copy_loses: json!(judged.describe_copy_loss()),
+            if_left: json!(judged.describe_abort()),
             because: reason.split(". ").next().unwrap_or_default().to_owned(),
             replicas: json!(judged.replicas),
-            seen: seen(&judged.answers),
+            seen: describe_evidence(&judged.answers),
             flapping,
             messages,
             damaged,
             reasons,
             missing: judged.missing.clone(),
-            contradicted: judged.contradicted().next().is_some(),
-            challenge: judged.contradicted().map(challenge).joined("; "),
+            contradicted: judged.contradicted_answers().next().is_some(),
+            challenge: judged
+                .contradicted_answers()
+                .map(describe_contradiction)
+                .joined("; "),
             copy_first: json!(judged.copy_first),
             verdict: json!(judged),
             page: details.clone(),
-            ends: ends(context, &self.replicas)?,
+            ends: end_outputs(context, &self.replicas)?,
         };
         Ok(report.with_details(details).with_outputs(outputs.into()))
     }
 }
 
 /// Describes how the state can be recovered, and which excluded hosts may still have it.
-fn way_back(judged: &verdict::Verdict, evidence: &Evidence) -> String {
-    let way = judged.way_back();
+fn describe_recovery(judged: &verdict::LogVerdict, evidence: &VerdictInput) -> String {
+    let way = judged.describe_recovery();
     let (is_restore, unnamed) = (
-        judged.decision == Decision::Reinitialize,
-        evidence.unnamed(),
+        judged.decision == LogDecision::Reinitialize,
+        evidence.unlisted_replicas(),
     );
-    let excluded = evidence.left_out.join(" and ");
-    match evidence.left_out.as_slice() {
+    let excluded = evidence.excluded.join(" and ");
+    match evidence.excluded.as_slice() {
         [] if is_restore && unnamed > 0 => {
             format!("{way}. {unnamed} more, not in the inventory, MAY STILL HAVE THE LOG")
         }
         [_, ..] if is_restore => format!("{way}. {excluded} (excluded) MAY STILL HAVE THE LOG"),
-        [_, ..] if judged.decision.word() == "survivor" => {
+        [_, ..] if judged.decision.as_str() == "survivor" => {
             format!("{way}. {excluded} (excluded) MAY HAVE NEWER ENTRIES")
         }
         _ => way,
@@ -260,17 +277,17 @@ pub(super) fn parse_quorum<T: std::str::FromStr>(text: &Text) -> Result<T, Strin
 }
 
 /// Returns what the evidence says about each question.
-fn seen(answers: &[AnswerCheck]) -> String {
+fn describe_evidence(answers: &[AnswerCheck]) -> String {
     let (mut present, mut absent, mut unknown) = (Vec::new(), Vec::new(), Vec::new());
     for check in answers {
-        let mut finding = check.question.short().to_owned();
+        let mut finding = check.question.label().to_owned();
         if check.contradicts {
-            finding = format!("{finding} (you said {})", check.answered.word());
+            finding = format!("{finding} (you said {})", check.answered.as_str());
         }
         match check.evidence {
-            Answer::Yes => present.push(finding),
-            Answer::No => absent.push(format!("no {finding}")),
-            Answer::Unsure => unknown.push(finding),
+            TriageAnswer::Yes => present.push(finding),
+            TriageAnswer::No => absent.push(format!("no {finding}")),
+            TriageAnswer::Unsure => unknown.push(finding),
         }
     }
     let known = present.iter().chain(&absent).joined_or(", ", "nothing");
@@ -281,13 +298,13 @@ fn seen(answers: &[AnswerCheck]) -> String {
 }
 
 /// Returns how many tasks the Mesos master knew, if it was asked.
-pub(super) fn running(context: &Context<'_>, register: Option<&str>) -> Option<u64> {
+pub(super) fn running_task_count(context: &Context<'_>, register: Option<&str>) -> Option<u64> {
     context
         .results(register?)
         .find_map(|(_, outputs)| outputs["tasks"].as_u64())
 }
 
-fn in_a_word(number: usize) -> &'static str {
+fn none_one_or_several(number: usize) -> &'static str {
     match number {
         0 => "none",
         1 => "one",
@@ -296,38 +313,41 @@ fn in_a_word(number: usize) -> &'static str {
 }
 
 /// Returns what the recovered log lacks, according to its verdict.
-pub(super) fn given_up(context: &Context<'_>, brought_back: Option<&str>) -> Vec<Span> {
+pub(super) fn known_lost_positions(
+    context: &Context<'_>,
+    brought_back: Option<&str>,
+) -> Vec<PositionSpan> {
     let result = brought_back.and_then(|register| context.first_result(register));
     let judged =
-        result.and_then(|outputs| verdict::Verdict::deserialize(outputs.get("verdict")?).ok());
+        result.and_then(|outputs| verdict::LogVerdict::deserialize(outputs.get("verdict")?).ok());
     judged.map(|judged| judged.lacks).unwrap_or_default()
 }
 
 /// Describes an answer that contradicts the evidence.
-fn challenge(check: &AnswerCheck) -> String {
-    let (asked, answered, says) = (&check.asked, check.answered.word(), &check.says);
+fn describe_contradiction(check: &AnswerCheck) -> String {
+    let (asked, answered, says) = (&check.asked, check.answered.as_str(), &check.says);
     format!("you answered {answered} to \u{201c}{asked}?\u{201d}; the evidence: {says}")
 }
 
-fn beside(check: &AnswerCheck) -> String {
+fn describe_answer_check(check: &AnswerCheck) -> String {
     let sign = text_if(check.contradicts, ", AGAINST THE EVIDENCE");
-    let (question, asked, answered) = (check.question, &check.asked, check.answered.word());
+    let (question, asked, answered) = (check.question, &check.asked, check.answered.as_str());
     let you = text_if(
-        check.answered != Answer::Unsure,
+        check.answered != TriageAnswer::Unsure,
         format!("you {answered}, "),
     );
     format!(
         "{question:?} {asked}: {you}evidence {}{sign} ({})",
-        check.evidence.word(),
+        check.evidence.as_str(),
         check.says
     )
 }
 
-fn answer(text: &Text) -> Result<Answer, String> {
+fn parse_answer(text: &Text) -> Result<TriageAnswer, String> {
     match text.as_str().trim() {
-        "yes" => Ok(Answer::Yes),
-        "no" => Ok(Answer::No),
-        "unsure" | "" => Ok(Answer::Unsure),
+        "yes" => Ok(TriageAnswer::Yes),
+        "no" => Ok(TriageAnswer::No),
+        "unsure" | "" => Ok(TriageAnswer::Unsure),
         other => Err(format!("{other:?} is neither yes, no nor unsure")),
     }
 }

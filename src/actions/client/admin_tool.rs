@@ -12,13 +12,13 @@ use super::{
 };
 
 use aurora::{
-    admin::{self, AdminCall, AdminError, AdminRan, AdminReply, CLUSTER},
-    api::{self, Method},
+    admin::{self, AdminCall, AdminError, AdminOutput, AdminReply, CLUSTER},
+    api::{self, ApiMethod},
     schema::{SetOf, Thrift as _},
     types::{Response, ResultMember, TaskQuery},
     value::Struct,
 };
-use hosts::{End, Host, Quiet, Run, Stop};
+use hosts::{DiscardOutput, Host, ProgramEnd, Run, StopSignal};
 use reqwest::Url;
 use std::{
     fs::{self, DirBuilder, OpenOptions},
@@ -33,7 +33,7 @@ use std::{
 };
 
 /// Maximum size of the output of `aurora_admin`: 100,000 staged tasks need about 12 MB.
-const PRINTED_BYTES_MAX: usize = 64 << 20;
+const STDOUT_BYTES_MAX: usize = 64 << 20;
 
 /// The command and how to run it.
 #[derive(Clone, Debug)]
@@ -48,31 +48,36 @@ pub struct AdminTool {
 
 impl AdminTool {
     /// Converts an API call to a call of the command; `None` if the command does not support it, so that HTTP is used.
-    pub(super) fn takes(method: Method, args: &Struct) -> Result<Option<AdminCall>, ClientError> {
+    pub(super) fn convert_call(
+        method: ApiMethod,
+        args: &Struct,
+    ) -> Result<Option<AdminCall>, ClientError> {
         Ok(Some(match method {
-            Method::ListBackups => AdminCall::ListBackups,
-            Method::StageRecovery => AdminCall::Stage(args.str(1).unwrap_or_default().to_owned()),
-            Method::QueryRecovery => AdminCall::PrintTasks,
-            Method::CommitRecovery => AdminCall::Commit,
-            Method::UnloadRecovery => AdminCall::Unload,
-            Method::PerformBackup => AdminCall::BackupNow,
-            Method::Snapshot => AdminCall::Snapshot,
-            Method::DeleteRecoveryTasks => {
-                let query = api::query_of(args);
+            ApiMethod::ListBackups => AdminCall::ListBackups,
+            ApiMethod::StageRecovery => {
+                AdminCall::Stage(args.str(1).unwrap_or_default().to_owned())
+            }
+            ApiMethod::QueryRecovery => AdminCall::PrintTasks,
+            ApiMethod::CommitRecovery => AdminCall::Commit,
+            ApiMethod::UnloadRecovery => AdminCall::Unload,
+            ApiMethod::PerformBackup => AdminCall::BackupNow,
+            ApiMethod::Snapshot => AdminCall::Snapshot,
+            ApiMethod::DeleteRecoveryTasks => {
+                let query = api::query_from_args(args);
                 let ids = query.task_ids.clone().unwrap_or_default().0;
                 if ids.is_empty() || query != TaskQuery::ids(ids.iter().map(String::as_str)) {
-                    return Err(refused("aurora_admin can only delete tasks by id"));
+                    return Err(not_sent_error("aurora_admin can only delete tasks by id"));
                 }
                 if ids
                     .iter()
                     .any(|id| id.is_empty() || id.starts_with('-') || id.contains([',', '\0']))
                 {
-                    return Err(refused(
+                    return Err(not_sent_error(
                         "an id is empty, begins with a dash or contains a comma",
                     ));
                 }
                 if ids.iter().map(|id| id.len() + 1).sum::<usize>() > admin::IDS_BYTES_MAX {
-                    return Err(refused(
+                    return Err(not_sent_error(
                         "these are too many ids for one command line; delete fewer at once",
                     ));
                 }
@@ -91,7 +96,7 @@ impl AdminTool {
         bypass: bool,
         timeout: Duration,
     ) -> Result<AdminReply, AdminError> {
-        let config = OwnConfig::write(base, self.auth_mechanism.as_deref())
+        let config = TempConfig::write(base, self.auth_mechanism.as_deref())
             .map_err(|error| AdminError::NotRun(format!("its clusters.json: {error}")))?;
         // Standard error is added to standard output, because only the end of standard error would be kept.
         let shell = ["/bin/sh", "-c", "exec \"$@\" 2>&1", "sh"].map(str::to_owned);
@@ -103,27 +108,27 @@ impl AdminTool {
             "AURORA_CONFIG_ROOT".to_owned(),
             config.0.display().to_string(),
         );
-        run.keep_bytes = PRINTED_BYTES_MAX;
+        run.stdout_limit = STDOUT_BYTES_MAX;
         let ran = with_wait_message(
             &format!("aurora_admin at {base}"),
             timeout,
-            self.host.exec(&run, &Quiet, &Stop::never()),
+            self.host.exec(&run, &DiscardOutput, &StopSignal::never()),
         )
         .await
         .map_err(|error| AdminError::NotRun(error.into()))?;
-        let ran = AdminRan {
-            code: match ran.end {
-                End::Exited(code) if !ran.stdout_cut => Some(code),
+        let ran = AdminOutput {
+            exit_code: match ran.end {
+                ProgramEnd::Exited(code) if !ran.stdout_truncated => Some(code),
                 _ => None,
             },
-            out: String::from_utf8_lossy(&ran.stdout).into_owned(),
-            err: String::from_utf8_lossy(&ran.stderr).into_owned(),
+            stdout: String::from_utf8_lossy(&ran.stdout).into_owned(),
+            stderr: String::from_utf8_lossy(&ran.stderr).into_owned(),
         };
-        admin::read(call, &ran)
+        admin::parse_output(call, &ran)
     }
 }
 
-fn refused(why: &str) -> ClientError {
+fn not_sent_error(why: &str) -> ClientError {
     ClientError::Command {
         why: why.to_owned(),
         sent: Sent::No,
@@ -131,7 +136,7 @@ fn refused(why: &str) -> ClientError {
 }
 
 /// Converts the output to the form of an HTTP answer.
-pub(super) fn response(call: &AdminCall, reply: AdminReply, query: &TaskQuery) -> Response {
+pub(super) fn to_response(call: &AdminCall, reply: AdminReply, query: &TaskQuery) -> Response {
     match call {
         AdminCall::ListBackups => reply
             .response
@@ -166,9 +171,9 @@ impl From<AdminError> for ClientError {
 }
 
 /// A private directory with a `clusters.json`, which is removed when this is dropped.
-struct OwnConfig(PathBuf);
+struct TempConfig(PathBuf);
 
-impl OwnConfig {
+impl TempConfig {
     fn write(base: &Url, auth_mechanism: Option<&str>) -> io::Result<Self> {
         static MADE: AtomicU64 = AtomicU64::new(0);
         let number = MADE.fetch_add(1, Ordering::Relaxed);
@@ -186,7 +191,7 @@ impl OwnConfig {
     }
 }
 
-impl Drop for OwnConfig {
+impl Drop for TempConfig {
     fn drop(&mut self) {
         drop(fs::remove_dir_all(&self.0));
     }

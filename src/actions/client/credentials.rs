@@ -5,10 +5,10 @@
 
 use super::{
     netrc::{self, NETRC_BYTES_MAX},
-    options::Login,
+    options::BasicLogin,
 };
 use aurora::secret::Secret;
-use runbook::inventory::Password;
+use runbook::inventory::PasswordSource;
 use std::{
     env,
     fs::File,
@@ -21,20 +21,20 @@ use text::decode;
 /// Maximum size of a password file.
 const SECRET_BYTES_MAX: u64 = 64 << 10;
 /// Permission bits that let others read or change a file.
-const OPEN_BITS: u32 = 0o077;
+const GROUP_AND_OTHER_BITS: u32 = 0o077;
 
 /// Reads a secret from a variable, or from the first line of a file that only its owner may read.
-pub fn read_secret(source: &Password) -> Result<Secret, String> {
+pub fn read_secret(source: &PasswordSource) -> Result<Secret, String> {
     match source {
-        Password::Env(name) => match env::var(name) {
+        PasswordSource::Env(name) => match env::var(name) {
             Ok(value) if !value.is_empty() => Ok(Secret::new(value)),
             _ => Err(format!("the environment variable {name} is not set")),
         },
-        Password::File(path) => {
-            let read = read_start(path.as_ref(), SECRET_BYTES_MAX);
+        PasswordSource::File(path) => {
+            let read = read_limited(path.as_ref(), SECRET_BYTES_MAX);
             let (bytes, mode) = check_size(read, path, SECRET_BYTES_MAX)?;
             check_mode(path, mode)?;
-            let bytes = decode::whole(&bytes);
+            let bytes = decode::to_utf8(&bytes);
             let text = str::from_utf8(&bytes)
                 .map_err(|_| format!("{path} cannot be used: it is not text"))?;
             match text.lines().next() {
@@ -46,10 +46,10 @@ pub fn read_secret(source: &Password) -> Result<Secret, String> {
 }
 
 /// The content of a file, and its permissions.
-type Content = (Vec<u8>, u32);
+type BytesAndMode = (Vec<u8>, u32);
 
 /// Reads one byte more than the limit, so that a longer file is noticed.
-fn read_start(path: &Path, limit: u64) -> io::Result<Content> {
+fn read_limited(path: &Path, limit: u64) -> io::Result<BytesAndMode> {
     let file = File::open(path)?;
     let mode = file.metadata()?.mode() & 0o777;
     let mut bytes = Vec::new();
@@ -57,7 +57,11 @@ fn read_start(path: &Path, limit: u64) -> io::Result<Content> {
     Ok((bytes, mode))
 }
 
-fn check_size(read: io::Result<Content>, path: &str, limit: u64) -> Result<Content, String> {
+fn check_size(
+    read: io::Result<BytesAndMode>,
+    path: &str,
+    limit: u64,
+) -> Result<BytesAndMode, String> {
     let (bytes, mode) = read.map_err(|error| format!("reading {path}: {error}"))?;
     if bytes.len() as u64 > limit {
         return Err(format!(
@@ -68,7 +72,7 @@ fn check_size(read: io::Result<Content>, path: &str, limit: u64) -> Result<Conte
 }
 
 fn check_mode(path: &str, mode: u32) -> Result<(), String> {
-    if mode & OPEN_BITS != 0 {
+    if mode & GROUP_AND_OTHER_BITS != 0 {
         return Err(format!(
             "{path} has mode {mode:03o}: others can read it; chmod 600 {path}"
         ));
@@ -77,7 +81,7 @@ fn check_mode(path: &str, mode: u32) -> Result<(), String> {
 }
 
 /// Returns the entry for a host in `$NETRC` or `~/.netrc`. A missing file means no credentials.
-pub(super) fn from_netrc(host: &str) -> Result<Option<Login>, String> {
+pub(super) fn from_netrc(host: &str) -> Result<Option<BasicLogin>, String> {
     let path = env::var_os("NETRC")
         .filter(|path| !path.is_empty())
         .map(PathBuf::from)
@@ -85,8 +89,8 @@ pub(super) fn from_netrc(host: &str) -> Result<Option<Login>, String> {
     path.map_or(Ok(None), |path| netrc_login(&path, host))
 }
 
-fn netrc_login(path: &Path, host: &str) -> Result<Option<Login>, String> {
-    let read = read_start(path, NETRC_BYTES_MAX);
+fn netrc_login(path: &Path, host: &str) -> Result<Option<BasicLogin>, String> {
+    let read = read_limited(path, NETRC_BYTES_MAX);
     if read
         .as_ref()
         .is_err_and(|error| error.kind() == io::ErrorKind::NotFound)
@@ -96,7 +100,7 @@ fn netrc_login(path: &Path, host: &str) -> Result<Option<Login>, String> {
     let path = path.to_string_lossy();
     let (bytes, mode) = check_size(read, &path, NETRC_BYTES_MAX)?;
     // Invalid text and the permissions only matter if the file has an entry for this host.
-    let login = netrc::login(&String::from_utf8_lossy(&decode::whole(&bytes)), host)
+    let login = netrc::login(&String::from_utf8_lossy(&decode::to_utf8(&bytes)), host)
         .map_err(|why| format!("{path}: {why}"))?;
     if login.is_some() {
         check_mode(&path, mode)?;
@@ -118,10 +122,10 @@ mod tests {
     }
 
     #[test]
-    fn a_password_is_the_first_line_of_a_file_of_ones_own() {
+    fn password_is_the_first_line_of_a_private_file() {
         let read = |text: &str, mode| {
             let (_dir, path) = file(text, mode);
-            read_secret(&Password::File(path.display().to_string()))
+            read_secret(&PasswordSource::File(path.display().to_string()))
                 .map(|secret| secret.expose().to_owned())
         };
         assert_eq!(read("pass word\nmore\n", 0o600), Ok("pass word".to_owned()));
@@ -140,14 +144,14 @@ mod tests {
                 .unwrap_err()
                 .contains("more than")
         );
-        let missing = read_secret(&Password::Env(
+        let missing = read_secret(&PasswordSource::Env(
             "FIRSTLIGHT_TEST_NO_SUCH_VARIABLE".to_owned(),
         ));
         assert!(missing.unwrap_err().contains("is not set"));
     }
 
     #[test]
-    fn a_netrc_that_others_can_read_is_refused_and_a_missing_one_is_nobody() {
+    fn readable_netrc_is_refused_and_missing_netrc_is_ignored() {
         let (_dir, path) = file("machine a login me password x\n", 0o600);
         assert_eq!(netrc_login(&path, "a").unwrap().unwrap().user, "me");
         assert_eq!(netrc_login(&path, "b").unwrap(), None);

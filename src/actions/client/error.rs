@@ -39,7 +39,7 @@ pub enum ClientError {
     Credentials(String),
     /// This release does not have the call.
     #[error("a scheduler of version {version} has no {method}; nothing was sent")]
-    NotOffered {
+    Unsupported {
         method: &'static str,
         /// The known facts about the release.
         version: String,
@@ -69,9 +69,9 @@ pub enum ClientError {
     },
     /// The connection was lost before the answer was complete.
     #[error("the connection to {url} broke: {why}")]
-    Broken { url: String, why: String },
+    ConnectionLost { url: String, why: String },
     /// The HTTP status was not 200.
-    #[error("{url} answered with status {status}{}: {start}", location.as_ref().map(|to| format!(" to {to}")).unwrap_or_default())]
+    #[error("{url} answered with status {status}{}: {body_start}", location.as_ref().map(|to| format!(" to {to}")).unwrap_or_default())]
     Status {
         url: String,
         /// 307 or 302: another scheduler leads; 401: wrong credentials; 503: the leader is unknown or not
@@ -80,15 +80,15 @@ pub enum ClientError {
         /// Target of a redirect.
         location: Option<String>,
         /// Start of the body, in one line.
-        start: String,
+        body_start: String,
     },
     /// The answer is not from this API.
-    #[error("{url} did not answer in Thrift: {why}; its answer begins with {start:?}")]
+    #[error("{url} did not answer in Thrift: {why}; its answer begins with {body_start:?}")]
     NotThrift {
         url: String,
         why: String,
         /// Start of the body, in one line.
-        start: String,
+        body_start: String,
     },
     /// The server reported an error before it called the method.
     #[error("the scheduler refused the call: {message} (type {code})")]
@@ -120,10 +120,10 @@ impl ClientError {
             | Self::BadBackupName(_)
             | Self::EmptyDelete
             | Self::Credentials(_)
-            | Self::NotOffered { .. }
+            | Self::Unsupported { .. }
             | Self::Connect { .. } => Sent::No,
             Self::Command { sent, .. } => *sent,
-            Self::Timeout { .. } | Self::Broken { .. } => Sent::Maybe,
+            Self::Timeout { .. } | Self::ConnectionLost { .. } => Sent::Maybe,
             Self::Status { .. }
             | Self::Negotiate { .. }
             | Self::NotThrift { .. }

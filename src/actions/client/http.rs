@@ -3,11 +3,11 @@
 use super::{
     Trust,
     error::{ClientError, Sent},
-    options::{ClientOptions, Login},
+    options::{BasicLogin, ClientOptions},
     tls,
     wait_message::with_wait_message,
 };
-use crate::wording::Joined as _;
+use crate::wording::JoinExt as _;
 use reqwest::{
     ClientBuilder, RequestBuilder, Response, StatusCode, Url,
     header::{HeaderName, LOCATION, WWW_AUTHENTICATE},
@@ -21,25 +21,25 @@ pub(super) const NO_LEADER_PAGE: &str = "No Leader Found";
 
 /// One server and the settings for it.
 #[derive(Clone, Debug)]
-pub(super) struct Http {
+pub(super) struct HttpClient {
     client: reqwest::Client,
     pub base: Url,
-    login: Option<Login>,
+    login: Option<BasicLogin>,
     /// Longest wait for the next data.
     read_timeout: Duration,
 }
 
-pub(super) struct Raw {
+pub(super) struct RawResponse {
     /// The address that was asked.
     pub url: Url,
     pub status: StatusCode,
     pub location: Option<String>,
     /// The authentication schemes that the server requests, in lower case.
-    pub asks: String,
+    pub auth_schemes: String,
     pub body: Vec<u8>,
 }
 
-impl Http {
+impl HttpClient {
     pub fn new(base_url: &str, options: &ClientOptions) -> Result<Self, ClientError> {
         let base = Url::parse(base_url).map_err(|error| bad_url(base_url, error.to_string()))?;
         let (scheme @ ("http" | "https"), Some(host)) = (base.scheme(), base.host_str()) else {
@@ -55,7 +55,7 @@ impl Http {
             .read_timeout(options.read_timeout)
             .timeout(options.total_timeout)
             .build()
-            .map_err(|error| bad_url(base_url, chain(&error)))?;
+            .map_err(|error| bad_url(base_url, describe_causes(&error)))?;
         let login = options.login_for(host).map_err(ClientError::Credentials)?;
         Ok(Self {
             client,
@@ -80,7 +80,7 @@ impl Http {
 
     /// Reads a page. Schedulers do not require credentials for pages, but a proxy may, so they are only sent
     /// over TLS.
-    pub async fn get(&self, path: &str, limit: usize) -> Result<Raw, ClientError> {
+    pub async fn get(&self, path: &str, limit: usize) -> Result<RawResponse, ClientError> {
         let url = self.url(path);
         let mut request = self.client.get(url.clone());
         if url.scheme() == "https" {
@@ -101,7 +101,7 @@ impl Http {
         request: RequestBuilder,
         url: &Url,
         limit: usize,
-    ) -> Result<Raw, ClientError> {
+    ) -> Result<RawResponse, ClientError> {
         with_wait_message(
             self.base.as_str(),
             self.read_timeout,
@@ -153,7 +153,11 @@ fn header(response: &Response, name: HeaderName) -> Option<String> {
     (!values.is_empty()).then(|| values.join(", "))
 }
 
-async fn send(request: RequestBuilder, url: &Url, limit: usize) -> Result<Raw, ClientError> {
+async fn send(
+    request: RequestBuilder,
+    url: &Url,
+    limit: usize,
+) -> Result<RawResponse, ClientError> {
     let mut response = request
         .send()
         .await
@@ -164,7 +168,7 @@ async fn send(request: RequestBuilder, url: &Url, limit: usize) -> Result<Raw, C
     {
         return Err(too_large(url, limit));
     }
-    let location = header(&response, LOCATION).map(|target| start(target.as_bytes()));
+    let location = header(&response, LOCATION).map(|target| printable_start(target.as_bytes()));
     let asks = header(&response, WWW_AUTHENTICATE)
         .unwrap_or_default()
         .to_ascii_lowercase();
@@ -179,22 +183,22 @@ async fn send(request: RequestBuilder, url: &Url, limit: usize) -> Result<Raw, C
         }
         body.extend_from_slice(&piece);
     }
-    Ok(Raw {
+    Ok(RawResponse {
         url: url.clone(),
         status: response.status(),
         location,
-        asks,
+        auth_schemes: asks,
         body,
     })
 }
 
-impl Raw {
+impl RawResponse {
     /// Converts an answer with a status other than 200 to an error.
     pub fn status_error(&self) -> ClientError {
         let url = self.url.to_string();
         if self.status == StatusCode::UNAUTHORIZED
-            && self.asks_for("negotiate")
-            && !self.asks_for("basic")
+            && self.offers_scheme("negotiate")
+            && !self.offers_scheme("basic")
         {
             return ClientError::Negotiate { url };
         }
@@ -205,23 +209,25 @@ impl Raw {
              ~/.netrc"
                 .to_owned()
         } else {
-            start(&self.body)
+            printable_start(&self.body)
         };
         ClientError::Status {
             url,
             status: self.status.as_u16(),
             location: self.location.clone(),
-            start,
+            body_start: start,
         }
     }
 
-    fn asks_for(&self, scheme: &str) -> bool {
-        self.asks.split([' ', ',']).any(|word| word == scheme)
+    fn offers_scheme(&self, scheme: &str) -> bool {
+        self.auth_schemes
+            .split([' ', ','])
+            .any(|word| word == scheme)
     }
 }
 
 fn transport_error(error: &reqwest::Error, url: &Url, sent: Sent) -> ClientError {
-    let (url, why) = (url.to_string(), chain(error));
+    let (url, why) = (url.to_string(), describe_causes(error));
     if error.is_builder() {
         ClientError::BadUrl { url, why }
     } else if error.is_connect() && sent == Sent::No {
@@ -229,12 +235,12 @@ fn transport_error(error: &reqwest::Error, url: &Url, sent: Sent) -> ClientError
     } else if error.is_timeout() {
         ClientError::Timeout { url, why }
     } else {
-        ClientError::Broken { url, why }
+        ClientError::ConnectionLost { url, why }
     }
 }
 
 /// Returns the error with its causes, without the address.
-pub(super) fn chain(error: &reqwest::Error) -> String {
+pub(super) fn describe_causes(error: &reqwest::Error) -> String {
     let causes = successors(error.source(), |&cause| cause.source()).map(ToString::to_string);
     let text = causes.skip_while(String::is_empty).joined(": ");
     if text.is_empty() {
@@ -246,7 +252,7 @@ pub(super) fn chain(error: &reqwest::Error) -> String {
 
 /// Returns the start of a body or a header as one printable line, because a server could send control
 /// characters for the terminal.
-pub(super) fn start(body: &[u8]) -> String {
+pub(super) fn printable_start(body: &[u8]) -> String {
     let head = body.get(..QUOTED_BYTES_MAX).unwrap_or(body);
     String::from_utf8_lossy(head)
         .replace(char::is_control, " ")

@@ -8,10 +8,10 @@
 
 use crate::client::{
     Trust,
-    http::{chain, direct_builder},
+    http::{describe_causes, direct_builder},
     wait_message::with_wait_message,
 };
-use aurora::mesos::state::{Counted, MasterState};
+use aurora::mesos::state::{MasterCounters, MasterState};
 use bytes::Bytes;
 use reqwest::{Client, Response, StatusCode, Url, header::LOCATION};
 use std::{
@@ -29,7 +29,7 @@ pub const REDIRECTS_MAX: usize = 2;
 /// Maximum size of a state: 100,000 tasks need about 100 MB, so this is enough for a million.
 pub const STATE_BYTES_MAX: u64 = 2 << 30;
 /// Pages that a redirect may lead to.
-const LEADING_PAGES: [&str; 4] = [
+const STATE_PAGES: [&str; 4] = [
     "/state",
     "/state.json",
     "/master/state",
@@ -38,9 +38,9 @@ const LEADING_PAGES: [&str; 4] = [
 /// Maximum size of the metrics, in bytes.
 const METRICS_BYTES_MAX: u64 = 4 << 20;
 /// Maximum number of received chunks that wait for the parser.
-const PIECES_WAITING: usize = 16;
+const QUEUED_CHUNKS_MAX: usize = 16;
 /// Maximum length of a server's text in an error.
-const QUOTED_MAX: usize = 200;
+const QUOTED_CHARS_MAX: usize = 200;
 
 /// Limits and trust for requests to a master.
 #[derive(Clone, Debug)]
@@ -71,27 +71,27 @@ impl Default for MasterOptions {
 
 impl MasterOptions {
     /// Returns how long a master may be silent.
-    fn silence(&self) -> Duration {
+    fn silence_timeout(&self) -> Duration {
         self.read_timeout.min(self.total_timeout)
     }
 }
 
 /// A state and where it came from.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Fetched {
+pub struct FetchedState {
     pub state: MasterState,
     /// The address that answered.
     pub url: String,
     /// The addresses that redirected, in order; empty if the first one answered.
-    pub sent_on_by: Vec<String>,
+    pub redirected_by: Vec<String>,
     /// Size of the answer in bytes.
     pub bytes: u64,
 }
 
-impl Fetched {
+impl FetchedState {
     /// Describes who answered.
-    pub fn by(&self) -> String {
-        match self.sent_on_by.first() {
+    pub fn describe_source(&self) -> String {
+        match self.redirected_by.first() {
             None => self.url.clone(),
             Some(first) => format!("{} (redirected by {first})", self.url),
         }
@@ -112,7 +112,7 @@ pub enum MasterError {
     Status { url: String, status: u16 },
     /// The redirect is not allowed.
     #[error("{url} redirects to {to:?}, which Firstlight does not follow: {why}")]
-    SentElsewhere {
+    BadRedirect {
         url: String,
         /// The target, shortened.
         to: String,
@@ -135,8 +135,8 @@ pub enum MasterError {
         limit: u64,
     },
     /// The time is over.
-    #[error("{url} did not answer in {}", text::words::span(*within))]
-    Late {
+    #[error("{url} did not answer in {}", text::words::std_duration(*within))]
+    Timeout {
         url: String,
         /// The total time.
         within: Duration,
@@ -147,7 +147,7 @@ pub enum MasterError {
 }
 
 /// Returns the state of the master at `base` (`http://host:port`), or of the leader that it names.
-pub async fn fetch_state(base: &str, options: &MasterOptions) -> Result<Fetched, MasterError> {
+pub async fn fetch_state(base: &str, options: &MasterOptions) -> Result<FetchedState, MasterError> {
     let first = Url::parse(base).map_err(|error| bad_url(base, error.to_string()))?;
     if !matches!(first.scheme(), "http" | "https")
         || first.host_str().is_none()
@@ -156,17 +156,18 @@ pub async fn fetch_state(base: &str, options: &MasterOptions) -> Result<Fetched,
         let why = "it must be http or https, with a host and without credentials";
         return Err(bad_url(base, why.to_owned()));
     }
-    let client = client(first.scheme() == "https", options).map_err(|why| bad_url(base, why))?;
+    let client =
+        build_client(first.scheme() == "https", options).map_err(|why| bad_url(base, why))?;
     let request = async {
-        let mut fetched = ask(&client, &first, options).await?;
+        let mut fetched = request_state(&client, &first, options).await?;
         if fetched.state.needs_counters() {
-            fetched.state.counted = count(&client, &fetched.url, options).await;
+            fetched.state.counters = fetch_counts(&client, &fetched.url, options).await;
         }
         Ok(fetched)
     };
     let within = options.total_timeout;
-    let request = with_wait_message(base, options.silence(), timeout(within, request));
-    request.await.map_err(|_| MasterError::Late {
+    let request = with_wait_message(base, options.silence_timeout(), timeout(within, request));
+    request.await.map_err(|_| MasterError::Timeout {
         url: base.to_owned(),
         within,
     })?
@@ -179,28 +180,32 @@ fn bad_url(url: &str, why: String) -> MasterError {
     }
 }
 
-fn client(https: bool, options: &MasterOptions) -> Result<Client, String> {
+fn build_client(https: bool, options: &MasterOptions) -> Result<Client, String> {
     direct_builder(https, &options.trust)?
         .connect_timeout(options.connect_timeout)
         .read_timeout(options.read_timeout)
         .build()
-        .map_err(|error| causes(&error))
+        .map_err(|error| describe_error(&error))
 }
 
 /// Returns the counters of the master that returned this page; `None` if it does not have them.
-async fn count(client: &Client, page: &str, options: &MasterOptions) -> Option<Counted> {
+async fn fetch_counts(
+    client: &Client,
+    page: &str,
+    options: &MasterOptions,
+) -> Option<MasterCounters> {
     let mut url = Url::parse(page).ok()?;
-    let prefix = LEADING_PAGES
+    let prefix = STATE_PAGES
         .iter()
         .rev()
         .find_map(|page| url.path().strip_suffix(page))
         .unwrap_or_default()
         .to_owned();
     url.set_path(&prefix);
-    let counters = counters(client, &url, options.connect_timeout).await?;
+    let counters = fetch_metrics(client, &url, options.connect_timeout).await?;
     let active = counter(&counters, "master/frameworks_active")? as u64;
     let inactive = counter(&counters, "master/frameworks_inactive")? as u64;
-    Some(Counted {
+    Some(MasterCounters {
         frameworks: active.saturating_add(inactive),
         active,
         running: counter(&counters, "master/tasks_running")? as u64,
@@ -212,15 +217,15 @@ fn counter(counters: &serde_json::Value, name: &str) -> Option<f64> {
 }
 
 /// Returns the address of a page below a base address.
-fn below(base: &Url, page: &str) -> Url {
+fn page_url(base: &Url, page: &str) -> Url {
     let mut url = base.clone();
     url.set_path(&format!("{}{page}", base.path().trim_end_matches('/')));
     url
 }
 
 /// Reads the metrics of a master.
-async fn counters(client: &Client, base: &Url, within: Duration) -> Option<serde_json::Value> {
-    let url = below(base, "/metrics/snapshot");
+async fn fetch_metrics(client: &Client, base: &Url, within: Duration) -> Option<serde_json::Value> {
+    let url = page_url(base, "/metrics/snapshot");
     let response = timeout(within, client.get(url).send()).await.ok()?.ok()?;
     if response
         .content_length()
@@ -246,28 +251,32 @@ pub async fn running_tasks(bases: &str, options: &MasterOptions) -> Option<u64> 
 /// Returns the number of running tasks if this master leads: only the leader counts tasks.
 async fn tasks_of_leader(base: &str, options: &MasterOptions) -> Option<u64> {
     let url = Url::parse(base.trim()).ok()?;
-    let client = client(url.scheme() == "https", options).ok()?;
-    let counters = counters(&client, &url, options.total_timeout);
-    let counters = with_wait_message(base, options.silence(), counters).await?;
+    let client = build_client(url.scheme() == "https", options).ok()?;
+    let counters = fetch_metrics(&client, &url, options.total_timeout);
+    let counters = with_wait_message(base, options.silence_timeout(), counters).await?;
     counter(&counters, "master/elected").filter(|elected| *elected > 0.0)?;
     counter(&counters, "master/tasks_running").map(|count| count as u64)
 }
 
-async fn ask(client: &Client, base: &Url, options: &MasterOptions) -> Result<Fetched, MasterError> {
-    match follow(client, below(base, "/state"), options).await {
+async fn request_state(
+    client: &Client,
+    base: &Url,
+    options: &MasterOptions,
+) -> Result<FetchedState, MasterError> {
+    match follow_to_leader(client, page_url(base, "/state"), options).await {
         // Releases up to 0.24 only have this page.
         Err(MasterError::Status { status: 404, .. }) => {
-            follow(client, below(base, "/master/state.json"), options).await
+            follow_to_leader(client, page_url(base, "/master/state.json"), options).await
         }
         other => other,
     }
 }
 
-async fn follow(
+async fn follow_to_leader(
     client: &Client,
     mut url: Url,
     options: &MasterOptions,
-) -> Result<Fetched, MasterError> {
+) -> Result<FetchedState, MasterError> {
     let mut redirected_by = Vec::new();
     loop {
         let response = client
@@ -277,18 +286,20 @@ async fn follow(
             .map_err(|error| no_answer(&url, &error))?;
         let next = match response.status() {
             StatusCode::OK => {
-                let (state, bytes) = read(response, &url, options).await?;
-                if leads(&state) {
-                    return Ok(Fetched {
+                let (state, bytes) = parse_state(response, &url, options).await?;
+                if is_leader(&state) {
+                    return Ok(FetchedState {
                         state,
                         url: url.to_string(),
-                        sent_on_by: redirected_by,
+                        redirected_by,
                         bytes,
                     });
                 }
-                leader(&url, &state, redirected_by.len())?
+                leader_url(&url, &state, redirected_by.len())?
             }
-            status if status.is_redirection() => target(&url, &response, redirected_by.len())?,
+            status if status.is_redirection() => {
+                redirect_target(&url, &response, redirected_by.len())?
+            }
             status => {
                 return Err(MasterError::Status {
                     url: url.to_string(),
@@ -304,54 +315,54 @@ async fn follow(
 fn no_answer(url: &Url, error: &reqwest::Error) -> MasterError {
     MasterError::NoAnswer {
         url: url.to_string(),
-        why: causes(error),
+        why: describe_error(error),
     }
 }
 
 /// Returns whether a master leads. If it names no leader and knows nothing, it is waiting for an election.
-fn leads(state: &MasterState) -> bool {
+fn is_leader(state: &MasterState) -> bool {
     state
         .is_leading()
         .unwrap_or(!state.frameworks.is_empty() || !state.agents.0.is_empty())
 }
 
 /// Returns the same page of the leader that a state names as `master@address:port`.
-fn leader(url: &Url, state: &MasterState, followed: usize) -> Result<Url, MasterError> {
+fn leader_url(url: &Url, state: &MasterState, followed: usize) -> Result<Url, MasterError> {
     let leader_pid = state.leader.as_deref().unwrap_or_default();
     let next = leader_pid.split_once('@').and_then(|(_, address)| {
         let mut next = Url::parse(&format!("{}://{address}/", url.scheme())).ok()?;
         next.set_path(url.path());
-        (is_plain(&next) && next != *url && followed < REDIRECTS_MAX).then_some(next)
+        (has_host_without_login(&next) && next != *url && followed < REDIRECTS_MAX).then_some(next)
     });
     next.ok_or_else(|| MasterError::NotLeading {
         url: url.to_string(),
-        leader: quoted(leader_pid),
+        leader: printable_start(leader_pid),
     })
 }
 
 /// Returns whether an address has a host and no credentials.
-fn is_plain(url: &Url) -> bool {
+fn has_host_without_login(url: &Url) -> bool {
     url.has_host() && url.username().is_empty() && url.password().is_none()
 }
 
 /// Shortens a server's text for an error.
-fn quoted(text: &str) -> String {
+fn printable_start(text: &str) -> String {
     text.chars()
         .map(|c| if c.is_control() { ' ' } else { c })
-        .take(QUOTED_MAX)
+        .take(QUOTED_CHARS_MAX)
         .collect()
 }
 
 /// Returns the target of a redirect, if it is allowed. Masters omit the scheme.
-fn target(url: &Url, response: &Response, followed: usize) -> Result<Url, MasterError> {
+fn redirect_target(url: &Url, response: &Response, followed: usize) -> Result<Url, MasterError> {
     let to = response
         .headers()
         .get(LOCATION)
         .map(|to| String::from_utf8_lossy(to.as_bytes()))
         .unwrap_or_default();
-    allowed_target(url, &to, followed).map_err(|why| MasterError::SentElsewhere {
+    allowed_target(url, &to, followed).map_err(|why| MasterError::BadRedirect {
         url: url.to_string(),
-        to: quoted(&to),
+        to: printable_start(&to),
         why,
     })
 }
@@ -361,10 +372,10 @@ fn allowed_target(url: &Url, to: &str, followed: usize) -> Result<Url, &'static 
         return Err("there are too many redirects");
     }
     let next = url.join(to).map_err(|_| "it is not an address")?;
-    let same_page = next.path() == url.path() || LEADING_PAGES.contains(&next.path());
+    let same_page = next.path() == url.path() || STATE_PAGES.contains(&next.path());
     if next.scheme() != url.scheme() {
         Err("it has another scheme")
-    } else if !is_plain(&next) {
+    } else if !has_host_without_login(&next) {
         Err("it is not the address of a master")
     } else if !same_page || next.query().is_some() {
         Err("it is another page, so it does not name the leading master")
@@ -379,7 +390,7 @@ fn allowed_target(url: &Url, to: &str, followed: usize) -> Result<Url, &'static 
 }
 
 /// Parses the answer while it arrives, in a thread that may block.
-async fn read(
+async fn parse_state(
     mut response: Response,
     url: &Url,
     options: &MasterOptions,
@@ -391,11 +402,11 @@ async fn read(
     {
         return Err(too_large(url, limit));
     }
-    let (sender, receiver) = channel(PIECES_WAITING);
+    let (sender, receiver) = channel(QUEUED_CHUNKS_MAX);
     let reader = tokio::task::spawn_blocking(move || {
-        let pieces = Pieces {
+        let pieces = BodyChunkReader {
             receiver,
-            piece: Bytes::new(),
+            chunk: Bytes::new(),
         };
         MasterState::from_reader(pieces)
     });
@@ -439,29 +450,29 @@ fn too_large(url: &Url, limit: u64) -> MasterError {
 }
 
 /// The received chunks as one stream. An empty chunk marks the end; if it is missing, the connection was lost.
-struct Pieces {
+struct BodyChunkReader {
     receiver: Receiver<Bytes>,
-    piece: Bytes,
+    chunk: Bytes,
 }
 
-impl Read for Pieces {
+impl Read for BodyChunkReader {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        if self.piece.is_empty() {
-            self.piece = self
+        if self.chunk.is_empty() {
+            self.chunk = self
                 .receiver
                 .blocking_recv()
                 .ok_or(io::ErrorKind::UnexpectedEof)?;
         }
-        let count = self.piece.len().min(buffer.len());
-        self.piece.split_to(count).as_ref().read(buffer)
+        let count = self.chunk.len().min(buffer.len());
+        self.chunk.split_to(count).as_ref().read(buffer)
     }
 }
 
 /// Returns the error with its causes, without the address.
-fn causes(error: &reqwest::Error) -> String {
+fn describe_error(error: &reqwest::Error) -> String {
     if error.is_timeout() {
-        format!("no answer in time: {}", chain(error))
+        format!("no answer in time: {}", describe_causes(error))
     } else {
-        chain(error)
+        describe_causes(error)
     }
 }

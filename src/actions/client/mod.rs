@@ -16,10 +16,12 @@ mod wait_message;
 
 pub use admin_tool::AdminTool;
 pub use credentials::read_secret;
-pub use ensemble::{EnsembleAccess, EnsembleError, EnsembleReader, Node, follow, serverset};
+pub use ensemble::{
+    EnsembleAccess, EnsembleError, EnsembleReader, NodeContent, follow, read_serverset,
+};
 pub use error::{ClientError, Sent};
-pub use hosts::tls::{CA_BYTES_MAX, Identity, Trust, http_builder, https_builder, tls};
+pub use hosts::tls::{CA_BYTES_MAX, ClientCertificate, Trust, http_builder, https_builder, tls};
 
-pub use options::{BODY_BYTES_MAX, ClientOptions, Credentials, Login, Protocol};
-pub use scheduler::{Answer, Client, LeaderHealth};
-pub use wait_message::tell_waits;
+pub use options::{BODY_BYTES_MAX, BasicLogin, ClientOptions, Credentials, Protocol};
+pub use scheduler::{ApiReply, LeaderHealth, SchedulerClient};
+pub use wait_message::enable_wait_messages;

@@ -4,34 +4,34 @@
 //! `default`, `login`, `password`, `account`, `macdef` up to an empty line, and comments from a `#` at the
 //! start of a word to the end of the line. If a machine has two entries, the later one counts.
 
-use super::options::Login;
+use super::options::BasicLogin;
 use aurora::secret::Secret;
 
 /// Maximum size of the file.
 pub const NETRC_BYTES_MAX: u64 = 1 << 20;
 
 #[derive(Default)]
-struct Entry {
+struct NetrcEntry {
     /// `None` for the `default` entry.
     machine: Option<String>,
     user: Option<String>,
     password: String,
     /// The first problem with this entry. Never contains its text, because that includes passwords.
-    odd: Option<String>,
+    problem: Option<String>,
 }
 
 /// Returns user and password for a host: from its own entry, or else from `default` if that is complete. Errors are
 /// only reported for the requested entry, because other tools may use additional keywords.
-pub fn login(text: &str, host: &str) -> Result<Option<Login>, String> {
-    let entries = entries(text);
+pub fn login(text: &str, host: &str) -> Result<Option<BasicLogin>, String> {
+    let entries = parse_entries(text);
     let own = entries
         .iter()
         .rfind(|entry| entry.machine.as_deref() == Some(host));
     let default = entries.iter().rfind(|entry| entry.machine.is_none());
-    let Some(entry) = own.or(default.filter(|entry| entry.odd.is_none())) else {
+    let Some(entry) = own.or(default.filter(|entry| entry.problem.is_none())) else {
         return Ok(None);
     };
-    if let Some(problem) = &entry.odd {
+    if let Some(problem) = &entry.problem {
         return Err(problem.clone());
     }
     let Some(user) = entry.user.clone() else {
@@ -46,18 +46,18 @@ pub fn login(text: &str, host: &str) -> Result<Option<Login>, String> {
         ));
     }
     let password = Secret::new(entry.password.clone());
-    Ok(Some(Login { user, password }))
+    Ok(Some(BasicLogin { user, password }))
 }
 
-fn entries(text: &str) -> Vec<Entry> {
+fn parse_entries(text: &str) -> Vec<NetrcEntry> {
     let mut entries = Vec::new();
     // Words before the first entry belong to none.
-    let mut entry = &mut Entry::default();
-    let mut words = words(text).into_iter().peekable();
+    let mut entry = &mut NetrcEntry::default();
+    let mut words = split_words(text).into_iter().peekable();
     while let Some((line, word)) = words.next() {
         let keyword = match word.as_str() {
             "machine" | "default" => {
-                entry = entries.push_mut(Entry::default());
+                entry = entries.push_mut(NetrcEntry::default());
                 entry.machine = (word == "machine").then(|| words.next().unwrap_or_default().1);
                 continue;
             }
@@ -65,7 +65,7 @@ fn entries(text: &str) -> Vec<Entry> {
             "password" => "password",
             "account" => "account",
             _ => {
-                entry.odd.get_or_insert(format!(
+                entry.problem.get_or_insert(format!(
                     "line {line}: neither login, password nor account; put a password with spaces in quotes"
                 ));
                 continue;
@@ -78,7 +78,7 @@ fn entries(text: &str) -> Vec<Entry> {
         match (keyword, value) {
             (_, None) => drop(
                 entry
-                    .odd
+                    .problem
                     .get_or_insert(format!("line {line}: {keyword} has no value")),
             ),
             ("login", Some((_, value))) => entry.user = Some(value),
@@ -91,7 +91,7 @@ fn entries(text: &str) -> Vec<Entry> {
 
 /// Splits the text into words with line numbers. Quotes may contain spaces, and a backslash escapes the next
 /// character. Macros and comments are skipped.
-fn words(text: &str) -> Vec<(usize, String)> {
+fn split_words(text: &str) -> Vec<(usize, String)> {
     let mut words: Vec<(usize, String)> = Vec::new();
     let mut in_macro = false;
     for (index, line) in text.lines().enumerate() {
@@ -109,7 +109,7 @@ fn words(text: &str) -> Vec<(usize, String)> {
             if next == '#' && !password_next {
                 break;
             }
-            let word = word(&mut chars);
+            let word = read_word(&mut chars);
             if word == "macdef" {
                 in_macro = true;
                 break;
@@ -120,7 +120,7 @@ fn words(text: &str) -> Vec<(usize, String)> {
     words
 }
 
-fn word(chars: &mut std::iter::Peekable<std::str::Chars<'_>>) -> String {
+fn read_word(chars: &mut std::iter::Peekable<std::str::Chars<'_>>) -> String {
     let mut word = String::new();
     let quoted = chars.next_if_eq(&'"').is_some();
     while let Some(next) = chars.next_if(|next| quoted || !next.is_whitespace()) {
@@ -159,7 +159,7 @@ mod tests {
     }
 
     #[test]
-    fn an_odd_entry_is_said_to_who_needs_it_and_without_what_it_holds() {
+    fn invalid_entry_fails_only_its_host_and_leaks_no_password() {
         for (text, expected) in [
             ("machine a login me password my\nsecret", "line 2: neither"),
             ("machine a login", "line 1: login has no value"),

@@ -10,7 +10,7 @@ pub const BODY_BYTES_MAX: usize = 256 << 20;
 
 /// User and password for HTTP Basic authentication.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Login {
+pub struct BasicLogin {
     pub user: String,
     pub password: Secret,
 }
@@ -22,7 +22,7 @@ pub enum Credentials {
     #[default]
     None,
     /// This user and password.
-    Basic(Login),
+    Basic(BasicLogin),
     /// The entry for the host in `~/.netrc`, if there is one, like Aurora's own client.
     Netrc,
 }
@@ -57,7 +57,7 @@ pub struct ClientOptions {
     /// The known version. It determines the available calls and their form.
     pub version: AuroraVersion,
     /// The command for administrator calls; everything else uses HTTP.
-    pub command: Option<AdminTool>,
+    pub admin_tool: Option<AdminTool>,
     /// Sends the session argument of releases up to 0.10. On by default, like Aurora's old client; newer
     /// releases ignore it. Turn it off for a release up to 0.9 whose capability check refuses the session:
     /// without one, it only logs a warning.
@@ -75,7 +75,7 @@ impl Default for ClientOptions {
             trust: Trust::Machine,
             protocol: Protocol::Json,
             version: AuroraVersion::Unknown,
-            command: None,
+            admin_tool: None,
             legacy_session: true,
         }
     }
@@ -83,7 +83,7 @@ impl Default for ClientOptions {
 
 impl ClientOptions {
     /// Returns the credentials for a host.
-    pub(super) fn login_for(&self, host: &str) -> Result<Option<Login>, String> {
+    pub(super) fn login_for(&self, host: &str) -> Result<Option<BasicLogin>, String> {
         match &self.credentials {
             Credentials::None => Ok(None),
             Credentials::Basic(login) => Ok(Some(login.clone())),

@@ -13,13 +13,15 @@
 use super::{
     admin_tool::{self, AdminTool},
     error::{ClientError, Sent},
-    http::{Http, NO_LEADER_PAGE, Raw, start},
+    http::{HttpClient, NO_LEADER_PAGE, RawResponse, printable_start},
     options::{ClientOptions, Protocol},
 };
 use crate::wording::error_text;
 use aurora::{
     admin::AdminCall,
-    api::{self, BYPASS_HEADER, CONTENT_TYPE_TBINARY, CONTENT_TYPE_TJSON, Commit, Method},
+    api::{
+        self, ApiMethod, BYPASS_HEADER, CONTENT_TYPE_TBINARY, CONTENT_TYPE_TJSON, CommitOutcome,
+    },
     tbinary, tjson,
     types::{
         GetQuotaResult, HostStatus, Hosts, JobConfiguration, JobUpdateQuery, JobUpdateSummary,
@@ -39,7 +41,7 @@ const PAGE_BYTES_MAX: usize = 64 << 20;
 
 /// A result and who returned it.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Answer<T> {
+pub struct ApiReply<T> {
     /// The result.
     pub value: T,
     /// `-cluster_name` of the scheduler that answered, from 0.5 on. Compare it with the expected cluster.
@@ -48,7 +50,7 @@ pub struct Answer<T> {
     pub text: String,
 }
 
-type Answered<T> = Result<Answer<T>, ClientError>;
+type ApiResult<T> = Result<ApiReply<T>, ClientError>;
 
 /// Answer of `/leaderhealth`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -60,22 +62,22 @@ pub enum LeaderHealth {
     /// 502: no scheduler is advertised, which is always so while they are isolated.
     NoLeader,
     /// 404: releases before 0.13 do not have this page.
-    NotThere,
+    PageMissing,
 }
 
 /// The client of one scheduler.
 #[derive(Clone, Debug)]
-pub struct Client {
-    http: Http,
+pub struct SchedulerClient {
+    http: HttpClient,
     options: ClientOptions,
 }
 
-impl Client {
+impl SchedulerClient {
     /// Creates the client for the scheduler at `base_url`: `http://host:port`, or `https://host/prefix` of a
     /// proxy. A final `/api` is ignored.
     pub fn new(base_url: &str, options: ClientOptions) -> Result<Self, ClientError> {
         Ok(Self {
-            http: Http::new(base_url, &options)?,
+            http: HttpClient::new(base_url, &options)?,
             options,
         })
     }
@@ -92,9 +94,9 @@ impl Client {
 
     /// Reads the release from `/vars` and adapts to it. The binary protocol is used if the release certainly
     /// supports it.
-    pub async fn discover(mut self) -> Result<Self, ClientError> {
-        let version = AuroraVersion::of(&self.vars().await?);
-        if version.has(Feature::BinaryProtocol) == Support::Yes {
+    pub async fn detect_version(mut self) -> Result<Self, ClientError> {
+        let version = AuroraVersion::from_vars(&self.vars().await?);
+        if version.supports(Feature::BinaryProtocol) == Support::Yes {
             self.options.protocol = Protocol::Binary;
         }
         self.options.version = version;
@@ -103,8 +105,8 @@ impl Client {
 
     /// Returns the roles with their number of jobs. Only works when the storage is ready, so it is the cheapest
     /// check for that.
-    pub async fn get_role_summary(&self) -> Answered<Vec<RoleSummary>> {
-        self.call_for(Method::GetRoleSummary, Struct::new(), Response::roles)
+    pub async fn get_role_summary(&self) -> ApiResult<Vec<RoleSummary>> {
+        self.call_with_result(ApiMethod::GetRoleSummary, Struct::new(), Response::roles)
             .await
     }
 
@@ -112,32 +114,36 @@ impl Client {
     pub async fn get_tasks_without_configs(
         &self,
         query: &TaskQuery,
-    ) -> Answered<Vec<ScheduledTask>> {
-        self.call_for(
-            Method::GetTasksWithoutConfigs,
-            self.query(query),
+    ) -> ApiResult<Vec<ScheduledTask>> {
+        self.call_with_result(
+            ApiMethod::GetTasksWithoutConfigs,
+            self.query_args(query),
             Response::tasks,
         )
         .await
     }
 
     /// Returns complete tasks. With the data of their executors, the answer is several times larger.
-    pub async fn get_tasks_status(&self, query: &TaskQuery) -> Answered<Vec<ScheduledTask>> {
-        self.call_for(Method::GetTasksStatus, self.query(query), Response::tasks)
-            .await
+    pub async fn get_tasks_status(&self, query: &TaskQuery) -> ApiResult<Vec<ScheduledTask>> {
+        self.call_with_result(
+            ApiMethod::GetTasksStatus,
+            self.query_args(query),
+            Response::tasks,
+        )
+        .await
     }
 
     /// Returns the jobs of a role, or of all: cron jobs as stored, others assembled from their tasks.
-    pub async fn get_jobs(&self, role: Option<&str>) -> Answered<Vec<JobConfiguration>> {
+    pub async fn get_jobs(&self, role: Option<&str>) -> ApiResult<Vec<JobConfiguration>> {
         let args = role.map_or_else(Struct::new, |role| Struct::new().with(1, role));
-        self.call_for(Method::GetJobs, args, Response::job_configurations)
+        self.call_with_result(ApiMethod::GetJobs, args, Response::job_configurations)
             .await
     }
 
     /// Returns the quota of a role and its usage. Without a quota, all values are zero.
-    pub async fn get_quota(&self, role: &str) -> Answered<GetQuotaResult> {
-        self.call_for(
-            Method::GetQuota,
+    pub async fn get_quota(&self, role: &str) -> ApiResult<GetQuotaResult> {
+        self.call_with_result(
+            ApiMethod::GetQuota,
             Struct::new().with(1, role),
             Response::quota,
         )
@@ -148,9 +154,9 @@ impl Client {
     pub async fn get_job_update_summaries(
         &self,
         query: &JobUpdateQuery,
-    ) -> Answered<Vec<JobUpdateSummary>> {
-        self.call_for(
-            Method::GetJobUpdateSummaries,
+    ) -> ApiResult<Vec<JobUpdateSummary>> {
+        self.call_with_result(
+            ApiMethod::GetJobUpdateSummaries,
             Struct::new().with(1, query.to_struct()),
             Response::updates,
         )
@@ -158,14 +164,14 @@ impl Client {
     }
 
     /// Returns the maintenance state of these hosts, without unknown ones.
-    pub async fn maintenance_status(&self, hosts: &[&str]) -> Answered<Vec<HostStatus>> {
+    pub async fn maintenance_status(&self, hosts: &[&str]) -> ApiResult<Vec<HostStatus>> {
         let host_names = hosts.iter().map(|host| (*host).to_owned()).collect();
         let hosts = Hosts {
             host_names,
             ..Hosts::default()
         };
-        self.call_for(
-            Method::MaintenanceStatus,
+        self.call_with_result(
+            ApiMethod::MaintenanceStatus,
             Struct::new().with(1, hosts.to_struct()),
             Response::host_statuses,
         )
@@ -173,61 +179,64 @@ impl Client {
     }
 
     /// Returns all files in the backup directory of that host, unsorted.
-    pub async fn list_backups(&self) -> Answered<Vec<String>> {
-        self.call_for(Method::ListBackups, Struct::new(), Response::backups)
+    pub async fn list_backups(&self) -> ApiResult<Vec<String>> {
+        self.call_with_result(ApiMethod::ListBackups, Struct::new(), Response::backups)
             .await
     }
 
     /// Stages a backup of that host. The name is checked here, because the scheduler does not check it.
-    pub async fn stage_recovery(&self, name: &str) -> Answered<()> {
+    pub async fn stage_recovery(&self, name: &str) -> ApiResult<()> {
         if !api::is_backup_name(name) {
             return Err(ClientError::BadBackupName(name.to_owned()));
         }
-        self.run(Method::StageRecovery, Struct::new().with(1, name))
+        self.call_without_result(ApiMethod::StageRecovery, Struct::new().with(1, name))
             .await
     }
 
     /// Returns all tasks of the staged backup. The scheduler ignores offset and limit.
-    pub async fn query_recovery(&self, query: &TaskQuery) -> Answered<Vec<ScheduledTask>> {
-        self.call_for(
-            Method::QueryRecovery,
-            self.query(query),
+    pub async fn query_recovery(&self, query: &TaskQuery) -> ApiResult<Vec<ScheduledTask>> {
+        self.call_with_result(
+            ApiMethod::QueryRecovery,
+            self.query_args(query),
             Response::recovery_tasks,
         )
         .await
     }
 
     /// Deletes tasks from the staged backup. Refuses a query that some release could interpret as "all tasks".
-    pub async fn delete_recovery_tasks(&self, query: &TaskQuery) -> Answered<()> {
+    pub async fn delete_recovery_tasks(&self, query: &TaskQuery) -> ApiResult<()> {
         if query.is_empty() || query.has_empty_set() {
             return Err(ClientError::EmptyDelete);
         }
-        self.run(Method::DeleteRecoveryTasks, self.query(query))
+        self.call_without_result(ApiMethod::DeleteRecoveryTasks, self.query_args(query))
             .await
     }
 
     /// Commits the staged backup with exactly one request.
-    pub async fn commit_recovery(&self) -> Commit {
-        match self.call(Method::CommitRecovery, Struct::new()).await {
+    pub async fn commit_recovery(&self) -> CommitOutcome {
+        match self.call(ApiMethod::CommitRecovery, Struct::new()).await {
             Ok(response) => api::commit_outcome(&response),
             Err(error) => commit_without_answer(&error),
         }
     }
 
     /// Discards the staged backup. Also succeeds if there is none.
-    pub async fn unload_recovery(&self) -> Answered<()> {
-        self.run(Method::UnloadRecovery, Struct::new()).await
+    pub async fn unload_recovery(&self) -> ApiResult<()> {
+        self.call_without_result(ApiMethod::UnloadRecovery, Struct::new())
+            .await
     }
 
     /// Writes a backup. The answer does not show whether that failed: check `scheduler_backup_success` and the
     /// file.
-    pub async fn perform_backup(&self) -> Answered<()> {
-        self.run(Method::PerformBackup, Struct::new()).await
+    pub async fn perform_backup(&self) -> ApiResult<()> {
+        self.call_without_result(ApiMethod::PerformBackup, Struct::new())
+            .await
     }
 
     /// Writes a snapshot to the log.
-    pub async fn snapshot(&self) -> Answered<()> {
-        self.run(Method::Snapshot, Struct::new()).await
+    pub async fn snapshot(&self) -> ApiResult<()> {
+        self.call_without_result(ApiMethod::Snapshot, Struct::new())
+            .await
     }
 
     /// Returns the metrics from `/vars.json`, or from `/vars` if that is missing or unreadable.
@@ -262,22 +271,22 @@ impl Client {
             200 => Ok(LeaderHealth::Leads),
             503 => Ok(LeaderHealth::Follows),
             502 => Ok(LeaderHealth::NoLeader),
-            404 => Ok(LeaderHealth::NotThere),
+            404 => Ok(LeaderHealth::PageMissing),
             _ => Err(raw.status_error()),
         }
     }
 
     /// Makes a call without a result.
-    async fn run(&self, method: Method, args: Struct) -> Answered<()> {
-        self.call_for(method, args, |_| Some(())).await
+    async fn call_without_result(&self, method: ApiMethod, args: Struct) -> ApiResult<()> {
+        self.call_with_result(method, args, |_| Some(())).await
     }
 
-    async fn call_for<T>(
+    async fn call_with_result<T>(
         &self,
-        method: Method,
+        method: ApiMethod,
         args: Struct,
         pick: impl FnOnce(&Response) -> Option<T>,
-    ) -> Answered<T> {
+    ) -> ApiResult<T> {
         let response = self.call(method, args).await?;
         let text = response.text();
         if !matches!(response.code, ResponseCode::Ok | ResponseCode::Warning) {
@@ -289,7 +298,7 @@ impl Client {
         let value = pick(&response).ok_or(ClientError::NoResult {
             method: method.name(),
         })?;
-        Ok(Answer {
+        Ok(ApiReply {
             value,
             cluster_name: response.cluster_name().map(str::to_owned),
             text,
@@ -297,27 +306,30 @@ impl Client {
     }
 
     /// Converts a query to the fields that the release supports.
-    fn query(&self, query: &TaskQuery) -> Struct {
-        api::query_arg(&self.options.version.query(query.clone()))
+    fn query_args(&self, query: &TaskQuery) -> Struct {
+        api::query_arg(&self.options.version.adapt_query(query.clone()))
     }
 
-    async fn call(&self, method: Method, args: Struct) -> Result<Response, ClientError> {
+    async fn call(&self, method: ApiMethod, args: Struct) -> Result<Response, ClientError> {
         let version = &self.options.version;
         if method
-            .needs()
-            .is_some_and(|feature| !version.has(feature).may())
+            .required_feature()
+            .is_some_and(|feature| !version.supports(feature).is_possible())
         {
-            return Err(ClientError::NotOffered {
+            return Err(ClientError::Unsupported {
                 method: method.name(),
                 version: version.to_string(),
             });
         }
-        if let Some(tool) = &self.options.command
-            && let Some(call) = AdminTool::takes(method, &args)?
+        if let Some(tool) = &self.options.admin_tool
+            && let Some(call) = AdminTool::convert_call(method, &args)?
         {
-            return self.command(tool, &call, &api::query_of(&args)).await;
+            return self
+                .call_admin_tool(tool, &call, &api::query_from_args(&args))
+                .await;
         }
-        let session = self.options.legacy_session && version.has(Feature::SessionKey).may();
+        let session =
+            self.options.legacy_session && version.supports(Feature::SessionKey).is_possible();
         let message = method.call(args, session);
         let url = self.http.url(api::API_PATH);
         let (content_type, body) = match self.options.protocol {
@@ -355,7 +367,7 @@ impl Client {
                 Err(ClientError::Exception { message, code })
             }
             MessageKind::Reply if reply.name == method => {
-                let response = reply.body.take_rec(0).map(Response::from_struct);
+                let response = reply.body.into_struct(0).map(Response::from_struct);
                 response.ok_or(ClientError::NoResult { method })
             }
             kind => {
@@ -370,7 +382,7 @@ impl Client {
 
     /// Runs one call through the command. Its output does not name the cluster, so the name is read from the
     /// scheduler's command-line flags; none if they cannot be read.
-    async fn command(
+    async fn call_admin_tool(
         &self,
         tool: &AdminTool,
         call: &AdminCall,
@@ -378,10 +390,14 @@ impl Client {
     ) -> Result<Response, ClientError> {
         let vars = self.vars().await.ok();
         let name = vars.and_then(|vars| Some(vars.flags()?.get("cluster_name")?.to_owned()));
-        let bypass = self.options.version.has(Feature::BypassHeader).may();
+        let bypass = self
+            .options
+            .version
+            .supports(Feature::BypassHeader)
+            .is_possible();
         let timeout = self.options.total_timeout;
         let reply = tool.call(&self.http.base, call, bypass, timeout).await?;
-        let mut response = admin_tool::response(call, reply, query);
+        let mut response = admin_tool::to_response(call, reply, query);
         response.server_info = Some(ServerInfo {
             cluster_name: name,
             ..ServerInfo::default()
@@ -389,7 +405,7 @@ impl Client {
         Ok(response)
     }
 
-    async fn get(&self, path: &str) -> Result<Raw, ClientError> {
+    async fn get(&self, path: &str) -> Result<RawResponse, ClientError> {
         self.http
             .get(path, self.options.body_bytes_max.min(PAGE_BYTES_MAX))
             .await
@@ -400,16 +416,20 @@ fn not_thrift(url: &Url, why: String, body: &[u8]) -> ClientError {
     ClientError::NotThrift {
         url: url.to_string(),
         why,
-        start: start(body),
+        body_start: printable_start(body),
     }
 }
 
 /// Interprets a commit without a Thrift answer. It counts as not committed only if the method certainly did not
 /// run.
-fn commit_without_answer(error: &ClientError) -> Commit {
+fn commit_without_answer(error: &ClientError) -> CommitOutcome {
     let text = error.to_string();
     let not_run = match error {
-        ClientError::Status { status, start, .. } => match *status {
+        ClientError::Status {
+            status,
+            body_start: start,
+            ..
+        } => match *status {
             300..=399 | 401 | 403 | 404 | 405 | 415 => true,
             // Only the scheduler's own page proves this: a proxy may also answer with 503 if it lost the
             // scheduler.
@@ -421,8 +441,8 @@ fn commit_without_answer(error: &ClientError) -> Commit {
         other => other.sent() == Sent::No,
     };
     if not_run {
-        Commit::NotCommitted { text }
+        CommitOutcome::NotCommitted { text }
     } else {
-        Commit::Unknown { why: text }
+        CommitOutcome::Unknown { why: text }
     }
 }

@@ -4,30 +4,32 @@
 //! running command, because the host keeps its exit code and output.
 
 use crate::{needs, prelude::*, program::sh};
-use hosts::{End, Output, Quiet, Ran, Run};
-use runbook::kind::{Capture, Command};
+use hosts::{DiscardOutput, OutputSink, ProgramEnd, Run, RunResult};
+use runbook::kind::{CaptureMode, Command};
 
 /// Maximum size of standard output for outputs.
 const CAPTURE_BYTES_MAX: usize = 1024 * 1024;
 /// Exit codes of shells, and of our helper program, if the program could not be started.
-const NOT_RUN: [i32; 2] = [126, 127];
+const NOT_STARTED_CODES: [i32; 2] = [126, 127];
 
 #[async_trait]
-impl Action for Command {
+impl ActionImpl for Command {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
-        let run = prepare(context, self)?;
+        let run = build_run(context, self)?;
         let ran = context.exec(&run, &context.sink).await?;
-        let redacted = context.world.secrets.redact_ran(&ran);
-        let description = ended_saying(&redacted, &run);
+        let redacted = context.env.secrets.redact_program_output(&ran);
+        let description = describe_exit_and_output(&redacted, &run);
         let report = match ran.end {
-            End::Exited(code) if ok(self, code) => match outputs(self, &ran) {
-                Ok(outputs) => {
-                    Report::holds(seen(&outputs).unwrap_or(description)).with_outputs(outputs)
-                }
+            ProgramEnd::Exited(code) if is_success(self, code) => match parse_outputs(self, &ran) {
+                Ok(outputs) => Report::passes(printed_summary(&outputs).unwrap_or(description))
+                    .with_outputs(outputs),
                 Err(why) => return Ok(Report::unknown(format!("it ran, but {why}"))),
             },
-            End::Exited(code) if !NOT_RUN.contains(&code) => {
-                let summary = outputs(self, &ran).ok().as_ref().and_then(seen);
+            ProgramEnd::Exited(code) if !NOT_STARTED_CODES.contains(&code) => {
+                let summary = parse_outputs(self, &ran)
+                    .ok()
+                    .as_ref()
+                    .and_then(printed_summary);
                 Report::fails(summary.unwrap_or(description))
             }
             _ => Report::unknown(description),
@@ -36,11 +38,15 @@ impl Action for Command {
     }
 
     async fn act(&self, context: &Context<'_>) -> ActionResult {
-        let mut run = prepare(context, self).map_err(ActionError::Failed)?;
-        run.detached = context.detached();
+        let mut run = build_run(context, self).map_err(ActionError::Failed)?;
+        run.detached = context.next_detached_id();
         context.sink.note(&self.describe());
-        let hidden = may_tell_a_secret(context, self);
-        let output: &dyn Output = if hidden { &Quiet } else { &context.sink };
+        let hidden = may_leak_secret(context, self);
+        let output: &dyn OutputSink = if hidden {
+            &DiscardOutput
+        } else {
+            &context.sink
+        };
         let mut ran = context.exec(&run, output).await?;
         if hidden {
             context.sink.note(
@@ -48,49 +54,54 @@ impl Action for Command {
             );
             (ran.stdout, ran.stderr) = (Vec::new(), Vec::new());
         }
-        let redacted = context.world.secrets.redact_ran(&ran);
-        let why = ended_saying(&redacted, &run);
+        let redacted = context.env.secrets.redact_program_output(&ran);
+        let why = describe_exit_and_output(&redacted, &run);
         match ran.end {
-            End::Exited(code) if ok(self, code) && hidden && self.capture != Capture::Nothing => {
+            ProgramEnd::Exited(code)
+                if is_success(self, code) && hidden && self.capture != CaptureMode::Nothing =>
+            {
                 failed(
                     "it ran, but its result may contain a secret that this process does not know",
                 )
             }
-            End::Exited(code) if ok(self, code) => {
-                let outputs = outputs(self, &ran)
+            ProgramEnd::Exited(code) if is_success(self, code) => {
+                let outputs = parse_outputs(self, &ran)
                     .map_err(|why| ActionError::Failed(format!("it ran, but {why}")))?;
-                Ok(
-                    Report::holds(seen(&outputs).unwrap_or_else(|| ended(&ran, &run)))
-                        .with_details(output_lines(&redacted))
-                        .with_outputs(outputs),
+                Ok(Report::passes(
+                    printed_summary(&outputs).unwrap_or_else(|| describe_exit(&ran, &run)),
                 )
+                .with_details(output_lines(&redacted))
+                .with_outputs(outputs))
             }
-            End::Exited(_) => failed(why),
+            ProgramEnd::Exited(_) => failed(why),
             _ => in_doubt(format!("{why}; it is unknown how far it got")),
         }
     }
 
-    async fn predict(&self, context: &Context<'_>) -> Result<Option<Prediction>, ActionError> {
+    async fn predict(
+        &self,
+        context: &Context<'_>,
+    ) -> Result<Option<ActionPrediction>, ActionError> {
         if self.reads {
             return Ok(None);
         }
         let programs = self.named_programs();
-        needs::met(context, &needs::programs(&programs)).await?;
+        needs::require(context, &needs::programs(&programs)).await?;
         Ok(Some(feasible(format!("would run {}", self.describe()))))
     }
 }
 
 /// Returns whether the output may contain a secret that only the earlier process knew, so that it cannot be
 /// removed.
-fn may_tell_a_secret(context: &Context<'_>, command: &Command) -> bool {
-    context.programs.begun
+fn may_leak_secret(context: &Context<'_>, command: &Command) -> bool {
+    context.programs.is_reattached
         && command
             .env
             .values()
             .any(|text| context.reveal(text).is_err())
 }
 
-fn prepare(context: &Context<'_>, command: &Command) -> Result<Run, String> {
+fn build_run(context: &Context<'_>, command: &Command) -> Result<Run, String> {
     let argv: Vec<String> = match (&command.shell, command.argv.as_slice()) {
         (Some(line), []) => sh(line.as_str(), &[]),
         (None, argv @ [_, ..]) => argv.iter().map(|text| text.0.clone()).collect(),
@@ -99,15 +110,19 @@ fn prepare(context: &Context<'_>, command: &Command) -> Result<Run, String> {
     };
     let mut run = Run::new(argv, context.time_left());
     // A command that is already running has its environment.
-    for (name, text) in command.env.iter().filter(|_| !context.programs.begun) {
+    for (name, text) in command
+        .env
+        .iter()
+        .filter(|_| !context.programs.is_reattached)
+    {
         run.env.insert(name.clone(), context.reveal(text)?);
     }
     run.cwd = command.cwd.as_ref().map(|text| text.0.clone());
-    run.keep_bytes = CAPTURE_BYTES_MAX;
+    run.stdout_limit = CAPTURE_BYTES_MAX;
     Ok(run)
 }
 
-fn ok(command: &Command, code: i32) -> bool {
+fn is_success(command: &Command, code: i32) -> bool {
     if command.ok.is_empty() {
         code == 0
     } else {
@@ -116,21 +131,21 @@ fn ok(command: &Command, code: i32) -> bool {
 }
 
 /// Returns the result line that the command printed itself, if it did.
-fn seen(outputs: &Value) -> Option<String> {
+fn printed_summary(outputs: &Value) -> Option<String> {
     let line = clean::line(outputs.get("seen")?.as_str()?);
     (!line.trim().is_empty()).then_some(line)
 }
 
-fn outputs(command: &Command, ran: &Ran) -> Result<Value, String> {
-    if command.capture == Capture::Nothing {
+fn parse_outputs(command: &Command, ran: &RunResult) -> Result<Value, String> {
+    if command.capture == CaptureMode::Nothing {
         return Ok(Value::Null);
     }
-    if ran.stdout_cut {
+    if ran.stdout_truncated {
         return Err(format!(
             "it printed more than {CAPTURE_BYTES_MAX} bytes, which is the limit for outputs"
         ));
     }
-    let outputs = captured(command.capture, &ran.stdout)?;
+    let outputs = capture_outputs(command.capture, &ran.stdout)?;
     match command
         .prints
         .iter()
@@ -142,12 +157,12 @@ fn outputs(command: &Command, ran: &Ran) -> Result<Value, String> {
 }
 
 /// Converts the captured text to outputs.
-pub(crate) fn captured(capture: Capture, bytes: &[u8]) -> Result<Value, String> {
+pub(crate) fn capture_outputs(capture: CaptureMode, bytes: &[u8]) -> Result<Value, String> {
     match capture {
-        Capture::Nothing => Ok(Value::Null),
-        Capture::Text => Ok(json!({ "text": clean::lines(bytes, usize::MAX).join("\n") })),
-        Capture::Lines => Ok(json!({ "lines": clean::lines(bytes, usize::MAX) })),
-        Capture::Json => match serde_json::from_slice::<Map<String, Value>>(bytes) {
+        CaptureMode::Nothing => Ok(Value::Null),
+        CaptureMode::Text => Ok(json!({ "text": clean::lines(bytes, usize::MAX).join("\n") })),
+        CaptureMode::Lines => Ok(json!({ "lines": clean::lines(bytes, usize::MAX) })),
+        CaptureMode::Json => match serde_json::from_slice::<Map<String, Value>>(bytes) {
             Ok(members) => Ok(Value::Object(members)),
             Err(error) => Err(format!("it did not print a JSON object: {error}")),
         },

@@ -45,7 +45,7 @@ fields! {
 }
 
 impl Edit {
-    fn parts(&self) -> (&Text, &Lines) {
+    fn file_and_lines(&self) -> (&Text, &LineEdits) {
         match self {
             Self::Set { file, lines, .. }
             | Self::Restore { file, lines, .. }
@@ -55,7 +55,7 @@ impl Edit {
 }
 
 impl Spec for Edit {
-    fn change(&self) -> Option<Change> {
+    fn change(&self) -> Option<ChangeSpec> {
         let (inverse, happened) = match self {
             Self::Set { file, lines, keep } => {
                 let (file, lines) = (file.clone(), lines.clone());
@@ -69,11 +69,11 @@ impl Spec for Edit {
             Self::Restore { .. } => (None, None),
             Self::Has { .. } => return None,
         };
-        Some(Change {
+        Some(ChangeSpec {
             inverse: inverse.map(Kind::from),
-            happened: happened.map(Kind::from),
-            may_leave_a_part: true,
-            ..Change::new("edits a file")
+            happened_check: happened.map(Kind::from),
+            may_leave_partial: true,
+            ..ChangeSpec::new("edits a file")
         })
     }
 
@@ -82,7 +82,7 @@ impl Spec for Edit {
     }
 
     fn describe(&self) -> String {
-        let (file, lines) = self.parts();
+        let (file, lines) = self.file_and_lines();
         let lines = lines
             .iter()
             .map(|(prefix, rest)| format!("`{prefix}{rest}`"))
@@ -94,14 +94,14 @@ impl Spec for Edit {
         }
     }
 
-    fn settle_names(&mut self, tag: &str) {
+    fn assign_attempt_names(&mut self, tag: &str) {
         if let Self::Set { file, keep, .. } = self {
             keep.get_or_insert(Text(format!("{file}.before-{tag}")));
         }
     }
 
     fn validate(&self, checker: &mut Checker<'_>, path: &DocPath) {
-        let (_, lines) = self.parts();
+        let (_, lines) = self.file_and_lines();
         if lines.is_empty() {
             checker.error(path, "there is no line: add one to `lines`");
         }
@@ -117,10 +117,10 @@ impl Spec for Edit {
 /// Maximum number of shown diff lines.
 const DIFF_LINES: usize = 60;
 
-type Lines = BTreeMap<String, Text>;
+type LineEdits = BTreeMap<String, Text>;
 
 #[async_trait]
-impl Action for Edit {
+impl ActionImpl for Edit {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let Self::Has { file, lines } = self else {
             return not_a_check();
@@ -130,7 +130,7 @@ impl Action for Edit {
             return Ok(Report::fails(format!("{file} does not exist")));
         };
         let text = text_of(file, &content)?;
-        let has_lines = edited(text, lines).is_ok_and(|new_text| new_text == text);
+        let has_lines = apply_edits(text, lines).is_ok_and(|new_text| new_text == text);
         let summary = if has_lines {
             "has the required lines"
         } else {
@@ -145,7 +145,7 @@ impl Action for Edit {
                 file,
                 lines,
                 keep: Some(keep),
-            } => set(context, file, lines, keep.as_str()).await,
+            } => set_lines(context, file, lines, keep.as_str()).await,
             Self::Set { keep: None, .. } => failed("it is not defined where the original is kept"),
             Self::Restore { file, lines, keep } => {
                 restore(context, file, lines, keep.as_str()).await
@@ -154,11 +154,14 @@ impl Action for Edit {
         }
     }
 
-    async fn predict(&self, context: &Context<'_>) -> Result<Option<Prediction>, ActionError> {
+    async fn predict(
+        &self,
+        context: &Context<'_>,
+    ) -> Result<Option<ActionPrediction>, ActionError> {
         Ok(Some(match self {
             Self::Set { file, lines, .. } => {
-                let (_, _, diff) = prepare(context, file, lines).await?;
-                feasible(format!("would edit {file}")).with(diff)
+                let (_, _, diff) = prepare_edit(context, file, lines).await?;
+                feasible(format!("would edit {file}")).with_details(diff)
             }
             Self::Restore { file, .. } => feasible(format!("would restore the original {file}")),
             Self::Has { .. } => return Ok(None),
@@ -167,7 +170,7 @@ impl Action for Edit {
 }
 
 /// Returns the text with the new lines. Each replaces the line with the same beginning, or is added at the end.
-fn edited(text: &str, lines: &Lines) -> Result<String, String> {
+fn apply_edits(text: &str, lines: &LineEdits) -> Result<String, String> {
     let mut file_lines: Vec<String> = text.split_inclusive('\n').map(str::to_owned).collect();
     for (prefix, rest) in lines {
         let mut matching = file_lines
@@ -187,7 +190,7 @@ fn edited(text: &str, lines: &Lines) -> Result<String, String> {
                 if let Some(last) = file_lines.last_mut().filter(|last| !last.ends_with('\n')) {
                     last.push('\n');
                 }
-                let (index, indent) = place_of_a_new_line(&file_lines, prefix);
+                let (index, indent) = insertion_point(&file_lines, prefix);
                 file_lines.insert(index, format!("{indent}{prefix}{rest}\n"));
             }
         }
@@ -196,7 +199,7 @@ fn edited(text: &str, lines: &Lines) -> Result<String, String> {
 }
 
 /// Returns the place and the indentation of a new line. An item of a YAML list goes after the last similar one.
-fn place_of_a_new_line(file_lines: &[String], prefix: &str) -> (usize, String) {
+fn insertion_point(file_lines: &[String], prefix: &str) -> (usize, String) {
     let dashes = prefix.len() - prefix.trim_start_matches(['-', ' ']).len();
     let is_similar =
         |line: &str| prefix.starts_with("- ") && line.trim_start().starts_with(&prefix[..dashes]);
@@ -218,16 +221,16 @@ fn text_of<'a>(file: &Text, content: &'a FileContent) -> Result<&'a str, String>
 }
 
 /// Returns the file, the edited text and the diff.
-async fn prepare(
+async fn prepare_edit(
     context: &Context<'_>,
     file: &Text,
-    lines: &Lines,
+    lines: &LineEdits,
 ) -> Result<(FileContent, String, Vec<String>), ActionError> {
     let [content] = read_files(context, [file.as_str()]).await?;
     let content = content.ok_or_else(|| ActionError::Refused(format!("{file} does not exist")))?;
     let text = text_of(file, &content).map_err(ActionError::Refused)?;
     let new_text =
-        edited(text, lines).map_err(|why| ActionError::Refused(format!("{file}: {why}")))?;
+        apply_edits(text, lines).map_err(|why| ActionError::Refused(format!("{file}: {why}")))?;
     let diff = diff_lines(text, &new_text);
     Ok((content, new_text, diff))
 }
@@ -240,31 +243,42 @@ fn diff_lines(old: &str, new: &str) -> Vec<String> {
         .collect()
 }
 
-async fn set(context: &Context<'_>, file: &Text, lines: &Lines, backup: &str) -> ActionResult {
-    let (content, new_text, diff) = prepare(context, file, lines).await?;
+async fn set_lines(
+    context: &Context<'_>,
+    file: &Text,
+    lines: &LineEdits,
+    backup: &str,
+) -> ActionResult {
+    let (content, new_text, diff) = prepare_edit(context, file, lines).await?;
     if new_text.as_bytes() == content.bytes {
-        return Ok(Report::holds(format!(
+        return Ok(Report::passes(format!(
             "{file} already has the required lines"
         )));
     }
     context.sink.note(&diff.join("\n"));
     context.cancel_if_stopped("stopped before anything was changed")?;
     let change = Replacement {
-        seen: Some(&content.bytes),
-        with: new_text.as_bytes(),
-        like: &content.stat.attributes,
-        keep: Some(backup),
+        old_content: Some(&content.bytes),
+        new_content: new_text.as_bytes(),
+        attributes: &content.stat.attributes,
+        backup_path: Some(backup),
     };
     context.host.replace(file.as_str(), &change).await?;
-    Ok(Report::holds(format!("edited {file}; the original is at {backup}")).with_details(diff))
+    Ok(Report::passes(format!("edited {file}; the original is at {backup}")).with_details(diff))
 }
 
-async fn restore(context: &Context<'_>, file: &Text, lines: &Lines, backup: &str) -> ActionResult {
+async fn restore(
+    context: &Context<'_>,
+    file: &Text,
+    lines: &LineEdits,
+    backup: &str,
+) -> ActionResult {
     let [current, saved] = read_files(context, [file.as_str(), backup]).await?;
     let Some(saved) = saved else {
         let text = current.map(|current| String::from_utf8_lossy(&current.bytes).into_owned());
-        let has_lines = text.is_some_and(|text| edited(&text, lines).is_ok_and(|new| new == text));
-        return Ok(Report::holds(if has_lines {
+        let has_lines =
+            text.is_some_and(|text| apply_edits(&text, lines).is_ok_and(|new| new == text));
+        return Ok(Report::passes(if has_lines {
             format!(
                 "nothing was restored, because {backup} does not exist: {file} had these lines before, or someone deleted its original"
             )
@@ -275,7 +289,7 @@ async fn restore(context: &Context<'_>, file: &Text, lines: &Lines, backup: &str
     let original = text_of(file, &saved).map_err(ActionError::Failed)?;
     let current = current.map(|current| current.bytes).unwrap_or_default();
     if current != saved.bytes {
-        let expected = edited(original, lines).map_err(ActionError::Failed)?;
+        let expected = apply_edits(original, lines).map_err(ActionError::Failed)?;
         if current != expected.as_bytes() {
             let changes = diff_lines(&expected, &String::from_utf8_lossy(&current)).join("\n");
             return refused(format!(
@@ -283,15 +297,15 @@ async fn restore(context: &Context<'_>, file: &Text, lines: &Lines, backup: &str
             ));
         }
         let change = Replacement {
-            seen: Some(&current),
-            with: &saved.bytes,
-            like: &saved.stat.attributes,
-            keep: None,
+            old_content: Some(&current),
+            new_content: &saved.bytes,
+            attributes: &saved.stat.attributes,
+            backup_path: None,
         };
         context.host.replace(file.as_str(), &change).await?;
     }
     context.host.remove(backup).await?;
-    Ok(Report::holds(format!("restored the original {file}")))
+    Ok(Report::passes(format!("restored the original {file}")))
 }
 
 #[cfg(test)]
@@ -301,7 +315,7 @@ mod tests {
     #[test]
     fn a_line_is_changed_where_it_stands_and_added_where_there_is_none() {
         let edit = |text: &str, prefix: &str, rest: &str| {
-            edited(
+            apply_edits(
                 text,
                 &BTreeMap::from([(prefix.to_owned(), Text::from(rest))]),
             )

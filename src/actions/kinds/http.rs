@@ -9,12 +9,12 @@ use serde::{Deserialize, Serialize};
 
 use crate::{
     http_client::{self, BODY_BYTES_MAX, HttpError, Response},
-    kinds::command::captured,
+    kinds::command::capture_outputs,
     prelude::*,
 };
-use hosts::Output as _;
+use hosts::OutputSink as _;
 use runbook::{
-    kind::{Capture, Field},
+    kind::{CaptureMode, KindField},
     model::Danger,
 };
 use session::Stream;
@@ -43,7 +43,7 @@ fields! {
         pub contains: Option<Text> = default,
         /// How the answer becomes outputs.
         #[serde(default)]
-        pub capture: Capture,
+        pub capture: CaptureMode,
     }
 }
 
@@ -62,7 +62,7 @@ pub enum Method {
     Delete,
 }
 
-impl Field for Method {}
+impl KindField for Method {}
 
 impl Http {
     fn method(&self) -> reqwest::Method {
@@ -80,15 +80,15 @@ impl Http {
 }
 
 impl Spec for Http {
-    fn change(&self) -> Option<Change> {
+    fn change(&self) -> Option<ChangeSpec> {
         let (danger, does) = match self.method {
             Method::Get => return None,
             Method::Post | Method::Put => (Danger::Changes, "may change something"),
             Method::Delete => (Danger::Destroys, "deletes something"),
         };
-        Some(Change {
+        Some(ChangeSpec {
             danger,
-            ..Change::new(does)
+            ..ChangeSpec::new(does)
         })
     }
 
@@ -106,7 +106,7 @@ impl Spec for Http {
     }
 
     fn validate(&self, checker: &mut Checker<'_>, path: &DocPath) {
-        checker.web_url(&self.url, &path.key("url"));
+        checker.check_web_url(&self.url, &path.key("url"));
         if self.cert.is_some() != self.key.is_some() {
             checker.error(
                 path,
@@ -136,10 +136,10 @@ impl Spec for Http {
 const DETAIL_LINES: usize = 20;
 
 #[async_trait]
-impl Action for Http {
+impl ActionImpl for Http {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         match send(context, self).await {
-            Ok(response) => Ok(judge(context, self, &response)),
+            Ok(response) => Ok(evaluate_response(context, self, &response)),
             Err(HttpError::NotSent(why) | HttpError::Lost(why)) => {
                 Err(format!("{}: {why}", self.request_line()))
             }
@@ -161,8 +161,8 @@ impl Action for Http {
                 "{line}: {why}; the request may have been carried out"
             )),
         })?;
-        context.sink.take(Stream::Out, &response.body);
-        let report = judge(context, self, &response);
+        context.sink.receive(Stream::Out, &response.body);
+        let report = evaluate_response(context, self, &response);
         if report.finding == Finding::Holds {
             Ok(report)
         } else {
@@ -170,13 +170,14 @@ impl Action for Http {
         }
     }
 
-    async fn predict(&self, _: &Context<'_>) -> Result<Option<Prediction>, ActionError> {
+    async fn predict(&self, _: &Context<'_>) -> Result<Option<ActionPrediction>, ActionError> {
         let details = self
             .headers
             .keys()
             .map(|name| format!("with the header {name}"))
             .collect();
-        let prediction = feasible(format!("would send {}", self.request_line())).with(details);
+        let prediction =
+            feasible(format!("would send {}", self.request_line())).with_details(details);
         Ok((self.method != Method::Get).then_some(prediction))
     }
 }
@@ -201,7 +202,7 @@ fn build_request(context: &Context<'_>, http: &Http) -> Result<reqwest::RequestB
             [&http.ca, &http.cert, &http.key].map(|file| file.as_ref().map(Text::as_str));
         http_client::tls_client(ca, cert.zip(key))?
     } else if url.starts_with("http://") {
-        context.world.http.clone()?
+        context.env.http.clone()?
     } else {
         return Err(format!(
             "{url} is neither an http:// nor an https:// address"
@@ -217,12 +218,12 @@ fn build_request(context: &Context<'_>, http: &Http) -> Result<reqwest::RequestB
     })
 }
 
-fn judge(context: &Context<'_>, http: &Http, response: &Response) -> Report {
+fn evaluate_response(context: &Context<'_>, http: &Http, response: &Response) -> Report {
     let line = http.request_line();
     let redacted = context
-        .world
+        .env
         .secrets
-        .redact_beginning(&response.body, response.cut);
+        .redact_beginning(&response.body, response.is_truncated);
     let details = clean::lines(&redacted, DETAIL_LINES);
     let to = phrase(" to ", &response.location, "");
     let status_ok = if http.status.is_empty() {
@@ -238,7 +239,7 @@ fn judge(context: &Context<'_>, http: &Http, response: &Response) -> Report {
     if let Some(Text(needle)) = &http.contains
         && !String::from_utf8_lossy(&response.body).contains(needle)
     {
-        let report = if response.cut {
+        let report = if response.is_truncated {
             Report::unknown(format!(
                 "{summary}; {needle:?} is not in the first {BODY_BYTES_MAX} bytes"
             ))
@@ -249,13 +250,13 @@ fn judge(context: &Context<'_>, http: &Http, response: &Response) -> Report {
         };
         return report.with_details(details);
     }
-    if http.capture != Capture::Nothing && response.cut {
+    if http.capture != CaptureMode::Nothing && response.is_truncated {
         return Report::unknown(format!(
             "{summary}, but the body has more than {BODY_BYTES_MAX} bytes"
         ));
     }
-    match captured(http.capture, &response.body) {
-        Ok(outputs) => Report::holds(summary)
+    match capture_outputs(http.capture, &response.body) {
+        Ok(outputs) => Report::passes(summary)
             .with_details(details)
             .with_outputs(outputs),
         Err(why) => Report::fails(format!("{summary}, but {why}")).with_details(details),

@@ -20,12 +20,12 @@ pub(crate) mod undo;
 pub(crate) mod wait;
 pub(crate) mod zookeeper;
 
-pub use crate::aurora::flags::Wanted;
+pub use crate::aurora::flags::RequestedFlags;
 pub use crate::aurora::replica::ReplicaStatus;
 pub use crate::aurora::serverset::Presence;
 pub use http::Method;
 
-use crate::{action::Action, context::Context};
+use crate::{action::ActionImpl, context::Context};
 use runbook::kind::{Catalog, Kind, KindType};
 use session::Report;
 
@@ -34,7 +34,7 @@ macro_rules! kinds {
     ($($system:expr => { $($name:literal = $Kind:ident in $($module:ident)::+ : $purpose:literal,)* })*) => {
         $($(pub use $($module)::+::$Kind;)*)*
 
-        static KINDS: &[KindType] = &[$($(KindType::of::<$Kind>($name, $system),)*)*];
+        static KINDS: &[KindType] = &[$($(KindType::new::<$Kind>($name, $system),)*)*];
 
         /// Returns the name, purpose and schema of each kind. Only tests call it, so the linker drops this code.
         pub fn schemas(
@@ -58,7 +58,7 @@ macro_rules! kinds {
         }
 
         /// Returns the implementation of a kind.
-        pub(crate) fn action_of(kind: &Kind) -> &dyn Action {
+        pub(crate) fn action_of(kind: &Kind) -> &dyn ActionImpl {
             match typed(kind) {
                 $($(Typed::$Kind(kind) => kind,)*)*
             }

@@ -13,11 +13,11 @@ fields! {
 }
 
 impl Spec for OneOf {
-    fn change(&self) -> Option<Change> {
+    fn change(&self) -> Option<ChangeSpec> {
         self.looks.iter().find_map(|check| check.change())
     }
 
-    fn formats(&self) -> Vec<(&Text, Format<'_>)> {
+    fn formats(&self) -> Vec<(&Text, ValueFormat<'_>)> {
         self.looks
             .iter()
             .flat_map(|check| check.formats())
@@ -38,7 +38,7 @@ impl Spec for OneOf {
         }
         for (index, check) in self.looks.iter().enumerate() {
             let path = path.index(index);
-            if !check.looks() {
+            if !check.is_read_only() {
                 checker.error(
                     &path,
                     format!(
@@ -51,16 +51,16 @@ impl Spec for OneOf {
         }
     }
 
-    fn references<'a>(&'a self, visit: &mut dyn FnMut(&[&str], Reference<'a>)) {
+    fn visit_references<'a>(&'a self, visit: &mut dyn FnMut(&[&str], Reference<'a>)) {
         for check in &self.looks {
-            check.references(&mut |_, reference| visit(&["looks"], reference));
+            check.visit_references(&mut |_, reference| visit(&["looks"], reference));
         }
     }
 
-    fn registers(&self) -> Vec<&str> {
+    fn needed_registers(&self) -> Vec<&str> {
         self.looks
             .iter()
-            .flat_map(|kind| kind.registers())
+            .flat_map(|kind| kind.needed_registers())
             .collect()
     }
 }

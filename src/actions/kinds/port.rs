@@ -10,7 +10,7 @@ use futures_util::future::join_all;
 
 use crate::{kinds::zookeeper, prelude::*};
 use aurora::{flags::MasterAddress, leader::Znode};
-use hosts::Answer;
+use hosts::PortState;
 use runbook::{inventory::Reach, model::LOCAL};
 
 fields! {
@@ -60,10 +60,10 @@ impl Port {
 }
 
 impl Spec for Port {
-    fn formats(&self) -> Vec<(&Text, Format<'_>)> {
+    fn formats(&self) -> Vec<(&Text, ValueFormat<'_>)> {
         let format = match self {
-            Self::NoMasterAt(_) | Self::MasterAt(_) => Format::MasterAddress,
-            _ => Format::Port,
+            Self::NoMasterAt(_) | Self::MasterAt(_) => ValueFormat::MasterAddress,
+            _ => ValueFormat::Port,
         };
         self.addresses()
             .into_iter()
@@ -111,16 +111,18 @@ const CONNECT_MAX: Duration = Duration::from_secs(5);
 impl Probe for Port {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         match self {
-            Port::Open(at) => from_here(context, at, true).await,
-            Port::Closed(at) => from_here(context, at, false).await,
-            Port::OpenFrom { at, from } => open_from(context, at, from).await,
-            Port::ShutFrom { at, from, open } => shut_from(context, at, from, open.as_ref()).await,
+            Port::Open(at) => check_from_here(context, at, true).await,
+            Port::Closed(at) => check_from_here(context, at, false).await,
+            Port::OpenFrom { at, from } => check_open_from(context, at, from).await,
+            Port::ShutFrom { at, from, open } => {
+                check_shut_from(context, at, from, open.as_ref()).await
+            }
             Port::NoMasterAt(at) | Port::MasterAt(at) => {
                 match MasterAddress::parse(at.as_str().trim()) {
                     Ok(address) if matches!(self, Port::MasterAt(_)) => {
-                        master_at(context, &address).await
+                        check_master_at(context, &address).await
                     }
-                    Ok(address) => no_master_at(context, &address).await,
+                    Ok(address) => check_no_master_at(context, &address).await,
                     Err(error) => Ok(Report::fails(error.to_string())),
                 }
             }
@@ -129,24 +131,26 @@ impl Probe for Port {
 }
 
 /// Returns slightly less than the remaining time, so that this check reports the timeout itself.
-fn within(context: &Context<'_>) -> Duration {
-    context.at_most(CONNECT_MAX).mul_f32(0.9)
+fn connect_timeout(context: &Context<'_>) -> Duration {
+    context.time_left_capped(CONNECT_MAX).mul_f32(0.9)
 }
 
-async fn from_here(context: &Context<'_>, text: &Text, should_be_open: bool) -> CheckResult {
-    let at = parsed(text)?;
-    Ok(match context.host.connect(&at, within(context)).await {
-        Answer::Open => passes_if(should_be_open, format!("{at} accepts connections")),
-        Answer::Refused => passes_if(!should_be_open, format!("{at} refuses connections")),
-        Answer::Silent(why) | Answer::Untried(why) => Report::unknown(format!(
-            "{at} neither accepts nor refuses connections: {why}"
-        )),
-    })
+async fn check_from_here(context: &Context<'_>, text: &Text, should_be_open: bool) -> CheckResult {
+    let at = require_address(text)?;
+    Ok(
+        match context.host.probe_port(&at, connect_timeout(context)).await {
+            PortState::Open => passes_if(should_be_open, format!("{at} accepts connections")),
+            PortState::Refused => passes_if(!should_be_open, format!("{at} refuses connections")),
+            PortState::NoResponse(why) | PortState::Unknown(why) => Report::unknown(format!(
+                "{at} neither accepts nor refuses connections: {why}"
+            )),
+        },
+    )
 }
 
 /// Returns the machines that a text names: a group, a host or the operator's machine.
-fn machines(context: &Context<'_>, from: &Text) -> Result<Vec<HostName>, String> {
-    let inventory = &context.world.inventory;
+fn source_hosts(context: &Context<'_>, from: &Text) -> Result<Vec<HostName>, String> {
+    let inventory = &context.env.inventory;
     let (name, host) = (from.as_str(), HostName::from(from.as_str()));
     let group_hosts = context.hosts_of(name);
     if !group_hosts.is_empty() {
@@ -161,18 +165,18 @@ fn machines(context: &Context<'_>, from: &Text) -> Result<Vec<HostName>, String>
 }
 
 /// Connects from several machines at the same time. Returns the answers and a description of each.
-async fn from_each(
+async fn connect_from_each(
     context: &Context<'_>,
     machines: &[HostName],
     at: &str,
-) -> (Vec<Answer>, Vec<String>) {
-    let timeout = within(context);
+) -> (Vec<PortState>, Vec<String>) {
+    let timeout = connect_timeout(context);
     let answers = join_all(
         machines
             .iter()
-            .map(async |name| match context.world.hosts.get(name) {
-                Some(host) => host.connect(at, timeout).await,
-                None => Answer::Untried("the inventory has no such host".to_owned()),
+            .map(async |name| match context.env.hosts.get(name) {
+                Some(host) => host.probe_port(at, timeout).await,
+                None => PortState::Unknown("the inventory has no such host".to_owned()),
             }),
     )
     .await;
@@ -180,17 +184,17 @@ async fn from_each(
         .iter()
         .zip(&answers)
         .map(|(name, answer)| match answer {
-            Answer::Open => format!("from {name}, {at} accepts connections"),
-            Answer::Refused => format!("from {name}, {at} refuses connections"),
-            Answer::Silent(why) => format!("from {name}, {at} does not answer ({why})"),
-            Answer::Untried(why) => format!("from {name}, {at} could not be tried ({why})"),
+            PortState::Open => format!("from {name}, {at} accepts connections"),
+            PortState::Refused => format!("from {name}, {at} refuses connections"),
+            PortState::NoResponse(why) => format!("from {name}, {at} does not answer ({why})"),
+            PortState::Unknown(why) => format!("from {name}, {at} could not be tried ({why})"),
         });
     let lines = lines.collect();
     (answers, lines)
 }
 
 /// Passes if every answer is the wanted one, and fails if one is the opposite.
-fn all_are(answers: &[Answer], expected: Answer, opposite: Answer) -> Finding {
+fn expect_all(answers: &[PortState], expected: PortState, opposite: PortState) -> Finding {
     if answers.contains(&opposite) {
         Finding::Fails
     } else if answers.iter().all(|answer| *answer == expected) {
@@ -200,48 +204,48 @@ fn all_are(answers: &[Answer], expected: Answer, opposite: Answer) -> Finding {
     }
 }
 
-fn report(finding: Finding, lines: Vec<String>) -> Report {
+fn report_from_lines(finding: Finding, lines: Vec<String>) -> Report {
     Report::new(finding, lines.join("; ")).with_details(lines)
 }
 
-async fn open_from(context: &Context<'_>, at: &Text, from: &Text) -> CheckResult {
-    let at = parsed(at)?;
-    let (answers, lines) = from_each(context, &machines(context, from)?, &at).await;
-    Ok(report(
-        all_are(&answers, Answer::Open, Answer::Refused),
+async fn check_open_from(context: &Context<'_>, at: &Text, from: &Text) -> CheckResult {
+    let at = require_address(at)?;
+    let (answers, lines) = connect_from_each(context, &source_hosts(context, from)?, &at).await;
+    Ok(report_from_lines(
+        expect_all(&answers, PortState::Open, PortState::Refused),
         lines,
     ))
 }
 
-async fn shut_from(
+async fn check_shut_from(
     context: &Context<'_>,
     at: &Text,
     from: &Text,
     open: Option<&Text>,
 ) -> CheckResult {
-    let (at, outside) = (parsed(at)?, machines(context, from)?);
+    let (at, outside) = (require_address(at)?, source_hosts(context, from)?);
     let (inside, open) = match open {
         Some(open) => (
-            vec![context.name.clone(), HostName::from(LOCAL)],
-            parsed(open)?,
+            vec![context.host_name.clone(), HostName::from(LOCAL)],
+            require_address(open)?,
         ),
         None => Default::default(),
     };
     let ((outside, lines), (inside, inside_lines)) = tokio::join!(
-        from_each(context, &outside, &at),
-        from_each(context, &inside, &open)
+        connect_from_each(context, &outside, &at),
+        connect_from_each(context, &inside, &open)
     );
     let untried = outside
         .iter()
-        .any(|answer| matches!(answer, Answer::Untried(_)));
-    let result = if inside.is_empty() || outside.contains(&Answer::Open) {
-        all_are(&outside, Answer::Refused, Answer::Open)
-    } else if !untried && inside.iter().all(|answer| *answer == Answer::Open) {
+        .any(|answer| matches!(answer, PortState::Unknown(_)));
+    let result = if inside.is_empty() || outside.contains(&PortState::Open) {
+        expect_all(&outside, PortState::Refused, PortState::Open)
+    } else if !untried && inside.iter().all(|answer| *answer == PortState::Open) {
         Finding::Holds
     } else {
         Finding::Unknown
     };
-    let mut report = report(result, [lines, inside_lines].concat());
+    let mut report = report_from_lines(result, [lines, inside_lines].concat());
     if result == Finding::Unknown && !untried {
         report.seen += "; it is unknown whether the firewall causes this";
     }
@@ -251,20 +255,20 @@ async fn shut_from(
 /// Checks that no master can be found at an address. An address that answers may be a real master, or a
 /// ZooKeeper that knows it. If it neither accepts nor refuses, or cannot be resolved, the result is unknown,
 /// because the scheduler would abort.
-async fn no_master_at(context: &Context<'_>, address: &MasterAddress) -> CheckResult {
-    let (answers, lines) = behind(context, address).await?;
-    Ok(report(
-        all_are(&answers, Answer::Refused, Answer::Open),
+async fn check_no_master_at(context: &Context<'_>, address: &MasterAddress) -> CheckResult {
+    let (answers, lines) = connect_to_masters(context, address).await?;
+    Ok(report_from_lines(
+        expect_all(&answers, PortState::Refused, PortState::Open),
         lines,
     ))
 }
 
 /// Connects from the row's host to every address of a master address. Returns the answers and a description of
 /// each.
-async fn behind(
+async fn connect_to_masters(
     context: &Context<'_>,
     address: &MasterAddress,
-) -> Result<(Vec<Answer>, Vec<String>), String> {
+) -> Result<(Vec<PortState>, Vec<String>), String> {
     let addresses: Vec<String> = match address {
         MasterAddress::ZooKeeper { hosts, .. } => hosts.iter().map(ToString::to_string).collect(),
         MasterAddress::Direct(host) => vec![host.to_string()],
@@ -274,15 +278,20 @@ async fn behind(
             ));
         }
     };
-    let timeout = within(context);
-    let answers = join_all(addresses.iter().map(|at| context.host.connect(at, timeout))).await;
+    let timeout = connect_timeout(context);
+    let answers = join_all(
+        addresses
+            .iter()
+            .map(|at| context.host.probe_port(at, timeout)),
+    )
+    .await;
     let lines = addresses
         .iter()
         .zip(&answers)
         .map(|(at, answer)| match answer {
-            Answer::Open => format!("something answers at {at}"),
-            Answer::Refused => format!("nothing answers at {at}"),
-            Answer::Silent(why) | Answer::Untried(why) => {
+            PortState::Open => format!("something answers at {at}"),
+            PortState::Refused => format!("nothing answers at {at}"),
+            PortState::NoResponse(why) | PortState::Unknown(why) => {
                 format!("it is unknown whether anything answers at {at}: {why}")
             }
         });
@@ -292,11 +301,11 @@ async fn behind(
 
 /// Checks that a master can be found at an address. Without a master, a scheduler gives up after some time, but
 /// its process keeps running. ZooKeeper must also have the node of a running master.
-async fn master_at(context: &Context<'_>, address: &MasterAddress) -> CheckResult {
-    let (answers, lines) = behind(context, address).await?;
-    if !answers.contains(&Answer::Open) {
-        let all_refuse = answers.iter().all(|answer| *answer == Answer::Refused);
-        return Ok(report(
+async fn check_master_at(context: &Context<'_>, address: &MasterAddress) -> CheckResult {
+    let (answers, lines) = connect_to_masters(context, address).await?;
+    if !answers.contains(&PortState::Open) {
+        let all_refuse = answers.iter().all(|answer| *answer == PortState::Refused);
+        return Ok(report_from_lines(
             if all_refuse {
                 Finding::Fails
             } else {
@@ -306,13 +315,13 @@ async fn master_at(context: &Context<'_>, address: &MasterAddress) -> CheckResul
         ));
     }
     let MasterAddress::ZooKeeper { hosts, path } = address else {
-        return Ok(report(Finding::Holds, lines));
+        return Ok(report_from_lines(Finding::Holds, lines));
     };
     // A loopback address of another host means a different ZooKeeper here.
     let is_remote = context
-        .world
+        .env
         .inventory
-        .host(context.name)
+        .host(context.host_name)
         .is_some_and(|(_, _, host)| matches!(host.reach, Reach::Ssh(_)));
     let is_loopback = hosts
         .iter()
@@ -321,18 +330,18 @@ async fn master_at(context: &Context<'_>, address: &MasterAddress) -> CheckResul
     let nodes = if is_remote && is_loopback {
         Err("this address is only valid on that host".to_owned())
     } else {
-        zookeeper::replicas(context, &connect, path).await
+        zookeeper::read_replica_nodes(context, &connect, path).await
     };
     Ok(match nodes {
-        Ok(nodes) if nodes.iter().flatten().any(is_master) => {
-            Report::holds(format!("ZooKeeper has a leading Mesos master under {path}"))
+        Ok(nodes) if nodes.iter().flatten().any(is_master_node) => {
+            Report::passes(format!("ZooKeeper has a leading Mesos master under {path}"))
         }
         Ok(_) => Report::fails(format!(
             "no Mesos master leads: ZooKeeper at {connect} has no master node under {path}"
         )),
         Err(why) => {
             let lines = lines.join("; ");
-            Report::holds(format!(
+            Report::passes(format!(
                 "{lines}; it is unknown whether a master leads there: {why}"
             ))
         }
@@ -341,29 +350,29 @@ async fn master_at(context: &Context<'_>, address: &MasterAddress) -> CheckResul
 
 /// Recognizes the node of a master: `json.info_` and a number since Mesos 0.24, `info_` before, and originally
 /// only the number.
-fn is_master(node: &Znode) -> bool {
+fn is_master_node(node: &Znode) -> bool {
     let kind = node
         .name
         .trim_end_matches(|digit: char| digit.is_ascii_digit());
     node.sequence().is_some() && ["json.info_", "info_", ""].contains(&kind)
 }
 
-fn parsed(text: &Text) -> Result<String, String> {
-    address(text.as_str()).ok_or_else(|| format!("{:?} is not address:port", text.as_str()))
+fn require_address(text: &Text) -> Result<String, String> {
+    parse_address(text.as_str()).ok_or_else(|| format!("{:?} is not address:port", text.as_str()))
 }
 
 /// Parses `address:port`, or a port on the loopback interface.
-pub(crate) fn address(text: &str) -> Option<String> {
+pub(crate) fn parse_address(text: &str) -> Option<String> {
     let text = text.trim();
     if let Ok(port) = text.parse::<u16>() {
         return Some(format!("127.0.0.1:{port}"));
     }
-    text::units::host::read(text).map(|at| at.to_string())
+    text::units::host::parse(text).map(|at| at.to_string())
 }
 
 #[cfg(test)]
 mod tests {
-    use super::address;
+    use super::parse_address;
 
     #[test]
     fn addresses() {
@@ -379,7 +388,7 @@ mod tests {
             ("", None),
         ];
         for (text, expected) in cases {
-            assert_eq!(address(text).as_deref(), expected, "{text}");
+            assert_eq!(parse_address(text).as_deref(), expected, "{text}");
         }
     }
 }

@@ -10,15 +10,15 @@ use futures_util::future::join_all;
 use tokio::time::timeout;
 
 use crate::{
-    context::worse,
+    context::worse_finding,
     kinds::{Flags, Port, Typed, check_once, service::signs, typed},
     needs,
-    predicted_host::Before,
+    predicted_host::EarlierActions,
     prelude::*,
-    run::prediction_of,
+    run::predict_until_deadline,
 };
 use runbook::kind::{
-    Foreknown, LaterAction, LaterCheck, MISSING_PROGRAMS, NeededProgram, Possible,
+    LaterAction, LaterCheck, MISSING_PROGRAMS, NeededProgram, PlannedAction, Possible,
 };
 
 /// Longest time to check the programs of one host.
@@ -37,14 +37,14 @@ impl Probe for Possible {
         let (predictions, missing, contradictions, unmet) = tokio::join!(
             join_all(futures),
             missing_programs(context, &self.programs),
-            signs::contradictions(context, &self.checks),
-            join_all(self.checks.iter().map(|check| now(context, check)))
+            signs::find_contradictions(context, &self.checks),
+            join_all(self.checks.iter().map(|check| check_early(context, check)))
         );
         if self.steps.is_empty() {
             let missing = missing.join("; ");
             return Ok(if missing.is_empty() {
                 // A host that does not answer must not block the others. Its own steps report it.
-                Report::holds("no program for the later steps is known to be missing")
+                Report::passes("no program for the later steps is known to be missing")
             } else {
                 Report::fails(format!(
                     "{MISSING_PROGRAMS}: {missing}. To continue without them, run this step again"
@@ -57,12 +57,12 @@ impl Probe for Possible {
             .collect();
         let predicted = self.actions.iter().filter(|action| !action.unasked);
         let results: Vec<_> = predicted.zip(&predictions).collect();
-        let mut refused = reasons(&check_problems, &results, Finding::Fails);
+        let mut refused = collect_reasons(&check_problems, &results, Finding::Fails);
         refused.extend(missing);
-        let unknown = reasons(&check_problems, &results, Finding::Unknown);
+        let unknown = collect_reasons(&check_problems, &results, Finding::Unknown);
         let details = results
             .iter()
-            .flat_map(|(action, prediction)| lines(action, prediction.as_ref()))
+            .flat_map(|(action, prediction)| detail_lines(action, prediction.as_ref()))
             .collect();
         let (mut finding, mut parts) = (Finding::Holds, Vec::new());
         for (result, label, reasons) in [
@@ -70,7 +70,7 @@ impl Probe for Possible {
             (Finding::Unknown, "unknown", unknown),
         ] {
             if !reasons.is_empty() {
-                finding = worse(finding, result);
+                finding = worse_finding(finding, result);
                 parts.push(format!("{label}: {}", reasons.join("; ")));
             }
         }
@@ -96,19 +96,20 @@ async fn predict<'a>(
     context: &Context<'_>,
     action: &LaterAction,
     earlier: impl Iterator<Item = &'a LaterAction>,
-) -> Option<Prediction> {
-    if let Foreknown::Never(why) = &action.known {
-        return Some(Prediction::new(Finding::Fails, why));
+) -> Option<ActionPrediction> {
+    if let PlannedAction::Never(why) = &action.known {
+        return Some(ActionPrediction::new(Finding::Fails, why));
     }
     let kind = action.kind()?;
-    let earlier = earlier.filter_map(|action| Some((context.name.clone(), action.kind()?.clone())));
-    let before = Before::new(&context.world.hosts, earlier.collect());
+    let earlier =
+        earlier.filter_map(|action| Some((context.host_name.clone(), action.kind()?.clone())));
+    let before = EarlierActions::new(&context.env.hosts, earlier.collect());
     let host = before
-        .host(context.name)
+        .predicted_host(context.host_name)
         .unwrap_or_else(|_| context.host.clone());
-    let mut predicted_context = context.on(context.name, host);
-    predicted_context.before = Some(&before);
-    Some(prediction_of(&predicted_context, kind).await)
+    let mut predicted_context = context.for_host(context.host_name, host);
+    predicted_context.earlier_actions = Some(&before);
+    Some(predict_until_deadline(&predicted_context, kind).await)
 }
 
 /// Returns the missing programs, each with the first step that needs it. A host that does not answer in time
@@ -120,18 +121,18 @@ async fn missing_programs(context: &Context<'_>, needed: &[NeededProgram]) -> Ve
             .iter()
             .filter(|needed| &needed.host == name)
             .collect();
-        let host_context = context.on(name, context.host_named(name).ok()?);
+        let host_context = context.for_host(name, context.host_named(name).ok()?);
         let needs = needs::programs(on_host.iter().map(|needed| &needed.program));
         let missing = timeout(
-            context.at_most(PROGRAMS_MAX),
-            needs::missing(&host_context, &needs),
+            context.time_left_capped(PROGRAMS_MAX),
+            needs::find_missing(&host_context, &needs),
         )
         .await
         .ok()?
         .ok()?;
         let on_host = on_host
             .into_iter()
-            .filter(|needed| missing.contains(&needs::no_program(&needed.program)));
+            .filter(|needed| missing.contains(&needs::missing_program_message(&needed.program)));
         let messages = on_host.map(|needed| {
             format!(
                 "\u{201c}{}\u{201d} needs {}, which is not installed on {}",
@@ -150,10 +151,13 @@ async fn missing_programs(context: &Context<'_>, needed: &[NeededProgram]) -> Ve
 
 /// Runs a check whose result does not depend on earlier steps: if it fails or is unknown now, it would be the
 /// same later.
-async fn now(context: &Context<'_>, check: &LaterCheck) -> Option<(String, Finding, String)> {
+async fn check_early(
+    context: &Context<'_>,
+    check: &LaterCheck,
+) -> Option<(String, Finding, String)> {
     let must_pass = match typed(&check.kind) {
         // An earlier step may still write the flags that such a check requires.
-        Typed::Flags(flags @ Flags::File { .. }) if flags.wanted().only_compares() => true,
+        Typed::Flags(flags @ Flags::File { .. }) if flags.requested().is_compare_only() => true,
         Typed::Port(Port::NoMasterAt(_)) => true,
         Typed::Master(_) | Typed::Serverset(_) | Typed::LogGroup(_) => false,
         _ => return None,
@@ -165,9 +169,9 @@ async fn now(context: &Context<'_>, check: &LaterCheck) -> Option<(String, Findi
 }
 
 /// Returns the reasons of all predictions with this result, each after the title of its step.
-fn reasons(
+fn collect_reasons(
     check_problems: &[(String, Finding, String)],
-    results: &[(&LaterAction, &Option<Prediction>)],
+    results: &[(&LaterAction, &Option<ActionPrediction>)],
     finding: Finding,
 ) -> Vec<String> {
     let from_checks = check_problems
@@ -178,7 +182,7 @@ fn reasons(
         let prediction = prediction
             .as_ref()
             .filter(|prediction| prediction.possible == finding)?;
-        Some(format!("{}: {}", titled(action), prediction.would))
+        Some(format!("{}: {}", step_label(action), prediction.summary))
     });
     let mut reasons: Vec<String> = from_checks.chain(from_predictions).collect();
     // Two actions of a step can have the same reason.
@@ -186,15 +190,15 @@ fn reasons(
     reasons
 }
 
-fn titled(action: &LaterAction) -> String {
+fn step_label(action: &LaterAction) -> String {
     let perhaps = text_if(action.perhaps, ", if it is needed");
     format!("\u{201c}{}\u{201d}{perhaps}", action.step)
 }
 
-fn lines(action: &LaterAction, prediction: Option<&Prediction>) -> Vec<String> {
-    let title = titled(action);
+fn detail_lines(action: &LaterAction, prediction: Option<&ActionPrediction>) -> Vec<String> {
+    let title = step_label(action);
     match (&action.known, prediction) {
-        (Foreknown::NotYet(why), _) => vec![format!("{title}: not checked, {why}")],
+        (PlannedAction::NotYet(why), _) => vec![format!("{title}: not checked, {why}")],
         (_, Some(prediction)) => {
             let label = match prediction.possible {
                 Finding::Holds => "",
@@ -204,8 +208,8 @@ fn lines(action: &LaterAction, prediction: Option<&Prediction>) -> Vec<String> {
             let details = prediction
                 .details
                 .iter()
-                .filter(|line| !prediction.would.contains(line.as_str()));
-            std::iter::once(format!("{title}: {label}{}", prediction.would))
+                .filter(|line| !prediction.summary.contains(line.as_str()));
+            std::iter::once(format!("{title}: {label}{}", prediction.summary))
                 .chain(details.map(|line| format!("    {line}")))
                 .collect()
         }

@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 
-use crate::{context::worse, prelude::*};
-use hosts::{Host, HostError, PID_FILE_BYTES_MAX, Precondition, Proc};
+use crate::{context::worse_finding, prelude::*};
+use hosts::{Host, HostError, PID_FILE_BYTES_MAX, Precondition, ProcessInfo};
 
 fields! {
     /// Checks whether a service's process runs.
@@ -46,7 +46,7 @@ impl Spec for Process {
         }
     }
 
-    fn references<'a>(&'a self, visit: &mut dyn FnMut(&[&str], Reference<'a>)) {
+    fn visit_references<'a>(&'a self, visit: &mut dyn FnMut(&[&str], Reference<'a>)) {
         match self {
             Self::Present(service) | Self::Absent(service) => {
                 visit(&[], Reference::Service(service));
@@ -64,11 +64,11 @@ impl Spec for Process {
 
 /// Tolerance in milliseconds if a pid file seems older than its process: start times are rounded, and change
 /// with the clock.
-const STARTED_AFTER_MS: i64 = 2_000;
+const START_TOLERANCE_MS: i64 = 2_000;
 /// Number of hosts to check in parallel. Each row of a step checks all of them.
-const AT_ONCE: usize = 8;
+const PARALLEL_HOSTS_MAX: usize = 8;
 /// Longest wait for an excluded host.
-const ANSWERS_WITHIN: Duration = Duration::from_secs(5);
+const EXCLUDED_HOST_TIMEOUT: Duration = Duration::from_secs(5);
 /// Maximum number of shown characters of a command line.
 const SHOWN_CHARS: usize = 160;
 
@@ -77,43 +77,47 @@ impl Probe for Process {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         match self {
             Process::Present(name) | Process::Absent(name) => {
-                let processes = processes_of(context, context.name, name).await?;
+                let processes = find_processes(context, context.host_name, name).await?;
                 Ok(processes.report(matches!(self, Process::Present(_)), name))
             }
             Process::AbsentEverywhere { service, group } => {
-                everywhere(context, service, group).await
+                check_absent_everywhere(context, service, group).await
             }
         }
     }
 
     fn preconditions(&self, context: &Context<'_>, _: &Report) -> Vec<Precondition> {
         match self {
-            Self::Absent(service) => no_process(context, service),
+            Self::Absent(service) => no_process_preconditions(context, service),
             Self::AbsentEverywhere { service, group }
-                if context.hosts_of(group).contains(context.name) =>
+                if context.hosts_of(group).contains(context.host_name) =>
             {
-                no_process(context, service)
+                no_process_preconditions(context, service)
             }
             _ => Vec::new(),
         }
     }
 }
 
-async fn everywhere(context: &Context<'_>, service: &Text, group: &str) -> CheckResult {
+async fn check_absent_everywhere(
+    context: &Context<'_>,
+    service: &Text,
+    group: &str,
+) -> CheckResult {
     let hosts = context.hosts_of(group);
     if hosts.is_empty() {
         return Err(format!("the inventory has no hosts in {group}"));
     }
-    if let Some(message) = returned(context, service, group).await {
+    if let Some(message) = find_returned_host(context, service, group).await {
         return Ok(Report::fails(message));
     }
     let mut worst = Finding::Holds;
     let mut lines = Vec::new();
     let mut reports = Vec::with_capacity(hosts.len());
-    for batch in hosts.chunks(AT_ONCE) {
+    for batch in hosts.chunks(PARALLEL_HOSTS_MAX) {
         let checks =
             batch.iter().map(
-                async |host| match processes_of(context, host, service).await {
+                async |host| match find_processes(context, host, service).await {
                     Ok(processes) => processes.report(false, service),
                     Err(why) => Report::unknown(why),
                 },
@@ -121,7 +125,7 @@ async fn everywhere(context: &Context<'_>, service: &Text, group: &str) -> Check
         reports.extend(join_all(checks).await);
     }
     for (host, report) in hosts.iter().zip(reports) {
-        worst = worse(worst, report.finding);
+        worst = worse_finding(worst, report.finding);
         let line = format!("{host}: {}", report.seen);
         if report.finding == Finding::Holds {
             lines.push(line);
@@ -133,7 +137,7 @@ async fn everywhere(context: &Context<'_>, service: &Text, group: &str) -> Check
         format!(
             "no process of {service} on any of {} hosts{}",
             hosts.len(),
-            context.but_for()
+            context.excluded_hosts_note()
         )
     } else {
         lines.first().cloned().unwrap_or_default()
@@ -143,13 +147,20 @@ async fn everywhere(context: &Context<'_>, service: &Text, group: &str) -> Check
 
 /// Returns an excluded host whose service is running again: nobody has checked its data, but it influences the
 /// others.
-pub(crate) async fn returned(context: &Context<'_>, service: &Text, group: &str) -> Option<String> {
+pub(crate) async fn find_returned_host(
+    context: &Context<'_>,
+    service: &Text,
+    group: &str,
+) -> Option<String> {
     let mut excluded = context.all_hosts_of(group);
-    excluded.retain(|host| context.is_left_out(host));
+    excluded.retain(|host| context.is_excluded(host));
     excluded.sort();
     let checks = excluded.iter().map(async |host| {
-        let result =
-            tokio::time::timeout(ANSWERS_WITHIN, processes_of(context, host, service)).await;
+        let result = tokio::time::timeout(
+            EXCLUDED_HOST_TIMEOUT,
+            find_processes(context, host, service),
+        )
+        .await;
         result.is_ok_and(|search| search.is_ok_and(|processes| !processes.alive.is_empty()))
     });
     let running_host = join_all(checks)
@@ -165,22 +176,22 @@ pub(crate) async fn returned(context: &Context<'_>, service: &Text, group: &str)
 
 /// Returns the conditions that the host tests again: no process has this text in its command line. A pid file
 /// alone only counts if no text is configured.
-fn no_process(context: &Context<'_>, service: &Text) -> Vec<Precondition> {
-    let Ok(templates) = context.world.service(service) else {
+fn no_process_preconditions(context: &Context<'_>, service: &Text) -> Vec<Precondition> {
+    let Ok(templates) = context.env.service(service) else {
         return Vec::new();
     };
     let rendered =
         [&templates.matches, &templates.pid_file].map(|text| context.render(text.as_ref()?).ok());
     match rendered {
         [Some(text), _] => vec![Precondition::NoProcessWith(text)],
-        [None, Some(file)] => vec![Precondition::Ended(file)],
+        [None, Some(file)] => vec![Precondition::ProcessEnded(file)],
         [None, None] => Vec::new(),
     }
 }
 
 /// The running processes of a service on a host.
 pub(crate) struct ServiceProcesses {
-    pub alive: Vec<Proc>,
+    pub alive: Vec<ProcessInfo>,
     /// An additional remark.
     pub note: String,
 }
@@ -195,11 +206,12 @@ impl ServiceProcesses {
             format!(" and {} more", self.alive.len() - 1),
         );
         let summary = format!("{name} is process {}{more}", first.pid);
-        passes_if(should_run, summary).with_details(self.alive.iter().map(shown).collect())
+        passes_if(should_run, summary)
+            .with_details(self.alive.iter().map(describe_process).collect())
     }
 }
 
-pub(crate) fn shown(process: &Proc) -> String {
+pub(crate) fn describe_process(process: &ProcessInfo) -> String {
     let line = clean::line(process.command_line());
     format!(
         "{}: {}",
@@ -209,24 +221,24 @@ pub(crate) fn shown(process: &Proc) -> String {
 }
 
 /// Finds the processes of a service on a host; the error says why that is impossible.
-pub(crate) async fn processes_of(
+pub(crate) async fn find_processes(
     context: &Context<'_>,
     name: &HostName,
     service: &Text,
 ) -> Result<ServiceProcesses, String> {
-    let templates = context.world.service(service)?;
-    let host = context.world.host(name)?;
+    let templates = context.env.service(service)?;
+    let host = context.env.host(name)?;
     let [pid_file, matches] = [&templates.pid_file, &templates.matches].map(|text| {
         text.as_ref()
-            .map(|text| context.world.render(name, text))
+            .map(|text| context.env.render(name, text))
             .transpose()
     });
     let (pid_file, matches) = (pid_file?, matches?);
     let all = host.processes().await?;
     let (mut alive, mut undecided) = (Vec::new(), None);
     if let Some(text) = &matches {
-        for process in all.iter().filter(|process| !process.zombie) {
-            match process.has(text) {
+        for process in all.iter().filter(|process| !process.is_zombie) {
+            match process.command_line_contains(text) {
                 Some(true) => alive.push(process.clone()),
                 Some(false) => {}
                 // The host shows only a part of the command line.
@@ -236,7 +248,8 @@ pub(crate) async fn processes_of(
     }
     let note = match (&pid_file, &matches) {
         (Some(path), _) => {
-            let (from_pid_file, note) = by_file(&*host, path, &all, matches.as_deref()).await?;
+            let (from_pid_file, note) =
+                find_by_pid_file(&*host, path, &all, matches.as_deref()).await?;
             if let Some(from_pid_file) = from_pid_file
                 && !alive.iter().any(|process| process.pid == from_pid_file.pid)
             {
@@ -257,18 +270,18 @@ pub(crate) async fn processes_of(
         return Err(format!(
             "process {} may be {service}: the host shows only the beginning of its command line, as kernels before \
              4.2 do. Find out what it is, or set the service's `pid_file` in the inventory",
-            shown(other)
+            describe_process(other)
         ));
     }
     Ok(ServiceProcesses { alive, note })
 }
 
-async fn by_file(
+async fn find_by_pid_file(
     host: &dyn Host,
     path: &str,
-    all: &[Proc],
+    all: &[ProcessInfo],
     matches: Option<&str>,
-) -> Result<(Option<Proc>, String), String> {
+) -> Result<(Option<ProcessInfo>, String), String> {
     let bytes = match host.read_file(path, PID_FILE_BYTES_MAX).await {
         Ok(bytes) => bytes,
         Err(HostError::NotFound(_)) => return Ok((None, format!("{path} does not exist"))),
@@ -281,7 +294,7 @@ async fn by_file(
     let Some(process) = all.iter().find(|process| process.pid == pid) else {
         return Ok((None, format!("process {pid} of {path} has ended")));
     };
-    if process.zombie {
+    if process.is_zombie {
         return Ok((
             None,
             format!("process {pid} of {path} has ended, but is still a zombie"),
@@ -289,20 +302,20 @@ async fn by_file(
     }
     if let Some(text) = matches {
         // If the command line is hidden, the pid file counts.
-        if process.has(text) != Some(false) {
+        if process.command_line_contains(text) != Some(false) {
             return Ok((Some(process.clone()), String::new()));
         }
         let note = format!(
             "process {pid} of {path} is another program: {}",
-            shown(process)
+            describe_process(process)
         );
         return Ok((None, note));
     }
     let modified_ms = host.stat(path).await?.map_or(0, |stat| stat.modified_ms);
-    if process.started_ms > modified_ms + STARTED_AFTER_MS {
+    if process.started_ms > modified_ms + START_TOLERANCE_MS {
         return Err(format!(
             "process {pid} was started after {path} was written, so it may be another program: {}",
-            shown(process)
+            describe_process(process)
         ));
     }
     Ok((Some(process.clone()), String::new()))

@@ -27,15 +27,15 @@ fields! {
 }
 
 /// Outputs that always exist.
-const ALWAYS: [&str; 4] = ["hosts", "majority", "silent", "rows"];
+const FIXED_OUTPUTS: [&str; 4] = ["hosts", "majority", "silent", "rows"];
 /// Outputs that exist with `most`.
-const WITH_MOST: [&str; 3] = ["best", "most", "tied"];
+const HIGHEST_OUTPUTS: [&str; 3] = ["best", "most", "tied"];
 
 impl Spec for Tally {
     fn outputs(&self) -> Option<Vec<String>> {
-        let fixed = ALWAYS
+        let fixed = FIXED_OUTPUTS
             .iter()
-            .chain(WITH_MOST.iter().filter(|_| self.most.is_some()));
+            .chain(HIGHEST_OUTPUTS.iter().filter(|_| self.most.is_some()));
         let counted = self
             .count
             .keys()
@@ -52,10 +52,10 @@ impl Spec for Tally {
     fn validate(&self, checker: &mut Checker<'_>, path: &DocPath) {
         for (name, expected) in &self.count {
             let path = path.key("count").key(name);
-            checker.id(name, &path);
-            if ALWAYS
+            checker.check_id(name, &path);
+            if FIXED_OUTPUTS
                 .iter()
-                .chain(&WITH_MOST)
+                .chain(&HIGHEST_OUTPUTS)
                 .any(|reserved| reserved == name)
             {
                 checker.error(
@@ -72,7 +72,7 @@ impl Spec for Tally {
         }
     }
 
-    fn registers(&self) -> Vec<&str> {
+    fn needed_registers(&self) -> Vec<&str> {
         vec![&self.found]
     }
 }
@@ -83,7 +83,7 @@ impl Probe for Tally {
         let Some(by_host) = context.register(&self.found) else {
             return Err(format!("{} has no result yet", self.found));
         };
-        let hosts = context.hosts_around(&self.found);
+        let hosts = context.hosts_for_register(&self.found);
         let results: Vec<_> = hosts.iter().map(|host| (host, by_host.get(host))).collect();
         let silent = results
             .iter()
@@ -107,21 +107,21 @@ impl Probe for Tally {
             outputs.insert(format!("{name}_on"), matching.join(", ").into());
         }
         if let Some(member) = &self.most {
-            let best = best(&results, member);
+            let best = find_highest(&results, member);
             parts.extend(
                 (best.host != NOBODY)
-                    .then(|| format!("{} has the highest {member}: {}", best.host, best.most)),
+                    .then(|| format!("{} has the highest {member}: {}", best.host, best.value)),
             );
             outputs.insert("best".to_owned(), best.host.into());
-            outputs.insert("most".to_owned(), best.most.into());
-            outputs.insert("tied".to_owned(), yes_no(best.tied).into());
+            outputs.insert("most".to_owned(), best.value.into());
+            outputs.insert("tied".to_owned(), yes_no(best.is_tied).into());
         }
         if silent > 0 {
             parts.push(format!("{silent} gave no result"));
         }
         let rows: Vec<Value> = results
             .iter()
-            .map(|(host, outputs)| row(host, *outputs))
+            .map(|(host, outputs)| host_row(host, *outputs))
             .collect();
         outputs.insert("hosts".to_owned(), hosts.len().into());
         outputs.insert("majority".to_owned(), (hosts.len() / 2 + 1).into());
@@ -130,49 +130,49 @@ impl Probe for Tally {
         if parts.is_empty() {
             parts.push(format!("{} hosts", hosts.len()));
         }
-        Ok(Report::holds(clean::line(parts.join("; "))).with_outputs(Value::Object(outputs)))
+        Ok(Report::passes(clean::line(parts.join("; "))).with_outputs(Value::Object(outputs)))
     }
 }
 
 /// Value if no host has a result.
 const NOBODY: &str = "none";
 
-struct Best {
+struct Highest {
     host: String,
-    most: String,
-    tied: bool,
+    value: String,
+    is_tied: bool,
 }
 
 /// Returns the host with the highest value of an output. Values without an order, such as `unknown`, are
 /// skipped.
-fn best(results: &[(&HostName, Option<&Value>)], member: &str) -> Best {
-    let mut best = Best {
+fn find_highest(results: &[(&HostName, Option<&Value>)], member: &str) -> Highest {
+    let mut best = Highest {
         host: NOBODY.to_owned(),
-        most: NOBODY.to_owned(),
-        tied: false,
+        value: NOBODY.to_owned(),
+        is_tied: false,
     };
     for (host, outputs) in results {
-        let Some(value) = outputs.and_then(|outputs| text_of(outputs, member)) else {
+        let Some(value) = outputs.and_then(|outputs| output_text(outputs, member)) else {
             continue;
         };
         // Comparing a value with itself shows whether it has an order.
-        if compare::order(&value, &value).is_none() {
+        if compare::compare_values(&value, &value).is_none() {
             continue;
         }
         let order = if best.host == NOBODY {
             Some(Ordering::Greater)
         } else {
-            compare::order(&value, &best.most)
+            compare::compare_values(&value, &best.value)
         };
         match order {
             Some(Ordering::Greater) => {
-                best = Best {
+                best = Highest {
                     host: host.0.clone(),
-                    most: value,
-                    tied: false,
+                    value,
+                    is_tied: false,
                 }
             }
-            Some(Ordering::Equal) => best.tied = true,
+            Some(Ordering::Equal) => best.is_tied = true,
             Some(Ordering::Less) | None => {}
         }
     }
@@ -181,11 +181,11 @@ fn best(results: &[(&HostName, Option<&Value>)], member: &str) -> Best {
 
 fn has_values(outputs: &Value, expected: &BTreeMap<String, Text>) -> bool {
     expected.iter().all(|(member, value)| {
-        text_of(outputs, member).is_some_and(|actual| meaning::is_same(&actual, value.as_str()))
+        output_text(outputs, member).is_some_and(|actual| meaning::is_same(&actual, value.as_str()))
     })
 }
 
-fn text_of(outputs: &Value, member: &str) -> Option<String> {
+fn output_text(outputs: &Value, member: &str) -> Option<String> {
     match outputs.get(member)? {
         Value::String(text) => Some(text.clone()),
         Value::Number(number) => Some(number.to_string()),
@@ -194,7 +194,7 @@ fn text_of(outputs: &Value, member: &str) -> Option<String> {
     }
 }
 
-fn row(host: &HostName, outputs: Option<&Value>) -> Value {
+fn host_row(host: &HostName, outputs: Option<&Value>) -> Value {
     let mut row = outputs
         .and_then(Value::as_object)
         .cloned()

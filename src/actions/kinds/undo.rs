@@ -4,12 +4,12 @@ use crate::prelude::*;
 use runbook::kind::Undo;
 
 #[async_trait]
-impl Action for Undo {
+impl ActionImpl for Undo {
     async fn act(&self, _: &Context<'_>) -> ActionResult {
         failed("undo is not an action itself: the session undoes its changes one after another")
     }
 
-    async fn predict(&self, _: &Context<'_>) -> Result<Option<Prediction>, ActionError> {
+    async fn predict(&self, _: &Context<'_>) -> Result<Option<ActionPrediction>, ActionError> {
         let would =
             "would undo the changes of this session, newest first; the list is known only then";
         Ok(Some(feasible(would)))

@@ -17,21 +17,21 @@ impl Spec for Wait {
     }
 
     fn validate(&self, checker: &mut Checker<'_>, path: &DocPath) {
-        checker.literal_time(&self.r#for, &path.key("for"));
+        checker.check_duration(&self.r#for, &path.key("for"));
     }
 }
 
 #[async_trait]
 impl Probe for Wait {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
-        let time = duration::read(self.r#for.as_str())?;
+        let time = duration::parse(self.r#for.as_str())?;
         tokio::select! {
-            () = tokio::time::sleep(time) => Ok(Report::holds(format!("waited {}", time_text(time)))),
+            () = tokio::time::sleep(time) => Ok(Report::passes(format!("waited {}", time_text(time)))),
             () = context.stop.stopped() => Err("stopped while waiting".to_owned()),
         }
     }
 
-    fn predict(&self) -> Option<Prediction> {
+    fn predict(&self) -> Option<ActionPrediction> {
         Some(feasible(format!("would wait {}", self.r#for)))
     }
 }

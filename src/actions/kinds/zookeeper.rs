@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use crate::{
-    client::{EnsembleAccess, EnsembleReader, Node},
+    client::{EnsembleAccess, EnsembleReader, NodeContent},
     prelude::*,
     reach::ensemble_access,
 };
@@ -25,8 +25,8 @@ fields! {
 }
 
 impl Spec for Zookeeper {
-    fn formats(&self) -> Vec<(&Text, Format<'_>)> {
-        vec![(&self.connect, Format::ZooKeeper(Some(&self.path)))]
+    fn formats(&self) -> Vec<(&Text, ValueFormat<'_>)> {
+        vec![(&self.connect, ValueFormat::ZooKeeper(Some(&self.path)))]
     }
 
     fn describe(&self) -> String {
@@ -42,18 +42,22 @@ impl Spec for Zookeeper {
 /// Value of the address if there is no ZooKeeper.
 pub(crate) const NO_ENSEMBLE: &str = "none";
 /// Longest time for one check.
-const LOOK_MAX: Duration = Duration::from_secs(8);
+const CHECK_MAX: Duration = Duration::from_secs(8);
 /// Maximum number of shown lines of a node's data.
 const DATA_LINES: usize = 20;
 /// The endpoint name that schedulers use by default.
-pub(crate) const ENDPOINT: &str = "http";
+pub(crate) const DEFAULT_ENDPOINT: &str = "http";
 
 #[async_trait]
 impl Probe for Zookeeper {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let path = self.path.as_str();
-        let reader = open(context, &access(context, self.connect.as_str())?).await?;
-        let Some(Node { data, children }) = reader.node(path).await? else {
+        let reader = open_reader(
+            context,
+            &access_to_ensemble(context, self.connect.as_str())?,
+        )
+        .await?;
+        let Some(NodeContent { data, children }) = reader.node(path).await? else {
             return Ok(passes_if(
                 self.exists != Some(true),
                 format!("{path} does not exist"),
@@ -68,38 +72,44 @@ impl Probe for Zookeeper {
     }
 }
 
-pub(crate) fn access(context: &Context<'_>, connect: &str) -> Result<EnsembleAccess, String> {
+pub(crate) fn access_to_ensemble(
+    context: &Context<'_>,
+    connect: &str,
+) -> Result<EnsembleAccess, String> {
     let connect = connect.trim();
     if connect == NO_ENSEMBLE || connect.is_empty() {
         return Err("this cluster has no ZooKeeper".to_owned());
     }
-    Ok(ensemble_access(&context.world.inventory, connect)?)
+    Ok(ensemble_access(&context.env.inventory, connect)?)
 }
 
-async fn open(context: &Context<'_>, access: &EnsembleAccess) -> Result<EnsembleReader, String> {
-    let timeout = context.at_most(LOOK_MAX).mul_f32(0.9);
+async fn open_reader(
+    context: &Context<'_>,
+    access: &EnsembleAccess,
+) -> Result<EnsembleReader, String> {
+    let timeout = context.time_left_capped(CHECK_MAX).mul_f32(0.9);
     Ok(EnsembleReader::open(access, timeout).await?)
 }
 
 /// Returns the candidates and members below a path; `None` if it does not exist.
-pub(crate) async fn candidates(
+pub(crate) async fn read_candidates(
     context: &Context<'_>,
     connect: &str,
     path: &str,
 ) -> Result<Option<Vec<Znode>>, String> {
-    let reader = open(context, &access(context, connect)?).await?;
+    let reader = open_reader(context, &access_to_ensemble(context, connect)?).await?;
     Ok(reader.candidates(path).await?)
 }
 
 /// Returns the nodes of the replicas below a path; `None` if it does not exist. Schedulers interpret this path
 /// from the root, because the chroot only applies to their election.
-pub(crate) async fn replicas(
+pub(crate) async fn read_replica_nodes(
     context: &Context<'_>,
     connect: &str,
     path: &str,
 ) -> Result<Option<Vec<Znode>>, String> {
-    let mut access = access(context, connect)?;
+    let mut access = access_to_ensemble(context, connect)?;
     access.ensemble.chroot = None;
-    let reader = open(context, &access).await?;
+    let reader = open_reader(context, &access).await?;
     Ok(reader.children(path).await?)
 }

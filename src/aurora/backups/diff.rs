@@ -10,12 +10,12 @@ use std::{collections::BTreeMap, io::Read};
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::items::{Collector, ItemChanges, ItemKind, Items};
+use super::items::{BackupItems, ItemChanges, ItemCollector, ItemKind};
 use super::report::FORMAT;
 use crate::{
     brief::{TaskBrief, job_parts},
     snapshot::{GROUPS_MAX, walk_from},
-    task_table::{Task, TaskTable},
+    task_table::{TaskTable, TaskView},
     types::ScheduleStatus,
 };
 use text::words::grouped;
@@ -38,7 +38,8 @@ pub enum DiffError {
 
 /// One of the two backups.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, JsonSchema)]
-pub struct Side {
+#[schemars(rename = "Side")]
+pub struct DiffSide {
     /// When it was taken, in milliseconds since the epoch.
     pub timestamp_ms: Option<i64>,
     /// Mesos framework id.
@@ -57,7 +58,8 @@ pub struct Side {
 
 /// Tasks that only one backup has.
 #[derive(Debug, Default, PartialEq, Serialize, JsonSchema)]
-pub struct OneSided {
+#[schemars(rename = "OneSided")]
+pub struct OneSidedTasks {
     /// How many.
     pub count: u64,
     /// How many of them are in an active state.
@@ -66,7 +68,7 @@ pub struct OneSided {
     pub ids: Vec<String>,
 }
 
-impl OneSided {
+impl OneSidedTasks {
     fn add(&mut self, id: &str, active: bool) {
         self.count += 1;
         self.active += u64::from(active);
@@ -91,9 +93,9 @@ pub struct Transition {
 #[derive(Debug, Default, PartialEq, Serialize, JsonSchema)]
 pub struct TaskChanges {
     /// Only in the second.
-    pub added: OneSided,
+    pub added: OneSidedTasks,
     /// Only in the first.
-    pub removed: OneSided,
+    pub removed: OneSidedTasks,
     /// In both, but in another state.
     pub status_changed: u64,
     /// These, by states.
@@ -106,7 +108,7 @@ pub struct TaskChanges {
 
 impl TaskChanges {
     /// Returns whether something differs.
-    pub fn any(&self) -> bool {
+    pub fn has_changes(&self) -> bool {
         self.added.count + self.removed.count + self.status_changed + self.moved + self.otherwise
             > 0
     }
@@ -154,9 +156,9 @@ pub struct BackupDiff {
     /// Version of this form: 1.
     pub format: u32,
     /// The first.
-    pub before: Side,
+    pub before: DiffSide,
     /// The second.
-    pub after: Side,
+    pub after: DiffSide,
     /// Whether only the time, the version and the order of bytes differ.
     pub equal: bool,
     /// Milliseconds from the first to the second; negative if the first is the newer one.
@@ -209,12 +211,15 @@ impl BackupDiff {
         ];
         let items = kinds.map(|(kind, label)| {
             let items = self.items(kind);
-            signed([items.added, items.removed, items.changed], label)
+            format_changes([items.added, items.removed, items.changed], label)
         });
         let changed = [tasks.added.count, tasks.removed.count, tasks.status_changed];
-        let mut parts: Vec<String> = signed(changed, "tasks")
+        let mut parts: Vec<String> = format_changes(changed, "tasks")
             .into_iter()
-            .chain(signed([self.jobs.added, self.jobs.removed, 0], "jobs"))
+            .chain(format_changes(
+                [self.jobs.added, self.jobs.removed, 0],
+                "jobs",
+            ))
             .chain(items.into_iter().flatten())
             .collect();
         if self.framework_changed {
@@ -229,7 +234,7 @@ impl BackupDiff {
 }
 
 /// Formats the numbers of added, removed and changed things, for example `+3 -1 tasks`. `None` if all are 0.
-fn signed(counts: [u64; 3], label: &str) -> Option<String> {
+fn format_changes(counts: [u64; 3], label: &str) -> Option<String> {
     let parts: Vec<String> = ['+', '-', '~']
         .iter()
         .zip(counts)
@@ -240,17 +245,17 @@ fn signed(counts: [u64; 3], label: &str) -> Option<String> {
 }
 
 /// The first backup of a comparison, in memory.
-pub struct Before {
-    side: Side,
+pub struct DiffBase {
+    side: DiffSide,
     tasks: TaskTable,
-    items: Items,
+    items: BackupItems,
 }
 
-impl Before {
+impl DiffBase {
     /// Reads a file.
     pub fn read(mut file: impl Read) -> Result<Self, DiffError> {
         let (mut tasks, mut is_full) = (TaskTable::default(), false);
-        let read = read(&mut file, &mut |task| is_full |= tasks.add(task).is_err());
+        let read = read_side(&mut file, &mut |task| is_full |= tasks.add(task).is_err());
         if is_full {
             return Err(DiffError::TooMany("tasks"));
         }
@@ -260,13 +265,13 @@ impl Before {
 }
 
 /// Reads a backup, and passes each task on.
-fn read(
+fn read_side(
     file: &mut dyn Read,
     on_task: &mut dyn FnMut(&TaskBrief<'_>),
-) -> Result<(Side, Items), DiffError> {
+) -> Result<(DiffSide, BackupItems), DiffError> {
     let (mut tasks, mut active_tasks) = (0, 0);
-    let mut collector = Collector {
-        items: Items::default(),
+    let mut collector = ItemCollector {
+        items: BackupItems::default(),
         on_task: &mut |task| {
             tasks += 1;
             active_tasks += u64::from(task.status.is_active());
@@ -281,7 +286,7 @@ fn read(
     if items.too_many {
         return Err(DiffError::TooMany("entries of one kind"));
     }
-    let side = Side {
+    let side = DiffSide {
         timestamp_ms: info.timestamp_ms,
         framework_id: info.framework_id(),
         version: info.build_version(),
@@ -295,16 +300,16 @@ fn read(
 
 /// The differences between the tasks, while the second backup is read.
 #[derive(Default)]
-struct Comparison {
+struct TaskDiffer {
     /// For each task of the first backup, whether the second has it.
-    seen: Vec<bool>,
+    is_in_both: Vec<bool>,
     tasks: TaskChanges,
     transitions: BTreeMap<(ScheduleStatus, ScheduleStatus), u64>,
     jobs: BTreeMap<String, JobChange>,
     too_many_jobs: bool,
 }
 
-impl Comparison {
+impl TaskDiffer {
     fn job(&mut self, name: String) -> Option<&mut JobChange> {
         if self.jobs.len() >= GROUPS_MAX && !self.jobs.contains_key(&name) {
             self.too_many_jobs = true;
@@ -314,8 +319,8 @@ impl Comparison {
     }
 
     /// Compares a task that is in both, and returns whether it changed.
-    fn compare(&mut self, old: Task<'_, ScheduleStatus>, brief: &TaskBrief<'_>) -> bool {
-        let new = Task::of(brief, "");
+    fn compare(&mut self, old: TaskView<'_, ScheduleStatus>, brief: &TaskBrief<'_>) -> bool {
+        let new = TaskView::from_brief(brief, "");
         let status_changed = old.state != new.state;
         if status_changed {
             self.tasks.status_changed += 1;
@@ -326,7 +331,7 @@ impl Comparison {
         let is_same_config = job_parts(old.name) == (brief.role, brief.environment, brief.name)
             && old.instance == new.instance
             && old.is_service == new.is_service
-            && old.amount == new.amount
+            && old.resources == new.resources
             && old.owner == new.owner;
         self.tasks.otherwise += u64::from(!is_same_config);
         status_changed || moved || !is_same_config
@@ -337,9 +342,9 @@ impl Comparison {
         let active = task.status.is_active();
         let position = before.position(task.id);
         let changed = position
-            .and_then(|position| before.at(position))
+            .and_then(|position| before.get(position))
             .is_some_and(|old| self.compare(old, task));
-        match position.and_then(|position| self.seen.get_mut(position)) {
+        match position.and_then(|position| self.is_in_both.get_mut(position)) {
             Some(seen) => *seen = true,
             None => self.tasks.added.add(task.id, active),
         }
@@ -353,7 +358,7 @@ impl Comparison {
 
     /// Adds the tasks of the first backup, after all of the second.
     fn finish(mut self, before: &TaskTable) -> Result<(TaskChanges, JobChanges), DiffError> {
-        for (old, is_in_both) in before.iter().zip(std::mem::take(&mut self.seen)) {
+        for (old, is_in_both) in before.iter().zip(std::mem::take(&mut self.is_in_both)) {
             let active = old.state.is_active();
             if !is_in_both {
                 self.tasks.removed.add(old.id, active);
@@ -380,17 +385,17 @@ impl Comparison {
             .sort_by(|a, b| (b.count, &a.from, &a.to).cmp(&(a.count, &b.from, &b.to)));
         tasks.added.ids.sort_unstable();
         tasks.removed.ids.sort_unstable();
-        Ok((tasks, jobs(self.jobs)))
+        Ok((tasks, job_changes(self.jobs)))
     }
 }
 
 /// Compares the second backup with the first.
-pub fn diff(before: &Before, mut after: impl Read) -> Result<BackupDiff, DiffError> {
-    let mut comparison = Comparison {
-        seen: vec![false; before.tasks.len()],
-        ..Comparison::default()
+pub fn diff(before: &DiffBase, mut after: impl Read) -> Result<BackupDiff, DiffError> {
+    let mut comparison = TaskDiffer {
+        is_in_both: vec![false; before.tasks.len()],
+        ..TaskDiffer::default()
     };
-    let (side, items) = read(&mut after, &mut |task| {
+    let (side, items) = read_side(&mut after, &mut |task| {
         comparison.add_after(&before.tasks, task);
     })?;
     let (tasks, jobs) = comparison.finish(&before.tasks)?;
@@ -400,11 +405,11 @@ pub fn diff(before: &Before, mut after: impl Read) -> Result<BackupDiff, DiffErr
         if in_sql && !matches!(kind, ItemKind::CronJob | ItemKind::MaintenanceRequest) {
             return ItemChanges::default();
         }
-        before.items.against(&items, kind)
+        before.items.diff(&items, kind)
     });
     let framework_changed = before.side.framework_id != side.framework_id;
-    let equal = !tasks.any()
-        && !changes.iter().any(ItemChanges::any)
+    let equal = !tasks.has_changes()
+        && !changes.iter().any(ItemChanges::has_changes)
         && !framework_changed
         && before.side.tasks == side.tasks
         && before.side.sql_statements == side.sql_statements;
@@ -436,7 +441,7 @@ pub fn diff(before: &Before, mut after: impl Read) -> Result<BackupDiff, DiffErr
     })
 }
 
-fn jobs(by_name: BTreeMap<String, JobChange>) -> JobChanges {
+fn job_changes(by_name: BTreeMap<String, JobChange>) -> JobChanges {
     let mut changes = JobChanges::default();
     for (name, job) in by_name {
         match (job.tasks_before, job.tasks_after) {

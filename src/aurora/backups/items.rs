@@ -13,7 +13,7 @@ use serde::Serialize;
 
 use crate::{
     brief::TaskBrief,
-    snapshot::BriefSink,
+    snapshot::SnapshotSink,
     tbinary::encode_struct,
     types::{
         HostAttributes, HostMaintenanceRequest, MaintenanceMode, QuotaConfiguration, StoredCronJob,
@@ -27,7 +27,7 @@ const ITEMS_MAX: usize = 200_000;
 /// Maximum number of listed changes per kind; all are counted.
 const CHANGES_MAX: usize = 1_000;
 /// Maximum length of a name or a description, in bytes.
-const WORDS_MAX: usize = 300;
+const TEXT_BYTES_MAX: usize = 300;
 
 /// Kind of an entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -92,39 +92,39 @@ pub struct ItemChanges {
 
 impl ItemChanges {
     /// Returns whether something differs.
-    pub fn any(&self) -> bool {
+    pub fn has_changes(&self) -> bool {
         self.added + self.removed + self.changed > 0
     }
 }
 
-struct Item {
+struct ItemDigest {
     digest: u64,
-    words: String,
+    description: String,
 }
 
 /// The entries of one backup.
 #[derive(Default)]
-pub(super) struct Items {
-    by_kind: BTreeMap<ItemKind, BTreeMap<String, Item>>,
+pub(super) struct BackupItems {
+    by_kind: BTreeMap<ItemKind, BTreeMap<String, ItemDigest>>,
     /// One kind has too many entries.
     pub(super) too_many: bool,
 }
 
-impl Items {
+impl BackupItems {
     fn add(&mut self, kind: ItemKind, name: String, description: String, fields: Struct) {
         let entries = self.by_kind.entry(kind).or_default();
-        let (name, digest) = (cut(name), digest(fields));
+        let (name, digest) = (truncate(name), digest(fields));
         if let Some(other) = entries.get_mut(&name) {
             // Sets have no order, so the digests of entries with the same name are combined in a way that does
             // not depend on the order.
             other.digest = other.digest.wrapping_add(digest);
-            "several entries with this name".clone_into(&mut other.words);
+            "several entries with this name".clone_into(&mut other.description);
         } else if entries.len() < ITEMS_MAX {
             entries.insert(
                 name,
-                Item {
+                ItemDigest {
                     digest,
-                    words: cut(description),
+                    description: truncate(description),
                 },
             );
         } else {
@@ -133,7 +133,7 @@ impl Items {
     }
 
     /// Compares the entries of one kind.
-    pub(super) fn against(&self, after: &Self, kind: ItemKind) -> ItemChanges {
+    pub(super) fn diff(&self, after: &Self, kind: ItemKind) -> ItemChanges {
         let empty = BTreeMap::new();
         let before = self.by_kind.get(&kind).unwrap_or(&empty);
         let after = after.by_kind.get(&kind).unwrap_or(&empty);
@@ -158,8 +158,8 @@ impl Items {
             }
             changes.list.push(ItemChange {
                 name: name.clone(),
-                before: old.map(|item| item.words.clone()),
-                after: new.map(|item| item.words.clone()),
+                before: old.map(|item| item.description.clone()),
+                after: new.map(|item| item.description.clone()),
             });
         }
         changes
@@ -167,12 +167,12 @@ impl Items {
 }
 
 /// Collects the entries of a backup, and passes its tasks to a function.
-pub(super) struct Collector<'a> {
-    pub items: Items,
+pub(super) struct ItemCollector<'a> {
+    pub items: BackupItems,
     pub on_task: &'a mut dyn FnMut(&TaskBrief<'_>),
 }
 
-impl BriefSink for Collector<'_> {
+impl SnapshotSink for ItemCollector<'_> {
     fn task(&mut self, task: &TaskBrief<'_>) {
         (self.on_task)(task);
     }
@@ -195,9 +195,9 @@ impl BriefSink for Collector<'_> {
         let (cpus, ram, disk) = amounts.resources_flat();
         let description = format!(
             "{} CPU, {} MiB RAM, {} MiB disk",
-            known(cpus),
-            known(ram),
-            known(disk)
+            or_question_mark(cpus),
+            or_question_mark(ram),
+            or_question_mark(disk)
         );
         self.items
             .add(ItemKind::Quota, quota.role, description, fields);
@@ -249,7 +249,7 @@ fn digest(fields: Struct) -> u64 {
     hasher.finish()
 }
 
-fn known(amount: Option<impl ToString>) -> String {
+fn or_question_mark(amount: Option<impl ToString>) -> String {
     amount.map_or_else(|| "?".to_owned(), |amount| amount.to_string())
 }
 
@@ -258,9 +258,9 @@ fn count(number: impl Into<i64>, noun: &str) -> String {
     format!("{number} {noun}{}", if number == 1 { "" } else { "s" })
 }
 
-fn cut(mut text: String) -> String {
-    if text.len() > WORDS_MAX {
-        text.truncate(text.floor_char_boundary(WORDS_MAX));
+fn truncate(mut text: String) -> String {
+    if text.len() > TEXT_BYTES_MAX {
+        text.truncate(text.floor_char_boundary(TEXT_BYTES_MAX));
         text.push('…');
     }
     text

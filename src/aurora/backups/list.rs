@@ -9,9 +9,9 @@ use std::{
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::name::{Claimed, claimed};
-use super::report::{BackupReport, Counts, FORMAT, Said, Verdict};
-use text::words::{duration, moment};
+use super::name::{NameTime, parse_name_time};
+use super::report::{BackupProblem, BackupReport, BackupVerdict, FORMAT, ReportCounts};
+use text::words::{duration, utc_time};
 
 /// Number of intervals without a backup that count as a gap: a scheduler writes one with the first snapshot
 /// after the interval.
@@ -41,15 +41,15 @@ pub struct ListedBackup {
     /// Version of the scheduler that wrote it.
     pub version: Option<String>,
     /// Number of entries of each kind.
-    pub counts: Counts,
+    pub counts: ReportCounts,
     /// The verdict.
-    pub verdict: Verdict,
+    pub verdict: BackupVerdict,
     /// True for the verdict `fit`.
     pub fit: bool,
     /// Reasons why it must not be restored, or cannot be read.
-    pub problems: Vec<Said>,
+    pub problems: Vec<BackupProblem>,
     /// Warnings, which do not forbid the restore.
-    pub warnings: Vec<Said>,
+    pub warnings: Vec<BackupProblem>,
     /// The first backup in the list with the same bytes; absent if this is the first.
     pub same_file_as: Option<String>,
     /// The first backup in the list with the same time and content, but another order of bytes.
@@ -60,8 +60,8 @@ pub struct ListedBackup {
 
 impl ListedBackup {
     /// Creates a list entry from a report, without its lists, so that hundreds fit into memory.
-    pub fn of(host: Option<&str>, report: BackupReport) -> Self {
-        let likeness = likeness(&report);
+    pub fn from_report(host: Option<&str>, report: BackupReport) -> Self {
+        let likeness = content_hash(&report);
         Self {
             host: host.map(str::to_owned),
             path: report.path,
@@ -84,7 +84,7 @@ impl ListedBackup {
     }
 
     /// Returns host and path in the form that `scp` uses.
-    pub fn place(&self) -> String {
+    pub fn location(&self) -> String {
         match &self.host {
             Some(host) => format!("{host}:{}", self.path),
             None => self.path.clone(),
@@ -94,7 +94,8 @@ impl ListedBackup {
 
 /// A place that could not be listed, or a file that could not be opened.
 #[derive(Serialize, JsonSchema)]
-pub struct NotListedPlace {
+#[schemars(rename = "NotListedPlace")]
+pub struct UnreadLocation {
     /// Host and path.
     pub place: String,
     /// Why, and what to do next.
@@ -109,18 +110,18 @@ pub struct NamedBackup {
     /// Name of the file in the scheduler's backup directory.
     pub name: String,
     /// Time in the name, if it is the name of a backup.
-    pub claims: Option<Claimed>,
+    pub claims: Option<NameTime>,
 }
 
 impl NamedBackup {
     /// Creates entries from a scheduler's list of names, in descending order.
-    pub fn all(scheduler: &str, mut names: Vec<String>) -> Vec<Self> {
+    pub fn from_names(scheduler: &str, mut names: Vec<String>) -> Vec<Self> {
         names.sort_unstable_by(|a, b| b.cmp(a));
         names
             .into_iter()
             .map(|name| Self {
                 scheduler: scheduler.to_owned(),
-                claims: claimed(&name, None),
+                claims: parse_name_time(&name, None),
                 name,
             })
             .collect()
@@ -137,20 +138,21 @@ pub struct BackupList {
     /// Backups of which only the name is known, because the scheduler's files cannot be read from here.
     pub named: Vec<NamedBackup>,
     /// Places and files that could not be read.
-    pub unread: Vec<NotListedPlace>,
+    pub unread: Vec<UnreadLocation>,
     /// Number of other files in these places.
     pub other_files: u64,
     /// Backup interval that defines a gap, in milliseconds.
     pub interval_ms: u64,
     /// Longest times without a usable backup: more than twice the interval.
-    pub gaps: Vec<Gap>,
+    pub gaps: Vec<BackupGap>,
     /// Different framework ids among them: more than one cluster, or one that was started from nothing.
     pub framework_ids: Vec<String>,
 }
 
 /// A time without a usable backup.
 #[derive(Debug, PartialEq, Serialize, JsonSchema)]
-pub struct Gap {
+#[schemars(rename = "Gap")]
+pub struct BackupGap {
     /// The backup before it, in milliseconds since the epoch.
     pub from_ms: i64,
     /// The backup after it; absent if the gap lasts until now.
@@ -159,13 +161,13 @@ pub struct Gap {
     pub ms: u64,
 }
 
-impl Gap {
-    pub fn words(&self) -> String {
+impl BackupGap {
+    pub fn describe(&self) -> String {
         match self.to_ms {
             Some(_) => format!(
                 "no usable backup for {} from {}",
                 duration(self.ms),
-                moment(self.from_ms)
+                utc_time(self.from_ms)
             ),
             None => format!(
                 "the newest usable backup is {} old: a scheduler that stops before its backup interval is over \
@@ -178,17 +180,17 @@ impl Gap {
 
 impl BackupList {
     /// Sorts and compares backups.
-    pub fn of(
+    pub fn new(
         mut backups: Vec<ListedBackup>,
-        unread: Vec<NotListedPlace>,
+        unread: Vec<UnreadLocation>,
         other_files: u64,
         now_ms: i64,
         interval_ms: u64,
     ) -> Self {
-        backups.sort_by_key(|backup| (Reverse(backup.timestamp_ms), backup.place()));
+        backups.sort_by_key(|backup| (Reverse(backup.timestamp_ms), backup.location()));
         let (mut by_bytes, mut by_content) = (BTreeMap::new(), BTreeMap::new());
         for backup in &mut backups {
-            let location = backup.place();
+            let location = backup.location();
             if let Some(sha256) = backup.sha256.clone() {
                 backup.same_file_as = by_bytes.get(&sha256).cloned();
                 by_bytes.entry(sha256).or_insert(location.clone());
@@ -207,7 +209,7 @@ impl BackupList {
             .iter()
             .filter_map(|backup| backup.framework_id.clone())
             .collect();
-        let gaps = gaps(&backups, now_ms, interval_ms);
+        let gaps = find_gaps(&backups, now_ms, interval_ms);
         Self {
             format: FORMAT,
             backups,
@@ -221,12 +223,12 @@ impl BackupList {
     }
 
     /// Returns whether at least one of them is safe to restore.
-    pub fn has_fit(&self) -> bool {
+    pub fn has_usable(&self) -> bool {
         self.backups.iter().any(|backup| backup.fit)
     }
 }
 
-fn gaps(backups: &[ListedBackup], now_ms: i64, interval_ms: u64) -> Vec<Gap> {
+fn find_gaps(backups: &[ListedBackup], now_ms: i64, interval_ms: u64) -> Vec<BackupGap> {
     let times: Vec<i64> = backups
         .iter()
         .filter(|backup| backup.fit)
@@ -235,23 +237,23 @@ fn gaps(backups: &[ListedBackup], now_ms: i64, interval_ms: u64) -> Vec<Gap> {
     let min_ms = interval_ms.saturating_mul(INTERVALS_MISSED);
     let last = times
         .first()
-        .and_then(|newest| gap(*newest, None, now_ms, min_ms));
+        .and_then(|newest| gap_between(*newest, None, now_ms, min_ms));
     let pairs = times.iter().skip(1).zip(&times);
-    let inner = pairs.filter_map(|(from, to)| gap(*from, Some(*to), now_ms, min_ms));
-    let mut inner: Vec<Gap> = inner.collect();
+    let inner = pairs.filter_map(|(from, to)| gap_between(*from, Some(*to), now_ms, min_ms));
+    let mut inner: Vec<BackupGap> = inner.collect();
     inner.sort_by_key(|gap| Reverse(gap.ms));
     inner.truncate(GAPS_MAX);
     last.into_iter().chain(inner).collect()
 }
 
 /// Returns the time between two backups, or after the last one, if it is longer than `min_ms`.
-fn gap(from_ms: i64, to_ms: Option<i64>, now_ms: i64, min_ms: u64) -> Option<Gap> {
+fn gap_between(from_ms: i64, to_ms: Option<i64>, now_ms: i64, min_ms: u64) -> Option<BackupGap> {
     let ms = u64::try_from(to_ms.unwrap_or(now_ms).saturating_sub(from_ms)).ok()?;
-    (ms > min_ms).then_some(Gap { from_ms, to_ms, ms })
+    (ms > min_ms).then_some(BackupGap { from_ms, to_ms, ms })
 }
 
 /// Returns a number that is equal for files with the same content in another order of bytes.
-fn likeness(report: &BackupReport) -> u64 {
+fn content_hash(report: &BackupReport) -> u64 {
     let mut hasher = DefaultHasher::new();
     let lists = &report.lists;
     (
@@ -268,27 +270,31 @@ fn likeness(report: &BackupReport) -> u64 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::backups::Seen;
+    use crate::backups::BackupFileInfo;
     use crate::snapshot::read_backup;
 
     const HOUR: i64 = 3_600_000;
 
     fn at(path: &str, sha256: &str, ms: i64, fit: bool) -> ListedBackup {
-        let report = BackupReport::of(
-            Seen {
+        let report = BackupReport::new(
+            BackupFileInfo {
                 path,
                 sha256: Some(sha256),
                 now_ms: 0,
             },
             read_backup(&[]),
         );
-        let verdict = if fit { Verdict::Fit } else { Verdict::Unfit };
+        let verdict = if fit {
+            BackupVerdict::Fit
+        } else {
+            BackupVerdict::Unfit
+        };
         ListedBackup {
             timestamp_ms: Some(ms),
             fit,
             verdict,
             likeness: ms as u64,
-            ..ListedBackup::of(None, report)
+            ..ListedBackup::from_report(None, report)
         }
     }
 
@@ -301,7 +307,7 @@ mod tests {
             at("/d", "3", HOUR, true),
             at("/bad", "4", 6 * HOUR, false),
         ];
-        let list = BackupList::of(backups, Vec::new(), 0, 5 * HOUR, HOUR as u64);
+        let list = BackupList::new(backups, Vec::new(), 0, 5 * HOUR, HOUR as u64);
         let order: Vec<_> = list
             .backups
             .iter()
@@ -312,13 +318,13 @@ mod tests {
         assert_eq!(list.backups[4].same_content_as.as_deref(), Some("/a"));
         assert_eq!(
             list.gaps,
-            [Gap {
+            [BackupGap {
                 from_ms: HOUR,
                 to_ms: Some(4 * HOUR),
                 ms: 3 * HOUR as u64
             }]
         );
-        let late = BackupList::of(list.backups.clone(), Vec::new(), 0, 7 * HOUR, HOUR as u64);
+        let late = BackupList::new(list.backups.clone(), Vec::new(), 0, 7 * HOUR, HOUR as u64);
         assert_eq!(
             late.gaps.first().map(|gap| (gap.from_ms, gap.to_ms)),
             Some((4 * HOUR, None))

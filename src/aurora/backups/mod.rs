@@ -11,10 +11,12 @@ mod name;
 mod report;
 mod schema;
 
-pub use diff::{BackupDiff, Before, DiffError, OneSided, diff};
+pub use diff::{BackupDiff, DiffBase, DiffError, OneSidedTasks, diff};
 pub use items::ItemKind;
-pub use list::{BackupList, ListedBackup, NamedBackup, NotListedPlace};
+pub use list::{BackupList, ListedBackup, NamedBackup, UnreadLocation};
 pub use name::file_name;
-pub use report::{BackupReport, Code, FileCode, Said, Seen, Verdict};
+pub use report::{
+    BackupFileInfo, BackupProblem, BackupProblemCode, BackupReport, BackupVerdict, FileProblemCode,
+};
 pub use schema::{diff_schema, list_schema, report_schema};
 pub use text::words;

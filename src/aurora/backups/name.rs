@@ -11,15 +11,16 @@ use serde::{Deserialize, Serialize};
 use crate::snapshot::{BACKUP_NAME_PREFIX, BACKUP_TEMP_PREFIX};
 
 /// Maximum delay between snapshot and name, in minutes: saving may take so long on a slow disk.
-const SAVED_WITHIN_MIN: i64 = 5;
+const SAVE_DELAY_MINUTES_MAX: i64 = 5;
 /// Every zone in use is a multiple of this many minutes from UTC.
-const ZONE_STEP_MIN: i64 = 15;
+const ZONE_STEP_MINUTES: i64 = 15;
 /// Most western and eastern time zones, in minutes from UTC.
-const ZONES_MIN: std::ops::RangeInclusive<i64> = -720..=840;
+const ZONE_RANGE_MINUTES: std::ops::RangeInclusive<i64> = -720..=840;
 
 /// The time in the name, compared with the time inside.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct Claimed {
+#[schemars(rename = "Claimed")]
+pub struct NameTime {
     /// The minute, without a zone: `2026-11-22 16:04`.
     pub minute: String,
     /// Time zone that explains the difference, in minutes from UTC; absent if there is none, or no time inside.
@@ -28,7 +29,7 @@ pub struct Claimed {
     pub later_by_minutes: Option<i64>,
 }
 
-impl Claimed {
+impl NameTime {
     /// Returns the time zone, for example `UTC` or `UTC+02:00`.
     pub fn zone(&self) -> Option<String> {
         let minutes = self.zone_minutes?;
@@ -58,24 +59,24 @@ pub(super) fn is_temporary(name: &str) -> bool {
 }
 
 /// Reads a name such as `scheduler-backup-2026-11-22-16-04`; `None` for other names.
-pub fn claimed(name: &str, timestamp_ms: Option<i64>) -> Option<Claimed> {
+pub fn parse_name_time(name: &str, timestamp_ms: Option<i64>) -> Option<NameTime> {
     let name = name.strip_suffix(".gz").unwrap_or(name);
     let bare = name
         .strip_prefix(BACKUP_TEMP_PREFIX)
         .unwrap_or(name)
         .strip_prefix(BACKUP_NAME_PREFIX)?;
-    let minute = minute_of(bare)?;
+    let minute = parse_minute(bare)?;
     let later_by_minutes = timestamp_ms.and_then(|ms| later_by(minute, ms));
-    let zone_minutes = later_by_minutes.and_then(zone_of);
-    Some(Claimed {
+    let zone_minutes = later_by_minutes.and_then(zone_for_difference);
+    Some(NameTime {
         minute: minute.strftime("%Y-%m-%d %H:%M").to_string(),
         zone_minutes,
         later_by_minutes,
     })
 }
 
-fn minute_of(text: &str) -> Option<DateTime> {
-    let numbers: Vec<i16> = text.split('-').map(number).collect::<Option<_>>()?;
+fn parse_minute(text: &str) -> Option<DateTime> {
+    let numbers: Vec<i16> = text.split('-').map(parse_number).collect::<Option<_>>()?;
     let [year, month, day, hour, minute] = numbers.as_slice() else {
         return None;
     };
@@ -84,7 +85,7 @@ fn minute_of(text: &str) -> Option<DateTime> {
     DateTime::new(*year, month?, day?, hour?, minute?, 0, 0).ok()
 }
 
-fn number(text: &str) -> Option<i16> {
+fn parse_number(text: &str) -> Option<i16> {
     let is_plain = text.len() <= 4 && text.bytes().all(|byte| byte.is_ascii_digit());
     text.parse().ok().filter(|_| is_plain)
 }
@@ -95,10 +96,10 @@ fn later_by(minute: DateTime, timestamp_ms: i64) -> Option<i64> {
     Some(name_secs.div_euclid(60) - snapshot_secs.div_euclid(60))
 }
 
-fn zone_of(later_by_minutes: i64) -> Option<i64> {
-    let saved_after = later_by_minutes.rem_euclid(ZONE_STEP_MIN);
+fn zone_for_difference(later_by_minutes: i64) -> Option<i64> {
+    let saved_after = later_by_minutes.rem_euclid(ZONE_STEP_MINUTES);
     let zone = later_by_minutes - saved_after;
-    (saved_after <= SAVED_WITHIN_MIN && ZONES_MIN.contains(&zone)).then_some(zone)
+    (saved_after <= SAVE_DELAY_MINUTES_MAX && ZONE_RANGE_MINUTES.contains(&zone)).then_some(zone)
 }
 
 #[cfg(test)]
@@ -138,7 +139,7 @@ mod tests {
             ("scheduler-backup-2026-11-24-16-04", None, None),
         ];
         for (name, zone, expected) in table {
-            let claimed = claimed(name, Some(INSIDE)).unwrap();
+            let claimed = parse_name_time(name, Some(INSIDE)).unwrap();
             assert_eq!(
                 (claimed.zone_minutes, claimed.zone().as_deref()),
                 (zone, expected),
@@ -146,7 +147,7 @@ mod tests {
             );
         }
         assert_eq!(
-            claimed("scheduler-backup-2026-11-22-16-04", None)
+            parse_name_time("scheduler-backup-2026-11-22-16-04", None)
                 .unwrap()
                 .zone_minutes,
             None
@@ -166,10 +167,10 @@ mod tests {
             "scheduler-backup-2026-11-22--16",
             "scheduler-backup-99999-11-22-16-04",
         ] {
-            assert_eq!(claimed(name, Some(INSIDE)), None, "{name}");
+            assert_eq!(parse_name_time(name, Some(INSIDE)), None, "{name}");
         }
         assert_eq!(
-            claimed("scheduler-backup-2026-11-22-16-04", Some(i64::MAX))
+            parse_name_time("scheduler-backup-2026-11-22-16-04", Some(i64::MAX))
                 .unwrap()
                 .later_by_minutes,
             None

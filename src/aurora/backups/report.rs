@@ -5,9 +5,10 @@ use std::time::Duration;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::name::{Claimed, claimed, file_name, is_temporary};
+use super::name::{NameTime, file_name, is_temporary, parse_name_time};
 use crate::snapshot::{
-    BackupCounts, BackupLists, BackupSummary, FieldCounts, Problem, ProblemCode, Writer,
+    BackupCounts, BackupLists, BackupSummary, BackupWriter, FieldCounts, ProblemCode,
+    SnapshotProblem,
 };
 
 /// Version of all JSON documents about backups.
@@ -18,7 +19,8 @@ pub const FORMAT: u32 = 1;
     Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
 )]
 #[serde(rename_all = "kebab-case")]
-pub enum Verdict {
+#[schemars(rename = "Verdict")]
+pub enum BackupVerdict {
     /// Safe to restore, as far as this can be checked without a scheduler.
     Fit,
     /// Readable, but it must not be restored; `problems` says why.
@@ -40,7 +42,8 @@ const UNREADABLE: [ProblemCode; 5] = [
 /// Problems of the file, its name or its time.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
-pub enum FileCode {
+#[schemars(rename = "FileCode")]
+pub enum FileProblemCode {
     /// The file does not exist.
     NotThere,
     /// This user is not allowed to read it.
@@ -59,18 +62,20 @@ pub enum FileCode {
 /// Type of a problem or warning.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(untagged)]
-pub enum Code {
+#[schemars(rename = "Code")]
+pub enum BackupProblemCode {
     /// About the content.
     Inside(ProblemCode),
     /// About the file.
-    File(FileCode),
+    File(FileProblemCode),
 }
 
 /// A problem or a warning.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
-pub struct Said {
+#[schemars(rename = "Said")]
+pub struct BackupProblem {
     /// What kind.
-    pub code: Code,
+    pub code: BackupProblemCode,
     /// Text, with numbers and places.
     pub message: String,
 }
@@ -78,7 +83,8 @@ pub struct Said {
 /// Number of entries of each kind. `null` if unknown, because the file could not be read completely, or because
 /// its release stores them as SQL statements.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Hash, Serialize, Deserialize, JsonSchema)]
-pub struct Counts {
+#[schemars(rename = "Counts")]
+pub struct ReportCounts {
     /// Tasks in any state.
     pub tasks: Option<u64>,
     /// Tasks in an active state.
@@ -113,13 +119,13 @@ pub struct BackupReport {
     /// SHA-256 of the whole file in hex; none if it could not be read to its end.
     pub sha256: Option<String>,
     /// The verdict.
-    pub verdict: Verdict,
+    pub verdict: BackupVerdict,
     /// True for the verdict `fit`, false for every other.
     pub fit: bool,
     /// Reasons why it must not be restored, or cannot be read.
-    pub problems: Vec<Said>,
+    pub problems: Vec<BackupProblem>,
     /// Warnings, which do not forbid the restore.
-    pub warnings: Vec<Said>,
+    pub warnings: Vec<BackupProblem>,
     /// When the snapshot was taken, in milliseconds since the epoch. This is the true age, even if the name or
     /// file system differ.
     pub timestamp_ms: Option<i64>,
@@ -128,13 +134,13 @@ pub struct BackupReport {
     /// Age in milliseconds by this machine's clock; negative if it is in the future.
     pub age_ms: Option<i64>,
     /// Time in the name, if it is the name of a backup.
-    pub name: Option<Claimed>,
+    pub name: Option<NameTime>,
     /// Mesos framework id.
     pub framework_id: Option<String>,
     /// The scheduler that wrote it.
-    pub written_by: Option<Writer>,
+    pub written_by: Option<BackupWriter>,
     /// Number of entries of each kind.
-    pub counts: Counts,
+    pub counts: ReportCounts,
     /// If decoding stopped early: the numbers before that, which say nothing about the whole file.
     pub counted_before_the_damage: Option<BackupCounts>,
     /// Its content, in detail.
@@ -154,7 +160,7 @@ pub struct BackupReport {
 
 /// Facts that the caller knows about the file.
 #[derive(Clone, Copy, Debug)]
-pub struct Seen<'a> {
+pub struct BackupFileInfo<'a> {
     /// The file, as given.
     pub path: &'a str,
     /// SHA-256 in hex, if the whole file was read.
@@ -165,37 +171,37 @@ pub struct Seen<'a> {
 
 impl BackupReport {
     /// Creates the report for a file that was read.
-    pub fn of(file: Seen<'_>, summary: BackupSummary) -> Self {
+    pub fn new(file: BackupFileInfo<'_>, summary: BackupSummary) -> Self {
         let problems = problems(file.path, &summary);
         let verdict = verdict(&problems);
-        let name = claimed(file_name(file.path), summary.timestamp_ms);
+        let name = parse_name_time(file_name(file.path), summary.timestamp_ms);
         let age_ms = summary
             .timestamp_ms
             .map(|timestamp_ms| file.now_ms.saturating_sub(timestamp_ms));
         let warnings = warnings(&summary, verdict, name.as_ref(), age_ms);
         // Numbers from before the damage say nothing about the whole file.
-        let is_complete = verdict != Verdict::Unreadable;
+        let is_complete = verdict != BackupVerdict::Unreadable;
         Self {
             format: FORMAT,
             path: file.path.to_owned(),
             size: Some(summary.size),
             sha256: file.sha256.map(str::to_owned),
             verdict,
-            fit: verdict == Verdict::Fit,
+            fit: verdict == BackupVerdict::Fit,
             problems,
             warnings,
             timestamp_ms: summary.timestamp_ms,
-            timestamp: summary.timestamp_ms.and_then(utc),
+            timestamp: summary.timestamp_ms.and_then(format_utc),
             age_ms,
             name,
             counts: if is_complete {
-                Counts::of(&summary)
+                ReportCounts::from_summary(&summary)
             } else {
-                Counts::default()
+                ReportCounts::default()
             },
             counted_before_the_damage: (!is_complete).then_some(summary.counts),
             framework_id: summary.framework_id,
-            written_by: Some(summary.writer).filter(|writer| *writer != Writer::default()),
+            written_by: Some(summary.writer).filter(|writer| *writer != BackupWriter::default()),
             lists: if is_complete {
                 summary.lists
             } else {
@@ -210,17 +216,17 @@ impl BackupReport {
     }
 
     /// Creates the report for a file that could not be opened.
-    pub fn unreadable(path: &str, code: Code, message: String) -> Self {
+    pub fn unreadable(path: &str, code: BackupProblemCode, message: String) -> Self {
         Self {
             format: FORMAT,
             path: path.to_owned(),
-            problems: vec![Said { code, message }],
+            problems: vec![BackupProblem { code, message }],
             ..Self::default()
         }
     }
 
     /// Returns whether this is one of the problems or warnings.
-    pub fn has(&self, code: Code) -> bool {
+    pub fn has(&self, code: BackupProblemCode) -> bool {
         self.problems
             .iter()
             .chain(&self.warnings)
@@ -229,8 +235,8 @@ impl BackupReport {
 
     /// Changes the report for a scheduler that stages the file itself: it cannot read a compressed one.
     #[must_use]
-    pub fn to_be_staged(mut self) -> Self {
-        let compressed = Code::Inside(ProblemCode::Compressed);
+    pub fn for_staging(mut self) -> Self {
+        let compressed = BackupProblemCode::Inside(ProblemCode::Compressed);
         if let Some(index) = self
             .warnings
             .iter()
@@ -238,14 +244,14 @@ impl BackupReport {
         {
             self.problems.insert(0, self.warnings.remove(index));
             self.fit = false;
-            self.verdict = self.verdict.max(Verdict::Unfit);
+            self.verdict = self.verdict.max(BackupVerdict::Unfit);
         }
         self
     }
 }
 
-impl Counts {
-    fn of(summary: &BackupSummary) -> Self {
+impl ReportCounts {
+    fn from_summary(summary: &BackupSummary) -> Self {
         let count = summary.counts;
         Self {
             tasks: Some(count.tasks),
@@ -264,38 +270,43 @@ impl Counts {
     }
 }
 
-fn problems(path: &str, summary: &BackupSummary) -> Vec<Said> {
-    let mut problems: Vec<Said> = summary.problems().iter().map(inside).collect();
+fn problems(path: &str, summary: &BackupSummary) -> Vec<BackupProblem> {
+    let mut problems: Vec<BackupProblem> = summary
+        .problems()
+        .iter()
+        .map(from_content_problem)
+        .collect();
     if is_temporary(file_name(path)) {
-        problems.push(Said {
-            code: Code::Inside(ProblemCode::NeverFinished),
+        problems.push(BackupProblem {
+            code: BackupProblemCode::Inside(ProblemCode::NeverFinished),
             message: "its name shows that the scheduler never finished writing it".to_owned(),
         });
     }
     problems
 }
 
-fn verdict(problems: &[Said]) -> Verdict {
+fn verdict(problems: &[BackupProblem]) -> BackupVerdict {
     let unreadable = problems
         .iter()
-        .any(|problem| matches!(problem.code, Code::Inside(code) if UNREADABLE.contains(&code)));
+        .any(|problem| matches!(problem.code, BackupProblemCode::Inside(code) if UNREADABLE.contains(&code)));
     if unreadable {
-        Verdict::Unreadable
+        BackupVerdict::Unreadable
     } else if problems.is_empty() {
-        Verdict::Fit
+        BackupVerdict::Fit
     } else {
-        Verdict::Unfit
+        BackupVerdict::Unfit
     }
 }
 
 fn warnings(
     summary: &BackupSummary,
-    verdict: Verdict,
-    name: Option<&Claimed>,
+    verdict: BackupVerdict,
+    name: Option<&NameTime>,
     age_ms: Option<i64>,
-) -> Vec<Said> {
-    let mut warnings: Vec<Said> = summary.warnings.iter().map(inside).collect();
-    if verdict == Verdict::Unreadable {
+) -> Vec<BackupProblem> {
+    let mut warnings: Vec<BackupProblem> =
+        summary.warnings.iter().map(from_content_problem).collect();
+    if verdict == BackupVerdict::Unreadable {
         // Something that was not decoded is not missing.
         let missing = [
             ProblemCode::NoFrameworkId,
@@ -305,47 +316,47 @@ fn warnings(
         warnings.retain(|problem| {
             !missing
                 .iter()
-                .any(|code| problem.code == Code::Inside(*code))
+                .any(|code| problem.code == BackupProblemCode::Inside(*code))
         });
     }
-    warnings.extend(name.and_then(other_time));
+    warnings.extend(name.and_then(name_time_warning));
     if age_ms.is_some_and(|age| age < 0) {
         let message = "its time is in the future for this machine: one of the two clocks is wrong";
-        warnings.push(Said {
-            code: Code::File(FileCode::OfTheFuture),
+        warnings.push(BackupProblem {
+            code: BackupProblemCode::File(FileProblemCode::OfTheFuture),
             message: message.to_owned(),
         });
     }
     warnings
 }
 
-fn inside(problem: &Problem) -> Said {
-    Said {
-        code: Code::Inside(problem.code),
+fn from_content_problem(problem: &SnapshotProblem) -> BackupProblem {
+    BackupProblem {
+        code: BackupProblemCode::Inside(problem.code),
         message: problem.message.clone(),
     }
 }
 
-fn other_time(name_time: &Claimed) -> Option<Said> {
+fn name_time_warning(name_time: &NameTime) -> Option<BackupProblem> {
     let later = name_time.later_by_minutes?;
     if name_time.zone_minutes.is_some() {
         return None;
     }
-    let difference = apart(later.unsigned_abs());
+    let difference = format_minutes(later.unsigned_abs());
     let direction = if later < 0 { "before" } else { "after" };
     let message = format!(
         "its name says {}, {difference} {direction} the time inside (UTC). No time zone explains that: it was renamed, or copied \
          over another file",
         name_time.minute
     );
-    Some(Said {
-        code: Code::File(FileCode::NameOfAnotherTime),
+    Some(BackupProblem {
+        code: BackupProblemCode::File(FileProblemCode::NameOfAnotherTime),
         message,
     })
 }
 
 /// Describes minutes. The JSON format contains these texts, so they must not change.
-fn apart(minutes: u64) -> String {
+fn format_minutes(minutes: u64) -> String {
     let minutes = if minutes < 24 * 60 {
         minutes
     } else {
@@ -366,7 +377,7 @@ fn apart(minutes: u64) -> String {
         .fold(text, |text, (long, short)| text.replace(long, short))
 }
 
-fn utc(ms: i64) -> Option<String> {
+fn format_utc(ms: i64) -> Option<String> {
     let time = jiff::Timestamp::from_millisecond(ms).ok()?;
     Some(time.strftime("%Y-%m-%dT%H:%M:%S%.3fZ").to_string())
 }

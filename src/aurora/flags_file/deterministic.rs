@@ -9,22 +9,24 @@ use std::collections::BTreeSet;
 use super::tokens::{is_name, split_name};
 
 /// Characters whose effect depends on more than the text, or needs a full parser.
-const OPEN: &str = "`*?[]~<>|&;()!";
+const UNPREDICTABLE_CHARS: &str = "`*?[]~<>|&;()!";
 
 /// Returns whether a shell always gets the same result from these lines, on every host. `settings` is the path and the
 /// text of the file that a start script reads.
 pub(super) fn is_deterministic(text: &str, settings: Option<(&str, &str)>) -> bool {
-    reads(text, settings, &mut BTreeSet::new())
+    check_lines(text, settings, &mut BTreeSet::new())
 }
 
-fn reads(text: &str, settings: Option<(&str, &str)>, defined: &mut BTreeSet<String>) -> bool {
+fn check_lines(text: &str, settings: Option<(&str, &str)>, defined: &mut BTreeSet<String>) -> bool {
     let joined = text.replace("\\\n", " ");
     joined
         .lines()
         .map(str::trim)
         .filter(|line| !line.is_empty() && !line.starts_with('#'))
         .all(|line| {
-            if line.contains(|char| OPEN.contains(char)) || !uses_only_known(line, defined) {
+            if line.contains(|char| UNPREDICTABLE_CHARS.contains(char))
+                || !uses_only_defined(line, defined)
+            {
                 return false;
             }
             let Some(words) = shlex::split(line) else {
@@ -34,20 +36,22 @@ fn reads(text: &str, settings: Option<(&str, &str)>, defined: &mut BTreeSet<Stri
                 Some((word, rest)) if word == "set" => rest
                     .iter()
                     .all(|option| ["-e", "-a", "+e", "+a"].contains(&&**option)),
-                Some((word, rest)) if word == "export" => learn(rest, defined),
+                Some((word, rest)) if word == "export" => define_variables(rest, defined),
                 Some((word, [path])) if word == "." || word == "source" => {
                     settings.is_some_and(|(settings_path, settings)| {
-                        path == settings_path && reads(settings, None, defined)
+                        path == settings_path && check_lines(settings, None, defined)
                     })
                 }
                 Some((word, [_, ..])) if word == "exec" => true,
-                _ => words.iter().all(|word| word.contains('=')) && learn(&words, defined),
+                _ => {
+                    words.iter().all(|word| word.contains('=')) && define_variables(&words, defined)
+                }
             }
         })
 }
 
 /// Adds the variables in words of the form `NAME` or `NAME=value`. Returns false for any other word.
-fn learn(words: &[String], defined: &mut BTreeSet<String>) -> bool {
+fn define_variables(words: &[String], defined: &mut BTreeSet<String>) -> bool {
     words.iter().all(|word| {
         let name = word.split('=').next().unwrap_or_default();
         defined.insert(name.to_owned());
@@ -56,7 +60,7 @@ fn learn(words: &[String], defined: &mut BTreeSet<String>) -> bool {
 }
 
 /// Returns whether a line only uses variables that were set before.
-fn uses_only_known(line: &str, defined: &BTreeSet<String>) -> bool {
+fn uses_only_defined(line: &str, defined: &BTreeSet<String>) -> bool {
     line.split('$').skip(1).all(|rest| {
         let braced = rest.strip_prefix('{');
         let (name, after) = split_name(braced.unwrap_or(rest));

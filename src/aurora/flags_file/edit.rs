@@ -5,9 +5,10 @@
 use std::{collections::BTreeMap, ops::Range};
 
 use super::{
-    ARRAY, EXTRA, Edited, FlagsFile, FlagsFileError, cannot_edit, diff,
-    form::Form,
-    tokens::{Quote, Region, WrittenFlag, is_blank, part, words},
+    EXTRA_ARGS_VARIABLE, EditedFlagsFile, FLAGS_ARRAY, FlagsFile, FlagsFileError, cannot_edit,
+    diff,
+    form::FlagsFileForm,
+    tokens::{Quoting, Region, WrittenFlag, is_blank, slice, split_words},
     variable_for,
 };
 
@@ -20,17 +21,17 @@ impl FlagsFile {
         &self,
         set: &BTreeMap<String, S>,
         unset: &[String],
-    ) -> Result<Edited, FlagsFileError> {
+    ) -> Result<EditedFlagsFile, FlagsFileError> {
         let mut file = self.clone();
         if let Some(flag) = unset.iter().find(|flag| set.contains_key(*flag)) {
-            return Err(FlagsFileError::Both(flag.clone()));
+            return Err(FlagsFileError::SetAndUnset(flag.clone()));
         }
         // Set flags first, because the style of a list is easier to recognise while it is complete.
         for (flag, value) in set {
-            file = file.with(flag, value.as_ref())?;
+            file = file.with_flag(flag, value.as_ref())?;
         }
         for flag in unset {
-            file = file.without(flag)?;
+            file = file.without_flag(flag)?;
         }
         file.check_form()?;
         // If a quote is open, the text after it belongs to the same word.
@@ -50,7 +51,7 @@ impl FlagsFile {
 
     /// Returns a value as systemd reads it, if the file is a unit.
     fn unescaped(&self, value: &str) -> String {
-        if self.form == Form::Unit {
+        if self.form == FlagsFileForm::Unit {
             value.replace("%%", "%")
         } else {
             value.to_owned()
@@ -58,8 +59,8 @@ impl FlagsFile {
     }
 
     /// Returns this file with another text.
-    pub(super) fn with_text(&self, text: String) -> Edited {
-        Edited {
+    pub(super) fn with_text(&self, text: String) -> EditedFlagsFile {
+        EditedFlagsFile {
             diff: diff(&self.text, &text),
             bytes: self.encoded(&text),
             text,
@@ -68,7 +69,7 @@ impl FlagsFile {
 
     /// Returns a text in the encoding of this file.
     pub(super) fn encoded(&self, text: &str) -> Vec<u8> {
-        if !self.bytewise {
+        if !self.is_not_utf8 {
             return text.into();
         }
         // Inserted text is ASCII.
@@ -94,28 +95,28 @@ impl FlagsFile {
 
     /// Adds an assignment at the end of the file.
     fn with_assignment(&self, variable: &str, value: &str) -> Result<Self, FlagsFileError> {
-        let line = format!("{}{variable}=\"{value}\"\n", self.line_end());
+        let line = format!("{}{variable}=\"{value}\"\n", self.missing_newline());
         self.with_inserted(self.text.len(), &line)
     }
 
     fn single_flag(&self, flag: &str) -> Result<Option<(&Region, WrittenFlag)>, FlagsFileError> {
         let mut matches = self
-            .given()
+            .written_flags()
             .into_iter()
             .filter(|(_, written)| written.name == flag);
         let first = matches.next();
         if matches.next().is_some() || first.is_some() && self.variable_region(flag).is_some() {
-            return Err(FlagsFileError::Twice(flag.to_owned()));
+            return Err(FlagsFileError::Duplicate(flag.to_owned()));
         }
         match first {
-            Some((region, _)) if region.quote == Quote::Pieces => {
-                Err(FlagsFileError::Pieces(region.name.clone()))
+            Some((region, _)) if region.quoting == Quoting::Mixed => {
+                Err(FlagsFileError::MixedQuotes(region.name.clone()))
             }
             _ => Ok(first),
         }
     }
 
-    fn with(self, flag: &str, value: &str) -> Result<Self, FlagsFileError> {
+    fn with_flag(self, flag: &str, value: &str) -> Result<Self, FlagsFileError> {
         if !value
             .chars()
             .all(|c| c.is_ascii_alphanumeric() || "_-./:,@%+=".contains(c))
@@ -126,7 +127,7 @@ impl FlagsFile {
             });
         }
         // In a unit, systemd reads a single `%` as the start of a specifier.
-        let value = if self.form == Form::Unit {
+        let value = if self.form == FlagsFileForm::Unit {
             value.replace('%', "%%")
         } else {
             value.to_owned()
@@ -141,7 +142,7 @@ impl FlagsFile {
             };
         }
         if let Some(variable) = variable_for(flag)
-            && (self.form == Form::Variables || self.variable_region(flag).is_some())
+            && (self.form == FlagsFileForm::Variables || self.variable_region(flag).is_some())
         {
             return self.with_variable(variable, &value);
         }
@@ -167,14 +168,14 @@ impl FlagsFile {
         if self.text.get(region.inner.clone()) == Some(value) {
             return Ok(self);
         }
-        let (span, replacement) = match region.quote {
-            Quote::Whole => (region.inner.clone(), value.to_owned()),
+        let (span, replacement) = match region.quoting {
+            Quoting::Whole => (region.inner.clone(), value.to_owned()),
             _ => (region.value.clone(), format!("\"{value}\"")),
         };
         self.with_replaced(span, &replacement)
     }
 
-    pub(super) fn line_end(&self) -> &'static str {
+    pub(super) fn missing_newline(&self) -> &'static str {
         if self.text.is_empty() || self.text.ends_with('\n') {
             ""
         } else {
@@ -182,11 +183,11 @@ impl FlagsFile {
         }
     }
 
-    fn place_for_new_flag(&self) -> Option<&Region> {
+    fn region_for_new_flag(&self) -> Option<&Region> {
         if self.form.has_command() {
             return self
                 .used_regions()
-                .find(|region| region.quote.is_command())
+                .find(|region| region.quoting.is_command())
                 .or_else(|| {
                     self.used_regions()
                         .filter(|region| region.has_flags(&self.text))
@@ -194,30 +195,32 @@ impl FlagsFile {
                 });
         }
         let all = self.regions.iter();
-        let arrays = all.clone().filter(|region| region.quote == Quote::Array);
+        let arrays = all
+            .clone()
+            .filter(|region| region.quoting == Quoting::Array);
         all.clone()
-            .rfind(|region| region.name == EXTRA || region.quote == Quote::File)
-            .or_else(|| arrays.clone().rfind(|region| region.name == ARRAY))
+            .rfind(|region| region.name == EXTRA_ARGS_VARIABLE || region.quoting == Quoting::File)
+            .or_else(|| arrays.clone().rfind(|region| region.name == FLAGS_ARRAY))
             .or_else(|| arrays.clone().rfind(|region| region.has_flags(&self.text)))
             .or_else(|| all.clone().rfind(|region| region.has_flags(&self.text)))
     }
 
     /// Adds a flag that the file does not have yet.
     fn with_word(self, word: &str) -> Result<Self, FlagsFileError> {
-        let Some(region) = self.place_for_new_flag().cloned() else {
-            if self.form == Form::Environment {
+        let Some(region) = self.region_for_new_flag().cloned() else {
+            if self.form == FlagsFileForm::Environment {
                 return Err(cannot_edit("none of its variables contains flags"));
             }
-            return self.with_assignment(EXTRA, word);
+            return self.with_assignment(EXTRA_ARGS_VARIABLE, word);
         };
         let inner = region.content(&self.text);
-        match region.quote {
-            Quote::Pieces => Err(FlagsFileError::Pieces(region.name)),
-            Quote::None if inner.is_empty() => {
+        match region.quoting {
+            Quoting::Mixed => Err(FlagsFileError::MixedQuotes(region.name)),
+            Quoting::None if inner.is_empty() => {
                 self.with_replaced(region.value, &format!("\"{word}\""))
             }
-            Quote::None => self.with_replaced(region.value, &format!("\"{inner} {word}\"")),
-            Quote::Whole => {
+            Quoting::None => self.with_replaced(region.value, &format!("\"{inner} {word}\"")),
+            Quoting::Whole => {
                 let gap = if inner.is_empty() || inner.ends_with(char::is_whitespace) {
                     ""
                 } else {
@@ -225,17 +228,17 @@ impl FlagsFile {
                 };
                 self.with_inserted(region.inner.end, &format!("{gap}{word}"))
             }
-            Quote::Array | Quote::File => self.with_word_in_list(&region, word),
-            Quote::Command | Quote::Unit => self.with_word_in_command(&region, word),
+            Quoting::Array | Quoting::File => self.with_word_in_list(&region, word),
+            Quoting::Command | Quoting::Unit => self.with_word_in_command(&region, word),
         }
     }
 
     /// Adds a flag to a command: on a new line if the last word has its own line.
     fn with_word_in_command(self, region: &Region, word: &str) -> Result<Self, FlagsFileError> {
-        let Some(last) = words(&self.text, region).pop() else {
+        let Some(last) = split_words(&self.text, region).pop() else {
             return Err(cannot_edit("its command is empty"));
         };
-        let before = part(&self.text, region.inner.start..last.span.start);
+        let before = slice(&self.text, region.inner.start..last.span.start);
         let gap = match before.rsplit_once('\n') {
             Some((_, indent)) if is_blank(indent) => format!(" \\\n{indent}"),
             _ => " ".to_owned(),
@@ -245,29 +248,29 @@ impl FlagsFile {
 
     /// Adds a flag to a list of words: on a new line if each word has its own line, otherwise after the last word.
     fn with_word_in_list(self, region: &Region, word: &str) -> Result<Self, FlagsFileError> {
-        let list_words = words(&self.text, region);
+        let list_words = split_words(&self.text, region);
         let inner = region.content(&self.text);
         let Some(last) = list_words.last() else {
             let start = region.inner.start;
-            let rest = if region.quote == Quote::File {
+            let rest = if region.quoting == Quoting::File {
                 "\n"
             } else {
                 " "
             };
             return self.with_inserted(start, &format!("{word}{rest}"));
         };
-        let line_start = part(&self.text, ..last.span.start)
+        let line_start = slice(&self.text, ..last.span.start)
             .rfind('\n')
             .map_or(0, |at| at + 1);
-        let indent = part(&self.text, line_start..last.span.start);
+        let indent = slice(&self.text, line_start..last.span.start);
         let own_line = is_blank(indent) && line_start >= region.inner.start;
-        let is_only_word_of_file = region.quote == Quote::File && list_words.len() == 1;
+        let is_only_word_of_file = region.quoting == Quoting::File && list_words.len() == 1;
         let end = last.span.end;
         if own_line && inner.trim().contains('\n') || is_only_word_of_file {
-            let rest = part(&self.text, end..region.inner.end);
+            let rest = slice(&self.text, end..region.inner.end);
             let after = rest.find('\n').map_or(region.inner.end, |at| end + at);
-            let continues = part(&self.text, ..after).ends_with('\\');
-            if continues && region.quote == Quote::File {
+            let continues = slice(&self.text, ..after).ends_with('\\');
+            if continues && region.quoting == Quoting::File {
                 return Err(cannot_edit("its last line ends with a backslash"));
             }
             let line = format!("\n{indent}{word}");
@@ -276,9 +279,9 @@ impl FlagsFile {
         self.with_inserted(end, &format!(" {word}"))
     }
 
-    fn without(self, flag: &str) -> Result<Self, FlagsFileError> {
+    fn without_flag(self, flag: &str) -> Result<Self, FlagsFileError> {
         if let Some((region, written)) = self.single_flag(flag)? {
-            let span = if region.quote.is_command() {
+            let span = if region.quoting.is_command() {
                 self.command_word_with_space(region, &written.span)?
             } else {
                 self.word_with_space(region, &written.span)
@@ -288,7 +291,7 @@ impl FlagsFile {
         match self.variable_region(flag) {
             Some(region) => self
                 .with_replaced(region.statement.clone(), "")?
-                .without(flag),
+                .without_flag(flag),
             None => self.check_not_elsewhere(flag).map(|()| self),
         }
     }
@@ -299,16 +302,16 @@ impl FlagsFile {
         region: &Region,
         span: &Range<usize>,
     ) -> Result<Range<usize>, FlagsFileError> {
-        let before = words(&self.text, region)
+        let before = split_words(&self.text, region)
             .into_iter()
             .rfind(|word| word.span.end <= span.start);
         let start = before.map_or(region.inner.start, |word| word.span.end);
-        let gap = part(&self.text, start..span.start);
+        let gap = slice(&self.text, start..span.start);
         if gap.chars().all(|c| c.is_whitespace() || c == '\\') {
             return Ok(start..span.end);
         }
         // There is a comment after it. It stays, so the line before it must still have a continuation.
-        let after = part(&self.text, span.end..region.inner.end);
+        let after = slice(&self.text, span.end..region.inner.end);
         let line = gap.rfind('\n').map(|at| start + at + 1);
         let rest = after
             .strip_prefix(' ')
@@ -322,16 +325,16 @@ impl FlagsFile {
 
     /// Returns a word with its surroundings: its whole line if it is alone there, otherwise the space before it.
     fn word_with_space(&self, region: &Region, span: &Range<usize>) -> Range<usize> {
-        let before = part(&self.text, region.inner.start..span.start);
-        let after = part(&self.text, span.end..region.inner.end);
+        let before = slice(&self.text, region.inner.start..span.start);
+        let after = slice(&self.text, span.end..region.inner.end);
         let line = match before.rfind('\n') {
             Some(at) => Some(region.inner.start + at + 1),
-            None if region.quote == Quote::File => Some(0),
+            None if region.quoting == Quoting::File => Some(0),
             None => None,
         };
         let next = after.find('\n').map(|at| span.end + at + 1);
         if let (Some(start), Some(end)) = (line, next)
-            && is_blank(part(&self.text, start..span.start))
+            && is_blank(slice(&self.text, start..span.start))
             && is_blank(after.split('\n').next().unwrap_or_default())
         {
             return start..end;

@@ -3,7 +3,7 @@
 //! Its rules are in systemd.exec(5). It is not a program, so the text alone decides. A value continues to the end of
 //! its line, spaces included, where a shell would run the second word as a command.
 
-use super::tokens::{Quote, Region, is_name, part};
+use super::tokens::{Quoting, Region, is_name, slice};
 
 /// Returns the values of its variables. If one is set twice, the last value counts.
 pub(super) fn regions(text: &str) -> Vec<Region> {
@@ -14,7 +14,7 @@ pub(super) fn regions(text: &str) -> Vec<Region> {
             .get(pos..)
             .is_some_and(|rest| rest.trim_start_matches([' ', '\t']).starts_with(['#', ';']));
         let end = line_end(text, pos, !is_comment);
-        if let Some(region) = variable(text, pos, end).filter(|_| !is_comment) {
+        if let Some(region) = parse_variable(text, pos, end).filter(|_| !is_comment) {
             variables.retain(|old| old.name != region.name);
             variables.push(region);
         }
@@ -25,14 +25,14 @@ pub(super) fn regions(text: &str) -> Vec<Region> {
 
 /// Returns the end of a line, including its continuation lines.
 fn line_end(text: &str, from: usize, can_continue: bool) -> usize {
-    let rest = part(text, from..);
+    let rest = slice(text, from..);
     rest.match_indices('\n')
         .map(|(pos, _)| pos)
         .find(|pos| !can_continue || !rest.get(..*pos).is_some_and(|line| line.ends_with('\\')))
         .map_or(text.len(), |pos| from + pos)
 }
 
-fn variable(text: &str, start: usize, end: usize) -> Option<Region> {
+fn parse_variable(text: &str, start: usize, end: usize) -> Option<Region> {
     let (name, value) = text.get(start..end)?.split_once('=')?;
     if !is_name(name.trim()) {
         return None;
@@ -53,15 +53,15 @@ fn variable(text: &str, start: usize, end: usize) -> Option<Region> {
         .replace("\\\n", "")
         .contains(['"', '\'', '\\']);
     let quote = if is_plain {
-        Quote::Whole
+        Quoting::Whole
     } else {
-        Quote::Pieces
+        Quoting::Mixed
     };
     Some(Region {
         name: name.trim().to_owned(),
         statement: start..(end + 1).min(text.len()),
         value: span,
         inner,
-        quote,
+        quoting: quote,
     })
 }

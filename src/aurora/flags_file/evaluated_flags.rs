@@ -7,19 +7,20 @@
 use std::collections::BTreeMap;
 
 use super::{
-    ARRAY, EXTRA, Edited, FLAG_VARIABLES, FlagsFile, FlagsFileError, cannot_edit,
+    EXTRA_ARGS_VARIABLE, EditedFlagsFile, FLAG_VARIABLES, FLAGS_ARRAY, FlagsFile, FlagsFileError,
+    cannot_edit,
     deterministic::is_deterministic,
-    form::Form,
+    form::FlagsFileForm,
     runs_without_flags,
-    tokens::{Region, is_for_java, scheduler_arguments, texts, words},
+    tokens::{Region, is_for_java, scheduler_arguments, split_words, texts},
     upstart, variable_for,
 };
 use crate::flags::{Flag, Flags};
 
-const ASK: &str = include_str!("evaluated_flags.sh");
+const PROBE_SCRIPT: &str = include_str!("evaluated_flags.sh");
 /// Runs the script with the environment that a service manager gives. `SYSTEMCTL_SKIP_REDIRECT` keeps an init script
 /// from passing the call on to systemd.
-const SURROUNDINGS: [&str; 9] = [
+const PROBE_ARGV: [&str; 9] = [
     "env",
     "-i",
     "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin",
@@ -33,24 +34,24 @@ const SURROUNDINGS: [&str; 9] = [
 /// The number of characters of a problematic line that are shown.
 const SHOWN_CHARS: usize = 120;
 /// Typographic quotes, and the space that prevents a line break.
-const TYPESET: [char; 5] = ['\u{201c}', '\u{201d}', '\u{2018}', '\u{2019}', '\u{a0}'];
+const TYPOGRAPHIC_CHARS: [char; 5] = ['\u{201c}', '\u{201d}', '\u{2018}', '\u{2019}', '\u{a0}'];
 /// The beginning of the shell's error messages about the program's own input.
-const INPUT: &str = "/dev/fd/4: ";
+const STDERR_PREFIX: &str = "/dev/fd/4: ";
 
 /// A program to run on the host, in the directory `/`, and its input.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Question {
+pub struct ShellProbe {
     /// The program with its arguments.
     pub argv: Vec<String>,
     /// Its standard input.
     pub input: Vec<u8>,
     /// True if the output is always the same, on every host and at any time.
-    pub stands_alone: bool,
+    pub is_deterministic: bool,
 }
 
-impl Question {
+impl ShellProbe {
     /// Adds variables to its environment.
-    pub(super) fn with(mut self, variables: impl IntoIterator<Item = String>) -> Self {
+    pub(super) fn with_env(mut self, variables: impl IntoIterator<Item = String>) -> Self {
         self.argv.splice(2..2, variables);
         self
     }
@@ -58,40 +59,40 @@ impl Question {
 
 /// The flags that a scheduler gets.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Handed {
+pub struct EvaluatedFlags {
     pub flags: Flags,
     /// The words of the command line, or of the variable that holds most of them.
     words: Vec<String>,
     /// That variable; `None` if the file has the command.
-    list: Option<List>,
+    list: Option<FlagList>,
     /// A variable that is not set here, but that a manager may set. The value that contains it is not fully known.
-    unset: Option<String>,
+    unset_variable: Option<String>,
     /// Every variable with its value. Empty if the file's own command, or a script that reads the file, decides.
     variables: Vec<(String, String)>,
 }
 
 /// A variable that holds flags.
 #[derive(Debug, Clone, PartialEq, Eq)]
-struct List {
+struct FlagList {
     name: String,
     is_array: bool,
     /// True if other variables contain one flag each.
-    carriers: bool,
+    has_flag_variables: bool,
 }
 
 /// A variable with its final value.
-struct Setting {
+struct ShellVariable {
     name: String,
     is_array: bool,
     value: String,
     words: Vec<String>,
 }
 
-impl Setting {
+impl ShellVariable {
     /// Returns whether it contains flags of a scheduler. Java options look similar.
-    fn holds_flags(&self) -> bool {
+    fn has_flags(&self) -> bool {
         !is_for_java(&self.name)
-            && Flags::of_words(&self.words)
+            && Flags::from_words(&self.words)
                 .flags
                 .iter()
                 .any(|flag| flag.dashes == 1 && !flag.name.starts_with(['X', 'D']))
@@ -99,20 +100,21 @@ impl Setting {
 
     /// Returns whether all its flags are also in another variable, which was built from it.
     fn is_part_of(&self, other: &Self) -> bool {
-        self.order() < other.order() && self.words.iter().all(|word| other.words.contains(word))
+        self.precedence() < other.precedence()
+            && self.words.iter().all(|word| other.words.contains(word))
     }
 
-    fn order(&self) -> (usize, bool, bool, &str) {
+    fn precedence(&self) -> (usize, bool, bool, &str) {
         // The packages' start scripts read these two for any flag.
-        let is_standard = self.name == ARRAY || self.name == EXTRA;
+        let is_standard = self.name == FLAGS_ARRAY || self.name == EXTRA_ARGS_VARIABLE;
         (self.words.len(), is_standard, self.is_array, &self.name)
     }
 }
 
-impl Handed {
+impl EvaluatedFlags {
     /// Returns the same settings, with the flags that a start script builds from them.
     #[must_use]
-    pub fn started_by(self, script: Self) -> Self {
+    pub fn with_script_flags(self, script: Self) -> Self {
         Self {
             flags: script.flags,
             variables: Vec::new(),
@@ -122,19 +124,19 @@ impl Handed {
 
     /// Returns whether `after` differs only by the requested changes, also in the words that are not flags. An edit
     /// could otherwise leave half of a word behind.
-    pub fn becomes_whole<S: AsRef<str>>(
+    pub fn is_exact_edit<S: AsRef<str>>(
         &self,
         after: &Self,
         set: &BTreeMap<String, S>,
         unset: &[String],
     ) -> bool {
-        self.becomes(&after.flags, set, unset)
+        self.differs_as_requested(&after.flags, set, unset)
             && loose_words(&self.words) == loose_words(&after.words)
     }
 
     /// Returns a variable that still has the address that a flag had `before`, if it is unclear which of the two a
     /// start reads.
-    pub fn still_holds<S: AsRef<str>>(
+    pub fn stale_variable<S: AsRef<str>>(
         &self,
         before: &Self,
         set: &BTreeMap<String, S>,
@@ -150,7 +152,7 @@ impl Handed {
     }
 
     /// Describes how the scheduler's flags would differ from the requested ones.
-    pub fn difference<S: AsRef<str>>(
+    pub fn describe_difference<S: AsRef<str>>(
         after: &Flags,
         set: &BTreeMap<String, S>,
         unset: &[String],
@@ -170,7 +172,7 @@ impl Handed {
     }
 
     /// Returns whether `after` differs from these flags only by the requested changes.
-    pub fn becomes<S: AsRef<str>>(
+    pub fn differs_as_requested<S: AsRef<str>>(
         &self,
         after: &Flags,
         set: &BTreeMap<String, S>,
@@ -193,18 +195,21 @@ impl Handed {
         let mut words = Vec::new();
         let mut rest = self.words.iter().peekable();
         while let Some(word) = rest.next() {
-            match flag_in(word)
+            match parse_flag(word)
                 .filter(|flag| set.contains_key(&flag.name) || unset.contains(&flag.name))
             {
                 None => words.push(word.clone()),
                 // The next word may be its value.
                 Some(flag) if flag.value.is_none() => {
-                    rest.next_if(|next| flag_in(next).is_none());
+                    rest.next_if(|next| parse_flag(next).is_none());
                 }
                 Some(_) => {}
             }
         }
-        let has_flag_variables = self.list.as_ref().is_some_and(|list| list.carriers);
+        let has_flag_variables = self
+            .list
+            .as_ref()
+            .is_some_and(|list| list.has_flag_variables);
         let new = set
             .iter()
             .filter(|(name, _)| !has_flag_variables || variable_for(name).is_none());
@@ -213,12 +218,12 @@ impl Handed {
     }
 }
 
-fn flag_in(word: &str) -> Option<Flag> {
+fn parse_flag(word: &str) -> Option<Flag> {
     Flags::parse_args([word]).flags.pop()
 }
 
 /// Shortens a problematic line.
-fn shown(line: &str) -> String {
+fn excerpt(line: &str) -> String {
     line.chars().take(SHOWN_CHARS).collect()
 }
 
@@ -239,7 +244,7 @@ fn loose_words(words: &[String]) -> Vec<&str> {
     let mut takes_value = false;
     let mut loose = Vec::new();
     for word in words {
-        match flag_in(word) {
+        match parse_flag(word) {
             Some(flag) => takes_value = flag.value.is_none(),
             None if takes_value => takes_value = false,
             None => loose.push(word.as_str()),
@@ -263,29 +268,29 @@ fn expects_start(line: &str) -> bool {
 
 impl FlagsFile {
     /// Returns the probe that finds out the scheduler's flags on the host; `None` if the text is enough.
-    pub fn question(&self, path: &str) -> Option<Question> {
+    pub fn probe(&self, path: &str) -> Option<ShellProbe> {
         let (mode, input) = match self.form {
-            Form::Variables | Form::Array => ("set", self.encoded(&self.text)),
-            Form::Script => ("started", self.encoded(&self.text)),
-            Form::Job => ("started", self.encoded(&upstart::as_script(&self.text))),
+            FlagsFileForm::Variables | FlagsFileForm::Array => ("set", self.encoded(&self.text)),
+            FlagsFileForm::Script => ("started", self.encoded(&self.text)),
+            FlagsFileForm::Job => ("started", self.encoded(&upstart::as_script(&self.text))),
             _ => return None,
         };
-        let mut argv: Vec<String> = SURROUNDINGS
+        let mut argv: Vec<String> = PROBE_ARGV
             .iter()
-            .chain(&[ASK, path, mode])
+            .chain(&[PROBE_SCRIPT, path, mode])
             .map(|word| (*word).to_owned())
             .collect();
-        if self.form == Form::Script && self.text.lines().any(expects_start) {
+        if self.form == FlagsFileForm::Script && self.text.lines().any(expects_start) {
             argv.push("start".to_owned());
         }
         let is_constant = is_deterministic(&self.text, None);
         Some(
-            Question {
+            ShellProbe {
                 argv,
                 input,
-                stands_alone: is_constant,
+                is_deterministic: is_constant,
             }
-            .with(self.by_sh.then(|| "_fl_sh=1".to_owned())),
+            .with_env(self.is_run_by_sh.then(|| "_fl_sh=1".to_owned())),
         )
     }
 
@@ -293,27 +298,27 @@ impl FlagsFile {
     ///
     /// # Errors
     /// Several variables hold flags, and only the unit knows which of them count.
-    pub fn handed_by_text(&self) -> Result<Handed, FlagsFileError> {
-        if self.form != Form::Environment {
-            return Ok(Handed {
+    pub fn evaluate_text(&self) -> Result<EvaluatedFlags, FlagsFileError> {
+        if self.form != FlagsFileForm::Environment {
+            return Ok(EvaluatedFlags {
                 flags: self.flags(),
-                ..Handed::default()
+                ..EvaluatedFlags::default()
             });
         }
-        let settings: Vec<Setting> = self
+        let settings: Vec<ShellVariable> = self
             .regions
             .iter()
-            .map(|region| self.setting(region))
+            .map(|region| self.shell_variable(region))
             .collect();
         self.evaluate_settings(&settings)
     }
 
-    fn setting(&self, region: &Region) -> Setting {
-        let words: Vec<String> = words(&self.text, region)
+    fn shell_variable(&self, region: &Region) -> ShellVariable {
+        let words: Vec<String> = split_words(&self.text, region)
             .into_iter()
             .map(|word| word.text)
             .collect();
-        Setting {
+        ShellVariable {
             name: region.name.clone(),
             is_array: false,
             value: words.join(" "),
@@ -325,19 +330,23 @@ impl FlagsFile {
     ///
     /// # Errors
     /// The shell gives no answer, or there are no flags in it.
-    pub fn handed(&self, stdout: &[u8], stderr: &[u8]) -> Result<Handed, FlagsFileError> {
+    pub fn evaluate_probe(
+        &self,
+        stdout: &[u8],
+        stderr: &[u8],
+    ) -> Result<EvaluatedFlags, FlagsFileError> {
         self.refuse_windows_text()?;
         let stderr = String::from_utf8_lossy(stderr);
-        let output = Answer::read(stdout);
-        if let Some(what) = output.foreign {
-            let what = shown(&what);
+        let output = ProbeOutput::parse(stdout);
+        if let Some(what) = output.bashism {
+            let what = excerpt(&what);
             let why = format!(
                 "/bin/sh reads it, which is not bash on this host, and reads this differently: `{what}`"
             );
-            return Err(FlagsFileError::Untold(why));
+            return Err(FlagsFileError::FlagsUnknown(why));
         }
-        if let Some(command) = output.unknown {
-            let command = shown(&command);
+        if let Some(command) = output.unknown_command {
+            let command = excerpt(&command);
             let why = if command.starts_with('-') {
                 format!(
                     "a shell would run `{command}` as a command: put quotes around the whole value, which systemd also accepts, or \
@@ -346,22 +355,22 @@ impl FlagsFile {
             } else {
                 format!("that depends on `{command}`, which Firstlight does not run for a check")
             };
-            return Err(FlagsFileError::Untold(why));
+            return Err(FlagsFileError::FlagsUnknown(why));
         }
         let syntax = ["syntax error", "unexpected EOF", "unexpected end of file"];
         let mut lines = stderr.lines();
         if let Some(why) = lines.find(|line| syntax.iter().any(|message| line.contains(message))) {
-            return Err(FlagsFileError::Untold(format!(
+            return Err(FlagsFileError::FlagsUnknown(format!(
                 "bash cannot read it: {}",
-                why.trim_start_matches(INPUT)
+                why.trim_start_matches(STDERR_PREFIX)
             )));
         }
-        let evaluated = match (output.started, self.form.has_command()) {
+        let evaluated = match (output.start_command, self.form.has_command()) {
             (Some(line), true) => from_command(&line),
-            (None, true) if output.ended => Err(FlagsFileError::NotHere(
+            (None, true) if output.reached_end => Err(FlagsFileError::NotHere(
                 "it does not start a program".to_owned(),
             )),
-            (None, false) if output.ended => self.evaluate_settings(&output.settings),
+            (None, false) if output.reached_end => self.evaluate_settings(&output.variables),
             _ => {
                 if let Some((variable, message)) =
                     stderr.lines().find_map(|line| self.required_variable(line))
@@ -370,17 +379,17 @@ impl FlagsFile {
                         "it ends immediately if the variable {variable} is not set ({message}), and the service manager's value is \
                          unknown here: write the value into the file"
                     );
-                    return Err(FlagsFileError::Untold(why));
+                    return Err(FlagsFileError::FlagsUnknown(why));
                 }
                 let why = stderr.lines().next().unwrap_or("without a reason");
-                Err(FlagsFileError::Untold(format!(
+                Err(FlagsFileError::FlagsUnknown(format!(
                     "bash stops before the end of the file: {}",
-                    why.trim_start_matches(INPUT)
+                    why.trim_start_matches(STDERR_PREFIX)
                 )))
             }
         };
-        let evaluated = Handed {
-            unset: output.unset,
+        let evaluated = EvaluatedFlags {
+            unset_variable: output.unset_variable,
             ..evaluated?
         };
         if let Some(word) = evaluated.words.iter().find(|word| word.starts_with('@')) {
@@ -388,26 +397,26 @@ impl FlagsFile {
                 "the scheduler reads more flags from {}",
                 word.trim_start_matches('@')
             );
-            return Err(FlagsFileError::Untold(why));
+            return Err(FlagsFileError::FlagsUnknown(why));
         }
         // A value that begins like this is not a flag, and not one of the words.
         let values = evaluated
             .variables
             .iter()
-            .filter(|(name, _)| name == EXTRA || is_flag_variable(name))
+            .filter(|(name, _)| name == EXTRA_ARGS_VARIABLE || is_flag_variable(name))
             .map(|(_, value)| value);
         if let Some(word) = evaluated
             .words
             .iter()
             .chain(values)
-            .find(|word| word.contains(TYPESET))
+            .find(|word| word.contains(TYPOGRAPHIC_CHARS))
         {
-            let word = shown(word);
+            let word = excerpt(word);
             let why = format!(
                 "`{word}` has typographic quotes or spaces, which a shell reads as a part of the value: replace them by \
                  ordinary ones"
             );
-            return Err(FlagsFileError::Untold(why));
+            return Err(FlagsFileError::FlagsUnknown(why));
         }
         Ok(evaluated)
     }
@@ -436,23 +445,26 @@ impl FlagsFile {
         let why = format!(
             "{what}, which a shell reads as a part of the text: save the file without that"
         );
-        Err(FlagsFileError::Untold(why))
+        Err(FlagsFileError::FlagsUnknown(why))
     }
 
     /// Builds the command line like the packages' start scripts: from one array, or from variables for one flag each
     /// and one for the others.
-    fn evaluate_settings(&self, settings: &[Setting]) -> Result<Handed, FlagsFileError> {
-        let with_flags: Vec<&Setting> = settings
+    fn evaluate_settings(
+        &self,
+        settings: &[ShellVariable],
+    ) -> Result<EvaluatedFlags, FlagsFileError> {
+        let with_flags: Vec<&ShellVariable> = settings
             .iter()
-            .filter(|setting| setting.holds_flags())
+            .filter(|setting| setting.has_flags())
             .collect();
-        let mut lists: Vec<&Setting> = with_flags
+        let mut lists: Vec<&ShellVariable> = with_flags
             .iter()
             .filter(|first| !with_flags.iter().any(|other| first.is_part_of(other)))
             .copied()
             .collect();
         // The start scripts know these two.
-        let standard = [ARRAY, EXTRA]
+        let standard = [FLAGS_ARRAY, EXTRA_ARGS_VARIABLE]
             .into_iter()
             .find_map(|name| lists.iter().find(|list| list.name == name).copied());
         if let Some(standard) = standard {
@@ -472,11 +484,11 @@ impl FlagsFile {
             let why = format!(
                 "{first} and {other} both contain flags, and only the start script knows which one it uses"
             );
-            return Err(FlagsFileError::Untold(why));
+            return Err(FlagsFileError::FlagsUnknown(why));
         }
         let main_list = lists.first().copied();
         let words = main_list.map(|list| list.words.clone()).unwrap_or_default();
-        let listed = Flags::of_words(&words);
+        let listed = Flags::from_words(&words);
         let mut flags: Vec<Flag> = FLAG_VARIABLES
             .iter()
             .filter_map(|(variable, flag)| {
@@ -487,10 +499,11 @@ impl FlagsFile {
             })
             .collect();
         // If a file sets neither of them, it may have an empty array.
-        let is_array = flags.is_empty() && (self.form == Form::Array || self.text.contains(ARRAY));
+        let is_array = flags.is_empty()
+            && (self.form == FlagsFileForm::Array || self.text.contains(FLAGS_ARRAY));
         let has_flag_variables = match main_list.map(|list| list.name.as_str()) {
-            Some(ARRAY) => false,
-            Some(EXTRA) => true,
+            Some(FLAGS_ARRAY) => false,
+            Some(EXTRA_ARGS_VARIABLE) => true,
             // If another list has the same flags, it was built from these variables.
             Some(_) => !flags.iter().any(|flag| listed.has(&flag.name)),
             None => !is_array,
@@ -500,20 +513,20 @@ impl FlagsFile {
         }
         flags.extend(listed.flags);
         let by_form = if is_array {
-            (ARRAY, true)
+            (FLAGS_ARRAY, true)
         } else {
-            (EXTRA, false)
+            (EXTRA_ARGS_VARIABLE, false)
         };
         let (name, is_array) = main_list.map_or(by_form, |list| (&list.name, list.is_array));
-        Ok(Handed {
+        Ok(EvaluatedFlags {
             flags: Flags { flags },
             words,
-            list: Some(List {
+            list: Some(FlagList {
                 name: name.to_owned(),
                 is_array,
-                carriers: has_flag_variables,
+                has_flag_variables,
             }),
-            unset: None,
+            unset_variable: None,
             variables: settings
                 .iter()
                 .map(|setting| (setting.name.clone(), setting.value.clone()))
@@ -526,17 +539,17 @@ impl FlagsFile {
     ///
     /// # Errors
     /// There is no place for them, or not all of them are known.
-    pub fn spelled_out<S: AsRef<str>>(
+    pub fn rewrite_expanded<S: AsRef<str>>(
         &self,
-        evaluated: &Handed,
+        evaluated: &EvaluatedFlags,
         set: &BTreeMap<String, S>,
         unset: &[String],
-    ) -> Result<Edited, FlagsFileError> {
-        if !self.form.is_read_by_a_shell() {
+    ) -> Result<EditedFlagsFile, FlagsFileError> {
+        if !self.form.is_read_by_shell() {
             return Err(cannot_edit("no shell reads it"));
         }
         let new_words = evaluated.words_with(set, unset);
-        if let Some(variable) = &evaluated.unset {
+        if let Some(variable) = &evaluated.unset_variable {
             return Err(FlagsFileError::Unsafe(format!(
                 "{variable} may be set elsewhere"
             )));
@@ -548,8 +561,8 @@ impl FlagsFile {
         let Some(list) = &evaluated.list else {
             return self.with_arguments(&quoted_words);
         };
-        let mut text = self.text.clone() + self.line_end();
-        if list.carriers {
+        let mut text = self.text.clone() + self.missing_newline();
+        if list.has_flag_variables {
             for (flag, value) in set {
                 if let Some(variable) = variable_for(flag) {
                     text.extend([variable, "=", &quoted(value.as_ref())?, "\n"]);
@@ -571,12 +584,12 @@ impl FlagsFile {
     }
 
     /// Returns a file whose command has these arguments after the scheduler's name.
-    fn with_arguments(&self, arguments: &[String]) -> Result<Edited, FlagsFileError> {
+    fn with_arguments(&self, arguments: &[String]) -> Result<EditedFlagsFile, FlagsFileError> {
         let commands: Vec<_> = self.commands().collect();
         let [command] = commands.as_slice() else {
             return Err(cannot_edit("its command is not on a separate line"));
         };
-        let written = words(&self.text, command);
+        let written = split_words(&self.text, command);
         let from = first_argument(&texts(&written));
         let (Some(from), Some(last)) = (from, written.last()) else {
             return Err(cannot_edit("its command does not name the scheduler"));
@@ -606,34 +619,34 @@ fn quoted(word: &str) -> Result<String, FlagsFileError> {
         .map_err(|_| cannot_edit("a word cannot be quoted"))
 }
 
-fn from_command(line: &[String]) -> Result<Handed, FlagsFileError> {
+fn from_command(line: &[String]) -> Result<EvaluatedFlags, FlagsFileError> {
     let texts: Vec<&str> = line.iter().map(String::as_str).collect();
     let from = first_argument(&texts).unwrap_or(line.len());
     let words = line.get(from..).unwrap_or_default().to_vec();
-    let flags = Flags::of_words(&words);
+    let flags = Flags::from_words(&words);
     if flags.flags.is_empty() {
         return Err(FlagsFileError::NotHere(runs_without_flags(&texts)));
     }
-    Ok(Handed {
+    Ok(EvaluatedFlags {
         flags,
         words,
-        ..Handed::default()
+        ..EvaluatedFlags::default()
     })
 }
 
 /// The parsed output of the probe. The script describes its format.
 #[derive(Default)]
-struct Answer {
-    started: Option<Vec<String>>,
-    settings: Vec<Setting>,
-    unknown: Option<String>,
-    foreign: Option<String>,
-    unset: Option<String>,
-    ended: bool,
+struct ProbeOutput {
+    start_command: Option<Vec<String>>,
+    variables: Vec<ShellVariable>,
+    unknown_command: Option<String>,
+    bashism: Option<String>,
+    unset_variable: Option<String>,
+    reached_end: bool,
 }
 
-impl Answer {
-    fn read(stdout: &[u8]) -> Self {
+impl ProbeOutput {
+    fn parse(stdout: &[u8]) -> Self {
         let mut words = stdout
             .split(|byte| *byte == 0)
             .map(|word| String::from_utf8_lossy(word).into_owned());
@@ -643,24 +656,24 @@ impl Answer {
                 "started" => {
                     let line = read_words(&mut words);
                     // If the output has two starts, it does not describe one scheduler.
-                    if output.started.replace(line).is_some() {
-                        output.unknown = Some("several starts".to_owned());
+                    if output.start_command.replace(line).is_some() {
+                        output.unknown_command = Some("several starts".to_owned());
                     }
                 }
                 "set" => {
                     let [name, kind, value] =
                         std::array::from_fn(|_| words.next().unwrap_or_default());
-                    output.settings.push(Setting {
+                    output.variables.push(ShellVariable {
                         name,
                         is_array: kind == "array",
                         value,
                         words: read_words(&mut words),
                     });
                 }
-                "unknown" => output.unknown = words.next(),
-                "foreign" => output.foreign = words.next(),
-                "unset" => output.unset = words.next(),
-                "end" => output.ended = true,
+                "unknown" => output.unknown_command = words.next(),
+                "foreign" => output.bashism = words.next(),
+                "unset" => output.unset_variable = words.next(),
+                "end" => output.reached_end = true,
                 _ => {}
             }
         }

@@ -2,13 +2,13 @@
 
 use super::{
     FlagsFileError, environment_file, systemd_unit,
-    tokens::{Quote, Region, assignments, is_flag, words},
+    tokens::{Quoting, Region, assignments, is_flag, split_words},
     upstart,
 };
 
 /// The form of a flags file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Form {
+pub enum FlagsFileForm {
     /// Shell variables that a start script expands.
     Variables,
     /// A bash array.
@@ -26,7 +26,7 @@ pub enum Form {
     Arguments,
 }
 
-impl Form {
+impl FlagsFileForm {
     /// Every form.
     pub const ALL: [Self; 7] = [
         Self::Variables,
@@ -55,7 +55,7 @@ impl Form {
     ///
     /// # Errors
     /// There is no form with this name.
-    pub fn named(name: &str) -> Result<Self, FlagsFileError> {
+    pub fn from_name(name: &str) -> Result<Self, FlagsFileError> {
         Self::ALL
             .into_iter()
             .find(|form| form.name() == name)
@@ -63,24 +63,24 @@ impl Form {
     }
 
     /// Recognises the form of a text.
-    pub(super) fn of(text: &str) -> Result<Self, FlagsFileError> {
+    pub(super) fn detect(text: &str) -> Result<Self, FlagsFileError> {
         if text.starts_with("#!") {
             return Ok(Self::Script);
         }
-        if systemd_unit::looks_like(text) {
+        if systemd_unit::is_unit_file(text) {
             return Ok(Self::Unit);
         }
-        if upstart::looks_like(text) {
+        if upstart::is_job_file(text) {
             return Ok(Self::Job);
         }
         let variables = assignments(text);
         if variables
             .iter()
-            .any(|region| region.quote == Quote::Array && region.has_flags(text))
+            .any(|region| region.quoting == Quoting::Array && region.has_flags(text))
         {
             return Ok(Self::Array);
         }
-        let all_words = words(text, &Region::of(0..text.len(), Quote::File));
+        let all_words = split_words(text, &Region::unnamed(0..text.len(), Quoting::File));
         match (
             variables.is_empty(),
             all_words.first().is_some_and(|word| is_flag(&word.text)),
@@ -99,7 +99,7 @@ impl Form {
             Self::Job => upstart::regions(text),
             Self::Script => upstart::script_regions(text),
             Self::Environment => Ok(environment_file::regions(text)),
-            Self::Arguments => Ok(vec![Region::of(0..text.len(), Quote::File)]),
+            Self::Arguments => Ok(vec![Region::unnamed(0..text.len(), Quoting::File)]),
         }
     }
 
@@ -109,7 +109,7 @@ impl Form {
     }
 
     /// Returns whether a shell runs the file.
-    pub(super) const fn is_read_by_a_shell(self) -> bool {
+    pub(super) const fn is_read_by_shell(self) -> bool {
         matches!(
             self,
             Self::Variables | Self::Array | Self::Job | Self::Script

@@ -32,8 +32,10 @@ mod upstart;
 use diffy::{DiffOptions, PatchFormatter};
 use thiserror::Error;
 
-use self::tokens::{Quote, Region, WrittenFlag, scheduler_arguments, split_name, texts, words};
-pub use self::{form::Form, start_script::StartScript};
+use self::tokens::{
+    Quoting, Region, WrittenFlag, scheduler_arguments, split_name, split_words, texts,
+};
+pub use self::{form::FlagsFileForm, start_script::StartScript};
 use crate::flags::{Flag, Flags};
 
 /// Variables of the Debian package that contain one flag each.
@@ -49,9 +51,9 @@ const FLAG_VARIABLES: [(&str, &str); 9] = [
     ("BACKUP_DIR", "backup_dir"),
 ];
 /// The variable that can contain any flag.
-const EXTRA: &str = "EXTRA_SCHEDULER_ARGS";
+const EXTRA_ARGS_VARIABLE: &str = "EXTRA_SCHEDULER_ARGS";
 /// The array of the RPM packages that contains the flags.
-const ARRAY: &str = "AURORA_FLAGS";
+const FLAGS_ARRAY: &str = "AURORA_FLAGS";
 /// The deepest nesting of variables that is resolved.
 const EXPANSIONS_MAX: usize = 8;
 /// The longest value after its variables were resolved, in bytes. A variable that names itself several times would
@@ -69,7 +71,7 @@ pub enum FlagsFileError {
     UnknownForm,
     /// It does not have the requested form.
     #[error("it does not have the form {0:?}: {1}")]
-    NotTheForm(&'static str, &'static str),
+    WrongForm(&'static str, &'static str),
     /// The requested form does not exist.
     #[error(
         "{0:?} is not a form of flags files: debian, rpm, systemd, upstart, script, environment, arguments, command"
@@ -90,19 +92,19 @@ pub enum FlagsFileError {
     #[error(
         "-{0} is given more than once, and a scheduler does not start with that: remove one by hand"
     )]
-    Twice(String),
+    Duplicate(String),
     /// The value would need quoting that the file's reader may not undo.
     #[error("the value {value:?} of -{flag} contains characters that a shell would change")]
     Value { flag: String, value: String },
     /// Quotes of several kinds in one value.
     #[error("the value of {0} has several quoted parts: edit it by hand")]
-    Pieces(String),
+    MixedQuotes(String),
     /// The shell that reads it does not show the scheduler's flags.
     #[error("the scheduler's flags are unknown: {0}")]
-    Untold(String),
+    FlagsUnknown(String),
     /// The flag is both set and unset.
     #[error("-{0} cannot be both set and removed")]
-    Both(String),
+    SetAndUnset(String),
 }
 
 fn cannot_edit(why: &str) -> FlagsFileError {
@@ -114,16 +116,16 @@ fn cannot_edit(why: &str) -> FlagsFileError {
 pub struct FlagsFile {
     text: String,
     /// True if it is not UTF-8. Each byte then counts as one character, and is written back unchanged.
-    bytewise: bool,
-    form: Form,
+    is_not_utf8: bool,
+    form: FlagsFileForm,
     regions: Vec<Region>,
     /// True if `/bin/sh` reads it, which may not be bash.
-    by_sh: bool,
+    is_run_by_sh: bool,
 }
 
 /// An edited file.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Edited {
+pub struct EditedFlagsFile {
     /// The whole new text.
     pub text: String,
     /// The new content.
@@ -145,7 +147,7 @@ impl FlagsFile {
     ///
     /// # Errors
     /// It has another form, or cannot be edited safely.
-    pub fn parse_as(bytes: &[u8], form: Option<Form>) -> Result<Self, FlagsFileError> {
+    pub fn parse_as(bytes: &[u8], form: Option<FlagsFileForm>) -> Result<Self, FlagsFileError> {
         if bytes.contains(&0) {
             return Err(FlagsFileError::NotText);
         }
@@ -156,30 +158,31 @@ impl FlagsFile {
         );
         let form = match form {
             Some(form) => form,
-            None => Form::of(&text)?,
+            None => FlagsFileForm::detect(&text)?,
         };
         let regions = form.regions(&text)?;
         // Upstart always uses `/bin/sh`.
-        let by_sh = form == Form::Job || form == Form::Script && is_by_sh(&text);
+        let by_sh =
+            form == FlagsFileForm::Job || form == FlagsFileForm::Script && has_sh_shebang(&text);
         let file = Self {
             text,
-            bytewise: utf8.is_err(),
+            is_not_utf8: utf8.is_err(),
             form,
             regions,
-            by_sh,
+            is_run_by_sh: by_sh,
         };
         file.check_form()?;
         Ok(file)
     }
 
     /// Returns the flags in the words of a command line, without those of the program that starts the scheduler.
-    pub fn of_arguments(args: &[String]) -> Flags {
+    pub fn flags_from_argv(args: &[String]) -> Flags {
         let texts: Vec<&str> = args.iter().map(String::as_str).collect();
         let from = scheduler_arguments(&texts).unwrap_or(0);
         Flags::parse_args(texts.into_iter().skip(from))
     }
 
-    pub const fn form(&self) -> Form {
+    pub const fn form(&self) -> FlagsFileForm {
         self.form
     }
 
@@ -187,28 +190,26 @@ impl FlagsFile {
     fn check_form(&self) -> Result<(), FlagsFileError> {
         match self.form {
             // An array that is set element by element has the usual name.
-            Form::Array
-                if !self
-                    .regions
-                    .iter()
-                    .any(|region| region.quote == Quote::Array || region.name == ARRAY) =>
+            FlagsFileForm::Array
+                if !self.regions.iter().any(|region| {
+                    region.quoting == Quoting::Array || region.name == FLAGS_ARRAY
+                }) =>
             {
-                Err(FlagsFileError::NotTheForm("rpm", "no array is set in it"))
+                Err(FlagsFileError::WrongForm("rpm", "no array is set in it"))
             }
-            Form::Variables
+            FlagsFileForm::Variables
                 if self.regions.is_empty()
-                    && Form::of(&self.text).is_ok_and(|form| form != self.form) =>
+                    && FlagsFileForm::detect(&self.text).is_ok_and(|form| form != self.form) =>
             {
-                Err(FlagsFileError::NotTheForm(
+                Err(FlagsFileError::WrongForm(
                     "debian",
                     "no variable is set in it",
                 ))
             }
-            Form::Environment if self.regions.is_empty() => Err(FlagsFileError::NotTheForm(
-                "environment",
-                "no variable is set in it",
-            )),
-            Form::Unit
+            FlagsFileForm::Environment if self.regions.is_empty() => Err(
+                FlagsFileError::WrongForm("environment", "no variable is set in it"),
+            ),
+            FlagsFileForm::Unit
                 if !self
                     .used_regions()
                     .any(|region| region.has_flags(&self.text)) =>
@@ -226,7 +227,7 @@ impl FlagsFile {
             return format!("its variables come from {}", files.join(", "));
         }
         match self.commands().next() {
-            Some(command) => runs_without_flags(&texts(&words(&self.text, command))),
+            Some(command) => runs_without_flags(&texts(&split_words(&self.text, command))),
             None => "it does not start a program".to_owned(),
         }
     }
@@ -234,7 +235,7 @@ impl FlagsFile {
     fn commands(&self) -> impl Iterator<Item = &Region> {
         self.regions
             .iter()
-            .filter(|region| region.quote.is_command())
+            .filter(|region| region.quoting.is_command())
     }
 
     /// Returns the last assignment of a variable.
@@ -245,8 +246,12 @@ impl FlagsFile {
     /// Returns the regions that count. If the file has the command, these are the ones that the command uses.
     fn used_regions(&self) -> impl Iterator<Item = &Region> {
         let has_no_command = self.commands().next().is_none();
-        let words = self.commands().flat_map(|region| words(&self.text, region));
-        let used: Vec<String> = words.filter_map(|word| variable(&word.text)).collect();
+        let words = self
+            .commands()
+            .flat_map(|region| split_words(&self.text, region));
+        let used: Vec<String> = words
+            .filter_map(|word| referenced_variable(&word.text))
+            .collect();
         self.regions.iter().filter(move |region| {
             has_no_command || region.name.is_empty() || used.contains(&region.name)
         })
@@ -255,17 +260,17 @@ impl FlagsFile {
     /// Returns a variable of the command that this file does not set, and that may contain flags. Not needed if the
     /// shell is asked.
     fn unresolved_variable(&self) -> Option<String> {
-        if self.form.is_read_by_a_shell() {
+        if self.form.is_read_by_shell() {
             return None;
         }
         self.commands().find_map(|region| {
-            let all = words(&self.text, region);
+            let all = split_words(&self.text, region);
             let texts = texts(&all);
             let from = scheduler_arguments(&texts).unwrap_or(0);
             texts
                 .into_iter()
                 .skip(from)
-                .filter_map(variable)
+                .filter_map(referenced_variable)
                 .find(|name| self.assignment(name).is_none())
         })
     }
@@ -280,7 +285,7 @@ impl FlagsFile {
 
     /// Returns every flag according to the text, including variables that contain one flag.
     pub fn flags(&self) -> Flags {
-        let written = self.given().into_iter().map(|(_, written)| {
+        let written = self.written_flags().into_iter().map(|(_, written)| {
             let value = written.value.map(|value| self.expanded(&value));
             Flag::new(&written.name, value)
         });
@@ -293,7 +298,7 @@ impl FlagsFile {
         }
     }
 
-    fn given(&self) -> Vec<(&Region, WrittenFlag)> {
+    fn written_flags(&self) -> Vec<(&Region, WrittenFlag)> {
         let mut flags = Vec::new();
         for region in self.used_regions() {
             for flag in region.flags(&self.text) {
@@ -305,13 +310,16 @@ impl FlagsFile {
 
     /// Returns the last assignment of the variable that contains a flag.
     fn variable_region(&self, flag: &str) -> Option<&Region> {
-        if !matches!(self.form, Form::Variables | Form::Environment) {
+        if !matches!(
+            self.form,
+            FlagsFileForm::Variables | FlagsFileForm::Environment
+        ) {
             return None;
         }
         let variable = variable_for(flag)?;
         self.regions
             .iter()
-            .rfind(|region| region.name == variable && region.quote != Quote::Array)
+            .rfind(|region| region.name == variable && region.quoting != Quoting::Array)
     }
 
     /// Returns a value in which the variables of this file are resolved.
@@ -379,7 +387,7 @@ pub fn diff(before: &str, after: &str) -> String {
 }
 
 /// Returns whether a script's first line names `/bin/sh`.
-fn is_by_sh(script: &str) -> bool {
+fn has_sh_shebang(script: &str) -> bool {
     let line = script
         .lines()
         .next()
@@ -390,7 +398,7 @@ fn is_by_sh(script: &str) -> bool {
 }
 
 /// Returns the variable in a word such as `$X`, `${X}` or `"${X[@]}"`.
-fn variable(word: &str) -> Option<String> {
+fn referenced_variable(word: &str) -> Option<String> {
     let name = word.strip_prefix('$')?;
     let name = name
         .strip_prefix('{')

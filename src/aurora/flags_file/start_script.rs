@@ -4,13 +4,13 @@
 use super::{
     FlagsFile, FlagsFileError,
     deterministic::is_deterministic,
-    evaluated_flags::{Handed, Question},
-    form::Form,
-    is_by_sh,
+    evaluated_flags::{EvaluatedFlags, ShellProbe},
+    form::FlagsFileForm,
+    has_sh_shebang,
 };
 
 /// Its paths in the packages.
-const PLACES: [&str; 2] = [
+const PACKAGE_PATHS: [&str; 2] = [
     "/usr/bin/aurora-scheduler-startup",
     "/usr/sbin/aurora-scheduler-startup",
 ];
@@ -24,27 +24,27 @@ pub struct StartScript {
 
 impl StartScript {
     /// Returns the possible paths of the script, below the same root as the settings file.
-    pub fn places(settings_path: &str) -> Vec<String> {
+    pub fn possible_paths(settings_path: &str) -> Vec<String> {
         let root = settings_path
             .rfind("/etc/")
             .and_then(|at| settings_path.get(..at));
         root.into_iter()
-            .flat_map(|root| PLACES.map(|path| format!("{root}{path}")))
+            .flat_map(|root| PACKAGE_PATHS.map(|path| format!("{root}{path}")))
             .collect()
     }
 
     /// Returns the script with this text, if it reads the settings file.
-    pub fn reading(settings_path: &str, path: &str, bytes: &[u8]) -> Option<Self> {
+    pub fn for_settings(settings_path: &str, path: &str, bytes: &[u8]) -> Option<Self> {
         let text = std::str::from_utf8(bytes)
             .ok()
             .filter(|text| text.contains(settings_path))?;
-        let (text, by_sh) = (text.to_owned(), is_by_sh(text));
+        let (text, by_sh) = (text.to_owned(), has_sh_shebang(text));
         let file = FlagsFile {
             text,
-            bytewise: false,
-            form: Form::Script,
+            is_not_utf8: false,
+            form: FlagsFileForm::Script,
             regions: Vec::new(),
-            by_sh,
+            is_run_by_sh: by_sh,
         };
         Some(Self {
             path: path.to_owned(),
@@ -58,23 +58,26 @@ impl StartScript {
 
     /// Returns the settings, marked for the shell that runs this script.
     #[must_use]
-    pub fn reads(&self, settings: FlagsFile) -> FlagsFile {
+    pub fn with_same_shell(&self, settings: FlagsFile) -> FlagsFile {
         FlagsFile {
-            by_sh: self.file.by_sh,
+            is_run_by_sh: self.file.is_run_by_sh,
             ..settings
         }
     }
 
     /// Returns the probe that finds out the scheduler's flags with these settings.
-    pub fn question(&self, settings: &FlagsFile, settings_path: &str) -> Option<Question> {
+    pub fn probe(&self, settings: &FlagsFile, settings_path: &str) -> Option<ShellProbe> {
         let lines = settings.text.split_inclusive('\n');
         let text: String = lines.map(declared_globally).collect();
-        let script = self.file.question(&self.path)?;
-        let script = Question {
-            stands_alone: is_deterministic(&self.file.text, Some((settings_path, &settings.text))),
+        let script = self.file.probe(&self.path)?;
+        let script = ShellProbe {
+            is_deterministic: is_deterministic(
+                &self.file.text,
+                Some((settings_path, &settings.text)),
+            ),
             ..script
         };
-        Some(script.with([
+        Some(script.with_env([
             format!("_fl_file={settings_path}"),
             format!("_fl_text={text}"),
         ]))
@@ -84,8 +87,12 @@ impl StartScript {
     ///
     /// # Errors
     /// The shell does not reach the scheduler's command, or the command has no flags.
-    pub fn handed(&self, stdout: &[u8], stderr: &[u8]) -> Result<Handed, FlagsFileError> {
-        self.file.handed(stdout, stderr)
+    pub fn evaluate_probe(
+        &self,
+        stdout: &[u8],
+        stderr: &[u8],
+    ) -> Result<EvaluatedFlags, FlagsFileError> {
+        self.file.evaluate_probe(stdout, stderr)
     }
 }
 

@@ -7,17 +7,17 @@ use std::ops::Range;
 
 use super::{
     FlagsFileError, cannot_edit,
-    tokens::{Quote, Region, is_name, part, quoting, unit_word_end, words},
+    tokens::{Quoting, Region, detect_quoting, is_name, slice, split_words, unit_word_end},
 };
 
 /// A setting: its name, and the place of its value.
-struct Setting {
+struct UnitSetting {
     name: String,
     value: Range<usize>,
 }
 
 /// Returns whether a text has the sections of a unit file.
-pub(super) fn looks_like(text: &str) -> bool {
+pub(super) fn is_unit_file(text: &str) -> bool {
     text.lines()
         .any(|line| matches!(line.trim(), "[Service]" | "[Unit]" | "[Install]"))
 }
@@ -26,11 +26,11 @@ pub(super) fn looks_like(text: &str) -> bool {
 pub(super) fn regions(text: &str) -> Result<Vec<Region>, FlagsFileError> {
     let mut commands: Vec<Region> = Vec::new();
     let mut variables: Vec<Region> = Vec::new();
-    for setting in settings(text) {
-        let is_empty = part(text, setting.value.clone()).trim().is_empty();
+    for setting in service_settings(text) {
+        let is_empty = slice(text, setting.value.clone()).trim().is_empty();
         match setting.name.as_str() {
             "ExecStart" if is_empty => commands.clear(),
-            "ExecStart" => commands.push(Region::of(setting.value, Quote::Unit)),
+            "ExecStart" => commands.push(Region::unnamed(setting.value, Quoting::Unit)),
             "Environment" if is_empty => variables.clear(),
             "Environment" => {
                 // If a variable is set twice, the last value counts.
@@ -42,9 +42,11 @@ pub(super) fn regions(text: &str) -> Result<Vec<Region>, FlagsFileError> {
         }
     }
     let has_several_commands = commands.len() > 1
-        || commands
-            .iter()
-            .any(|region| words(text, region).iter().any(|word| word.text == ";"));
+        || commands.iter().any(|region| {
+            split_words(text, region)
+                .iter()
+                .any(|word| word.text == ";")
+        });
     if has_several_commands {
         return Err(cannot_edit("it starts several commands"));
     }
@@ -54,11 +56,11 @@ pub(super) fn regions(text: &str) -> Result<Vec<Region>, FlagsFileError> {
 
 /// Returns the files from which the service reads variables.
 pub(super) fn environment_files(text: &str) -> Vec<String> {
-    settings(text)
+    service_settings(text)
         .into_iter()
         .filter(|setting| setting.name == "EnvironmentFile")
         .map(|setting| {
-            let path = part(text, setting.value);
+            let path = slice(text, setting.value);
             path.trim().trim_start_matches('-').to_owned()
         })
         .filter(|path| !path.is_empty())
@@ -66,13 +68,13 @@ pub(super) fn environment_files(text: &str) -> Vec<String> {
 }
 
 /// Returns the settings of `[Service]`, in order.
-fn settings(text: &str) -> Vec<Setting> {
+fn service_settings(text: &str) -> Vec<UnitSetting> {
     let mut settings = Vec::new();
     let mut is_in_service = false;
     let mut pos = 0;
     while pos < text.len() {
         let end = setting_end(text, pos);
-        let raw = part(text, pos..end);
+        let raw = slice(text, pos..end);
         let trimmed = raw.trim();
         if trimmed.starts_with(['#', ';']) {
             // A comment ends with its line, even after a backslash.
@@ -86,7 +88,7 @@ fn settings(text: &str) -> Vec<Setting> {
         {
             let from = pos + name.len() + 1;
             let to = from + value.trim_end_matches(['\n', '\r']).len();
-            settings.push(Setting {
+            settings.push(UnitSetting {
                 name: name.trim().to_owned(),
                 value: from..to,
             });
@@ -100,7 +102,7 @@ fn settings(text: &str) -> Vec<Setting> {
 fn setting_end(text: &str, from: usize) -> usize {
     let mut pos = from;
     let mut is_continued = false;
-    for line in part(text, from..).split_inclusive('\n') {
+    for line in slice(text, from..).split_inclusive('\n') {
         let bare = line.trim_end_matches(['\n', '\r']);
         let is_comment = is_continued && bare.trim_start().starts_with(['#', ';']);
         pos += line.len();
@@ -116,11 +118,11 @@ fn setting_end(text: &str, from: usize) -> usize {
 
 /// Returns the variables that one `Environment=` sets.
 fn variables_in(text: &str, value: &Range<usize>) -> Vec<Region> {
-    let list = Region::of(value.clone(), Quote::Unit);
+    let list = Region::unnamed(value.clone(), Quoting::Unit);
     let bytes = text.as_bytes();
     let mut variables = Vec::new();
-    for word in words(text, &list) {
-        let raw = part(text, word.span.clone());
+    for word in split_words(text, &list) {
+        let raw = slice(text, word.span.clone());
         let quoted = raw
             .strip_prefix(['"', '\''])
             .and_then(|rest| rest.strip_suffix(['"', '\'']));
@@ -131,17 +133,17 @@ fn variables_in(text: &str, value: &Range<usize>) -> Vec<Region> {
         let from = word.span.start + offset + name.len() + 1;
         let (inner, quote) = match quoted {
             Some(_) if inner.contains(['"', '\'', '\\']) => {
-                (from..from + inner.len(), Quote::Pieces)
+                (from..from + inner.len(), Quoting::Mixed)
             }
-            Some(_) => (from..from + inner.len(), Quote::Whole),
-            None => quoting(bytes, from, unit_word_end(bytes, from, word.span.end)),
+            Some(_) => (from..from + inner.len(), Quoting::Whole),
+            None => detect_quoting(bytes, from, unit_word_end(bytes, from, word.span.end)),
         };
         variables.push(Region {
             name: name.to_owned(),
             statement: word.span.clone(),
             value: word.span,
             inner,
-            quote: quote.without_shell(),
+            quoting: quote.without_shell(),
         });
     }
     variables

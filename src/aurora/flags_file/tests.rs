@@ -17,28 +17,36 @@ fn data(name: &str) -> String {
 }
 
 /// A file, its form, and the flags to remove.
-const FILES: &[(&str, Form, &[&str])] = &[
-    ("debian", Form::Variables, &["dlog_max_entry_size"]),
-    ("rpm", Form::Array, &["allowed_container_types"]),
-    ("old-rpm", Form::Array, &["gc_executor_path", "logtostderr"]),
+const FILES: &[(&str, FlagsFileForm, &[&str])] = &[
+    ("debian", FlagsFileForm::Variables, &["dlog_max_entry_size"]),
+    ("rpm", FlagsFileForm::Array, &["allowed_container_types"]),
+    (
+        "old-rpm",
+        FlagsFileForm::Array,
+        &["gc_executor_path", "logtostderr"],
+    ),
     (
         "aurora-scheduler.service",
-        Form::Unit,
+        FlagsFileForm::Unit,
         &["zk_use_curator", "zk_endpoints"],
     ),
-    ("drop-in.conf", Form::Unit, &["http_port", "backup_dir"]),
+    (
+        "drop-in.conf",
+        FlagsFileForm::Unit,
+        &["http_port", "backup_dir"],
+    ),
     (
         "upstart.conf",
-        Form::Job,
+        FlagsFileForm::Job,
         &["gc_executor_path", "logtostderr"],
     ),
     (
         "upstart-script.conf",
-        Form::Job,
+        FlagsFileForm::Job,
         &["max_leading_duration", "backup_dir"],
     ),
-    ("startup", Form::Script, &["http_port"]),
-    ("arguments", Form::Arguments, &["gc_executor_path"]),
+    ("startup", FlagsFileForm::Script, &["http_port"]),
+    ("arguments", FlagsFileForm::Arguments, &["gc_executor_path"]),
 ];
 
 const SET: [(&str, &str); 3] = [
@@ -56,7 +64,7 @@ fn set() -> BTreeMap<String, String> {
 fn environment_file_values_continue_to_the_end_of_the_line() {
     let text = "# -x=0\nJAVA_OPTS=-Xmx4g -server\n; y\nARGS=-a=0\nMASTER=\"zk://a:1/m\"\n\
                 ARGS = -cluster_name=west -mesos_master_address=zk://a:1/m \\\n  -b=2 \\\n  -gone=3\nREST=";
-    let file = FlagsFile::parse_as(text.as_bytes(), Some(Form::Environment)).unwrap();
+    let file = FlagsFile::parse_as(text.as_bytes(), Some(FlagsFileForm::Environment)).unwrap();
     let names = |flags: Flags| {
         flags
             .flags
@@ -64,18 +72,18 @@ fn environment_file_values_continue_to_the_end_of_the_line() {
             .map(|flag| flag.name)
             .collect::<Vec<_>>()
     };
-    let before = file.handed_by_text().unwrap();
+    let before = file.evaluate_text().unwrap();
     assert_eq!(
         names(before.flags.clone()),
         ["cluster_name", "mesos_master_address", "b", "gone"]
     );
     let edited = file.edit(&set(), &["gone".to_owned()]).unwrap();
-    let after = FlagsFile::parse_as(&edited.bytes, Some(Form::Environment))
+    let after = FlagsFile::parse_as(&edited.bytes, Some(FlagsFileForm::Environment))
         .unwrap()
-        .handed_by_text()
+        .evaluate_text()
         .unwrap();
     assert!(
-        before.becomes_whole(&after, &set(), &["gone".to_owned()]),
+        before.is_exact_edit(&after, &set(), &["gone".to_owned()]),
         "{}",
         edited.text
     );
@@ -93,9 +101,9 @@ fn environment_file_values_continue_to_the_end_of_the_line() {
         ("HOME=/x\n", "none of its variables contains flags"),
         ("-a=1\n", "no variable is set"),
     ] {
-        let file = FlagsFile::parse_as(text.as_bytes(), Some(Form::Environment));
+        let file = FlagsFile::parse_as(text.as_bytes(), Some(FlagsFileForm::Environment));
         let edited =
-            file.and_then(|file| file.handed_by_text().and_then(|_| file.edit(&set(), &[])));
+            file.and_then(|file| file.evaluate_text().and_then(|_| file.edit(&set(), &[])));
         assert!(
             edited
                 .as_ref()
@@ -273,16 +281,16 @@ fn unsafe_edits_are_refused_with_the_reason() {
             .unwrap_err()
             .to_string()
     };
-    assert!(named("X=1\n", Form::Array).contains("no array"));
-    assert!(named("-a=1\n", Form::Variables).contains("no variable"));
+    assert!(named("X=1\n", FlagsFileForm::Array).contains("no array"));
+    assert!(named("-a=1\n", FlagsFileForm::Variables).contains("no variable"));
     assert!(
-        Form::named("redhat")
+        FlagsFileForm::from_name("redhat")
             .unwrap_err()
             .to_string()
             .contains("is not a form")
     );
-    for form in Form::ALL {
-        assert_eq!(Form::named(form.name()).unwrap(), form);
+    for form in FlagsFileForm::ALL {
+        assert_eq!(FlagsFileForm::from_name(form.name()).unwrap(), form);
     }
 }
 
@@ -367,7 +375,7 @@ fn wrapper_programs_are_skipped() {
         ("/opt/mine/scheduler -a=1 -x", "a=1 x="),
     ] {
         let args: Vec<String> = line.split_whitespace().map(str::to_owned).collect();
-        let result = FlagsFile::of_arguments(&args).flags.into_iter();
+        let result = FlagsFile::flags_from_argv(&args).flags.into_iter();
         let result: Vec<String> = result
             .map(|flag| format!("{}={}", flag.name, flag.value.unwrap_or_default()))
             .collect();
@@ -431,7 +439,7 @@ proptest! {
         };
         // The result of a file that a shell reads is proven by the shell. Other files are only written if the result is
         // right.
-        if file.question("x").is_some() || !file.handed_by_text().unwrap().becomes(&after.flags(), &set, &["b".to_owned()]) {
+        if file.probe("x").is_some() || !file.evaluate_text().unwrap().differs_as_requested(&after.flags(), &set, &["b".to_owned()]) {
             return Ok(());
         }
         prop_assert_eq!(after.values("a"), vec!["9".to_owned()], "{:?}", edited.text);

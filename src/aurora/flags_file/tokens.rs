@@ -4,7 +4,7 @@
 use std::{ops::Range, slice::SliceIndex};
 
 /// Programs that start another program. Flags after them belong to them, until the scheduler is named.
-const STARTERS: [&str; 14] = [
+const WRAPPER_PROGRAMS: [&str; 14] = [
     "sh",
     "bash",
     "dash",
@@ -23,7 +23,7 @@ const STARTERS: [&str; 14] = [
 
 /// How the words of a region are quoted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Quote {
+pub(super) enum Quoting {
     /// A shell value without quotes: one word.
     None,
     /// The whole value is in one pair of quotes. White space separates the words.
@@ -31,7 +31,7 @@ pub(super) enum Quote {
     /// A bash array.
     Array,
     /// One value with several kinds of quotes.
-    Pieces,
+    Mixed,
     /// The whole file is a list of words.
     File,
     /// A command line of a shell, which can have several lines.
@@ -40,11 +40,11 @@ pub(super) enum Quote {
     Unit,
 }
 
-impl Quote {
+impl Quoting {
     /// For files without a shell: a value without quotes is one word, so another word cannot be added.
     pub(super) fn without_shell(self) -> Self {
         if self == Self::None {
-            Self::Pieces
+            Self::Mixed
         } else {
             self
         }
@@ -67,38 +67,38 @@ pub(super) struct Region {
     pub value: Range<usize>,
     /// The value without them.
     pub inner: Range<usize>,
-    pub quote: Quote,
+    pub quoting: Quoting,
 }
 
 impl Region {
-    pub(super) fn of(span: Range<usize>, quote: Quote) -> Self {
+    pub(super) fn unnamed(span: Range<usize>, quote: Quoting) -> Self {
         Self {
             name: String::new(),
             statement: span.clone(),
             value: span.clone(),
             inner: span,
-            quote,
+            quoting: quote,
         }
     }
 
     /// Returns the text of the value, without its quotes.
     pub(super) fn content<'t>(&self, text: &'t str) -> &'t str {
-        part(text, self.inner.clone())
+        slice(text, self.inner.clone())
     }
 
     pub(super) fn flags(&self, text: &str) -> Vec<WrittenFlag> {
         if is_for_java(&self.name) {
             return Vec::new();
         }
-        let words = words(text, self);
+        let words = split_words(text, self);
         let texts = texts(&words);
-        let from = if self.quote.is_command() {
+        let from = if self.quoting.is_command() {
             scheduler_arguments(&texts)
         } else {
             Some(after_scheduler_name(&texts).unwrap_or(0))
         };
         let Some(from) = from else { return Vec::new() };
-        flags(words.get(from..).unwrap_or_default())
+        parse_flags(words.get(from..).unwrap_or_default())
     }
 
     pub(super) fn has_flags(&self, text: &str) -> bool {
@@ -120,13 +120,13 @@ pub(super) struct WrittenFlag {
 }
 
 /// Returns a part of a text; empty if the range is not in it.
-pub(super) fn part(text: &str, range: impl SliceIndex<str, Output = str>) -> &str {
+pub(super) fn slice(text: &str, range: impl SliceIndex<str, Output = str>) -> &str {
     text.get(range).unwrap_or_default()
 }
 
 /// Returns the start of the next line, or the end of the text.
 pub(super) fn next_line(text: &str, from: usize) -> usize {
-    part(text, from..)
+    slice(text, from..)
         .find('\n')
         .map_or(text.len(), |pos| from + pos + 1)
 }
@@ -142,14 +142,14 @@ pub(super) fn is_for_java(variable: &str) -> bool {
 }
 
 /// Returns the last part of a path.
-fn base(word: &str) -> &str {
+fn base_name(word: &str) -> &str {
     word.rsplit('/').next().unwrap_or_default()
 }
 
 /// Returns whether a word is the scheduler's class or program.
 pub(super) fn names_scheduler(word: &str) -> bool {
     let is_plain = !word.starts_with('-') && !word.contains([' ', '=']);
-    is_plain && (word.ends_with("SchedulerMain") || base(word).starts_with("aurora-scheduler"))
+    is_plain && (word.ends_with("SchedulerMain") || base_name(word).starts_with("aurora-scheduler"))
 }
 
 /// Returns the position after the last word that names the scheduler.
@@ -168,13 +168,13 @@ pub(super) fn scheduler_arguments(words: &[&str]) -> Option<usize> {
     }
     let first = usize::from(words.first() == Some(&"exec"));
     // Characters that systemd allows before the path of a program.
-    let program = base(
+    let program = base_name(
         words
             .get(first)?
             .trim_start_matches(['@', '-', ':', '+', '!', '|']),
     );
     let starts_others =
-        STARTERS.contains(&program) || program.starts_with('-') || program.is_empty();
+        WRAPPER_PROGRAMS.contains(&program) || program.starts_with('-') || program.is_empty();
     (!starts_others).then_some(first + 1)
 }
 
@@ -185,7 +185,7 @@ pub(super) fn is_flag(word: &str) -> bool {
 }
 
 /// Flags among words: `-name=value`, `-name value`, or `-name` alone.
-fn flags(words: &[Word]) -> Vec<WrittenFlag> {
+fn parse_flags(words: &[Word]) -> Vec<WrittenFlag> {
     let mut flags = Vec::new();
     let mut rest = words.iter().peekable();
     while let Some(word) = rest.next() {
@@ -212,7 +212,7 @@ fn flags(words: &[Word]) -> Vec<WrittenFlag> {
 /// Splits a region into words. Within one pair of quotes only white space separates them, as when a shell splits the
 /// variable. In a list or a command, words can be quoted, and `#` starts a comment if the file's reader knows
 /// comments.
-pub(super) fn words(text: &str, region: &Region) -> Vec<Word> {
+pub(super) fn split_words(text: &str, region: &Region) -> Vec<Word> {
     let bytes = text.as_bytes();
     let limit = region.inner.end;
     let mut words = Vec::new();
@@ -221,9 +221,9 @@ pub(super) fn words(text: &str, region: &Region) -> Vec<Word> {
         let byte = bytes.get(pos).copied().unwrap_or(b' ');
         let is_continuation = byte == b'\\' && bytes.get(pos + 1) == Some(&b'\n');
         let line_start = pos > region.inner.start && line_is_blank_before(bytes, pos);
-        let is_comment = match region.quote {
-            Quote::Array | Quote::File | Quote::Command => byte == b'#',
-            Quote::Unit => line_start && matches!(byte, b'#' | b';'),
+        let is_comment = match region.quoting {
+            Quoting::Array | Quoting::File | Quoting::Command => byte == b'#',
+            Quoting::Unit => line_start && matches!(byte, b'#' | b';'),
             _ => false,
         };
         if byte.is_ascii_whitespace() || is_continuation {
@@ -235,7 +235,7 @@ pub(super) fn words(text: &str, region: &Region) -> Vec<Word> {
                 .position(|byte| *byte == b'\n')
                 .map_or(limit, |next| pos + next);
         } else {
-            let word = word_at(text, pos..limit, region.quote);
+            let word = word_at(text, pos..limit, region.quoting);
             pos = word.span.end;
             words.push(word);
         }
@@ -244,13 +244,13 @@ pub(super) fn words(text: &str, region: &Region) -> Vec<Word> {
 }
 
 /// Reads the first word in a range.
-fn word_at(text: &str, Range { start, end: limit }: Range<usize>, quote: Quote) -> Word {
+fn word_at(text: &str, Range { start, end: limit }: Range<usize>, quote: Quoting) -> Word {
     let bytes = text.as_bytes();
     let (end, unquote): (usize, fn(&str) -> String) = match quote {
-        Quote::Array | Quote::File | Quote::Command => {
+        Quoting::Array | Quoting::File | Quoting::Command => {
             (shell_word_end(bytes, start, limit), unquoted)
         }
-        Quote::Unit => (unit_word_end(bytes, start, limit), unit_unquoted),
+        Quoting::Unit => (unit_word_end(bytes, start, limit), unit_unquoted),
         _ => (
             (start..limit)
                 .find(|pos| bytes.get(*pos).is_some_and(u8::is_ascii_whitespace))
@@ -260,7 +260,7 @@ fn word_at(text: &str, Range { start, end: limit }: Range<usize>, quote: Quote) 
     };
     Word {
         span: start..end,
-        text: unquote(part(text, start..end)),
+        text: unquote(slice(text, start..end)),
     }
 }
 
@@ -375,7 +375,7 @@ pub(super) fn assignments(text: &str) -> Vec<Region> {
 pub(super) fn assignment(text: &str, start: usize) -> Option<Region> {
     let line = text.get(start..)?;
     let trimmed = line.trim_start_matches([' ', '\t']);
-    let statement = declared(trimmed);
+    let statement = strip_declaration(trimmed);
     let (name, _) = statement.split_once('=')?;
     let bare = name.strip_suffix('+').unwrap_or(name);
     // One element of an array.
@@ -390,7 +390,7 @@ pub(super) fn assignment(text: &str, start: usize) -> Option<Region> {
     let bytes = text.as_bytes();
     let (value, inner, quote) = if bytes.get(from) == Some(&b'(') {
         let end = array_end(bytes, from + 1)?;
-        (from..end + 1, from + 1..end, Quote::Array)
+        (from..end + 1, from + 1..end, Quoting::Array)
     } else {
         // `shell_word_end` never returns an empty word at a separator.
         let end = match bytes.get(from) {
@@ -399,7 +399,7 @@ pub(super) fn assignment(text: &str, start: usize) -> Option<Region> {
             }
             _ => from,
         };
-        let (inner, quote) = quoting(bytes, from, end);
+        let (inner, quote) = detect_quoting(bytes, from, end);
         (from..end, inner, quote)
     };
     let end = next_line(text, value.end);
@@ -408,12 +408,12 @@ pub(super) fn assignment(text: &str, start: usize) -> Option<Region> {
         statement: start..end,
         value,
         inner,
-        quote,
+        quoting: quote,
     })
 }
 
 /// Returns the assignment in a line, without `declare` and similar words, and their options.
-fn declared(line: &str) -> &str {
+fn strip_declaration(line: &str) -> &str {
     let blank = [' ', '\t'];
     let Some((word, rest)) = line.split_once(blank) else {
         return line;
@@ -460,7 +460,7 @@ fn array_end(bytes: &[u8], from: usize) -> Option<usize> {
     }
 }
 
-pub(super) fn quoting(bytes: &[u8], from: usize, end: usize) -> (Range<usize>, Quote) {
+pub(super) fn detect_quoting(bytes: &[u8], from: usize, end: usize) -> (Range<usize>, Quoting) {
     let value = bytes.get(from..end).unwrap_or_default();
     match value {
         [open @ (b'"' | b'\''), inner @ .., close] if open == close => {
@@ -470,10 +470,14 @@ pub(super) fn quoting(bytes: &[u8], from: usize, end: usize) -> (Range<usize>, Q
                     .any(|pair| pair.first() == Some(&b'\\') && pair != b"\\\n");
             (
                 from + 1..end - 1,
-                if clean { Quote::Whole } else { Quote::Pieces },
+                if clean {
+                    Quoting::Whole
+                } else {
+                    Quoting::Mixed
+                },
             )
         }
-        _ if value.iter().any(|byte| br#"'"\"#.contains(byte)) => (from..end, Quote::Pieces),
-        _ => (from..end, Quote::None),
+        _ if value.iter().any(|byte| br#"'"\"#.contains(byte)) => (from..end, Quoting::Mixed),
+        _ => (from..end, Quoting::None),
     }
 }

@@ -5,8 +5,8 @@ use std::ops::Range;
 use super::{
     FlagsFileError,
     tokens::{
-        Quote, Region, assignment, is_name, names_scheduler, next_line, part, quoting,
-        shell_word_end, words,
+        Quoting, Region, assignment, detect_quoting, is_name, names_scheduler, next_line,
+        shell_word_end, slice, split_words,
     },
 };
 
@@ -14,7 +14,7 @@ use super::{
 const STANZAS: [&str; 4] = ["start on", "stop on", "end script", "respawn"];
 
 /// Returns whether a text has the stanzas of a job.
-pub(super) fn looks_like(text: &str) -> bool {
+pub(super) fn is_job_file(text: &str) -> bool {
     text.lines().any(|line| {
         STANZAS
             .iter()
@@ -36,12 +36,12 @@ enum Stanza {
     Env(Range<usize>),
 }
 
-fn stanzas(text: &str) -> Vec<Stanza> {
+fn parse_stanzas(text: &str) -> Vec<Stanza> {
     let mut stanzas = Vec::new();
     let mut pos = 0;
     while pos < text.len() {
         let mut next = next_line(text, pos);
-        let line = part(text, pos..next).trim_end();
+        let line = slice(text, pos..next).trim_end();
         let trimmed = line.trim_start();
         let start = pos + line.len() - trimmed.len();
         if trimmed == "script" || trimmed.ends_with(" script") && !trimmed.starts_with(['#', 'e']) {
@@ -70,25 +70,27 @@ fn stanzas(text: &str) -> Vec<Stanza> {
 /// Returns the places of flags in a job: the command of `exec` or of the main `script`, and variables.
 pub(super) fn regions(text: &str) -> Result<Vec<Region>, FlagsFileError> {
     let mut regions = Vec::new();
-    for stanza in stanzas(text) {
+    for stanza in parse_stanzas(text) {
         match stanza {
-            Stanza::Script(lines) => regions.extend(in_shell(text, lines)),
-            Stanza::Exec { command, .. } => regions.push(Region::of(command, Quote::Command)),
-            Stanza::Env(statement) => regions.extend(variable(text, statement)),
+            Stanza::Script(lines) => regions.extend(shell_regions(text, lines)),
+            Stanza::Exec { command, .. } => {
+                regions.push(Region::unnamed(command, Quoting::Command))
+            }
+            Stanza::Env(statement) => regions.extend(parse_env(text, statement)),
         }
     }
-    one_command(text, regions)
+    keep_one_command(text, regions)
 }
 
 /// Converts a job to a start script that does the same.
 pub(super) fn as_script(text: &str) -> String {
     let mut script = String::new();
-    for stanza in stanzas(text) {
+    for stanza in parse_stanzas(text) {
         match stanza {
             Stanza::Script(lines) | Stanza::Exec { lines, .. } => {
-                script.push_str(part(text, lines));
+                script.push_str(slice(text, lines));
             }
-            Stanza::Env(statement) => script.extend(["export ", part(text, statement), "\n"]),
+            Stanza::Env(statement) => script.extend(["export ", slice(text, statement), "\n"]),
         }
     }
     script
@@ -96,13 +98,13 @@ pub(super) fn as_script(text: &str) -> String {
 
 /// Returns the places of flags in a start script.
 pub(super) fn script_regions(text: &str) -> Result<Vec<Region>, FlagsFileError> {
-    one_command(text, in_shell(text, 0..text.len()))
+    keep_one_command(text, shell_regions(text, 0..text.len()))
 }
 
-fn one_command(text: &str, mut regions: Vec<Region>) -> Result<Vec<Region>, FlagsFileError> {
+fn keep_one_command(text: &str, mut regions: Vec<Region>) -> Result<Vec<Region>, FlagsFileError> {
     let with_flags = regions
         .iter()
-        .filter(|region| region.quote == Quote::Command && region.has_flags(text))
+        .filter(|region| region.quoting == Quoting::Command && region.has_flags(text))
         .count();
     if with_flags > 1 {
         return Err(FlagsFileError::Unsafe(format!(
@@ -110,7 +112,7 @@ fn one_command(text: &str, mut regions: Vec<Region>) -> Result<Vec<Region>, Flag
         )));
     }
     if with_flags == 1 {
-        regions.retain(|region| region.quote != Quote::Command || region.has_flags(text));
+        regions.retain(|region| region.quoting != Quoting::Command || region.has_flags(text));
     }
     Ok(regions)
 }
@@ -118,7 +120,7 @@ fn one_command(text: &str, mut regions: Vec<Region>) -> Result<Vec<Region>, Flag
 /// Returns the start of the line `end script`.
 fn script_end(text: &str, from: usize) -> usize {
     let mut pos = from;
-    for line in part(text, from..).split_inclusive('\n') {
+    for line in slice(text, from..).split_inclusive('\n') {
         if line.trim() == "end script" {
             return pos;
         }
@@ -128,7 +130,7 @@ fn script_end(text: &str, from: usize) -> usize {
 }
 
 /// Returns the assignments and the commands that name the scheduler in lines of a shell.
-fn in_shell(text: &str, lines: Range<usize>) -> Vec<Region> {
+fn shell_regions(text: &str, lines: Range<usize>) -> Vec<Region> {
     let mut regions = Vec::new();
     let mut pos = lines.start;
     while pos < lines.end {
@@ -140,7 +142,7 @@ fn in_shell(text: &str, lines: Range<usize>) -> Vec<Region> {
             regions.push(region);
             continue;
         }
-        let line = part(text, pos..end);
+        let line = slice(text, pos..end);
         let trimmed = line.trim_start();
         if trimmed.is_empty() || trimmed.starts_with('#') {
             pos = end;
@@ -148,8 +150,8 @@ fn in_shell(text: &str, lines: Range<usize>) -> Vec<Region> {
         }
         let from = pos + (line.len() - trimmed.len());
         let command_end = command_end(text.as_bytes(), from, lines.end);
-        let region = Region::of(from..command_end, Quote::Command);
-        let starts_scheduler = words(text, &region)
+        let region = Region::unnamed(from..command_end, Quoting::Command);
+        let starts_scheduler = split_words(text, &region)
             .iter()
             .any(|word| names_scheduler(&word.text))
             || trimmed.starts_with("exec ");
@@ -198,18 +200,18 @@ fn command_end(bytes: &[u8], from: usize, limit: usize) -> usize {
 }
 
 /// Reads `NAME=VALUE` in an `env` stanza.
-fn variable(text: &str, statement: Range<usize>) -> Option<Region> {
+fn parse_env(text: &str, statement: Range<usize>) -> Option<Region> {
     let (name, _) = text
         .get(statement.clone())?
         .split_once('=')
         .filter(|(name, _)| is_name(name))?;
     let value = statement.start + name.len() + 1..statement.end;
-    let (inner, quote) = quoting(text.as_bytes(), value.start, value.end);
+    let (inner, quote) = detect_quoting(text.as_bytes(), value.start, value.end);
     Some(Region {
         name: name.to_owned(),
         statement,
         value,
         inner,
-        quote: quote.without_shell(),
+        quoting: quote.without_shell(),
     })
 }

@@ -8,9 +8,9 @@ use serde::{
     de::{Error as _, SeqAccess, Visitor},
 };
 
-use super::fate::Fate;
-use crate::interner::{Amounts, Full, Names, Sym};
-use crate::task_table::Task;
+use super::fate::TaskFate;
+use crate::interner::{Interner, InternerFull, ResourceInterner, Symbol};
+use crate::task_table::TaskView;
 
 /// A task that the restore affects.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -18,7 +18,7 @@ pub struct AffectedTask<'a> {
     /// Id.
     pub id: Cow<'a, str>,
     /// The fate of the task; `None` only in an unset value.
-    pub fate: Option<Fate>,
+    pub fate: Option<TaskFate>,
     /// `role/environment/name`; empty if unknown, like the texts below.
     pub job: Cow<'a, str>,
     /// Index within the job.
@@ -41,8 +41,8 @@ pub struct AffectedTask<'a> {
 
 impl<'a> AffectedTask<'a> {
     /// Copies everything except the state. The fate is not set yet.
-    pub(super) fn of<S>(task: &Task<'a, S>) -> Self {
-        let (cpus, ram_mb, disk_mb) = task.amount;
+    pub(super) fn from_task<S>(task: &TaskView<'a, S>) -> Self {
+        let (cpus, ram_mb, disk_mb) = task.resources;
         Self {
             id: task.id.into(),
             job: task.name.into(),
@@ -59,36 +59,36 @@ impl<'a> AffectedTask<'a> {
 
 /// An [`AffectedTask`] with interned texts.
 #[derive(Debug, Clone)]
-struct Row {
+struct PackedAffectedTask {
     id_start: u32,
     id_end: u32,
-    fate: Fate,
+    fate: TaskFate,
     instance: Option<i32>,
-    job: Sym,
-    in_backup: Sym,
-    now: Sym,
-    host: Sym,
-    owner: Sym,
-    amount: Sym,
+    job: Symbol,
+    in_backup: Symbol,
+    now: Symbol,
+    host: Symbol,
+    owner: Symbol,
+    resources: Symbol,
 }
 
 /// The tasks that the restore affects.
 #[derive(Debug, Clone, Default)]
-pub struct Affected {
+pub struct AffectedTasks {
     ids: String,
-    rows: Vec<Row>,
-    shared: Names,
-    amounts: Amounts,
+    rows: Vec<PackedAffectedTask>,
+    texts: Interner,
+    resources: ResourceInterner,
 }
 
 /// Compares the tasks, not how they are packed.
-impl PartialEq for Affected {
+impl PartialEq for AffectedTasks {
     fn eq(&self, other: &Self) -> bool {
         self.iter().eq(other.iter())
     }
 }
 
-impl Affected {
+impl AffectedTasks {
     /// Returns the number of tasks.
     pub fn len(&self) -> usize {
         self.rows.len()
@@ -102,7 +102,7 @@ impl Affected {
     /// Returns all tasks, ordered by fate, job, instance and id.
     pub fn iter(&self) -> impl Iterator<Item = AffectedTask<'_>> {
         self.rows.iter().map(|row| {
-            let (cpus, ram_mb, disk_mb) = self.amounts.get(row.amount);
+            let (cpus, ram_mb, disk_mb) = self.resources.get(row.resources);
             AffectedTask {
                 id: Cow::Borrowed(self.id(row)),
                 fate: Some(row.fate),
@@ -120,39 +120,41 @@ impl Affected {
     }
 
     /// Returns the ids of tasks with this fate, ordered by job, instance and id.
-    pub fn ids_of(&self, fate: Fate) -> impl Iterator<Item = &str> {
+    pub fn ids_with(&self, fate: TaskFate) -> impl Iterator<Item = &str> {
         self.rows
             .iter()
             .filter(move |row| row.fate == fate)
             .map(|row| self.id(row))
     }
 
-    fn id(&self, row: &Row) -> &str {
+    fn id(&self, row: &PackedAffectedTask) -> &str {
         self.ids
             .get(row.id_start as usize..row.id_end as usize)
             .unwrap_or_default()
     }
 
-    fn text(&self, sym: Sym) -> Cow<'_, str> {
-        Cow::Borrowed(self.shared.get(sym))
+    fn text(&self, sym: Symbol) -> Cow<'_, str> {
+        Cow::Borrowed(self.texts.get(sym))
     }
 
     /// Adds a task. Call [`Self::sort`] after the last one.
-    pub(super) fn add(&mut self, task: &AffectedTask<'_>) -> Result<(), Full> {
+    pub(super) fn add(&mut self, task: &AffectedTask<'_>) -> Result<(), InternerFull> {
         let id_start = self.ids.len() as u32;
-        let id_end = u32::try_from(self.ids.len() + task.id.len()).map_err(|_| Full)?;
+        let id_end = u32::try_from(self.ids.len() + task.id.len()).map_err(|_| InternerFull)?;
         self.ids.push_str(&task.id);
-        let row = Row {
+        let row = PackedAffectedTask {
             id_start,
             id_end,
-            fate: task.fate.unwrap_or(Fate::Unknown),
+            fate: task.fate.unwrap_or(TaskFate::Unknown),
             instance: task.instance,
-            job: self.shared.put(&task.job)?,
-            in_backup: self.shared.put(&task.in_backup)?,
-            now: self.shared.put(&task.now)?,
-            host: self.shared.put(&task.host)?,
-            owner: self.shared.put(&task.owner)?,
-            amount: self.amounts.put((task.cpus, task.ram_mb, task.disk_mb))?,
+            job: self.texts.intern(&task.job)?,
+            in_backup: self.texts.intern(&task.in_backup)?,
+            now: self.texts.intern(&task.now)?,
+            host: self.texts.intern(&task.host)?,
+            owner: self.texts.intern(&task.owner)?,
+            resources: self
+                .resources
+                .intern((task.cpus, task.ram_mb, task.disk_mb))?,
         };
         self.rows.push(row);
         Ok(())
@@ -161,7 +163,7 @@ impl Affected {
     /// Sorts the tasks.
     pub(super) fn sort(&mut self) {
         // Comparing ranks is faster than comparing the names of jobs.
-        let mut order: Vec<(&str, usize)> = self.shared.iter().zip(0..).collect();
+        let mut order: Vec<(&str, usize)> = self.texts.iter().zip(0..).collect();
         order.sort_unstable();
         let mut rank = vec![0; order.len()];
         for (position, (_, index)) in order.into_iter().enumerate() {
@@ -180,35 +182,35 @@ impl Affected {
     }
 }
 
-impl Serialize for Affected {
+impl Serialize for AffectedTasks {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         serializer.collect_seq(self.iter())
     }
 }
 
-impl<'de> Deserialize<'de> for Affected {
+impl<'de> Deserialize<'de> for AffectedTasks {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        struct Taker;
-        impl<'de> Visitor<'de> for Taker {
-            type Value = Affected;
+        struct TaskListVisitor;
+        impl<'de> Visitor<'de> for TaskListVisitor {
+            type Value = AffectedTasks;
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
                 f.write_str("a list of tasks")
             }
 
-            fn visit_seq<A: SeqAccess<'de>>(self, mut list: A) -> Result<Affected, A::Error> {
-                let mut affected = Affected::default();
+            fn visit_seq<A: SeqAccess<'de>>(self, mut list: A) -> Result<AffectedTasks, A::Error> {
+                let mut affected = AffectedTasks::default();
                 while let Some(task) = list.next_element::<AffectedTask<'_>>()? {
                     affected.add(&task).map_err(A::Error::custom)?;
                 }
                 Ok(affected)
             }
         }
-        deserializer.deserialize_seq(Taker)
+        deserializer.deserialize_seq(TaskListVisitor)
     }
 }
 
-impl JsonSchema for Affected {
+impl JsonSchema for AffectedTasks {
     fn schema_name() -> Cow<'static, str> {
         "AffectedTasks".into()
     }

@@ -1,69 +1,69 @@
 //! Compares a backup with the running tasks.
 
 use super::{
-    affected::{Affected, AffectedTask},
-    fate::{Fate, Truth, fate},
-    framework::{self, FrameworkFate, FrameworkJudged},
-    groups::Tally,
-    model::{BackupFacts, FORMAT, Impact, LiveFacts, Verdict},
+    affected::{AffectedTask, AffectedTasks},
+    fate::{LiveStatus, TaskFate, fate},
+    framework::{self, FrameworkCheck, FrameworkFate},
+    groups::FateTally,
+    model::{BackupFacts, FORMAT, ImpactVerdict, LiveFacts, RestoreImpact},
     notes,
-    prediction::Prediction,
+    prediction::ImpactPrediction,
     reverted,
     sides::{BackupSide, LiveSide},
     version,
 };
 use crate::mesos::state::{MasterState, TaskState};
-use crate::task_table::{MasterTasks, Task, TaskTable};
+use crate::task_table::{MasterTasks, TaskTable, TaskView};
 use crate::types::ScheduleStatus;
 
 /// Returns what restoring this backup would do.
-pub fn assess(backup: &BackupSide, live: &LiveSide) -> Impact {
+pub fn assess(backup: &BackupSide, live: &LiveSide) -> RestoreImpact {
     compare(backup, live).impact
 }
 
 /// Like [`assess`], with a prediction to compare with the result later.
-pub fn predict(backup: &BackupSide, live: &LiveSide) -> (Impact, Prediction) {
+pub fn predict(backup: &BackupSide, live: &LiveSide) -> (RestoreImpact, ImpactPrediction) {
     let compared = compare(backup, live);
-    let prediction = Prediction::of(backup, &compared);
+    let prediction = ImpactPrediction::new(backup, &compared);
     (compared.impact, prediction)
 }
 
 /// The comparison, with the fate of every task.
-pub(super) struct Compared<'a> {
-    pub impact: Impact,
+pub(super) struct Assessment<'a> {
+    pub impact: RestoreImpact,
     /// Fates by position in the backup.
-    pub of_backup: Vec<Option<Fate>>,
+    pub backup_fates: Vec<Option<TaskFate>>,
     /// Source of the running tasks.
-    pub truth: Source<'a>,
+    pub source: LiveSource<'a>,
     /// Fates by position among the running tasks; `None` for tasks that are in the backup.
-    pub of_live: Vec<Option<Fate>>,
+    pub live_fates: Vec<Option<TaskFate>>,
 }
 
 /// The source of the running tasks.
 #[derive(Clone, Copy)]
-pub(super) enum Source<'a> {
+pub(super) enum LiveSource<'a> {
     /// The master, for the framework of the backup.
     Master(&'a MasterState, &'a MasterTasks),
     /// The master answered, but does not have this framework: none of its tasks run.
-    Nothing,
+    NoFramework,
     /// The master has removed this framework: a scheduler could not register.
-    Refused,
+    FrameworkRemoved,
     /// A scheduler's own state.
     Scheduler(&'a TaskTable),
     /// There is no source.
     Unknown,
 }
 
-impl<'a> Source<'a> {
-    fn of(live: &'a LiveSide, framework: &FrameworkJudged) -> Self {
+impl<'a> LiveSource<'a> {
+    fn new(live: &'a LiveSide, framework: &FrameworkCheck) -> Self {
         let Some(state) = live.master.state() else {
             return live
                 .scheduler_tasks()
                 .map_or(Self::Unknown, Self::Scheduler);
         };
         match framework.fate {
-            FrameworkFate::NotListed | FrameworkFate::NotInBackup => Self::Nothing,
-            FrameworkFate::Removed => Self::Refused,
+            FrameworkFate::NotListed | FrameworkFate::NotInBackup => Self::NoFramework,
+            FrameworkFate::Removed => Self::FrameworkRemoved,
             FrameworkFate::Unknown => Self::Unknown,
             _ => framework
                 .id
@@ -90,46 +90,49 @@ impl<'a> Source<'a> {
         }
     }
 
-    fn truth_at(self, position: usize) -> Truth {
+    fn status_at(self, position: usize) -> LiveStatus {
         match self {
             Self::Master(_, tasks) => tasks
-                .at(position)
-                .map_or(Truth::Unknown, |task| Truth::from(task.state)),
+                .get(position)
+                .map_or(LiveStatus::Unknown, |task| LiveStatus::from(task.state)),
             Self::Scheduler(tasks) => tasks
-                .at(position)
-                .map_or(Truth::Unknown, |task| believed(task.state)),
-            _ => Truth::Unknown,
+                .get(position)
+                .map_or(LiveStatus::Unknown, |task| from_schedule_status(task.state)),
+            _ => LiveStatus::Unknown,
         }
     }
 
     /// Returns what is known about a task of the backup that is not in the list of running tasks.
-    fn truth_of_absent(self, agent_id: &str) -> Truth {
+    fn status_of_absent(self, agent_id: &str) -> LiveStatus {
         match self {
             // Its agent has not yet reported its tasks to the master.
             Self::Master(state, _)
                 if state.agents_missing > 0 && state.agents.host(agent_id).is_none() =>
             {
-                Truth::Unknown
+                LiveStatus::Unknown
             }
-            Self::Unknown => Truth::Unknown,
-            _ => Truth::Gone,
+            Self::Unknown => LiveStatus::Unknown,
+            _ => LiveStatus::Gone,
         }
     }
 
     /// Returns the running task at this position, without a fate.
-    pub(super) fn at(self, position: usize) -> Option<AffectedTask<'a>> {
+    pub(super) fn task_at(self, position: usize) -> Option<AffectedTask<'a>> {
         match self {
-            Self::Master(state, tasks) => Some(of_master(state, &tasks.at(position)?)),
-            Self::Scheduler(tasks) => tasks.at(position).map(|task| AffectedTask {
+            Self::Master(state, tasks) => Some(from_master_task(state, &tasks.get(position)?)),
+            Self::Scheduler(tasks) => tasks.get(position).map(|task| AffectedTask {
                 now: task.state.to_string().into(),
-                ..AffectedTask::of(&task)
+                ..AffectedTask::from_task(&task)
             }),
             _ => None,
         }
     }
 }
 
-fn of_master<'a>(state: &'a MasterState, task: &Task<'a, TaskState>) -> AffectedTask<'a> {
+fn from_master_task<'a>(
+    state: &'a MasterState,
+    task: &TaskView<'a, TaskState>,
+) -> AffectedTask<'a> {
     // Aurora names a task after its job; another name means that it is not Aurora's.
     let job = if task.name.matches('/').count() == 2 {
         task.name
@@ -138,31 +141,31 @@ fn of_master<'a>(state: &'a MasterState, task: &Task<'a, TaskState>) -> Affected
     };
     AffectedTask {
         job: job.into(),
-        instance: instance_in(task.id, job),
-        now: task.state.word().into(),
+        instance: instance_from_id(task.id, job),
+        now: task.state.name().into(),
         host: state.agents.host(task.agent_id).unwrap_or_default().into(),
-        ..AffectedTask::of(task)
+        ..AffectedTask::from_task(task)
     }
 }
 
 /// Converts a task's status at a scheduler.
-fn believed(status: ScheduleStatus) -> Truth {
+fn from_schedule_status(status: ScheduleStatus) -> LiveStatus {
     match status {
-        ScheduleStatus::Killing => Truth::Ending,
-        ScheduleStatus::Partitioned => Truth::Unreachable,
-        ScheduleStatus::Other(_) => Truth::Unknown,
-        _ if status.is_slave_assigned() => Truth::Runs,
-        _ if status.is_terminal() => Truth::Ended,
-        _ => Truth::Gone,
+        ScheduleStatus::Killing => LiveStatus::Ending,
+        ScheduleStatus::Partitioned => LiveStatus::Unreachable,
+        ScheduleStatus::Other(_) => LiveStatus::Unknown,
+        _ if status.is_slave_assigned() => LiveStatus::Running,
+        _ if status.is_terminal() => LiveStatus::Ended,
+        _ => LiveStatus::Gone,
     }
 }
 
 /// Reads the instance from a task id: `role-environment-job-INDEX-uuid`, up to 0.12 after milliseconds and a
 /// dash.
-pub(super) fn instance_in(id: &str, job: &str) -> Option<i32> {
-    let rest = without_job(id, job).or_else(|| {
+pub(super) fn instance_from_id(id: &str, job: &str) -> Option<i32> {
+    let rest = strip_job_prefix(id, job).or_else(|| {
         let (millis, rest) = id.split_once('-')?;
-        without_job(rest, job).filter(|_| millis.bytes().all(|byte| byte.is_ascii_digit()))
+        strip_job_prefix(rest, job).filter(|_| millis.bytes().all(|byte| byte.is_ascii_digit()))
     })?;
     rest.split_once('-')?
         .0
@@ -171,7 +174,7 @@ pub(super) fn instance_in(id: &str, job: &str) -> Option<i32> {
         .filter(|index| *index >= 0)
 }
 
-fn without_job<'i>(id: &'i str, job: &str) -> Option<&'i str> {
+fn strip_job_prefix<'i>(id: &'i str, job: &str) -> Option<&'i str> {
     let mut rest = id;
     for part in job.splitn(3, '/') {
         rest = rest.strip_prefix(part)?.strip_prefix('-')?;
@@ -179,11 +182,11 @@ fn without_job<'i>(id: &'i str, job: &str) -> Option<&'i str> {
     Some(rest)
 }
 
-fn compare<'a>(backup: &BackupSide, live: &'a LiveSide) -> Compared<'a> {
-    let framework = framework::judge(backup, live);
-    let source = Source::of(live, &framework);
+fn compare<'a>(backup: &BackupSide, live: &'a LiveSide) -> Assessment<'a> {
+    let framework = framework::check(backup, live);
+    let source = LiveSource::new(live, &framework);
     let (backup_fates, live_fates) = fates(&backup.tasks, source);
-    let mut collector = Collector::default();
+    let mut collector = FateCollector::default();
     for (task, fate) in backup.tasks.iter().zip(&backup_fates) {
         if let Some(fate) = *fate {
             collector.add_from_backup(&task, fate, source);
@@ -191,19 +194,19 @@ fn compare<'a>(backup: &BackupSide, live: &'a LiveSide) -> Compared<'a> {
     }
     for (position, fate) in live_fates.iter().enumerate() {
         if let Some(fate) = *fate
-            && let Some(task) = source.at(position)
+            && let Some(task) = source.task_at(position)
         {
             collector.add_running(task, fate, live);
         }
     }
     if let Some(state) = live.master.state()
-        && !matches!(source, Source::Unknown)
+        && !matches!(source, LiveSource::Unknown)
     {
         for task in backup
             .other_frameworks(state)
             .flat_map(|other| other.tasks.alive())
         {
-            collector.add_running(of_master(state, &task), Fate::Orphaned, live);
+            collector.add_running(from_master_task(state, &task), TaskFate::Orphaned, live);
         }
     }
     collector.affected.sort();
@@ -211,9 +214,9 @@ fn compare<'a>(backup: &BackupSide, live: &'a LiveSide) -> Compared<'a> {
     let totals = collector.tally.totals();
     let (by_role, by_environment, by_job) = collector.tally.groups();
     let active = backup.tasks.iter().filter(|task| task.state.is_active());
-    let mut impact = Impact {
+    let mut impact = RestoreImpact {
         format: FORMAT,
-        verdict: Verdict::Unknown,
+        verdict: ImpactVerdict::Unknown,
         backup: BackupFacts {
             timestamp_ms: backup.timestamp_ms,
             framework_id: backup.framework_id.clone(),
@@ -221,19 +224,19 @@ fn compare<'a>(backup: &BackupSide, live: &'a LiveSide) -> Compared<'a> {
             tasks: backup.tasks.len() as u64,
             active_tasks: active.count() as u64,
         },
-        live: facts(live, source),
+        live: live_facts(live, source),
         framework,
-        version: version::judge(backup, live),
+        version: version::check(backup, live),
         counts: totals.counts,
-        fates: Fate::ALL
-            .map(|fate| (fate.name().to_owned(), fate.words().to_owned()))
+        fates: TaskFate::ALL
+            .map(|fate| (fate.name().to_owned(), fate.describe().to_owned()))
             .into(),
         killed_resources: totals.killed_resources,
         restarted_resources: totals.restarted_resources,
         by_role,
         by_environment,
         by_job,
-        reverted: reverted::judge(backup, live, source),
+        reverted: reverted::find_reverted(backup, live, source),
         stops: Vec::new(),
         warnings: Vec::new(),
         unknowns: Vec::new(),
@@ -241,18 +244,21 @@ fn compare<'a>(backup: &BackupSide, live: &'a LiveSide) -> Compared<'a> {
     };
     notes::add_notes(&mut impact, backup, live, source);
     if collector.is_full {
-        impact.unknown("too-many-tasks", "there are more tasks than can be listed");
+        impact.add_unknown("too-many-tasks", "there are more tasks than can be listed");
     }
     impact.verdict = verdict(&impact, source);
-    Compared {
+    Assessment {
         impact,
-        of_backup: backup_fates,
-        truth: source,
-        of_live: live_fates,
+        backup_fates,
+        source,
+        live_fates,
     }
 }
 
-fn fates(backup: &TaskTable, source: Source<'_>) -> (Vec<Option<Fate>>, Vec<Option<Fate>>) {
+fn fates(
+    backup: &TaskTable,
+    source: LiveSource<'_>,
+) -> (Vec<Option<TaskFate>>, Vec<Option<TaskFate>>) {
     let mut in_backup = vec![false; source.len()];
     let mut backup_fates = Vec::with_capacity(backup.len());
     for task in backup.iter() {
@@ -261,12 +267,14 @@ fn fates(backup: &TaskTable, source: Source<'_>) -> (Vec<Option<Fate>>, Vec<Opti
             *in_backup = true;
         }
         let live_status = position.map_or_else(
-            || source.truth_of_absent(task.agent_id),
-            |position| source.truth_at(position),
+            || source.status_of_absent(task.agent_id),
+            |position| source.status_at(position),
         );
         backup_fates.push(match fate(Some(task.state), live_status) {
-            Some(fate) if fate != Fate::History && matches!(source, Source::Refused) => {
-                Some(Fate::Stuck)
+            Some(fate)
+                if fate != TaskFate::History && matches!(source, LiveSource::FrameworkRemoved) =>
+            {
+                Some(TaskFate::Stuck)
             }
             fate => fate,
         });
@@ -275,7 +283,7 @@ fn fates(backup: &TaskTable, source: Source<'_>) -> (Vec<Option<Fate>>, Vec<Opti
         if *in_backup {
             None
         } else {
-            fate(None, source.truth_at(position))
+            fate(None, source.status_at(position))
         }
     });
     (backup_fates, live_fates.collect())
@@ -283,27 +291,32 @@ fn fates(backup: &TaskTable, source: Source<'_>) -> (Vec<Option<Fate>>, Vec<Opti
 
 /// Counts every task, and lists the affected ones.
 #[derive(Default)]
-struct Collector {
-    tally: Tally,
-    affected: Affected,
+struct FateCollector {
+    tally: FateTally,
+    affected: AffectedTasks,
     /// A task could not be stored.
     is_full: bool,
 }
 
-impl Collector {
-    fn add(&mut self, mut task: AffectedTask<'_>, fate: Fate) {
+impl FateCollector {
+    fn add(&mut self, mut task: AffectedTask<'_>, fate: TaskFate) {
         task.fate = Some(fate);
         self.is_full |= self.tally.add(&task, fate).is_err()
             || fate.is_listed() && self.affected.add(&task).is_err();
     }
 
-    fn add_from_backup(&mut self, task: &Task<'_, ScheduleStatus>, fate: Fate, source: Source<'_>) {
-        let mut affected = AffectedTask::of(task);
+    fn add_from_backup(
+        &mut self,
+        task: &TaskView<'_, ScheduleStatus>,
+        fate: TaskFate,
+        source: LiveSource<'_>,
+    ) {
+        let mut affected = AffectedTask::from_task(task);
         affected.in_backup = task.state.name().into();
         if fate.is_listed()
             && let Some(running) = source
                 .position(task.id)
-                .and_then(|position| source.at(position))
+                .and_then(|position| source.task_at(position))
         {
             affected.now = running.now;
             if !running.host.is_empty() {
@@ -314,7 +327,7 @@ impl Collector {
     }
 
     /// Adds a task that is not in the backup. A scheduler knows more about it than the master.
-    fn add_running<'a>(&mut self, mut task: AffectedTask<'a>, fate: Fate, live: &'a LiveSide) {
+    fn add_running<'a>(&mut self, mut task: AffectedTask<'a>, fate: TaskFate, live: &'a LiveSide) {
         if let Some(scheduled) = live
             .scheduler_tasks()
             .and_then(|tasks| tasks.find(&task.id))
@@ -329,11 +342,11 @@ impl Collector {
     }
 }
 
-fn facts(live: &LiveSide, source: Source<'_>) -> LiveFacts {
+fn live_facts(live: &LiveSide, source: LiveSource<'_>) -> LiveFacts {
     let state = live.master.state();
-    let running = (0..source.len()).filter(|position| source.truth_at(*position).is_alive());
+    let running = (0..source.len()).filter(|position| source.status_at(*position).is_alive());
     let running = match source {
-        Source::Unknown => None,
+        LiveSource::Unknown => None,
         _ => Some(running.count() as u64),
     };
     LiveFacts {
@@ -346,16 +359,16 @@ fn facts(live: &LiveSide, source: Source<'_>) -> LiveFacts {
     }
 }
 
-fn verdict(impact: &Impact, source: Source<'_>) -> Verdict {
+fn verdict(impact: &RestoreImpact, source: LiveSource<'_>) -> ImpactVerdict {
     if !impact.stops.is_empty() {
-        Verdict::MustNotRestore
-    } else if matches!(source, Source::Unknown) {
-        Verdict::Unknown
+        ImpactVerdict::MustNotRestore
+    } else if matches!(source, LiveSource::Unknown) {
+        ImpactVerdict::Unknown
     } else if impact.kills() > 0 {
-        Verdict::Kills
+        ImpactVerdict::Kills
     } else if impact.counts.unknown() > 0 || !impact.unknowns.is_empty() {
-        Verdict::Unknown
+        ImpactVerdict::Unknown
     } else {
-        Verdict::KillsNone
+        ImpactVerdict::KillsNone
     }
 }

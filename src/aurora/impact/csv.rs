@@ -6,9 +6,9 @@
 use std::{borrow::Cow, collections::BTreeMap};
 
 use super::{
-    fate::Fate,
+    fate::TaskFate,
     groups::{JobGroup, Resources},
-    model::Impact,
+    model::RestoreImpact,
 };
 use crate::brief::job_parts;
 
@@ -19,20 +19,20 @@ const JOB_COLUMNS: &str = "role,environment,job,owners,owners_of,killed_instance
 
 /// Type of the rows.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum CsvOf {
+pub enum CsvRows {
     /// Affected tasks.
     Tasks,
     Jobs,
 }
 
-impl Impact {
+impl RestoreImpact {
     /// Returns one row for each affected task or for each job, after a header.
-    pub fn to_csv(&self, rows: CsvOf) -> String {
+    pub fn to_csv(&self, rows: CsvRows) -> String {
         let mut writer = csv::Writer::from_writer(Vec::new());
         // Writing to memory fails only for rows of unequal length.
         let result = match rows {
-            CsvOf::Tasks => self.task_rows(&mut writer),
-            CsvOf::Jobs => self.job_rows(&mut writer),
+            CsvRows::Tasks => self.write_task_rows(&mut writer),
+            CsvRows::Jobs => self.write_job_rows(&mut writer),
         };
         let bytes = result
             .ok()
@@ -41,7 +41,7 @@ impl Impact {
         String::from_utf8(bytes).unwrap_or_default()
     }
 
-    fn task_rows(&self, writer: &mut csv::Writer<Vec<u8>>) -> csv::Result<()> {
+    fn write_task_rows(&self, writer: &mut csv::Writer<Vec<u8>>) -> csv::Result<()> {
         writer.write_record(TASK_COLUMNS.split(','))?;
         let jobs: BTreeMap<&str, &JobGroup> = self
             .by_job
@@ -62,7 +62,7 @@ impl Impact {
                 &*csv_cell(environment),
                 &*csv_cell(name),
                 &number(task.instance),
-                task.fate.map_or("", Fate::name),
+                task.fate.map_or("", TaskFate::name),
                 &*csv_cell(&task.in_backup),
                 &*csv_cell(&task.now),
                 &*csv_cell(&task.host),
@@ -76,15 +76,19 @@ impl Impact {
         Ok(())
     }
 
-    fn job_rows(&self, writer: &mut csv::Writer<Vec<u8>>) -> csv::Result<()> {
-        writer.write_record(JOB_COLUMNS.split(',').chain(Fate::ALL.map(Fate::name)))?;
+    fn write_job_rows(&self, writer: &mut csv::Writer<Vec<u8>>) -> csv::Result<()> {
+        writer.write_record(
+            JOB_COLUMNS
+                .split(',')
+                .chain(TaskFate::ALL.map(TaskFate::name)),
+        )?;
         for job in &self.by_job {
             let (role, environment, name) = job_parts(&job.job);
             let owners = job.owners.join(" ");
             let killed = job
                 .instances
                 .iter()
-                .filter(|(fate, _)| fate.kills())
+                .filter(|(fate, _)| fate.is_killed())
                 .map(|(_, instances)| instances.0.as_str());
             let killed = killed.collect::<Vec<_>>().join(",");
             let Resources {
@@ -103,7 +107,7 @@ impl Impact {
                 format!("[{killed}]")
             });
             row.extend([cpus, ram_mb, disk_mb].map(|number| number.to_string()));
-            row.extend(Fate::ALL.map(|fate| job.counts.of(fate).to_string()));
+            row.extend(TaskFate::ALL.map(|fate| job.counts.get(fate).to_string()));
             writer.write_record(row)?;
         }
         Ok(())

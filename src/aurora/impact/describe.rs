@@ -3,15 +3,16 @@
 use std::{cmp::Reverse, fmt::Write as _};
 
 use super::{
-    fate::Fate,
+    fate::TaskFate,
     groups::Resources,
-    model::{Impact, Verdict},
-    outcome::Outcome,
-    reverted::{Change, Section},
+    model::{ImpactVerdict, RestoreImpact},
+    outcome::RestoreOutcome,
+    reverted::{RevertedChange, RevertedSection},
 };
 use text::{
-    clean, hang,
-    words::{capitalized, moment},
+    clean,
+    words::{capitalized, utc_time},
+    wrap_hanging,
 };
 
 /// Minimum width of the text.
@@ -29,10 +30,10 @@ const INSTANCES_MAX: usize = 60;
 
 const MIB_PER_GIB: f64 = 1024.0;
 
-impl Impact {
+impl RestoreImpact {
     /// Returns the text with lines of at most `width` columns.
     pub fn to_text(&self, width: usize) -> String {
-        let mut text = Text::new(width);
+        let mut text = ImpactWriter::new(width);
         text.head(self);
         for (label, notes) in [
             ("STOP", &self.stops),
@@ -44,7 +45,7 @@ impl Impact {
             }
         }
         text.counts(self);
-        for fate in Fate::ALL.into_iter().filter(|fate| fate.is_listed()) {
+        for fate in TaskFate::ALL.into_iter().filter(|fate| fate.is_listed()) {
             text.jobs(self, fate);
         }
         text.reverted(self);
@@ -54,8 +55,8 @@ impl Impact {
 
     /// Describes what else may be killed: tasks after the first implicit reconciliation, and tasks of updates and
     /// drains that resume. Each text begins with a space, or is empty.
-    pub fn besides(&self) -> (String, String) {
-        let later = self.counts.of(Fate::PendingRuns);
+    pub fn describe_other_kills(&self) -> (String, String) {
+        let later = self.counts.get(TaskFate::PendingRuns);
         let were = if later == 1 { "it was" } else { "they were" };
         let later = match (later, self.kills()) {
             (0, _) => String::new(),
@@ -89,8 +90,8 @@ impl Impact {
 
     /// Returns how many running tasks are killed at the first implicit reconciliation and later. People confirm the first
     /// number.
-    pub fn kills_in_words(&self) -> String {
-        match (self.kills(), self.counts.of(Fate::PendingRuns)) {
+    pub fn describe_kills(&self) -> String {
+        match (self.kills(), self.counts.get(TaskFate::PendingRuns)) {
             (0, 0) => "No running task will be killed".to_owned(),
             (first, 0) => format!(
                 "{} will be KILLED at the first implicit reconciliation",
@@ -121,31 +122,33 @@ impl Impact {
             "{} of {} will be KILLED at the first implicit reconciliation ({})",
             counted(kills, "task"),
             counted(jobs as u64, "job"),
-            amounts(&self.killed_resources)
+            describe_resources(&self.killed_resources)
         );
-        let (later, resumed) = self.besides();
+        let (later, resumed) = self.describe_other_kills();
         match self.verdict {
-            Verdict::KillsNone if later.is_empty() => {
+            ImpactVerdict::KillsNone if later.is_empty() => {
                 format!("No running task will be killed.{resumed}")
             }
-            Verdict::KillsNone => {
+            ImpactVerdict::KillsNone => {
                 format!(
                     "No running task will be killed at the first implicit reconciliation.{later}{resumed}"
                 )
             }
-            Verdict::Kills => format!("{killed}.{later}{resumed}"),
-            Verdict::MustNotRestore => "This backup MUST NOT be restored.".to_owned(),
-            Verdict::Unknown if kills > 0 => format!("At least {killed}; the rest is unknown."),
-            Verdict::Unknown => "The number of killed tasks is UNKNOWN.".to_owned(),
+            ImpactVerdict::Kills => format!("{killed}.{later}{resumed}"),
+            ImpactVerdict::MustNotRestore => "This backup MUST NOT be restored.".to_owned(),
+            ImpactVerdict::Unknown if kills > 0 => {
+                format!("At least {killed}; the rest is unknown.")
+            }
+            ImpactVerdict::Unknown => "The number of killed tasks is UNKNOWN.".to_owned(),
         }
     }
 }
 
-impl Outcome {
+impl RestoreOutcome {
     /// Returns the text with lines of at most `width` columns.
     pub fn to_text(&self, width: usize) -> String {
-        let mut text = Text::new(width);
-        for line in self.words() {
+        let mut text = ImpactWriter::new(width);
+        for line in self.describe() {
             text.line("", &line);
         }
         for (label, sample) in [
@@ -168,12 +171,12 @@ impl Outcome {
     }
 }
 
-struct Text {
+struct ImpactWriter {
     out: String,
     width: usize,
 }
 
-impl Text {
+impl ImpactWriter {
     fn new(width: usize) -> Self {
         Self {
             out: String::new(),
@@ -181,11 +184,11 @@ impl Text {
         }
     }
 
-    fn head(&mut self, impact: &Impact) {
+    fn head(&mut self, impact: &RestoreImpact) {
         let backup = &impact.backup;
         let backup_time = backup.timestamp_ms.map_or_else(
             || "without a time".to_owned(),
-            |ms| format!("of {}", moment(ms)),
+            |ms| format!("of {}", utc_time(ms)),
         );
         let writer = backup
             .build_version
@@ -201,7 +204,7 @@ impl Text {
         let live = &impact.live;
         let live_time = live
             .at_ms
-            .map(|ms| format!(" at {}", moment(ms)))
+            .map(|ms| format!(" at {}", utc_time(ms)))
             .unwrap_or_default();
         let running = live
             .running
@@ -223,38 +226,38 @@ impl Text {
         }
     }
 
-    fn counts(&mut self, impact: &Impact) {
+    fn counts(&mut self, impact: &RestoreImpact) {
         self.title("Tasks");
-        for (fate, count) in impact.counts.some() {
-            self.line("        ", &format!("{count:>7} {}", fate.words()));
+        for (fate, count) in impact.counts.nonzero() {
+            self.line("        ", &format!("{count:>7} {}", fate.describe()));
         }
     }
 
-    fn jobs(&mut self, impact: &Impact, fate: Fate) {
-        let count = impact.counts.of(fate);
+    fn jobs(&mut self, impact: &RestoreImpact, fate: TaskFate) {
+        let count = impact.counts.get(fate);
         if count == 0 {
             return;
         }
-        self.title(&format!("{}: {}", title(fate), counted(count, "task")));
+        self.title(&format!("{}: {}", fate_title(fate), counted(count, "task")));
         let mut jobs: Vec<_> = impact
             .by_job
             .iter()
-            .filter(|job| job.counts.of(fate) > 0)
+            .filter(|job| job.counts.get(fate) > 0)
             .collect();
-        jobs.sort_by_key(|job| (Reverse(job.counts.of(fate)), &job.job));
+        jobs.sort_by_key(|job| (Reverse(job.counts.get(fate)), &job.job));
         for job in jobs.iter().take(JOBS_MAX) {
             let name = if job.job.is_empty() {
                 "(unknown job)"
             } else {
                 &job.job
             };
-            let mut line = format!("{name}: {}", job.counts.of(fate));
+            let mut line = format!("{name}: {}", job.counts.get(fate));
             if let Some(instances) = job
                 .instances
                 .get(&fate)
                 .filter(|instances| !instances.0.is_empty())
             {
-                let _ = write!(line, ", instances {}", shortened(&instances.0));
+                let _ = write!(line, ", instances {}", truncate_instances(&instances.0));
             }
             if !job.owners.is_empty() {
                 let label = if job.owners_by_role {
@@ -269,7 +272,7 @@ impl Text {
         self.more(jobs.len().saturating_sub(JOBS_MAX) as u64, "jobs");
     }
 
-    fn reverted(&mut self, impact: &Impact) {
+    fn reverted(&mut self, impact: &RestoreImpact) {
         let reverted = &impact.reverted;
         for (title, section) in [
             ("Jobs", &reverted.jobs),
@@ -283,7 +286,7 @@ impl Text {
         }
     }
 
-    fn section(&mut self, title: &str, section: &Section) {
+    fn section(&mut self, title: &str, section: &RevertedSection) {
         let Some(in_backup) = section.in_backup else {
             self.title(title);
             self.line("  ", "stored as SQL statements: not counted here");
@@ -299,7 +302,7 @@ impl Text {
         };
         self.title(&format!("{title} ({in_backup} in the backup{caveat})"));
         for item in section.items.iter().take(ITEMS_MAX) {
-            let (label, description) = (change_word(item.change), &item.words);
+            let (label, description) = (change_label(item.change), &item.words);
             self.line("  ", &format!("{label} {}: {description}", item.name));
         }
         self.more(
@@ -308,14 +311,14 @@ impl Text {
         );
     }
 
-    fn groups(&mut self, impact: &Impact) {
+    fn groups(&mut self, impact: &RestoreImpact) {
         for (title, groups) in [
             ("By role", &impact.by_role),
             ("By environment", &impact.by_environment),
         ] {
             let mut groups: Vec<_> = groups
                 .iter()
-                .filter(|group| group.counts.sum(Fate::is_listed) > 0)
+                .filter(|group| group.counts.sum(TaskFate::is_listed) > 0)
                 .collect();
             if groups.is_empty() {
                 continue;
@@ -330,8 +333,8 @@ impl Text {
                 };
                 let counts: Vec<String> = group
                     .counts
-                    .some()
-                    .filter(|(fate, _)| *fate != Fate::History)
+                    .nonzero()
+                    .filter(|(fate, _)| *fate != TaskFate::History)
                     .map(|(fate, count)| format!("{count} {}", fate.name()))
                     .collect();
                 let jobs = counted(group.jobs, "job");
@@ -363,43 +366,43 @@ impl Text {
         };
         let padding = text.len() - text.trim_start().len();
         let first_prefix = first_prefix + text.get(..padding).unwrap_or_default();
-        for line in hang(&first_prefix, &other_prefix, text, self.width) {
+        for line in wrap_hanging(&first_prefix, &other_prefix, text, self.width) {
             self.out.push_str(&line);
             self.out.push('\n');
         }
     }
 }
 
-fn title(fate: Fate) -> &'static str {
+fn fate_title(fate: TaskFate) -> &'static str {
     match fate {
-        Fate::Killed => "KILLED, not in the backup",
-        Fate::EndedInBackup => "KILLED, ended in the backup",
-        Fate::Killing => "KILLED, KILLING in the backup",
-        Fate::Replaced => "KILLED and restarted",
-        Fate::Assigned => "Kept if they report in time, ASSIGNED in the backup",
-        Fate::Restarted => "Lost and restarted",
-        Fate::PartitionedGone => "Gone, PARTITIONED in the backup",
-        Fate::EndedMeanwhile => "Ended while no scheduler was there",
-        Fate::PendingRuns => "KILLED later, PENDING in the backup",
-        Fate::Pending => "Will be scheduled, PENDING in the backup",
-        Fate::Orphaned => "Continue without a scheduler, in another framework",
-        Fate::Stuck => "In the backup, but nothing happens to them",
-        Fate::Ending => "Already being killed",
-        Fate::KillingGone => "Gone, KILLING in the backup",
-        Fate::Unreachable => "On unreachable agents",
-        Fate::Unknown => "UNKNOWN",
-        Fate::Starting | Fate::PartitionedBack | Fate::Kept => "Kept",
-        Fate::History => "Over",
+        TaskFate::Killed => "KILLED, not in the backup",
+        TaskFate::EndedInBackup => "KILLED, ended in the backup",
+        TaskFate::Killing => "KILLED, KILLING in the backup",
+        TaskFate::Replaced => "KILLED and restarted",
+        TaskFate::Assigned => "Kept if they report in time, ASSIGNED in the backup",
+        TaskFate::Restarted => "Lost and restarted",
+        TaskFate::PartitionedGone => "Gone, PARTITIONED in the backup",
+        TaskFate::EndedMeanwhile => "Ended while no scheduler was there",
+        TaskFate::PendingRuns => "KILLED later, PENDING in the backup",
+        TaskFate::Pending => "Will be scheduled, PENDING in the backup",
+        TaskFate::Orphaned => "Continue without a scheduler, in another framework",
+        TaskFate::Stuck => "In the backup, but nothing happens to them",
+        TaskFate::Ending => "Already being killed",
+        TaskFate::KillingGone => "Gone, KILLING in the backup",
+        TaskFate::Unreachable => "On unreachable agents",
+        TaskFate::Unknown => "UNKNOWN",
+        TaskFate::Starting | TaskFate::PartitionedBack | TaskFate::Kept => "Kept",
+        TaskFate::History => "Over",
     }
 }
 
 /// Names the jobs or hosts whose update or drain continues after a restore.
-fn resumed_names(section: &Section) -> Option<String> {
+fn resumed_names(section: &RevertedSection) -> Option<String> {
     // The name of an update contains its job and its id; the job is enough here.
     let all: Vec<&str> = section
         .items
         .iter()
-        .filter(|item| item.change == Change::Resumes)
+        .filter(|item| item.change == RevertedChange::Resumes)
         .filter_map(|item| item.name.split(' ').next())
         .collect();
     let (names, more) = all.split_at(all.len().min(NAMED_MAX));
@@ -415,19 +418,19 @@ fn counted(count: u64, noun: &str) -> String {
     format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }
 
-fn change_word(change: Change) -> &'static str {
+fn change_label(change: RevertedChange) -> &'static str {
     match change {
-        Change::Vanishes => "- vanishes:",
-        Change::ComesBack => "+ comes back:",
-        Change::Changes => "~ changes back:",
-        Change::Resumes => "> RESUMES:",
-        Change::Waits => "> waits:",
-        Change::Stays => "= as in the backup:",
-        Change::InBackup => "in the backup:",
+        RevertedChange::Vanishes => "- vanishes:",
+        RevertedChange::ComesBack => "+ comes back:",
+        RevertedChange::Changes => "~ changes back:",
+        RevertedChange::Resumes => "> RESUMES:",
+        RevertedChange::Waits => "> waits:",
+        RevertedChange::Stays => "= as in the backup:",
+        RevertedChange::InBackup => "in the backup:",
     }
 }
 
-fn amounts(resources: &Resources) -> String {
+fn describe_resources(resources: &Resources) -> String {
     format!(
         "{} CPUs, {:.1} GiB RAM, {:.1} GiB disk",
         rounded(resources.cpus),
@@ -444,7 +447,7 @@ fn sentence(text: &str) -> String {
     capitalized(text) + "."
 }
 
-fn shortened(text: &str) -> String {
+fn truncate_instances(text: &str) -> String {
     if text.len() <= INSTANCES_MAX {
         return text.into();
     }

@@ -11,7 +11,8 @@ use crate::types::ScheduleStatus;
     Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema,
 )]
 #[serde(rename_all = "kebab-case")]
-pub enum Fate {
+#[schemars(rename = "Fate")]
+pub enum TaskFate {
     /// Running, but not in the backup: killed.
     Killed,
     /// Running, but ended in the backup: killed.
@@ -54,7 +55,7 @@ pub enum Fate {
     History,
 }
 
-impl Fate {
+impl TaskFate {
     /// Every fate, in the order of the declaration, which is also the display order.
     pub const ALL: [Self; 20] = [
         Self::Killed,
@@ -106,7 +107,7 @@ impl Fate {
     }
 
     /// Describes the fate, to follow a number of tasks.
-    pub fn words(self) -> &'static str {
+    pub fn describe(self) -> &'static str {
         match self {
             Self::Killed => "running, but not in the backup: will be KILLED",
             Self::EndedInBackup => "running, but ended in the backup: will be KILLED",
@@ -153,7 +154,7 @@ impl Fate {
     }
 
     /// Returns whether a running process ends because of the restore.
-    pub fn kills(self) -> bool {
+    pub fn is_killed(self) -> bool {
         matches!(
             self,
             Self::Killed | Self::EndedInBackup | Self::Killing | Self::Replaced
@@ -161,12 +162,12 @@ impl Fate {
     }
 
     /// Returns whether a new task starts because of the restore.
-    pub fn starts(self) -> bool {
+    pub fn starts_new_task(self) -> bool {
         matches!(self, Self::Replaced | Self::Restarted | Self::Pending)
     }
 
     /// Returns whether the task continues, and the scheduler manages it.
-    pub fn keeps(self) -> bool {
+    pub fn is_kept(self) -> bool {
         matches!(self, Self::Starting | Self::PartitionedBack | Self::Kept)
     }
 
@@ -177,15 +178,15 @@ impl Fate {
 
     /// Returns whether exports list such tasks one by one: something happens to them, or their fate is unknown.
     pub fn is_listed(self) -> bool {
-        !self.keeps() && self != Self::History
+        !self.is_kept() && self != Self::History
     }
 }
 
 /// Whether a task is running, according to the live side.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Truth {
+pub enum LiveStatus {
     /// Running, or starting.
-    Runs,
+    Running,
     /// Being killed.
     Ending,
     /// On an unreachable agent.
@@ -196,17 +197,17 @@ pub enum Truth {
     Unknown,
 }
 
-impl Truth {
+impl LiveStatus {
     /// Returns whether its process may be running.
     pub(super) fn is_alive(self) -> bool {
-        matches!(self, Self::Runs | Self::Ending | Self::Unreachable)
+        matches!(self, Self::Running | Self::Ending | Self::Unreachable)
     }
 }
 
-impl From<TaskState> for Truth {
+impl From<TaskState> for LiveStatus {
     fn from(state: TaskState) -> Self {
         match state {
-            TaskState::Staging | TaskState::Starting | TaskState::Running => Self::Runs,
+            TaskState::Staging | TaskState::Starting | TaskState::Running => Self::Running,
             TaskState::Killing => Self::Ending,
             TaskState::Unreachable => Self::Unreachable,
             TaskState::Unknown | TaskState::Other => Self::Unknown,
@@ -217,57 +218,59 @@ impl From<TaskState> for Truth {
 
 /// Returns what happens to a task, from its state in the backup (`None`: not in it) and from whether it runs.
 /// Assumes that the restored scheduler has the task's framework. `None` if there is no such task.
-pub fn fate(in_backup: Option<ScheduleStatus>, live: Truth) -> Option<Fate> {
+pub fn fate(in_backup: Option<ScheduleStatus>, live: LiveStatus) -> Option<TaskFate> {
     let Some(status) = in_backup else {
         return match live {
-            Truth::Runs => Some(Fate::Killed),
-            Truth::Ending => Some(Fate::Ending),
-            Truth::Unreachable => Some(Fate::Unreachable),
-            Truth::Unknown => Some(Fate::Unknown),
-            Truth::Ended | Truth::Gone => None,
+            LiveStatus::Running => Some(TaskFate::Killed),
+            LiveStatus::Ending => Some(TaskFate::Ending),
+            LiveStatus::Unreachable => Some(TaskFate::Unreachable),
+            LiveStatus::Unknown => Some(TaskFate::Unknown),
+            LiveStatus::Ended | LiveStatus::Gone => None,
         };
     };
     Some(match live {
-        Truth::Runs => runs(status),
-        Truth::Gone => gone(status),
-        Truth::Ended if status.is_terminal() => Fate::History,
-        Truth::Ended => match gone(status) {
+        LiveStatus::Running => fate_if_running(status),
+        LiveStatus::Gone => fate_if_gone(status),
+        LiveStatus::Ended if status.is_terminal() => TaskFate::History,
+        LiveStatus::Ended => match fate_if_gone(status) {
             // The end matters only if the scheduler believes that the task was launched.
-            fate @ (Fate::Pending | Fate::KillingGone | Fate::Unknown) => fate,
-            _ => Fate::EndedMeanwhile,
+            fate @ (TaskFate::Pending | TaskFate::KillingGone | TaskFate::Unknown) => fate,
+            _ => TaskFate::EndedMeanwhile,
         },
-        Truth::Ending => Fate::Ending,
-        Truth::Unreachable => Fate::Unreachable,
-        Truth::Unknown if status.is_terminal() => Fate::History,
-        Truth::Unknown => Fate::Unknown,
+        LiveStatus::Ending => TaskFate::Ending,
+        LiveStatus::Unreachable => TaskFate::Unreachable,
+        LiveStatus::Unknown if status.is_terminal() => TaskFate::History,
+        LiveStatus::Unknown => TaskFate::Unknown,
     })
 }
 
-fn runs(status: ScheduleStatus) -> Fate {
+fn fate_if_running(status: ScheduleStatus) -> TaskFate {
     match status {
-        ScheduleStatus::Running => Fate::Kept,
-        ScheduleStatus::Starting => Fate::Starting,
-        ScheduleStatus::Partitioned => Fate::PartitionedBack,
-        ScheduleStatus::Assigned => Fate::Assigned,
+        ScheduleStatus::Running => TaskFate::Kept,
+        ScheduleStatus::Starting => TaskFate::Starting,
+        ScheduleStatus::Partitioned => TaskFate::PartitionedBack,
+        ScheduleStatus::Assigned => TaskFate::Assigned,
         ScheduleStatus::Restarting | ScheduleStatus::Preempting | ScheduleStatus::Draining => {
-            Fate::Replaced
+            TaskFate::Replaced
         }
-        ScheduleStatus::Killing => Fate::Killing,
+        ScheduleStatus::Killing => TaskFate::Killing,
         ScheduleStatus::Init | ScheduleStatus::Pending | ScheduleStatus::Throttled => {
-            Fate::PendingRuns
+            TaskFate::PendingRuns
         }
-        _ if status.is_terminal() => Fate::EndedInBackup,
-        _ => Fate::Unknown,
+        _ if status.is_terminal() => TaskFate::EndedInBackup,
+        _ => TaskFate::Unknown,
     }
 }
 
-fn gone(status: ScheduleStatus) -> Fate {
+fn fate_if_gone(status: ScheduleStatus) -> TaskFate {
     match status {
-        ScheduleStatus::Partitioned => Fate::PartitionedGone,
-        ScheduleStatus::Killing => Fate::KillingGone,
-        ScheduleStatus::Init | ScheduleStatus::Pending | ScheduleStatus::Throttled => Fate::Pending,
-        _ if status.is_slave_assigned() => Fate::Restarted,
-        _ if status.is_terminal() => Fate::History,
-        _ => Fate::Unknown,
+        ScheduleStatus::Partitioned => TaskFate::PartitionedGone,
+        ScheduleStatus::Killing => TaskFate::KillingGone,
+        ScheduleStatus::Init | ScheduleStatus::Pending | ScheduleStatus::Throttled => {
+            TaskFate::Pending
+        }
+        _ if status.is_slave_assigned() => TaskFate::Restarted,
+        _ if status.is_terminal() => TaskFate::History,
+        _ => TaskFate::Unknown,
     }
 }

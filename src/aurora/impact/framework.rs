@@ -3,9 +3,9 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::sides::{BackupSide, LiveSide, Master};
-use crate::mesos::state::{Framework, MasterState, Removal, Standing};
-use text::words::{duration, moment};
+use super::sides::{BackupSide, LiveSide, MasterAnswer};
+use crate::mesos::state::{FrameworkRemoval, FrameworkStatus, MasterState, MesosFramework};
+use text::words::{duration, utc_time};
 
 /// State of the backup's framework at the master.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -29,7 +29,7 @@ pub enum FrameworkFate {
 
 impl FrameworkFate {
     /// Returns whether a restore would adopt no task.
-    pub fn is_stop(self) -> bool {
+    pub fn forbids_restore(self) -> bool {
         matches!(self, Self::Removed | Self::NotListed | Self::NotInBackup)
     }
 }
@@ -51,7 +51,8 @@ pub struct OtherFramework {
 
 /// The judgement about the framework.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct FrameworkJudged {
+#[schemars(rename = "FrameworkJudged")]
+pub struct FrameworkCheck {
     /// Id in the backup.
     pub id: Option<String>,
     /// Its state.
@@ -72,7 +73,7 @@ pub struct FrameworkJudged {
 const OTHERS_MAX: usize = 20;
 
 /// Checks the backup's framework against the master's answer.
-pub(super) fn judge(backup: &BackupSide, live: &LiveSide) -> FrameworkJudged {
+pub(super) fn check(backup: &BackupSide, live: &LiveSide) -> FrameworkCheck {
     let id = backup.framework_id.clone();
     let state = live.master.state();
     let listed_framework = id.as_deref().and_then(|id| state?.framework(id));
@@ -83,18 +84,18 @@ pub(super) fn judge(backup: &BackupSide, live: &LiveSide) -> FrameworkJudged {
              task, and starts every job again. The running tasks continue without a scheduler"
                 .to_owned(),
         ),
-        (Some(id), Master::Silent(why)) => (
+        (Some(id), MasterAnswer::NoAnswer(why)) => (
             FrameworkFate::Unknown,
             format!("it is unknown whether the master still knows framework {id}: {why}"),
         ),
-        (Some(id), Master::Answered(state)) => match (listed_framework, state.hides()) {
-            (None, _) => absent(id, state),
+        (Some(id), MasterAnswer::Answered(state)) => match (listed_framework, state.hidden_data_reason()) {
+            (None, _) => check_absent(id, state),
             // Otherwise its tasks would count as gone.
-            (Some(framework), Some(hidden)) if framework.standing != Standing::Removed => (
+            (Some(framework), Some(hidden)) if framework.status != FrameworkStatus::Removed => (
                 FrameworkFate::Unknown,
                 format!("the master knows framework {id}, but its running tasks are unknown: {hidden}"),
             ),
-            (Some(framework), _) => listed(framework),
+            (Some(framework), _) => check_listed(framework),
         },
     };
     let others = state
@@ -104,7 +105,7 @@ pub(super) fn judge(backup: &BackupSide, live: &LiveSide) -> FrameworkJudged {
         .map(|other| OtherFramework {
             id: other.id.clone(),
             name: other.name.clone(),
-            is_active: other.standing == Standing::Active,
+            is_active: other.status == FrameworkStatus::Active,
             tasks: other.tasks.alive().count() as u64,
             registered_ms: other.registered_ms,
         })
@@ -115,8 +116,8 @@ pub(super) fn judge(backup: &BackupSide, live: &LiveSide) -> FrameworkJudged {
         .and(deadline)
         .and_then(|deadline| deadline.earliest_ms);
     let awaits_scheduler = matches!(fate, FrameworkFate::Disconnected | FrameworkFate::Recovered);
-    let removal = awaits_scheduler.then(|| removal_words(deadline, live.at_ms));
-    FrameworkJudged {
+    let removal = awaits_scheduler.then(|| describe_removal(deadline, live.at_ms));
+    FrameworkCheck {
         id,
         fate,
         words: description,
@@ -128,8 +129,8 @@ pub(super) fn judge(backup: &BackupSide, live: &LiveSide) -> FrameworkJudged {
 
 /// Describes when all tasks are killed if no scheduler returns. The master does not say when the last scheduler
 /// was lost.
-fn removal_words(deadline: Option<Removal>, now_ms: Option<i64>) -> String {
-    let Some(Removal {
+fn describe_removal(deadline: Option<FrameworkRemoval>, now_ms: Option<i64>) -> String {
+    let Some(FrameworkRemoval {
         after_ms,
         earliest_ms,
     }) = deadline
@@ -143,31 +144,31 @@ fn removal_words(deadline: Option<Removal>, now_ms: Option<i64>) -> String {
          its tasks"
     );
     match earliest_ms.filter(|ms| now_ms.is_none_or(|now| *ms > now)) {
-        Some(ms) => format!("{warning}: not before {}", moment(ms)),
+        Some(ms) => format!("{warning}: not before {}", utc_time(ms)),
         None => format!("{warning}. The master does not say when that was, so it may be soon"),
     }
 }
 
-fn listed(framework: &Framework) -> (FrameworkFate, String) {
+fn check_listed(framework: &MesosFramework) -> (FrameworkFate, String) {
     let id = &framework.id;
-    match framework.standing {
-        Standing::Active | Standing::Inactive => (
+    match framework.status {
+        FrameworkStatus::Active | FrameworkStatus::Inactive => (
             FrameworkFate::Active,
             format!("the master knows framework {id}, and a scheduler is registered with it"),
         ),
-        Standing::Disconnected => (
+        FrameworkStatus::Disconnected => (
             FrameworkFate::Disconnected,
             format!(
                 "the master knows framework {id}. It has no scheduler now: a restored one takes it over"
             ),
         ),
-        Standing::Recovered => (
+        FrameworkStatus::Recovered => (
             FrameworkFate::Recovered,
             format!(
                 "the master knows framework {id} from its agents: a restored scheduler takes it over"
             ),
         ),
-        Standing::Removed => (
+        FrameworkStatus::Removed => (
             FrameworkFate::Removed,
             format!(
                 "the master has REMOVED framework {id}, and its tasks are gone. It refuses every scheduler that is \
@@ -177,10 +178,10 @@ fn listed(framework: &Framework) -> (FrameworkFate, String) {
     }
 }
 
-fn absent(id: &str, state: &MasterState) -> (FrameworkFate, String) {
+fn check_absent(id: &str, state: &MasterState) -> (FrameworkFate, String) {
     let why = if state.is_leading() == Some(false) {
         "the one that answered is not the leader".to_owned()
-    } else if let Some(hidden) = state.hides() {
+    } else if let Some(hidden) = state.hidden_data_reason() {
         hidden
     } else if state.agents_missing > 0 {
         format!(

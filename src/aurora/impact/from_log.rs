@@ -9,7 +9,7 @@ use crate::{
 impl BackupSide {
     /// Creates the backup side from the tasks that the master knows, with their status in the log. Tasks that
     /// are only in the log are skipped, because nothing can kill them.
-    pub fn of_log(
+    pub fn from_log(
         framework_id: Option<String>,
         live: &LiveSide,
         status: impl Fn(&str) -> Option<ScheduleStatus>,
@@ -46,7 +46,7 @@ impl BackupSide {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::impact::{Fate, Verdict, assess};
+    use crate::impact::{ImpactVerdict, TaskFate, assess};
     use crate::mesos::state::MasterState;
 
     #[test]
@@ -56,21 +56,21 @@ mod tests {
             {"id":"b","name":"www/prod/web","state":"TASK_RUNNING","slave_id":"s"},
             {"id":"c","name":"www/prod/api","state":"TASK_RUNNING","slave_id":"s"}]}],"slaves":[{"id":"s","hostname":"h"}],
             "completed_frameworks":[]}"#;
-        let live = LiveSide::of_master(MasterState::from_slice(state.as_bytes()).unwrap());
+        let live = LiveSide::from_master(MasterState::from_slice(state.as_bytes()).unwrap());
         let held = |id: &str| match id {
             "a" => Some(ScheduleStatus::Running),
             "b" => Some(ScheduleStatus::Finished),
             _ => None,
         };
         let impact = assess(
-            &BackupSide::of_log(Some("f".to_owned()), &live, held),
+            &BackupSide::from_log(Some("f".to_owned()), &live, held),
             &live,
         );
-        let counts =
-            [Fate::Kept, Fate::EndedInBackup, Fate::Killed].map(|fate| impact.counts.of(fate));
+        let counts = [TaskFate::Kept, TaskFate::EndedInBackup, TaskFate::Killed]
+            .map(|fate| impact.counts.get(fate));
         assert_eq!(
             (counts, impact.kills(), impact.verdict),
-            ([1, 1, 1], 2, Verdict::Kills)
+            ([1, 1, 1], 2, ImpactVerdict::Kills)
         );
     }
 }

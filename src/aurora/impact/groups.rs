@@ -5,43 +5,43 @@ use std::collections::BTreeMap;
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::{affected::AffectedTask, fate::Fate};
+use super::{affected::AffectedTask, fate::TaskFate};
 use crate::brief::job_parts;
-use crate::interner::{Amount, Full, Names, Sym};
+use crate::interner::{Interner, InternerFull, Symbol, TaskResources};
 
 /// Maximum number of listed owners per role, environment or job.
 const OWNERS_MAX: usize = 12;
 
 /// Number of tasks for each fate.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct FateCounts([u64; Fate::ALL.len()]);
+pub struct FateCounts([u64; TaskFate::ALL.len()]);
 
 impl FateCounts {
     /// Returns the number of tasks with this fate.
-    pub fn of(&self, fate: Fate) -> u64 {
+    pub fn get(&self, fate: TaskFate) -> u64 {
         self.0.get(fate as usize).copied().unwrap_or(0)
     }
 
     /// Adds up the fates that match.
-    pub fn sum(&self, matches: impl Fn(Fate) -> bool) -> u64 {
-        Fate::ALL
+    pub fn sum(&self, matches: impl Fn(TaskFate) -> bool) -> u64 {
+        TaskFate::ALL
             .into_iter()
             .filter(|fate| matches(*fate))
-            .map(|fate| self.of(fate))
+            .map(|fate| self.get(fate))
             .sum()
     }
 
     /// Returns how many processes end because of the restore.
     pub fn kills(&self) -> u64 {
-        self.sum(Fate::kills)
+        self.sum(TaskFate::is_killed)
     }
 
     /// Returns how many tasks have an unknown fate.
     pub fn unknown(&self) -> u64 {
-        self.sum(Fate::is_unknown)
+        self.sum(TaskFate::is_unknown)
     }
 
-    fn add(&mut self, fate: Fate) {
+    fn add(&mut self, fate: TaskFate) {
         if let Some(count) = self.0.get_mut(fate as usize) {
             *count += 1;
         }
@@ -54,29 +54,29 @@ impl FateCounts {
     }
 
     /// Returns the fates that at least one task has.
-    pub fn some(&self) -> impl Iterator<Item = (Fate, u64)> {
-        Fate::ALL
+    pub fn nonzero(&self) -> impl Iterator<Item = (TaskFate, u64)> {
+        TaskFate::ALL
             .into_iter()
-            .map(|fate| (fate, self.of(fate)))
+            .map(|fate| (fate, self.get(fate)))
             .filter(|(_, count)| *count > 0)
     }
 }
 
 impl Serialize for FateCounts {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.collect_map(Fate::ALL.into_iter().map(|fate| (fate, self.of(fate))))
+        serializer.collect_map(TaskFate::ALL.into_iter().map(|fate| (fate, self.get(fate))))
     }
 }
 
 /// Serializes only the fates that at least one task has.
 fn only_some<S: Serializer>(counts: &FateCounts, serializer: S) -> Result<S::Ok, S::Error> {
-    serializer.collect_map(counts.some())
+    serializer.collect_map(counts.nonzero())
 }
 
 impl<'de> Deserialize<'de> for FateCounts {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let mut counts = Self::default();
-        for (fate, number) in BTreeMap::<Fate, u64>::deserialize(deserializer)? {
+        for (fate, number) in BTreeMap::<TaskFate, u64>::deserialize(deserializer)? {
             if let Some(count) = counts.0.get_mut(fate as usize) {
                 *count = number;
             }
@@ -91,7 +91,7 @@ impl JsonSchema for FateCounts {
     }
 
     fn json_schema(generator: &mut SchemaGenerator) -> Schema {
-        BTreeMap::<Fate, u64>::json_schema(generator)
+        BTreeMap::<TaskFate, u64>::json_schema(generator)
     }
 }
 
@@ -107,7 +107,7 @@ pub struct Resources {
 }
 
 impl Resources {
-    fn add(&mut self, (cpus, ram_mb, disk_mb): Amount) {
+    fn add(&mut self, (cpus, ram_mb, disk_mb): TaskResources) {
         let [cpus, ram_mb, disk_mb] = [cpus, ram_mb, disk_mb]
             .map(|amount| amount.filter(|amount| amount.is_finite()).unwrap_or(0.0));
         self.cpus += cpus;
@@ -127,7 +127,7 @@ pub struct Instances(pub String);
 
 impl Instances {
     /// Creates the list from numbers in any order.
-    pub fn of(numbers: &[i32]) -> Self {
+    pub fn new(numbers: &[i32]) -> Self {
         let mut numbers = numbers.to_vec();
         numbers.sort_unstable();
         numbers.dedup();
@@ -143,7 +143,8 @@ impl Instances {
 
 /// A role or an environment.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
-pub struct Group {
+#[schemars(rename = "Group")]
+pub struct ImpactGroup {
     /// Name; empty for tasks with an unknown job.
     pub name: String,
     /// Number of jobs with current tasks.
@@ -170,7 +171,7 @@ pub struct JobGroup {
     #[serde(serialize_with = "only_some")]
     pub counts: FateCounts,
     /// Instances by fate, for listed fates; instances without a known number are only counted.
-    pub instances: BTreeMap<Fate, Instances>,
+    pub instances: BTreeMap<TaskFate, Instances>,
     /// Resources of the killed tasks.
     pub killed_resources: Resources,
     /// Resources that restarted tasks need.
@@ -184,7 +185,7 @@ pub struct JobGroup {
 impl JobGroup {
     /// Returns whether something happens to one of its tasks, or may happen.
     pub fn is_affected(&self) -> bool {
-        self.counts.sum(Fate::is_listed) > 0
+        self.counts.sum(TaskFate::is_listed) > 0
     }
 }
 
@@ -194,8 +195,8 @@ pub(super) struct Totals {
     pub counts: FateCounts,
     pub killed_resources: Resources,
     pub restarted_resources: Resources,
-    instances: BTreeMap<Fate, Vec<i32>>,
-    owners: Vec<Sym>,
+    instances: BTreeMap<TaskFate, Vec<i32>>,
+    owners: Vec<Symbol>,
     owners_more: u64,
     jobs: u64,
 }
@@ -208,16 +209,16 @@ impl Totals {
         self.restarted_resources.merge(&job.restarted_resources);
         self.jobs += u64::from(job.has_current_tasks());
         for owner in &job.owners {
-            self.owner(*owner);
+            self.add_owner(*owner);
         }
         self.owners_more += job.owners_more;
     }
 
     fn has_current_tasks(&self) -> bool {
-        self.counts.sum(|fate| fate != Fate::History) > 0
+        self.counts.sum(|fate| fate != TaskFate::History) > 0
     }
 
-    fn owner(&mut self, owner: Sym) {
+    fn add_owner(&mut self, owner: Symbol) {
         if !self.owners.contains(&owner) {
             if self.owners.len() < OWNERS_MAX {
                 self.owners.push(owner);
@@ -230,30 +231,30 @@ impl Totals {
 
 /// Counts by job.
 #[derive(Default)]
-pub(super) struct Tally {
-    names: Names,
-    owners: Names,
+pub(super) struct FateTally {
+    names: Interner,
+    owners: Interner,
     totals: Vec<Totals>,
 }
 
-impl Tally {
-    pub fn add(&mut self, task: &AffectedTask<'_>, fate: Fate) -> Result<(), Full> {
-        let index = self.names.put(&task.job)?.index();
+impl FateTally {
+    pub fn add(&mut self, task: &AffectedTask<'_>, fate: TaskFate) -> Result<(), InternerFull> {
+        let index = self.names.intern(&task.job)?.index();
         if index == self.totals.len() {
             self.totals.push(Totals::default());
         }
-        let totals = self.totals.get_mut(index).ok_or(Full)?;
+        let totals = self.totals.get_mut(index).ok_or(InternerFull)?;
         if !task.owner.is_empty() {
-            totals.owner(self.owners.put(&task.owner)?);
+            totals.add_owner(self.owners.intern(&task.owner)?);
         }
         totals.counts.add(fate);
         let amount = (task.cpus, task.ram_mb, task.disk_mb);
-        if fate.kills() {
+        if fate.is_killed() {
             totals.killed_resources.add(amount);
         }
         if matches!(
             fate,
-            Fate::Restarted | Fate::Replaced | Fate::PartitionedGone
+            TaskFate::Restarted | TaskFate::Replaced | TaskFate::PartitionedGone
         ) {
             totals.restarted_resources.add(amount);
         }
@@ -275,7 +276,7 @@ impl Tally {
     }
 
     /// Returns the roles, the environments, and the jobs with current tasks, each sorted by name.
-    pub fn groups(&self) -> (Vec<Group>, Vec<Group>, Vec<JobGroup>) {
+    pub fn groups(&self) -> (Vec<ImpactGroup>, Vec<ImpactGroup>, Vec<JobGroup>) {
         let mut roles: BTreeMap<&str, Totals> = BTreeMap::new();
         let mut environments: BTreeMap<&str, Totals> = BTreeMap::new();
         let mut current = BTreeMap::new();
@@ -298,7 +299,7 @@ impl Tally {
                 instances: totals
                     .instances
                     .iter()
-                    .map(|(fate, numbers)| (*fate, Instances::of(numbers)))
+                    .map(|(fate, numbers)| (*fate, Instances::new(numbers)))
                     .collect(),
                 killed_resources: totals.killed_resources,
                 restarted_resources: totals.restarted_resources,
@@ -307,16 +308,16 @@ impl Tally {
             }
         });
         (
-            self.listed(&roles),
-            self.listed(&environments),
+            self.to_groups(&roles),
+            self.to_groups(&environments),
             jobs.collect(),
         )
     }
 
-    fn listed(&self, groups: &BTreeMap<&str, Totals>) -> Vec<Group> {
+    fn to_groups(&self, groups: &BTreeMap<&str, Totals>) -> Vec<ImpactGroup> {
         groups
             .iter()
-            .map(|(name, totals)| Group {
+            .map(|(name, totals)| ImpactGroup {
                 name: (*name).to_owned(),
                 jobs: totals.jobs,
                 counts: totals.counts,

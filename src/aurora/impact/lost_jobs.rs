@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{assess::instance_in, fate::Fate, prediction::Prediction};
+use super::{assess::instance_from_id, fate::TaskFate, prediction::ImpactPrediction};
 use crate::task_table::MasterTasks;
 
 /// Lost tasks of one job.
@@ -28,7 +28,7 @@ pub struct LostJob {
 
 impl LostJob {
     /// Returns how many are gone for good: only their owners can start them again.
-    pub fn for_good(&self) -> u64 {
+    pub fn lost_for_good(&self) -> u64 {
         self.tasks
             .saturating_sub(self.again + self.awaited + self.unknown)
     }
@@ -39,31 +39,31 @@ pub(super) type JobInstance = (String, i32);
 
 /// Returns the instance that a task belongs to, if its id says so.
 pub(super) fn job_instance(job: &str, id: &str) -> Option<JobInstance> {
-    instance_in(id, job).map(|instance| (job.to_owned(), instance))
+    instance_from_id(id, job).map(|instance| (job.to_owned(), instance))
 }
 
 /// Collects the lost tasks.
 #[derive(Default)]
-pub(super) struct Gone {
-    places: BTreeMap<JobInstance, u64>,
+pub(super) struct LostTasks {
+    by_instance: BTreeMap<JobInstance, u64>,
     /// Tasks whose id does not contain the instance, by job.
-    unplaced: BTreeMap<String, u64>,
+    without_instance: BTreeMap<String, u64>,
 }
 
-impl Gone {
+impl LostTasks {
     pub fn add(&mut self, job: &str, id: &str) {
         match job_instance(job, id) {
-            Some(instance) => *self.places.entry(instance).or_default() += 1,
-            None => *self.unplaced.entry(job.to_owned()).or_default() += 1,
+            Some(instance) => *self.by_instance.entry(instance).or_default() += 1,
+            None => *self.without_instance.entry(job.to_owned()).or_default() += 1,
         }
     }
 
     /// Returns the jobs, those with most lost tasks first.
-    pub fn by_job(self, prediction: &Prediction, tasks: &MasterTasks) -> Vec<LostJob> {
+    pub fn by_job(self, prediction: &ImpactPrediction, tasks: &MasterTasks) -> Vec<LostJob> {
         let running = self.running(prediction, tasks);
-        let to_start = self.to_start(prediction);
+        let to_start = self.awaiting_restart(prediction);
         let mut jobs: BTreeMap<String, LostJob> = BTreeMap::new();
-        for (instance, count) in self.places {
+        for (instance, count) in self.by_instance {
             let lost = jobs.entry(instance.0.clone()).or_default();
             lost.tasks += count;
             if let Some(since_ms) = running.get(&instance) {
@@ -73,7 +73,7 @@ impl Gone {
                 lost.awaited += count;
             }
         }
-        for (job, count) in self.unplaced {
+        for (job, count) in self.without_instance {
             let lost = jobs.entry(job).or_default();
             lost.tasks += count;
             lost.unknown += count;
@@ -90,11 +90,13 @@ impl Gone {
     /// Returns which of these instances run, with the time of their newest status.
     fn running(
         &self,
-        prediction: &Prediction,
+        prediction: &ImpactPrediction,
         tasks: &MasterTasks,
     ) -> BTreeMap<JobInstance, Option<i64>> {
         // A task that will still be killed does not count.
-        let is_doomed = prediction.marks(tasks, |fate| fate.kills() || fate == Fate::PendingRuns);
+        let is_doomed = prediction.mask(tasks, |fate| {
+            fate.is_killed() || fate == TaskFate::PendingRuns
+        });
         let mut running = BTreeMap::new();
         for (task, is_doomed) in tasks.iter().zip(is_doomed) {
             if !is_doomed
@@ -109,21 +111,21 @@ impl Gone {
 
     /// Returns the instance of a task, if it is one of the lost ones.
     fn lost_instance(&self, job: &str, id: &str) -> Option<JobInstance> {
-        job_instance(job, id).filter(|instance| self.places.contains_key(instance))
+        job_instance(job, id).filter(|instance| self.by_instance.contains_key(instance))
     }
 
     /// Returns which of these instances the scheduler will restart, once it notices that they are gone.
-    fn to_start(&self, prediction: &Prediction) -> BTreeSet<JobInstance> {
+    fn awaiting_restart(&self, prediction: &ImpactPrediction) -> BTreeSet<JobInstance> {
         let mut instances = BTreeSet::new();
-        prediction.each(|job, id, fate| {
-            let starts = fate.starts()
-                || fate.keeps()
+        prediction.for_each_task(|job, id, fate| {
+            let starts = fate.starts_new_task()
+                || fate.is_kept()
                 || matches!(
                     fate,
-                    Fate::PendingRuns
-                        | Fate::Assigned
-                        | Fate::PartitionedGone
-                        | Fate::EndedMeanwhile
+                    TaskFate::PendingRuns
+                        | TaskFate::Assigned
+                        | TaskFate::PartitionedGone
+                        | TaskFate::EndedMeanwhile
                 );
             if starts {
                 instances.extend(self.lost_instance(job, id));

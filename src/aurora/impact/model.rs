@@ -7,11 +7,11 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::{
-    affected::Affected,
-    framework::FrameworkJudged,
-    groups::{FateCounts, Group, JobGroup, Resources},
+    affected::AffectedTasks,
+    framework::FrameworkCheck,
+    groups::{FateCounts, ImpactGroup, JobGroup, Resources},
     reverted::Reverted,
-    version::VersionJudged,
+    version::VersionCheck,
 };
 
 /// Version of the JSON format.
@@ -20,7 +20,8 @@ pub const FORMAT: u32 = 1;
 /// The result as one word.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
-pub enum Verdict {
+#[schemars(rename = "Verdict")]
+pub enum ImpactVerdict {
     /// No running task would be killed.
     KillsNone,
     /// Running tasks would be killed.
@@ -33,7 +34,8 @@ pub enum Verdict {
 
 /// A message with a code for scripts.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct Note {
+#[schemars(rename = "Note")]
+pub struct ImpactNote {
     /// Code, in lower case with dashes.
     pub code: String,
     /// Text.
@@ -74,19 +76,20 @@ pub struct LiveFacts {
 
 /// The effect of a restore.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
-pub struct Impact {
+#[schemars(rename = "Impact")]
+pub struct RestoreImpact {
     /// Format of this value.
     pub format: u32,
     /// The result as one word.
-    pub verdict: Verdict,
+    pub verdict: ImpactVerdict,
     /// The backup.
     pub backup: BackupFacts,
     /// The running cluster.
     pub live: LiveFacts,
     /// Whether the running tasks can be adopted.
-    pub framework: FrameworkJudged,
+    pub framework: FrameworkCheck,
     /// Whether the scheduler can read the backup.
-    pub version: VersionJudged,
+    pub version: VersionCheck,
     /// Tasks by fate.
     pub counts: FateCounts,
     /// The meaning of each fate.
@@ -96,40 +99,40 @@ pub struct Impact {
     /// Resources that restarted tasks need.
     pub restarted_resources: Resources,
     /// By role.
-    pub by_role: Vec<Group>,
+    pub by_role: Vec<ImpactGroup>,
     /// By environment.
-    pub by_environment: Vec<Group>,
+    pub by_environment: Vec<ImpactGroup>,
     /// By job.
     pub by_job: Vec<JobGroup>,
     /// Everything else that the restore reverts.
     pub reverted: Reverted,
     /// Reasons why it must not be restored.
-    pub stops: Vec<Note>,
+    pub stops: Vec<ImpactNote>,
     /// Warnings.
-    pub warnings: Vec<Note>,
+    pub warnings: Vec<ImpactNote>,
     /// The unknown facts, with the reason.
-    pub unknowns: Vec<Note>,
+    pub unknowns: Vec<ImpactNote>,
     /// Every task that is affected, or may be.
-    pub tasks: Affected,
+    pub tasks: AffectedTasks,
 }
 
-impl Impact {
+impl RestoreImpact {
     /// Returns how many running tasks would be killed.
     pub fn kills(&self) -> u64 {
         self.counts.kills()
     }
 
     /// Adds a reason not to restore, for example damage of the file.
-    pub fn stop(&mut self, code: &str, message: &str) {
+    pub fn add_stop(&mut self, code: &str, message: &str) {
         self.stops.push(note(code, message));
-        self.verdict = Verdict::MustNotRestore;
+        self.verdict = ImpactVerdict::MustNotRestore;
     }
 
-    pub(super) fn warn(&mut self, code: &str, message: &str) {
+    pub(super) fn add_warning(&mut self, code: &str, message: &str) {
         self.warnings.push(note(code, message));
     }
 
-    pub(super) fn unknown(&mut self, code: &str, message: &str) {
+    pub(super) fn add_unknown(&mut self, code: &str, message: &str) {
         self.unknowns.push(note(code, message));
     }
 
@@ -139,15 +142,15 @@ impl Impact {
     }
 }
 
-fn note(code: &str, message: &str) -> Note {
-    Note {
+fn note(code: &str, message: &str) -> ImpactNote {
+    ImpactNote {
         code: code.to_owned(),
         message: message.to_owned(),
     }
 }
 
 static SCHEMA: LazyLock<Value> = LazyLock::new(|| {
-    let mut schema = schemars::schema_for!(Impact);
+    let mut schema = schemars::schema_for!(RestoreImpact);
     schema.insert(
         "title".to_owned(),
         Value::from(format!("What restoring a backup would do, format {FORMAT}")),

@@ -1,46 +1,46 @@
 //! Adds notes to the numbers: reasons not to restore, warnings, and what is unknown.
 
 use super::{
-    assess::Source,
-    fate::Fate,
+    assess::LiveSource,
+    fate::TaskFate,
     framework::FrameworkFate,
-    model::Impact,
-    sides::{BackupSide, LiveSide, Master},
-    version::VersionFit,
+    model::RestoreImpact,
+    sides::{BackupSide, LiveSide, MasterAnswer},
+    version::VersionCompatibility,
 };
 
 /// From this age on, a backup causes a warning: most tasks that were rescheduled since then are killed and
 /// replaced.
-const OLD_MS: i64 = 6 * HOUR_MS;
+const OLD_BACKUP_MS: i64 = 6 * HOUR_MS;
 const HOUR_MS: i64 = 3600 * 1000;
 
 pub(super) fn add_notes(
-    impact: &mut Impact,
+    impact: &mut RestoreImpact,
     backup: &BackupSide,
     live: &LiveSide,
-    source: Source<'_>,
+    source: LiveSource<'_>,
 ) {
     add_framework_notes(impact);
     add_version_notes(impact);
     add_backup_notes(impact, backup, live);
     add_cluster_notes(impact, live, source);
-    let assigned = impact.counts.of(Fate::Assigned);
+    let assigned = impact.counts.get(TaskFate::Assigned);
     if assigned > 0 {
         let message = format!(
             "running tasks that are ASSIGNED in the backup: {assigned}. They survive only if the first explicit \
              reconciliation comes within 5 minutes. Do not set -reconciliation_initial_delay higher than that"
         );
-        impact.warn("assigned-runs", &message);
+        impact.add_warning("assigned-runs", &message);
     }
 }
 
-fn add_framework_notes(impact: &mut Impact) {
+fn add_framework_notes(impact: &mut RestoreImpact) {
     let framework = impact.framework.clone();
     match framework.fate {
-        FrameworkFate::Removed => impact.stop("framework-removed", &framework.words),
-        FrameworkFate::NotListed => impact.stop("framework-not-known", &framework.words),
-        FrameworkFate::NotInBackup => impact.stop("no-framework-id", &framework.words),
-        FrameworkFate::Unknown => impact.unknown("framework-unknown", &framework.words),
+        FrameworkFate::Removed => impact.add_stop("framework-removed", &framework.words),
+        FrameworkFate::NotListed => impact.add_stop("framework-not-known", &framework.words),
+        FrameworkFate::NotInBackup => impact.add_stop("no-framework-id", &framework.words),
+        FrameworkFate::Unknown => impact.add_unknown("framework-unknown", &framework.words),
         _ => {}
     }
     for other in &framework.others {
@@ -53,90 +53,90 @@ fn add_framework_notes(impact: &mut Impact) {
             "another Aurora framework {state} on this master: {} with {} tasks. A restored scheduler does not get them",
             other.id, other.tasks
         );
-        impact.warn("another-framework", &message);
+        impact.add_warning("another-framework", &message);
     }
 }
 
-fn add_version_notes(impact: &mut Impact) {
+fn add_version_notes(impact: &mut RestoreImpact) {
     let code = match impact.version.fit {
-        VersionFit::Same => return,
-        VersionFit::Reads => "version-differs",
-        VersionFit::Breaks => "version-breaks",
-        VersionFit::Unknown => "version-unknown",
+        VersionCompatibility::Same => return,
+        VersionCompatibility::Reads => "version-differs",
+        VersionCompatibility::Breaks => "version-breaks",
+        VersionCompatibility::Unknown => "version-unknown",
     };
-    impact.warn(code, &impact.version.words.clone());
+    impact.add_warning(code, &impact.version.words.clone());
 }
 
-fn add_backup_notes(impact: &mut Impact, backup: &BackupSide, live: &LiveSide) {
+fn add_backup_notes(impact: &mut RestoreImpact, backup: &BackupSide, live: &LiveSide) {
     if backup.tasks_in_sql {
         let message = "the tasks and cron jobs of this backup are stored as SQL statements, and are not counted here";
-        impact.unknown("tasks-in-sql", message);
+        impact.add_unknown("tasks-in-sql", message);
     }
-    if backup.in_sql {
+    if backup.has_sql {
         let message = "quotas, hosts, updates and locks of this backup may be stored as SQL statements, and are not counted here";
-        impact.warn("kept-in-sql", message);
+        impact.add_warning("kept-in-sql", message);
     }
     if impact.backup.active_tasks == 0 && impact.live.running.is_some_and(|running| running > 0) {
-        impact.warn(
+        impact.add_warning(
             "backup-without-tasks",
             "the backup has no active task: every running task is killed",
         );
     }
-    if backup.tasks.twice > 0 {
+    if backup.tasks.duplicates > 0 {
         let message = format!(
             "{} task ids are in the backup more than once: it may be damaged",
-            backup.tasks.twice
+            backup.tasks.duplicates
         );
-        impact.warn("duplicate-tasks", &message);
+        impact.add_warning("duplicate-tasks", &message);
     }
     if let (Some(now), Some(taken_ms)) = (live.at_ms, backup.timestamp_ms) {
         let age = now.saturating_sub(taken_ms);
         if age < 0 {
-            impact.warn(
+            impact.add_warning(
                 "backup-from-the-future",
                 "the backup is newer than this machine's clock",
             );
-        } else if age > OLD_MS {
+        } else if age > OLD_BACKUP_MS {
             let message = format!(
                 "the backup is {} hours old: tasks started after it are killed",
                 age / HOUR_MS
             );
-            impact.warn("old-backup", &message);
+            impact.add_warning("old-backup", &message);
         }
     }
 }
 
-fn add_cluster_notes(impact: &mut Impact, live: &LiveSide, source: Source<'_>) {
-    if let Master::Silent(message) = &live.master {
+fn add_cluster_notes(impact: &mut RestoreImpact, live: &LiveSide, source: LiveSource<'_>) {
+    if let MasterAnswer::NoAnswer(message) = &live.master {
         if impact.framework.fate == FrameworkFate::NotInBackup {
-            impact.unknown(
+            impact.add_unknown(
                 "master-silent",
                 &format!("the Mesos master does not answer: {message}"),
             );
         }
-        if matches!(source, Source::Scheduler(_)) {
+        if matches!(source, LiveSource::Scheduler(_)) {
             let message =
                 "the list of running tasks comes from a scheduler, not from the Mesos master";
-            impact.unknown("only-believed", message);
+            impact.add_unknown("only-believed", message);
         }
     }
-    if let Source::Master(state, tasks) = source {
-        if tasks.odd > 0 {
+    if let LiveSource::Master(state, tasks) = source {
+        if tasks.ignored > 0 {
             let message = format!(
                 "{} tasks of the master have no usable id, and are not counted",
-                tasks.odd
+                tasks.ignored
             );
-            impact.unknown("odd-tasks", &message);
+            impact.add_unknown("odd-tasks", &message);
         }
         if state.agents_missing > 0 {
             let message = format!(
                 "{} agents have not reconnected to the master: their tasks are unknown",
                 state.agents_missing
             );
-            impact.unknown("agents-missing", &message);
+            impact.add_unknown("agents-missing", &message);
         }
         if state.is_leading() == Some(false) {
-            impact.unknown(
+            impact.add_unknown(
                 "not-leading",
                 "the Mesos master that answered is not the leader",
             );
@@ -144,7 +144,7 @@ fn add_cluster_notes(impact: &mut Impact, live: &LiveSide, source: Source<'_>) {
     }
     let unknown = impact.counts.unknown();
     if unknown > 0 {
-        impact.unknown(
+        impact.add_unknown(
             "tasks-unknown",
             &format!("it is unknown what happens to {unknown} tasks"),
         );

@@ -6,14 +6,14 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{
-    assess::instance_in,
-    fate::Fate,
-    lost_jobs::{Gone, JobInstance, LostJob, job_instance},
+    assess::instance_from_id,
+    fate::TaskFate,
+    lost_jobs::{JobInstance, LostJob, LostTasks, job_instance},
     model::FORMAT,
-    prediction::Prediction,
-    sides::{LiveSide, Master},
+    prediction::ImpactPrediction,
+    sides::{LiveSide, MasterAnswer},
 };
-use crate::mesos::state::{Framework, MasterState, Standing};
+use crate::mesos::state::{FrameworkStatus, MasterState, MesosFramework};
 use crate::task_table::MasterTasks;
 use crate::types::ScheduleStatus;
 
@@ -22,14 +22,14 @@ pub const IDS_MAX: usize = 1000;
 
 /// A number of tasks, and the first of them.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct Seen {
+pub struct TaskSample {
     /// How many.
     pub count: u64,
     /// The first ids, by job.
     pub ids: Vec<String>,
 }
 
-impl Seen {
+impl TaskSample {
     fn add(&mut self, id: &str) {
         self.count += 1;
         if self.ids.len() < IDS_MAX {
@@ -41,7 +41,7 @@ impl Seen {
 /// State of the framework after the restore.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
-pub enum FrameworkSeen {
+pub enum FrameworkOutcome {
     /// The scheduler registered with the framework of the backup.
     AsPredicted,
     /// No scheduler is registered with it yet.
@@ -55,7 +55,8 @@ pub enum FrameworkSeen {
 
 /// The real effect, compared with the prediction.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct Outcome {
+#[schemars(rename = "Outcome")]
+pub struct RestoreOutcome {
     /// Format of this value.
     pub format: u32,
     /// When it was seen, in milliseconds since the epoch.
@@ -63,33 +64,33 @@ pub struct Outcome {
     /// Why nothing is known about the tasks, if so.
     pub unknown: Option<String>,
     /// The framework.
-    pub framework: FrameworkSeen,
+    pub framework: FrameworkOutcome,
     /// Predicted to be killed, and gone.
-    pub killed: Seen,
+    pub killed: TaskSample,
     /// Also gone: tasks that were PENDING or ASSIGNED in the backup, which the prediction counts separately.
     #[serde(default)]
-    pub killed_besides: Seen,
+    pub killed_besides: TaskSample,
     /// How many of them were ASSIGNED in the backup: the scheduler killed them because their status came too
     /// late.
     #[serde(default)]
     pub killed_assigned: u64,
     /// PENDING in the backup, and still running: a later reconciliation kills them.
     #[serde(default)]
-    pub killed_later: Seen,
+    pub killed_later: TaskSample,
     /// Predicted to be killed, but still running.
-    pub still_alive: Seen,
+    pub still_alive: TaskSample,
     /// Predicted to be kept, and still running.
     pub kept: u64,
     /// Tasks that should have been kept, but ended without a kill, according to a scheduler.
     pub ended: u64,
     /// Predicted to be kept, but gone.
-    pub gone_unpredicted: Seen,
+    pub gone_unpredicted: TaskSample,
     /// Predicted to be restarted, and a new task of the same job and instance is running.
-    pub restarted: Seen,
+    pub restarted: TaskSample,
     /// Predicted to be restarted, but no new task is running yet.
-    pub not_restarted: Seen,
+    pub not_restarted: TaskSample,
     /// Running now, but neither running before nor predicted.
-    pub new: Seen,
+    pub new: TaskSample,
     /// Running, without a prediction.
     pub unpredicted_alive: u64,
     /// All gone tasks by job, and what runs in their place.
@@ -97,11 +98,11 @@ pub struct Outcome {
     pub lost_jobs: Vec<LostJob>,
 }
 
-impl Outcome {
+impl RestoreOutcome {
     /// Returns whether nothing differs from the prediction.
     pub fn is_as_predicted(&self) -> bool {
         self.unknown.is_none()
-            && self.framework == FrameworkSeen::AsPredicted
+            && self.framework == FrameworkOutcome::AsPredicted
             && self.still_alive.count == 0
             && self.gone_unpredicted.count == 0
             && self.not_restarted.count == 0
@@ -109,24 +110,24 @@ impl Outcome {
 }
 
 /// Compares the prediction with the running tasks.
-pub fn compare(prediction: &Prediction, live: &LiveSide) -> Outcome {
-    let mut outcome = Outcome {
+pub fn compare(prediction: &ImpactPrediction, live: &LiveSide) -> RestoreOutcome {
+    let mut outcome = RestoreOutcome {
         format: FORMAT,
         at_ms: live.at_ms,
-        ..Outcome::default()
+        ..RestoreOutcome::default()
     };
     let state = match &live.master {
-        Master::Answered(state) if state.is_leading() != Some(false) => state,
-        Master::Answered(_) => {
+        MasterAnswer::Answered(state) if state.is_leading() != Some(false) => state,
+        MasterAnswer::Answered(_) => {
             outcome.unknown = Some("the Mesos master that answered is not the leader".to_owned());
             return outcome;
         }
-        Master::Silent(why) => {
+        MasterAnswer::NoAnswer(why) => {
             outcome.unknown = Some(why.clone());
             return outcome;
         }
     };
-    if let Some(hidden) = state.hides() {
+    if let Some(hidden) = state.hidden_data_reason() {
         outcome.unknown = Some(hidden);
         return outcome;
     }
@@ -134,42 +135,42 @@ pub fn compare(prediction: &Prediction, live: &LiveSide) -> Outcome {
         .framework_id
         .as_deref()
         .and_then(|id| state.framework(id));
-    outcome.framework = framework(own_framework, state);
+    outcome.framework = framework_outcome(own_framework, state);
     let no_tasks = MasterTasks::default();
     let tasks = own_framework.map_or(&no_tasks, |framework| &framework.tasks);
     let mut new = new_tasks(prediction, tasks);
-    let mut gone = Gone::default();
-    prediction.each(|job, id, fate| {
+    let mut gone = LostTasks::default();
+    prediction.for_each_task(|job, id, fate| {
         let is_alive = tasks.find(id).is_some_and(|task| task.state.is_alive());
         match (fate, is_alive) {
-            (_, true) if fate.kills() => outcome.still_alive.add(id),
-            (_, true) if fate.keeps() => outcome.kept += 1,
-            (Fate::PendingRuns, true) => outcome.killed_later.add(id),
+            (_, true) if fate.is_killed() => outcome.still_alive.add(id),
+            (_, true) if fate.is_kept() => outcome.kept += 1,
+            (TaskFate::PendingRuns, true) => outcome.killed_later.add(id),
             (_, true) => outcome.unpredicted_alive += 1,
-            (_, false) if fate.kills() => {
+            (_, false) if fate.is_killed() => {
                 gone.add(job, id);
                 outcome.killed.add(id);
             }
-            (Fate::PendingRuns | Fate::Assigned, false) => {
+            (TaskFate::PendingRuns | TaskFate::Assigned, false) => {
                 gone.add(job, id);
                 outcome.killed_besides.add(id);
-                outcome.killed_assigned += u64::from(fate == Fate::Assigned);
+                outcome.killed_assigned += u64::from(fate == TaskFate::Assigned);
                 // The prediction also includes the task that replaces it.
-                if take_successor(&mut new, job, id) {
+                if remove_successor(&mut new, job, id) {
                     outcome.restarted.add(id);
                 }
             }
             // A waiting task that was running disappears after its new launch was rejected: first LOST, then
             // killed.
-            (_, false) if fate.keeps() && ended_by_itself(live, id) => outcome.ended += 1,
-            (_, false) if fate.keeps() => {
+            (_, false) if fate.is_kept() && has_ended_by_itself(live, id) => outcome.ended += 1,
+            (_, false) if fate.is_kept() => {
                 gone.add(job, id);
                 outcome.gone_unpredicted.add(id);
             }
             (_, false) => {}
         }
-        if matches!(fate, Fate::Restarted | Fate::Replaced) {
-            if take_successor(&mut new, job, id) {
+        if matches!(fate, TaskFate::Restarted | TaskFate::Replaced) {
+            if remove_successor(&mut new, job, id) {
                 outcome.restarted.add(id);
             } else {
                 outcome.not_restarted.add(id);
@@ -178,14 +179,14 @@ pub fn compare(prediction: &Prediction, live: &LiveSide) -> Outcome {
     });
     // After a failover, the master does not list the tasks of an agent until it is back.
     if state.agents_missing > 0 && outcome.lost() > 0 {
-        return Outcome {
+        return RestoreOutcome {
             format: FORMAT,
             at_ms: live.at_ms,
             unknown: Some(format!(
                 "{} agents have not reconnected to the Mesos master yet, and missing tasks may run there",
                 state.agents_missing
             )),
-            ..Outcome::default()
+            ..RestoreOutcome::default()
         };
     }
     for id in new.into_values().flatten() {
@@ -195,16 +196,19 @@ pub fn compare(prediction: &Prediction, live: &LiveSide) -> Outcome {
     outcome
 }
 
-fn framework(own_framework: Option<&Framework>, state: &MasterState) -> FrameworkSeen {
-    if own_framework.is_some_and(|framework| framework.standing == Standing::Active) {
-        FrameworkSeen::AsPredicted
+fn framework_outcome(
+    own_framework: Option<&MesosFramework>,
+    state: &MasterState,
+) -> FrameworkOutcome {
+    if own_framework.is_some_and(|framework| framework.status == FrameworkStatus::Active) {
+        FrameworkOutcome::AsPredicted
     } else if state
-        .aurora()
-        .any(|framework| framework.standing == Standing::Active)
+        .aurora_frameworks()
+        .any(|framework| framework.status == FrameworkStatus::Active)
     {
-        FrameworkSeen::Another
+        FrameworkOutcome::Another
     } else {
-        FrameworkSeen::NotYet
+        FrameworkOutcome::NotYet
     }
 }
 
@@ -212,15 +216,15 @@ fn framework(own_framework: Option<&Framework>, state: &MasterState) -> Framewor
 type NewTasks = BTreeMap<JobInstance, Vec<String>>;
 
 /// Removes the new tasks of the same instance as this one, and returns whether there were any.
-fn take_successor(new: &mut NewTasks, job: &str, id: &str) -> bool {
+fn remove_successor(new: &mut NewTasks, job: &str, id: &str) -> bool {
     job_instance(job, id).is_some_and(|instance| new.remove(&instance).is_some())
 }
 
-fn new_tasks(prediction: &Prediction, tasks: &MasterTasks) -> NewTasks {
+fn new_tasks(prediction: &ImpactPrediction, tasks: &MasterTasks) -> NewTasks {
     let mut new = NewTasks::new();
-    for (task, is_predicted) in tasks.iter().zip(prediction.marks(tasks, |_| true)) {
+    for (task, is_predicted) in tasks.iter().zip(prediction.mask(tasks, |_| true)) {
         if !is_predicted && task.state.is_alive() {
-            let instance = instance_in(task.id, task.name).unwrap_or(-1);
+            let instance = instance_from_id(task.id, task.name).unwrap_or(-1);
             new.entry((task.name.to_owned(), instance))
                 .or_default()
                 .push(task.id.to_owned());
@@ -229,7 +233,7 @@ fn new_tasks(prediction: &Prediction, tasks: &MasterTasks) -> NewTasks {
     new
 }
 
-fn ended_by_itself(live: &LiveSide, id: &str) -> bool {
+fn has_ended_by_itself(live: &LiveSide, id: &str) -> bool {
     let task = live.scheduler_tasks().and_then(|tasks| tasks.find(id));
     task.is_some_and(|task| {
         matches!(
@@ -239,14 +243,14 @@ fn ended_by_itself(live: &LiveSide, id: &str) -> bool {
     })
 }
 
-impl Outcome {
+impl RestoreOutcome {
     /// Returns how many tasks are gone.
     pub fn lost(&self) -> u64 {
         self.killed.count + self.killed_besides.count + self.gone_unpredicted.count
     }
 
     /// Describes the gone tasks, grouped as in the prediction; empty if there are none.
-    pub fn lost_in_words(&self) -> String {
+    pub fn describe_lost(&self) -> String {
         let later = self
             .killed_besides
             .count
@@ -279,7 +283,7 @@ impl Outcome {
     }
 
     /// Describes the result, one sentence per line; differences come first.
-    pub fn words(&self) -> Vec<String> {
+    pub fn describe(&self) -> Vec<String> {
         if let Some(why) = &self.unknown {
             return vec![format!("It is unknown what happened to the tasks: {why}.")];
         }
@@ -341,12 +345,12 @@ impl Outcome {
             .collect();
         sentences.push(
             match self.framework {
-                FrameworkSeen::AsPredicted => "A scheduler is registered with the framework of the backup.",
-                FrameworkSeen::NotYet => "No scheduler is registered with the framework of the backup yet.",
-                FrameworkSeen::Another => {
+                FrameworkOutcome::AsPredicted => "A scheduler is registered with the framework of the backup.",
+                FrameworkOutcome::NotYet => "No scheduler is registered with the framework of the backup yet.",
+                FrameworkOutcome::Another => {
                     "A scheduler is registered with ANOTHER framework, not with the one of the backup."
                 }
-                FrameworkSeen::Unknown => "It is unknown which framework is registered.",
+                FrameworkOutcome::Unknown => "It is unknown which framework is registered.",
             }
             .to_owned(),
         );

@@ -6,9 +6,9 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{
-    assess::Compared,
-    fate::Fate,
-    model::{FORMAT, Verdict},
+    assess::Assessment,
+    fate::TaskFate,
+    model::{FORMAT, ImpactVerdict},
     sides::BackupSide,
 };
 use crate::task_table::MasterTasks;
@@ -19,16 +19,16 @@ pub struct PredictedJob {
     /// Common beginning of all its task ids.
     pub prefix: String,
     /// The rest of each id, by fate, one per line.
-    pub tasks: BTreeMap<Fate, String>,
+    pub tasks: BTreeMap<TaskFate, String>,
 }
 
 /// The prediction of an earlier step.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct Prediction {
+pub struct ImpactPrediction {
     /// Format of this value.
     pub format: u32,
     /// The result as one word.
-    pub verdict: Verdict,
+    pub verdict: ImpactVerdict,
     /// When the backup was taken, in milliseconds since the epoch.
     pub backup_timestamp_ms: Option<i64>,
     /// When the running tasks were read, in milliseconds since the epoch.
@@ -43,24 +43,24 @@ pub struct Prediction {
     pub jobs: BTreeMap<String, PredictedJob>,
 }
 
-impl Prediction {
+impl ImpactPrediction {
     /// Creates the prediction from the comparison.
-    pub(super) fn of(backup: &BackupSide, compared: &Compared<'_>) -> Self {
+    pub(super) fn new(backup: &BackupSide, compared: &Assessment<'_>) -> Self {
         let mut jobs: BTreeMap<String, PredictedJob> = BTreeMap::new();
         let mut unnamed = 0;
-        each_task(backup, compared, |job, id, _| {
+        for_each_task(backup, compared, |job, id, _| {
             // Ids are stored one per line, and Aurora's ids contain no line breaks.
             if id.contains('\n') {
                 unnamed += 1;
                 return;
             }
             if let Some(predicted) = jobs.get_mut(job) {
-                shorten(&mut predicted.prefix, id);
+                keep_common_prefix(&mut predicted.prefix, id);
             } else {
                 jobs.entry(job.to_owned()).or_default().prefix = id.to_owned();
             }
         });
-        each_task(backup, compared, |job, id, fate| {
+        for_each_task(backup, compared, |job, id, fate| {
             if let Some(predicted) = jobs.get_mut(job)
                 && let Some(suffix) = id
                     .strip_prefix(predicted.prefix.as_str())
@@ -84,7 +84,7 @@ impl Prediction {
     }
 
     /// Returns how many tasks have this fate.
-    pub fn count(&self, fate: Fate) -> u64 {
+    pub fn count(&self, fate: TaskFate) -> u64 {
         self.jobs
             .values()
             .filter_map(|job| job.tasks.get(&fate))
@@ -93,9 +93,9 @@ impl Prediction {
     }
 
     /// Returns for each of the master's tasks whether it is predicted with a fate that `is_wanted`.
-    pub(super) fn marks(&self, tasks: &MasterTasks, is_wanted: fn(Fate) -> bool) -> Vec<bool> {
+    pub(super) fn mask(&self, tasks: &MasterTasks, is_wanted: fn(TaskFate) -> bool) -> Vec<bool> {
         let mut marks = vec![false; tasks.len()];
-        self.each(|_, id, fate| {
+        self.for_each_task(|_, id, fate| {
             if is_wanted(fate)
                 && let Some(mark) = tasks
                     .position(id)
@@ -108,7 +108,7 @@ impl Prediction {
     }
 
     /// Calls `visit` for every task, with job, id and fate.
-    pub fn each(&self, mut visit: impl FnMut(&str, &str, Fate)) {
+    pub fn for_each_task(&self, mut visit: impl FnMut(&str, &str, TaskFate)) {
         let mut id = String::new();
         for (job, predicted) in &self.jobs {
             for (fate, suffixes) in &predicted.tasks {
@@ -123,19 +123,19 @@ impl Prediction {
 }
 
 /// Calls `visit` for every task that had not ended before, with job, id and fate.
-fn each_task(
+fn for_each_task(
     backup: &BackupSide,
-    compared: &Compared<'_>,
-    mut visit: impl FnMut(&str, &str, Fate),
+    compared: &Assessment<'_>,
+    mut visit: impl FnMut(&str, &str, TaskFate),
 ) {
-    for (task, fate) in backup.tasks.iter().zip(&compared.of_backup) {
-        if let Some(fate) = fate.filter(|fate| *fate != Fate::History) {
+    for (task, fate) in backup.tasks.iter().zip(&compared.backup_fates) {
+        if let Some(fate) = fate.filter(|fate| *fate != TaskFate::History) {
             visit(task.name, task.id, fate);
         }
     }
-    for (position, fate) in compared.of_live.iter().enumerate() {
+    for (position, fate) in compared.live_fates.iter().enumerate() {
         if let Some(fate) = fate
-            && let Some(task) = compared.truth.at(position)
+            && let Some(task) = compared.source.task_at(position)
         {
             visit(&task.job, &task.id, *fate);
         }
@@ -143,7 +143,7 @@ fn each_task(
 }
 
 /// Shortens `prefix` to the common beginning.
-fn shorten(prefix: &mut String, id: &str) {
+fn keep_common_prefix(prefix: &mut String, id: &str) {
     if id.starts_with(prefix.as_str()) {
         return;
     }

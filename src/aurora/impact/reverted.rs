@@ -6,11 +6,11 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{
-    assess::Source,
+    assess::LiveSource,
     sides::{BackupSide, LiveSide, SchedulerSide},
 };
-use crate::interner::Amount;
-use crate::task_table::{TaskTable, fractional};
+use crate::interner::TaskResources;
+use crate::task_table::{TaskTable, to_mesos_resources};
 use crate::types::{
     JobConfiguration, JobUpdateStatus, MaintenanceMode, ResourceAggregate, ScheduleStatus,
     TaskConfig, locked_job,
@@ -19,14 +19,15 @@ use crate::types::{
 /// Maximum number of listed items per kind.
 const ITEMS_MAX: usize = 10_000;
 /// Maximum number of different configurations per job; a job under update has two.
-const KINDS_MAX: usize = 8;
+const CONFIGS_MAX: usize = 8;
 
 /// The change of an item.
 #[derive(
     Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
 )]
 #[serde(rename_all = "kebab-case")]
-pub enum Change {
+#[schemars(rename = "Change")]
+pub enum RevertedChange {
     /// Created since the backup: gone after the restore.
     Vanishes,
     /// Removed since the backup: back after the restore.
@@ -45,9 +46,10 @@ pub enum Change {
 
 /// One reverted item.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
-pub struct Item {
+#[schemars(rename = "Item")]
+pub struct RevertedItem {
     /// The change.
-    pub change: Change,
+    pub change: RevertedChange,
     /// Name of the job, role or host.
     pub name: String,
     /// Differences or details.
@@ -56,13 +58,14 @@ pub struct Item {
 
 /// Items of one kind.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct Section {
+#[schemars(rename = "Section")]
+pub struct RevertedSection {
     /// Number in the backup; `None` if they are stored as SQL statements.
     pub in_backup: Option<u64>,
     /// Whether the current state is known.
     pub compared: bool,
     /// Items that change; without a comparison, the items in the backup.
-    pub items: Vec<Item>,
+    pub items: Vec<RevertedItem>,
     /// Number of items that are not listed.
     pub more: u64,
 }
@@ -71,20 +74,20 @@ pub struct Section {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Reverted {
     /// Jobs with tasks.
-    pub jobs: Section,
+    pub jobs: RevertedSection,
     /// Cron jobs.
-    pub cron_jobs: Section,
+    pub cron_jobs: RevertedSection,
     /// Quotas.
-    pub quotas: Section,
+    pub quotas: RevertedSection,
     /// Unfinished job updates.
-    pub updates: Section,
+    pub updates: RevertedSection,
     /// Maintenance of hosts.
-    pub maintenance: Section,
+    pub maintenance: RevertedSection,
     /// Locks, up to 0.19.
-    pub locks: Section,
+    pub locks: RevertedSection,
 }
 
-impl Section {
+impl RevertedSection {
     /// Begins a section. `count` is unknown if it is 0 and the items may be stored as SQL statements.
     fn new(count: usize, in_sql: bool) -> Self {
         Self {
@@ -93,8 +96,8 @@ impl Section {
         }
     }
 
-    fn add(&mut self, change: Change, name: &str, description: String) {
-        self.items.push(Item {
+    fn add(&mut self, change: RevertedChange, name: &str, description: String) {
+        self.items.push(RevertedItem {
             change,
             name: name.to_owned(),
             words: description,
@@ -109,7 +112,11 @@ impl Section {
     }
 }
 
-pub(super) fn judge(backup: &BackupSide, live: &LiveSide, source: Source<'_>) -> Reverted {
+pub(super) fn find_reverted(
+    backup: &BackupSide,
+    live: &LiveSide,
+    source: LiveSource<'_>,
+) -> Reverted {
     let no_answers = SchedulerSide::default();
     let scheduler = live.scheduler.as_ref().unwrap_or(&no_answers);
     Reverted {
@@ -123,7 +130,7 @@ pub(super) fn judge(backup: &BackupSide, live: &LiveSide, source: Source<'_>) ->
 }
 
 /// Configuration of a task: resources, service or not, owner.
-type Kind<'a> = (Amount, bool, &'a str);
+type ConfigKey<'a> = (TaskResources, bool, &'a str);
 
 /// Tasks of a job, for the comparison.
 #[derive(Default)]
@@ -131,7 +138,7 @@ struct JobTasks<'a> {
     active: u64,
     /// How many of them are being killed, and do not return.
     killing: u64,
-    kinds: Vec<Kind<'a>>,
+    configs: Vec<ConfigKey<'a>>,
 }
 
 fn by_job(tasks: &TaskTable) -> BTreeMap<&str, JobTasks<'_>> {
@@ -143,17 +150,17 @@ fn by_job(tasks: &TaskTable) -> BTreeMap<&str, JobTasks<'_>> {
         let job = jobs.entry(task.name).or_default();
         job.active += 1;
         job.killing += u64::from(task.state == ScheduleStatus::Killing);
-        let config = (task.amount, task.is_service, task.owner);
-        if !job.kinds.contains(&config) && job.kinds.len() < KINDS_MAX {
-            job.kinds.push(config);
+        let config = (task.resources, task.is_service, task.owner);
+        if !job.configs.contains(&config) && job.configs.len() < CONFIGS_MAX {
+            job.configs.push(config);
         }
     }
     jobs
 }
 
-fn jobs(backup: &BackupSide, scheduler: &SchedulerSide, source: Source<'_>) -> Section {
+fn jobs(backup: &BackupSide, scheduler: &SchedulerSide, source: LiveSource<'_>) -> RevertedSection {
     let old = by_job(&backup.tasks);
-    let mut section = Section::new(old.len(), false);
+    let mut section = RevertedSection::new(old.len(), false);
     if let Some(tasks) = &scheduler.tasks {
         section.compared = true;
         let current = by_job(tasks);
@@ -163,22 +170,22 @@ fn jobs(backup: &BackupSide, scheduler: &SchedulerSide, source: Source<'_>) -> S
                 .map(|before| job_differences(before, job_tasks))
             {
                 None => section.add(
-                    Change::Vanishes,
+                    RevertedChange::Vanishes,
                     job,
                     format!("{} active, none in the backup", job_tasks.active),
                 ),
                 Some(description) if description.is_empty() => {}
-                Some(description) => section.add(Change::Changes, job, description),
+                Some(description) => section.add(RevertedChange::Changes, job, description),
             }
         }
         for (job, job_tasks) in old.iter().filter(|(job, _)| !current.contains_key(*job)) {
             section.add(
-                Change::ComesBack,
+                RevertedChange::ComesBack,
                 job,
                 format!("{} active in the backup, none now", job_tasks.active),
             );
         }
-    } else if let Source::Master(_, tasks) = source {
+    } else if let LiveSource::Master(_, tasks) = source {
         section.compared = true;
         let mut current: BTreeMap<&str, u64> = BTreeMap::new();
         for task in tasks.alive() {
@@ -186,7 +193,7 @@ fn jobs(backup: &BackupSide, scheduler: &SchedulerSide, source: Source<'_>) -> S
         }
         for (job, count) in current.iter().filter(|(job, _)| !old.contains_key(*job)) {
             section.add(
-                Change::Vanishes,
+                RevertedChange::Vanishes,
                 job,
                 format!("{count} running, none active in the backup"),
             );
@@ -195,7 +202,7 @@ fn jobs(backup: &BackupSide, scheduler: &SchedulerSide, source: Source<'_>) -> S
             let active = job_tasks.active - job_tasks.killing;
             if active > 0 && !current.contains_key(job) {
                 section.add(
-                    Change::ComesBack,
+                    RevertedChange::ComesBack,
                     job,
                     format!("{active} active in the backup, none running"),
                 );
@@ -206,7 +213,7 @@ fn jobs(backup: &BackupSide, scheduler: &SchedulerSide, source: Source<'_>) -> S
 }
 
 /// Joins the descriptions of those differences that exist.
-fn listed(differences: &[(bool, &str)]) -> String {
+fn join_differences(differences: &[(bool, &str)]) -> String {
     let descriptions: Vec<&str> = differences
         .iter()
         .filter_map(|(exists, description)| exists.then_some(*description))
@@ -216,26 +223,35 @@ fn listed(differences: &[(bool, &str)]) -> String {
 
 fn job_differences<'a>(old: &JobTasks<'a>, current: &JobTasks<'a>) -> String {
     let instances = format!("{} instances instead of {}", old.active, current.active);
-    listed(&[
+    join_differences(&[
         (old.active != current.active, &instances),
-        (differ(old, current, |config| config.0), "other resources"),
-        (differ(old, current, |config| config.1), "service or not"),
-        (differ(old, current, |config| config.2), "another owner"),
+        (
+            has_other_config(old, current, |config| config.0),
+            "other resources",
+        ),
+        (
+            has_other_config(old, current, |config| config.1),
+            "service or not",
+        ),
+        (
+            has_other_config(old, current, |config| config.2),
+            "another owner",
+        ),
     ])
 }
 
 /// Returns whether a part of some configuration in the backup is in no current one.
-fn differ<'a, T: PartialEq>(
+fn has_other_config<'a, T: PartialEq>(
     then: &JobTasks<'a>,
     current: &JobTasks<'a>,
-    part: fn(&Kind<'a>) -> T,
+    part: fn(&ConfigKey<'a>) -> T,
 ) -> bool {
-    then.kinds
+    then.configs
         .iter()
-        .any(|old| !current.kinds.iter().any(|new| part(new) == part(old)))
+        .any(|old| !current.configs.iter().any(|new| part(new) == part(old)))
 }
 
-fn cron_jobs(backup: &BackupSide, scheduler: &SchedulerSide) -> Section {
+fn cron_jobs(backup: &BackupSide, scheduler: &SchedulerSide) -> RevertedSection {
     let old: BTreeMap<_, _> = backup
         .cron_jobs
         .iter()
@@ -247,23 +263,23 @@ fn cron_jobs(backup: &BackupSide, scheduler: &SchedulerSide) -> Section {
         .flatten()
         .filter(|job| !job.schedule().is_empty());
     let current: BTreeMap<_, _> = jobs.map(|job| (job.name(), job)).collect();
-    let mut section = Section::new(old.len(), backup.tasks_in_sql);
+    let mut section = RevertedSection::new(old.len(), backup.tasks_in_sql);
     section.compared = scheduler.jobs.is_some();
     for (name, job) in &current {
         match old.get(name).map(|before| cron_differences(before, job)) {
             None => section.add(
-                Change::Vanishes,
+                RevertedChange::Vanishes,
                 name,
                 format!("runs at {}", job.schedule()),
             ),
             Some(description) if description.is_empty() => {}
-            Some(description) => section.add(Change::Changes, name, description),
+            Some(description) => section.add(RevertedChange::Changes, name, description),
         }
     }
     let change = if section.compared {
-        Change::ComesBack
+        RevertedChange::ComesBack
     } else {
-        Change::InBackup
+        RevertedChange::InBackup
     };
     for (name, job) in old.iter().filter(|(name, _)| !current.contains_key(*name)) {
         section.add(change, name, format!("runs at {}", job.schedule()));
@@ -309,7 +325,7 @@ fn cron_differences(old: &JobConfiguration, current: &JobConfiguration) -> Strin
             (old.priority != current.priority, "another priority"),
         ]);
     }
-    listed(&differences)
+    join_differences(&differences)
 }
 
 fn executor_data(config: &TaskConfig) -> Option<&String> {
@@ -321,63 +337,67 @@ fn executor_data(config: &TaskConfig) -> Option<&String> {
 struct Quota([f64; 3]);
 
 impl Quota {
-    fn of(quota: &ResourceAggregate) -> Self {
-        let (cpus, ram, disk) = fractional(quota.resources_flat());
+    fn from_aggregate(quota: &ResourceAggregate) -> Self {
+        let (cpus, ram, disk) = to_mesos_resources(quota.resources_flat());
         Self([cpus, ram, disk].map(Option::unwrap_or_default))
     }
 
     /// The API answers with zeros for a role without a quota.
-    fn is_nothing(self) -> bool {
+    fn is_zero(self) -> bool {
         self.0.iter().all(|amount| *amount == 0.0)
     }
 
-    fn words(self) -> String {
+    fn describe(self) -> String {
         let [cpus, ram, disk] = self.0;
         format!("{cpus} CPUs, {ram} MiB RAM, {disk} MiB disk")
     }
 }
 
-fn quotas(backup: &BackupSide, scheduler: &SchedulerSide) -> Section {
+fn quotas(backup: &BackupSide, scheduler: &SchedulerSide) -> RevertedSection {
     let old: BTreeMap<_, _> = backup
         .quotas
         .iter()
         .map(|config| {
             (
                 &config.role,
-                config.quota.as_ref().map(Quota::of).unwrap_or_default(),
+                config
+                    .quota
+                    .as_ref()
+                    .map(Quota::from_aggregate)
+                    .unwrap_or_default(),
             )
         })
         .collect();
     let current = scheduler.quotas.as_ref();
-    let mut section = Section::new(backup.quotas.len(), backup.in_sql);
+    let mut section = RevertedSection::new(backup.quotas.len(), backup.has_sql);
     section.compared = current.is_some() && section.in_backup.is_some();
     for (role, before) in &old {
         match current
             .and_then(|current| current.get(*role))
-            .map(Quota::of)
+            .map(Quota::from_aggregate)
         {
-            None => section.add(Change::InBackup, role, before.words()),
-            Some(quota) if quota.is_nothing() && !before.is_nothing() => {
-                section.add(Change::ComesBack, role, before.words());
+            None => section.add(RevertedChange::InBackup, role, before.describe()),
+            Some(quota) if quota.is_zero() && !before.is_zero() => {
+                section.add(RevertedChange::ComesBack, role, before.describe());
             }
             Some(quota) if quota.0.map(f64::to_bits) == before.0.map(f64::to_bits) => {}
             Some(quota) => section.add(
-                Change::Changes,
+                RevertedChange::Changes,
                 role,
-                format!("{} instead of {}", before.words(), quota.words()),
+                format!("{} instead of {}", before.describe(), quota.describe()),
             ),
         }
     }
     for (role, quota) in current.into_iter().flatten() {
-        let quota = Quota::of(quota);
-        if section.compared && !old.contains_key(role) && !quota.is_nothing() {
-            section.add(Change::Vanishes, role, quota.words());
+        let quota = Quota::from_aggregate(quota);
+        if section.compared && !old.contains_key(role) && !quota.is_zero() {
+            section.add(RevertedChange::Vanishes, role, quota.describe());
         }
     }
     section
 }
 
-fn updates(backup: &BackupSide, scheduler: &SchedulerSide) -> Section {
+fn updates(backup: &BackupSide, scheduler: &SchedulerSide) -> RevertedSection {
     let current: BTreeMap<_, _> = scheduler
         .updates
         .iter()
@@ -389,9 +409,9 @@ fn updates(backup: &BackupSide, scheduler: &SchedulerSide) -> Section {
             )
         })
         .collect();
-    let mut section = Section::new(
+    let mut section = RevertedSection::new(
         backup.updates.len(),
-        backup.in_sql && backup.updates_ended == 0,
+        backup.has_sql && backup.updates_ended == 0,
     );
     section.compared = scheduler.updates.is_some() && section.in_backup.is_some();
     let mut old = BTreeSet::new();
@@ -400,7 +420,7 @@ fn updates(backup: &BackupSide, scheduler: &SchedulerSide) -> Section {
             continue;
         };
         let name = summary.name();
-        let (change, mut description) = resumes(update.status());
+        let (change, mut description) = update_after_restore(update.status());
         if let Some(user) = &summary.user {
             description.extend([", started by ", user]);
         }
@@ -423,55 +443,58 @@ fn updates(backup: &BackupSide, scheduler: &SchedulerSide) -> Section {
             let description = format!(
                 "{status} now; the restored scheduler forgets it, and the instances that it has updated stay updated"
             );
-            section.add(Change::Vanishes, name, description);
+            section.add(RevertedChange::Vanishes, name, description);
         }
     }
     section
 }
 
 /// Returns what a restored scheduler does with an update in this state.
-fn resumes(status: Option<JobUpdateStatus>) -> (Change, String) {
+fn update_after_restore(status: Option<JobUpdateStatus>) -> (RevertedChange, String) {
     let Some(status) = status else {
         return (
-            Change::Resumes,
+            RevertedChange::Resumes,
             "in an unknown state; it may resume".to_owned(),
         );
     };
     match status {
         JobUpdateStatus::RollForwardPaused | JobUpdateStatus::RollBackPaused => {
-            (Change::Stays, format!("{status}: stays paused"))
+            (RevertedChange::Stays, format!("{status}: stays paused"))
         }
         JobUpdateStatus::RollForwardAwaitingPulse | JobUpdateStatus::RollBackAwaitingPulse => (
-            Change::Waits,
+            RevertedChange::Waits,
             format!("{status}: waits for a pulse, then resumes"),
         ),
         _ => (
-            Change::Resumes,
+            RevertedChange::Resumes,
             format!("{status}: resumes, and restarts or kills instances"),
         ),
     }
 }
 
-fn maintenance(backup: &BackupSide, scheduler: &SchedulerSide) -> Section {
+fn maintenance(backup: &BackupSide, scheduler: &SchedulerSide) -> RevertedSection {
     let old: BTreeMap<_, _> = backup
         .hosts
         .iter()
         .map(|host| (&host.host, host.mode.unwrap_or_default()))
         .collect();
     let current = scheduler.hosts.as_ref();
-    let mut section = Section::new(backup.hosts.len(), backup.in_sql);
+    let mut section = RevertedSection::new(backup.hosts.len(), backup.has_sql);
     section.compared = current.is_some() && section.in_backup.is_some();
     for (host, mode) in &old {
         let (change, mut description) = match mode {
             MaintenanceMode::Draining => (
-                Change::Resumes,
+                RevertedChange::Resumes,
                 "DRAINING: its tasks are killed and moved again".to_owned(),
             ),
-            mode => (Change::Stays, format!("{mode}: under maintenance again")),
+            mode => (
+                RevertedChange::Stays,
+                format!("{mode}: under maintenance again"),
+            ),
         };
         match current.map(|current| current.get(*host).unwrap_or(&MaintenanceMode::None)) {
             Some(live) if live != mode => description = format!("{description}; it is {live} now"),
-            Some(_) if change == Change::Stays => continue,
+            Some(_) if change == RevertedChange::Stays => continue,
             _ => {}
         }
         section.add(change, host, description);
@@ -479,7 +502,11 @@ fn maintenance(backup: &BackupSide, scheduler: &SchedulerSide) -> Section {
     for request in &backup.maintenance_requests {
         if !old.contains_key(&request.host) {
             let description = "the backup has a maintenance request: the host is drained";
-            section.add(Change::Resumes, &request.host, description.to_owned());
+            section.add(
+                RevertedChange::Resumes,
+                &request.host,
+                description.to_owned(),
+            );
         }
     }
     for (host, mode) in current.into_iter().flatten() {
@@ -487,14 +514,14 @@ fn maintenance(backup: &BackupSide, scheduler: &SchedulerSide) -> Section {
             let description = format!(
                 "{mode} now; the restored scheduler forgets it, and places tasks there again"
             );
-            section.add(Change::Vanishes, host, description);
+            section.add(RevertedChange::Vanishes, host, description);
         }
     }
     section
 }
 
 /// Lists the locks of the backup. Schedulers are not asked for their current locks.
-fn locks(backup: &BackupSide) -> Section {
+fn locks(backup: &BackupSide) -> RevertedSection {
     // Field 3 is the user.
     let users: BTreeMap<_, _> = backup
         .locks
@@ -506,9 +533,9 @@ fn locks(backup: &BackupSide) -> Section {
             )
         })
         .collect();
-    let mut section = Section::new(backup.locks.len(), backup.in_sql);
+    let mut section = RevertedSection::new(backup.locks.len(), backup.has_sql);
     for (job, user) in users {
-        section.add(Change::InBackup, &job, format!("locked by {user}"));
+        section.add(RevertedChange::InBackup, &job, format!("locked by {user}"));
     }
     section
 }

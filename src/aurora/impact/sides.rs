@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use crate::{
     brief::TaskBrief,
-    interner::Full,
-    mesos::state::{Framework, MasterState},
-    snapshot::{BriefSink, Walked, walk_from},
+    interner::InternerFull,
+    mesos::state::{MasterState, MesosFramework},
+    snapshot::{SnapshotInfo, SnapshotSink, walk_from},
     task_table::TaskTable,
     types::{
         HostAttributes, HostMaintenanceRequest, JobConfiguration, JobUpdateStatus,
@@ -18,7 +18,7 @@ use crate::{
 
 /// Why a backup cannot be compared.
 #[derive(Debug, thiserror::Error)]
-pub enum SideError {
+pub enum BackupSideError {
     /// It cannot be decoded completely.
     #[error("the backup cannot be read: {0}")]
     Unreadable(String),
@@ -29,7 +29,7 @@ pub enum SideError {
     Empty,
     /// It has more data than can be stored.
     #[error(transparent)]
-    Full(#[from] Full),
+    Full(#[from] InternerFull),
 }
 
 /// The parts of a backup that are compared. First walk the file into it, then call [`BackupSide::finish`].
@@ -43,7 +43,7 @@ pub struct BackupSide {
     /// Whether the commit of a staged backup wrote it.
     pub is_restored: bool,
     /// Part of the state is stored as SQL statements, which only a scheduler can run.
-    pub in_sql: bool,
+    pub has_sql: bool,
     /// The tasks and cron jobs are stored there too, and are loaded from there.
     pub tasks_in_sql: bool,
     pub tasks: TaskTable,
@@ -61,60 +61,60 @@ pub struct BackupSide {
     /// Maintenance requests, from 0.21.
     pub maintenance_requests: Vec<HostMaintenanceRequest>,
     /// Set if a task could not be stored; [`Self::finish`] then returns an error.
-    pub full: Option<Full>,
+    pub overflow: Option<InternerFull>,
 }
 
 impl BackupSide {
     /// Adds the facts about the whole file.
-    pub fn finished(mut self, info: Walked) -> Result<Self, SideError> {
-        if let Some(full) = self.full {
+    pub fn finish(mut self, info: SnapshotInfo) -> Result<Self, BackupSideError> {
+        if let Some(full) = self.overflow {
             return Err(full.into());
         }
         if let Some(error) = &info.error {
-            return Err(SideError::Unreadable(error.to_string()));
+            return Err(BackupSideError::Unreadable(error.to_string()));
         }
         if info
             .timestamp_ms
             .is_none_or(|timestamp_ms| timestamp_ms <= 0)
             && self.tasks.is_empty()
         {
-            return Err(SideError::Empty);
+            return Err(BackupSideError::Empty);
         }
         self.timestamp_ms = info.timestamp_ms;
         self.build_version = info.build_version();
         self.is_restored = info.is_restored();
         self.framework_id = info.framework_id();
-        self.in_sql = info.db_statements > 0;
+        self.has_sql = info.db_statements > 0;
         self.tasks_in_sql = info.has_tasks_in_sql();
         Ok(self)
     }
 
     /// Reads a whole file, without holding it in memory.
-    pub fn read(file: impl std::io::Read) -> Result<Self, SideError> {
+    pub fn read(file: impl std::io::Read) -> Result<Self, BackupSideError> {
         let mut side = Self::default();
         let info = walk_from(file, &mut side);
-        side.finished(info)
+        side.finish(info)
     }
 
     /// Returns Aurora's frameworks whose tasks a restored scheduler would not get.
     pub(super) fn other_frameworks<'a>(
         &self,
         state: &'a MasterState,
-    ) -> impl Iterator<Item = &'a Framework> {
+    ) -> impl Iterator<Item = &'a MesosFramework> {
         state
-            .aurora()
+            .aurora_frameworks()
             .filter(|framework| self.framework_id.as_ref() != Some(&framework.id))
     }
 
     /// Adds a task.
     pub fn add(&mut self, task: &TaskBrief<'_>) {
         if let Err(full) = self.tasks.add(task) {
-            self.full = Some(full);
+            self.overflow = Some(full);
         }
     }
 }
 
-impl BriefSink for BackupSide {
+impl SnapshotSink for BackupSide {
     fn task(&mut self, task: &TaskBrief<'_>) {
         self.add(task);
     }
@@ -153,18 +153,18 @@ impl BriefSink for BackupSide {
 
 /// The master's answer.
 #[derive(Debug, Clone, PartialEq)]
-pub enum Master {
+pub enum MasterAnswer {
     /// Its state.
     Answered(MasterState),
     /// No answer, and why.
-    Silent(String),
+    NoAnswer(String),
 }
 
-impl Master {
+impl MasterAnswer {
     pub(super) fn state(&self) -> Option<&MasterState> {
         match self {
             Self::Answered(state) => Some(state),
-            Self::Silent(_) => None,
+            Self::NoAnswer(_) => None,
         }
     }
 }
@@ -189,7 +189,7 @@ pub struct SchedulerSide {
 #[derive(Debug, Clone, PartialEq)]
 pub struct LiveSide {
     /// The master, which knows what really runs.
-    pub master: Master,
+    pub master: MasterAnswer,
     /// A scheduler, if one answers.
     pub scheduler: Option<SchedulerSide>,
     /// Version of the scheduler that will restore, if known from its package or a flag.
@@ -212,16 +212,16 @@ impl LiveSide {
     }
 
     /// Creates a value with only the master's answer.
-    pub fn of_master(state: MasterState) -> Self {
+    pub fn from_master(state: MasterState) -> Self {
         Self {
-            master: Master::Answered(state),
-            ..Self::silent("")
+            master: MasterAnswer::Answered(state),
+            ..Self::without_answers("")
         }
     }
 
     /// Creates a value without answers.
-    pub fn silent(why: impl Into<String>) -> Self {
-        let master = Master::Silent(why.into());
+    pub fn without_answers(why: impl Into<String>) -> Self {
+        let master = MasterAnswer::NoAnswer(why.into());
         Self {
             master,
             scheduler: None,

@@ -8,7 +8,8 @@ use super::sides::{BackupSide, LiveSide};
 /// Whether the two releases fit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
-pub enum VersionFit {
+#[schemars(rename = "VersionFit")]
+pub enum VersionCompatibility {
     /// The same release.
     Same,
     /// Another release, which can read it.
@@ -21,13 +22,14 @@ pub enum VersionFit {
 
 /// The judgement about the versions.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct VersionJudged {
+#[schemars(rename = "VersionJudged")]
+pub struct VersionCheck {
     /// Version that wrote the backup, if known.
     pub written_by: Option<String>,
     /// Version that will restore it.
     pub read_by: Option<String>,
     /// Whether they fit.
-    pub fit: VersionFit,
+    pub fit: VersionCompatibility,
     /// Description.
     pub words: String,
 }
@@ -35,37 +37,41 @@ pub struct VersionJudged {
 /// First release whose snapshots have everything in Thrift again.
 const SQL_ENDS: u32 = 19;
 /// First release that does not read the SQL.
-const SQL_FORGOTTEN: u32 = 20;
+const SQL_UNSUPPORTED: u32 = 20;
 /// First release that writes SQL.
 const SQL_BEGINS: u32 = 13;
 /// First release with quotas of exactly three kinds, maintenance requests and policies.
 const POLICIES_BEGIN: u32 = 21;
 
 /// Minor number of a version like `0.22.0` or `0.23.0-SNAPSHOT`.
-fn minor(version: &str) -> Option<u32> {
+fn minor_version(version: &str) -> Option<u32> {
     let mut parts = version.trim().trim_start_matches('v').split(['.', '-']);
     let major: u32 = parts.next()?.parse().ok()?;
     let minor = parts.next()?.parse().ok()?;
     (major == 0).then_some(minor)
 }
 
-pub(super) fn judge(backup: &BackupSide, live: &LiveSide) -> VersionJudged {
+pub(super) fn check(backup: &BackupSide, live: &LiveSide) -> VersionCheck {
     let written_by = backup.build_version.clone();
     let read_by = live.installed_version.clone().or(live.scheduler_version());
     let (fit, words) = match (&written_by, &read_by) {
-        (Some(writer), Some(reader)) if writer == reader => {
-            (VersionFit::Same, format!("written and read by {reader}"))
-        }
-        (writer, Some(reader)) => other(backup, writer.as_deref(), reader),
+        (Some(writer), Some(reader)) if writer == reader => (
+            VersionCompatibility::Same,
+            format!("written and read by {reader}"),
+        ),
+        (writer, Some(reader)) => check_different(backup, writer.as_deref(), reader),
         (Some(writer), None) => (
-            VersionFit::Unknown,
+            VersionCompatibility::Unknown,
             format!(
                 "written by {writer}, and not compared with the schedulers' version. Restore it with the same version"
             ),
         ),
-        (None, None) => (VersionFit::Unknown, unknown_writer(backup).to_owned()),
+        (None, None) => (
+            VersionCompatibility::Unknown,
+            describe_unknown_writer(backup).to_owned(),
+        ),
     };
-    VersionJudged {
+    VersionCheck {
         written_by,
         read_by,
         fit,
@@ -73,50 +79,57 @@ pub(super) fn judge(backup: &BackupSide, live: &LiveSide) -> VersionJudged {
     }
 }
 
-fn unknown_writer(backup: &BackupSide) -> &'static str {
+fn describe_unknown_writer(backup: &BackupSide) -> &'static str {
     if backup.is_restored {
         "the version that wrote it is unknown: it was written when a staged backup was committed"
-    } else if backup.in_sql {
+    } else if backup.has_sql {
         "written by 0.13 to 0.18; restore it with the same version"
     } else {
         "the version that wrote it is unknown"
     }
 }
 
-fn other(backup: &BackupSide, writer: Option<&str>, reader: &str) -> (VersionFit, String) {
-    let Some(reader_minor) = minor(reader) else {
+fn check_different(
+    backup: &BackupSide,
+    writer: Option<&str>,
+    reader: &str,
+) -> (VersionCompatibility, String) {
+    let Some(reader_minor) = minor_version(reader) else {
         return (
-            VersionFit::Unknown,
+            VersionCompatibility::Unknown,
             format!(
                 "{}; {reader} is not a known version",
-                unknown_writer(backup)
+                describe_unknown_writer(backup)
             ),
         );
     };
-    if backup.in_sql && reader_minor >= SQL_FORGOTTEN {
+    if backup.has_sql && reader_minor >= SQL_UNSUPPORTED {
         let why = format!(
             "part of the backup is stored as SQL statements, which {reader} ignores without an error: data that is only \
              there is lost (perhaps quotas, hosts, updates and locks)"
         );
-        return (VersionFit::Breaks, why);
+        return (VersionCompatibility::Breaks, why);
     }
-    let Some(writer_minor) = writer.and_then(minor) else {
+    let Some(writer_minor) = writer.and_then(minor_version) else {
         return (
-            VersionFit::Unknown,
-            format!("{}; {reader} will read it", unknown_writer(backup)),
+            VersionCompatibility::Unknown,
+            format!("{}; {reader} will read it", describe_unknown_writer(backup)),
         );
     };
     let writer = writer.unwrap_or_default();
     if writer_minor == reader_minor {
         return (
-            VersionFit::Reads,
+            VersionCompatibility::Reads,
             format!("written by {writer}, read by {reader}: the same release, another build"),
         );
     }
-    match loss(writer_minor, reader_minor, reader) {
-        Some(why) => (VersionFit::Breaks, format!("written by {writer}{why}")),
+    match describe_loss(writer_minor, reader_minor, reader) {
+        Some(why) => (
+            VersionCompatibility::Breaks,
+            format!("written by {writer}{why}"),
+        ),
         None => (
-            VersionFit::Reads,
+            VersionCompatibility::Reads,
             format!(
                 "written by {writer}, read by {reader}. Restore it with the version that wrote it"
             ),
@@ -125,8 +138,8 @@ fn other(backup: &BackupSide, writer: Option<&str>, reader: &str) -> (VersionFit
 }
 
 /// Describes what the reading release loses of a backup from the writing release, and why.
-fn loss(writer_minor: u32, reader_minor: u32, reader: &str) -> Option<String> {
-    if writer_minor >= SQL_FORGOTTEN && reader_minor < SQL_FORGOTTEN {
+fn describe_loss(writer_minor: u32, reader_minor: u32, reader: &str) -> Option<String> {
+    if writer_minor >= SQL_UNSUPPORTED && reader_minor < SQL_UNSUPPORTED {
         Some(format!(
             ": releases before 0.20, such as {reader}, cannot read it"
         ))
@@ -134,7 +147,7 @@ fn loss(writer_minor: u32, reader_minor: u32, reader: &str) -> Option<String> {
         Some(format!(
             ": {reader} loses its maintenance requests and policies"
         ))
-    } else if writer_minor < SQL_ENDS && reader_minor >= SQL_FORGOTTEN {
+    } else if writer_minor < SQL_ENDS && reader_minor >= SQL_UNSUPPORTED {
         Some(format!(
             ": releases from 0.20 on, such as {reader}, are not made to read it"
         ))

@@ -16,17 +16,17 @@ const LOW: FixedState = FixedState::with_seed(0x6964_7332);
 /// Fingerprints of ids.
 pub(super) struct DuplicateIds {
     parts: Vec<Vec<u128>>,
-    kept: u64,
+    stored: u64,
     /// The number of ids that were not compared.
-    pub(super) beyond: u64,
+    pub(super) unchecked: u64,
 }
 
 impl Default for DuplicateIds {
     fn default() -> Self {
         Self {
             parts: vec![Vec::new(); PARTS],
-            kept: 0,
-            beyond: 0,
+            stored: 0,
+            unchecked: 0,
         }
     }
 }
@@ -40,13 +40,13 @@ fn hash(state: &FixedState, id: &str) -> u64 {
 impl DuplicateIds {
     #[inline]
     pub(super) fn add(&mut self, id: &str) {
-        if self.kept >= FINGERPRINTS_MAX {
-            self.beyond += 1;
+        if self.stored >= FINGERPRINTS_MAX {
+            self.unchecked += 1;
             return;
         }
         let (high, low) = (hash(&HIGH, id), hash(&LOW, id));
         if let Some(part) = self.parts.get_mut((high >> 56) as usize) {
-            self.kept += 1;
+            self.stored += 1;
             part.push(u128::from(high) << 64 | u128::from(low));
         }
     }

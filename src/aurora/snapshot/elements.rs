@@ -2,7 +2,7 @@
 
 use super::task::TASK_CONFIG_UNMODELLED;
 use super::unusual_fields::UnusualFields;
-use super::walk::BriefSink;
+use super::walk::SnapshotSink;
 use crate::types::{
     HostAttributes, HostMaintenanceRequest, JobConfiguration, JobUpdateDetails, JobUpdateSummary,
     QuotaConfiguration, ResourceAggregate, StoredCronJob, StoredJobUpdateDetails, TaskConfig,
@@ -10,15 +10,15 @@ use crate::types::{
 use crate::value::Struct;
 
 /// Decodes one element, counts its unusual fields, and passes it on.
-pub(super) type Decode = fn(Struct, &mut UnusualFields, &mut dyn BriefSink);
+pub(super) type Decode = fn(Struct, &mut UnusualFields, &mut dyn SnapshotSink);
 
-pub(super) fn host(fields: Struct, unusual: &mut UnusualFields, sink: &mut dyn BriefSink) {
+pub(super) fn host(fields: Struct, unusual: &mut UnusualFields, sink: &mut dyn SnapshotSink) {
     let host = HostAttributes::from_struct(fields);
     unusual.check("hostAttributes", &host.other, HostAttributes::IDS);
     sink.host(host);
 }
 
-pub(super) fn cron_job(fields: Struct, unusual: &mut UnusualFields, sink: &mut dyn BriefSink) {
+pub(super) fn cron_job(fields: Struct, unusual: &mut UnusualFields, sink: &mut dyn SnapshotSink) {
     let stored = StoredCronJob::from_struct(fields);
     unusual.check("cronJobs", &stored.other, StoredCronJob::IDS);
     if let Some(job) = &stored.job_configuration {
@@ -43,7 +43,7 @@ pub(super) fn cron_job(fields: Struct, unusual: &mut UnusualFields, sink: &mut d
     sink.cron_job(stored);
 }
 
-pub(super) fn quota(fields: Struct, unusual: &mut UnusualFields, sink: &mut dyn BriefSink) {
+pub(super) fn quota(fields: Struct, unusual: &mut UnusualFields, sink: &mut dyn SnapshotSink) {
     let quota = QuotaConfiguration::from_struct(fields);
     unusual.check("quotaConfigurations", &quota.other, QuotaConfiguration::IDS);
     if let Some(amounts) = &quota.quota {
@@ -56,7 +56,7 @@ pub(super) fn quota(fields: Struct, unusual: &mut UnusualFields, sink: &mut dyn 
     sink.quota(quota);
 }
 
-pub(super) fn job_update(fields: Struct, unusual: &mut UnusualFields, sink: &mut dyn BriefSink) {
+pub(super) fn job_update(fields: Struct, unusual: &mut UnusualFields, sink: &mut dyn SnapshotSink) {
     let update = StoredJobUpdateDetails::from_struct(fields);
     unusual.check(
         "jobUpdateDetails",
@@ -83,7 +83,7 @@ pub(super) fn job_update(fields: Struct, unusual: &mut UnusualFields, sink: &mut
 pub(super) fn maintenance_request(
     fields: Struct,
     unusual: &mut UnusualFields,
-    sink: &mut dyn BriefSink,
+    sink: &mut dyn SnapshotSink,
 ) {
     let request = HostMaintenanceRequest::from_struct(fields);
     unusual.check(

@@ -35,17 +35,17 @@ mod utf8_check;
 mod walk;
 mod window;
 
-pub use log_entry::{WalkedEntry, walk_entry_from};
-pub use replica_file::{told_by_begin, told_by_end};
+pub use log_entry::{SnapshotEntryInfo, walk_entry_from};
+pub use replica_file::{describe_replica_file_by_head, describe_replica_file_by_tail};
 pub use summarize::{read_backup, read_backup_from};
 pub use summary::*;
 pub use task_list::list_tasks;
 pub use transaction::{BriefOp, brief_operations};
 pub use unusual_fields::FieldCounts;
-pub use walk::{BriefSink, WalkError, Walked, walk_from};
+pub use walk::{SnapshotInfo, SnapshotSink, WalkError, walk_from};
 pub use window::ELEMENT_BYTES_MAX;
 
-use crate::tbinary::{Reader, TBinaryError, encode_struct};
+use crate::tbinary::{TBinaryError, ThriftReader, encode_struct};
 use crate::types::Snapshot;
 
 /// Prefix of the name of a finished backup.
@@ -56,7 +56,9 @@ pub const BACKUP_TEMP_PREFIX: &str = "temp_";
 /// Decodes a whole snapshot as a scheduler does: bytes after its end are ignored. To judge a file, use
 /// [`read_backup`].
 pub fn decode_snapshot(bytes: &[u8]) -> Result<Snapshot, TBinaryError> {
-    Ok(Snapshot::from_struct(Reader::new(bytes).structure()?))
+    Ok(Snapshot::from_struct(
+        ThriftReader::new(bytes).read_struct()?,
+    ))
 }
 
 /// Encodes a snapshot. The bytes are a backup file.

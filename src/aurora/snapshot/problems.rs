@@ -1,19 +1,19 @@
 //! Finds the problems of a backup, and decides whether it can be restored.
 
-use super::summarize::Tally;
-use super::summary::{Fit, Problem, ProblemCode};
-use super::walk::{WalkError, Walked};
+use super::summarize::SnapshotTally;
+use super::summary::{ProblemCode, SnapshotProblem, Usability};
+use super::walk::{SnapshotInfo, WalkError};
 use crate::tbinary::TBinaryError;
 
 /// A backup with this many tasks certainly has a byte with the highest bit set.
 const TASKS_WITH_ALL_BITS: u64 = 5;
 
 #[derive(Default)]
-struct ProblemList(Vec<Problem>);
+struct ProblemList(Vec<SnapshotProblem>);
 
 impl ProblemList {
     fn add(&mut self, code: ProblemCode, message: impl Into<String>) {
-        self.0.push(Problem {
+        self.0.push(SnapshotProblem {
             code,
             message: message.into(),
         });
@@ -21,7 +21,7 @@ impl ProblemList {
 }
 
 /// `bits` are those that are set in any byte of the file.
-pub(super) fn fit(info: &Walked, tally: &Tally, bits: u8) -> Fit {
+pub(super) fn usability(info: &SnapshotInfo, tally: &SnapshotTally, bits: u8) -> Usability {
     if let Some(error) = &info.error {
         return unreadable(info, error);
     }
@@ -31,24 +31,24 @@ pub(super) fn fit(info: &Walked, tally: &Tally, bits: u8) -> Fit {
             ProblemCode::EmptySnapshot,
             "the first byte ends the snapshot; committing it would empty the cluster",
         );
-        return Fit::Unfit(problems.0);
+        return Usability::Unusable(problems.0);
     }
-    of_the_whole(&mut problems, info);
-    of_the_tasks(&mut problems, info, tally);
+    check_file(&mut problems, info);
+    check_tasks(&mut problems, info, tally);
     // The timestamps alone would contain such bytes.
     if bits < 0x80 && tally.tasks >= TASKS_WITH_ALL_BITS {
         let message = "a 7-bit transfer has changed its numbers. Copy it again, in binary mode";
         problems.add(ProblemCode::DamagedText, message);
     }
     if problems.0.is_empty() {
-        Fit::Fit
+        Usability::Usable
     } else {
-        Fit::Unfit(problems.0)
+        Usability::Unusable(problems.0)
     }
 }
 
 /// Judges a file that was not read to its end. Only its own bytes can make it unsafe.
-fn unreadable(info: &Walked, error: &WalkError) -> Fit {
+fn unreadable(info: &SnapshotInfo, error: &WalkError) -> Usability {
     let stop_message = format!(
         "decoding stops after {} of {} bytes: {error}",
         info.end, info.size
@@ -67,20 +67,20 @@ fn unreadable(info: &Walked, error: &WalkError) -> Fit {
         }
         WalkError::Bytes(_) => (ProblemCode::Undecodable, stop_message),
     };
-    let problems = vec![Problem { code, message }];
+    let problems = vec![SnapshotProblem { code, message }];
     match error {
-        WalkError::Bytes(_) => Fit::Unfit(problems),
-        _ => Fit::Unknown(problems),
+        WalkError::Bytes(_) => Usability::Unusable(problems),
+        _ => Usability::Unknown(problems),
     }
 }
 
-fn of_the_whole(problems: &mut ProblemList, info: &Walked) {
-    if info.trailing > 0 {
+fn check_file(problems: &mut ProblemList, info: &SnapshotInfo) {
+    if info.trailing_bytes > 0 {
         problems.add(
             ProblemCode::TrailingBytes,
             format!(
                 "{} bytes follow after the end of the snapshot at byte {}",
-                info.trailing, info.end
+                info.trailing_bytes, info.end
             ),
         );
     }
@@ -97,21 +97,21 @@ fn of_the_whole(problems: &mut ProblemList, info: &Walked) {
             "its metadata is missing, and with it the framework id",
         );
     }
-    if info.not_utf8 > 0 {
+    if info.invalid_texts > 0 {
         problems.add(
             ProblemCode::DamagedText,
             format!(
                 "{} texts are not UTF-8: the file was changed",
-                info.not_utf8
+                info.invalid_texts
             ),
         );
     }
-    if !info.strange_fields.is_empty() || info.mistyped.total > 0 {
+    if !info.strange_fields.is_empty() || info.mistyped_fields.total > 0 {
         let mut message = format!(
             "top-level fields {:?} and {} inner fields have a form that no release writes",
-            info.strange_fields, info.mistyped.total
+            info.strange_fields, info.mistyped_fields.total
         );
-        let places = info.mistyped.words();
+        let places = info.mistyped_fields.describe();
         if !places.is_empty() {
             message.extend([": ", &places]);
         }
@@ -119,8 +119,8 @@ fn of_the_whole(problems: &mut ProblemList, info: &Walked) {
     }
 }
 
-fn of_the_tasks(problems: &mut ProblemList, info: &Walked, tally: &Tally) {
-    if let Some(example) = &tally.incomplete_first {
+fn check_tasks(problems: &mut ProblemList, info: &SnapshotInfo, tally: &SnapshotTally) {
+    if let Some(example) = &tally.first_incomplete {
         problems.add(
             ProblemCode::IncompleteTasks,
             format!(
@@ -147,10 +147,10 @@ fn of_the_tasks(problems: &mut ProblemList, info: &Walked, tally: &Tally) {
     }
 }
 
-pub(super) fn warnings(info: &Walked, tally: &Tally) -> Vec<Problem> {
+pub(super) fn warnings(info: &SnapshotInfo, tally: &SnapshotTally) -> Vec<SnapshotProblem> {
     let mut problems = ProblemList::default();
     let in_sql = info.db_statements > 0;
-    if info.packed {
+    if info.is_compressed {
         let message = "it is compressed with gzip: unpack it (gunzip) before you stage it. The size here is the unpacked one";
         problems.add(ProblemCode::Compressed, message);
     }
@@ -180,11 +180,11 @@ pub(super) fn warnings(info: &Walked, tally: &Tally) -> Vec<Problem> {
             "the scheduler loads tasks and cron jobs from the SQL statements, not the ones that are counted here",
         );
     }
-    if info.unknown.total > 0 {
+    if info.unknown_fields.total > 0 {
         let message = format!(
             "{} fields are unknown up to release 0.23: {}",
-            info.unknown.total,
-            info.unknown.words()
+            info.unknown_fields.total,
+            info.unknown_fields.describe()
         );
         problems.add(ProblemCode::UnknownTaskFields, message);
     }
@@ -194,10 +194,10 @@ pub(super) fn warnings(info: &Walked, tally: &Tally) -> Vec<Problem> {
             "it was written by the commit of a staged backup: it has the time of that backup, and does not name its writer",
         );
     }
-    if tally.duplicates_not_sought > 0 {
+    if tally.unchecked_ids > 0 {
         let message = format!(
             "{} tasks were not checked for repeated ids",
-            tally.duplicates_not_sought
+            tally.unchecked_ids
         );
         problems.add(ProblemCode::DuplicatesNotSought, message);
     }

@@ -4,14 +4,14 @@
 /// The last bytes of a LevelDB table.
 const TABLE_END: [u8; 8] = [0x57, 0xfb, 0x80, 0x8b, 0x24, 0x75, 0x47, 0xdb];
 /// Digits of a position, which is the key of an entry.
-const KEY: usize = 10;
+const KEY_DIGITS: usize = 10;
 /// Bytes in which the first key of a table begins.
-const FIRST_KEY: usize = 24;
+const FIRST_KEY_OFFSET_MAX: usize = 24;
 /// The length of the header of each record: a checksum, a length, and whether it is complete.
 const RECORD_HEAD: usize = 7;
 
 /// The first bytes of a snapshot: the field with its time.
-const SNAPSHOT: [u8; 3] = [10, 0, 1];
+const SNAPSHOT_START: [u8; 3] = [10, 0, 1];
 
 /// Describes a file of a replicated log, and names the command that reads it.
 macro_rules! description {
@@ -25,8 +25,8 @@ macro_rules! description {
 }
 
 /// Describes the file that begins with these bytes, if it belongs to a replicated log.
-pub fn told_by_begin(head: &[u8]) -> Option<&'static str> {
-    if head.starts_with(&SNAPSHOT) {
+pub fn describe_replica_file_by_head(head: &[u8]) -> Option<&'static str> {
+    if head.starts_with(&SNAPSHOT_START) {
         return None;
     }
     let record = head.get(RECORD_HEAD..).unwrap_or_default();
@@ -38,7 +38,7 @@ pub fn told_by_begin(head: &[u8]) -> Option<&'static str> {
     } else if is_record && record.starts_with(b"\x01\x1aleveldb.") {
         Some(description!("a manifest"))
     } else if is_record
-        && matches!(record.get(12..14), Some([0 | 1, key]) if usize::from(*key) == KEY)
+        && matches!(record.get(12..14), Some([0 | 1, key]) if usize::from(*key) == KEY_DIGITS)
     {
         // A batch begins with its number and a count.
         record
@@ -46,29 +46,29 @@ pub fn told_by_begin(head: &[u8]) -> Option<&'static str> {
             .is_some_and(is_key)
             .then_some(description!("the newest part"))
     } else {
-        (0..FIRST_KEY)
+        (0..FIRST_KEY_OFFSET_MAX)
             .any(|offset| is_first_entry(head, offset))
-            .then_some(TABLE)
+            .then_some(TABLE_DESCRIPTION)
     }
 }
 
 /// Describes the file that ends with these bytes, if it belongs to a replicated log. A compressed table can only be
 /// recognized by its end.
-pub fn told_by_end(tail: &[u8]) -> Option<&'static str> {
-    tail.ends_with(&TABLE_END).then_some(TABLE)
+pub fn describe_replica_file_by_tail(tail: &[u8]) -> Option<&'static str> {
+    tail.ends_with(&TABLE_END).then_some(TABLE_DESCRIPTION)
 }
 
-const TABLE: &str = description!("a table");
+const TABLE_DESCRIPTION: &str = description!("a table");
 
 /// Returns whether the first entry of a table begins here. It has nothing in common with the one before it, and its
 /// key ends with eight bytes of LevelDB's own.
 fn is_first_entry(head: &[u8], offset: usize) -> bool {
-    matches!(head.get(offset..offset + 2), Some([0, length]) if usize::from(*length) == KEY + 8)
+    matches!(head.get(offset..offset + 2), Some([0, length]) if usize::from(*length) == KEY_DIGITS + 8)
         && (3..=7).any(|skip| head.get(offset + skip..).is_some_and(is_key))
 }
 
 fn is_key(text: &[u8]) -> bool {
-    text.get(..KEY)
+    text.get(..KEY_DIGITS)
         .is_some_and(|key| key.iter().all(u8::is_ascii_digit))
 }
 
@@ -97,9 +97,10 @@ mod tests {
             ),
         ] {
             assert!(
-                told_by_begin(head).is_some_and(|description| description.contains(expected)),
+                describe_replica_file_by_head(head)
+                    .is_some_and(|description| description.contains(expected)),
                 "{expected}: {:?}",
-                told_by_begin(head)
+                describe_replica_file_by_head(head)
             );
         }
         for other in [
@@ -110,9 +111,9 @@ mod tests {
             &[0; 64],
             &[1; 64],
         ] {
-            assert_eq!(told_by_begin(other), None);
+            assert_eq!(describe_replica_file_by_head(other), None);
         }
-        assert!(told_by_end(b"...\x57\xfb\x80\x8b\x24\x75\x47\xdb").is_some());
-        assert_eq!(told_by_end(b"\0"), None);
+        assert!(describe_replica_file_by_tail(b"...\x57\xfb\x80\x8b\x24\x75\x47\xdb").is_some());
+        assert_eq!(describe_replica_file_by_tail(b"\0"), None);
     }
 }

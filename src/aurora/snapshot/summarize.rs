@@ -3,11 +3,11 @@
 use super::duplicate_ids::DuplicateIds;
 use super::problems;
 use super::summary::{
-    BackupCounts, BackupLists, BackupSummary, CronBrief, HostBrief, JobCount, LISTED_BYTES_MAX,
-    LISTED_MAX, LockBrief, MaintenanceBrief, NotListed, QuotaBrief, UpdateBrief, Writer,
+    BackupCounts, BackupLists, BackupSummary, BackupWriter, CronBrief, HostBrief, JobCount,
+    LISTED_BYTES_MAX, LISTED_MAX, LockBrief, MaintenanceBrief, NotListed, QuotaBrief, UpdateBrief,
 };
-use super::task_counts::Groups;
-use super::walk::{BriefSink, walk_from};
+use super::task_counts::CountsByName;
+use super::walk::{SnapshotSink, walk_from};
 use crate::brief::{TaskBrief, job_name};
 use crate::types::{
     HostAttributes, HostMaintenanceRequest, MaintenanceMode, QuotaConfiguration, ScheduleStatus,
@@ -19,21 +19,18 @@ use std::io::Read;
 
 /// Reads a backup file from a stream and judges it.
 pub fn read_backup_from(reader: impl Read) -> BackupSummary {
-    let mut tally = Tally::default();
-    let mut bits = Bits {
-        from: reader,
-        seen: 0,
-    };
+    let mut tally = SnapshotTally::default();
+    let mut bits = BitRecorder { reader, seen: 0 };
     let info = walk_from(&mut bits, &mut tally);
     tally.finish();
-    let fit = problems::fit(&info, &tally, bits.seen);
+    let fit = problems::usability(&info, &tally, bits.seen);
     let warnings = problems::warnings(&info, &tally);
     let (in_sql, tasks_in_sql) = (info.db_statements > 0, info.has_tasks_in_sql());
     let metadata = info.metadata.unwrap_or_default();
     BackupSummary {
         size: info.size,
         timestamp_ms: info.timestamp_ms,
-        writer: Writer {
+        writer: BackupWriter {
             version: metadata.build_version().map(str::to_owned),
             made_by_restore: metadata.is_restored(),
             build: metadata.details.unwrap_or_default(),
@@ -44,22 +41,22 @@ pub fn read_backup_from(reader: impl Read) -> BackupSummary {
         counts: tally.counts(in_sql),
         newest_event_ms: tally.newest_event_ms,
         lists: tally.lists(),
-        unknown_fields: info.unknown,
-        mistyped_fields: info.mistyped,
-        fit,
+        unknown_fields: info.unknown_fields,
+        mistyped_fields: info.mistyped_fields,
+        usability: fit,
         warnings,
     }
 }
 
 /// Remembers which bits were set in any byte that was read.
-struct Bits<R> {
-    from: R,
+struct BitRecorder<R> {
+    reader: R,
     seen: u8,
 }
 
-impl<R: Read> Read for Bits<R> {
+impl<R: Read> Read for BitRecorder<R> {
     fn read(&mut self, buffer: &mut [u8]) -> std::io::Result<usize> {
-        let count = self.from.read(buffer)?;
+        let count = self.reader.read(buffer)?;
         // A build for size does not vectorize a loop over single bytes.
         let (words, rest) = buffer.get(..count).unwrap_or_default().as_chunks();
         let word = words
@@ -82,7 +79,7 @@ pub fn read_backup(bytes: &[u8]) -> BackupSummary {
 struct LimitedList<T> {
     items: Vec<T>,
     bytes: usize,
-    more: u64,
+    not_listed: u64,
 }
 
 impl<T> LimitedList<T> {
@@ -93,13 +90,13 @@ impl<T> LimitedList<T> {
             self.bytes = bytes;
             self.items.push(item);
         } else {
-            self.more += 1;
+            self.not_listed += 1;
         }
     }
 
     /// Returns the number of all entries, listed or not.
     fn count(&self) -> u64 {
-        self.items.len() as u64 + self.more
+        self.items.len() as u64 + self.not_listed
     }
 }
 
@@ -111,7 +108,7 @@ impl<T: Ord> LimitedList<T> {
 }
 
 #[derive(Default)]
-pub(super) struct Tally {
+pub(super) struct SnapshotTally {
     pub(super) tasks: u64,
     active_tasks: u64,
     pub(super) cron_jobs: u64,
@@ -122,10 +119,10 @@ pub(super) struct Tally {
     /// There are few states, so a list is fast enough.
     by_status: Vec<(ScheduleStatus, u64)>,
     other_statuses: u64,
-    by_job: Groups,
-    by_role: Groups,
-    by_environment: Groups,
-    by_host: Groups,
+    by_job: CountsByName,
+    by_role: CountsByName,
+    by_environment: CountsByName,
+    by_host: CountsByName,
     cron_list: LimitedList<CronBrief>,
     quota_list: LimitedList<QuotaBrief>,
     update_list: LimitedList<UpdateBrief>,
@@ -135,21 +132,21 @@ pub(super) struct Tally {
     newest_event_ms: Option<i64>,
     ids: DuplicateIds,
     pub(super) duplicates: u64,
-    pub(super) duplicates_not_sought: u64,
+    pub(super) unchecked_ids: u64,
     pub(super) incomplete: u64,
-    pub(super) incomplete_first: Option<String>,
+    pub(super) first_incomplete: Option<String>,
 }
 
-impl BriefSink for Tally {
+impl SnapshotSink for SnapshotTally {
     fn task(&mut self, task: &TaskBrief<'_>) {
         let active = task.status.is_active();
         self.tasks += 1;
         self.active_tasks += u64::from(active);
         self.count_status(task.status);
-        if let Some(missing) = incomplete(task) {
+        if let Some(missing) = missing_part(task) {
             self.incomplete += 1;
-            self.incomplete_first
-                .get_or_insert_with(|| format!("{:?} has no {missing}", shortened(task.id)));
+            self.first_incomplete
+                .get_or_insert_with(|| format!("{:?} has no {missing}", truncate_id(task.id)));
         }
         let count = JobCount {
             active: u64::from(active),
@@ -259,7 +256,7 @@ impl BriefSink for Tally {
 /// The most states that are counted separately. Eighteen exist, but a damaged file may have more.
 const STATUSES_MAX: usize = 64;
 
-impl Tally {
+impl SnapshotTally {
     #[inline]
     fn count_status(&mut self, status: ScheduleStatus) {
         let has_space = self.by_status.len() < STATUSES_MAX;
@@ -277,9 +274,9 @@ impl Tally {
     /// Does the work that has to wait until the last task was read.
     fn finish(&mut self) {
         let ids = std::mem::take(&mut self.ids);
-        self.duplicates_not_sought = ids.beyond;
+        self.unchecked_ids = ids.unchecked;
         self.duplicates = ids.count();
-        for ((role, environment, _), count) in self.by_job.each() {
+        for ((role, environment, _), count) in self.by_job.iter() {
             self.by_role.add(("", "", role), count);
             self.by_environment.add(("", "", environment), count);
         }
@@ -290,11 +287,12 @@ impl Tally {
             tasks: self.tasks,
             active_tasks: self.active_tasks,
             cron_jobs: self.cron_jobs,
-            quotas: known(self.quota_list.count(), in_sql),
-            host_attributes: known(self.hosts, in_sql),
-            job_updates: known(self.updates, in_sql),
-            active_job_updates: known(self.updates, in_sql).map(|_| self.update_list.count()),
-            locks: known(self.lock_list.count(), in_sql),
+            quotas: unless_in_sql(self.quota_list.count(), in_sql),
+            host_attributes: unless_in_sql(self.hosts, in_sql),
+            job_updates: unless_in_sql(self.updates, in_sql),
+            active_job_updates: unless_in_sql(self.updates, in_sql)
+                .map(|_| self.update_list.count()),
+            locks: unless_in_sql(self.lock_list.count(), in_sql),
             maintenance_requests: self.maintenance_list.count(),
         }
     }
@@ -311,16 +309,16 @@ impl Tally {
         }
         BackupLists {
             not_listed: NotListed {
-                by_job: self.by_job.more,
-                by_role: self.by_role.more,
-                by_environment: self.by_environment.more,
-                by_host: self.by_host.more,
-                cron_jobs: self.cron_list.more,
-                quotas: self.quota_list.more,
-                active_updates: self.update_list.more,
-                draining_hosts: self.host_list.more,
-                locks: self.lock_list.more,
-                maintenance_requests: self.maintenance_list.more,
+                by_job: self.by_job.not_listed,
+                by_role: self.by_role.not_listed,
+                by_environment: self.by_environment.not_listed,
+                by_host: self.by_host.not_listed,
+                cron_jobs: self.cron_list.not_listed,
+                quotas: self.quota_list.not_listed,
+                active_updates: self.update_list.not_listed,
+                draining_hosts: self.host_list.not_listed,
+                locks: self.lock_list.not_listed,
+                maintenance_requests: self.maintenance_list.not_listed,
             },
             by_status,
             by_role: self.by_role.counts(last_part),
@@ -340,7 +338,7 @@ impl Tally {
 }
 
 /// Returns a number, unless the release may store these elements as SQL statements.
-fn known(count: u64, in_sql: bool) -> Option<u64> {
+fn unless_in_sql(count: u64, in_sql: bool) -> Option<u64> {
     (count > 0 || !in_sql).then_some(count)
 }
 
@@ -348,7 +346,7 @@ fn last_part((_, _, name): (&str, &str, &str)) -> String {
     name.to_owned()
 }
 
-fn incomplete(task: &TaskBrief<'_>) -> Option<&'static str> {
+fn missing_part(task: &TaskBrief<'_>) -> Option<&'static str> {
     if task.id.is_empty() {
         Some("id")
     } else if matches!(task.status, ScheduleStatus::Other(_)) {
@@ -363,7 +361,7 @@ fn incomplete(task: &TaskBrief<'_>) -> Option<&'static str> {
 }
 
 /// Shortens an id for a message, because a damaged one may be very long.
-fn shortened(id: &str) -> &str {
+fn truncate_id(id: &str) -> &str {
     const QUOTED_BYTES_MAX: usize = 200;
     id.get(..id.floor_char_boundary(QUOTED_BYTES_MAX))
         .unwrap_or_default()

@@ -156,7 +156,8 @@ pub struct NotListed {
 
 /// The scheduler that wrote a backup.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct Writer {
+#[schemars(rename = "Writer")]
+pub struct BackupWriter {
     /// Version of the scheduler, if its build has one.
     pub version: Option<String>,
     /// Build properties, from release 0.10.
@@ -252,7 +253,7 @@ pub enum ProblemCode {
 
 /// A problem or a warning.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Problem {
+pub struct SnapshotProblem {
     /// What kind.
     pub code: ProblemCode,
     /// Description, with numbers and places.
@@ -261,13 +262,13 @@ pub struct Problem {
 
 /// Whether a backup is safe to restore.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Fit {
+pub enum Usability {
     /// Safe, as far as this can be checked without a scheduler.
-    Fit,
+    Usable,
     /// Unsafe, for at least one reason.
-    Unfit(Vec<Problem>),
+    Unusable(Vec<SnapshotProblem>),
     /// Unknown: the file could not be read to its end, for at least one reason that is not the file itself.
-    Unknown(Vec<Problem>),
+    Unknown(Vec<SnapshotProblem>),
 }
 
 /// The content of a backup, and whether it may be restored.
@@ -280,7 +281,7 @@ pub struct BackupSummary {
     /// Mesos framework id.
     pub framework_id: Option<String>,
     /// The scheduler that wrote it.
-    pub writer: Writer,
+    pub writer: BackupWriter,
     /// SQL statements, 0.13 to 0.18.
     pub sql_statements: u64,
     /// The statements also contain tasks and cron jobs, and such a release loads them from there, not the counted ones.
@@ -295,22 +296,22 @@ pub struct BackupSummary {
     pub unknown_fields: FieldCounts,
     /// Fields of another type than declared.
     pub mistyped_fields: FieldCounts,
-    pub fit: Fit,
+    pub usability: Usability,
     /// Problems that do not forbid a restore.
-    pub warnings: Vec<Problem>,
+    pub warnings: Vec<SnapshotProblem>,
 }
 
 impl BackupSummary {
     /// Returns whether it is safe to restore.
-    pub fn is_fit(&self) -> bool {
-        self.fit == Fit::Fit
+    pub fn is_usable(&self) -> bool {
+        self.usability == Usability::Usable
     }
 
     /// Returns the reasons against a restore.
-    pub fn problems(&self) -> &[Problem] {
-        match &self.fit {
-            Fit::Fit => &[],
-            Fit::Unfit(problems) | Fit::Unknown(problems) => problems,
+    pub fn problems(&self) -> &[SnapshotProblem] {
+        match &self.usability {
+            Usability::Usable => &[],
+            Usability::Unusable(problems) | Usability::Unknown(problems) => problems,
         }
     }
 

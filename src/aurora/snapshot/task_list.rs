@@ -1,6 +1,6 @@
 //! Lists the tasks of a backup, so that tests can compare a cluster with it.
 
-use super::walk::{BriefSink, WalkError, walk_from};
+use super::walk::{SnapshotSink, WalkError, walk_from};
 use crate::brief::TaskBrief;
 
 /// The parts of a [`TaskBrief`] that outlive the reading.
@@ -11,7 +11,7 @@ pub struct TaskRow {
     pub host: Option<String>,
 }
 
-impl BriefSink for Vec<TaskRow> {
+impl SnapshotSink for Vec<TaskRow> {
     fn task(&mut self, task: &TaskBrief<'_>) {
         self.push(TaskRow {
             id: task.id.to_owned(),

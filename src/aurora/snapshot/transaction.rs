@@ -4,13 +4,13 @@
 use super::task;
 use super::unusual_fields::UnusualFields;
 use crate::brief::TaskBrief;
-use crate::cursor::{Cursor, Skimmed, Stop};
+use crate::cursor::{CursorError, CursorResult, ThriftCursor};
 use crate::log_entry::Op;
-use crate::tbinary::Reader;
+use crate::tbinary::ThriftReader;
 use crate::value::TType;
 
 /// Maximum number of elements for which memory is reserved before they are read. Usually there is one.
-const AT_ONCE: usize = 16;
+const RESERVE_MAX: usize = 16;
 
 /// One operation.
 pub enum BriefOp<'a> {
@@ -23,43 +23,43 @@ pub enum BriefOp<'a> {
 /// Returns the operations of an entry that contains only a transaction. `None` for other entries, and if the whole
 /// entry must be decoded to understand it.
 pub fn brief_operations(entry: &[u8]) -> Option<Vec<BriefOp<'_>>> {
-    let mut cursor = Cursor::new(entry, 0).unjudged();
-    let ops = transaction(&mut cursor, &mut UnusualFields::default())
+    let mut cursor = ThriftCursor::new(entry, 0).without_utf8_check();
+    let ops = read_transaction(&mut cursor, &mut UnusualFields::default())
         .ok()
         .flatten()?;
-    (cursor.used() == entry.len()).then_some(ops)
+    (cursor.consumed() == entry.len()).then_some(ops)
 }
 
 /// Reads a transaction with the two fields of every release, in their order. `None` for any other form.
-fn transaction<'a>(
-    cursor: &mut Cursor<'a>,
+fn read_transaction<'a>(
+    cursor: &mut ThriftCursor<'a>,
     unusual: &mut UnusualFields,
-) -> Skimmed<Option<Vec<BriefOp<'a>>>> {
-    let Some(ops) = structs(cursor, unusual, 2, TType::List, operation)? else {
+) -> CursorResult<Option<Vec<BriefOp<'a>>>> {
+    let Some(ops) = read_structs(cursor, unusual, 2, TType::List, read_operation)? else {
         return Ok(None);
     };
     if cursor.field()? != Some((2, TType::I32)) {
         return Ok(None);
     }
     cursor.i32()?;
-    Ok(ends_twice(cursor)?.then_some(ops))
+    Ok(read_two_ends(cursor)?.then_some(ops))
 }
 
 /// Reads the start of a union whose `member` has a list or set of structs as field 1. `None` for any other form.
-fn structs<'a, T>(
-    cursor: &mut Cursor<'a>,
+fn read_structs<'a, T>(
+    cursor: &mut ThriftCursor<'a>,
     unusual: &mut UnusualFields,
     member: i16,
     container: TType,
-    read: impl Fn(&mut Cursor<'a>, &mut UnusualFields) -> Skimmed<T>,
-) -> Skimmed<Option<Vec<T>>> {
+    read: impl Fn(&mut ThriftCursor<'a>, &mut UnusualFields) -> CursorResult<T>,
+) -> CursorResult<Option<Vec<T>>> {
     if cursor.field()? != Some((member, TType::Struct)) || cursor.field()? != Some((1, container)) {
         return Ok(None);
     }
     let (TType::Struct, count) = cursor.seq_head()? else {
         return Ok(None);
     };
-    let mut items = Vec::with_capacity(count.min(AT_ONCE));
+    let mut items = Vec::with_capacity(count.min(RESERVE_MAX));
     for _ in 0..count {
         items.push(read(cursor, unusual)?);
     }
@@ -67,23 +67,26 @@ fn structs<'a, T>(
 }
 
 /// Returns whether the member and its union end here.
-fn ends_twice(cursor: &mut Cursor<'_>) -> Skimmed<bool> {
+fn read_two_ends(cursor: &mut ThriftCursor<'_>) -> CursorResult<bool> {
     Ok(cursor.field()?.is_none() && cursor.field()?.is_none())
 }
 
-fn operation<'a>(cursor: &mut Cursor<'a>, unusual: &mut UnusualFields) -> Skimmed<BriefOp<'a>> {
+fn read_operation<'a>(
+    cursor: &mut ThriftCursor<'a>,
+    unusual: &mut UnusualFields,
+) -> CursorResult<BriefOp<'a>> {
     let start = cursor.clone();
-    if let Some(tasks) = structs(cursor, unusual, 6, TType::Set, task::task)?
-        && ends_twice(cursor)?
+    if let Some(tasks) = read_structs(cursor, unusual, 6, TType::Set, task::read_task)?
+        && read_two_ends(cursor)?
     {
         return Ok(BriefOp::Tasks(tasks));
     }
     // It does more than save tasks, or something else.
     *cursor = start;
-    let fields = Reader::new(cursor.of_struct(0)?)
-        .structure()
-        .map_err(Stop::Bad)?;
-    Ok(BriefOp::Other(Op::of(fields)))
+    let fields = ThriftReader::new(cursor.struct_bytes(0)?)
+        .read_struct()
+        .map_err(CursorError::Invalid)?;
+    Ok(BriefOp::Other(Op::from_union(fields)))
 }
 
 #[cfg(test)]
@@ -108,7 +111,7 @@ mod tests {
             Op::SaveTasks(Vec::new()),
             Op::RemoveTasks(vec!["task-1".to_owned()]),
         ];
-        LogEntry::Transaction(Transaction::of(&ops)).encode()
+        LogEntry::Transaction(Transaction::from_ops(&ops)).encode()
     }
 
     #[test]
@@ -135,7 +138,7 @@ mod tests {
                     (BriefOp::Tasks(briefs), Some(Op::SaveTasks(tasks))) => {
                         assert_eq!(
                             briefs,
-                            tasks.iter().map(TaskBrief::of).collect::<Vec<_>>(),
+                            tasks.iter().map(TaskBrief::from_task).collect::<Vec<_>>(),
                             "byte {at}"
                         );
                     }

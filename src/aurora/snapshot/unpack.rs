@@ -3,12 +3,12 @@
 
 use flate2::read::MultiGzDecoder;
 use std::io::{self, Chain, Cursor, Read};
-use text::Packed;
+use text::ArchiveFormat;
 
 use super::replica_file;
 
 /// The first bytes of a snapshot after a transfer as text, which changes line ends.
-const AS_TEXT: &[u8] = b"\r\n\0\x01";
+const TEXT_MODE_START: &[u8] = b"\r\n\0\x01";
 /// The number of bytes that is enough to recognise every file type.
 const MAGIC_BYTES: u64 = 512;
 /// The number of bytes to check for text.
@@ -19,35 +19,35 @@ const RATIO_MAX: u64 = 250;
 const RATIO_FLOOR: u64 = 64 << 20;
 
 /// The file, with its first bytes, which were read to recognise its type.
-type Whole<R> = Chain<Cursor<Vec<u8>>, Rest<R>>;
+type Rejoined<R> = Chain<Cursor<Vec<u8>>, Rest<R>>;
 
 /// The rest of the stream. If it failed right after the first bytes, this returns the error.
 pub(super) struct Rest<R> {
-    from: R,
-    failed: Option<io::Error>,
+    reader: R,
+    error: Option<io::Error>,
 }
 
 impl<R: Read> Read for Rest<R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        self.failed
+        self.error
             .take()
-            .map_or_else(|| self.from.read(buffer), Err)
+            .map_or_else(|| self.reader.read(buffer), Err)
     }
 }
 
 /// The stream of a snapshot, compressed or not.
-pub(super) enum Unpack<R> {
+pub(super) enum Decompressor<R> {
     New(R),
-    Plain(Whole<R>),
-    Packed(Box<MultiGzDecoder<Counted<Whole<R>>>>, u64),
+    Plain(Rejoined<R>),
+    Gzip(Box<MultiGzDecoder<CountingReader<Rejoined<R>>>>, u64),
     /// Only for the moment in which one variant replaces another.
-    Nothing,
+    Replacing,
 }
 
 /// Counts the bytes that are read.
-pub(super) struct Counted<R>(R, u64);
+pub(super) struct CountingReader<R>(R, u64);
 
-impl<R: Read> Read for Counted<R> {
+impl<R: Read> Read for CountingReader<R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let count = self.0.read(buffer)?;
         self.1 += count as u64;
@@ -56,13 +56,13 @@ impl<R: Read> Read for Counted<R> {
 }
 
 /// Recognises a file that is certainly no backup by its first bytes.
-fn not_a_backup(head: &[u8]) -> Option<&'static str> {
+fn describe_other_file(head: &[u8]) -> Option<&'static str> {
     let text = head.get(..TEXT_BYTES).unwrap_or(head);
-    if let Some(description) = replica_file::told_by_begin(head) {
+    if let Some(description) = replica_file::describe_replica_file_by_head(head) {
         Some(description)
-    } else if Packed::told(head) == Some(Packed::Tar) {
+    } else if ArchiveFormat::detect(head) == Some(ArchiveFormat::Tar) {
         Some("it is a tar archive: unpack it with tar xf")
-    } else if head.starts_with(AS_TEXT) {
+    } else if head.starts_with(TEXT_MODE_START) {
         Some("it was transferred as text, which changed its bytes: copy it again, in binary mode")
     } else if text.len() == TEXT_BYTES && text.iter().all(|byte| is_text_byte(*byte)) {
         Some(
@@ -77,12 +77,12 @@ fn is_text_byte(byte: u8) -> bool {
     byte.is_ascii_graphic() || byte.is_ascii_whitespace() || byte >= 0x80
 }
 
-impl<R: Read> Unpack<R> {
-    pub(super) const fn is_packed(&self) -> bool {
-        matches!(self, Self::Packed(..))
+impl<R: Read> Decompressor<R> {
+    pub(super) const fn is_compressed(&self) -> bool {
+        matches!(self, Self::Gzip(..))
     }
 
-    fn told(mut reader: R) -> io::Result<Self> {
+    fn detect(mut reader: R) -> io::Result<Self> {
         let mut head = Vec::new();
         // Keep the bytes before a failure.
         let failed = reader
@@ -91,56 +91,58 @@ impl<R: Read> Unpack<R> {
             .read_to_end(&mut head)
             .err();
         // No snapshot begins like a compressed file: its first byte is the type of a field, or the end.
-        let packed = Packed::told(&head);
-        if let Some(format @ (Packed::By(_) | Packed::Zip)) = packed {
-            let program = format.unpack();
+        let packed = ArchiveFormat::detect(&head);
+        if let Some(format @ (ArchiveFormat::OtherCompressor(_) | ArchiveFormat::Zip)) = packed {
+            let program = format.unpack_command();
             return Err(io::Error::other(format!(
                 "it is compressed: unpack it with {program}"
             )));
         }
-        if let Some(why) = not_a_backup(&head) {
+        if let Some(why) = describe_other_file(&head) {
             return Err(io::Error::other(why));
         }
-        let packed = packed == Some(Packed::Gzip);
+        let packed = packed == Some(ArchiveFormat::Gzip);
         let stream = Cursor::new(head).chain(Rest {
-            from: reader,
-            failed,
+            reader,
+            error: failed,
         });
         Ok(if packed {
-            Self::Packed(Box::new(MultiGzDecoder::new(Counted(stream, 0))), 0)
+            Self::Gzip(Box::new(MultiGzDecoder::new(CountingReader(stream, 0))), 0)
         } else {
             Self::Plain(stream)
         })
     }
 }
 
-impl<R: Read> Read for Unpack<R> {
+impl<R: Read> Read for Decompressor<R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         if matches!(self, Self::New(_))
-            && let Self::New(reader) = std::mem::replace(self, Self::Nothing)
+            && let Self::New(reader) = std::mem::replace(self, Self::Replacing)
         {
-            *self = Self::told(reader)?;
+            *self = Self::detect(reader)?;
         }
         match self {
-            Self::New(_) | Self::Nothing => Ok(0),
+            Self::New(_) | Self::Replacing => Ok(0),
             Self::Plain(stream) => stream.read(buffer),
-            Self::Packed(decoder, unpacked_bytes) => {
+            Self::Gzip(decoder, unpacked_bytes) => {
                 let count = decoder.read(buffer)?;
                 let inner = buffer
                     .get(..count)
                     .filter(|_| *unpacked_bytes == 0)
                     .unwrap_or_default();
-                if let Some(format @ (Packed::Gzip | Packed::By(_))) = Packed::told(inner) {
+                if let Some(format @ (ArchiveFormat::Gzip | ArchiveFormat::OtherCompressor(_))) =
+                    ArchiveFormat::detect(inner)
+                {
                     return Err(io::Error::other(format!(
                         "it is compressed twice: gunzip it, then {}",
-                        format.unpack()
+                        format.unpack_command()
                     )));
                 }
-                if let Some(why) = not_a_backup(inner) {
+                if let Some(why) = describe_other_file(inner) {
                     return Err(io::Error::other(why));
                 }
                 *unpacked_bytes += count as u64;
-                let Counted(_, compressed_bytes) = decoder.get_ref();
+                let CountingReader(_, compressed_bytes) = decoder.get_ref();
                 if *unpacked_bytes > compressed_bytes.saturating_mul(RATIO_MAX).max(RATIO_FLOOR) {
                     return Err(io::Error::other("no backup is compressed so well"));
                 }
@@ -166,19 +168,19 @@ mod tests {
     fn reads_plain_and_compressed_streams() {
         for bytes in [b"".as_slice(), b"\x1f", b"\x0a\x00", &vec![7; 100_000]] {
             for (file, is_packed) in [(bytes.to_vec(), false), (packed(bytes), true)] {
-                let (mut unpack, mut all) = (Unpack::New(file.as_slice()), Vec::new());
+                let (mut unpack, mut all) = (Decompressor::New(file.as_slice()), Vec::new());
                 unpack.read_to_end(&mut all).unwrap();
-                assert_eq!((all.as_slice(), unpack.is_packed()), (bytes, is_packed));
+                assert_eq!((all.as_slice(), unpack.is_compressed()), (bytes, is_packed));
             }
         }
         let error = io::copy(
-            &mut Unpack::New(b"\xfd7zXZ\0...".as_slice()),
+            &mut Decompressor::New(b"\xfd7zXZ\0...".as_slice()),
             &mut io::sink(),
         )
         .unwrap_err();
         assert!(error.to_string().contains("xz -d"), "{error}");
         let bomb = packed(&vec![0; 70 << 20]);
-        let error = io::copy(&mut Unpack::New(bomb.as_slice()), &mut io::sink()).unwrap_err();
+        let error = io::copy(&mut Decompressor::New(bomb.as_slice()), &mut io::sink()).unwrap_err();
         assert!(error.to_string().contains("compressed so well"), "{error}");
     }
 }

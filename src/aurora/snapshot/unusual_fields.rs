@@ -1,6 +1,6 @@
 //! Counts the fields that do not match the model, by their places.
 
-use crate::cursor::{Cursor, Skimmed};
+use crate::cursor::{CursorResult, ThriftCursor};
 use crate::value::{Struct, TType, Value};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -21,7 +21,7 @@ pub struct FieldCounts {
 
 impl FieldCounts {
     /// Returns the places with their numbers as text.
-    pub(super) fn words(&self) -> String {
+    pub(super) fn describe(&self) -> String {
         const NAMED: usize = 5;
         let mut parts: Vec<String> = self
             .by_place
@@ -36,8 +36,8 @@ impl FieldCounts {
     }
 }
 
-impl From<Counts> for FieldCounts {
-    fn from(counts: Counts) -> Self {
+impl From<FieldTally> for FieldCounts {
+    fn from(counts: FieldTally) -> Self {
         let by_place = counts
             .fields
             .into_iter()
@@ -51,12 +51,12 @@ impl From<Counts> for FieldCounts {
 
 /// Fields by place and id, small enough to be stored for each element.
 #[derive(Default)]
-pub(super) struct Counts {
+pub(super) struct FieldTally {
     total: u64,
     fields: Vec<(&'static str, i16, u64)>,
 }
 
-impl Counts {
+impl FieldTally {
     /// Counts a field. `place` is the path of its struct, as in [`FieldCounts`].
     pub(super) fn add(&mut self, place: &'static str, id: i16) {
         self.total += 1;
@@ -87,8 +87,8 @@ impl Counts {
 /// Fields and values that do not match the model.
 #[derive(Default)]
 pub(super) struct UnusualFields {
-    pub(super) unknown: Counts,
-    pub(super) mistyped: Counts,
+    pub(super) unknown: FieldTally,
+    pub(super) mistyped: FieldTally,
 }
 
 impl UnusualFields {
@@ -96,12 +96,12 @@ impl UnusualFields {
     #[cold]
     pub(super) fn skip(
         &mut self,
-        cursor: &mut Cursor<'_>,
+        cursor: &mut ThriftCursor<'_>,
         place: &'static str,
         declared: &[i16],
         (id, ttype): (i16, TType),
         depth: usize,
-    ) -> Skimmed<()> {
+    ) -> CursorResult<()> {
         let counts = if declared.contains(&id) {
             &mut self.mistyped
         } else {

@@ -4,29 +4,29 @@
 #[derive(Default)]
 pub(super) struct Utf8Check {
     /// First bytes of a character that continues in the next piece.
-    open: Vec<u8>,
-    bad: bool,
+    partial_char: Vec<u8>,
+    is_invalid: bool,
 }
 
 impl Utf8Check {
     pub(super) fn push(&mut self, mut piece: &[u8]) {
         while let Some((first, rest)) = piece
             .split_first()
-            .filter(|_| !self.open.is_empty() && !self.bad)
+            .filter(|_| !self.partial_char.is_empty() && !self.is_invalid)
         {
-            self.open.push(*first);
+            self.partial_char.push(*first);
             piece = rest;
-            match std::str::from_utf8(&self.open) {
-                Ok(_) => self.open.clear(),
-                Err(error) => self.bad = error.error_len().is_some(),
+            match std::str::from_utf8(&self.partial_char) {
+                Ok(_) => self.partial_char.clear(),
+                Err(error) => self.is_invalid = error.error_len().is_some(),
             }
         }
-        if self.bad {
+        if self.is_invalid {
             return;
         }
         if let Err(error) = std::str::from_utf8(piece) {
-            self.bad = error.error_len().is_some();
-            self.open.extend(
+            self.is_invalid = error.error_len().is_some();
+            self.partial_char.extend(
                 piece
                     .get(error.valid_up_to()..)
                     .unwrap_or_default()
@@ -37,8 +37,8 @@ impl Utf8Check {
     }
 
     /// Returns whether the whole text is valid.
-    pub(super) fn is_text(&self) -> bool {
-        !self.bad && self.open.is_empty()
+    pub(super) fn is_valid(&self) -> bool {
+        !self.is_invalid && self.partial_char.is_empty()
     }
 }
 
@@ -63,7 +63,7 @@ mod tests {
                 let mut check = Utf8Check::default();
                 text.chunks(size).for_each(|piece| check.push(piece));
                 assert_eq!(
-                    check.is_text(),
+                    check.is_valid(),
                     std::str::from_utf8(text).is_ok(),
                     "{text:?} in pieces of {size}"
                 );

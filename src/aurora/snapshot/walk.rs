@@ -8,10 +8,10 @@ use super::elements::{self, Decode};
 use super::task;
 use super::unusual_fields::{FieldCounts, UnusualFields};
 use super::utf8_check::Utf8Check;
-use super::window::Source;
+use super::window::StreamWindow;
 use crate::brief::TaskBrief;
-use crate::cursor::{Cursor, Skimmed, Stop};
-use crate::tbinary::{Reader, TBinaryError};
+use crate::cursor::{CursorError, CursorResult, ThriftCursor};
+use crate::tbinary::{TBinaryError, ThriftReader};
 use crate::types::{
     HostAttributes, HostMaintenanceRequest, QuotaConfiguration, SchedulerMetadata, StoredCronJob,
     StoredJobUpdateDetails,
@@ -27,7 +27,7 @@ const ELEMENT_VALUES_MAX: u64 = 2_000_000;
 const STRANGE_FIELDS_MAX: usize = 64;
 
 /// Receives the elements that [`walk_from`] finds, in the order of the file. Only tasks are shortened.
-pub trait BriefSink {
+pub trait SnapshotSink {
     fn task(&mut self, _task: &TaskBrief<'_>) {}
     fn cron_job(&mut self, _job: StoredCronJob) {}
     fn quota(&mut self, _quota: QuotaConfiguration) {}
@@ -72,7 +72,7 @@ pub enum WalkError {
 
 /// Facts about a backup, without its elements.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct Walked {
+pub struct SnapshotInfo {
     /// The size of the whole stream in bytes, as far as it could be read.
     pub size: u64,
     /// The first byte ends the struct.
@@ -89,22 +89,22 @@ pub struct Walked {
     /// once.
     pub strange_fields: Vec<i16>,
     /// Fields within the elements that no release up to 0.23 has.
-    pub unknown: FieldCounts,
+    pub unknown_fields: FieldCounts,
     /// Fields within the elements that are of another type than declared.
-    pub mistyped: FieldCounts,
+    pub mistyped_fields: FieldCounts,
     /// Strings that are not UTF-8. No release writes one.
-    pub not_utf8: u64,
+    pub invalid_texts: u64,
     /// True if the stream is compressed. Sizes and offsets are those of the uncompressed data.
-    pub packed: bool,
+    pub is_compressed: bool,
     /// Offset after the last byte that could be decoded.
     pub end: u64,
     /// Bytes after the closing byte.
-    pub trailing: u64,
+    pub trailing_bytes: u64,
     /// The reason why reading ended early.
     pub error: Option<WalkError>,
 }
 
-impl Walked {
+impl SnapshotInfo {
     /// Returns the framework id, unless it is empty.
     pub(crate) fn framework_id(&self) -> Option<String> {
         self.metadata
@@ -132,38 +132,38 @@ impl Walked {
 }
 
 /// Reads a snapshot to its end or to the first byte that cannot be decoded, and then the rest of the stream.
-pub fn walk_from(mut reader: impl Read, sink: &mut dyn BriefSink) -> Walked {
-    let mut walker = Walk::new(&mut reader, sink);
-    let error = walker.fields().err();
+pub fn walk_from(mut reader: impl Read, sink: &mut dyn SnapshotSink) -> SnapshotInfo {
+    let mut walker = SnapshotWalker::new(&mut reader, sink);
+    let error = walker.read_fields().err();
     walker.finish(error)
 }
 
-pub(super) struct Walk<'s> {
-    source: Source<'s>,
-    sink: &'s mut dyn BriefSink,
-    walked: Walked,
-    odd: UnusualFields,
+pub(super) struct SnapshotWalker<'s> {
+    window: StreamWindow<'s>,
+    sink: &'s mut dyn SnapshotSink,
+    info: SnapshotInfo,
+    unusual: UnusualFields,
     /// Unusual fields of the current element. They are separate, because the element may be read again.
-    of_one: UnusualFields,
+    element_unusual: UnusualFields,
 }
 
-impl<'s> Walk<'s> {
-    pub(super) fn new(reader: &'s mut dyn Read, sink: &'s mut dyn BriefSink) -> Self {
+impl<'s> SnapshotWalker<'s> {
+    pub(super) fn new(reader: &'s mut dyn Read, sink: &'s mut dyn SnapshotSink) -> Self {
         Self {
-            source: Source::new(reader),
+            window: StreamWindow::new(reader),
             sink,
-            walked: Walked::default(),
-            odd: UnusualFields::default(),
-            of_one: UnusualFields::default(),
+            info: SnapshotInfo::default(),
+            unusual: UnusualFields::default(),
+            element_unusual: UnusualFields::default(),
         }
     }
 
     /// Reads the rest of the stream and returns the facts.
-    pub(super) fn finish(self, error: Option<WalkError>) -> Walked {
-        let Walk {
-            source: mut window,
-            walked: mut info,
-            odd: unusual,
+    pub(super) fn finish(self, error: Option<WalkError>) -> SnapshotInfo {
+        let SnapshotWalker {
+            mut window,
+            mut info,
+            unusual,
             ..
         } = self;
         info.end = match &error {
@@ -181,39 +181,39 @@ impl<'s> Walk<'s> {
             // Known damage takes precedence over a later read error.
             (Err(read_error), error) => (window.offset(), error.or(Some(read_error))),
         };
-        info.packed = window.is_packed();
+        info.is_compressed = window.is_compressed();
         if info.error.is_none() {
-            info.trailing = info.size - info.end;
+            info.trailing_bytes = info.size - info.end;
         }
-        info.unknown = unusual.unknown.into();
-        info.mistyped = unusual.mistyped.into();
+        info.unknown_fields = unusual.unknown.into();
+        info.mistyped_fields = unusual.mistyped.into();
         info
     }
 
     /// The fields of a snapshot, up to its closing byte.
-    pub(super) fn fields(&mut self) -> Result<(), WalkError> {
-        self.walked.starts_with_end = self.source.need(1)?.first() == Some(&0);
+    pub(super) fn read_fields(&mut self) -> Result<(), WalkError> {
+        self.info.starts_with_end = self.window.require(1)?.first() == Some(&0);
         while let Some((id, ttype)) = self.field()? {
             match (id, ttype) {
                 (1, TType::I64) => {
-                    self.walked.timestamp_ms = Some(i64::from_be_bytes(self.source.take()?));
+                    self.info.timestamp_ms = Some(i64::from_be_bytes(self.window.read_array()?));
                 }
-                (3, TType::Set) => self.each(id, elements::host)?,
-                (4, TType::Set) => self.tasks()?,
-                (5, TType::Set) => self.each(id, elements::cron_job)?,
-                (6, TType::Struct) => self.metadata()?,
-                (8, TType::Set) => self.each(id, elements::quota)?,
-                (9, TType::Set) => self.each(id, |lock, _, sink| sink.lock(lock))?,
-                (10, TType::Set) => self.each(id, elements::job_update)?,
+                (3, TType::Set) => self.decode_each(id, elements::host)?,
+                (4, TType::Set) => self.read_tasks()?,
+                (5, TType::Set) => self.decode_each(id, elements::cron_job)?,
+                (6, TType::Struct) => self.read_metadata()?,
+                (8, TType::Set) => self.decode_each(id, elements::quota)?,
+                (9, TType::Set) => self.decode_each(id, |lock, _, sink| sink.lock(lock))?,
+                (10, TType::Set) => self.decode_each(id, elements::job_update)?,
                 (11, TType::List) => {
-                    self.walked.db_statements += self.skip_list(id, TType::String)?;
+                    self.info.db_statements += self.skip_list(id, TType::String)?;
                 }
                 (12, TType::Bool) => {
-                    self.walked.experimental_task_store = self.source.take::<1>()? != [0];
+                    self.info.experimental_task_store = self.window.read_array::<1>()? != [0];
                 }
-                (13, TType::Set) => self.each(id, elements::maintenance_request)?,
+                (13, TType::Set) => self.decode_each(id, elements::maintenance_request)?,
                 _ => {
-                    self.strange_field(id);
+                    self.add_strange_field(id);
                     self.skip(ttype)?;
                 }
             }
@@ -222,78 +222,82 @@ impl<'s> Walk<'s> {
     }
 
     pub(super) fn field(&mut self) -> Result<Option<(i16, TType)>, WalkError> {
-        if self.source.need(1)?.first() == Some(&0) {
-            self.source.consume(1);
+        if self.window.require(1)?.first() == Some(&0) {
+            self.window.consume(1);
             return Ok(None);
         }
-        self.skimmed(|cursor| cursor.field())
+        self.with_cursor(|cursor| cursor.field())
     }
 
     /// Calls `read` for an element in the window. If bytes are missing, it calls `read` again from the start of the
     /// element, with a larger window.
-    fn skimmed<T>(
+    fn with_cursor<T>(
         &mut self,
-        mut read: impl FnMut(&mut Cursor<'_>) -> Skimmed<T>,
+        mut read: impl FnMut(&mut ThriftCursor<'_>) -> CursorResult<T>,
     ) -> Result<T, WalkError> {
-        self.element(|cursor, _, _| read(cursor))
+        self.read_element(|cursor, _, _| read(cursor))
     }
 
     /// Reads the head of a set or list, and returns the number of its elements. If they have another type than
     /// `expected`, it skips them and returns 0.
-    pub(super) fn head(&mut self, id: i16, expected: TType) -> Result<usize, WalkError> {
-        let (elem, count) = self.skimmed(|cursor| cursor.seq_head())?;
+    pub(super) fn read_item_count(&mut self, id: i16, expected: TType) -> Result<usize, WalkError> {
+        let (elem, count) = self.with_cursor(|cursor| cursor.seq_head())?;
         if count == 0 || elem == expected {
             return Ok(count);
         }
-        self.strange_field(id);
+        self.add_strange_field(id);
         self.skip_items(elem, count)?;
         Ok(0)
     }
 
     /// Skips a list, and returns how many elements of this type it has.
     pub(super) fn skip_list(&mut self, id: i16, elem: TType) -> Result<u64, WalkError> {
-        let count = self.head(id, elem)?;
+        let count = self.read_item_count(id, elem)?;
         self.skip_items(elem, count)?;
         Ok(count as u64)
     }
 
-    fn tasks(&mut self) -> Result<(), WalkError> {
-        for _ in 0..self.head(4, TType::Struct)? {
-            self.element(|cursor, unusual, sink| {
-                sink.task(&task::task(cursor, unusual)?);
+    fn read_tasks(&mut self) -> Result<(), WalkError> {
+        for _ in 0..self.read_item_count(4, TType::Struct)? {
+            self.read_element(|cursor, unusual, sink| {
+                sink.task(&task::read_task(cursor, unusual)?);
                 Ok(())
             })?;
         }
         Ok(())
     }
 
-    fn metadata(&mut self) -> Result<(), WalkError> {
-        let metadata = SchedulerMetadata::from_struct(self.decoded(1)?);
-        self.odd
+    fn read_metadata(&mut self) -> Result<(), WalkError> {
+        let metadata = SchedulerMetadata::from_struct(self.decode_struct(1)?);
+        self.unusual
             .check("schedulerMetadata", &metadata.other, SchedulerMetadata::IDS);
-        self.walked.metadata = Some(metadata);
+        self.info.metadata = Some(metadata);
         Ok(())
     }
 
     /// Calls `read` once the whole element is in the window.
-    pub(super) fn element<T>(
+    pub(super) fn read_element<T>(
         &mut self,
-        mut read: impl FnMut(&mut Cursor<'_>, &mut UnusualFields, &mut dyn BriefSink) -> Skimmed<T>,
+        mut read: impl FnMut(
+            &mut ThriftCursor<'_>,
+            &mut UnusualFields,
+            &mut dyn SnapshotSink,
+        ) -> CursorResult<T>,
     ) -> Result<T, WalkError> {
         loop {
-            let mut cursor = Cursor::new(self.source.window(), self.source.offset());
-            match read(&mut cursor, &mut self.of_one, self.sink) {
+            let mut cursor = ThriftCursor::new(self.window.bytes(), self.window.offset());
+            match read(&mut cursor, &mut self.element_unusual, self.sink) {
                 Ok(element) => {
-                    self.walked.not_utf8 += cursor.not_utf8();
-                    let used = cursor.used();
-                    self.source.consume(used);
-                    self.odd.merge(&mut self.of_one);
+                    self.info.invalid_texts += cursor.invalid_texts();
+                    let used = cursor.consumed();
+                    self.window.consume(used);
+                    self.unusual.merge(&mut self.element_unusual);
                     return Ok(element);
                 }
-                Err(Stop::Bad(error)) => return Err(error.into()),
-                Err(Stop::More { at, needed }) => {
-                    self.of_one = UnusualFields::default();
-                    if !self.source.more()? {
+                Err(CursorError::Invalid(error)) => return Err(error.into()),
+                Err(CursorError::NeedsMore { at, needed }) => {
+                    self.element_unusual = UnusualFields::default();
+                    if !self.window.read_more()? {
                         return Err(TBinaryError::Truncated { at, needed }.into());
                     }
                 }
@@ -301,19 +305,19 @@ impl<'s> Walk<'s> {
         }
     }
 
-    fn each(&mut self, id: i16, decode: Decode) -> Result<(), WalkError> {
-        for _ in 0..self.head(id, TType::Struct)? {
-            decode(self.decoded(2)?, &mut self.odd, self.sink);
+    fn decode_each(&mut self, id: i16, decode: Decode) -> Result<(), WalkError> {
+        for _ in 0..self.read_item_count(id, TType::Struct)? {
+            decode(self.decode_struct(2)?, &mut self.unusual, self.sink);
         }
         Ok(())
     }
 
     /// Decodes a whole struct, `depth` levels below the snapshot.
-    fn decoded(&mut self, depth: usize) -> Result<Struct, WalkError> {
-        let at = self.source.offset();
-        let fields = self.skimmed(|cursor| {
-            let bytes = cursor.of_struct(depth)?;
-            Ok(Reader::with_limit(bytes, ELEMENT_VALUES_MAX).structure())
+    fn decode_struct(&mut self, depth: usize) -> Result<Struct, WalkError> {
+        let at = self.window.offset();
+        let fields = self.with_cursor(|cursor| {
+            let bytes = cursor.struct_bytes(depth)?;
+            Ok(ThriftReader::with_limit(bytes, ELEMENT_VALUES_MAX).read_struct())
         })?;
         fields.map_err(|error| match error {
             TBinaryError::TooMany { limit, .. } => WalkError::TooManyValues { at, limit },
@@ -321,8 +325,8 @@ impl<'s> Walk<'s> {
         })
     }
 
-    fn strange_field(&mut self, id: i16) {
-        let fields = &mut self.walked.strange_fields;
+    fn add_strange_field(&mut self, id: i16) {
+        let fields = &mut self.info.strange_fields;
         if fields.len() < STRANGE_FIELDS_MAX && !fields.contains(&id) {
             fields.push(id);
         }
@@ -334,18 +338,18 @@ impl<'s> Walk<'s> {
         match ttype {
             TType::String => self.skip_text(),
             TType::Set | TType::List => {
-                let (elem, count) = self.skimmed(|cursor| cursor.seq_head())?;
+                let (elem, count) = self.with_cursor(|cursor| cursor.seq_head())?;
                 self.skip_items(elem, count)
             }
             TType::Map => {
-                let (key, value, count) = self.skimmed(|cursor| cursor.map_head())?;
+                let (key, value, count) = self.with_cursor(|cursor| cursor.map_head())?;
                 for _ in 0..count {
-                    self.skimmed(|cursor| cursor.skip(key, 1))?;
-                    self.skimmed(|cursor| cursor.skip(value, 1))?;
+                    self.with_cursor(|cursor| cursor.skip(key, 1))?;
+                    self.with_cursor(|cursor| cursor.skip(value, 1))?;
                 }
                 Ok(())
             }
-            other => self.skimmed(|cursor| cursor.skip(other, 0)),
+            other => self.with_cursor(|cursor| cursor.skip(other, 0)),
         }
     }
 
@@ -353,30 +357,30 @@ impl<'s> Walk<'s> {
         for _ in 0..count {
             match elem {
                 TType::String => self.skip_text()?,
-                _ => self.skimmed(|cursor| cursor.skip(elem, 1))?,
+                _ => self.with_cursor(|cursor| cursor.skip(elem, 1))?,
             }
         }
         Ok(())
     }
 
     fn skip_text(&mut self) -> Result<(), WalkError> {
-        let at = usize::try_from(self.source.offset()).unwrap_or(usize::MAX);
-        let length = i32::from_be_bytes(self.source.take()?);
+        let at = usize::try_from(self.window.offset()).unwrap_or(usize::MAX);
+        let length = i32::from_be_bytes(self.window.read_array()?);
         let mut left =
             usize::try_from(length).map_err(|_| TBinaryError::NegativeLength { at, length })?;
         let mut check = Utf8Check::default();
         while left > 0 {
-            let window = self.source.window();
+            let window = self.window.bytes();
             let piece = window.get(..left).unwrap_or(window);
             check.push(piece);
             let count = piece.len();
-            self.source.consume(count);
+            self.window.consume(count);
             left -= count;
-            if left > 0 && !self.source.more()? {
+            if left > 0 && !self.window.read_more()? {
                 return Err(TBinaryError::Truncated { at, needed: left }.into());
             }
         }
-        self.walked.not_utf8 += u64::from(!check.is_text());
+        self.info.invalid_texts += u64::from(!check.is_valid());
         Ok(())
     }
 }

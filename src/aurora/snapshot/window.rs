@@ -3,7 +3,7 @@
 //! The buffer holds at least one element, and only grows when bytes really arrive, so a large length in the data needs
 //! no memory. Reads can have any size, be interrupted or fail. The bytes before a failure are still returned.
 
-use super::unpack::Unpack;
+use super::unpack::Decompressor;
 use super::walk::WalkError;
 use crate::tbinary::TBinaryError;
 use std::io::{ErrorKind, Read};
@@ -18,27 +18,27 @@ pub const ELEMENT_BYTES_MAX: usize = 64 << 20;
 /// ends.
 const STREAM_BYTES_MAX: u64 = 64 << 30;
 
-pub(super) struct Source<'r> {
-    read: Unpack<&'r mut dyn Read>,
+pub(super) struct StreamWindow<'r> {
+    reader: Decompressor<&'r mut dyn Read>,
     buffer: Vec<u8>,
     start: usize,
     end: usize,
     /// Offset of `start` in the stream.
     offset: u64,
-    over: bool,
-    failed: Option<WalkError>,
+    is_at_end: bool,
+    error: Option<WalkError>,
 }
 
-impl<'r> Source<'r> {
+impl<'r> StreamWindow<'r> {
     pub(super) fn new(reader: &'r mut dyn Read) -> Self {
         Self {
-            read: Unpack::New(reader),
+            reader: Decompressor::New(reader),
             buffer: vec![0; BUFFER_BYTES],
             start: 0,
             end: 0,
             offset: 0,
-            over: false,
-            failed: None,
+            is_at_end: false,
+            error: None,
         }
     }
 
@@ -48,12 +48,12 @@ impl<'r> Source<'r> {
     }
 
     /// Whether the stream is compressed.
-    pub(super) const fn is_packed(&self) -> bool {
-        self.read.is_packed()
+    pub(super) const fn is_compressed(&self) -> bool {
+        self.reader.is_compressed()
     }
 
     /// Returns the bytes that were read already.
-    pub(super) fn window(&self) -> &[u8] {
+    pub(super) fn bytes(&self) -> &[u8] {
         self.buffer.get(self.start..self.end).unwrap_or_default()
     }
 
@@ -65,11 +65,11 @@ impl<'r> Source<'r> {
     }
 
     /// Extends the window by the next bytes. Returns false at the end of the stream.
-    pub(super) fn more(&mut self) -> Result<bool, WalkError> {
-        if let Some(error) = &self.failed {
+    pub(super) fn read_more(&mut self) -> Result<bool, WalkError> {
+        if let Some(error) = &self.error {
             return Err(error.clone());
         }
-        if self.over {
+        if self.is_at_end {
             return Ok(false);
         }
         if self.start > 0 {
@@ -98,15 +98,15 @@ impl<'r> Source<'r> {
             .filter(|free| !free.is_empty())
         {
             let free_bytes = free.len();
-            match self.read.read(free) {
+            match self.reader.read(free) {
                 Ok(0) => {
-                    self.over = true;
+                    self.is_at_end = true;
                     break;
                 }
                 Ok(count) => self.end += count.min(free_bytes),
                 Err(error) if error.kind() == ErrorKind::Interrupted => {}
                 Err(error) => {
-                    self.failed = Some(WalkError::Read {
+                    self.error = Some(WalkError::Read {
                         at: self.read_so_far(),
                         message: error.to_string(),
                     });
@@ -115,11 +115,11 @@ impl<'r> Source<'r> {
             }
         }
         if self.read_so_far() > STREAM_BYTES_MAX {
-            self.failed = Some(WalkError::TooLong {
+            self.error = Some(WalkError::TooLong {
                 limit: STREAM_BYTES_MAX,
             });
         }
-        match &self.failed {
+        match &self.error {
             Some(failed) if self.end == old_end => Err(failed.clone()),
             _ => Ok(self.end > old_end),
         }
@@ -130,9 +130,9 @@ impl<'r> Source<'r> {
     }
 
     /// Extends the window to this many bytes.
-    pub(super) fn need(&mut self, count: usize) -> Result<&[u8], WalkError> {
+    pub(super) fn require(&mut self, count: usize) -> Result<&[u8], WalkError> {
         while self.end - self.start < count {
-            if !self.more()? {
+            if !self.read_more()? {
                 let at = usize::try_from(self.offset).unwrap_or(usize::MAX);
                 return Err(TBinaryError::Truncated {
                     at,
@@ -141,13 +141,13 @@ impl<'r> Source<'r> {
                 .into());
             }
         }
-        Ok(self.window().get(..count).unwrap_or_default())
+        Ok(self.bytes().get(..count).unwrap_or_default())
     }
 
     /// Reads a small, fixed number of bytes.
-    pub(super) fn take<const N: usize>(&mut self) -> Result<[u8; N], WalkError> {
+    pub(super) fn read_array<const N: usize>(&mut self) -> Result<[u8; N], WalkError> {
         let mut bytes = [0; N];
-        bytes.copy_from_slice(self.need(N)?);
+        bytes.copy_from_slice(self.require(N)?);
         self.consume(N);
         Ok(bytes)
     }
@@ -156,7 +156,7 @@ impl<'r> Source<'r> {
     pub(super) fn drain(&mut self) -> Result<u64, WalkError> {
         loop {
             self.consume(self.end - self.start);
-            if !self.more()? {
+            if !self.read_more()? {
                 return Ok(self.offset);
             }
         }

@@ -135,7 +135,7 @@ impl Response {
 
     /// Returns the member of the result, if it is set.
     pub fn member(&self, member: ResultMember) -> Option<&Struct> {
-        self.result.as_ref()?.rec(member as i16)
+        self.result.as_ref()?.get_struct(member as i16)
     }
 
     fn first<T: Thrift>(&self, member: ResultMember) -> Option<T> {

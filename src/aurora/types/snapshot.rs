@@ -128,7 +128,7 @@ impl SchedulerMetadata {
 /// Returns the `role/environment/name` that a lock is for. Field 1 of a lock is its key, a union with the job as
 /// field 1.
 pub fn locked_job(lock: &Struct) -> Option<String> {
-    let job = lock.rec(1)?.rec(1)?;
+    let job = lock.get_struct(1)?.get_struct(1)?;
     let parts = [1, 2, 3].map(|id| job.str(id).unwrap_or_default());
     Some(parts.join("/"))
 }

@@ -383,15 +383,15 @@ impl TaskQuery {
         let role = self.role.as_deref().or(self.owner_role());
         let assigned = &task.assigned_task;
         let host = assigned.slave_host.as_ref();
-        text_fits(role, job.map(|job| &job.role))
-            && text_fits(self.environment.as_deref(), job.map(|job| &job.environment))
-            && text_fits(self.job_name.as_deref(), job.map(|job| &job.name))
-            && text_fits(self.slave_host.as_deref(), host)
-            && fits(self.task_ids.as_ref(), Some(&assigned.task_id))
-            && fits(self.statuses.as_ref(), Some(&task.status))
-            && fits(self.instance_ids.as_ref(), Some(&assigned.instance_id))
-            && fits(self.slave_hosts.as_ref(), host)
-            && fits(self.job_keys.as_ref(), job)
+        text_term_matches(role, job.map(|job| &job.role))
+            && text_term_matches(self.environment.as_deref(), job.map(|job| &job.environment))
+            && text_term_matches(self.job_name.as_deref(), job.map(|job| &job.name))
+            && text_term_matches(self.slave_host.as_deref(), host)
+            && set_term_matches(self.task_ids.as_ref(), Some(&assigned.task_id))
+            && set_term_matches(self.statuses.as_ref(), Some(&task.status))
+            && set_term_matches(self.instance_ids.as_ref(), Some(&assigned.instance_id))
+            && set_term_matches(self.slave_hosts.as_ref(), host)
+            && set_term_matches(self.job_keys.as_ref(), job)
     }
 }
 
@@ -403,10 +403,10 @@ fn has_items<T>(set: Option<&SetOf<T>>) -> Option<bool> {
     Some(!set?.is_empty())
 }
 
-fn fits<T: PartialEq>(term: Option<&SetOf<T>>, value: Option<&T>) -> bool {
+fn set_term_matches<T: PartialEq>(term: Option<&SetOf<T>>, value: Option<&T>) -> bool {
     term.is_none_or(|set| set.is_empty() || value.is_some_and(|value| set.contains(value)))
 }
 
-fn text_fits(term: Option<&str>, value: Option<&String>) -> bool {
+fn text_term_matches(term: Option<&str>, value: Option<&String>) -> bool {
     term.is_none_or(|text| text.trim().is_empty() || value.is_some_and(|value| value == text))
 }

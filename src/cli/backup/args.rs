@@ -26,7 +26,7 @@ pub enum BackupCommand {
         #[arg(long)]
         json: bool,
         /// How often the scheduler writes a backup (`-backup_interval`). Longer gaps are reported.
-        #[arg(long, default_value = "1h", value_parser = text::units::duration::read)]
+        #[arg(long, default_value = "1h", value_parser = text::units::duration::parse)]
         interval: Duration,
     },
     /// Show what a backup contains, and whether it is safe to restore.
@@ -71,7 +71,7 @@ pub fn after_help() -> String {
         ),
         (Exit::Usage, Exit::Usage.meaning()),
         (
-            Exit::Unfit,
+            Exit::UnusableBackup,
             "readable, but must not be restored; `list`: none is safe",
         ),
         (
@@ -79,8 +79,8 @@ pub fn after_help() -> String {
             "cut off, missing, not readable, or no backup",
         ),
         (Exit::Differs, "`diff`: they differ"),
-        (Exit::Kills, Exit::Kills.meaning()),
-        (Exit::NotKnown, Exit::NotKnown.meaning()),
+        (Exit::KillsTasks, Exit::KillsTasks.meaning()),
+        (Exit::Unknown, Exit::Unknown.meaning()),
     ])
 }
 

@@ -3,22 +3,22 @@
 use std::{fmt::Display, io::Read};
 
 use super::{
-    layout::{heading, rest, table_of},
+    layout::{add_heading, add_hidden_count, table_with_header},
     open, verdict,
 };
 use crate::{
     cli::{
-        args::EndsWith,
+        args::ExitError,
         output::{self, print, print_json},
         page::{
-            Page,
-            Side::{Left, Right},
+            ColumnAlign::{Left, Right},
+            TextPage,
         },
     },
     exit::Exit,
 };
 use ::text::words;
-use aurora::backups::{BackupDiff, BackupReport, Before, ItemKind, Verdict, diff};
+use aurora::backups::{BackupDiff, BackupReport, BackupVerdict, DiffBase, ItemKind, diff};
 
 /// Rows of a table to show without `--all`.
 const ROWS_SHOWN: usize = 12;
@@ -26,25 +26,27 @@ const ROWS_SHOWN: usize = 12;
 /// Prints the differences between two backups.
 pub(super) fn compare(before: &str, after: &str, json: bool, all: bool) -> anyhow::Result<Exit> {
     // Checked first, so that errors are the same as in `verify`. Unsafe backups are compared, with a warning.
-    let reports = [open::report(before), open::report(after)];
+    let reports = [open::read_report(before), open::read_report(after)];
     if let Some(damaged) = reports
         .iter()
-        .find(|report| report.verdict == Verdict::Unreadable)
+        .find(|report| report.verdict == BackupVerdict::Unreadable)
     {
         let messages: Vec<&str> = damaged
             .problems
             .iter()
             .map(|problem| problem.message.as_str())
             .collect();
-        return Err(unreadable(&damaged.path, messages.join("; ")).into());
+        return Err(unreadable_error(&damaged.path, messages.join("; ")).into());
     }
-    let older = Before::read(opened(before)?).map_err(|error| unreadable(before, error))?;
-    let differences = diff(&older, opened(after)?).map_err(|error| unreadable(after, error))?;
+    let older = DiffBase::read(open_rereadable(before)?)
+        .map_err(|error| unreadable_error(before, error))?;
+    let differences =
+        diff(&older, open_rereadable(after)?).map_err(|error| unreadable_error(after, error))?;
     if json {
         print_json(&differences)?;
     } else {
         let rows = if all { usize::MAX } else { ROWS_SHOWN };
-        print(&text(&differences, &reports, rows))?;
+        print(&render(&differences, &reports, rows))?;
     }
     Ok(if differences.equal {
         Exit::Done
@@ -53,44 +55,44 @@ pub(super) fn compare(before: &str, after: &str, json: bool, all: bool) -> anyho
     })
 }
 
-fn opened(path: &str) -> Result<Box<dyn Read>, EndsWith> {
+fn open_rereadable(path: &str) -> Result<Box<dyn Read>, ExitError> {
     if path == "-" {
         let why = "`diff` reads each backup twice, so it cannot use standard input: save it to a file first";
-        return Err(EndsWith::new(Exit::Usage, why));
+        return Err(ExitError::new(Exit::Usage, why));
     }
-    open::open_or_end(path)
+    open::open_or_exit(path)
 }
 
-fn unreadable(path: &str, error: impl Display) -> EndsWith {
-    EndsWith::new(
+fn unreadable_error(path: &str, error: impl Display) -> ExitError {
+    ExitError::new(
         Exit::Unreadable,
         format!("{path} cannot be compared: {error}"),
     )
 }
 
-fn text(diff: &BackupDiff, reports: &[BackupReport; 2], rows: usize) -> String {
-    let mut page = Page::default();
+fn render(diff: &BackupDiff, reports: &[BackupReport; 2], rows: usize) -> String {
+    let mut page = TextPage::default();
     for (label, report) in ["A", "B"].iter().zip(reports) {
-        page.words(&format!("{label}  "), &report.path);
+        page.hanging(&format!("{label}  "), &report.path);
         let time = report
             .timestamp_ms
-            .map_or_else(|| "at an unknown time".to_owned(), words::moment);
-        let tasks = output::after(
+            .map_or_else(|| "at an unknown time".to_owned(), words::utc_time);
+        let tasks = output::prefixed(
             ", ",
             report.counts.tasks.map(|tasks| words::count(tasks, "task")),
         );
-        page.words(
+        page.hanging(
             "   ",
             &format!("taken {time}, {} ago{tasks}", words::age(report.age_ms)),
         );
-        if report.verdict != Verdict::Fit {
-            verdict::reasons(&mut page, report);
+        if report.verdict != BackupVerdict::Fit {
+            verdict::add_reasons(&mut page, report);
         }
     }
     page.blank();
     page.paragraph(&headline(diff));
     if diff.framework_changed {
-        page.words(
+        page.hanging(
             "! ",
             "they have different framework ids: another cluster, or one that was reinitialized",
         );
@@ -98,10 +100,10 @@ fn text(diff: &BackupDiff, reports: &[BackupReport; 2], rows: usize) -> String {
             page.field(name, side.framework_id.as_deref().unwrap_or("none"));
         }
     }
-    tasks(&mut page, diff, rows);
-    jobs(&mut page, diff, rows);
+    add_tasks(&mut page, diff, rows);
+    add_jobs(&mut page, diff, rows);
     for kind in ItemKind::ALL {
-        items(&mut page, diff, kind, rows);
+        add_items(&mut page, diff, kind, rows);
     }
     page.text().to_owned()
 }
@@ -120,12 +122,12 @@ fn headline(diff: &BackupDiff) -> String {
     }
 }
 
-fn tasks(page: &mut Page, diff: &BackupDiff, rows: usize) {
+fn add_tasks(page: &mut TextPage, diff: &BackupDiff, rows: usize) {
     let tasks = &diff.tasks;
-    if !tasks.any() {
+    if !tasks.has_changes() {
         return;
     }
-    heading(page, "Tasks");
+    add_heading(page, "Tasks");
     for (name, side) in [
         ("+ only in B", &tasks.added),
         ("- only in A", &tasks.removed),
@@ -153,7 +155,7 @@ fn tasks(page: &mut Page, diff: &BackupDiff, rows: usize) {
             })
             .collect();
         page.table(&[Left, Right, Left], &lines);
-        rest(page, tasks.transitions.len(), rows, 0);
+        add_hidden_count(page, tasks.transitions.len(), rows, 0);
     }
     if tasks.moved > 0 {
         page.field(
@@ -172,9 +174,9 @@ fn tasks(page: &mut Page, diff: &BackupDiff, rows: usize) {
     }
     for (lead, side) in [("    + ", &tasks.added), ("    - ", &tasks.removed)] {
         for id in side.ids.iter().take(rows) {
-            page.words(lead, id);
+            page.hanging(lead, id);
         }
-        rest(
+        add_hidden_count(
             page,
             side.ids.len(),
             rows,
@@ -183,12 +185,12 @@ fn tasks(page: &mut Page, diff: &BackupDiff, rows: usize) {
     }
 }
 
-fn jobs(page: &mut Page, diff: &BackupDiff, rows: usize) {
+fn add_jobs(page: &mut TextPage, diff: &BackupDiff, rows: usize) {
     let jobs = &diff.jobs;
     if jobs.list.is_empty() {
         return;
     }
-    heading(
+    add_heading(
         page,
         &format!(
             "Jobs by their tasks: {} only in B, {} only in A, {} changed",
@@ -197,7 +199,7 @@ fn jobs(page: &mut Page, diff: &BackupDiff, rows: usize) {
     );
     let mut sorted: Vec<_> = jobs.list.iter().collect();
     sorted.sort_by_key(|job| std::cmp::Reverse(job.added + job.removed + job.changed));
-    let mut table = table_of(&["", "tasks A", "B", "+", "-", "~", "job"]);
+    let mut table = table_with_header(&["", "tasks A", "B", "+", "-", "~", "job"]);
     for job in sorted.iter().take(rows) {
         let sign = match (job.tasks_before, job.tasks_after) {
             (0, _) => "+",
@@ -220,10 +222,10 @@ fn jobs(page: &mut Page, diff: &BackupDiff, rows: usize) {
         );
     }
     page.table(&[Left, Right, Right, Right, Right, Right, Left], &table);
-    rest(page, sorted.len(), rows, jobs.more);
+    add_hidden_count(page, sorted.len(), rows, jobs.more);
 }
 
-fn items(page: &mut Page, diff: &BackupDiff, kind: ItemKind, rows: usize) {
+fn add_items(page: &mut TextPage, diff: &BackupDiff, kind: ItemKind, rows: usize) {
     let title = match kind {
         ItemKind::CronJob => "Cron jobs",
         ItemKind::Quota => "Quotas",
@@ -243,7 +245,7 @@ fn items(page: &mut Page, diff: &BackupDiff, kind: ItemKind, rows: usize) {
     if items.list.is_empty() {
         return;
     }
-    heading(
+    add_heading(
         page,
         &format!(
             "{title}: {} in A, {} in B",
@@ -260,10 +262,10 @@ fn items(page: &mut Page, diff: &BackupDiff, kind: ItemKind, rows: usize) {
             }
             (Some(before), Some(after)) => ("~", format!("{before} -> {after}")),
         };
-        page.words(
+        page.hanging(
             &format!("  {sign} "),
             &format!("{}: {description}", change.name),
         );
     }
-    rest(page, items.list.len(), rows, items.more);
+    add_hidden_count(page, items.list.len(), rows, items.more);
 }

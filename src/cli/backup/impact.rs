@@ -16,13 +16,15 @@ use crate::{
     },
     exit::Exit,
 };
-use aurora::backups::Code;
-use aurora::impact::{self, BackupSide, CsvOf, LiveSide, Master, SideError, Verdict};
+use aurora::backups::BackupProblemCode;
+use aurora::impact::{
+    self, BackupSide, BackupSideError, CsvRows, ImpactVerdict, LiveSide, MasterAnswer,
+};
 use aurora::snapshot::read_backup_from;
 use runbook::inventory::Inventory;
 
 /// Longest time for the master: a state of a million tasks is about a gigabyte.
-const MASTER_TIME: Duration = Duration::from_mins(5);
+const MASTER_TIMEOUT: Duration = Duration::from_mins(5);
 /// The cluster variable with the master's address.
 const MASTER_VAR: &str = "master_url";
 /// The host variable with a scheduler's address.
@@ -52,11 +54,11 @@ pub struct ImpactArgs {
     pub json: bool,
     /// Print CSV with a row for each affected task, or for each job (`--csv=jobs`).
     #[arg(long, value_name = "ROWS", num_args = 0..=1, require_equals = true, default_missing_value = "tasks")]
-    pub csv: Option<Rows>,
+    pub csv: Option<CsvRowsArg>,
 }
 
 #[derive(Clone, Copy, ValueEnum)]
-pub enum Rows {
+pub enum CsvRowsArg {
     /// A row for each task.
     Tasks,
     /// A row for each job.
@@ -64,18 +66,18 @@ pub enum Rows {
 }
 
 pub(super) fn impact(args: &ImpactArgs) -> anyhow::Result<Exit> {
-    let file = open::open_or_end(&args.file)?;
+    let file = open::open_or_exit(&args.file)?;
     let backup = BackupSide::read(file).map_err(|error| {
         // An empty backup is readable, but must not be restored, as in `backup verify`.
-        let exit = if matches!(error, SideError::Empty) {
-            Exit::Unfit
+        let exit = if matches!(error, BackupSideError::Empty) {
+            Exit::UnusableBackup
         } else {
             Exit::Unreadable
         };
-        exit.because(format!("{}: {error}", args.file))
+        exit.error(format!("{}: {error}", args.file))
     })?;
-    let addresses = Addresses::of(args)?;
-    let live = ask(&backup, &addresses, args.installed.clone())?;
+    let addresses = Addresses::from_args(args)?;
+    let live = read_live_side(&backup, &addresses, args.installed.clone())?;
     let mut impact = impact::assess(&backup, &live);
     // A scheduler accepts damaged backups. Standard input cannot be read a second time.
     if args.file == "-" {
@@ -83,26 +85,29 @@ pub(super) fn impact(args: &ImpactArgs) -> anyhow::Result<Exit> {
             "firstlight: standard input is not checked for damage; `firstlight backup verify` does that"
         );
     } else {
-        let file = open::open_or_end(&args.file)?;
+        let file = open::open_or_exit(&args.file)?;
         for problem in read_backup_from(file).problems() {
-            impact.stop(&verdict::code(Code::Inside(problem.code)), &problem.message);
+            impact.add_stop(
+                &verdict::code_name(BackupProblemCode::Inside(problem.code)),
+                &problem.message,
+            );
         }
     }
     if args.json {
         print_json(&impact)?;
     } else if let Some(rows) = args.csv {
         print_exact(&impact.to_csv(match rows {
-            Rows::Tasks => CsvOf::Tasks,
-            Rows::Jobs => CsvOf::Jobs,
+            CsvRowsArg::Tasks => CsvRows::Tasks,
+            CsvRowsArg::Jobs => CsvRows::Jobs,
         }))?;
     } else {
         print(&impact.to_text(WIDTH))?;
     }
     Ok(match impact.verdict {
-        Verdict::KillsNone => Exit::Done,
-        Verdict::Kills => Exit::Kills,
-        Verdict::MustNotRestore => Exit::Unfit,
-        Verdict::Unknown => Exit::NotKnown,
+        ImpactVerdict::KillsNone => Exit::Done,
+        ImpactVerdict::Kills => Exit::KillsTasks,
+        ImpactVerdict::MustNotRestore => Exit::UnusableBackup,
+        ImpactVerdict::Unknown => Exit::Unknown,
     })
 }
 
@@ -116,11 +121,11 @@ struct Addresses {
 }
 
 impl Addresses {
-    fn of(args: &ImpactArgs) -> anyhow::Result<Self> {
+    fn from_args(args: &ImpactArgs) -> anyhow::Result<Self> {
         let mut addresses = match args.cluster.as_deref().map(locate::cluster).transpose()? {
             None => Self::default(),
-            Some(ClusterRef::Inventory { inventory, .. }) => Self::in_inventory(&inventory),
-            Some(ClusterRef::Clusters { entry, .. }) => {
+            Some(ClusterRef::Inventory { inventory, .. }) => Self::from_inventory(&inventory),
+            Some(ClusterRef::ClustersJson { entry, .. }) => {
                 // The name in `clusters.json` may differ from the schedulers' own.
                 Self {
                     schedulers: entry.scheduler_uri.into_iter().collect(),
@@ -138,25 +143,29 @@ impl Addresses {
         Ok(addresses)
     }
 
-    fn in_inventory(inventory: &Inventory) -> Self {
+    fn from_inventory(inventory: &Inventory) -> Self {
         let mut unique = BTreeSet::new();
-        let schedulers = cluster_identity::hosts(inventory)
-            .filter_map(|host| inventory.host_var(&host.name, SCHEDULER_VAR).and_then(text))
+        let schedulers = cluster_identity::all_hosts(inventory)
+            .filter_map(|host| {
+                inventory
+                    .host_var(&host.name, SCHEDULER_VAR)
+                    .and_then(as_string)
+            })
             .filter(|url| unique.insert(url.clone()))
             .collect();
         Self {
-            master: inventory.cluster_var(MASTER_VAR).and_then(text),
+            master: inventory.cluster_var(MASTER_VAR).and_then(as_string),
             schedulers,
             cluster: Some(inventory.cluster.clone()),
         }
     }
 }
 
-fn text(value: serde_json::Value) -> Option<String> {
+fn as_string(value: serde_json::Value) -> Option<String> {
     value.as_str().map(str::to_owned)
 }
 
-fn ask(
+fn read_live_side(
     backup: &BackupSide,
     addresses: &Addresses,
     installed: Option<String>,
@@ -164,15 +173,15 @@ fn ask(
     let runtime = crate::cli::runtime()?;
     let live = runtime.block_on(async {
         let master = match &addresses.master {
-            None => {
-                Master::Silent("the inventory has no master_url; name it with --master".to_owned())
-            }
-            Some(url) => actions::master_state(url, MASTER_TIME)
+            None => MasterAnswer::NoAnswer(
+                "the inventory has no master_url; name it with --master".to_owned(),
+            ),
+            Some(url) => actions::master_state(url, MASTER_TIMEOUT)
                 .await
-                .map_or_else(Master::Silent, Master::Answered),
+                .map_or_else(MasterAnswer::NoAnswer, MasterAnswer::Answered),
         };
         let at_ms = Some(open::now_ms());
-        let scheduler = live_scheduler::scheduler(
+        let scheduler = live_scheduler::read_leader(
             backup,
             &master,
             &addresses.schedulers,

@@ -3,44 +3,46 @@
 use std::{cmp::Reverse, collections::BTreeMap};
 
 use super::{
-    layout::{cell, counted_heading, heading, rest, table_of},
+    layout::{
+        add_counted_heading, add_heading, add_hidden_count, optional_cell, table_with_header,
+    },
     open, verdict,
 };
 use crate::{
     cli::{
-        output::{after, print, print_json},
+        output::{prefixed, print, print_json},
         page::{
-            Page,
-            Side::{Left, Right},
+            ColumnAlign::{Left, Right},
+            TextPage,
         },
     },
     exit::Exit,
 };
 use ::text::words;
-use aurora::backups::{BackupReport, Verdict};
+use aurora::backups::{BackupReport, BackupVerdict};
 use aurora::snapshot::{BackupCounts, JobCount};
 
 /// Rows of a table to show without `--all`.
 const ROWS_SHOWN: usize = 8;
 
 pub(super) fn inspect(file: &str, json: bool, all: bool) -> anyhow::Result<Exit> {
-    let report = open::report(file);
+    let report = open::read_report(file);
     if json {
         print_json(&report)?;
     } else {
-        verdict::opened(&report)?;
-        print(&text(&report, if all { usize::MAX } else { ROWS_SHOWN }))?;
+        verdict::ensure_opened(&report)?;
+        print(&render(&report, if all { usize::MAX } else { ROWS_SHOWN }))?;
     }
-    Ok(verdict::exit_of(report.verdict))
+    Ok(verdict::exit_code(report.verdict))
 }
 
-fn text(report: &BackupReport, rows: usize) -> String {
-    let mut page = verdict::page(report);
+fn render(report: &BackupReport, rows: usize) -> String {
+    let mut page = verdict::start_page(report);
     page.blank();
-    verdict::times(&mut page, report);
-    verdict::file(&mut page, report);
-    writer(&mut page, report);
-    let missing = if report.verdict == Verdict::Unreadable {
+    verdict::add_times(&mut page, report);
+    verdict::add_size_and_digest(&mut page, report);
+    add_writer(&mut page, report);
+    let missing = if report.verdict == BackupVerdict::Unreadable {
         "not read"
     } else {
         "none"
@@ -52,13 +54,13 @@ fn text(report: &BackupReport, rows: usize) -> String {
     if let Some(counts) = &report.counted_before_the_damage {
         page.field(
             "readable",
-            &format!("{}; the rest is unknown", counted_early(counts)),
+            &format!("{}; the rest is unknown", describe_partial_counts(counts)),
         );
         return page.text().to_owned();
     }
-    contents(&mut page, report);
-    by_itself(&mut page, report, rows);
-    statuses(&mut page, report);
+    add_contents(&mut page, report);
+    add_ongoing_work(&mut page, report, rows);
+    add_statuses(&mut page, report);
     let lists = &report.lists;
     for (key, counts) in [
         ("role", &lists.by_role),
@@ -66,14 +68,14 @@ fn text(report: &BackupReport, rows: usize) -> String {
         ("job", &lists.by_job),
         ("host", &lists.by_host),
     ] {
-        groups(&mut page, key, counts, rows);
+        add_task_groups(&mut page, key, counts, rows);
     }
-    cron_jobs(&mut page, report, rows);
-    quotas(&mut page, report, rows);
+    add_cron_jobs(&mut page, report, rows);
+    add_quotas(&mut page, report, rows);
     page.text().to_owned()
 }
 
-fn writer(page: &mut Page, report: &BackupReport) {
+fn add_writer(page: &mut TextPage, report: &BackupReport) {
     let description = match &report.written_by {
         Some(writer) if writer.made_by_restore => {
             "a commit of a staged backup, by an unknown version".to_owned()
@@ -83,15 +85,15 @@ fn writer(page: &mut Page, report: &BackupReport) {
             let revision = ["build.git.revision", "git.revision"]
                 .iter()
                 .find_map(|key| writer.build.get(*key));
-            format!("Aurora {version}{}", after(", revision ", revision))
+            format!("Aurora {version}{}", prefixed(", revision ", revision))
         }
-        None if report.verdict == Verdict::Unreadable => "not read".to_owned(),
+        None if report.verdict == BackupVerdict::Unreadable => "not read".to_owned(),
         None => "unknown, as in versions before 0.10".to_owned(),
     };
     page.field("written by", &description);
 }
 
-fn counted_early(counts: &BackupCounts) -> String {
+fn describe_partial_counts(counts: &BackupCounts) -> String {
     let tasks = words::count(counts.tasks, "task");
     format!(
         "{tasks}, {} active, and {}",
@@ -100,9 +102,9 @@ fn counted_early(counts: &BackupCounts) -> String {
     )
 }
 
-fn contents(page: &mut Page, report: &BackupReport) {
+fn add_contents(page: &mut TextPage, report: &BackupReport) {
     let count = &report.counts;
-    let jobs = after(" of ", count.jobs.map(|jobs| words::count(jobs, "job")));
+    let jobs = prefixed(" of ", count.jobs.map(|jobs| words::count(jobs, "job")));
     let tasks = words::count(count.tasks.unwrap_or_default(), "task");
     let active = words::grouped(count.active_tasks.unwrap_or_default());
     let parts = [
@@ -124,11 +126,11 @@ fn contents(page: &mut Page, report: &BackupReport) {
 }
 
 /// Lists updates, drains and locks that a restored scheduler continues.
-fn by_itself(page: &mut Page, report: &BackupReport, rows: usize) {
+fn add_ongoing_work(page: &mut TextPage, report: &BackupReport, rows: usize) {
     let lists = &report.lists;
     let mut lines = Vec::new();
     for update in &lists.active_updates {
-        let (job, user) = (or_none(&update.job), or_none(&update.user));
+        let (job, user) = (or_unknown(&update.job), or_unknown(&update.user));
         lines.push(format!(
             "update of {job} continues: {}, {}, by {user}",
             update.status, update.id
@@ -150,8 +152,8 @@ fn by_itself(page: &mut Page, report: &BackupReport, rows: usize) {
     for lock in &lists.locks {
         lines.push(format!(
             "{} is locked by {}",
-            or_none(&lock.job),
-            or_none(&lock.user)
+            or_unknown(&lock.job),
+            or_unknown(&lock.user)
         ));
     }
     let more = lists.not_listed;
@@ -159,41 +161,46 @@ fn by_itself(page: &mut Page, report: &BackupReport, rows: usize) {
     if lines.is_empty() {
         return;
     }
-    heading(
+    add_heading(
         page,
         "After a restore, Aurora continues these without being asked",
     );
     for line in lines.iter().take(rows) {
-        page.words("  - ", line);
+        page.hanging("  - ", line);
     }
-    rest(page, lines.len(), rows, more);
+    add_hidden_count(page, lines.len(), rows, more);
 }
 
-fn or_none(text: &str) -> &str {
+fn or_unknown(text: &str) -> &str {
     if text.is_empty() { "?" } else { text }
 }
 
-fn statuses(page: &mut Page, report: &BackupReport) {
+fn add_statuses(page: &mut TextPage, report: &BackupReport) {
     if report.lists.by_status.is_empty() {
         return;
     }
-    heading(page, "Tasks by state");
+    add_heading(page, "Tasks by state");
     let mut states: Vec<_> = report.lists.by_status.iter().collect();
     states.sort_by_key(|(_, count)| Reverse(*count));
     let counts: Vec<String> = states
         .iter()
         .map(|(name, count)| format!("{} {name}", words::grouped(**count)))
         .collect();
-    page.words("  ", &counts.join(", "));
+    page.hanging("  ", &counts.join(", "));
 }
 
-fn groups(page: &mut Page, key: &str, counts: &BTreeMap<String, JobCount>, rows: usize) {
+fn add_task_groups(
+    page: &mut TextPage,
+    key: &str,
+    counts: &BTreeMap<String, JobCount>,
+    rows: usize,
+) {
     if counts.is_empty() {
         return;
     }
     let mut sorted: Vec<_> = counts.iter().collect();
     sorted.sort_by_key(|(_, count)| Reverse((count.active, count.total)));
-    let mut table = table_of(&["active", "all", ""]);
+    let mut table = table_with_header(&["active", "all", ""]);
     for (name, count) in sorted.iter().take(rows) {
         let name = if name.is_empty() {
             "(not said)"
@@ -206,17 +213,17 @@ fn groups(page: &mut Page, key: &str, counts: &BTreeMap<String, JobCount>, rows:
             name.to_owned(),
         ]);
     }
-    counted_heading(page, &format!("Tasks by {key}"), counts.len() as u64);
+    add_counted_heading(page, &format!("Tasks by {key}"), counts.len() as u64);
     page.table(&[Right, Right, Left], &table);
-    rest(page, sorted.len(), rows, 0);
+    add_hidden_count(page, sorted.len(), rows, 0);
 }
 
-fn cron_jobs(page: &mut Page, report: &BackupReport, rows: usize) {
+fn add_cron_jobs(page: &mut TextPage, report: &BackupReport, rows: usize) {
     let BackupReport { lists, counts, .. } = report;
     if lists.cron_jobs.is_empty() {
         return;
     }
-    counted_heading(page, "Cron jobs", counts.cron_jobs.unwrap_or_default());
+    add_counted_heading(page, "Cron jobs", counts.cron_jobs.unwrap_or_default());
     let table: Vec<_> = lists
         .cron_jobs
         .iter()
@@ -230,7 +237,7 @@ fn cron_jobs(page: &mut Page, report: &BackupReport, rows: usize) {
         })
         .collect();
     page.table(&[Left, Right, Left], &table);
-    rest(
+    add_hidden_count(
         page,
         lists.cron_jobs.len(),
         rows,
@@ -238,19 +245,19 @@ fn cron_jobs(page: &mut Page, report: &BackupReport, rows: usize) {
     );
 }
 
-fn quotas(page: &mut Page, report: &BackupReport, rows: usize) {
+fn add_quotas(page: &mut TextPage, report: &BackupReport, rows: usize) {
     let BackupReport { lists, counts, .. } = report;
     if lists.quotas.is_empty() {
         return;
     }
-    let mut table = table_of(&["CPU", "RAM MiB", "disk MiB", ""]);
+    let mut table = table_with_header(&["CPU", "RAM MiB", "disk MiB", ""]);
     for quota in lists.quotas.iter().take(rows) {
-        let cpus = cell(quota.cpus, |cpus| cpus.to_string());
+        let cpus = optional_cell(quota.cpus, |cpus| cpus.to_string());
         let [ram, disk] = [quota.ram_mb, quota.disk_mb]
-            .map(|mb| cell(mb, |mb| words::grouped(mb.unsigned_abs())));
+            .map(|mb| optional_cell(mb, |mb| words::grouped(mb.unsigned_abs())));
         table.push(vec![cpus, ram, disk, quota.role.clone()]);
     }
-    counted_heading(page, "Quotas", counts.quotas.unwrap_or_default());
+    add_counted_heading(page, "Quotas", counts.quotas.unwrap_or_default());
     page.table(&[Right, Right, Right, Left], &table);
-    rest(page, lists.quotas.len(), rows, lists.not_listed.quotas);
+    add_hidden_count(page, lists.quotas.len(), rows, lists.not_listed.quotas);
 }

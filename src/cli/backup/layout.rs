@@ -1,10 +1,10 @@
 //! Sections and tables of the output. Long ones are shortened, unless `--all` is given.
 
-use crate::cli::page::Page;
+use crate::cli::page::TextPage;
 use ::text::words;
 
 /// Adds a line that says how many of `count` rows were not shown. `unlisted` more are not even in the report.
-pub(super) fn rest(page: &mut Page, count: usize, shown: usize, unlisted: u64) {
+pub(super) fn add_hidden_count(page: &mut TextPage, count: usize, shown: usize, unlisted: u64) {
     let hidden = count.saturating_sub(shown) as u64;
     let hint = match (hidden, unlisted) {
         (0, 0) => return,
@@ -19,22 +19,22 @@ pub(super) fn rest(page: &mut Page, count: usize, shown: usize, unlisted: u64) {
 }
 
 /// Begins a section of a page.
-pub(super) fn heading(page: &mut Page, title: &str) {
+pub(super) fn add_heading(page: &mut TextPage, title: &str) {
     page.blank();
     page.line(title);
 }
 
 /// Begins a section whose title ends with a number of entries.
-pub(super) fn counted_heading(page: &mut Page, title: &str, count: u64) {
-    heading(page, &format!("{title} ({})", words::grouped(count)));
+pub(super) fn add_counted_heading(page: &mut TextPage, title: &str, count: u64) {
+    add_heading(page, &format!("{title} ({})", words::grouped(count)));
 }
 
 /// Returns a cell for a value that may be unknown.
-pub(super) fn cell<T>(value: Option<T>, show: impl Fn(T) -> String) -> String {
+pub(super) fn optional_cell<T>(value: Option<T>, show: impl Fn(T) -> String) -> String {
     value.map_or_else(|| "?".to_owned(), show)
 }
 
 /// Returns a table that has only these column names.
-pub(super) fn table_of(columns: &[&str]) -> Vec<Vec<String>> {
+pub(super) fn table_with_header(columns: &[&str]) -> Vec<Vec<String>> {
     vec![columns.iter().map(|name| (*name).to_owned()).collect()]
 }

@@ -11,7 +11,7 @@ use std::{
 use anyhow::Context as _;
 
 use super::{
-    layout::{cell, table_of},
+    layout::{optional_cell, table_with_header},
     open, verdict,
 };
 use crate::{
@@ -21,17 +21,18 @@ use crate::{
         locate::{self, ClusterRef},
         output::{print, print_json},
         page::{
-            Page,
-            Side::{Left, Right},
+            ColumnAlign::{Left, Right},
+            TextPage,
         },
-        suggested_command::{Kept, below, is_backup, way_on},
+        suggested_command::{DirContents, find_dirs, is_backup, suggest_command},
     },
     exit::Exit,
 };
-use ::text::{cut_front, words};
+use ::text::{truncate_start, words};
 use actions::{backup_paths_in, backup_report_of};
 use aurora::backups::{
-    BackupList, Code, FileCode, ListedBackup, NamedBackup, NotListedPlace, Verdict, file_name,
+    BackupList, BackupProblemCode, BackupVerdict, FileProblemCode, ListedBackup, NamedBackup,
+    UnreadLocation, file_name,
 };
 use aurora::snapshot::{BACKUP_NAME_PREFIX, ProblemCode};
 use hosts::{Host, Hosts, clean};
@@ -44,32 +45,32 @@ const DIR_VAR: &str = "backup_dir";
 /// Columns of a file name in the table.
 const NAME_WIDTH: usize = 38;
 /// Maximum number of misnamed files in the output.
-const STRANGE_SHOWN: usize = 5;
+const MISNAMED_SHOWN: usize = 5;
 
 #[derive(Default)]
 struct FoundBackups {
     backups: Vec<ListedBackup>,
     named: Vec<NamedBackup>,
-    unread: Vec<NotListedPlace>,
-    others: u64,
-    left_out: u64,
+    unread: Vec<UnreadLocation>,
+    other_files: u64,
+    skipped_old: u64,
     /// Files and directories on this machine that were read already.
-    seen: BTreeSet<PathBuf>,
+    visited: BTreeSet<PathBuf>,
 }
 
 impl FoundBackups {
     /// Returns false for a file or directory that was named twice, or is below another directory.
-    fn is_new(&mut self, path: &str) -> bool {
-        std::fs::canonicalize(path).map_or(true, |canonical| self.seen.insert(canonical))
+    fn visit(&mut self, path: &str) -> bool {
+        std::fs::canonicalize(path).map_or(true, |canonical| self.visited.insert(canonical))
     }
 
-    fn read(&mut self, path: &str) {
+    fn add_file(&mut self, path: &str) {
         self.backups
-            .push(ListedBackup::of(None, open::report(path)));
+            .push(ListedBackup::from_report(None, open::read_report(path)));
     }
 
-    fn unread(&mut self, place: impl Into<String>, message: impl Into<String>) {
-        self.unread.push(NotListedPlace {
+    fn add_unread(&mut self, place: impl Into<String>, message: impl Into<String>) {
+        self.unread.push(UnreadLocation {
             place: place.into(),
             message: message.into(),
         });
@@ -84,16 +85,16 @@ pub(super) fn list(
 ) -> anyhow::Result<Exit> {
     let mut found = FoundBackups::default();
     for place in places {
-        of_place(&mut found, place);
+        scan_path(&mut found, place);
     }
     if let Some(name) = cluster {
-        of_cluster(&mut found, name)?;
+        scan_cluster(&mut found, name)?;
     }
     let interval_ms = u64::try_from(interval.as_millis()).unwrap_or(u64::MAX);
-    let mut list = BackupList::of(
+    let mut list = BackupList::new(
         found.backups,
         found.unread,
-        found.others,
+        found.other_files,
         open::now_ms(),
         interval_ms,
     );
@@ -101,11 +102,11 @@ pub(super) fn list(
     if json {
         print_json(&list)?;
     } else {
-        print(&text(&list, found.left_out))?;
+        print(&render(&list, found.skipped_old))?;
         if list.backups.is_empty() && list.unread.is_empty() && cluster.is_none() {
             for hint in places
                 .iter()
-                .filter_map(|place| way_on(place, Kept::Backups))
+                .filter_map(|place| suggest_command(place, DirContents::Backups))
             {
                 tell!("firstlight: {hint}");
             }
@@ -113,35 +114,35 @@ pub(super) fn list(
     }
     Ok(if !list.unread.is_empty() || !list.named.is_empty() {
         Exit::Unreadable
-    } else if list.has_fit() {
+    } else if list.has_usable() {
         Exit::Done
     } else if list
         .backups
         .iter()
-        .any(|backup| backup.verdict == Verdict::Unreadable)
+        .any(|backup| backup.verdict == BackupVerdict::Unreadable)
     {
         // The unreadable one may be safe.
         Exit::Unreadable
     } else {
-        Exit::Unfit
+        Exit::UnusableBackup
     })
 }
 
-fn of_place(found: &mut FoundBackups, place: &str) {
-    if !found.is_new(place) {
+fn scan_path(found: &mut FoundBackups, place: &str) {
+    if !found.visit(place) {
         return;
     }
     let directory = match std::fs::read_dir(place) {
         Ok(directory) => directory,
         Err(error) => {
             return match error.kind() {
-                ErrorKind::NotADirectory => found.read(place),
-                ErrorKind::NotFound => found.unread(place, "does not exist on this machine"),
-                ErrorKind::PermissionDenied => found.unread(
+                ErrorKind::NotADirectory => found.add_file(place),
+                ErrorKind::NotFound => found.add_unread(place, "does not exist on this machine"),
+                ErrorKind::PermissionDenied => found.add_unread(
                     place,
                     "cannot be read by this user: run as the scheduler's user or with sudo",
                 ),
-                _ => found.unread(place, error.to_string()),
+                _ => found.add_unread(place, error.to_string()),
             };
         }
     };
@@ -149,50 +150,50 @@ fn of_place(found: &mut FoundBackups, place: &str) {
     for entry in directory {
         match entry.map(|entry| entry.file_name().into_string()) {
             Ok(Ok(name)) => names.push(name),
-            Ok(Err(name)) => found.unread(
+            Ok(Err(name)) => found.add_unread(
                 format!("{place}/{}", name.to_string_lossy()),
                 "has a name that is not UTF-8: copy it under another name",
             ),
-            Err(error) => return found.unread(place, error.to_string()),
+            Err(error) => return found.add_unread(place, error.to_string()),
         }
     }
     // Backups that were collected from several hosts have a directory for each.
     if !names.iter().any(|name| is_backup(name)) {
-        let below = below(Path::new(place), Kept::Backups);
+        let below = find_dirs(Path::new(place), DirContents::Backups);
         if !below.is_empty() {
             return below
                 .iter()
-                .for_each(|dir| of_place(found, &dir.to_string_lossy()));
+                .for_each(|dir| scan_path(found, &dir.to_string_lossy()));
         }
     }
     let total = names.len();
     names.retain(|name| is_backup(name));
     names.sort_unstable();
-    found.others += (total - names.len()) as u64;
+    found.other_files += (total - names.len()) as u64;
     let skipped = names.len().saturating_sub(BACKUPS_MAX);
-    found.left_out += skipped as u64;
+    found.skipped_old += skipped as u64;
     for name in names.split_off(skipped) {
         let path = format!("{}/{name}", place.trim_end_matches('/'));
-        if found.is_new(&path) {
-            found.read(&path);
+        if found.visit(&path) {
+            found.add_file(&path);
         }
     }
 }
 
-fn of_cluster(found: &mut FoundBackups, name: &str) -> anyhow::Result<()> {
+fn scan_cluster(found: &mut FoundBackups, name: &str) -> anyhow::Result<()> {
     let runtime = crate::cli::runtime().context("starting")?;
     let cluster = locate::cluster(name)?;
     runtime.block_on(async {
         match &cluster {
-            ClusterRef::Inventory { inventory, .. } => of_hosts(found, inventory).await,
-            ClusterRef::Clusters { .. } => of_leader(found, &cluster).await,
+            ClusterRef::Inventory { inventory, .. } => scan_hosts(found, inventory).await,
+            ClusterRef::ClustersJson { .. } => list_from_leader(found, &cluster).await,
         }
     })
 }
 
 /// Asks the leader for the names of its backups, because `clusters.json` does not have their directory.
-async fn of_leader(found: &mut FoundBackups, cluster: &ClusterRef) -> anyhow::Result<()> {
-    let (client, _) = cluster.leader().await?;
+async fn list_from_leader(found: &mut FoundBackups, cluster: &ClusterRef) -> anyhow::Result<()> {
+    let (client, _) = cluster.connect_to_leader().await?;
     let answer = client.list_backups().await?;
     if let Some(other) = answer.cluster_name.filter(|other| other != cluster.name()) {
         let why = format!(
@@ -200,29 +201,29 @@ async fn of_leader(found: &mut FoundBackups, cluster: &ClusterRef) -> anyhow::Re
             client.base_url(),
             cluster.name()
         );
-        return Err(Exit::Differs.because(clean::line(why)));
+        return Err(Exit::Differs.error(clean::line(why)));
     }
     let (names, others): (Vec<String>, Vec<String>) = answer
         .value
         .into_iter()
         .partition(|name| name.starts_with(BACKUP_NAME_PREFIX));
-    found.others += others.len() as u64;
-    found.named = NamedBackup::all(client.base_url(), names);
+    found.other_files += others.len() as u64;
+    found.named = NamedBackup::from_names(client.base_url(), names);
     Ok(())
 }
 
-async fn of_hosts(found: &mut FoundBackups, inventory: &Inventory) -> anyhow::Result<()> {
+async fn scan_hosts(found: &mut FoundBackups, inventory: &Inventory) -> anyhow::Result<()> {
     let hosts = Hosts::new(inventory, None);
     let mut has_dir = false;
-    for host in cluster_identity::hosts(inventory) {
+    for host in cluster_identity::all_hosts(inventory) {
         let directory = inventory.host_var(&host.name, DIR_VAR);
         let Some(directory) = directory.as_ref().and_then(serde_json::Value::as_str) else {
             continue;
         };
         has_dir = true;
         match hosts.get(&host.name) {
-            Some(connected) => of_host(found, &connected, directory.trim_end_matches('/')).await,
-            None => found.unread(host.name.0.clone(), "cannot be reached from here"),
+            Some(connected) => scan_host(found, &connected, directory.trim_end_matches('/')).await,
+            None => found.add_unread(host.name.0.clone(), "cannot be reached from here"),
         }
     }
     hosts.close().await;
@@ -236,24 +237,26 @@ async fn of_hosts(found: &mut FoundBackups, inventory: &Inventory) -> anyhow::Re
     Err(bad_input(why))
 }
 
-async fn of_host(found: &mut FoundBackups, host: &Arc<dyn Host>, directory: &str) {
+async fn scan_host(found: &mut FoundBackups, host: &Arc<dyn Host>, directory: &str) {
     let name = host.name().0.clone();
     let (paths, skipped, others) = match backup_paths_in(&**host, directory).await {
         Ok(listed) => listed,
-        Err(error) => return found.unread(format!("{name}:{directory}"), error.to_string()),
+        Err(error) => return found.add_unread(format!("{name}:{directory}"), error.to_string()),
     };
-    found.left_out += skipped as u64;
-    found.others += others as u64;
+    found.skipped_old += skipped as u64;
+    found.other_files += others as u64;
     for path in paths {
         match backup_report_of(&**host, &path).await {
-            Ok(report) => found.backups.push(ListedBackup::of(Some(&name), report)),
-            Err(error) => found.unread(format!("{name}:{path}"), error.to_string()),
+            Ok(report) => found
+                .backups
+                .push(ListedBackup::from_report(Some(&name), report)),
+            Err(error) => found.add_unread(format!("{name}:{path}"), error.to_string()),
         }
     }
 }
 
-fn directory(backup: &ListedBackup) -> String {
-    let place = backup.place();
+fn parent_directory(backup: &ListedBackup) -> String {
+    let place = backup.location();
     let name = file_name(&place).len();
     let directory = place
         .get(..place.len().saturating_sub(name))
@@ -265,21 +268,21 @@ fn directory(backup: &ListedBackup) -> String {
     }
 }
 
-fn text(list: &BackupList, skipped_old: u64) -> String {
-    let mut page = Page::default();
+fn render(list: &BackupList, skipped_old: u64) -> String {
+    let mut page = TextPage::default();
     // First, because the list looks complete otherwise.
     if !list.unread.is_empty() {
         page.line("UNKNOWN, because it could not be read:");
         for unread in &list.unread {
-            page.words("  ? ", &format!("{} {}", unread.place, unread.message));
+            page.hanging("  ? ", &format!("{} {}", unread.place, unread.message));
         }
         page.blank();
     }
-    let mut table = table_of(&["age", "tasks", "jobs", "size", "safe", "in", "backup"]);
+    let mut table = table_with_header(&["age", "tasks", "jobs", "size", "safe", "in", "backup"]);
     // The directories are numbered in the order of the list.
     let mut directories = Vec::new();
     for backup in &list.backups {
-        let directory = directory(backup);
+        let directory = parent_directory(backup);
         let index = directories.iter().position(|other| *other == directory);
         table.push(row(backup, index.unwrap_or(directories.len()) + 1));
         if index.is_none() {
@@ -295,30 +298,30 @@ fn text(list: &BackupList, skipped_old: u64) -> String {
             });
         }
     } else {
-        page.whole_table(&[Right, Right, Right, Right, Left, Right, Left], &table);
+        page.wrapped_table(&[Right, Right, Right, Right, Left, Right, Left], &table);
         page.blank();
         for (place, number) in directories.iter().zip(1..) {
-            page.words(&format!("  [{number}] "), place);
+            page.hanging(&format!("  [{number}] "), place);
         }
     }
-    notes(&mut page, list, skipped_old);
+    add_notes(&mut page, list, skipped_old);
     page.text().to_owned()
 }
 
 fn row(backup: &ListedBackup, directory: usize) -> Vec<String> {
     vec![
         words::age(backup.age_ms),
-        cell(backup.counts.tasks, words::grouped),
-        cell(backup.counts.jobs, words::grouped),
-        cell(backup.size, words::bytes),
-        verdict::word(backup.verdict).to_owned(),
+        optional_cell(backup.counts.tasks, words::grouped),
+        optional_cell(backup.counts.jobs, words::grouped),
+        optional_cell(backup.size, words::bytes),
+        verdict::table_cell(backup.verdict).to_owned(),
         directory.to_string(),
-        cut_front(file_name(&backup.path), NAME_WIDTH, '…'),
+        truncate_start(file_name(&backup.path), NAME_WIDTH, '…'),
     ]
 }
 
-fn notes(page: &mut Page, list: &BackupList, skipped_old: u64) {
-    named(page, list);
+fn add_notes(page: &mut TextPage, list: &BackupList, skipped_old: u64) {
+    add_unchecked_names(page, list);
     if list.backups.is_empty() && !list.named.is_empty() {
         page.blank();
         page.paragraph(&format!(
@@ -334,13 +337,13 @@ fn notes(page: &mut Page, list: &BackupList, skipped_old: u64) {
     for backup in list
         .backups
         .iter()
-        .filter(|backup| backup.verdict != Verdict::Fit)
+        .filter(|backup| backup.verdict != BackupVerdict::Fit)
     {
         let why = backup
             .problems
             .first()
-            .map(|problem| format!("{}: {}", verdict::code(problem.code), problem.message));
-        page.words(
+            .map(|problem| format!("{}: {}", verdict::code_name(problem.code), problem.message));
+        page.hanging(
             "  ✗ ",
             &format!("{}: {}", file_name(&backup.path), why.unwrap_or_default()),
         );
@@ -348,20 +351,20 @@ fn notes(page: &mut Page, list: &BackupList, skipped_old: u64) {
     for backup in &list.backups {
         let name = file_name(&backup.path);
         if let Some(original) = &backup.same_file_as {
-            page.words("  = ", &format!("{name} is the same file as {original}"));
+            page.hanging("  = ", &format!("{name} is the same file as {original}"));
         }
         if let Some(original) = &backup.same_content_as {
-            page.words(
+            page.hanging(
                 "  = ",
                 &format!("{name} has the same contents as {original}, in another order"),
             );
         }
     }
     for line in anomalies(list, skipped_old) {
-        page.words("  ! ", &line);
+        page.hanging("  ! ", &line);
     }
     if list.other_files > 0 {
-        page.words(
+        page.hanging(
             "  ",
             &format!(
                 "Skipped {} with other names.",
@@ -372,13 +375,13 @@ fn notes(page: &mut Page, list: &BackupList, skipped_old: u64) {
 }
 
 /// Lists backups of which only the scheduler's names are known.
-fn named(page: &mut Page, list: &BackupList) {
+fn add_unchecked_names(page: &mut TextPage, list: &BackupList) {
     let Some(first) = list.named.first() else {
         return;
     };
     page.paragraph(&format!("Names from the scheduler at {}:", first.scheduler));
     for backup in &list.named {
-        page.words("  ", &backup.name);
+        page.hanging("  ", &backup.name);
     }
     page.paragraph(
         "To check them, run `firstlight backup list DIR` on that host, with the directory in its -backup_dir.",
@@ -386,7 +389,7 @@ fn named(page: &mut Page, list: &BackupList) {
 }
 
 /// Returns the warnings with these codes, each after the name of its file.
-fn warnings(list: &BackupList, codes: &[Code]) -> Vec<String> {
+fn warnings(list: &BackupList, codes: &[BackupProblemCode]) -> Vec<String> {
     let mut lines = Vec::new();
     for backup in &list.backups {
         for warning in backup
@@ -402,20 +405,24 @@ fn warnings(list: &BackupList, codes: &[Code]) -> Vec<String> {
 
 /// Lists compressed and misnamed backups, gaps, mixed clusters, and backups that were not read.
 fn anomalies(list: &BackupList, skipped_old: u64) -> Vec<String> {
-    let mut lines = warnings(list, &[Code::Inside(ProblemCode::Compressed)]);
+    let mut lines = warnings(list, &[BackupProblemCode::Inside(ProblemCode::Compressed)]);
     let misnamed = warnings(
         list,
-        &[FileCode::NameOfAnotherTime, FileCode::OfTheFuture].map(Code::File),
+        &[
+            FileProblemCode::NameOfAnotherTime,
+            FileProblemCode::OfTheFuture,
+        ]
+        .map(BackupProblemCode::File),
     );
-    let more = misnamed.len().saturating_sub(STRANGE_SHOWN);
-    lines.extend(misnamed.into_iter().take(STRANGE_SHOWN));
+    let more = misnamed.len().saturating_sub(MISNAMED_SHOWN);
+    lines.extend(misnamed.into_iter().take(MISNAMED_SHOWN));
     if more > 0 {
         lines.push(format!(
             "{more} more have names that do not match the time inside"
         ));
     }
     for gap in &list.gaps {
-        lines.push(gap.words());
+        lines.push(gap.describe());
     }
     if list.framework_ids.len() > 1 {
         let ids = list.framework_ids.join(", ");

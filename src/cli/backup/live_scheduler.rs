@@ -5,8 +5,8 @@ use std::{
     time::Duration,
 };
 
-use actions::client::{Client, ClientOptions};
-use aurora::impact::{BackupSide, Master, SchedulerSide, TaskTable};
+use actions::client::{ClientOptions, SchedulerClient};
+use aurora::impact::{BackupSide, MasterAnswer, SchedulerSide, TaskTable};
 use aurora::{
     brief::TaskBrief,
     types::{JobUpdateQuery, MaintenanceMode, ResourceAggregate, TaskQuery},
@@ -14,31 +14,31 @@ use aurora::{
 };
 
 /// Longest time for one call: a large cluster's tasks are some hundred megabytes.
-const CALL_TIME: Duration = Duration::from_mins(3);
+const CALL_TIMEOUT: Duration = Duration::from_mins(3);
 /// Longest silence within one call.
-const SILENCE: Duration = Duration::from_secs(30);
+const READ_TIMEOUT: Duration = Duration::from_secs(30);
 /// Maximum number of roles whose quotas are read, with one call each.
 const ROLES_MAX: usize = 500;
 /// Maximum number of hosts whose maintenance is read.
 const HOSTS_MAX: usize = 20_000;
 
 /// Reads the first of these schedulers that leads. Ignores schedulers of another cluster.
-pub(super) async fn scheduler(
+pub(super) async fn read_leader(
     backup: &BackupSide,
-    master: &Master,
+    master: &MasterAnswer,
     urls: &[String],
     cluster: Option<&str>,
 ) -> Option<SchedulerSide> {
     for url in urls {
         let options = ClientOptions {
-            read_timeout: SILENCE,
-            total_timeout: CALL_TIME,
+            read_timeout: READ_TIMEOUT,
+            total_timeout: CALL_TIMEOUT,
             ..ClientOptions::default()
         };
-        let Ok(client) = Client::new(url, options) else {
+        let Ok(client) = SchedulerClient::new(url, options) else {
             continue;
         };
-        let Ok(client) = client.discover().await else {
+        let Ok(client) = client.detect_version().await else {
             continue;
         };
         // Only the leader answers this call.
@@ -56,29 +56,29 @@ pub(super) async fn scheduler(
             .chain(backup.quotas.iter().map(|quota| &quota.role))
             .collect();
         return Some(SchedulerSide {
-            version: version(client.version()),
-            tasks: tasks(&client).await,
+            version: version_text(client.version()),
+            tasks: read_tasks(&client).await,
             jobs: client.get_jobs(None).await.ok().map(|answer| answer.value),
-            quotas: quotas(&client, names).await,
+            quotas: read_quotas(&client, names).await,
             updates: client
                 .get_job_update_summaries(&JobUpdateQuery::default())
                 .await
                 .ok()
                 .map(|answer| answer.value),
-            hosts: hosts(&client, backup, master).await,
+            hosts: read_maintenance(&client, backup, master).await,
         });
     }
     None
 }
 
-fn version(version: &AuroraVersion) -> Option<String> {
+fn version_text(version: &AuroraVersion) -> Option<String> {
     match version {
         AuroraVersion::Built { text, .. } => Some(text.clone()),
         _ => None,
     }
 }
 
-async fn tasks(client: &Client) -> Option<TaskTable> {
+async fn read_tasks(client: &SchedulerClient) -> Option<TaskTable> {
     let query = TaskQuery::default();
     let answer = match client.get_tasks_without_configs(&query).await {
         Ok(answer) => answer,
@@ -87,13 +87,13 @@ async fn tasks(client: &Client) -> Option<TaskTable> {
     };
     let mut table = TaskTable::default();
     for task in &answer.value {
-        table.add(&TaskBrief::of(task)).ok()?;
+        table.add(&TaskBrief::from_task(task)).ok()?;
     }
     Some(table)
 }
 
-async fn quotas(
-    client: &Client,
+async fn read_quotas(
+    client: &SchedulerClient,
     roles: BTreeSet<&String>,
 ) -> Option<BTreeMap<String, ResourceAggregate>> {
     let mut quotas = BTreeMap::new();
@@ -104,13 +104,13 @@ async fn quotas(
     Some(quotas)
 }
 
-async fn hosts(
-    client: &Client,
+async fn read_maintenance(
+    client: &SchedulerClient,
     backup: &BackupSide,
-    master: &Master,
+    master: &MasterAnswer,
 ) -> Option<BTreeMap<String, MaintenanceMode>> {
     let mut names: Vec<&str> = backup.hosts.iter().map(|host| host.host.as_str()).collect();
-    if let Master::Answered(state) = master {
+    if let MasterAnswer::Answered(state) = master {
         names.extend(state.agents.0.values().map(String::as_str));
     }
     names.sort_unstable();

@@ -12,40 +12,43 @@ use rustix::{
     io::Errno,
 };
 
-use crate::{cli::args::EndsWith, exit::Exit};
+use crate::{cli::args::ExitError, exit::Exit};
 use actions::read_and_digest;
-use aurora::backups::{BackupReport, Code, FileCode, Seen};
-use aurora::snapshot::{ProblemCode, told_by_end};
+use aurora::backups::{BackupFileInfo, BackupProblemCode, BackupReport, FileProblemCode};
+use aurora::snapshot::{ProblemCode, describe_replica_file_by_tail};
 
 const STDIN: &str = "-";
 
 /// Last bytes of a file that show its type.
-const END_BYTES: usize = 8;
+const TAIL_BYTES: usize = 8;
 
 /// Why a file cannot be opened.
-struct NotOpened {
-    code: Code,
+struct OpenFailure {
+    code: BackupProblemCode,
     /// The reason, and what to do next.
     message: String,
 }
 
-impl NotOpened {
-    fn file(code: FileCode, message: String) -> Self {
+impl OpenFailure {
+    fn file(code: FileProblemCode, message: String) -> Self {
         Self {
-            code: Code::File(code),
+            code: BackupProblemCode::File(code),
             message,
         }
     }
 }
 
 /// Opens a file for reading, or standard input for `-`. Never waits.
-fn open(path: &str) -> Result<Box<dyn Read>, NotOpened> {
+fn open(path: &str) -> Result<Box<dyn Read>, OpenFailure> {
     if path == STDIN {
         let stdin = std::io::stdin();
         if stdin.is_terminal() {
             let message =
                 "standard input is the terminal. Redirect a file: firstlight backup … - < FILE";
-            return Err(NotOpened::file(FileCode::NotAFile, message.to_owned()));
+            return Err(OpenFailure::file(
+                FileProblemCode::NotAFile,
+                message.to_owned(),
+            ));
         }
         return Ok(Box::new(stdin.lock()));
     }
@@ -54,12 +57,12 @@ fn open(path: &str) -> Result<Box<dyn Read>, NotOpened> {
     check_is_file(path, rustix::fs::stat(path))?;
     let flags = OFlags::RDONLY | OFlags::NONBLOCK | OFlags::NOCTTY | OFlags::CLOEXEC;
     let file =
-        rustix::fs::open(path, flags, Mode::empty()).map_err(|error| refused(path, error))?;
+        rustix::fs::open(path, flags, Mode::empty()).map_err(|error| open_failure(path, error))?;
     check_is_file(path, rustix::fs::fstat(&file))?;
     let file = File::from(file);
-    if let Some(what) = end(&file).and_then(|end| told_by_end(&end)) {
-        return Err(NotOpened {
-            code: Code::Inside(ProblemCode::Undecodable),
+    if let Some(what) = read_tail(&file).and_then(|end| describe_replica_file_by_tail(&end)) {
+        return Err(OpenFailure {
+            code: BackupProblemCode::Inside(ProblemCode::Undecodable),
             message: format!("{path}: {what}"),
         });
     }
@@ -68,15 +71,15 @@ fn open(path: &str) -> Result<Box<dyn Read>, NotOpened> {
 
 /// Returns the last bytes of a file, or nothing if they cannot be read. The caller reports errors when it reads the
 /// whole file.
-fn end(file: &File) -> Option<[u8; END_BYTES]> {
-    let mut end = [0; END_BYTES];
-    let from = file.metadata().ok()?.len().checked_sub(END_BYTES as u64)?;
+fn read_tail(file: &File) -> Option<[u8; TAIL_BYTES]> {
+    let mut end = [0; TAIL_BYTES];
+    let from = file.metadata().ok()?.len().checked_sub(TAIL_BYTES as u64)?;
     file.read_exact_at(&mut end, from).ok()?;
     Some(end)
 }
 
-fn check_is_file(path: &str, stat: Result<Stat, Errno>) -> Result<(), NotOpened> {
-    let stat = stat.map_err(|error| refused(path, error))?;
+fn check_is_file(path: &str, stat: Result<Stat, Errno>) -> Result<(), OpenFailure> {
+    let stat = stat.map_err(|error| open_failure(path, error))?;
     let what = match FileType::from_raw_mode(stat.st_mode) {
         FileType::RegularFile => return Ok(()),
         FileType::Directory => {
@@ -89,7 +92,7 @@ fn check_is_file(path: &str, stat: Result<Stat, Errno>) -> Result<(), NotOpened>
                     "{path} is a directory: list its backups with `firstlight backup list {path}`"
                 )
             };
-            return Err(NotOpened::file(FileCode::IsADirectory, message));
+            return Err(OpenFailure::file(FileProblemCode::IsADirectory, message));
         }
         FileType::Fifo => "a pipe",
         FileType::Socket => "a socket",
@@ -98,40 +101,40 @@ fn check_is_file(path: &str, stat: Result<Stat, Errno>) -> Result<(), NotOpened>
     };
     let message =
         format!("{path} is {what}, and reading it could wait forever. To read from a pipe, use -");
-    Err(NotOpened::file(FileCode::NotAFile, message))
+    Err(OpenFailure::file(FileProblemCode::NotAFile, message))
 }
 
-fn refused(path: &str, error: Errno) -> NotOpened {
+fn open_failure(path: &str, error: Errno) -> OpenFailure {
     match error {
-        Errno::NOENT | Errno::NOTDIR => NotOpened::file(
-            FileCode::NotThere,
+        Errno::NOENT | Errno::NOTDIR => OpenFailure::file(
+            FileProblemCode::NotThere,
             format!("{path} does not exist on this machine"),
         ),
-        Errno::ACCESS | Errno::PERM => NotOpened::file(
-            FileCode::PermissionDenied,
+        Errno::ACCESS | Errno::PERM => OpenFailure::file(
+            FileProblemCode::PermissionDenied,
             format!("no permission to read {path}: run as the scheduler's user or with sudo"),
         ),
-        other => NotOpened {
-            code: Code::Inside(ProblemCode::ReadFailed),
+        other => OpenFailure {
+            code: BackupProblemCode::Inside(ProblemCode::ReadFailed),
             message: format!("opening {path}: {other}"),
         },
     }
 }
 
 /// Like [`open`], but the error has the exit code for an unreadable file.
-pub(super) fn open_or_end(path: &str) -> Result<Box<dyn Read>, EndsWith> {
-    open(path).map_err(|error| EndsWith::new(Exit::Unreadable, error.message))
+pub(super) fn open_or_exit(path: &str) -> Result<Box<dyn Read>, ExitError> {
+    open(path).map_err(|error| ExitError::new(Exit::Unreadable, error.message))
 }
 
 /// Reads a backup and checks whether it is safe to restore.
-pub(super) fn report(path: &str) -> BackupReport {
+pub(super) fn read_report(path: &str) -> BackupReport {
     let file = match open(path) {
         Ok(file) => file,
         Err(error) => return BackupReport::unreadable(path, error.code, error.message),
     };
     let (summary, digest) = read_and_digest(file);
-    BackupReport::of(
-        Seen {
+    BackupReport::new(
+        BackupFileInfo {
             path,
             sha256: digest.as_deref(),
             now_ms: now_ms(),

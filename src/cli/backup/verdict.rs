@@ -1,80 +1,80 @@
 //! Formats the verdict on a backup, and returns its exit code.
 
 use crate::{
-    cli::{args::EndsWith, page::Page},
+    cli::{args::ExitError, page::TextPage},
     exit::Exit,
 };
 use ::text::words;
-use aurora::backups::{BackupReport, Code, Verdict};
+use aurora::backups::{BackupProblemCode, BackupReport, BackupVerdict};
 use runbook::inventory::scalar_text;
 
-pub(super) fn exit_of(verdict: Verdict) -> Exit {
+pub(super) fn exit_code(verdict: BackupVerdict) -> Exit {
     match verdict {
-        Verdict::Fit => Exit::Done,
-        Verdict::Unfit => Exit::Unfit,
-        Verdict::Unreadable => Exit::Unreadable,
+        BackupVerdict::Fit => Exit::Done,
+        BackupVerdict::Unfit => Exit::UnusableBackup,
+        BackupVerdict::Unreadable => Exit::Unreadable,
     }
 }
 
 /// Begins a page with the file, the verdict and its reasons.
-pub(super) fn page(report: &BackupReport) -> Page {
+pub(super) fn start_page(report: &BackupReport) -> TextPage {
     let headline = match report.verdict {
-        Verdict::Fit => "SAFE to restore, as far as can be checked without a scheduler",
-        Verdict::Unfit => "DO NOT RESTORE this file",
-        Verdict::Unreadable => "DO NOT RESTORE this file: it cannot be read completely",
+        BackupVerdict::Fit => "SAFE to restore, as far as can be checked without a scheduler",
+        BackupVerdict::Unfit => "DO NOT RESTORE this file",
+        BackupVerdict::Unreadable => "DO NOT RESTORE this file: it cannot be read completely",
     };
-    let mut page = Page::default();
+    let mut page = TextPage::default();
     page.paragraph(&report.path);
     page.paragraph(headline);
-    reasons(&mut page, report);
+    add_reasons(&mut page, report);
     page
 }
 
 /// Returns an error if the file could not be opened.
-pub(super) fn opened(report: &BackupReport) -> Result<(), EndsWith> {
+pub(super) fn ensure_opened(report: &BackupReport) -> Result<(), ExitError> {
     match report.problems.first() {
-        Some(problem) if report.size.is_none() => Err(EndsWith::new(
+        Some(problem) if report.size.is_none() => Err(ExitError::new(
             Exit::Unreadable,
-            format!("{} ({})", problem.message, code(problem.code)),
+            format!("{} ({})", problem.message, code_name(problem.code)),
         )),
         _ => Ok(()),
     }
 }
 
 /// Returns the verdict for a table.
-pub(super) fn word(verdict: Verdict) -> &'static str {
+pub(super) fn table_cell(verdict: BackupVerdict) -> &'static str {
     match verdict {
-        Verdict::Fit => "yes",
-        Verdict::Unfit => "NO",
-        Verdict::Unreadable => "unread",
+        BackupVerdict::Fit => "yes",
+        BackupVerdict::Unfit => "NO",
+        BackupVerdict::Unreadable => "unread",
     }
 }
 
 /// Returns a code as in the JSON output.
-pub(super) fn code(code: Code) -> String {
+pub(super) fn code_name(code: BackupProblemCode) -> String {
     scalar_text(&serde_json::json!(code))
 }
 
 /// Adds the problems and warnings.
-pub(super) fn reasons(page: &mut Page, report: &BackupReport) {
+pub(super) fn add_reasons(page: &mut TextPage, report: &BackupReport) {
     for (lead, problems) in [("  ✗ ", &report.problems), ("  ! ", &report.warnings)] {
         for problem in problems {
-            page.words(
+            page.hanging(
                 lead,
-                &format!("{}: {}", code(problem.code), problem.message),
+                &format!("{}: {}", code_name(problem.code), problem.message),
             );
         }
     }
 }
 
 /// Adds the time in the backup, and the time in its name.
-pub(super) fn times(page: &mut Page, report: &BackupReport) {
+pub(super) fn add_times(page: &mut TextPage, report: &BackupReport) {
     if let Some(ms) = report.timestamp_ms {
         let age = match report.age_ms {
             Some(0..) => format!("{} ago", words::age(report.age_ms)),
             _ => "in the future by this machine's clock".to_owned(),
         };
-        page.field("taken", &format!("{}, {age}", words::moment(ms)));
+        page.field("taken", &format!("{}, {age}", words::utc_time(ms)));
     }
     if let Some(name) = &report.name {
         let zone = match (name.zone(), name.later_by_minutes) {
@@ -87,7 +87,7 @@ pub(super) fn times(page: &mut Page, report: &BackupReport) {
 }
 
 /// Adds the size and the digest.
-pub(super) fn file(page: &mut Page, report: &BackupReport) {
+pub(super) fn add_size_and_digest(page: &mut TextPage, report: &BackupReport) {
     if let Some(size) = report.size {
         page.field("size", &words::count(size, "byte"));
     }

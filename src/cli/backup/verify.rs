@@ -7,15 +7,15 @@ use aurora::backups::BackupReport;
 
 /// Prints the verdict, its reasons and the digest.
 pub(super) fn verify(file: &str) -> anyhow::Result<Exit> {
-    let report = open::report(file);
-    verdict::opened(&report)?;
-    print(&text(&report))?;
-    Ok(verdict::exit_of(report.verdict))
+    let report = open::read_report(file);
+    verdict::ensure_opened(&report)?;
+    print(&render(&report))?;
+    Ok(verdict::exit_code(report.verdict))
 }
 
-fn text(report: &BackupReport) -> String {
-    let mut page = verdict::page(report);
-    verdict::times(&mut page, report);
+fn render(report: &BackupReport) -> String {
+    let mut page = verdict::start_page(report);
+    verdict::add_times(&mut page, report);
     if let (Some(tasks), Some(active)) = (report.counts.tasks, report.counts.active_tasks) {
         page.field(
             "contains",
@@ -26,6 +26,6 @@ fn text(report: &BackupReport) -> String {
             ),
         );
     }
-    verdict::file(&mut page, report);
+    verdict::add_size_and_digest(&mut page, report);
     page.text().to_owned()
 }

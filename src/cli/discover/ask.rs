@@ -4,30 +4,38 @@ use std::io::Write as _;
 
 use serde_json::Value;
 
-use crate::cli::page::Page;
-use crate::discovery::{ClusterSurvey, MissingValue, Rank};
+use crate::cli::page::TextPage;
+use crate::discovery::{ClusterSurvey, MissingValue, SourceRank};
 
 /// The answer that starts another search.
-const AGAIN: &str = "r";
+const SEARCH_AGAIN: &str = "r";
 
 /// Asks for each value that is missing. An empty answer leaves it open. Returns false if the user wants another search.
-pub(super) fn ask(survey: &mut ClusterSurvey) -> anyhow::Result<bool> {
-    let missing = survey.missing();
+pub(super) fn ask_missing_values(survey: &mut ClusterSurvey) -> anyhow::Result<bool> {
+    let missing = survey.missing_values();
     if missing.is_empty() {
         return Ok(true);
     }
-    let mut page = Page::default();
+    let mut page = TextPage::default();
     for problem in survey.problems() {
-        page.words("  ! ", &problem);
+        page.hanging("  ! ", &problem);
     }
     page.blank();
     page.line("These values could not be seen.");
     page.line("[Enter] skips a value, and marks it UNSEEN in the file.");
-    page.line(&format!("{AGAIN} and [Enter] searches again."));
+    page.line(&format!("{SEARCH_AGAIN} and [Enter] searches again."));
     let mut out = std::io::stderr();
     writeln!(out, "\n{}", page.text())?;
     for group in missing.chunk_by(|value, other| value.name == other.name) {
-        let [MissingValue { name, what, .. }, ..] = group else {
+        let [
+            MissingValue {
+                name,
+                meaning: what,
+                ..
+            },
+            ..,
+        ] = group
+        else {
             continue;
         };
         let hosts: Vec<&str> = group
@@ -41,7 +49,7 @@ pub(super) fn ask(survey: &mut ClusterSurvey) -> anyhow::Result<bool> {
             break;
         }
         let answer = line.trim();
-        if answer == AGAIN {
+        if answer == SEARCH_AGAIN {
             return Ok(false);
         }
         let answer = answer.parse::<u64>().map_or(answer.into(), Value::from);
@@ -51,7 +59,7 @@ pub(super) fn ask(survey: &mut ClusterSurvey) -> anyhow::Result<bool> {
             .filter(|scheduler| hosts.contains(&scheduler.name.as_str()))
             .map(|scheduler| &mut scheduler.facts);
         for facts in of_hosts.chain(hosts.is_empty().then_some(&mut survey.facts)) {
-            facts.add(name, answer.clone(), "entered by you", Rank::Told);
+            facts.add(name, answer.clone(), "entered by you", SourceRank::User);
         }
     }
     Ok(true)

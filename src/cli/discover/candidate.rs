@@ -5,37 +5,37 @@ use runbook::{inventory::Reach, model::HostName};
 use text::units::host;
 
 use super::{machine::FoundScheduler, places::PossibleHost};
-use crate::discovery::Facts;
+use crate::discovery::DiscoveredFacts;
 
 /// A scheduler that has no name yet.
 pub(super) struct Candidate {
     pub place: PossibleHost,
-    pub found: FoundScheduler,
+    pub scheduler: FoundScheduler,
     /// The id of its machine, if known. It is the same for all names of one machine.
-    pub machine: Option<String>,
+    pub machine_id: Option<String>,
 }
 
 /// Values that no other scheduler of a machine has. A scheduler that keeps crashing has a new process each time, but
 /// the same values.
-struct Identity {
+struct SchedulerIdentity {
     /// The name that it advertises.
     host: Option<String>,
     port: Option<u16>,
     log_dir: Option<String>,
 }
 
-impl Identity {
-    fn of_found(scheduler: &FoundScheduler) -> Self {
+impl SchedulerIdentity {
+    fn from_scheduler(scheduler: &FoundScheduler) -> Self {
         Self {
-            host: scheduler.at.host.clone(),
-            port: scheduler.at.port,
+            host: scheduler.address.host.clone(),
+            port: scheduler.address.port,
             log_dir: scheduler.facts.text("log_dir"),
         }
     }
 
-    fn of_place(place: &PossibleHost) -> Self {
+    fn from_place(place: &PossibleHost) -> Self {
         Self {
-            host: place.advertised(),
+            host: place.advertised_name(),
             port: place.port,
             log_dir: place.facts.text("log_dir"),
         }
@@ -60,17 +60,17 @@ impl Identity {
 
 impl Candidate {
     pub fn port(&self) -> Option<u16> {
-        self.found.at.port.or(self.place.port)
+        self.scheduler.address.port.or(self.place.port)
     }
 
     pub fn is_running(&self) -> bool {
-        self.found.pid.is_some()
+        self.scheduler.pid.is_some()
     }
 
-    fn identity(&self) -> Identity {
-        let own = Identity::of_found(&self.found);
-        let known = Identity::of_place(&self.place);
-        Identity {
+    fn identity(&self) -> SchedulerIdentity {
+        let own = SchedulerIdentity::from_scheduler(&self.scheduler);
+        let known = SchedulerIdentity::from_place(&self.place);
+        SchedulerIdentity {
             host: own.host.or(known.host),
             port: self.port(),
             log_dir: own.log_dir.or(known.log_dir),
@@ -81,17 +81,19 @@ impl Candidate {
     pub fn is_same(&self, other: &Self) -> bool {
         let (own, others) = (&self.place, &other.place);
         let is_same_reach = machine_name(&own.reach) == machine_name(&others.reach);
-        if self.machine.is_none() || other.machine.is_none() {
+        if self.machine_id.is_none() || other.machine_id.is_none() {
             // A host that does not answer, or did not answer before.
             return is_same_reach
                 && own.name == others.name
                 && own.host == others.host
                 && own.port == others.port;
         }
-        if self.machine != other.machine || are_different(own.name.as_ref(), others.name.as_ref()) {
+        if self.machine_id != other.machine_id
+            || are_different(own.name.as_ref(), others.name.as_ref())
+        {
             return false;
         }
-        if self.is_running() && self.found.pid == other.found.pid {
+        if self.is_running() && self.scheduler.pid == other.scheduler.pid {
             return true;
         }
         let both_run = self.is_running() && other.is_running();
@@ -122,7 +124,7 @@ pub(super) fn add(candidates: &mut Vec<Candidate>, candidate: Candidate) {
     match candidates.iter_mut().find(|other| candidate.is_same(other)) {
         None => candidates.push(candidate),
         Some(known) if candidate.is_running() && !known.is_running() => {
-            known.found = candidate.found;
+            known.scheduler = candidate.scheduler;
         }
         Some(_) => {}
     }
@@ -130,20 +132,25 @@ pub(super) fn add(candidates: &mut Vec<Candidate>, candidate: Candidate) {
 
 /// Scores how well a scheduler matches a place: 2 for the same port or log directory, 1 for the same host name, 0 if
 /// nothing contradicts it. `None` if the place belongs to another scheduler.
-fn fit(place: &PossibleHost, scheduler: &FoundScheduler) -> Option<u8> {
-    match Identity::of_place(place).matches(Identity::of_found(scheduler)) {
+fn match_score(place: &PossibleHost, scheduler: &FoundScheduler) -> Option<u8> {
+    match SchedulerIdentity::from_place(place).matches(SchedulerIdentity::from_scheduler(scheduler))
+    {
         Some(is_same) => is_same.then_some(2),
-        None if place.only || are_different(scheduler.name().as_ref(), place.name.as_ref()) => None,
+        None if place.only_this_port
+            || are_different(scheduler.practice_name().as_ref(), place.name.as_ref()) =>
+        {
+            None
+        }
         None => {
-            let advertised = scheduler.at.host.as_ref();
-            Some(advertised.is_some_and(|name| place.is_called(name)).into())
+            let advertised = scheduler.address.host.as_ref();
+            Some(advertised.is_some_and(|name| place.has_name(name)).into())
         }
     }
 }
 
 /// Pairs each scheduler of a machine with its place. A scheduler whose place is unknown gets none of the values that are
 /// known about the others. Keeps places without a scheduler if they were named, because one may still answer there.
-pub(super) fn placed(
+pub(super) fn pair_with_places(
     places: &[PossibleHost],
     mut found: Vec<FoundScheduler>,
 ) -> Vec<(PossibleHost, FoundScheduler)> {
@@ -153,7 +160,7 @@ pub(super) fn placed(
         for scheduler in std::mem::take(&mut found) {
             match unused
                 .iter()
-                .position(|place| fit(place, &scheduler) == Some(score))
+                .position(|place| match_score(place, &scheduler) == Some(score))
             {
                 Some(at) => pairs.push((unused.remove(at), scheduler)),
                 None => found.push(scheduler),
@@ -165,9 +172,9 @@ pub(super) fn placed(
             // The files of a stopped scheduler belong to the named place.
             Some(_) if found.pid.is_none() => Some(unused.remove(0)),
             // It got another port and another directory: what was known about it is no longer true.
-            Some(place) if is_only_one && !place.only && found.practice.is_none() => {
+            Some(place) if is_only_one && !place.only_this_port && found.practice.is_none() => {
                 Some(PossibleHost {
-                    facts: Facts::default(),
+                    facts: DiscoveredFacts::default(),
                     port: None,
                     ..unused.remove(0)
                 })
@@ -184,7 +191,7 @@ pub(super) fn placed(
     }
     let is_empty = pairs.is_empty();
     for place in unused {
-        if is_empty || place.only || place.name.is_some() {
+        if is_empty || place.only_this_port || place.name.is_some() {
             pairs.push((place, FoundScheduler::default()));
         }
     }
@@ -194,7 +201,7 @@ pub(super) fn placed(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::discovery::{HttpAt, Rank};
+    use crate::discovery::{HttpAddress, SourceRank};
     use runbook::inventory::SshReach;
 
     fn place(host: &str, port: Option<u16>) -> PossibleHost {
@@ -206,7 +213,7 @@ mod tests {
 
     /// A place in an earlier inventory.
     fn earlier(name: &str, port: u16) -> PossibleHost {
-        let mut facts = Facts::default();
+        let mut facts = DiscoveredFacts::default();
         let values = [
             ("log_dir", format!("/{name}/db")),
             ("api_url", format!("http://{name}:{port}/api")),
@@ -216,7 +223,7 @@ mod tests {
                 variable,
                 value,
                 "as in the earlier inventory",
-                Rank::Earlier,
+                SourceRank::Earlier,
             );
         }
         PossibleHost {
@@ -227,12 +234,17 @@ mod tests {
     }
 
     fn running(name: &str, port: u16, pid: i32) -> FoundScheduler {
-        let mut facts = Facts::default();
-        facts.add("log_dir", format!("/{name}/db"), "flags", Rank::Running);
+        let mut facts = DiscoveredFacts::default();
+        facts.add(
+            "log_dir",
+            format!("/{name}/db"),
+            "flags",
+            SourceRank::Running,
+        );
         FoundScheduler {
             pid: Some(pid),
             facts,
-            at: HttpAt {
+            address: HttpAddress {
                 host: None,
                 port: Some(port),
             },
@@ -243,8 +255,8 @@ mod tests {
     fn candidate(place: PossibleHost, found: FoundScheduler) -> Candidate {
         Candidate {
             place,
-            found,
-            machine: Some("machine".to_owned()),
+            scheduler: found,
+            machine_id: Some("machine".to_owned()),
         }
     }
 
@@ -253,9 +265,9 @@ mod tests {
         places: &[PossibleHost],
         found: Vec<FoundScheduler>,
     ) -> Vec<(Option<String>, Option<u16>)> {
-        let mut pairs: Vec<(Option<String>, Option<u16>)> = placed(places, found)
+        let mut pairs: Vec<(Option<String>, Option<u16>)> = pair_with_places(places, found)
             .into_iter()
-            .map(|(place, found)| (place.name, found.at.port))
+            .map(|(place, found)| (place.name, found.address.port))
             .collect();
         pairs.sort();
         pairs
@@ -271,8 +283,10 @@ mod tests {
             pairs(&places, found),
             [(None, Some(3)), named("s1", None), named("s2", Some(2))]
         );
-        let new = placed(&places, vec![running("s3", 3, 30)]).remove(0).0;
-        assert_eq!(new.facts, Facts::default());
+        let new = pair_with_places(&places, vec![running("s3", 3, 30)])
+            .remove(0)
+            .0;
+        assert_eq!(new.facts, DiscoveredFacts::default());
         // A port or a directory may change, but not both.
         let found = vec![running("s2", 9, 20), running("other", 1, 10)];
         assert_eq!(
@@ -292,14 +306,20 @@ mod tests {
         assert!(!all[0].is_running());
         add(&mut all, candidate(place("s1", None), running("s1", 1, 11)));
         add(&mut all, candidate(place("s2", None), running("s2", 2, 21)));
-        let pids: Vec<Option<i32>> = all.iter().map(|one| one.found.pid).collect();
+        let pids: Vec<Option<i32>> = all.iter().map(|one| one.scheduler.pid).collect();
         assert_eq!(pids, [Some(11), Some(20)]);
         assert_eq!(all[0].place.name.as_deref(), Some("s1"));
         // A host that does not answer is searched again.
         for _ in 0..2 {
             let away = candidate(earlier("away", 1), FoundScheduler::default());
             let machine = None;
-            add(&mut all, Candidate { machine, ..away });
+            add(
+                &mut all,
+                Candidate {
+                    machine_id: machine,
+                    ..away
+                },
+            );
         }
         assert_eq!(all.len(), 3);
         // Candidates of the election on one machine, none of which runs now.
@@ -345,7 +365,7 @@ mod tests {
         assert!(!ssh("b", 8082, Some(8)).is_same(&first));
         assert!(!ssh("a", 8082, Some(8)).is_same(&first));
         let elsewhere = Candidate {
-            machine: Some("another".to_owned()),
+            machine_id: Some("another".to_owned()),
             ..ssh("b", 8081, Some(7))
         };
         assert!(!elsewhere.is_same(&first));

@@ -6,17 +6,17 @@ use std::{collections::BTreeSet, path::Path, sync::Arc, time::Duration};
 use serde_json::Value;
 
 use super::{DiscoverArgs, places};
-use crate::cli::locate::Before;
-use crate::discovery::{ClusterSurvey, Facts, SERVICE, is_host};
+use crate::cli::locate::KnownCluster;
+use crate::discovery::{ClusterSurvey, DiscoveredFacts, SERVICE, is_safe_host_name};
 use aurora::{flags::MasterAddress, leader::Znode};
-use hosts::{Answer, Host};
+use hosts::{Host, PortState};
 
 /// Ports to try for an address at which nothing answers. The first one is from Aurora's own guide.
-const DEAD_PORTS: [u16; 4] = [1111, 1112, 1113, 11_111];
-const CONNECT_MAX: Duration = Duration::from_secs(10);
+const UNUSED_PORT_CANDIDATES: [u16; 4] = [1111, 1112, 1113, 11_111];
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Returns the values that are known already.
-pub(super) fn begin(args: &DiscoverArgs, before: &Before) -> ClusterSurvey {
+pub(super) fn begin_survey(args: &DiscoverArgs, before: &KnownCluster) -> ClusterSurvey {
     let requested_name = match (&before.inventory, Path::new(&args.cluster).file_stem()) {
         (Some(earlier), _) => earlier.cluster.clone(),
         (None, Some(stem)) if args.cluster.contains('/') => stem.display().to_string(),
@@ -24,17 +24,17 @@ pub(super) fn begin(args: &DiscoverArgs, before: &Before) -> ClusterSurvey {
     };
     let earlier = before.inventory.clone().unwrap_or_default();
     ClusterSurvey {
-        asked: requested_name,
+        requested_name,
         practice: earlier.practice,
-        ssh: places::ssh(args, earlier.ssh.clone()),
-        facts: Facts::earlier(earlier.vars.clone()),
+        ssh: places::ssh_settings(args, earlier.ssh.clone()),
+        facts: DiscoveredFacts::from_earlier_inventory(earlier.vars.clone()),
         earlier,
         ..ClusterSurvey::default()
     }
 }
 
 /// Finds the cluster's values after the schedulers were read.
-pub(super) async fn finish(survey: &mut ClusterSurvey, hosts: &[Arc<dyn Host>]) {
+pub(super) async fn finish_survey(survey: &mut ClusterSurvey, hosts: &[Arc<dyn Host>]) {
     // Only practice clusters have this variable.
     survey.practice |= survey.value("speed").is_some();
     keep_service(survey);
@@ -47,7 +47,7 @@ pub(super) async fn finish(survey: &mut ClusterSurvey, hosts: &[Arc<dyn Host>]) 
             .push(format!("the registered replicas are unknown: {why}"));
     }
     if survey.value("prepared_master_address").is_none()
-        && let Some(port) = dead_port(hosts).await
+        && let Some(port) = find_unused_port(hosts).await
     {
         let from = format!(
             "nothing answers on port {port} of the schedulers' hosts ({} tried)",
@@ -65,9 +65,9 @@ pub(super) async fn finish(survey: &mut ClusterSurvey, hosts: &[Arc<dyn Host>]) 
 fn keep_service(survey: &mut ClusterSurvey) {
     let mut services = survey.schedulers.iter().flat_map(|host| &host.service);
     if let Some(earlier) = survey.earlier.services.get(SERVICE)
-        && services.all(|service| service.is_as(earlier))
+        && services.all(|service| service.is_same_as(earlier))
     {
-        survey.kept_service = Some(earlier.written());
+        survey.kept_service = Some(earlier.to_value());
         for scheduler in &mut survey.schedulers {
             scheduler.service = None;
         }
@@ -88,10 +88,10 @@ async fn find_masters(survey: &mut ClusterSurvey) -> Result<(), String> {
         Some(Ok(MasterAddress::ZooKeeper { hosts, path })) => {
             let servers: Vec<_> = hosts.iter().map(ToString::to_string).collect();
             let connect = servers.join(",");
-            let nodes = places::children(&survey.earlier, &connect, &path)
+            let nodes = places::read_children(&survey.earlier, &connect, &path)
                 .await
                 .map_err(|why| format!("the Mesos masters are unknown: {why}"))?;
-            let masters: BTreeSet<_> = nodes.iter().filter_map(master_at).collect();
+            let masters: BTreeSet<_> = nodes.iter().filter_map(master_url).collect();
             if masters.is_empty() {
                 return Err(format!(
                     "no Mesos master is registered under {path} in ZooKeeper at {connect}"
@@ -108,7 +108,7 @@ async fn find_masters(survey: &mut ClusterSurvey) -> Result<(), String> {
 }
 
 /// Returns the base URL of a master from its node. Versions before 0.24 write no JSON and are ignored.
-fn master_at(node: &Znode) -> Option<String> {
+fn master_url(node: &Znode) -> Option<String> {
     let data = node.name.starts_with("json.info_").then_some(&node.data)?;
     let info: Value = serde_json::from_slice(data).ok()?;
     // The host name may not resolve on this machine.
@@ -120,7 +120,7 @@ fn master_at(node: &Znode) -> Option<String> {
         .pointer("/address/port")
         .or(info.get("port"))?
         .as_u64()?;
-    is_host(host).then(|| format!("http://{host}:{port}"))
+    is_safe_host_name(host).then(|| format!("http://{host}:{port}"))
 }
 
 /// Warns if more replicas are registered than schedulers were found, because a restore would not stop them.
@@ -131,7 +131,7 @@ async fn count_replicas(survey: &mut ClusterSurvey) -> anyhow::Result<()> {
     let Some((connect, path)) = connect.zip(survey.value("log_group_path")) else {
         return Ok(());
     };
-    let addresses: BTreeSet<_> = places::children(&survey.earlier, &connect, &path)
+    let addresses: BTreeSet<_> = places::read_children(&survey.earlier, &connect, &path)
         .await?
         .iter()
         .filter_map(|node| {
@@ -154,12 +154,13 @@ async fn count_replicas(survey: &mut ClusterSurvey) -> anyhow::Result<()> {
 }
 
 /// Finds a port on which nothing listens on any host.
-async fn dead_port(hosts: &[Arc<dyn Host>]) -> Option<u16> {
-    for port in DEAD_PORTS {
+async fn find_unused_port(hosts: &[Arc<dyn Host>]) -> Option<u16> {
+    for port in UNUSED_PORT_CANDIDATES {
         let address = format!("localhost:{port}");
         let mut is_dead = !hosts.is_empty();
         for host in hosts {
-            is_dead = is_dead && host.connect(&address, CONNECT_MAX).await == Answer::Refused;
+            is_dead =
+                is_dead && host.probe_port(&address, CONNECT_TIMEOUT).await == PortState::Refused;
         }
         if is_dead {
             return Some(port);

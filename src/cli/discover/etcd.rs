@@ -2,48 +2,48 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{DiscoverArgs, machine::printed, not_found, places, write};
-use crate::discovery::{EtcdMember, SCRIPT_OF_ETCD, etcd_draft};
+use super::{DiscoverArgs, machine::command_stdout, not_found_error, places, write};
+use crate::discovery::{EtcdMember, SCRIPT_OF_ETCD, draft_etcd_inventory};
 use crate::{
-    cli::{connect, locate::Before, runtime},
+    cli::{connect, locate::KnownCluster, runtime},
     exit::Exit,
 };
-use hosts::{Hosts, Identity};
-use runbook::inventory::{Reach, Ssh};
+use hosts::{HostIdentity, Hosts};
+use runbook::inventory::{Reach, SshConfig};
 
 /// Runs the script as root if sudo needs no password, and prints `SUDO` then.
-const AS_ROOT: &str = r#"if [ "$(id -u)" != 0 ] && [ "$2" != none ] && sudo -n true 2>/dev/null; then
+const SUDO_WRAPPER: &str = r#"if [ "$(id -u)" != 0 ] && [ "$2" != none ] && sudo -n true 2>/dev/null; then
   echo SUDO; exec sudo -n sh -c "$1"; fi; exec sh -c "$1""#;
 
 /// The client ports that the user named on each host. No port means all members there.
 type PortsByHost<'a> = BTreeMap<&'a str, Vec<Option<u16>>>;
 
 /// Finds the members and writes the inventory.
-pub(super) fn discover(args: &DiscoverArgs, before: &Before) -> anyhow::Result<Exit> {
+pub(super) fn discover(args: &DiscoverArgs, before: &KnownCluster) -> anyhow::Result<Exit> {
     let mut ports_by_host = PortsByHost::new();
     for place in &args.etcd {
-        let (host, port) = places::split(place);
+        let (host, port) = places::split_host_port(place);
         ports_by_host.entry(host).or_default().push(port);
     }
-    let ssh = places::ssh(args, Ssh::default());
+    let ssh = places::ssh_settings(args, SshConfig::default());
     let reached = ports_by_host
         .keys()
         .map(|&host| (host.into(), places::reach(args, host)));
-    let hosts = connect::hosts(&places::inventory_of("members", reached, &ssh))?;
+    let hosts = connect::to_hosts(&places::connection_inventory("members", reached, &ssh))?;
     let runtime = runtime()?;
     let (members, notes) = runtime.block_on(search(args, &hosts, ports_by_host));
     runtime.block_on(hosts.close());
     if members.is_empty() {
-        return Err(not_found(format!(
+        return Err(not_found_error(format!(
             "found no member of {}: {}",
             args.cluster,
             notes.join("; ")
         )));
     }
-    if let Some(why) = namesakes(&members) {
-        return Err(not_found(why));
+    if let Some(why) = describe_duplicate_names(&members) {
+        return Err(not_found_error(why));
     }
-    let mut draft = etcd_draft(&args.cluster, &members, &ssh, args.snapshots.as_deref());
+    let mut draft = draft_etcd_inventory(&args.cluster, &members, &ssh, args.snapshots.as_deref());
     draft.findings.extend(notes);
     write::write(args, before, &draft)
 }
@@ -55,7 +55,7 @@ async fn search(
     ports_by_host: PortsByHost<'_>,
 ) -> (Vec<EtcdMember>, Vec<String>) {
     let (mut members, mut notes) = (Vec::new(), Vec::new());
-    let mut machines: Vec<(Identity, &str)> = Vec::new();
+    let mut machines: Vec<(HostIdentity, &str)> = Vec::new();
     let sudo = args.sudo.as_deref().unwrap_or_default();
     for (name, ports) in ports_by_host {
         let Some(host) = hosts.get(&name.into()) else {
@@ -65,10 +65,14 @@ async fn search(
         if let Ok(own) = host.identity().await {
             alias = machines
                 .iter()
-                .find_map(|(other, name)| other.same_machine(&own).then_some(*name));
+                .find_map(|(other, name)| other.is_same_machine(&own).then_some(*name));
             machines.push((own, name));
         }
-        let stdout = match printed(&*host, &["sh", "-c", AS_ROOT, "sh", SCRIPT_OF_ETCD, sudo]).await
+        let stdout = match command_stdout(
+            &*host,
+            &["sh", "-c", SUDO_WRAPPER, "sh", SCRIPT_OF_ETCD, sudo],
+        )
+        .await
         {
             Ok(stdout) => stdout,
             Err(why) => {
@@ -81,11 +85,11 @@ async fn search(
             ssh.same_machine = false;
             ssh.sudo = stdout.starts_with("SUDO").then(|| "root".to_owned());
         }
-        let mut on_host = EtcdMember::read(&reach, &stdout);
+        let mut on_host = EtcdMember::parse_all(&reach, &stdout);
         on_host.retain(|member| {
             ports
                 .iter()
-                .any(|port| port.is_none_or(|port| member.is_at(port)))
+                .any(|port| port.is_none_or(|port| member.has_client_port(port)))
         });
         if on_host.is_empty() {
             notes.push(format!(
@@ -108,11 +112,11 @@ async fn search(
 fn is_among(member: &EtcdMember, known: &[EtcdMember]) -> bool {
     known
         .iter()
-        .any(|other| other.name() == member.name() && other.client() == member.client())
+        .any(|other| other.name() == member.name() && other.client_url() == member.client_url())
 }
 
 /// Describes members with the same name, which must belong to different clusters.
-fn namesakes(members: &[EtcdMember]) -> Option<String> {
+fn describe_duplicate_names(members: &[EtcdMember]) -> Option<String> {
     let mut names = BTreeSet::new();
     let name = members
         .iter()
@@ -121,7 +125,7 @@ fn namesakes(members: &[EtcdMember]) -> Option<String> {
     let places: Vec<&str> = members
         .iter()
         .filter(|member| member.name() == name)
-        .map(EtcdMember::client)
+        .map(EtcdMember::client_url)
         .collect();
     Some(format!(
         "{} are both called {name}, so they are members of different clusters: name only those of one, each with its port, \

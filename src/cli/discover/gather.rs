@@ -6,13 +6,16 @@ use super::{
     DiscoverArgs,
     candidate::{Candidate, machine_name},
     cluster,
-    places::{Election, KnownPlaces},
-    search::Search,
+    places::{ElectionAddress, KnownPlaces},
+    search::SchedulerSearch,
 };
-use crate::cli::{locate::Before, runtime};
-use crate::discovery::{ClusterSurvey, Facts, Rank, Scheduler, of_flags, release};
+use crate::cli::{locate::KnownCluster, runtime};
+use crate::discovery::{
+    ClusterSurvey, DiscoveredFacts, SourceRank, SurveyedScheduler, facts_from_flags,
+    normalize_release,
+};
 use actions::{
-    client::{Client, ClientOptions},
+    client::{ClientOptions, SchedulerClient},
     client_options,
 };
 use aurora::{flags::Flags, vars::Vars};
@@ -20,89 +23,93 @@ use hosts::Hosts;
 use runbook::inventory::{Inventory, Reach};
 
 /// Longest silence of a scheduler.
-const HTTP_MAX: Duration = Duration::from_secs(3);
+const HTTP_TIMEOUT: Duration = Duration::from_secs(3);
 /// The schedulers' default port in all packages.
 pub(super) const HTTP_PORT: u16 = 8081;
 
 const LOG_DIR_FLAG: &str = "native_log_file_path";
 
 /// Explains an inventory of a practice cluster that is gone.
-const STOPPED: &str = "this inventory is of a practice cluster that has stopped. If you started another one, type the \
+const PRACTICE_STOPPED: &str = "this inventory is of a practice cluster that has stopped. If you started another one, type the \
     `export` line that it printed, and run this command again";
 
 /// Collects everything that can be seen, and closes all connections.
 pub(super) fn gather(
     args: &DiscoverArgs,
-    before: &Before,
+    before: &KnownCluster,
     known: KnownPlaces,
-    election: Option<Election>,
+    election: Option<ElectionAddress>,
 ) -> anyhow::Result<ClusterSurvey> {
     let runtime = runtime()?;
-    let survey = cluster::begin(args, before);
+    let survey = cluster::begin_survey(args, before);
     let options = ClientOptions {
-        connect_timeout: HTTP_MAX,
-        read_timeout: HTTP_MAX,
-        total_timeout: HTTP_MAX * 2,
+        connect_timeout: HTTP_TIMEOUT,
+        read_timeout: HTTP_TIMEOUT,
+        total_timeout: HTTP_TIMEOUT * 2,
         ..client_options(
             &survey.earlier.api,
             &Hosts::new(&Inventory::default(), None),
         )?
     };
-    let mut search = Search::new(args, survey, election);
+    let mut search = SchedulerSearch::new(args, survey, election);
     let result = search.run(&runtime, known);
     if result.is_ok() {
-        runtime.block_on(complete(&mut search, before, &options));
+        runtime.block_on(complete_survey(&mut search, before, &options));
     }
-    for hosts in &search.reached {
+    for hosts in &search.connections {
         runtime.block_on(hosts.close());
     }
-    result.map(|()| search.seen)
+    result.map(|()| search.survey)
 }
 
 /// Adds the schedulers that were found, and the values that they lead to.
-async fn complete(search: &mut Search, before: &Before, options: &ClientOptions) {
-    search.seen.notes = search.notes();
-    search.seen.restarted = search.restarted();
-    let (survey, candidates) = (&mut search.seen, std::mem::take(&mut search.all));
+async fn complete_survey(
+    search: &mut SchedulerSearch,
+    before: &KnownCluster,
+    options: &ClientOptions,
+) {
+    search.survey.notes = search.notes();
+    search.survey.restarted = search.restarted();
+    let (survey, candidates) = (&mut search.survey, std::mem::take(&mut search.candidates));
     // Nothing on these machines belongs to the cluster that was asked for.
     if before.inventory.is_none()
         && !candidates
             .iter()
-            .any(|candidate| candidate.is_running() || candidate.found.has_own_file)
+            .any(|candidate| candidate.is_running() || candidate.scheduler.has_own_file)
     {
-        survey.others = candidates
+        survey.other_clusters = candidates
             .iter()
-            .flat_map(|candidate| candidate.found.others.clone())
+            .flat_map(|candidate| candidate.scheduler.other_clusters.clone())
             .collect();
     }
     let names = unique_names(&candidates);
     let machines: Vec<String> = candidates
         .iter()
-        .filter_map(|candidate| candidate.machine.clone())
+        .filter_map(|candidate| candidate.machine_id.clone())
         .collect();
     for (mut candidate, name) in candidates.into_iter().zip(names) {
         if let Reach::Ssh(ssh) = &mut candidate.place.reach {
             ssh.same_machine = candidate
-                .machine
+                .machine_id
                 .as_ref()
-                .is_some_and(|own| is_double(own, &machines));
+                .is_some_and(|own| is_duplicate(own, &machines));
         }
         survey
             .schedulers
-            .push(scheduler(name, candidate, options).await);
+            .push(survey_scheduler(name, candidate, options).await);
     }
     survey
         .schedulers
         .sort_by(|candidate, other| candidate.name.cmp(&other.name));
-    if survey.earlier.practice && survey.running().is_empty() {
-        survey.notes.insert(0, STOPPED.to_owned());
+    if survey.earlier.practice && survey.running_flags().is_empty() {
+        survey.notes.insert(0, PRACTICE_STOPPED.to_owned());
     }
     let mut hosts = Vec::new();
     for scheduler in &survey.schedulers {
         let name = machine_name(&scheduler.reach);
-        hosts.extend(search.reached.iter().find_map(|hosts| hosts.get(&name)));
+        hosts.extend(search.connections.iter().find_map(|hosts| hosts.get(&name)));
     }
-    cluster::finish(survey, &hosts).await;
+    cluster::finish_survey(survey, &hosts).await;
 }
 
 /// Returns the name that a scheduler already has, or else the first part of its host's name.
@@ -116,11 +123,11 @@ fn short_name(candidate: &Candidate) -> String {
         .place
         .name
         .clone()
-        .or(candidate.found.name())
+        .or(candidate.scheduler.practice_name())
         .unwrap_or(short.to_owned())
 }
 
-fn is_double(name: &str, names: &[String]) -> bool {
+fn is_duplicate(name: &str, names: &[String]) -> bool {
     names.iter().filter(|other| *other == name).count() > 1
 }
 
@@ -133,13 +140,13 @@ fn unique_names(candidates: &[Candidate]) -> Vec<String> {
         .collect();
     let mut qualified = names.clone();
     for (name, host) in qualified.iter_mut().zip(&hosts) {
-        if is_double(name, &names) && !is_double(host, &hosts) {
+        if is_duplicate(name, &names) && !is_duplicate(host, &hosts) {
             name.clone_from(host);
         }
     }
     let mut unique = Vec::new();
     for (index, (mut name, candidate)) in qualified.iter().cloned().zip(candidates).enumerate() {
-        if is_double(&name, &qualified) {
+        if is_duplicate(&name, &qualified) {
             name = format!("{name}-{}", candidate.port().map_or(index, usize::from));
         }
         if unique.contains(&name) {
@@ -151,12 +158,18 @@ fn unique_names(candidates: &[Candidate]) -> Vec<String> {
 }
 
 /// Reads a scheduler's `/vars`, and adds its addresses.
-async fn scheduler(name: String, candidate: Candidate, options: &ClientOptions) -> Scheduler {
+async fn survey_scheduler(
+    name: String,
+    candidate: Candidate,
+    options: &ClientOptions,
+) -> SurveyedScheduler {
     let port = candidate.port();
     let Candidate {
-        place, mut found, ..
+        place,
+        scheduler: mut found,
+        ..
     } = candidate;
-    let (facts, at) = (&mut found.facts, &found.at);
+    let (facts, at) = (&mut found.facts, &found.address);
     let mut host = at.host.clone().unwrap_or(place.host);
     if host.contains(':') {
         host = format!("[{host}]");
@@ -173,7 +186,7 @@ async fn scheduler(name: String, candidate: Candidate, options: &ClientOptions) 
             .into_iter()
             .chain([own_url.clone()])
         {
-            if let Some(vars) = vars_at(&url, options, found.flags.as_ref()).await {
+            if let Some(vars) = fetch_vars(&url, options, found.flags.as_ref()).await {
                 add_vars(&vars, facts, &mut found.flags);
                 answered = Some(url);
                 break;
@@ -185,7 +198,7 @@ async fn scheduler(name: String, candidate: Candidate, options: &ClientOptions) 
         match (&at.host, at.port) {
             (Some(_), Some(_)) => facts.observe("http_at", address, "-hostname and -http_port"),
             (None, Some(_)) => facts.observe("http_at", address, "its host and -http_port"),
-            _ if port.is_some() => facts.assume("http_at", address, &place.from),
+            _ if port.is_some() => facts.assume("http_at", address, &place.source),
             _ => facts.assume("http_at", address, "it answers there"),
         }
         match answered {
@@ -202,21 +215,25 @@ async fn scheduler(name: String, candidate: Candidate, options: &ClientOptions) 
         home.add_facts(facts);
     }
     facts.extend(place.facts);
-    Scheduler {
+    SurveyedScheduler {
         name,
         reach: place.reach,
-        from: place.from,
+        source: place.source,
         facts: found.facts,
         flags: found.flags,
         service: found.service,
-        ahead_secs: found.ahead_secs,
+        clock_ahead_secs: found.clock_ahead_secs,
     }
 }
 
 /// Returns a scheduler's `/vars`, if it answers at this address. `flags` are those of its process: if a scheduler with
 /// another log directory answers, the address leads to another scheduler.
-async fn vars_at(url: &str, options: &ClientOptions, flags: Option<&Flags>) -> Option<Vars> {
-    let vars = Client::new(url, options.clone()).ok()?.vars().await.ok()?;
+async fn fetch_vars(url: &str, options: &ClientOptions, flags: Option<&Flags>) -> Option<Vars> {
+    let vars = SchedulerClient::new(url, options.clone())
+        .ok()?
+        .vars()
+        .await
+        .ok()?;
     let answered = vars.flags();
     let log_dir = answered.as_ref().and_then(|flags| flags.get(LOG_DIR_FLAG));
     (log_dir.is_none() || flags.is_none_or(|flags| flags.get(LOG_DIR_FLAG) == log_dir))
@@ -224,17 +241,17 @@ async fn vars_at(url: &str, options: &ClientOptions, flags: Option<&Flags>) -> O
 }
 
 /// Adds the values from a scheduler's `/vars`. Takes its flags only if its command line was not seen.
-fn add_vars(vars: &Vars, facts: &mut Facts, flags: &mut Option<Flags>) {
-    if let Some(release) = vars.build_version().as_deref().and_then(release) {
+fn add_vars(vars: &Vars, facts: &mut DiscoveredFacts, flags: &mut Option<Flags>) {
+    if let Some(release) = vars.build_version().as_deref().and_then(normalize_release) {
         facts.observe("version", release, "its build, in /vars");
     }
     if flags.is_none()
         && let Some(exported) = vars.flags()
     {
-        facts.extend(of_flags(
+        facts.extend(facts_from_flags(
             &exported,
             "running command line in /vars",
-            Rank::Running,
+            SourceRank::Running,
         ));
         if let Some(user) = vars.text("jvm_prop_user.name") {
             facts.observe("scheduler_user", user, "user.name in /vars");
@@ -255,8 +272,8 @@ mod tests {
         };
         Candidate {
             place,
-            found: FoundScheduler::default(),
-            machine: None,
+            scheduler: FoundScheduler::default(),
+            machine_id: None,
         }
     }
 

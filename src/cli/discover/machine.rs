@@ -7,59 +7,61 @@ use jiff::Timestamp;
 use super::{
     places::PossibleHost,
     practice,
-    trust::{Claimed, check_writers, find_schedulers, this_machine},
+    trust::{UnverifiedScheduler, check_writers, find_schedulers, this_machine},
 };
 use crate::discovery::{
-    BACKUP_DIRS, FIREWALL, FLAGS_FILES, Facts, HttpAt, LOG_DIRS, LOGS, MESOS_LOGS, MachineFacts,
-    Rank, Service, ServiceControl, belongs, files_of_unit, http_at, is_host, main_class, of_files,
-    of_flags, of_process, release, script, supervised_as,
+    BACKUP_DIRS, DiscoveredFacts, DiscoveredService, FIREWALL, FLAGS_FILES, HttpAddress, LOG_DIRS,
+    LOG_FILES, MESOS_LOG_PROGRAMS, MachineFacts, ServiceControl, SourceRank, belongs_to_cluster,
+    facts_from_flags, files_of_unit, http_address, is_safe_host_name, machine_facts_script,
+    main_class, normalize_release, service_from_files, service_from_process,
+    supervisor_program_name,
 };
 use actions::handed_to_the_scheduler;
 use aurora::{
     flags::Flags,
-    flags_file::{FlagsFile, Form},
+    flags_file::{FlagsFile, FlagsFileForm},
 };
-use hosts::{End, Host, Proc, Quiet, Run, Stop};
-use runbook::inventory::{Manager, UNSEEN};
+use hosts::{DiscardOutput, Host, ProcessInfo, ProgramEnd, Run, StopSignal};
+use runbook::inventory::{ServiceManager, UNSEEN};
 
 /// Longest time for one command.
-const ASK_MAX: Duration = Duration::from_secs(20);
+const COMMAND_TIMEOUT: Duration = Duration::from_secs(20);
 /// Largest flags file.
 const FLAGS_BYTES_MAX: u64 = 256 * 1024;
 /// Longest output of a command.
-const SAID_BYTES_MAX: usize = 1 << 20;
+const STDOUT_BYTES_MAX: usize = 1 << 20;
 /// The flag that a restore edits. Its value shows which of several files is in use.
 const MASTER_FLAG: &str = "mesos_master_address";
 /// Parent processes of a scheduler that are searched for its service manager.
-const ABOVE_MAX: usize = 6;
+const PARENTS_MAX: usize = 6;
 
 /// A running scheduler, or the files of a stopped one.
 #[derive(Default)]
 pub(super) struct FoundScheduler {
     pub pid: Option<i32>,
-    pub facts: Facts,
+    pub facts: DiscoveredFacts,
     /// Its flags, while it runs.
     pub flags: Option<Flags>,
     /// Its address, from its flags.
-    pub at: HttpAt,
-    pub service: Option<Service>,
-    pub ahead_secs: Option<i64>,
-    pub practice: Option<practice::Home>,
+    pub address: HttpAddress,
+    pub service: Option<DiscoveredService>,
+    pub clock_ahead_secs: Option<i64>,
+    pub practice: Option<practice::PracticeHome>,
     /// True if it certainly does not run. Then another program answers at its port.
     pub absent: bool,
     /// The names of other clusters whose schedulers or flags files are on its machine.
-    pub others: BTreeSet<String>,
+    pub other_clusters: BTreeSet<String>,
     /// True if a flags file was found, and belongs to this cluster.
     pub has_own_file: bool,
 }
 
 impl FoundScheduler {
     /// Returns its name in a practice cluster.
-    pub fn name(&self) -> Option<String> {
-        self.practice.as_ref().map(practice::Home::name)
+    pub fn practice_name(&self) -> Option<String> {
+        self.practice.as_ref().map(practice::PracticeHome::name)
     }
 
-    fn managed(&self) -> Option<(Manager, &str)> {
+    fn managed(&self) -> Option<(ServiceManager, &str)> {
         self.service.as_ref()?.managed()
     }
 }
@@ -68,34 +70,36 @@ impl FoundScheduler {
 /// used.
 pub(super) struct EndedScheduler {
     pub name: String,
-    at: HttpAt,
+    address: HttpAddress,
     log_dir: Option<String>,
 }
 
 impl EndedScheduler {
     /// Returns whether this is the same scheduler after its restart.
-    pub fn is(&self, scheduler: &FoundScheduler) -> bool {
+    pub fn is_same_as(&self, scheduler: &FoundScheduler) -> bool {
         let is_same_log = self.log_dir.is_some() && self.log_dir == scheduler.facts.text("log_dir");
-        let is_nameless = self.log_dir.is_none() && self.at.port.is_none();
-        is_same_log || is_nameless || self.at.port.is_some() && self.at == scheduler.at
+        let is_nameless = self.log_dir.is_none() && self.address.port.is_none();
+        is_same_log
+            || is_nameless
+            || self.address.port.is_some() && self.address == scheduler.address
     }
 }
 
 /// The schedulers of a machine.
 #[derive(Default)]
-pub(super) struct FoundOnMachine {
+pub(super) struct MachineSearchResult {
     /// Host name and boot id, if the machine answers. They are the same for all names of one machine.
-    pub machine: Option<String>,
+    pub machine_id: Option<String>,
     /// The user that commands run as with sudo, if sudo is needed.
     pub sudo: Option<String>,
-    pub found: Vec<FoundScheduler>,
+    pub schedulers: Vec<FoundScheduler>,
     pub notes: Vec<String>,
     /// The note to show if no scheduler of the cluster runs here.
-    pub none_runs: Option<String>,
+    pub none_running_note: Option<String>,
     /// Schedulers that ended while they were read.
     pub ended: Vec<EndedScheduler>,
     /// True if the processes were listed.
-    pub listed: bool,
+    pub has_process_list: bool,
 }
 
 /// Selects the schedulers of one cluster.
@@ -110,16 +114,16 @@ pub(super) struct SchedulerFilter {
 }
 
 impl SchedulerFilter {
-    fn takes(&self, flags: &Flags) -> bool {
-        let port = http_at(flags).port;
+    fn accepts(&self, flags: &Flags) -> bool {
+        let port = http_address(flags).port;
         port.is_some() && self.places.iter().any(|place| place.port == port)
-            || !self.places.iter().all(|place| place.only)
-                && belongs(flags, &self.cluster, self.ensemble.as_deref())
+            || !self.places.iter().all(|place| place.only_this_port)
+                && belongs_to_cluster(flags, &self.cluster, self.ensemble.as_deref())
     }
 }
 
-pub(super) async fn search(host: &dyn Host, filter: &SchedulerFilter) -> FoundOnMachine {
-    let mut result = FoundOnMachine::default();
+pub(super) async fn search(host: &dyn Host, filter: &SchedulerFilter) -> MachineSearchResult {
+    let mut result = MachineSearchResult::default();
     let notes = &mut result.notes;
     let name = host.name();
     let identity = match host.identity().await {
@@ -129,19 +133,19 @@ pub(super) async fn search(host: &dyn Host, filter: &SchedulerFilter) -> FoundOn
             return result;
         }
     };
-    result.machine = Some(format!("{} {}", identity.host_name, identity.boot_id));
+    result.machine_id = Some(format!("{} {}", identity.host_name, identity.boot_id));
     let processes = host.processes().await.unwrap_or_else(|error| {
         notes.push(format!(
             "it is unknown whether a scheduler runs on {name}: {error}"
         ));
         Vec::new()
     });
-    result.listed = !processes.is_empty();
+    result.has_process_list = !processes.is_empty();
     let (unverified, foreign): (Vec<_>, Vec<_>) = processes
         .iter()
-        .filter(|process| !process.zombie && main_class(&process.args).is_some())
+        .filter(|process| !process.is_zombie && main_class(&process.args).is_some())
         .map(|process| (process, flags_of(process)))
-        .partition(|(_, flags)| filter.takes(flags));
+        .partition(|(_, flags)| filter.accepts(flags));
     let schedulers = find_schedulers(
         host,
         &unverified,
@@ -152,27 +156,27 @@ pub(super) async fn search(host: &dyn Host, filter: &SchedulerFilter) -> FoundOn
     .await;
     let here = this_machine(&identity).await;
     for (process, flags) in schedulers.ended {
-        let home = practice::Home::of_process(process, here.as_deref()).await;
+        let home = practice::PracticeHome::from_process(process, here.as_deref()).await;
         result.ended.push(EndedScheduler {
             name: home
                 .ok()
                 .flatten()
                 .map_or(name.0.clone(), |home| home.name()),
-            at: http_at(flags),
+            address: http_address(flags),
             log_dir: flags.get("native_log_file_path").map(str::to_owned),
         });
     }
-    let machine = Machine {
+    let machine = MachineReader {
         host,
-        here,
+        local_host: here,
         user: &identity.user,
         processes: &processes,
-        said: schedulers.said,
-        wanted: filter,
+        process_facts: schedulers.facts,
+        filter,
     };
     for running in &schedulers.trusted {
         match machine.read_scheduler(Some(running), notes).await {
-            Ok(scheduler) => result.found.push(scheduler),
+            Ok(scheduler) => result.schedulers.push(scheduler),
             Err(why) => notes.push(format!("could not read the scheduler on {name}: {why}")),
         }
     }
@@ -188,13 +192,13 @@ pub(super) async fn search(host: &dyn Host, filter: &SchedulerFilter) -> FoundOn
             ", only one with -cluster_name="
         };
         let names = Vec::from_iter(others.clone()).join(" and ");
-        result.none_runs = Some(format!(
+        result.none_running_note = Some(format!(
             "no scheduler runs on {name}{only}{names}: its values are from files"
         ));
         match machine.read_scheduler(None, notes).await {
             Ok(mut scheduler) => {
-                scheduler.others.extend(others);
-                result.found.push(scheduler);
+                scheduler.other_clusters.extend(others);
+                result.schedulers.push(scheduler);
             }
             Err(why) => notes.push(format!("could not read the files on {name}: {why}")),
         }
@@ -203,9 +207,9 @@ pub(super) async fn search(host: &dyn Host, filter: &SchedulerFilter) -> FoundOn
 }
 
 /// Returns the flags of a process. If its command line is truncated, the last flag is incomplete and is dropped.
-fn flags_of(process: &Proc) -> Flags {
-    let mut flags = FlagsFile::of_arguments(&process.args);
-    if process.is_cut_off() {
+fn flags_of(process: &ProcessInfo) -> Flags {
+    let mut flags = FlagsFile::flags_from_argv(&process.args);
+    if process.may_be_truncated() {
         flags.flags.pop();
     }
     flags
@@ -214,15 +218,20 @@ fn flags_of(process: &Proc) -> Flags {
 /// Returns the name of a scheduler's cluster. Anyone can start a process with such a flag, so only a plain name counts.
 fn cluster_name(flags: &Flags) -> Option<String> {
     let name = flags.get("cluster_name")?;
-    is_host(name).then(|| name.to_owned())
+    is_safe_host_name(name).then(|| name.to_owned())
 }
 
 /// Runs a program and returns its output.
-pub(crate) async fn printed(host: &dyn Host, argv: &[&str]) -> Result<String, String> {
-    let mut run = Run::new(argv.iter().map(ToString::to_string).collect(), ASK_MAX);
-    run.keep_bytes = SAID_BYTES_MAX;
-    let ran = host.exec(&run, &Quiet, &Stop::never()).await?;
-    if ran.end == End::Exited(0) {
+pub(crate) async fn command_stdout(host: &dyn Host, argv: &[&str]) -> Result<String, String> {
+    let mut run = Run::new(
+        argv.iter().map(ToString::to_string).collect(),
+        COMMAND_TIMEOUT,
+    );
+    run.stdout_limit = STDOUT_BYTES_MAX;
+    let ran = host
+        .exec(&run, &DiscardOutput, &StopSignal::never())
+        .await?;
+    if ran.end == ProgramEnd::Exited(0) {
         return Ok(String::from_utf8_lossy(&ran.stdout).into_owned());
     }
     let errors = String::from_utf8_lossy(&ran.stderr);
@@ -237,34 +246,34 @@ pub(super) async fn unit_properties(host: &dyn Host, unit: &str, properties: [&s
     let mut argv = vec!["systemctl", "show"];
     argv.extend(properties.into_iter().flat_map(|name| ["-p", name]));
     argv.extend(["--", unit]);
-    printed(host, &argv).await.unwrap_or_default()
+    command_stdout(host, &argv).await.unwrap_or_default()
 }
 
-struct Machine<'a> {
+struct MachineReader<'a> {
     host: &'a dyn Host,
     /// The same host, if it is this machine.
-    here: Option<Arc<dyn Host>>,
+    local_host: Option<Arc<dyn Host>>,
     /// The user that runs the commands.
     user: &'a str,
-    processes: &'a [Proc],
+    processes: &'a [ProcessInfo],
     /// Facts about its schedulers' processes, which may have ended since.
-    said: MachineFacts,
-    wanted: &'a SchedulerFilter,
+    process_facts: MachineFacts,
+    filter: &'a SchedulerFilter,
 }
 
-impl Machine<'_> {
+impl MachineReader<'_> {
     /// Collects the values of one scheduler. Without a process, reads the files of a stopped one.
     async fn read_scheduler(
         &self,
-        running: Option<&Claimed<'_>>,
+        running: Option<&UnverifiedScheduler<'_>>,
         notes: &mut Vec<String>,
     ) -> Result<FoundScheduler, String> {
         let mut scheduler = FoundScheduler::default();
         if let Some((process, flags)) = running {
             scheduler.pid = Some(process.pid);
             scheduler.flags = Some(flags.clone());
-            scheduler.facts = of_flags(flags, "running command line", Rank::Running);
-            match practice::Home::of_process(process, self.here.as_deref()).await {
+            scheduler.facts = facts_from_flags(flags, "running command line", SourceRank::Running);
+            match practice::PracticeHome::from_process(process, self.local_host.as_deref()).await {
                 Ok(home) => scheduler.practice = home,
                 Err(why) => notes.push(why),
             }
@@ -272,40 +281,42 @@ impl Machine<'_> {
         let root = scheduler
             .practice
             .as_ref()
-            .map(practice::Home::root)
+            .map(practice::PracticeHome::root)
             .unwrap_or_default();
         let before = Timestamp::now().as_millisecond();
-        let mut machine_facts =
-            MachineFacts::read(&printed(self.host, &["sh", "-c", &script(&root, &[])]).await?);
-        scheduler.ahead_secs = machine_facts.ahead_secs(before, Timestamp::now().as_millisecond());
+        let mut machine_facts = MachineFacts::parse(
+            &command_stdout(self.host, &["sh", "-c", &machine_facts_script(&root, &[])]).await?,
+        );
+        scheduler.clock_ahead_secs =
+            machine_facts.clock_ahead_secs(before, Timestamp::now().as_millisecond());
         scheduler.service = match running {
             Some((process, _)) => {
-                machine_facts.add_process(process.pid, &self.said);
+                machine_facts.add_process(process.pid, &self.process_facts);
                 self.service_of(process, &machine_facts, notes).await
             }
-            None => of_files(&machine_facts),
+            None => service_from_files(&machine_facts),
         };
         // The control group of a practice scheduler is that of the program that started it.
         if let Some(home) = &scheduler.practice
             && !matches!(
                 scheduler.managed(),
-                Some((Manager::Runit | Manager::Supervisor, _))
+                Some((ServiceManager::Runit | ServiceManager::Supervisor, _))
             )
         {
             scheduler.service = Some(home.service());
         }
         let in_file = read_flags_file(
             self.host,
-            machine_facts.existing(&root, &FLAGS_FILES),
+            machine_facts.existing_paths(&root, &FLAGS_FILES),
             &mut scheduler,
         )
         .await;
         if let Some(flags) = scheduler.flags.as_ref().or(in_file.as_ref()) {
-            scheduler.at = http_at(flags);
-            if running.is_some() || self.wanted.takes(flags) {
-                scheduler.has_own_file = !scheduler.facts.of("flags_file").is_empty();
+            scheduler.address = http_address(flags);
+            if running.is_some() || self.filter.accepts(flags) {
+                scheduler.has_own_file = !scheduler.facts.get("flags_file").is_empty();
             } else {
-                scheduler.others.extend(cluster_name(flags));
+                scheduler.other_clusters.extend(cluster_name(flags));
             }
         }
         add_machine_facts(&root, &machine_facts, &mut scheduler);
@@ -315,19 +326,20 @@ impl Machine<'_> {
     /// Returns the service of a running scheduler, with its name in supervisord.
     async fn service_of(
         &self,
-        process: &Proc,
+        process: &ProcessInfo,
         machine_facts: &MachineFacts,
         notes: &mut Vec<String>,
-    ) -> Option<Service> {
+    ) -> Option<DiscoveredService> {
         let (mut parents, mut pids, mut next) = (Vec::new(), vec![process.pid], process.parent);
-        while parents.len() < ABOVE_MAX
+        while parents.len() < PARENTS_MAX
             && let Some(parent) = self.processes.iter().find(|other| other.pid == next)
         {
             parents.push(parent.args.as_slice());
             pids.push(parent.pid);
             next = parent.parent;
         }
-        let mut service = of_process(process.pid, &process.args, &parents, machine_facts)?;
+        let mut service =
+            service_from_process(process.pid, &process.args, &parents, machine_facts)?;
         if let ServiceControl::Managed {
             manager,
             unit,
@@ -337,7 +349,7 @@ impl Machine<'_> {
             let trusted_users = [
                 self.user,
                 machine_facts
-                    .of_process("owner", process.pid)
+                    .get_for_process("owner", process.pid)
                     .unwrap_or_default(),
             ];
             for file in std::iter::once(&*unit).chain(&*program) {
@@ -351,7 +363,7 @@ impl Machine<'_> {
                     return None;
                 }
             }
-            if *manager == Manager::Supervisor {
+            if *manager == ServiceManager::Supervisor {
                 // Its status command exits with 3 while any of its programs is down, and searches the current directory
                 // for a configuration.
                 let mut argv = vec!["sh", "-c", "cd / && \"$@\" status; exit 0", "sh"];
@@ -359,8 +371,8 @@ impl Machine<'_> {
                 if program.is_empty() {
                     argv.push("supervisorctl");
                 }
-                let status = printed(self.host, &argv).await.unwrap_or_default();
-                *unit = supervised_as(&status, &pids).unwrap_or_default();
+                let status = command_stdout(self.host, &argv).await.unwrap_or_default();
+                *unit = supervisor_program_name(&status, &pids).unwrap_or_default();
             }
         }
         Some(service)
@@ -375,21 +387,21 @@ async fn read_flags_file(
     scheduler: &mut FoundScheduler,
 ) -> Option<Flags> {
     let managed = managed_files(host, scheduler.managed()).await;
-    let is_of_systemd = matches!(scheduler.managed(), Some((Manager::Systemd, _)));
+    let is_of_systemd = matches!(scheduler.managed(), Some((ServiceManager::Systemd, _)));
     let mut files = Vec::new();
     for (index, path) in managed.iter().chain(&packaged).enumerate() {
         if let Ok(bytes) = host.read_file(path, FLAGS_BYTES_MAX).await
             && let Ok(file) = FlagsFile::parse(&bytes)
         {
-            let mut read = with_master(host, path, &file).await;
+            let mut read = flags_if_master_is_set(host, path, &file).await;
             // A file that no shell can read, and that a unit names, is read by systemd only.
             if read.is_none()
                 && is_of_systemd
                 && index < managed.len()
-                && file.form() == Form::Variables
-                && let Ok(file) = FlagsFile::parse_as(&bytes, Some(Form::Environment))
+                && file.form() == FlagsFileForm::Variables
+                && let Ok(file) = FlagsFile::parse_as(&bytes, Some(FlagsFileForm::Environment))
             {
-                read = with_master(host, path, &file).await;
+                read = flags_if_master_is_set(host, path, &file).await;
             }
             files.extend(read.map(|(form, flags)| (path, form, flags)));
         }
@@ -404,17 +416,23 @@ async fn read_flags_file(
     let (path, form, flags) = files.into_iter().nth(in_use.unwrap_or(0))?;
     let from = format!("it sets -{MASTER_FLAG}, in the form {}", form.name());
     scheduler.facts.observe("flags_file", path.as_str(), &from);
-    if form == Form::Environment {
+    if form == FlagsFileForm::Environment {
         let from = "a unit of systemd names the file, and no shell can read it";
         scheduler.facts.observe("flags_form", form.name(), from);
     }
-    scheduler.facts.extend(of_flags(&flags, path, Rank::File));
+    scheduler
+        .facts
+        .extend(facts_from_flags(&flags, path, SourceRank::File));
     Some(flags)
 }
 
 /// Returns the form and the flags of a file, if it has the master's address.
-async fn with_master(host: &dyn Host, path: &str, file: &FlagsFile) -> Option<(Form, Flags)> {
-    let handed = handed_to_the_scheduler(host, path, file, ASK_MAX)
+async fn flags_if_master_is_set(
+    host: &dyn Host,
+    path: &str,
+    file: &FlagsFile,
+) -> Option<(FlagsFileForm, Flags)> {
+    let handed = handed_to_the_scheduler(host, path, file, COMMAND_TIMEOUT)
         .await
         .ok()?;
     handed.flags.get(MASTER_FLAG)?;
@@ -422,17 +440,17 @@ async fn with_master(host: &dyn Host, path: &str, file: &FlagsFile) -> Option<(F
 }
 
 /// Returns the files with which the service manager starts the scheduler.
-async fn managed_files(host: &dyn Host, service: Option<(Manager, &str)>) -> Vec<String> {
+async fn managed_files(host: &dyn Host, service: Option<(ServiceManager, &str)>) -> Vec<String> {
     match service {
-        Some((Manager::Systemd, unit)) => {
+        Some((ServiceManager::Systemd, unit)) => {
             let properties = ["FragmentPath", "DropInPaths", "EnvironmentFiles"];
             files_of_unit(&unit_properties(host, unit, properties).await)
         }
-        Some((Manager::Upstart, unit)) => vec![format!("/etc/init/{unit}.conf")],
-        Some((Manager::Runit, unit)) if unit.starts_with('/') => vec![format!("{unit}/run")],
-        Some((Manager::Runit, unit)) => vec![format!("/etc/service/{unit}/run")],
-        Some((Manager::Sysv, unit)) => vec![format!("/etc/init.d/{unit}")],
-        Some((Manager::Supervisor, _)) | None => Vec::new(),
+        Some((ServiceManager::Upstart, unit)) => vec![format!("/etc/init/{unit}.conf")],
+        Some((ServiceManager::Runit, unit)) if unit.starts_with('/') => vec![format!("{unit}/run")],
+        Some((ServiceManager::Runit, unit)) => vec![format!("/etc/service/{unit}/run")],
+        Some((ServiceManager::Sysv, unit)) => vec![format!("/etc/init.d/{unit}")],
+        Some((ServiceManager::Supervisor, _)) | None => Vec::new(),
     }
 }
 
@@ -441,12 +459,12 @@ fn add_machine_facts(root: &str, machine_facts: &MachineFacts, scheduler: &mut F
     let by_default = "it exists; the packages' default";
     let facts = &mut scheduler.facts;
     let [owner, output] =
-        ["owner", "out"].map(|what| machine_facts.of_process(what, scheduler.pid?));
+        ["owner", "out"].map(|what| machine_facts.get_for_process(what, scheduler.pid?));
     if let Some(owner) = owner {
         facts.observe("scheduler_user", owner, "owner of the running process");
     }
     for (variable, places) in [("log_dir", &LOG_DIRS[..]), ("backup_dir", &BACKUP_DIRS)] {
-        if let Some(dir) = machine_facts.existing(root, places).first() {
+        if let Some(dir) = machine_facts.existing_paths(root, places).first() {
             facts.assume(variable, dir.as_str(), by_default);
             if let Some(owner) = machine_facts.owner_of(dir).filter(|owner| *owner != "yes") {
                 facts.assume("scheduler_user", owner, &format!("owner of {dir}"));
@@ -459,20 +477,24 @@ fn add_machine_facts(root: &str, machine_facts: &MachineFacts, scheduler: &mut F
         && !out.ends_with(" (deleted)")
     {
         facts.observe("log_file", out, "standard output of the running process");
-    } else if let Some((Manager::Systemd, unit)) =
-        scheduler.service.as_ref().and_then(Service::managed)
+    } else if let Some((ServiceManager::Systemd, unit)) = scheduler
+        .service
+        .as_ref()
+        .and_then(DiscoveredService::managed)
     {
         facts.assume(
             "log_file",
             format!("journal:{unit}"),
             "the service of systemd",
         );
-    } else if let Some(file) = machine_facts.existing(root, &LOGS).first() {
+    } else if let Some(file) = machine_facts.existing_paths(root, &LOG_FILES).first() {
         facts.assume("log_file", file.as_str(), by_default);
     }
     match (
-        machine_facts.existing(root, &MESOS_LOGS).first(),
-        machine_facts.of("mesos-log"),
+        machine_facts
+            .existing_paths(root, &MESOS_LOG_PROGRAMS)
+            .first(),
+        machine_facts.get("mesos-log"),
     ) {
         (Some(program), in_path) if in_path.is_none() || !root.is_empty() => {
             facts.observe("mesos_log", program.as_str(), "it exists");
@@ -484,16 +506,16 @@ fn add_machine_facts(root: &str, machine_facts: &MachineFacts, scheduler: &mut F
             "not installed; Firstlight writes the same bytes",
         ),
     }
-    if let Some(manager) = machine_facts.of("firewall") {
+    if let Some(manager) = machine_facts.get("firewall") {
         facts.assume(FIREWALL, manager, "it is installed");
     }
     for package in ["deb", "rpm"] {
-        if let Some(release) = machine_facts.of(package).and_then(release) {
+        if let Some(release) = machine_facts.get(package).and_then(normalize_release) {
             facts.add(
                 "version",
                 release,
                 &format!("the installed {package} package"),
-                Rank::File,
+                SourceRank::File,
             );
         }
     }

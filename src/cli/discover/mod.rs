@@ -14,15 +14,15 @@ mod write;
 
 use std::path::PathBuf;
 
-pub(super) use machine::printed;
+pub(super) use machine::command_stdout;
 
 use super::{
-    args::{EndsWith, bad_input},
+    args::{ExitError, bad_input},
     locate,
-    session::at_a_terminal,
+    session::has_terminal,
 };
 use crate::{
-    discovery::{ClusterSurvey, draft, is_host},
+    discovery::{ClusterSurvey, draft_inventory, is_safe_host_name},
     exit::Exit,
 };
 use runbook::inventory::Reach;
@@ -64,42 +64,42 @@ pub struct DiscoverArgs {
 }
 
 pub fn discover(args: &DiscoverArgs) -> anyhow::Result<Exit> {
-    let before = locate::before(&args.cluster)?;
+    let before = locate::known_cluster(&args.cluster)?;
     for (name, value) in [("--user", &args.user), ("--sudo", &args.sudo)] {
-        if value.as_ref().is_some_and(|user| !is_host(user)) {
+        if value.as_ref().is_some_and(|user| !is_safe_host_name(user)) {
             return Err(bad_input(format!("{name} needs the name of a user")));
         }
     }
     if !args.etcd.is_empty() {
         return etcd::discover(args, &before);
     }
-    let known = places::known(args, &before).map_err(bad_input)?;
-    let election = places::election(args, &before);
+    let known = places::known_places(args, &before).map_err(bad_input)?;
+    let election = places::election_address(args, &before);
     if known.named.is_empty() && known.listed.is_none() && election.is_none() {
         return Err(bad_input(format!(
             "unknown cluster {}: {}. Name its ZooKeeper with --zookeeper host:port,host:port, or each of its schedulers \
              with --scheduler HOST",
             args.cluster,
-            before.looked.join("; ")
+            before.searched.join("; ")
         )));
     }
     let survey = loop {
         let mut survey = gather::gather(args, &before, known.clone(), election.clone())?;
         if survey.schedulers.is_empty() {
-            return Err(none_found(&args.cluster, &survey));
+            return Err(no_scheduler_error(&args.cluster, &survey));
         }
-        if !at_a_terminal() {
+        if !has_terminal() {
             // An inventory without them would look complete.
-            if let Some(why) = survey.restart() {
-                return Err(not_found(format!("{why}. No inventory was written")));
+            if let Some(why) = survey.restart_note() {
+                return Err(not_found_error(format!("{why}. No inventory was written")));
             }
             break survey;
         }
         // Before anyone enters the values of another cluster.
-        if let Some(why) = survey.wrong_name() {
+        if let Some(why) = survey.wrong_name_note() {
             tell!("\nfirstlight: {why}");
         }
-        if ask::ask(&mut survey)? {
+        if ask::ask_missing_values(&mut survey)? {
             break survey;
         }
     };
@@ -115,20 +115,20 @@ pub fn discover(args: &DiscoverArgs) -> anyhow::Result<Exit> {
             local.join(", ")
         );
     }
-    write::write(args, &before, &draft(&survey))
+    write::write(args, &before, &draft_inventory(&survey))
 }
 
 /// Ends with the exit code for values that are unknown.
-fn not_found(why: String) -> anyhow::Error {
-    EndsWith::new(Exit::NotKnown, why).into()
+fn not_found_error(why: String) -> anyhow::Error {
+    ExitError::new(Exit::Unknown, why).into()
 }
 
-fn none_found(cluster: &str, survey: &ClusterSurvey) -> anyhow::Error {
+fn no_scheduler_error(cluster: &str, survey: &ClusterSurvey) -> anyhow::Error {
     let mut reasons = survey.problems().join("; ");
     if reasons.is_empty() {
         reasons.push_str("ZooKeeper has none");
     }
-    not_found(format!(
+    not_found_error(format!(
         "found no scheduler of {cluster}: {reasons}. Name their hosts with --scheduler"
     ))
 }

@@ -4,26 +4,26 @@
 use std::{collections::BTreeMap, net::IpAddr, time::Duration};
 
 use super::DiscoverArgs;
-use crate::cli::locate::{self, Before};
-use crate::discovery::{EARLIER, Facts, GROUP, is_host};
+use crate::cli::locate::{self, KnownCluster};
+use crate::discovery::{DiscoveredFacts, EARLIER_SOURCE, GROUP, is_safe_host_name};
 use actions::{
-    client::{EnsembleReader, serverset},
+    client::{EnsembleReader, read_serverset},
     ensemble_access,
 };
 use aurora::{
-    clusters::Way,
-    leader::{Member, Znode, ballot_host, ballots},
+    clusters::SchedulerRoute,
+    leader::{ServersetMember, Znode, ballot_host, ballots},
 };
 use runbook::{
-    inventory::{Group, Host, Inventory, Reach, Ssh, SshReach},
+    inventory::{HostGroup, Inventory, InventoryHost, Reach, SshConfig, SshReach},
     model::HostName,
 };
 use text::units::host;
 
 /// Longest time for reading ZooKeeper.
-const ENSEMBLE_MAX: Duration = Duration::from_secs(10);
+const ZOOKEEPER_TIMEOUT: Duration = Duration::from_secs(10);
 /// The default path of the election in all packages.
-const SERVERSET: &str = "/aurora/scheduler";
+const DEFAULT_SERVERSET_PATH: &str = "/aurora/scheduler";
 /// The default name of the schedulers' endpoint.
 const ENDPOINT: &str = "http";
 
@@ -38,14 +38,14 @@ pub(super) struct PossibleHost {
     /// Its scheduler's HTTP port, if it is known.
     pub port: Option<u16>,
     /// True if only the scheduler with this port is wanted, and no other on the same machine.
-    pub only: bool,
+    pub only_this_port: bool,
     pub reach: Reach,
     /// Its name in an earlier inventory.
     pub name: Option<String>,
     /// The source of this place, in words.
-    pub from: String,
+    pub source: String,
     /// Its values in an earlier inventory.
-    pub facts: Facts,
+    pub facts: DiscoveredFacts,
 }
 
 impl PossibleHost {
@@ -53,30 +53,30 @@ impl PossibleHost {
         Self {
             host: host.to_owned(),
             port: None,
-            only: false,
+            only_this_port: false,
             reach,
             name: None,
-            from: from.to_owned(),
-            facts: Facts::default(),
+            source: from.to_owned(),
+            facts: DiscoveredFacts::default(),
         }
     }
 
     /// Returns the host name that its scheduler advertises, by an earlier inventory.
-    pub fn advertised(&self) -> Option<String> {
-        let host = split(&self.facts.text("http_at")?).0.to_owned();
+    pub fn advertised_name(&self) -> Option<String> {
+        let host = split_host_port(&self.facts.text("http_at")?).0.to_owned();
         (!host.is_empty()).then_some(host)
     }
 
     /// Returns whether this is one of its names.
-    pub fn is_called(&self, name: &str) -> bool {
+    pub fn has_name(&self, name: &str) -> bool {
         host::is_same(&self.host, name)
-            || host::is_same(&self.advertised().unwrap_or_default(), name)
+            || host::is_same(&self.advertised_name().unwrap_or_default(), name)
     }
 }
 
 /// The address of the election in ZooKeeper.
 #[derive(Clone)]
-pub(super) struct Election {
+pub(super) struct ElectionAddress {
     /// `host:port,host:port/chroot`.
     pub connect: String,
     /// The serverset's path.
@@ -107,7 +107,7 @@ pub(super) fn reach(args: &DiscoverArgs, host: &str) -> Reach {
 
 /// Returns the ssh settings. The configuration file gets an absolute path, because it is used from other directories
 /// later.
-pub(super) fn ssh(args: &DiscoverArgs, mut earlier: Ssh) -> Ssh {
+pub(super) fn ssh_settings(args: &DiscoverArgs, mut earlier: SshConfig) -> SshConfig {
     if let Some(config) = &args.ssh_config {
         let config = std::path::absolute(config).unwrap_or(config.clone());
         earlier.config = Some(config.display().to_string());
@@ -116,19 +116,19 @@ pub(super) fn ssh(args: &DiscoverArgs, mut earlier: Ssh) -> Ssh {
 }
 
 /// Returns an inventory that serves only to connect to these hosts. Two of them may be the same machine.
-pub(super) fn inventory_of(
+pub(super) fn connection_inventory(
     group: &str,
     hosts: impl Iterator<Item = (HostName, Reach)>,
-    ssh: &Ssh,
+    ssh: &SshConfig,
 ) -> Inventory {
     let hosts = hosts.map(|(name, mut reach)| {
         if let Reach::Ssh(ssh) = &mut reach {
             ssh.same_machine = true;
         }
         let vars = BTreeMap::new();
-        Host { name, reach, vars }
+        InventoryHost { name, reach, vars }
     });
-    let members = Group {
+    let members = HostGroup {
         vars: BTreeMap::new(),
         hosts: hosts.collect(),
     };
@@ -139,7 +139,7 @@ pub(super) fn inventory_of(
     }
 }
 
-fn new(args: &DiscoverArgs, host: &str, port: Option<u16>, from: &str) -> PossibleHost {
+fn new_place(args: &DiscoverArgs, host: &str, port: Option<u16>, from: &str) -> PossibleHost {
     PossibleHost {
         port,
         ..PossibleHost::new(host, reach(args, host), from)
@@ -147,7 +147,7 @@ fn new(args: &DiscoverArgs, host: &str, port: Option<u16>, from: &str) -> Possib
 }
 
 /// Splits `host` or `host:port`. An IPv6 address is in brackets.
-pub(super) fn split(text: &str) -> (&str, Option<u16>) {
+pub(super) fn split_host_port(text: &str) -> (&str, Option<u16>) {
     match host::split(text) {
         (host, None) => (host, None),
         // With an invalid port, the whole text is invalid.
@@ -164,50 +164,62 @@ pub(super) struct KnownPlaces {
     pub listed: Option<PossibleHost>,
 }
 
-pub(super) fn known(args: &DiscoverArgs, before: &Before) -> Result<KnownPlaces, String> {
-    let mut named = before.inventory.as_ref().map(earlier).unwrap_or_default();
+pub(super) fn known_places(
+    args: &DiscoverArgs,
+    before: &KnownCluster,
+) -> Result<KnownPlaces, String> {
+    let mut named = before
+        .inventory
+        .as_ref()
+        .map(places_from_inventory)
+        .unwrap_or_default();
     for scheduler in &args.scheduler {
-        let (host, port) = split(scheduler);
-        if !is_host(host) {
+        let (host, port) = split_host_port(scheduler);
+        if !is_safe_host_name(host) {
             return Err(format!(
                 "{scheduler:?} is not a host: write host or host:port. Name the user with `--user`"
             ));
         }
         let is_known = named
             .iter()
-            .any(|known| known.is_called(host) && (port.is_none() || known.port == port));
+            .any(|known| known.has_name(host) && (port.is_none() || known.port == port));
         if !is_known {
             named.push(PossibleHost {
-                only: port.is_some(),
-                ..new(args, host, port, "named on the command line")
+                only_this_port: port.is_some(),
+                ..new_place(args, host, port, "named on the command line")
             });
         }
     }
     let mut listed = None;
     if let Some((file, entry)) = &before.entry
-        && let Way::Direct(uri) = entry.way()
+        && let SchedulerRoute::Direct(uri) = entry.route()
     {
         let rest = uri.split_once("://").map_or(uri, |(_, rest)| rest);
-        let (host, port) = split(rest.split('/').next().unwrap_or_default());
-        if is_host(host) {
-            listed = Some(new(args, host, port, &format!("scheduler_uri in {file}")));
+        let (host, port) = split_host_port(rest.split('/').next().unwrap_or_default());
+        if is_safe_host_name(host) {
+            listed = Some(new_place(
+                args,
+                host,
+                port,
+                &format!("scheduler_uri in {file}"),
+            ));
         }
     }
     Ok(KnownPlaces { named, listed })
 }
 
 /// Returns the schedulers of an earlier inventory, with their values.
-fn earlier(inventory: &Inventory) -> Vec<PossibleHost> {
+fn places_from_inventory(inventory: &Inventory) -> Vec<PossibleHost> {
     let Some(group) = inventory.groups.get(&GROUP.into()) else {
         return Vec::new();
     };
     let hosts = group.hosts.iter().map(|host| {
         let mut shared = group.vars.clone();
         shared.retain(|name, _| !host.vars.contains_key(name));
-        let mut facts = Facts::earlier(shared);
-        facts.extend(Facts::earlier(host.vars.clone()));
+        let mut facts = DiscoveredFacts::from_earlier_inventory(shared);
+        facts.extend(DiscoveredFacts::from_earlier_inventory(host.vars.clone()));
         let http_at = facts.text("http_at").unwrap_or_default();
-        let (advertised, port) = split(&http_at);
+        let (advertised, port) = split_host_port(&http_at);
         let (login_host, is_shared) = match &host.reach {
             Reach::Local if advertised.is_empty() => ("localhost", false),
             Reach::Local => (advertised, false),
@@ -218,21 +230,24 @@ fn earlier(inventory: &Inventory) -> Vec<PossibleHost> {
         };
         PossibleHost {
             port,
-            only: port.is_some() && is_shared,
+            only_this_port: port.is_some() && is_shared,
             name: Some(host.name.0.clone()),
             facts,
-            ..PossibleHost::new(login_host, host.reach.clone(), EARLIER)
+            ..PossibleHost::new(login_host, host.reach.clone(), EARLIER_SOURCE)
         }
     });
     hosts.collect()
 }
 
 /// Returns the address of the election: from the command line, `clusters.json` or an earlier inventory.
-pub(super) fn election(args: &DiscoverArgs, before: &Before) -> Option<Election> {
+pub(super) fn election_address(
+    args: &DiscoverArgs,
+    before: &KnownCluster,
+) -> Option<ElectionAddress> {
     let (connect, path) = if let Some(connect) = &args.zookeeper {
-        (connect.clone(), Some(SERVERSET.to_owned()))
+        (connect.clone(), Some(DEFAULT_SERVERSET_PATH.to_owned()))
     } else if let Some((_, entry)) = &before.entry
-        && let Way::ZooKeeper { connect, path } = entry.way()
+        && let SchedulerRoute::ZooKeeper { connect, path } = entry.route()
     {
         (connect, Some(path.to_owned()))
     } else {
@@ -242,26 +257,26 @@ pub(super) fn election(args: &DiscoverArgs, before: &Before) -> Option<Election>
         (connect.filter(|connect| connect != "none")?, path)
     };
     let path = args.serverset.clone().or(path)?;
-    Some(Election { connect, path })
+    Some(ElectionAddress { connect, path })
 }
 
 /// Returns the candidates of the election and the advertised schedulers, with notes on nodes that name no host.
-pub(super) async fn candidates(
+pub(super) async fn election_candidates(
     args: &DiscoverArgs,
     inventory: &Inventory,
-    election: &Election,
+    election: &ElectionAddress,
 ) -> anyhow::Result<(Vec<PossibleHost>, Vec<String>)> {
     let access = ensemble_access(inventory, &election.connect)?;
-    let nodes = serverset(&access, &election.path, ENSEMBLE_MAX).await?;
-    Ok(of_nodes(args, &nodes))
+    let nodes = read_serverset(&access, &election.path, ZOOKEEPER_TIMEOUT).await?;
+    Ok(places_from_nodes(args, &nodes))
 }
 
-fn of_nodes(args: &DiscoverArgs, nodes: &[Znode]) -> (Vec<PossibleHost>, Vec<String>) {
+fn places_from_nodes(args: &DiscoverArgs, nodes: &[Znode]) -> (Vec<PossibleHost>, Vec<String>) {
     let (mut places, mut notes) = (BTreeMap::new(), Vec::new());
     for node in ballots(nodes) {
         match ballot_host(node) {
-            Ok(name) if is_host(name) => {
-                let place = new(args, name, None, "candidate in ZooKeeper's election");
+            Ok(name) if is_safe_host_name(name) => {
+                let place = new_place(args, name, None, "candidate in ZooKeeper's election");
                 places.insert(name.to_owned(), place);
             }
             Ok(_) => notes.push(format!(
@@ -280,12 +295,12 @@ fn of_nodes(args: &DiscoverArgs, nodes: &[Znode]) -> (Vec<PossibleHost>, Vec<Str
     }
     for node in nodes {
         if node.is_member()
-            && let Some(member) = Member::parse(&node.data, ENDPOINT)
-            && is_host(&member.host)
+            && let Some(member) = ServersetMember::parse(&node.data, ENDPOINT)
+            && is_safe_host_name(&member.host)
         {
             let place = places
                 .entry(member.host.clone())
-                .or_insert_with(|| new(args, &member.host, None, "advertised in ZooKeeper"));
+                .or_insert_with(|| new_place(args, &member.host, None, "advertised in ZooKeeper"));
             place.port = Some(member.port);
         }
     }
@@ -293,14 +308,14 @@ fn of_nodes(args: &DiscoverArgs, nodes: &[Znode]) -> (Vec<PossibleHost>, Vec<Str
 }
 
 /// Reads the children of a node. Ignores the chroot of the election, as schedulers do for this path.
-pub(super) async fn children(
+pub(super) async fn read_children(
     inventory: &Inventory,
     connect: &str,
     path: &str,
 ) -> anyhow::Result<Vec<Znode>> {
     let mut access = ensemble_access(inventory, connect)?;
     access.ensemble.chroot = None;
-    let reader = EnsembleReader::open(&access, ENSEMBLE_MAX).await?;
+    let reader = EnsembleReader::open(&access, ZOOKEEPER_TIMEOUT).await?;
     Ok(reader.children(path).await?.unwrap_or_default())
 }
 
@@ -317,7 +332,7 @@ mod tests {
             ("::1", "::1", None),
             ("s1:x", "s1:x", None),
         ] {
-            assert_eq!(split(text), (host, port), "{text}");
+            assert_eq!(split_host_port(text), (host, port), "{text}");
         }
     }
 
@@ -334,7 +349,7 @@ mod tests {
             node("_c_c-latch-0000000003", ""),
             node("member_0000000004", member),
         ];
-        let (places, notes) = of_nodes(&DiscoverArgs::default(), &nodes);
+        let (places, notes) = places_from_nodes(&DiscoverArgs::default(), &nodes);
         assert_eq!(places.len(), 1);
         assert_eq!(
             (places[0].host.as_str(), places[0].port, notes.len()),

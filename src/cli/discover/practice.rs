@@ -2,32 +2,40 @@
 //! supervisor like a service manager.
 
 use super::trust::check_writers;
-use crate::discovery::{BY_LOG, Facts, Service, ServiceControl, VERBS};
-use hosts::{Host, Proc};
-use practice::{self, Layout, Plan, PlannedScheduler};
+use crate::discovery::{
+    DiscoveredFacts, DiscoveredService, LOG_DIR_PATTERN, ServiceControl, VERBS,
+};
+use hosts::{Host, ProcessInfo};
+use practice::{self, ClusterPlan, Layout, PlannedScheduler};
 
 /// The word before the home directory on a practice scheduler's command line.
-const HOME: &str = "__scheduler";
+const HOME_MARKER: &str = "__scheduler";
 
 /// The home directory of a practice scheduler.
-pub(super) struct Home {
+pub(super) struct PracticeHome {
     layout: Layout,
-    plan: Plan,
+    plan: ClusterPlan,
     scheduler: PlannedScheduler,
 }
 
-impl Home {
+impl PracticeHome {
     /// Returns the home of this process, if it is a practice scheduler on this machine. Its plan names programs
     /// to run, so it is used only if nobody but root and this user can write it.
-    pub async fn of_process(
-        process: &Proc,
+    pub async fn from_process(
+        process: &ProcessInfo,
         here: Option<&dyn Host>,
     ) -> Result<Option<Self>, String> {
-        let home = process.args.iter().skip_while(|arg| *arg != HOME).nth(1);
+        let home = process
+            .args
+            .iter()
+            .skip_while(|arg| *arg != HOME_MARKER)
+            .nth(1);
         let (Some(home), Some(here)) = (home, here) else {
             return Ok(None);
         };
-        let Ok((layout, plan, scheduler)) = Plan::of_home(&practice::Home::new(home)) else {
+        let Ok((layout, plan, scheduler)) =
+            ClusterPlan::for_home(&practice::SchedulerHome::new(home))
+        else {
             return Ok(None);
         };
         let me = here.identity().await?.user;
@@ -57,7 +65,7 @@ impl Home {
     }
 
     /// Returns the commands for its supervisor.
-    pub fn service(&self) -> Service {
+    pub fn service(&self) -> DiscoveredService {
         let program = self.plan.program.display().to_string();
         let dir = self.layout.dir().display().to_string();
         let commands = VERBS.map(|verb| {
@@ -73,10 +81,10 @@ impl Home {
             .map(str::to_owned)
             .to_vec()
         });
-        Service {
+        DiscoveredService {
             control: ServiceControl::Commands(commands),
-            matches: BY_LOG.to_owned(),
-            from: "the supervisor of the practice cluster".to_owned(),
+            matches: LOG_DIR_PATTERN.to_owned(),
+            source: "the supervisor of the practice cluster".to_owned(),
         }
     }
 
@@ -86,7 +94,7 @@ impl Home {
     }
 
     /// Adds values that only the cluster's plan has.
-    pub fn add_facts(&self, facts: &mut Facts) {
+    pub fn add_facts(&self, facts: &mut DiscoveredFacts) {
         let from = "the plan of the practice cluster";
         let vars = practice::host_vars(&self.layout, &self.scheduler);
         if let Some(at) = vars.get("outside_at") {

@@ -14,8 +14,8 @@ use super::{
     DiscoverArgs,
     candidate::{self, Candidate, machine_name},
     gather::HTTP_PORT,
-    machine::{self, EndedScheduler, FoundOnMachine, SchedulerFilter, printed},
-    places::{self, Election, KnownPlaces, PossibleHost},
+    machine::{self, EndedScheduler, MachineSearchResult, SchedulerFilter, command_stdout},
+    places::{self, ElectionAddress, KnownPlaces, PossibleHost},
 };
 use crate::{
     cli::connect,
@@ -29,13 +29,13 @@ use text::units::host;
 /// Maximum number of rounds: the command line, `clusters.json`, the election, and one more.
 const ROUNDS_MAX: usize = 4;
 /// Longest wait for a scheduler that is restarting.
-const RESTART_MAX: Duration = Duration::from_secs(10);
+const RESTART_TIMEOUT: Duration = Duration::from_secs(10);
 /// Time between two searches for it.
-const AGAIN_AFTER: Duration = Duration::from_millis(100);
+const RETRY_DELAY: Duration = Duration::from_millis(100);
 
 /// A machine with the places on it.
 #[derive(Clone)]
-struct Machine {
+struct TargetMachine {
     name: HostName,
     /// The connections that include it.
     hosts: Hosts,
@@ -44,29 +44,33 @@ struct Machine {
 
 /// A search for the schedulers of a cluster.
 #[derive(Default)]
-pub(super) struct Search {
+pub(super) struct SchedulerSearch {
     args: DiscoverArgs,
     /// The values that are known before the search.
-    pub seen: ClusterSurvey,
-    election: Option<Election>,
-    pub all: Vec<Candidate>,
-    pub reached: Vec<Hosts>,
-    machines: BTreeMap<HostName, Machine>,
+    pub survey: ClusterSurvey,
+    election: Option<ElectionAddress>,
+    pub candidates: Vec<Candidate>,
+    pub connections: Vec<Hosts>,
+    machines: BTreeMap<HostName, TargetMachine>,
     /// The notes of the last search of each machine.
-    searches: BTreeMap<HostName, FoundOnMachine>,
+    last_results: BTreeMap<HostName, MachineSearchResult>,
     /// The names on the command line that lead to each machine.
-    named: BTreeMap<String, BTreeSet<String>>,
+    names_by_machine: BTreeMap<String, BTreeSet<String>>,
     /// Schedulers that ended while they were read, with their machine.
     ended: Vec<(Option<String>, EndedScheduler)>,
     /// The notes of the last reading of the election.
-    notes: Vec<String>,
+    election_notes: Vec<String>,
 }
 
-impl Search {
-    pub fn new(args: &DiscoverArgs, survey: ClusterSurvey, election: Option<Election>) -> Self {
+impl SchedulerSearch {
+    pub fn new(
+        args: &DiscoverArgs,
+        survey: ClusterSurvey,
+        election: Option<ElectionAddress>,
+    ) -> Self {
         Self {
             args: args.clone(),
-            seen: survey,
+            survey,
             election,
             ..Self::default()
         }
@@ -74,7 +78,7 @@ impl Search {
 
     /// Searches these places, and then again while a scheduler is restarting.
     pub fn run(&mut self, runtime: &Runtime, known: KnownPlaces) -> anyhow::Result<()> {
-        self.rounds(runtime, known)?;
+        self.run_rounds(runtime, known)?;
         let began = Instant::now();
         if self.is_restart_likely() {
             tell!("A scheduler may be starting now. Firstlight waits some seconds for it.");
@@ -82,21 +86,22 @@ impl Search {
         while self.is_restart_likely() {
             // A scheduler that ended while it was read will come back, so the wait is longer.
             let is_sure = !self.restarted().is_empty();
-            if began.elapsed() > RESTART_MAX * if is_sure { 2 } else { 1 } {
+            if began.elapsed() > RESTART_TIMEOUT * if is_sure { 2 } else { 1 } {
                 break;
             }
             runtime.block_on(async {
-                sleep(AGAIN_AFTER).await;
-                self.search(self.machines.values().cloned().collect()).await;
+                sleep(RETRY_DELAY).await;
+                self.search_machines(self.machines.values().cloned().collect())
+                    .await;
             });
             // It may be a candidate of the election again.
-            self.rounds(runtime, KnownPlaces::default())?;
+            self.run_rounds(runtime, KnownPlaces::default())?;
         }
         Ok(())
     }
 
     /// Searches until no place leads to another one.
-    fn rounds(&mut self, runtime: &Runtime, mut known: KnownPlaces) -> anyhow::Result<()> {
+    fn run_rounds(&mut self, runtime: &Runtime, mut known: KnownPlaces) -> anyhow::Result<()> {
         let mut election_read = false;
         for _ in 0..ROUNDS_MAX {
             // Named places come first, because their flags show under which names the others know them.
@@ -109,8 +114,12 @@ impl Search {
                 && let Some(election) = &self.election
             {
                 election_read = true;
-                (places, self.notes) = runtime
-                    .block_on(places::candidates(&self.args, &self.seen.earlier, election))
+                (places, self.election_notes) = runtime
+                    .block_on(places::election_candidates(
+                        &self.args,
+                        &self.survey.earlier,
+                        election,
+                    ))
                     .unwrap_or_else(|why| {
                         (
                             Vec::new(),
@@ -123,12 +132,12 @@ impl Search {
                 break;
             }
             let machines = self.connect(places)?;
-            runtime.block_on(self.search(machines));
+            runtime.block_on(self.search_machines(machines));
             if self.election.is_none() {
                 self.election = self
-                    .all
+                    .candidates
                     .iter()
-                    .find_map(|candidate| election_of(&self.args, candidate));
+                    .find_map(|candidate| election_from_flags(&self.args, candidate));
             }
         }
         Ok(())
@@ -136,15 +145,15 @@ impl Search {
 
     /// Returns whether a scheduler with the name of this place was found already.
     fn is_known(&self, place: &PossibleHost) -> bool {
-        self.all.iter().any(|candidate| {
-            let advertised = candidate.found.at.host.as_ref();
-            candidate.place.is_called(&place.host)
+        self.candidates.iter().any(|candidate| {
+            let advertised = candidate.scheduler.address.host.as_ref();
+            candidate.place.has_name(&place.host)
                 || advertised.is_some_and(|name| host::is_same(name, &place.host))
         })
     }
 
     /// Connects to the machines of these places, and returns them by name.
-    fn connect(&mut self, places: Vec<PossibleHost>) -> anyhow::Result<Vec<Machine>> {
+    fn connect(&mut self, places: Vec<PossibleHost>) -> anyhow::Result<Vec<TargetMachine>> {
         let mut by_machine: BTreeMap<HostName, Vec<PossibleHost>> = BTreeMap::new();
         for place in places {
             by_machine
@@ -155,12 +164,12 @@ impl Search {
         let reached = by_machine
             .iter()
             .filter_map(|(name, places)| Some((name.clone(), places.first()?.reach.clone())));
-        let inventory = places::inventory_of(GROUP, reached, &self.seen.ssh);
-        let hosts = connect::more_hosts(&inventory, self.reached.last())?;
+        let inventory = places::connection_inventory(GROUP, reached, &self.survey.ssh);
+        let hosts = connect::to_more_hosts(&inventory, self.connections.last())?;
         let mut machines = Vec::new();
         for (name, places) in by_machine {
             let hosts = hosts.clone();
-            let machine = Machine {
+            let machine = TargetMachine {
                 name,
                 hosts,
                 places,
@@ -171,17 +180,17 @@ impl Search {
                 .or_insert_with(|| machine.clone());
             machines.push(machine);
         }
-        self.reached.push(hosts);
+        self.connections.push(hosts);
         Ok(machines)
     }
 
     /// Searches these machines at the same time.
-    async fn search(&mut self, machines: Vec<Machine>) {
-        let user = self.seen.earlier.cluster_var("scheduler_user");
+    async fn search_machines(&mut self, machines: Vec<TargetMachine>) {
+        let user = self.survey.earlier.cluster_var("scheduler_user");
         let mut tasks = Vec::new();
         for machine in &machines {
             let filter = SchedulerFilter {
-                cluster: self.seen.asked.clone(),
+                cluster: self.survey.requested_name.clone(),
                 ensemble: self.election.clone().map(|election| election.connect),
                 user: user
                     .as_ref()
@@ -194,61 +203,68 @@ impl Search {
         }
         for (machine, task) in machines.into_iter().zip(tasks) {
             if let Ok(result) = task.await {
-                self.add(machine, result);
+                self.add_result(machine, result);
             }
         }
     }
 
     /// Adds what was found on a machine.
-    fn add(&mut self, machine: Machine, mut result: FoundOnMachine) {
-        if let Some(identity) = &result.machine {
+    fn add_result(&mut self, machine: TargetMachine, mut result: MachineSearchResult) {
+        if let Some(identity) = &result.machine_id {
             let by_user = self
                 .args
                 .scheduler
                 .iter()
-                .map(|named| places::split(named).0.to_owned())
+                .map(|named| places::split_host_port(named).0.to_owned())
                 .filter(|host| machine.places.iter().any(|place| place.host == *host));
-            self.named
+            self.names_by_machine
                 .entry(identity.clone())
                 .or_default()
                 .extend(by_user);
         }
         for ended in take(&mut result.ended) {
-            self.ended.push((result.machine.clone(), ended));
+            self.ended.push((result.machine_id.clone(), ended));
         }
-        for (mut place, mut found) in candidate::placed(&machine.places, take(&mut result.found)) {
-            found.absent = result.listed && found.pid.is_none();
+        for (mut place, mut found) in
+            candidate::pair_with_places(&machine.places, take(&mut result.schedulers))
+        {
+            found.absent = result.has_process_list && found.pid.is_none();
             if let Reach::Ssh(ssh) = &mut place.reach
                 && result.sudo.is_some()
             {
                 ssh.sudo = result.sudo.clone();
             }
-            let machine = result.machine.clone();
+            let machine = result.machine_id.clone();
             candidate::add(
-                &mut self.all,
+                &mut self.candidates,
                 Candidate {
                     place,
-                    found,
-                    machine,
+                    scheduler: found,
+                    machine_id: machine,
                 },
             );
         }
-        self.searches.insert(machine.name, result);
+        self.last_results.insert(machine.name, result);
     }
 
     fn running(&self) -> impl Iterator<Item = &Candidate> {
-        self.all.iter().filter(|candidate| candidate.is_running())
+        self.candidates
+            .iter()
+            .filter(|candidate| candidate.is_running())
     }
 
     /// Returns whether something is missing that a restart explains.
     fn is_restart_likely(&self) -> bool {
         let quorum = self
             .running()
-            .find_map(|candidate| candidate.found.facts.text("quorum")?.parse().ok());
+            .find_map(|candidate| candidate.scheduler.facts.text("quorum")?.parse().ok());
         // All of them start for the first time.
-        let is_nobody_there = self.all.is_empty() && self.election.is_some();
-        let is_missing = self.all.iter().any(|candidate| candidate.found.absent)
-            || self.election.is_some() && self.all.len() < quorum.map_or(0, group_size);
+        let is_nobody_there = self.candidates.is_empty() && self.election.is_some();
+        let is_missing = self
+            .candidates
+            .iter()
+            .any(|candidate| candidate.scheduler.absent)
+            || self.election.is_some() && self.candidates.len() < quorum.map_or(0, group_size);
         is_nobody_there || self.running().count() > 0 && is_missing || !self.restarted().is_empty()
     }
 
@@ -257,9 +273,9 @@ impl Search {
         self.ended
             .iter()
             .filter(|(machine, ended)| {
-                !self
-                    .running()
-                    .any(|candidate| candidate.machine == *machine && ended.is(&candidate.found))
+                !self.running().any(|candidate| {
+                    candidate.machine_id == *machine && ended.is_same_as(&candidate.scheduler)
+                })
             })
             .map(|(_, ended)| ended.name.clone())
             .collect()
@@ -267,23 +283,23 @@ impl Search {
 
     /// Returns the notes of the election and of all machines, without duplicates.
     pub fn notes(&self) -> Vec<String> {
-        let mut notes = self.notes.clone();
-        for search in self.searches.values() {
+        let mut notes = self.election_notes.clone();
+        for search in self.last_results.values() {
             notes.extend_from_slice(&search.notes);
             if !self
                 .running()
-                .any(|candidate| candidate.machine == search.machine)
+                .any(|candidate| candidate.machine_id == search.machine_id)
             {
-                notes.extend(search.none_runs.clone());
+                notes.extend(search.none_running_note.clone());
             }
         }
-        for (machine, names) in &self.named {
+        for (machine, names) in &self.names_by_machine {
             let on_machine = self
-                .all
+                .candidates
                 .iter()
-                .filter(|candidate| candidate.machine.as_ref() == Some(machine));
+                .filter(|candidate| candidate.machine_id.as_ref() == Some(machine));
             if on_machine.count() < names.len() && self.restarted().is_empty() {
-                notes.extend(one_machine(&Vec::from_iter(names.clone())));
+                notes.extend(same_machine_note(&Vec::from_iter(names.clone())));
             }
         }
         let mut unique = BTreeSet::new();
@@ -292,11 +308,11 @@ impl Search {
     }
 }
 
-impl Machine {
+impl TargetMachine {
     /// Searches it as a user that may see everything, if possible. `sudo` is the value of `--sudo`.
-    async fn search(self, filter: SchedulerFilter, sudo: Option<String>) -> FoundOnMachine {
+    async fn search(self, filter: SchedulerFilter, sudo: Option<String>) -> MachineSearchResult {
         let Some(host) = self.hosts.get(&self.name) else {
-            return FoundOnMachine::default();
+            return MachineSearchResult::default();
         };
         let sudo = sudo.as_deref().unwrap_or("root");
         let (privileged, note) = match self.through_sudo(&*host, sudo).await {
@@ -326,7 +342,7 @@ impl Machine {
             }
             _ => return Ok(None),
         };
-        match printed(
+        match command_stdout(
             host,
             &["sudo", "-n", "-u", sudo_user, "--", "sh", "-c", ":"],
         )
@@ -343,7 +359,7 @@ impl Machine {
 }
 
 /// Explains why fewer schedulers were found than the user named.
-fn one_machine(names: &[String]) -> Option<String> {
+fn same_machine_note(names: &[String]) -> Option<String> {
     let (last, first) = names.split_last().filter(|(_, first)| !first.is_empty())?;
     Some(format!(
         "{} and {last} are names of the same machine, so the inventory has it once. If they are different machines, correct \
@@ -354,7 +370,12 @@ fn one_machine(names: &[String]) -> Option<String> {
 }
 
 /// Returns the election from the flags of a scheduler.
-fn election_of(args: &DiscoverArgs, Candidate { found, .. }: &Candidate) -> Option<Election> {
+fn election_from_flags(
+    args: &DiscoverArgs,
+    Candidate {
+        scheduler: found, ..
+    }: &Candidate,
+) -> Option<ElectionAddress> {
     if found
         .practice
         .as_ref()
@@ -362,7 +383,7 @@ fn election_of(args: &DiscoverArgs, Candidate { found, .. }: &Candidate) -> Opti
     {
         return None;
     }
-    Some(Election {
+    Some(ElectionAddress {
         connect: found.facts.text("zookeeper")?,
         path: args
             .serverset
@@ -376,13 +397,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_of_one_machine_are_told() {
+    fn aliases_of_one_machine_are_reported() {
         let names = ["a", "b", "c"].map(str::to_owned);
-        let note = one_machine(&names).unwrap();
+        let note = same_machine_note(&names).unwrap();
         assert!(
             note.starts_with("a, b and c are names of the same machine"),
             "{note}"
         );
-        assert_eq!(one_machine(&names[..1]), None);
+        assert_eq!(same_machine_note(&names[..1]), None);
     }
 }

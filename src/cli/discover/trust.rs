@@ -5,85 +5,87 @@
 
 use std::sync::Arc;
 
-use super::machine::{printed, unit_properties};
+use super::machine::{command_stdout, unit_properties};
 use crate::discovery::{
-    MachineFacts, Owner, has_directories, owner, script, unit_of_process, unit_runs_as,
+    MachineFacts, ProcessOwner, machine_facts_script, owns_package_directory, process_owner,
+    unit_of_process, unit_runs_as,
 };
 use aurora::flags::Flags;
-use hosts::{FileKind, Host, Hosts, Identity, Proc};
+use hosts::{Host, HostIdentity, Hosts, PathKind, ProcessInfo};
 use runbook::{inventory::Inventory, model::LOCAL};
 
 const ROOT: &str = "root";
-const GROUP_WRITES: u32 = 0o020;
-const ALL_WRITE: u32 = 0o002;
+const GROUP_WRITE: u32 = 0o020;
+const OTHERS_WRITE: u32 = 0o002;
 const STICKY: u32 = 0o1000;
 /// Processes to examine in one command.
-const AT_ONCE: usize = 50;
+const PROCESS_BATCH: usize = 50;
 
 /// A process that looks like a scheduler, with its flags.
-pub(super) type Claimed<'a> = (&'a Proc, Flags);
+pub(super) type UnverifiedScheduler<'a> = (&'a ProcessInfo, Flags);
 
 /// The processes that look like schedulers.
 #[derive(Default)]
-pub(super) struct FoundSchedulers<'a> {
+pub(super) struct VerifiedSchedulers<'a> {
     /// The processes that really are schedulers.
-    pub trusted: Vec<&'a Claimed<'a>>,
+    pub trusted: Vec<&'a UnverifiedScheduler<'a>>,
     /// The processes that ended before their owner could be read.
-    pub ended: Vec<&'a Claimed<'a>>,
+    pub ended: Vec<&'a UnverifiedScheduler<'a>>,
     /// Facts about all of them.
-    pub said: MachineFacts,
+    pub facts: MachineFacts,
 }
 
 /// Finds the processes that really are schedulers. `known_user` is the schedulers' user in an earlier inventory.
 pub(super) async fn find_schedulers<'a>(
     host: &dyn Host,
-    unverified: &'a [Claimed<'a>],
+    unverified: &'a [UnverifiedScheduler<'a>],
     login_user: &str,
     known_user: Option<&str>,
     notes: &mut Vec<String>,
-) -> FoundSchedulers<'a> {
-    let (name, mut found, mut in_container) = (host.name(), FoundSchedulers::default(), Vec::new());
-    for batch in unverified.chunks(AT_ONCE) {
+) -> VerifiedSchedulers<'a> {
+    let (name, mut found, mut in_container) =
+        (host.name(), VerifiedSchedulers::default(), Vec::new());
+    for batch in unverified.chunks(PROCESS_BATCH) {
         let pids: Vec<_> = batch
             .iter()
             .map(|(process, _)| (process.pid, process.parent))
             .collect();
-        let stdout = printed(host, &["sh", "-c", &script("", &pids)]).await;
+        let stdout = command_stdout(host, &["sh", "-c", &machine_facts_script("", &pids)]).await;
         found
-            .said
-            .extend(MachineFacts::read(&stdout.unwrap_or_default()));
+            .facts
+            .extend(MachineFacts::parse(&stdout.unwrap_or_default()));
     }
-    let facts = &found.said;
+    let facts = &found.facts;
     for candidate @ (process, flags) in unverified {
-        if facts.is_apart(process.pid) {
+        if facts.has_own_network(process.pid) {
             in_container.push(flags.get("zk_endpoints"));
             continue;
         }
-        let note = match owner(facts, process.pid) {
-            Owner::Is(user)
+        let note = match process_owner(facts, process.pid) {
+            ProcessOwner::User(user)
                 if user == ROOT
                     || user == login_user
                     || known_user == Some(&user)
-                    || is_named_by_root(host, &user, facts, process.pid).await =>
+                    || is_authorized_by_root(host, &user, facts, process.pid).await =>
             {
                 found.trusted.push(candidate);
                 continue;
             }
-            Owner::Is(user) => format!(
+            ProcessOwner::User(user) => format!(
                 "ignored a process of {user} on {name} that looks like a scheduler, because any user can start such a process. If \
                  {user} is the schedulers' user, write `scheduler_user: {user}` into the inventory and run `discover` again"
             ),
-            Owner::Lent => {
+            ProcessOwner::Elevated => {
                 format!(
                     "ignored a process on {name} that looks like a scheduler, because it runs with the rights of another user \
                      than the one who started it, as `sudo` does. If no scheduler was found there, run `discover` again"
                 )
             }
-            Owner::Unseen if login_user == ROOT || has_ended(facts, process.pid) => {
+            ProcessOwner::Unknown if login_user == ROOT || has_ended(facts, process.pid) => {
                 found.ended.push(candidate);
                 continue;
             }
-            Owner::Unseen => format!(
+            ProcessOwner::Unknown => format!(
                 "ignored a process on {name} that looks like a scheduler, because {login_user} may not see which user started it. Log in as \
                  root (`--user root`), or allow {login_user} to use sudo without a password, and run `discover` again"
             ),
@@ -106,12 +108,17 @@ pub(super) async fn find_schedulers<'a>(
 
 /// Returns whether the machine was read, but not this process.
 fn has_ended(facts: &MachineFacts, pid: i32) -> bool {
-    facts.of("clock").is_some() && facts.of_process("owner", pid).is_none()
+    facts.get("clock").is_some() && facts.get_for_process("owner", pid).is_none()
 }
 
 /// Returns whether root gave this user the scheduler's directories or its service.
-async fn is_named_by_root(host: &dyn Host, user: &str, facts: &MachineFacts, pid: i32) -> bool {
-    if has_directories(facts, user) {
+async fn is_authorized_by_root(
+    host: &dyn Host,
+    user: &str,
+    facts: &MachineFacts,
+    pid: i32,
+) -> bool {
+    if owns_package_directory(facts, user) {
         return true;
     }
     let Some(unit) = unit_of_process(facts, pid) else {
@@ -129,7 +136,7 @@ pub(super) async fn check_writers(
     path: &str,
     trusted_users: &[&str],
 ) -> Result<(), String> {
-    let real = printed(host, &["readlink", "-f", path])
+    let real = command_stdout(host, &["readlink", "-f", path])
         .await
         .map_err(|why| format!("{path} cannot be found: {why}"))?;
     for path in [path, real.trim_end_matches('\n')] {
@@ -148,12 +155,12 @@ pub(super) async fn check_writers(
             }
             let attributes = stat.attributes;
             // Many systems give each user a group of the same number.
-            let group_may_write = attributes.mode & GROUP_WRITES != 0
+            let group_may_write = attributes.mode & GROUP_WRITE != 0
                 && attributes.gid != 0
                 && attributes.gid != attributes.uid;
-            let is_protected = stat.kind == FileKind::Link
-                || stat.kind == FileKind::Directory && attributes.mode & STICKY != 0;
-            if !is_protected && (group_may_write || attributes.mode & ALL_WRITE != 0) {
+            let is_protected = stat.kind == PathKind::Link
+                || stat.kind == PathKind::Directory && attributes.mode & STICKY != 0;
+            if !is_protected && (group_may_write || attributes.mode & OTHERS_WRITE != 0) {
                 return Err(format!("other users may write {part}"));
             }
         }
@@ -162,10 +169,10 @@ pub(super) async fn check_writers(
 }
 
 /// Returns this machine if it is the one with this identity.
-pub(super) async fn this_machine(identity: &Identity) -> Option<Arc<dyn Host>> {
+pub(super) async fn this_machine(identity: &HostIdentity) -> Option<Arc<dyn Host>> {
     let own = Hosts::new(&Inventory::default(), None).get(&LOCAL.into())?;
     own.identity()
         .await
-        .is_ok_and(|own| own.same_machine(identity))
+        .is_ok_and(|own| own.is_same_machine(identity))
         .then_some(own)
 }

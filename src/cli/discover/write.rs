@@ -9,12 +9,12 @@ use std::{
 use anyhow::Context as _;
 
 use super::DiscoverArgs;
-use crate::discovery::{Draft, MissingValue};
+use crate::discovery::{InventoryDraft, MissingValue};
 use crate::{
     cli::{
-        locate::Before,
+        locate::KnownCluster,
         output::{print, print_exact},
-        page::Page,
+        page::TextPage,
     },
     exit::Exit,
 };
@@ -22,16 +22,20 @@ use aurora::flags_file;
 use runbook::inventory::{Inventory, Reach, inventory_yaml, load_unfinished};
 
 /// Writes the inventory, or prints how it differs from the existing one.
-pub(super) fn write(args: &DiscoverArgs, before: &Before, draft: &Draft) -> anyhow::Result<Exit> {
+pub(super) fn write(
+    args: &DiscoverArgs,
+    before: &KnownCluster,
+    draft: &InventoryDraft,
+) -> anyhow::Result<Exit> {
     // Every inventory must be readable.
     load_unfinished("the new inventory", draft.yaml.as_bytes())
         .context("a bug in Firstlight: the new inventory is wrong")?;
-    let mut page = Page::default();
+    let mut page = TextPage::default();
     let mut exit = Exit::Done;
     match args.out.as_ref().or(before.file.as_ref()) {
         Some(path) if path.as_os_str() != "-" => {
             let is_replaced = before.is_replaced && before.file.as_ref() == Some(path);
-            exit = to_file(path, &draft.yaml, is_replaced, &mut page)?;
+            exit = write_to_file(path, &draft.yaml, is_replaced, &mut page)?;
         }
         _ => print_exact(&draft.yaml)?,
     }
@@ -39,27 +43,37 @@ pub(super) fn write(args: &DiscoverArgs, before: &Before, draft: &Draft) -> anyh
         page.blank();
         page.line("Check these points first:");
         for finding in &draft.findings {
-            page.words("  ! ", finding);
+            page.hanging("  ! ", finding);
         }
         exit = Exit::Differs;
     }
-    if !draft.open.is_empty() {
+    if !draft.missing.is_empty() {
         page.blank();
         page.line("Fill in these values, which are marked UNSEEN in the file:");
-        for MissingValue { host, name, what } in &draft.open {
+        for MissingValue {
+            host,
+            name,
+            meaning: what,
+        } in &draft.missing
+        {
             let on = host
                 .as_ref()
                 .map(|host| format!(" on {host}"))
                 .unwrap_or_default();
-            page.words("  ? ", &format!("{name}{on}: {what}"));
+            page.hanging("  ? ", &format!("{name}{on}: {what}"));
         }
-        exit = Exit::NotKnown;
+        exit = Exit::Unknown;
     }
     tell!("{}", page.text().trim_end_matches('\n'));
     Ok(exit)
 }
 
-fn to_file(path: &Path, yaml: &str, is_replaced: bool, page: &mut Page) -> anyhow::Result<Exit> {
+fn write_to_file(
+    path: &Path,
+    yaml: &str,
+    is_replaced: bool,
+    page: &mut TextPage,
+) -> anyhow::Result<Exit> {
     let name = path.display();
     if let Some(dir) = path.parent().filter(|dir| !dir.as_os_str().is_empty()) {
         fs::create_dir_all(dir).with_context(|| format!("creating {}", dir.display()))?;
@@ -75,14 +89,14 @@ fn to_file(path: &Path, yaml: &str, is_replaced: bool, page: &mut Page) -> anyho
                     file.sync_all()
                 })
                 .with_context(|| format!("writing {name}"))?;
-            page.words("", &wrote);
+            page.hanging("", &wrote);
             return Ok(Exit::Done);
         }
     }
     if is_replaced {
-        let old_copy = replace(path, yaml)?;
-        page.words("", &wrote);
-        page.words(
+        let old_copy = replace_and_keep_old(path, yaml)?;
+        page.hanging("", &wrote);
+        page.hanging(
             "",
             &format!("The file of another practice cluster was there. It is now {old_copy}."),
         );
@@ -98,22 +112,22 @@ fn to_file(path: &Path, yaml: &str, is_replaced: bool, page: &mut Page) -> anyho
         None => flags_file::diff(&String::from_utf8_lossy(&existing), yaml),
     };
     if diff.is_empty() {
-        page.words("", &format!("{name} exists already, with the same values."));
+        page.hanging("", &format!("{name} exists already, with the same values."));
         return Ok(Exit::Done);
     }
     print(&format!("{}\n", diff.trim_end_matches('\n')))?;
-    if both.is_some_and(|(old, new)| keeps_all(&old, &new)) {
-        let old_copy = replace(path, yaml)?;
+    if both.is_some_and(|(old, new)| keeps_all_values(&old, &new)) {
+        let old_copy = replace_and_keep_old(path, yaml)?;
 
-        page.words("", &format!("Filled in {name}: the new values are above. The earlier file, with your comments, is now {old_copy}."));
+        page.hanging("", &format!("Filled in {name}: the new values are above. The earlier file, with your comments, is now {old_copy}."));
         return Ok(Exit::Done);
     }
-    page.words("", &format!("{name} exists and was not changed, because it has other values. The differences are above. To use the new values, rename the file and run this command again, or write to another file with `--out FILE`."));
+    page.hanging("", &format!("{name} exists and was not changed, because it has other values. The differences are above. To use the new values, rename the file and run this command again, or write to another file with `--out FILE`."));
     Ok(Exit::Differs)
 }
 
 /// Returns whether the new inventory has every value of the old one, and only adds to it.
-fn keeps_all(old: &Inventory, new: &Inventory) -> bool {
+fn keeps_all_values(old: &Inventory, new: &Inventory) -> bool {
     let updated = Inventory {
         vars: new.vars.clone(),
         services: new.services.clone(),
@@ -153,7 +167,7 @@ fn keeps_reach(old: &Reach, new: &Reach) -> bool {
 }
 
 /// Writes a new file in place of an existing one, and returns the new name of the old one.
-fn replace(path: &Path, yaml: &str) -> anyhow::Result<String> {
+fn replace_and_keep_old(path: &Path, yaml: &str) -> anyhow::Result<String> {
     let path = &fs::canonicalize(path).with_context(|| path.display().to_string())?;
     let name = path.display();
     let mut old_copy = format!("{name}.old");
@@ -208,7 +222,7 @@ mod tests {
             let dir = tempfile::tempdir().unwrap();
             let path = dir.path().join("west.yaml");
             fs::write(&path, &old).unwrap();
-            to_file(&path, &new, false, &mut Page::default()).unwrap();
+            write_to_file(&path, &new, false, &mut TextPage::default()).unwrap();
             let now = fs::read_to_string(&path).unwrap();
             assert_eq!(now == new, is_written, "{now}");
             assert_eq!(now == old, !is_written, "{now}");

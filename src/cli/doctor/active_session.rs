@@ -1,46 +1,55 @@
 //! Reports a session that is at work on the cluster, because nobody else can start one.
 
-use super::{Doctor, blocked_starts::is_a_sessions_own};
+use super::{Doctor, blocked_starts::may_be_changed_by_session};
 use crate::cli::{
-    cluster_locks::{how_to_continue, state_of_copy, unfinished_work, with_local_copy, words},
+    cluster_locks::{
+        describe_lock, how_to_continue, state_from_copy, unfinished_work, with_local_copy,
+    },
     locate,
 };
-use crate::discovery::{Checked, Row, State};
-use actions::MarkPlaces;
+use crate::discovery::{CheckKind, CheckRow, CheckState};
+use actions::LockLocations;
 
 /// Returns a row for each session that has locked the cluster, and whether one of them has begun to change the hosts.
-pub(super) async fn rows(doctor: &Doctor) -> (Vec<Row>, bool) {
-    let places = MarkPlaces::of(doctor.inventory(), &doctor.world.hosts).await;
+pub(super) async fn rows(doctor: &Doctor) -> (Vec<CheckRow>, bool) {
+    let places = LockLocations::from_inventory(doctor.inventory(), &doctor.world.hosts).await;
     // Another row reports a host that does not answer.
     let (lock, _) = places.find_locks().await;
-    let mut rows: Vec<Row> = Vec::new();
+    let mut rows: Vec<CheckRow> = Vec::new();
     let mut has_begun = false;
     for lock in lock {
         let (lock, advice) = match locate::sessions() {
             Ok(sessions) => {
                 let lock = with_local_copy(&sessions, lock);
-                let advice = how_to_continue(&sessions, &lock, &doctor.asked);
+                let advice = how_to_continue(&sessions, &lock, &doctor.cluster_arg);
                 (lock, advice)
             }
             Err(error) => (lock, error.to_string()),
         };
-        has_begun |= match state_of_copy(&lock) {
+        has_begun |= match state_from_copy(&lock) {
             Ok(state) => unfinished_work(&state).is_some(),
             // An empty copy is that of a session that has started nothing.
-            Err(_) => !lock.copy.is_empty(),
+            Err(_) => !lock.journal_copy.is_empty(),
         };
-        if !rows.iter().any(|row| row.seen.contains(&lock.mark.session)) {
-            rows.push(Checked::Session.bad(words(&lock)).mending(advice));
+        if !rows
+            .iter()
+            .any(|row| row.seen.contains(&lock.owner.session))
+        {
+            rows.push(
+                CheckKind::Session
+                    .bad(describe_lock(&lock))
+                    .with_advice(advice),
+            );
         }
     }
     (rows, has_begun)
 }
 
 /// Warns against repairing things by hand that a session may have changed.
-pub(super) fn explain(rows: &mut [Row]) {
+pub(super) fn explain(rows: &mut [CheckRow]) {
     let advice = "DO NOT CHANGE IT: the session that is at work here may need it like this";
     for row in rows {
-        if row.state == State::NotWell && is_a_sessions_own(row) {
+        if row.state == CheckState::NotWell && may_be_changed_by_session(row) {
             row.mend = Some(advice.to_owned());
         }
     }

@@ -3,54 +3,56 @@
 
 use super::{CheckedHost, LEADERLESS, NOT_ADVERTISED, START, Schedulers};
 use crate::cli::locate;
-use crate::discovery::{Checked, Row, State};
-use actions::{Mark, held_by};
-use engine::journal::{Listing, Standing};
+use crate::discovery::{CheckKind, CheckRow, CheckState};
+use actions::{StartBlock, read_start_block};
+use engine::journal::{SessionListing, StoredStatus};
 
 /// Returns whether a session may have changed this, and will restore it.
-pub(super) fn is_a_sessions_own(row: &Row) -> bool {
+pub(super) fn may_be_changed_by_session(row: &CheckRow) -> bool {
     let its_own = [
-        Checked::Service,
-        Checked::Flags,
-        Checked::LogDir,
-        Checked::Log,
-        Checked::Scheduler,
+        CheckKind::Service,
+        CheckKind::Flags,
+        CheckKind::LogDir,
+        CheckKind::Log,
+        CheckKind::Scheduler,
     ];
     its_own.contains(&row.check) || matches!(row.mend.as_deref(), Some(LEADERLESS | NOT_ADVERTISED))
 }
 
 /// Reads the file that blocks the start of a host's scheduler.
-pub(super) async fn read(target: &CheckedHost) -> Result<Option<Mark>, String> {
+pub(super) async fn read(target: &CheckedHost) -> Result<Option<StartBlock>, String> {
     let host = target.doctor.world.hosts.get(&target.name);
     let host = host.ok_or("the host cannot be reached")?;
-    held_by(&*host, &target.needed_var("log_dir")?).await
+    read_start_block(&*host, &target.needed_var("log_dir")?).await
 }
 
 /// Adds to the rows which session blocks a scheduler, and how to continue it.
-pub(super) fn explain(rows: &mut [Row], schedulers: &Schedulers) {
-    let blocks = schedulers.values().map(|scheduler| &scheduler.block);
+pub(super) fn explain(rows: &mut [CheckRow], schedulers: &Schedulers) {
+    let blocks = schedulers.values().map(|scheduler| &scheduler.start_block);
     if blocks.clone().all(|block| matches!(block, Ok(None))) {
         return;
     }
     let sessions = locate::sessions()
         .and_then(|sessions| Ok(sessions.list()?))
         .unwrap_or_default();
-    for row in rows.iter_mut().filter(|row| is_a_sessions_own(row)) {
+    for row in rows.iter_mut().filter(|row| may_be_changed_by_session(row)) {
         let block = match row.host.as_deref() {
             Some(host) => schedulers
                 .get(&host.into())
-                .map(|scheduler| &scheduler.block),
+                .map(|scheduler| &scheduler.start_block),
             None => blocks.clone().find(|block| matches!(block, Ok(Some(_)))),
         };
         match block {
             Some(Ok(Some(mark))) => {
-                if row.check == Checked::Service {
-                    row.state = State::NotWell;
-                    row.seen = format!("{}: {}", row.seen, mark.words());
+                if row.check == CheckKind::Service {
+                    row.state = CheckState::NotWell;
+                    row.seen = format!("{}: {}", row.seen, mark.describe());
                 }
-                row.mend = (row.state != State::Well).then(|| mend(mark, &sessions));
+                row.mend = (row.state != CheckState::Well).then(|| unblock_advice(mark, &sessions));
             }
-            Some(Err(why)) if row.check == Checked::Service && row.state == State::NotWell => {
+            Some(Err(why))
+                if row.check == CheckKind::Service && row.state == CheckState::NotWell =>
+            {
                 row.seen = format!(
                     "{}; it is unknown whether a session blocks its start: {why}",
                     row.seen
@@ -62,7 +64,7 @@ pub(super) fn explain(rows: &mut [Row], schedulers: &Schedulers) {
 }
 
 /// Returns how to unblock the start.
-fn mend(mark: &Mark, sessions: &[Listing]) -> String {
+fn unblock_advice(mark: &StartBlock, sessions: &[SessionListing]) -> String {
     let id = &mark.session;
     let by_hand = "the .held file next to the log directory says how to unblock it by hand";
     if mark.stays {
@@ -71,12 +73,12 @@ fn mend(mark: &Mark, sessions: &[Listing]) -> String {
     match sessions
         .iter()
         .find(|listing| listing.id == *id)
-        .map(|listing| &listing.standing)
+        .map(|listing| &listing.status)
     {
-        Some(Standing::Unfinished) => {
+        Some(StoredStatus::Unfinished) => {
             format!("continue the session with `firstlight resume {id}`; do not repair it by hand")
         }
-        Some(Standing::Ended { .. } | Standing::Damaged { .. }) => {
+        Some(StoredStatus::Ended { .. } | StoredStatus::Damaged { .. }) => {
             format!("session {id} cannot continue, `firstlight sessions` says why; {by_hand}")
         }
         None => {

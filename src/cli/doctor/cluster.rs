@@ -2,37 +2,37 @@
 
 use std::time::Duration;
 
-use super::{Doctor, LEADERLESS, LOOK_MAX, NOT_ADVERTISED, Schedulers};
-use crate::discovery::{Checked, Row, State, UsableBackup};
+use super::{CHECK_TIMEOUT, Doctor, LEADERLESS, NOT_ADVERTISED, Schedulers};
+use crate::discovery::{CheckKind, CheckRow, CheckState, UsableBackup};
 use ::text::{clean, words};
 use actions::{
-    advertised, backup_paths_in, backup_report_of,
-    client::{EnsembleError, serverset},
+    advertised_scheduler, backup_paths_in, backup_report_of,
+    client::{EnsembleError, read_serverset},
     ensemble_access,
     kinds::{LogGroup, Presence, Serverset},
     master_state,
 };
-use aurora::{flags::TimeAmount, leader::Sight, vars::Lifecycle};
+use aurora::{flags::TimeAmount, leader::LeaderObservation, vars::SchedulerLifecycle};
 use logs::replog::group_size;
 use runbook::{model::HostName, text::Text};
 use session::Finding;
 
 /// Aurora's default interval between backups.
-const INTERVAL: Duration = Duration::from_hours(1);
+const BACKUP_INTERVAL: Duration = Duration::from_hours(1);
 /// Backups that are read on each host, newest first, until one is safe.
-const READ_MAX: usize = 3;
+const BACKUPS_READ_MAX: usize = 3;
 
 /// Adds the rows, and returns the newest backup that is safe to restore.
 pub(super) async fn check(
     doctor: &Doctor,
     names: &[HostName],
     schedulers: &Schedulers,
-    rows: &mut Vec<Row>,
+    rows: &mut Vec<CheckRow>,
 ) -> Option<UsableBackup> {
     let ensemble = doctor
         .cluster_var("zookeeper")
         .filter(|connect| connect != "none");
-    rows.push(count_for_quorum(doctor, names.len()));
+    rows.push(check_scheduler_count(doctor, names.len()));
     if let Some((connect, path)) = ensemble.clone().zip(doctor.cluster_var("log_group_path")) {
         rows.push(registered(doctor, names.len(), connect, path).await);
     }
@@ -44,16 +44,16 @@ pub(super) async fn check(
     newest
 }
 
-async fn master(doctor: &Doctor) -> Row {
+async fn master(doctor: &Doctor) -> CheckRow {
     let Some(url) = doctor.cluster_var("master_url") else {
-        return Checked::Master.unknown("the inventory has no master_url");
+        return CheckKind::Master.unknown("the inventory has no master_url");
     };
-    match master_state(&url, LOOK_MAX / 2).await {
+    match master_state(&url, CHECK_TIMEOUT / 2).await {
         Ok(state) => {
             let frameworks = words::count(state.frameworks.len() as u64, "framework");
-            Checked::Master.good(format!("it answers, with {frameworks}"))
+            CheckKind::Master.good(format!("it answers, with {frameworks}"))
         }
-        Err(why) => Checked::Master.bad(why).mending(
+        Err(why) => CheckKind::Master.bad(why).with_advice(
             "correct master_url, or fix the master first: only the master knows which tasks run",
         ),
     }
@@ -61,19 +61,19 @@ async fn master(doctor: &Doctor) -> Row {
 
 /// Compares the number of schedulers with the quorum. A restore would not stop a scheduler that is missing in the
 /// inventory.
-fn count_for_quorum(doctor: &Doctor, count: usize) -> Row {
+fn check_scheduler_count(doctor: &Doctor, count: usize) -> CheckRow {
     let Ok(quorum) = doctor.cluster_var("quorum").unwrap_or_default().parse() else {
-        return Checked::Replicas.unknown("the inventory has no quorum");
+        return CheckKind::Replicas.unknown("the inventory has no quorum");
     };
     let needed = group_size(quorum);
     let summary = format!("{count} schedulers in the inventory, quorum {quorum}");
-    Checked::Replicas.good_if(count == needed, summary).mending(format!(
+    CheckKind::Replicas.good_if(count == needed, summary).with_advice(format!(
         "a quorum of {quorum} needs {needed} schedulers. Is one missing in the inventory, or is -native_log_quorum_size wrong?"
     ))
 }
 
 /// Compares the replicas that are registered in ZooKeeper with the inventory.
-async fn registered(doctor: &Doctor, count: usize, connect: String, path: String) -> Row {
+async fn registered(doctor: &Doctor, count: usize, connect: String, path: String) -> CheckRow {
     let group = LogGroup {
         connect: Text(connect),
         path: Text(path),
@@ -82,28 +82,35 @@ async fn registered(doctor: &Doctor, count: usize, connect: String, path: String
     };
     let report = doctor.check_here(group.into()).await;
     let state = match report.outputs.get("count") {
-        None => State::Unknown,
+        None => CheckState::Unknown,
         Some(registered_count)
             if report.finding == Finding::Holds && *registered_count != count =>
         {
-            State::NotWell
+            CheckState::NotWell
         }
         Some(_) => report.finding.into(),
     };
     let advice = "exactly the schedulers of the inventory must be registered, because any other replica votes, too";
-    Checked::Replicas.row(state, report.seen).mending(advice)
+    CheckKind::Replicas
+        .row(state, report.seen)
+        .with_advice(advice)
 }
 
 /// Returns the leader that ZooKeeper advertises, by its name in the inventory.
-async fn by_ensemble(doctor: &Doctor, names: &[HostName], connect: &str, path: &str) -> Sight {
+async fn advertised_leader(
+    doctor: &Doctor,
+    names: &[HostName],
+    connect: &str,
+    path: &str,
+) -> LeaderObservation {
     let access = match ensemble_access(doctor.inventory(), connect) {
         Ok(access) => access,
-        Err(error) => return Sight::Unknown(error.to_string()),
+        Err(error) => return LeaderObservation::Unknown(error.to_string()),
     };
-    match serverset(&access, path, LOOK_MAX / 2).await {
-        Ok(nodes) => advertised(&doctor.world, names, &nodes).await,
-        Err(EnsembleError::NoPath { .. }) => Sight::Nobody,
-        Err(error) => Sight::Unknown(error.to_string()),
+    match read_serverset(&access, path, CHECK_TIMEOUT / 2).await {
+        Ok(nodes) => advertised_scheduler(&doctor.world, names, &nodes).await,
+        Err(EnsembleError::NoPath { .. }) => LeaderObservation::Nobody,
+        Err(error) => LeaderObservation::Unknown(error.to_string()),
     }
 }
 
@@ -113,63 +120,68 @@ async fn leader(
     names: &[HostName],
     schedulers: &Schedulers,
     election: Option<(String, String)>,
-) -> Row {
+) -> CheckRow {
     let advertised = match &election {
-        Some((connect, path)) => by_ensemble(doctor, names, connect, path).await,
-        None => Sight::Nobody,
+        Some((connect, path)) => advertised_leader(doctor, names, connect, path).await,
+        None => LeaderObservation::Nobody,
     };
     let mut leaders = Vec::new();
     for (name, scheduler) in schedulers {
         if let Some(vars) = &scheduler.vars
-            && vars.lifecycle().is_ok_and(Lifecycle::leads)
+            && vars.lifecycle().is_ok_and(SchedulerLifecycle::is_leading)
         {
             leaders.push(name.as_str());
         }
     }
     match (leaders.as_slice(), advertised) {
-        (_, Sight::Stranger(name)) => {
+        (_, LeaderObservation::NotInInventory(name)) => {
             let summary = format!(
                 "{} is advertised as the leader, but is not in the inventory",
                 clean::line(name)
             );
-            Checked::Leader.bad(summary).mending(format!(
+            CheckKind::Leader.bad(summary).with_advice(format!(
                 "add it to the inventory, or a restore does not stop it. Find it with `firstlight discover {} --out -`",
                 doctor.inventory().cluster
             ))
         }
         ([leader], _) => match election {
-            Some((connect, path)) => is_advertised(doctor, leader, connect, path).await,
-            None => Checked::Leader.good(format!("{leader} leads")),
+            Some((connect, path)) => check_advertised(doctor, leader, connect, path).await,
+            None => CheckKind::Leader.good(format!("{leader} leads")),
         },
         _ if schedulers
             .values()
             .all(|scheduler| scheduler.vars.is_none()) =>
         {
-            Checked::Leader.unknown("no scheduler answers")
+            CheckKind::Leader.unknown("no scheduler answers")
         }
-        ([], Sight::Leader(name)) => Checked::Leader
+        ([], LeaderObservation::Leader(name)) => CheckKind::Leader
             .bad(format!(
                 "{name} is advertised as the leader, but does not answer as one"
             ))
-            .mending(format!(
+            .with_advice(format!(
                 "check first whether {name} runs: a cluster with a leader needs no restore"
             )),
-        ([], Sight::Unknown(why)) => Checked::Leader
+        ([], LeaderObservation::Unknown(why)) => CheckKind::Leader
             .unknown(format!(
                 "no scheduler that answers leads; ZooKeeper: {}",
                 clean::line(why)
             ))
-            .mending("fix ZooKeeper first: schedulers elect their leader there"),
-        ([], _) => Checked::Leader
+            .with_advice("fix ZooKeeper first: schedulers elect their leader there"),
+        ([], _) => CheckKind::Leader
             .bad("there is no leader")
-            .mending(LEADERLESS),
-        _ => Checked::Leader
+            .with_advice(LEADERLESS),
+        _ => CheckKind::Leader
             .bad(format!("several schedulers lead: {}", leaders.join(", ")))
-            .mending(LEADERLESS),
+            .with_advice(LEADERLESS),
     }
 }
 
-async fn is_advertised(doctor: &Doctor, leader: &str, connect: String, path: String) -> Row {
+async fn check_advertised(
+    doctor: &Doctor,
+    leader: &str,
+    connect: String,
+    path: String,
+) -> CheckRow {
     let only_one = Serverset {
         connect: Text(connect),
         path: Text(path),
@@ -183,9 +195,9 @@ async fn is_advertised(doctor: &Doctor, leader: &str, connect: String, path: Str
         Finding::Unknown => "is elected",
     };
     let summary = format!("{leader} {does}; {}", report.seen);
-    Checked::Leader
+    CheckKind::Leader
         .row(report.finding.into(), summary)
-        .mending(NOT_ADVERTISED)
+        .with_advice(NOT_ADVERTISED)
 }
 
 /// Finds the newest backup on any host that is safe to restore. Each scheduler has only the backups that it wrote.
@@ -193,7 +205,7 @@ async fn backups(
     doctor: &Doctor,
     names: &[HostName],
     schedulers: &Schedulers,
-) -> (Row, Option<UsableBackup>) {
+) -> (CheckRow, Option<UsableBackup>) {
     let (mut newest, mut age_ms) = (None::<UsableBackup>, None);
     let mut problems = Vec::new();
     for name in names {
@@ -211,7 +223,7 @@ async fn backups(
                 continue;
             }
         };
-        for path in paths.into_iter().rev().take(READ_MAX) {
+        for path in paths.into_iter().rev().take(BACKUPS_READ_MAX) {
             match backup_report_of(&*host, &path).await {
                 Ok(report) if report.fit => {
                     let utc_ms = report.timestamp_ms;
@@ -235,20 +247,20 @@ async fn backups(
         .find_map(|scheduler| {
             TimeAmount::parse(scheduler.vars.as_ref()?.flags()?.get("backup_interval")?).ok()
         })
-        .map_or(INTERVAL, TimeAmount::duration);
+        .map_or(BACKUP_INTERVAL, TimeAmount::duration);
     let problems = problems.concat();
     let row = match &newest {
-        None if problems.is_empty() => Checked::Backups.bad("there is none"),
-        None => Checked::Backups.unknown(format!("no usable one was found{problems}")),
+        None if problems.is_empty() => CheckKind::Backups.bad("there is none"),
+        None => CheckKind::Backups.unknown(format!("no usable one was found{problems}")),
         Some(UsableBackup { host, .. }) => {
             let is_recent = age_ms
                 .and_then(|age| u128::try_from(age).ok())
                 .is_some_and(|age| age <= (interval * 2).as_millis());
             let age = words::how_old(age_ms);
             let summary = format!("the newest usable one is {age}, on {host}{problems}");
-            Checked::Backups.good_if(is_recent, summary)
+            CheckKind::Backups.good_if(is_recent, summary)
         }
     };
     let advice = "list all with `firstlight backup list`. If a scheduler leads, make one with `aurora_admin scheduler_backup_now`";
-    (row.mending(advice), newest)
+    (row.with_advice(advice), newest)
 }

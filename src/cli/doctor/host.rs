@@ -4,10 +4,10 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use jiff::Timestamp;
 
-use super::{Doctor, LOOK_MAX, runbook_checks};
+use super::{CHECK_TIMEOUT, Doctor, runbook_checks};
 use crate::{
-    cli::discover::printed,
-    discovery::{CLOCK_SECS_MAX, Checked, MachineFacts, Row, clock},
+    cli::discover::command_stdout,
+    discovery::{CLOCK_SECS_MAX, CheckKind, CheckRow, MachineFacts, describe_clock_offset},
 };
 use actions::kinds::Service;
 use hosts::Host;
@@ -28,10 +28,10 @@ pub(super) async fn check_each<T, F>(
     doctor: &Arc<Doctor>,
     names: &[HostName],
     check: impl Fn(CheckedHost) -> F,
-) -> (Vec<Row>, BTreeMap<HostName, T>)
+) -> (Vec<CheckRow>, BTreeMap<HostName, T>)
 where
     T: Send + 'static,
-    F: Future<Output = (Vec<Row>, T)> + Send + 'static,
+    F: Future<Output = (Vec<CheckRow>, T)> + Send + 'static,
 {
     let mut tasks = Vec::new();
     for name in names {
@@ -44,11 +44,15 @@ where
     for (name, task) in names.iter().zip(tasks) {
         match task.await {
             Ok((rows, result)) => {
-                all.extend(rows.into_iter().map(|row| row.on(&name.0)));
+                all.extend(rows.into_iter().map(|row| row.on_host(&name.0)));
                 results.insert(name.clone(), result);
             }
             // The task panicked.
-            Err(_) => all.push(Checked::Reach.unknown("it was not checked").on(&name.0)),
+            Err(_) => all.push(
+                CheckKind::Reach
+                    .unknown("it was not checked")
+                    .on_host(&name.0),
+            ),
         }
     }
     (all, results)
@@ -80,28 +84,31 @@ impl CheckedHost {
     }
 
     /// Runs a check as a session does, and returns its row.
-    pub async fn check(&self, check: Checked, kind: Kind) -> Row {
-        let report = self.doctor.check(self.name.clone(), kind, LOOK_MAX).await;
+    pub async fn check(&self, check: CheckKind, kind: Kind) -> CheckRow {
+        let report = self
+            .doctor
+            .check(self.name.clone(), kind, CHECK_TIMEOUT)
+            .await;
         check.row(report.finding.into(), report.seen)
     }
 
     /// Runs the gate of this type from a step of the runbook, and returns its row.
-    pub async fn check_gate<S: Spec + Clone>(&self, check: Checked, step_id: &str) -> Row {
+    pub async fn check_gate<S: Spec + Clone>(&self, check: CheckKind, step_id: &str) -> CheckRow {
         match runbook_checks::gate::<S>(&self.doctor, Some(&self.name), step_id) {
             Ok(gate) => self.check(check, gate.into()).await,
             Err(why) => check.unknown(why),
         }
     }
 
-    pub async fn service(&self, service: &str) -> Row {
+    pub async fn service(&self, service: &str) -> CheckRow {
         let running = Service::Running(service.into());
-        self.check(Checked::Service, running.into()).await
+        self.check(CheckKind::Service, running.into()).await
     }
 
     /// Returns the connection and the user that runs commands. With `sudo`, a failure of sudo has its own row.
-    pub async fn connect(&self, sudo: Option<&str>) -> Result<(Arc<dyn Host>, String), Row> {
+    pub async fn connect(&self, sudo: Option<&str>) -> Result<(Arc<dyn Host>, String), CheckRow> {
         let Some(host) = self.doctor.world.hosts.get(&self.name) else {
-            return Err(Checked::Reach.unknown("the inventory does not say how to reach it"));
+            return Err(CheckKind::Reach.unknown("the inventory does not say how to reach it"));
         };
         let why = match host.identity().await {
             Ok(identity) => return Ok((host, identity.user)),
@@ -109,26 +116,28 @@ impl CheckedHost {
         };
         let is_missing = why.contains("No such file") || why.contains("not found");
         Err(match sudo {
-            Some(sudo) if why.contains("sudo") && is_missing => Checked::User
+            Some(sudo) if why.contains("sudo") && is_missing => CheckKind::User
                 .bad(format!("sudo is not installed: {why}"))
-                .mending(format!(
+                .with_advice(format!(
                     "install it, or log in as {sudo} and remove `sudo` from the inventory"
                 )),
             Some(sudo) if why.contains("sudo") || why.contains("password") => {
                 let advice = format!(
                     "allow the login user to run commands as {sudo} without a password: NOPASSWD in /etc/sudoers.d"
                 );
-                Checked::User
+                CheckKind::User
                     .bad(format!("sudo refuses: {why}"))
-                    .mending(advice)
+                    .with_advice(advice)
             }
-            _ => Checked::Reach
+            _ => CheckKind::Reach
                 .bad(format!("NOT reached: {why}"))
-                .mending("make `ssh` to it work from this machine, with the name in the inventory"),
+                .with_advice(
+                    "make `ssh` to it work from this machine, with the name in the inventory",
+                ),
         })
     }
 
-    pub async fn tools(&self, host: &dyn Host) -> Row {
+    pub async fn tools(&self, host: &dyn Host) -> CheckRow {
         let mesos_log = self.var("mesos_log").filter(|program| program != "none");
         let script = "for name in \"$@\"; do [ ! -d \"$name\" ] && command -v \"$name\" > /dev/null || printf '%s ' \"$name\"; done";
         let mut argv = vec!["sh", "-c", script, "sh"];
@@ -136,28 +145,32 @@ impl CheckedHost {
         if self.ssh().is_some() {
             argv.extend(PROGRAMS_SSH.split(' '));
         }
-        match printed(host, &argv).await.as_deref().map(str::trim) {
-            Ok("") => Checked::Tools.good("all are installed"),
-            Ok(missing) => Checked::Tools.bad(format!("missing: {missing}")).mending(
-                "install them. Without mesos-log, write `mesos_log: none` into the inventory",
-            ),
-            Err(why) => Checked::Tools.unknown(why),
+        match command_stdout(host, &argv).await.as_deref().map(str::trim) {
+            Ok("") => CheckKind::Tools.good("all are installed"),
+            Ok(missing) => CheckKind::Tools
+                .bad(format!("missing: {missing}"))
+                .with_advice(
+                    "install them. Without mesos-log, write `mesos_log: none` into the inventory",
+                ),
+            Err(why) => CheckKind::Tools.unknown(why),
         }
     }
 }
 
-pub(super) async fn compare_clock(host: &dyn Host) -> Row {
+pub(super) async fn compare_clock(host: &dyn Host) -> CheckRow {
     let before = Timestamp::now().as_millisecond();
-    let output = printed(host, &["date", "+clock%t%s"]).await;
+    let output = command_stdout(host, &["date", "+clock%t%s"]).await;
     let after = Timestamp::now().as_millisecond();
-    match output.map(|output| MachineFacts::read(&output).ahead_secs(before, after)) {
+    match output.map(|output| MachineFacts::parse(&output).clock_ahead_secs(before, after)) {
         Ok(Some(ahead)) if ahead.abs() <= CLOCK_SECS_MAX => {
-            Checked::Clock.good("same time as this machine")
+            CheckKind::Clock.good("same time as this machine")
         }
-        Ok(Some(ahead)) => Checked::Clock.bad(clock(ahead)).mending(
-            "correct the wrong clock: ages of backups and the order of log lines depend on it",
-        ),
-        Ok(None) => Checked::Clock.unknown("`date` prints no time"),
-        Err(why) => Checked::Clock.unknown(why),
+        Ok(Some(ahead)) => CheckKind::Clock
+            .bad(describe_clock_offset(ahead))
+            .with_advice(
+                "correct the wrong clock: ages of backups and the order of log lines depend on it",
+            ),
+        Ok(None) => CheckKind::Clock.unknown("`date` prints no time"),
+        Err(why) => CheckKind::Clock.unknown(why),
     }
 }

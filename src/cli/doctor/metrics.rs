@@ -7,8 +7,8 @@ use std::{
 
 use anyhow::Context as _;
 
-use crate::cli::write_report::replace;
-use crate::discovery::{CheckUp, Readiness, State};
+use crate::cli::write_report::replace_file;
+use crate::discovery::{CheckState, CheckUp, Readiness};
 
 /// Accepts the name of a metrics file. The collector ignores names that do not end in `.prom`.
 pub fn metrics_file(name: &str) -> Result<PathBuf, String> {
@@ -24,7 +24,7 @@ pub fn metrics_file(name: &str) -> Result<PathBuf, String> {
 pub(super) fn write(file: &Path, check_up: &CheckUp) -> anyhow::Result<()> {
     let now = jiff::Timestamp::now().as_second();
     // The collector runs as another user.
-    replace(file, &text(check_up, now), 0o644).context("--metrics")
+    replace_file(file, &text(check_up, now), 0o644).context("--metrics")
 }
 
 /// The metrics. Unknown values are left out: they are neither good nor bad.
@@ -39,9 +39,9 @@ fn text(check_up: &CheckUp, now: i64) -> String {
         Some(now),
     );
     let states = [
-        (State::Well, "good"),
-        (State::Unknown, "unknown"),
-        (State::NotWell, "bad"),
+        (CheckState::Well, "good"),
+        (CheckState::Unknown, "unknown"),
+        (CheckState::NotWell, "bad"),
     ];
     metrics.add(
         "checks",
@@ -144,11 +144,11 @@ fn label(text: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::discovery::{Loss, OwnerLoss, Restores, UsableBackup};
+    use crate::discovery::{OutageHistory, OwnerLoss, PredictedLoss, UsableBackup};
 
     #[test]
     fn unknown_values_are_left_out() {
-        let mut check_up = CheckUp::of("we\"st", Vec::new());
+        let mut check_up = CheckUp::new("we\"st", Vec::new());
         check_up.readiness = Some(Readiness::default());
         let text = text(&check_up, 1_797_800_000);
         assert!(
@@ -162,14 +162,14 @@ mod tests {
 
     #[test]
     fn each_value_has_its_line() {
-        let mut check_up = CheckUp::of("west", Vec::new());
+        let mut check_up = CheckUp::new("west", Vec::new());
         check_up.readiness = Some(Readiness {
             backup: Some(UsableBackup {
                 host: "s1".to_owned(),
                 path: "/backups/one".to_owned(),
                 utc_ms: Some(1_797_700_000_123),
             }),
-            loss: Some(Loss {
+            loss: Some(PredictedLoss {
                 kills: 6,
                 unknown: 0,
                 new_jobs: 1,
@@ -179,7 +179,7 @@ mod tests {
                 }],
             }),
             unknown: None,
-            restores: Restores::of(vec![60_000, 600_000, 120_000]),
+            restores: OutageHistory::from_outages(vec![60_000, 600_000, 120_000]),
         });
         let text = text(&check_up, 1_797_800_000);
         for line in [

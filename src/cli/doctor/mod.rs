@@ -29,22 +29,22 @@ use super::{
     output::{print, print_json},
     runtime,
 };
-use crate::discovery::{CheckUp, Checked, GROUP, Row, State};
+use crate::discovery::{CheckKind, CheckRow, CheckState, CheckUp, GROUP};
 use crate::exit::Exit;
-use actions::{Mark, Secrets, World, check, client::ClientOptions, client_options};
+use actions::{Environment, Secrets, StartBlock, check, client::ClientOptions, client_options};
 use aurora::vars::Vars;
 use host::CheckedHost;
 use hosts::Hosts;
-use logs::replog::verdict::{OLD_REMEDY, Replica};
+use logs::replog::verdict::{ReplicaEvidence, STALE_ADVICE};
 use runbook::{
-    inventory::{Helper, Inventory, scalar_text},
+    inventory::{HelperSource, Inventory, scalar_text},
     kind::Kind,
     model::{HostName, LOCAL, Runbook},
 };
-use session::{AttemptId, CheckRequest, EarlierOutputs, Purpose, Report};
+use session::{AttemptId, CheckPurpose, CheckRequest, EarlierOutputs, Report};
 
 /// Longest time for one check.
-const LOOK_MAX: Duration = Duration::from_secs(20);
+const CHECK_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// The command for a restore. In advice, `NAME` is replaced with the cluster.
 const START: &str = "firstlight start --cluster NAME";
@@ -55,14 +55,14 @@ const LEADERLESS: &str = "without a leader nothing is scheduled: `firstlight log
 const NOT_ADVERTISED: &str = "clients find the leader through ZooKeeper. Check again in a minute; if nothing has changed, \
                               see why with `firstlight log scan`";
 /// Shown for all checks on an unreachable host.
-const NOT_LOOKED_AT: &str = "not checked, because the host cannot be reached";
+const NOT_CHECKED: &str = "not checked, because the host cannot be reached";
 
 /// The cluster to check, and how to reach it.
 struct Doctor {
-    world: World,
+    world: Environment,
     options: ClientOptions,
     /// The cluster as the user named it: its name, or the path of its inventory.
-    asked: String,
+    cluster_arg: String,
     /// The shipped runbooks for its groups.
     shipped: Vec<Runbook>,
 }
@@ -74,11 +74,11 @@ impl Doctor {
         request: &str,
         shipped: Vec<Runbook>,
     ) -> anyhow::Result<Arc<Self>> {
-        let hosts = connect::hosts(&inventory)?;
+        let hosts = connect::to_hosts(&inventory)?;
         Ok(Arc::new(Self {
-            world: World::over(Arc::new(inventory), Secrets::default(), hosts),
+            world: Environment::with_hosts(Arc::new(inventory), Secrets::default(), hosts),
             options,
-            asked: request.to_owned(),
+            cluster_arg: request.to_owned(),
             shipped,
         }))
     }
@@ -94,13 +94,13 @@ impl Doctor {
     /// Runs one check, as a session does.
     async fn check(&self, host: HostName, kind: Kind, within: Duration) -> Report {
         let request = CheckRequest {
-            purpose: Purpose::Happened {
+            purpose: CheckPurpose::Happened {
                 attempt: AttemptId(0),
             },
             host,
             kind,
-            known: EarlierOutputs::new(),
-            after_ms: 0,
+            earlier_outputs: EarlierOutputs::new(),
+            delay_ms: 0,
             timeout_ms: within.as_millis() as u64,
         };
         check(&self.world, &request).await
@@ -108,7 +108,7 @@ impl Doctor {
 
     /// Runs one check on this machine.
     async fn check_here(&self, kind: Kind) -> Report {
-        self.check(LOCAL.into(), kind, LOOK_MAX).await
+        self.check(LOCAL.into(), kind, CHECK_TIMEOUT).await
     }
 }
 
@@ -123,8 +123,8 @@ pub fn doctor(cluster: &str, json: bool, metrics: Option<&Path>) -> anyhow::Resu
         options => options?,
     };
     let options = ClientOptions {
-        read_timeout: LOOK_MAX / 4,
-        total_timeout: LOOK_MAX / 2,
+        read_timeout: CHECK_TIMEOUT / 4,
+        total_timeout: CHECK_TIMEOUT / 2,
         ..options
     };
     let doctor = Doctor::connect(inventory, options, cluster, shipped)?;
@@ -144,23 +144,26 @@ pub fn doctor(cluster: &str, json: bool, metrics: Option<&Path>) -> anyhow::Resu
         print(&text::text(&check_up))?;
     }
     Ok(match check_up.state {
-        State::Well => Exit::Done,
-        State::Unknown => Exit::NotKnown,
-        State::NotWell => Exit::NotWell,
+        CheckState::Well => Exit::Done,
+        CheckState::Unknown => Exit::Unknown,
+        CheckState::NotWell => Exit::Unhealthy,
     })
 }
 
 /// Problems of a host that was away.
 #[derive(Default)]
-pub struct OnReturn {
+pub struct ReturnedHostProblems {
     /// Things that a session left and that have to be repaired: a blocked start, isolating flags, an old log.
-    pub left: Vec<String>,
+    pub leftovers: Vec<String>,
     /// Other problems of its log. They may disappear, because an empty replica copies from the others.
     pub log: Vec<String>,
 }
 
 /// Checks a host that was away. An unreachable host is not repaired.
-pub fn on_return(state: &session::State, host: &HostName) -> anyhow::Result<OnReturn> {
+pub fn check_returned_host(
+    state: &session::State,
+    host: &HostName,
+) -> anyhow::Result<ReturnedHostProblems> {
     let inventory = state.inventory();
     let shipped = runbook_checks::shipped(inventory)?;
     let options = ClientOptions::default();
@@ -169,8 +172,8 @@ pub fn on_return(state: &session::State, host: &HostName) -> anyhow::Result<OnRe
     let problems = if is_aurora(inventory) {
         scheduler_problems(&runtime.block_on(check_aurora(&doctor, Vec::new())), host)
     } else {
-        OnReturn {
-            left: runtime.block_on(other_system::unrepaired(&doctor, state, host)),
+        ReturnedHostProblems {
+            leftovers: runtime.block_on(other_system::unrepaired(&doctor, state, host)),
             log: Vec::new(),
         }
     };
@@ -182,18 +185,18 @@ fn is_aurora(inventory: &Inventory) -> bool {
     inventory.groups.contains_key(&GROUP.into())
 }
 
-fn scheduler_problems(check_up: &CheckUp, host: &HostName) -> OnReturn {
-    let mut problems = OnReturn::default();
-    for row in check_up.rows.iter().filter(|row| row.is_on(&host.0)) {
-        let words = format!("{}: {}", row.check.words(), row.seen);
+fn scheduler_problems(check_up: &CheckUp, host: &HostName) -> ReturnedHostProblems {
+    let mut problems = ReturnedHostProblems::default();
+    for row in check_up.rows.iter().filter(|row| row.is_on_host(&host.0)) {
+        let words = format!("{}: {}", row.check.label(), row.seen);
         match row.check {
-            Checked::Log if row.seen.ends_with(stale_replicas::BEHIND) => {
-                problems.left.push(format!("{words}. {OLD_REMEDY}"));
+            CheckKind::Log if row.seen.ends_with(stale_replicas::BEHIND) => {
+                problems.leftovers.push(format!("{words}. {STALE_ADVICE}"));
             }
-            _ if row.state != State::NotWell => {}
-            Checked::Log if row.mend.as_deref() != Some(OLD_REMEDY) => problems.log.push(words),
-            Checked::Log | Checked::Reach | Checked::Service | Checked::Flags => {
-                problems.left.push(words);
+            _ if row.state != CheckState::NotWell => {}
+            CheckKind::Log if row.mend.as_deref() != Some(STALE_ADVICE) => problems.log.push(words),
+            CheckKind::Log | CheckKind::Reach | CheckKind::Service | CheckKind::Flags => {
+                problems.leftovers.push(words);
             }
             _ => {}
         }
@@ -202,18 +205,18 @@ fn scheduler_problems(check_up: &CheckUp, host: &HostName) -> OnReturn {
 }
 
 /// The findings on a scheduler's host that are compared with those of the others.
-struct SchedulerSeen {
-    replica: Option<Replica>,
+struct SchedulerFacts {
+    replica: Option<ReplicaEvidence>,
     /// The scheduler's `/vars`, if it answers.
     vars: Option<Vars>,
     /// The file that blocks the scheduler's start, or why it is unknown.
-    block: Result<Option<Mark>, String>,
+    start_block: Result<Option<StartBlock>, String>,
 }
 
-type Schedulers = BTreeMap<HostName, SchedulerSeen>;
+type Schedulers = BTreeMap<HostName, SchedulerFacts>;
 
 /// Runs all checks of an Aurora cluster, and adds their rows to `rows`.
-async fn check_aurora(doctor: &Arc<Doctor>, mut rows: Vec<Row>) -> CheckUp {
+async fn check_aurora(doctor: &Arc<Doctor>, mut rows: Vec<CheckRow>) -> CheckUp {
     let inventory = doctor.inventory();
     let names = inventory.hosts_of(&GROUP.into());
     let (of_hosts, schedulers) = host::check_each(doctor, &names, check_scheduler).await;
@@ -228,17 +231,17 @@ async fn check_aurora(doctor: &Arc<Doctor>, mut rows: Vec<Row>) -> CheckUp {
     }
     blocked_starts::explain(&mut rows, &schedulers);
     rows.extend(excluded_hosts::rows(inventory, &rows));
-    let start = format!("firstlight start --cluster {}", doctor.asked);
+    let start = format!("firstlight start --cluster {}", doctor.cluster_arg);
     for advice in rows.iter_mut().filter_map(|row| row.mend.as_mut()) {
         *advice = advice.replace(START, &start);
     }
     CheckUp {
         readiness: Some(readiness::readiness(doctor, backup).await),
-        ..CheckUp::of(&inventory.cluster, rows)
+        ..CheckUp::new(&inventory.cluster, rows)
     }
 }
 
-async fn check_scheduler(target: CheckedHost) -> (Vec<Row>, SchedulerSeen) {
+async fn check_scheduler(target: CheckedHost) -> (Vec<CheckRow>, SchedulerFacts) {
     let ((mut rows, replica), (of_scheduler, vars), block) = tokio::join!(
         scheduler_host::rows(&target),
         scheduler::rows(&target),
@@ -247,21 +250,21 @@ async fn check_scheduler(target: CheckedHost) -> (Vec<Row>, SchedulerSeen) {
     rows.extend(of_scheduler);
     if rows
         .iter()
-        .any(|row| row.check == Checked::Reach && row.state == State::Well)
+        .any(|row| row.check == CheckKind::Reach && row.state == CheckState::Well)
     {
         rows.extend(scheduler::compare_with_inventory(&target).await);
     }
-    let scheduler = SchedulerSeen {
+    let scheduler = SchedulerFacts {
         replica,
         vars,
-        block,
+        start_block: block,
     };
     (rows, scheduler)
 }
 
 /// Reports a helper binary in the inventory that does not exist.
-fn missing_helper(helper: &Helper) -> Option<Row> {
-    let Helper::At(path) = helper else {
+fn missing_helper(helper: &HelperSource) -> Option<CheckRow> {
+    let HelperSource::At(path) = helper else {
         return None;
     };
     let why = match std::fs::metadata(path) {
@@ -271,5 +274,5 @@ fn missing_helper(helper: &Helper) -> Option<Row> {
     };
     let summary = format!("ssh.helper names {path}, which cannot be used: {why}");
     let advice = "build it with `cargo static` and write its path, or write `helper: never` to read everything over ssh";
-    Some(Checked::Tools.bad(summary).mending(advice))
+    Some(CheckKind::Tools.bad(summary).with_advice(advice))
 }

@@ -6,18 +6,18 @@ use std::{collections::BTreeSet, sync::Arc};
 use super::{CheckedHost, Doctor, active_session, host, runbook_checks};
 use crate::{
     cli::{locate, own_runbooks},
-    discovery::{CheckUp, Checked, Row, State},
+    discovery::{CheckKind, CheckRow, CheckState, CheckUp},
 };
 use actions::kinds::Files;
 use runbook::{
-    inventory::{Inventory, check_against},
+    inventory::{Inventory, check_needs},
     load_runbook,
     model::{HostName, Runbook},
     text::Text,
 };
 
 /// Runs all checks, and adds their rows to `rows`.
-pub(super) async fn check_up(doctor: &Arc<Doctor>, file: &str, mut rows: Vec<Row>) -> CheckUp {
+pub(super) async fn check_up(doctor: &Arc<Doctor>, file: &str, mut rows: Vec<CheckRow>) -> CheckUp {
     let inventory = doctor.inventory();
     let runbooks = Arc::new(matching_runbooks(inventory, file, &mut rows));
     rows.extend(active_session::rows(doctor).await.0);
@@ -29,7 +29,7 @@ pub(super) async fn check_up(doctor: &Arc<Doctor>, file: &str, mut rows: Vec<Row
     })
     .await;
     rows.extend(of_hosts);
-    CheckUp::of(&inventory.cluster, rows)
+    CheckUp::new(&inventory.cluster, rows)
 }
 
 /// Returns the reasons why a host that a session has excluded is not repaired. It has to answer. After a completed
@@ -43,17 +43,19 @@ pub(super) async fn unrepaired(
         doctor: doctor.clone(),
         name: name.clone(),
     };
-    let is_completed = state.is_over() && state.ending().is_none();
+    let is_completed = state.is_over() && state.end_reason().is_none();
     let rows = check_host(&target, std::slice::from_ref(state.runbook())).await;
     rows.iter()
-        .filter(|row| row.check == Checked::Reach || row.check == Checked::Serves && is_completed)
-        .filter(|row| row.state != State::Well)
-        .map(|row| format!("{}: {}", row.check.words(), row.seen))
+        .filter(|row| {
+            row.check == CheckKind::Reach || row.check == CheckKind::Serves && is_completed
+        })
+        .filter(|row| row.state != CheckState::Well)
+        .map(|row| format!("{}: {}", row.check.label(), row.seen))
         .collect()
 }
 
 /// Returns the runbooks for the groups of this inventory. Adds a row for each, with the values that it misses.
-fn matching_runbooks(inventory: &Inventory, file: &str, rows: &mut Vec<Row>) -> Vec<Runbook> {
+fn matching_runbooks(inventory: &Inventory, file: &str, rows: &mut Vec<CheckRow>) -> Vec<Runbook> {
     let (mut matching, mut unreadable) = (Vec::new(), Vec::new());
     for name in own_runbooks::names() {
         let source = locate::runbook(&name).ok();
@@ -64,41 +66,41 @@ fn matching_runbooks(inventory: &Inventory, file: &str, rows: &mut Vec<Row>) -> 
             continue;
         };
         if !runbook.needs.groups.is_empty() && runbook_checks::fits(&runbook, inventory) {
-            rows.push(match check_against(file, &runbook, inventory) {
+            rows.push(match check_needs(file, &runbook, inventory) {
                 Ok(()) => {
                     matching.push(runbook);
-                    Checked::Inventory.good(format!("it has what `{name}` needs"))
+                    CheckKind::Inventory.good(format!("it has what `{name}` needs"))
                 }
-                Err(problems) => Checked::Inventory
+                Err(problems) => CheckKind::Inventory
                     .bad(format!("`{name}` cannot use it: {problems}"))
-                    .mending(format!("correct it in {file}")),
+                    .with_advice(format!("correct it in {file}")),
             });
         }
     }
     if matching.is_empty() {
         let summary = "no runbook is for its groups; to list all, run `firstlight runbooks`";
-        rows.push(Checked::Inventory.unknown(summary));
+        rows.push(CheckKind::Inventory.unknown(summary));
         for name in unreadable {
-            let row = Checked::Inventory.unknown(format!("the runbook `{name}` cannot be read"));
-            rows.push(row.mending(format!("find its mistakes with `firstlight lint {name}`")));
+            let row = CheckKind::Inventory.unknown(format!("the runbook `{name}` cannot be read"));
+            rows.push(row.with_advice(format!("find its mistakes with `firstlight lint {name}`")));
         }
     }
     matching
 }
 
-async fn check_host(target: &CheckedHost, runbooks: &[Runbook]) -> Vec<Row> {
+async fn check_host(target: &CheckedHost, runbooks: &[Runbook]) -> Vec<CheckRow> {
     let inventory = target.doctor.inventory();
     let (host, user) = match target.connect(None).await {
         Ok(connected) => connected,
         Err(row) => return vec![row],
     };
     let mut rows = vec![
-        Checked::Reach.good(format!("as {user}")),
+        CheckKind::Reach.good(format!("as {user}")),
         host::compare_clock(&*host).await,
         target.tools(&*host).await,
     ];
     for service in inventory.services.keys() {
-        rows.push(target.service(service).await.mending("look at its log"));
+        rows.push(target.service(service).await.with_advice("look at its log"));
     }
     let Some((group, ..)) = inventory.host(&target.name) else {
         return rows;
@@ -111,10 +113,10 @@ async fn check_host(target: &CheckedHost, runbooks: &[Runbook]) -> Vec<Row> {
     for var in needed {
         if let Some(path) = target.var(var).filter(|value| value.starts_with('/')) {
             let exists = Files::Exists { path: Text(path) };
-            let mut row = target.check(Checked::Inventory, exists.into()).await;
-            if row.state != State::Well {
+            let mut row = target.check(CheckKind::Inventory, exists.into()).await;
+            if row.state != CheckState::Well {
                 row.seen = format!("{var}: {}", row.seen);
-                rows.push(row.mending("correct it in the inventory, or make it"));
+                rows.push(row.with_advice("correct it in the inventory, or make it"));
             }
         }
     }

@@ -2,13 +2,13 @@
 
 use serde_json::Value;
 
-use super::{Doctor, LOOK_MAX};
+use super::{CHECK_TIMEOUT, Doctor};
 use crate::{
     cli::{locate, sessions},
-    discovery::{Loss, OwnerLoss, Readiness, Restores, UsableBackup},
+    discovery::{OutageHistory, OwnerLoss, PredictedLoss, Readiness, UsableBackup},
 };
 use actions::kinds::Impact;
-use engine::journal::Standing;
+use engine::journal::StoredStatus;
 use runbook::{inventory::scalar_text, text::Text};
 
 /// Newest sessions that are read for the length of a restore. Each journal has up to a megabyte.
@@ -25,7 +25,7 @@ pub(super) async fn readiness(doctor: &Doctor, backup: Option<UsableBackup>) -> 
     }
 }
 
-async fn loss(doctor: &Doctor, backup: Option<&UsableBackup>) -> Result<Loss, String> {
+async fn loss(doctor: &Doctor, backup: Option<&UsableBackup>) -> Result<PredictedLoss, String> {
     let backup = backup.ok_or("no usable backup was found")?;
     let master = doctor
         .cluster_var("master_url")
@@ -40,7 +40,9 @@ async fn loss(doctor: &Doctor, backup: Option<&UsableBackup>) -> Result<Loss, St
         kills_at_most: Some("0".into()),
     };
     let host = backup.host.as_str().into();
-    let report = doctor.check(host, comparison.into(), LOOK_MAX * 3).await;
+    let report = doctor
+        .check(host, comparison.into(), CHECK_TIMEOUT * 3)
+        .await;
     let [Some(kills), Some(unknown)] =
         ["kills", "unknown"].map(|name| report.outputs.get(name)?.as_u64())
     else {
@@ -48,7 +50,7 @@ async fn loss(doctor: &Doctor, backup: Option<&UsableBackup>) -> Result<Loss, St
     };
     // Aurora kills these after its first implicit reconciliation.
     let later = report.outputs.pointer("/counts/pending-runs");
-    Ok(Loss {
+    Ok(PredictedLoss {
         kills: kills + later.and_then(Value::as_u64).unwrap_or(0),
         unknown,
         new_jobs: list(&report.outputs, "gone").len() as u64,
@@ -71,16 +73,16 @@ fn list<'v>(value: &'v Value, name: &str) -> &'v [Value] {
 
 /// Returns how long this user's sessions have interrupted this cluster. Only complete outages of readable sessions
 /// count.
-pub fn restores_of(cluster: &str) -> Restores {
+pub fn restores_of(cluster: &str) -> OutageHistory {
     let Ok(all) = locate::sessions() else {
-        return Restores::default();
+        return OutageHistory::default();
     };
     let listed = all.list().unwrap_or_default();
     let outages = listed
         .iter()
         .filter(|listing| {
-            let heading = listing.heading.as_ref();
-            matches!(listing.standing, Standing::Ended { .. })
+            let heading = listing.header.as_ref();
+            matches!(listing.status, StoredStatus::Ended { .. })
                 && heading.is_some_and(|heading| heading.cluster == cluster)
         })
         .take(SESSIONS_MAX)
@@ -89,5 +91,5 @@ pub fn restores_of(cluster: &str) -> Restores {
             let (_, from, to) = state.outage()?;
             Some(to?.since(from))
         });
-    Restores::of(outages.collect())
+    OutageHistory::from_outages(outages.collect())
 }

@@ -5,7 +5,7 @@ use serde_json::Value;
 use super::{CheckedHost, Doctor};
 use crate::{
     cli::locate,
-    discovery::{Checked, Row},
+    discovery::{CheckKind, CheckRow},
 };
 use actions::kinds::{Typed, typed};
 use runbook::{
@@ -20,23 +20,18 @@ use runbook::{
 };
 
 /// A check of a runbook, with its texts rendered for one host.
-pub(super) struct Check {
-    row: Checked,
+pub(super) struct RunbookCheck {
+    row: CheckKind,
     kind: Kind,
     /// The advice if it does not pass.
-    mend: String,
+    advice: String,
 }
 
 /// Runs the checks in order.
-pub(super) async fn run(target: &CheckedHost, checks: Vec<Check>) -> Vec<Row> {
+pub(super) async fn run(target: &CheckedHost, checks: Vec<RunbookCheck>) -> Vec<CheckRow> {
     let mut rows = Vec::new();
-    for Check {
-        row,
-        kind,
-        mend: advice,
-    } in checks
-    {
-        rows.push(target.check(row, kind).await.mending(advice));
+    for RunbookCheck { row, kind, advice } in checks {
+        rows.push(target.check(row, kind).await.with_advice(advice));
     }
     rows
 }
@@ -48,7 +43,7 @@ pub(super) fn gate<S: Spec + Clone>(
     host: Option<&HostName>,
     step_id: &str,
 ) -> Result<S, String> {
-    let mut kind = (doctor.shipped.iter().flat_map(Runbook::steps))
+    let mut kind = (doctor.shipped.iter().flat_map(Runbook::steps_with_phases))
         .filter(|(_, step)| step.id.as_str() == step_id)
         .flat_map(|(_, step)| &step.gates)
         .filter(|gate| gate.kind.get::<S>().is_some())
@@ -73,7 +68,7 @@ pub(super) fn fits(runbook: &Runbook, inventory: &Inventory) -> bool {
 pub(super) fn shipped(inventory: &Inventory) -> anyhow::Result<Vec<Runbook>> {
     let mut all = Vec::new();
     for shipped in RUNBOOKS {
-        all.push(load_runbook(shipped.file, &shipped.whole())?);
+        all.push(load_runbook(shipped.file, &shipped.with_scripts())?);
     }
     all.retain(|runbook| fits(runbook, inventory));
     Ok(all)
@@ -84,12 +79,12 @@ pub(super) fn unreadable_values(
     runbooks: &[Runbook],
     file: &str,
     inventory: &Inventory,
-) -> Vec<Row> {
+) -> Vec<CheckRow> {
     let mut rows = Vec::new();
     for runbook in runbooks {
         for wrong in locate::unreadable_values(runbook, file, inventory, Mode::Recovery).0 {
             let line = wrong
-                .place
+                .position
                 .map(|place| format!(", line {}", place.line))
                 .unwrap_or_default();
             let reads = wrong
@@ -98,14 +93,14 @@ pub(super) fn unreadable_values(
                 .unwrap_or_default();
             let summary = format!("{}: {}", wrong.path, wrong.message);
             let advice = format!("correct it in {file}{line}; no session starts before{reads}");
-            rows.push(Checked::Inventory.bad(summary).mending(advice));
+            rows.push(CheckKind::Inventory.bad(summary).with_advice(advice));
         }
     }
     rows
 }
 
 /// Returns the checks of the steps that find out whether the later steps can run.
-pub(super) fn before_first_stop(target: &CheckedHost) -> Vec<Check> {
+pub(super) fn before_first_stop(target: &CheckedHost) -> Vec<RunbookCheck> {
     let names = lookup(target);
     let mut checks = Vec::new();
     for runbook in &target.doctor.shipped {
@@ -122,10 +117,10 @@ pub(super) fn before_first_stop(target: &CheckedHost) -> Vec<Check> {
                     ..possible.clone()
                 });
             }
-            checks.push(Check {
-                row: Checked::Inventory,
+            checks.push(RunbookCheck {
+                row: CheckKind::Inventory,
                 kind,
-                mend: "correct the inventory; no restore starts before".to_owned(),
+                advice: "correct the inventory; no restore starts before".to_owned(),
             });
         }
     }
@@ -138,9 +133,9 @@ fn checks_of(
     is_wanted: &dyn Fn(&Step) -> bool,
 ) -> Vec<LaterCheck> {
     runbook
-        .steps()
+        .steps_with_phases()
         .filter(|(_, step)| is_wanted(step))
-        .flat_map(|(_, step)| LaterCheck::of(step, Mode::Recovery, names))
+        .flat_map(|(_, step)| LaterCheck::for_step(step, Mode::Recovery, names))
         .collect()
 }
 
@@ -150,28 +145,28 @@ pub(super) fn first_and_last(
     target: &CheckedHost,
     runbooks: &[Runbook],
     group: &GroupName,
-) -> Vec<Check> {
-    let mut checks: Vec<Check> = Vec::new();
+) -> Vec<RunbookCheck> {
+    let mut checks: Vec<RunbookCheck> = Vec::new();
     for runbook in runbooks {
         let names = Variables {
             runbook,
             on: target,
         };
         let first = runbook
-            .steps()
+            .steps_with_phases()
             .take_while(|(_, step)| step.danger == Danger::Reads)
-            .map(|(_, step)| (Checked::Ready, step));
+            .map(|(_, step)| (CheckKind::Ready, step));
         let last = runbook
-            .steps()
+            .steps_with_phases()
             .filter(|(phase, _)| phase.serves)
-            .map(|(_, step)| (Checked::Serves, step));
+            .map(|(_, step)| (CheckKind::Serves, step));
         for (row, step) in first.chain(last) {
             let advice = format!(
                 "\u{201c}{}\u{201d} failed. To list the procedures that can repair it, run `firstlight runbooks`",
                 step.title
             );
             // The procedures for one system end with the same step.
-            let is_new = checks.iter().all(|check| check.mend != advice);
+            let is_new = checks.iter().all(|check| check.advice != advice);
             if !is_new || !matches!(&step.on, Target::Group(of) if of == group) {
                 continue;
             }
@@ -179,11 +174,7 @@ pub(super) fn first_and_last(
                 let mut kind = gate.kind.clone();
                 if template::render_kind(&mut kind, &names).is_ok() {
                     let advice = advice.clone();
-                    checks.push(Check {
-                        row,
-                        kind,
-                        mend: advice,
-                    });
+                    checks.push(RunbookCheck { row, kind, advice });
                 }
             }
         }

@@ -4,11 +4,11 @@
 use jiff::tz::TimeZone;
 
 use super::CheckedHost;
-use crate::cli::discover::printed;
-use crate::discovery::{Checked, Row};
-use ::text::words::{duration, moment};
-use hosts::{FileKind, Host};
-use logs::logscan::{Clock, timed};
+use crate::cli::discover::command_stdout;
+use crate::discovery::{CheckKind, CheckRow};
+use ::text::words::{duration, utc_time};
+use hosts::{Host, PathKind};
+use logs::logscan::{LogClock, unwrap_line};
 
 use text::units::zone;
 
@@ -21,17 +21,17 @@ const LATE_MS: i64 = 60 * 1000;
 const CORRECT_ZONE: &str = "correct `timezone` in the inventory: log lines are sorted by it";
 
 /// Reports an unreadable time zone in the inventory.
-pub(super) fn unreadable_zone(target: &CheckedHost) -> Option<Row> {
-    let why = zone::read(&target.var("timezone")?).err()?;
+pub(super) fn unreadable_zone(target: &CheckedHost) -> Option<CheckRow> {
+    let why = zone::parse(&target.var("timezone")?).err()?;
     Some(
-        Checked::Clock
+        CheckKind::Clock
             .bad(format!("timezone: {why}"))
-            .mending(CORRECT_ZONE),
+            .with_advice(CORRECT_ZONE),
     )
 }
 
 /// Returns a row if the inventory is wrong. Logs in the systemd journal are not checked.
-pub(super) async fn row(target: &CheckedHost, host: &dyn Host) -> Option<Row> {
+pub(super) async fn row(target: &CheckedHost, host: &dyn Host) -> Option<CheckRow> {
     let path = target
         .var("log_file")
         .filter(|path| path.starts_with('/'))?;
@@ -41,31 +41,36 @@ pub(super) async fn row(target: &CheckedHost, host: &dyn Host) -> Option<Row> {
             format!("log_file: {path} does not exist"),
             "correct `log_file` in the inventory: the diagnosis reads it",
         ),
-        Some(stat) if stat.kind == FileKind::File => {
-            let zone = zone::read(&target.var("timezone")?).ok()?;
-            let end = printed(host, &["tail", "-n", LINES, &path]).await.ok()?;
+        Some(stat) if stat.kind == PathKind::File => {
+            let zone = zone::parse(&target.var("timezone")?).ok()?;
+            let end = command_stdout(host, &["tail", "-n", LINES, &path])
+                .await
+                .ok()?;
             let summary = in_other_zone(&end, zone, stat.modified_ms)?;
             (format!("{path}: {summary}"), CORRECT_ZONE)
         }
         Some(_) => return None,
     };
-    Some(Checked::Inventory.bad(summary).mending(advice))
+    Some(CheckKind::Inventory.bad(summary).with_advice(advice))
 }
 
 /// Compares the last line's time with the file's. Returns a text if they differ by a difference between time zones.
 fn in_other_zone(end: &str, zone: TimeZone, written_ms: i64) -> Option<String> {
-    let clock = Clock {
+    let clock = LogClock {
         now_ms: written_ms,
         zone,
     };
-    let last = end.lines().rev().find_map(|line| timed(line, &clock).0)?;
+    let last = end
+        .lines()
+        .rev()
+        .find_map(|line| unwrap_line(line, &clock).0)?;
     let quarters = (last - written_ms + QUARTER_MS / 2).div_euclid(QUARTER_MS);
     let is_zone = quarters != 0 && (last - written_ms - quarters * QUARTER_MS).abs() <= LATE_MS;
     let apart = duration((quarters * QUARTER_MS).unsigned_abs());
     is_zone.then(|| {
         format!(
             "the time in its last line ({}) and the file's own time differ by {apart}",
-            moment(last)
+            utc_time(last)
         )
     })
 }
@@ -80,7 +85,7 @@ mod tests {
         let found = |zone: &str, written: &str| {
             in_other_zone(
                 end,
-                zone::read(zone).unwrap(),
+                zone::parse(zone).unwrap(),
                 written.parse::<jiff::Timestamp>().unwrap().as_millisecond(),
             )
         };

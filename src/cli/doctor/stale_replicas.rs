@@ -2,9 +2,10 @@
 //! others lost.
 
 use super::{Doctor, START, Schedulers};
-use crate::discovery::{Checked, Row, State};
+use crate::discovery::{CheckKind, CheckRow, CheckState};
 use logs::replog::verdict::{
-    Decision, Evidence, OLD_REMEDY, Replica, Values, Verdict, judge, older_than_restore,
+    LogDecision, LogVerdict, ReplicaEvidence, STALE_ADVICE, ValueDigests, VerdictInput,
+    find_stale_replicas, judge,
 };
 use runbook::model::HostName;
 use session::Report;
@@ -17,17 +18,17 @@ pub(super) fn replica(
     host: &HostName,
     report: &Report,
     values: Option<Vec<u8>>,
-) -> Option<Replica> {
+) -> Option<ReplicaEvidence> {
     let summary = serde_json::from_value(report.outputs.get("summary")?.clone()).ok()?;
     let live = report
         .outputs
         .get("lock_holder")
         .is_some_and(|holder| !holder.is_null());
-    let values = values.and_then(|bytes| Values::from_bytes(&bytes).ok());
-    Some(Replica {
-        live,
-        values,
-        ..Replica::new(host.0.clone(), Some(summary))
+    let values = values.and_then(|bytes| ValueDigests::from_bytes(&bytes).ok());
+    Some(ReplicaEvidence {
+        is_running: live,
+        digests: values,
+        ..ReplicaEvidence::new(host.0.clone(), Some(summary))
     })
 }
 
@@ -36,7 +37,7 @@ pub(super) fn compare(
     doctor: &Doctor,
     names: &[HostName],
     schedulers: &Schedulers,
-    rows: &mut Vec<Row>,
+    rows: &mut Vec<CheckRow>,
 ) {
     let quorum = doctor.cluster_var("quorum").unwrap_or_default();
     let Ok(quorum) = quorum.trim().parse::<u32>() else {
@@ -49,46 +50,55 @@ pub(super) fn compare(
             .and_then(|scheduler| scheduler.replica.clone());
         read.extend(replica.clone());
         // A replica that was not read is unknown.
-        replicas.push(replica.unwrap_or_else(|| Replica::new(name.0.clone(), None)));
+        replicas.push(replica.unwrap_or_else(|| ReplicaEvidence::new(name.0.clone(), None)));
     }
-    let older = older_than_restore(&read, quorum as usize);
-    let verdict = judge(&Evidence {
+    let older = find_stale_replicas(&read, quorum as usize);
+    let verdict = judge(&VerdictInput {
         replicas,
         quorum,
-        ..Evidence::default()
+        ..VerdictInput::default()
     });
-    for row in rows.iter_mut().filter(|row| row.check == Checked::Log) {
+    for row in rows.iter_mut().filter(|row| row.check == CheckKind::Log) {
         for old in &older {
-            if !row.is_on(&old.host) {
+            if !row.is_on_host(&old.host) {
                 continue;
             }
             if old.may_catch_up {
                 row.seen.push_str(BEHIND);
-                row.state = row.state.max(State::Unknown);
+                row.state = row.state.max(CheckState::Unknown);
             } else {
-                *row = Checked::Log.bad(&old.is).on(&old.host).mending(old.remedy);
+                *row = CheckKind::Log
+                    .bad(&old.description)
+                    .on_host(&old.host)
+                    .with_advice(old.advice);
             }
         }
         explain_difference(row, &verdict);
     }
-    if let Decision::DoNotTouchSurvivor { .. } = verdict.decision {
+    if let LogDecision::DoNotTouchSurvivor { .. } = verdict.decision {
         let advice = format!("do not initialize or delete any log. Recover it with `{START}`");
-        rows.insert(0, Checked::Log.bad(verdict.diagnosis()).mending(advice));
+        rows.insert(
+            0,
+            CheckKind::Log.bad(verdict.diagnosis()).with_advice(advice),
+        );
     }
 }
 
 /// Tells in the row of a log that the replicas have different values at the same positions.
-fn explain_difference(row: &mut Row, verdict: &Verdict) {
-    let (Some(why), Some(host)) = (verdict.differs(), row.host.as_deref()) else {
+fn explain_difference(row: &mut CheckRow, verdict: &LogVerdict) {
+    let (Some(why), Some(host)) = (verdict.difference_reason(), row.host.as_deref()) else {
         return;
     };
-    if verdict.contrary().contains(&host) {
+    if verdict.conflicting_hosts().contains(&host) {
         let summary = format!(
             "the log on {host} differs from the others: {why}. After an election it could replace them"
         );
-        *row = Checked::Log.bad(summary).on(host).mending(OLD_REMEDY);
-    } else if !verdict.lets_start() {
-        row.state = State::NotWell;
+        *row = CheckKind::Log
+            .bad(summary)
+            .on_host(host)
+            .with_advice(STALE_ADVICE);
+    } else if !verdict.allows_start() {
+        row.state = CheckState::NotWell;
         row.seen = format!("the replicas have different logs: {why}");
     }
 }

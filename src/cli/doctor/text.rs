@@ -2,37 +2,37 @@
 
 use std::fmt::Write as _;
 
-use super::NOT_LOOKED_AT;
-use crate::cli::page::Page;
-use crate::discovery::{CheckUp, Readiness, Row, State};
+use super::NOT_CHECKED;
+use crate::cli::page::TextPage;
+use crate::discovery::{CheckRow, CheckState, CheckUp, Readiness};
 use ::text::words;
 
 /// Columns of a check's name.
-const NAME: usize = 14;
+const NAME_WIDTH: usize = 14;
 
 pub(super) fn text(check_up: &CheckUp) -> String {
-    let mut page = Page::default();
+    let mut page = TextPage::default();
     let (cluster, all) = (&check_up.cluster, check_up.rows.len());
-    let [bad, unknown, good] =
-        [State::NotWell, State::Unknown, State::Well].map(|state| check_up.count(state));
+    let [bad, unknown, good] = [CheckState::NotWell, CheckState::Unknown, CheckState::Well]
+        .map(|state| check_up.count(state));
     let headline = match check_up.state {
-        State::Well => format!("{cluster}: healthy, all {all} checks pass"),
-        State::Unknown => format!("{cluster}: {unknown} of {all} checks are unknown"),
-        State::NotWell => {
+        CheckState::Well => format!("{cluster}: healthy, all {all} checks pass"),
+        CheckState::Unknown => format!("{cluster}: {unknown} of {all} checks are unknown"),
+        CheckState::NotWell => {
             format!("{cluster}: NOT HEALTHY. To fix: {bad}; unknown: {unknown}; good: {good}")
         }
     };
-    page.words("", &headline);
+    page.hanging("", &headline);
     for (state, mark) in [
-        (State::NotWell, '✗'),
-        (State::Unknown, '?'),
-        (State::Well, '✓'),
+        (CheckState::NotWell, '✗'),
+        (CheckState::Unknown, '?'),
+        (CheckState::Well, '✓'),
     ] {
-        let (missed, rows): (Vec<&Row>, Vec<&Row>) = check_up
+        let (missed, rows): (Vec<&CheckRow>, Vec<&CheckRow>) = check_up
             .rows
             .iter()
             .filter(|row| row.state == state)
-            .partition(|row| row.seen == NOT_LOOKED_AT);
+            .partition(|row| row.seen == NOT_CHECKED);
         let rows = merged(&rows);
         if !rows.is_empty() || !missed.is_empty() {
             page.blank();
@@ -44,9 +44,9 @@ pub(super) fn text(check_up: &CheckUp) -> String {
             .collect();
         hosts.dedup();
         if !hosts.is_empty() {
-            page.words(
-                &format!("  {mark} {:<NAME$}", "all else"),
-                &format!("{}: {NOT_LOOKED_AT}", hosts.join(", ")),
+            page.hanging(
+                &format!("  {mark} {:<NAME_WIDTH$}", "all else"),
+                &format!("{}: {NOT_CHECKED}", hosts.join(", ")),
             );
         }
         for (row, hosts) in rows {
@@ -55,17 +55,17 @@ pub(super) fn text(check_up: &CheckUp) -> String {
             } else {
                 format!("{}: ", hosts.join(", "))
             };
-            let lead = format!("  {mark} {:<NAME$}", row.check.words());
-            page.words(&lead, &format!("{hosts}{}", row.seen));
+            let lead = format!("  {mark} {:<NAME_WIDTH$}", row.check.label());
+            page.hanging(&lead, &format!("{hosts}{}", row.seen));
             if let Some(advice) = &row.mend {
-                page.words(&format!("{}→ ", " ".repeat(NAME + 4)), advice);
+                page.hanging(&format!("{}→ ", " ".repeat(NAME_WIDTH + 4)), advice);
             }
         }
     }
     if let Some(readiness) = &check_up.readiness {
         page.blank();
-        page.words("", &cost(readiness));
-        page.words("", &readiness.restores.words());
+        page.hanging("", &cost(readiness));
+        page.hanging("", &readiness.restores.describe());
     }
     page.text().to_owned()
 }
@@ -101,8 +101,8 @@ fn cost(readiness: &Readiness) -> String {
 }
 
 /// Merges rows that differ only in their hosts.
-fn merged<'a>(rows: &[&'a Row]) -> Vec<(&'a Row, Vec<&'a str>)> {
-    let mut all: Vec<(&Row, Vec<&str>)> = Vec::new();
+fn merged<'a>(rows: &[&'a CheckRow]) -> Vec<(&'a CheckRow, Vec<&'a str>)> {
+    let mut all: Vec<(&CheckRow, Vec<&str>)> = Vec::new();
     for row in rows {
         let same = all.iter_mut().find(|(other, _)| {
             other.check == row.check && other.seen == row.seen && other.mend == row.mend
@@ -119,30 +119,36 @@ fn merged<'a>(rows: &[&'a Row]) -> Vec<(&'a Row, Vec<&'a str>)> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::discovery::Checked;
+    use crate::discovery::CheckKind;
 
     #[test]
     fn what_has_to_be_mended_comes_first_and_equal_rows_are_one() {
-        let row = |check, host: &str, state, summary: &str, advice: Option<&str>| Row {
+        let row = |check, host: &str, state, summary: &str, advice: Option<&str>| CheckRow {
             check,
             host: Some(host.to_owned()),
             state,
             seen: summary.to_owned(),
             mend: advice.map(str::to_owned),
         };
-        let check_up = CheckUp::of(
+        let check_up = CheckUp::new(
             "west",
             vec![
-                row(Checked::Clock, "s1", State::Well, "as here", None),
-                row(Checked::Clock, "s2", State::Well, "as here", None),
+                row(CheckKind::Clock, "s1", CheckState::Well, "as here", None),
+                row(CheckKind::Clock, "s2", CheckState::Well, "as here", None),
                 row(
-                    Checked::User,
+                    CheckKind::User,
                     "s2",
-                    State::NotWell,
+                    CheckState::NotWell,
                     "sudo\u{1b}[2J wants a password",
                     Some("let it ask for none"),
                 ),
-                row(Checked::Version, "s1", State::Unknown, "no answer", None),
+                row(
+                    CheckKind::Version,
+                    "s1",
+                    CheckState::Unknown,
+                    "no answer",
+                    None,
+                ),
             ],
         );
         assert_eq!(

@@ -18,7 +18,7 @@ pub const FILE: &str = "activity.jsonl";
 
 /// One line of the file.
 #[derive(Serialize, Deserialize)]
-pub struct Noted {
+pub struct ActivityEntry {
     pub what: Activity,
     /// The title of the current step, if there was one.
     pub step: Option<String>,
@@ -35,9 +35,9 @@ pub fn recorder(dir: &Path) -> Option<OnActivity> {
         .ok()?;
     Some(Arc::new(move |state, activity| {
         let step = state
-            .current()
+            .current_step()
             .map(|step| ui::report::title(state, &step.id));
-        if let Ok(line) = serde_json::to_string(&Noted {
+        if let Ok(line) = serde_json::to_string(&ActivityEntry {
             what: activity,
             step,
         }) {
@@ -48,29 +48,29 @@ pub fn recorder(dir: &Path) -> Option<OnActivity> {
 }
 
 /// Reads the file. Returns `None` if no person drove the drill.
-pub fn read(dir: &Path) -> Option<Vec<Noted>> {
+pub fn read(dir: &Path) -> Option<Vec<ActivityEntry>> {
     let text = fs::read_to_string(dir.join(FILE)).ok()?;
     Some(text.lines().flat_map(serde_json::from_str).collect())
 }
 
 /// Returns the mistyped phrases. All other lines are help pages.
-pub fn mistyped(entries: &[Noted]) -> impl Iterator<Item = &Noted> {
+pub fn mistyped(entries: &[ActivityEntry]) -> impl Iterator<Item = &ActivityEntry> {
     entries
         .iter()
         .filter(|entry| entry.what == Activity::MistypedPhrase)
 }
 
 /// Lists the steps whose phrase was mistyped.
-pub fn mistyped_phrases(entries: &[Noted]) -> String {
-    counted(
+pub fn mistyped_phrases(entries: &[ActivityEntry]) -> String {
+    list_with_counts(
         mistyped(entries)
             .filter_map(|entry| Some(format!("\u{201c}{}\u{201d}", entry.step.as_ref()?))),
     )
 }
 
 /// Lists the help pages that were opened, with their keys.
-pub fn help_pages(entries: &[Noted]) -> String {
-    counted(entries.iter().filter_map(|entry| {
+pub fn help_pages(entries: &[ActivityEntry]) -> String {
+    list_with_counts(entries.iter().filter_map(|entry| {
         let name = match entry.what {
             Activity::MistypedPhrase => return None,
             Activity::Keys => "list of keys",
@@ -85,7 +85,7 @@ pub fn help_pages(entries: &[Noted]) -> String {
 }
 
 /// Lists each name once, in the order of its first use, with its count.
-fn counted(names: impl Iterator<Item = String>) -> String {
+fn list_with_counts(names: impl Iterator<Item = String>) -> String {
     let mut counts: Vec<(String, usize)> = Vec::new();
     for name in names {
         match counts.iter_mut().find(|(known, _)| *known == name) {

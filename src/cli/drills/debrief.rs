@@ -5,16 +5,16 @@
 use serde_json::Value;
 
 use super::{
-    activity::{self, Noted},
-    fault::{Fault, System},
-    participants::{People, Waits},
-    reactions::{Happening, happenings},
+    activity::{self, ActivityEntry},
+    fault::{DrillFault, DrillSystem},
+    participants::{Participants, WaitTimes},
+    reactions::{Incident, list_incidents},
     record::{DrillRecord, DrillResult},
-    surprise::Happened,
+    surprise::TriggeredSurprise,
 };
-use engine::journal::Record;
+use engine::journal::JournalRecord;
 use runbook::model::{Confirm, Input, InputKind, Step, StepId};
-use session::{Answer, Context, Event, Serves, State};
+use session::{Availability, Event, RecordedAnswer, RenderContext, State};
 use text::units::Stamp;
 use ui::report::title;
 
@@ -34,15 +34,15 @@ pub struct Debrief {
     pub diagnosis_ms: Option<u64>,
     pub outage: Outage,
     /// Lost tasks or revisions.
-    pub lost: Loss,
+    pub lost: DrillLoss,
     /// The loss of the best recovery, as far as the session's own checks show it.
-    pub best: Option<u64>,
-    pub decisions: Vec<Decision>,
-    pub against: Vec<Against>,
+    pub best_loss: Option<u64>,
+    pub decisions: Vec<TimedDecision>,
+    pub deviations: Vec<Deviation>,
     /// Overridden checks, skipped steps, and answers that contradicted the evidence.
-    pub overridden: Vec<Overridden>,
+    pub overrides: Vec<OverrideNote>,
     /// Surprises, and hosts that came back.
-    pub happenings: Vec<Happening>,
+    pub incidents: Vec<Incident>,
     /// Everyone who took part, in order.
     pub people: Vec<String>,
     /// True if somebody else continued the session.
@@ -56,15 +56,15 @@ pub struct Debrief {
 pub enum Outage {
     None,
     /// It was down this long. True if it was already down when the drill began.
-    Over(u64, bool),
+    Ended(u64, bool),
     /// It was still down at the end.
-    Lasts,
+    Ongoing,
     Unknown,
 }
 
 /// How much was lost.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Loss {
+pub enum DrillLoss {
     /// It was checked.
     Counted(u64),
     /// Firstlight predicted it, and nobody has checked since.
@@ -74,20 +74,20 @@ pub enum Loss {
 
 /// A decision, and how long it took.
 #[derive(Debug)]
-pub struct Decision {
+pub struct TimedDecision {
     /// From the start of the drill to the decision.
     pub at_ms: u64,
     /// While the question was open, someone was there, and nothing ran.
     pub took_ms: u64,
     /// Who decided.
     pub by: String,
-    pub what: String,
+    pub title: String,
     pub answers: Vec<String>,
 }
 
 /// An answer that was not the recommended one.
 #[derive(Debug, PartialEq)]
-pub struct Against {
+pub struct Deviation {
     /// Who answered.
     pub by: String,
     pub question: String,
@@ -96,9 +96,9 @@ pub struct Against {
 }
 
 /// A decision against a check or the evidence: the person's name (empty if unknown), and the rest of the sentence.
-pub type Overridden = (String, String);
+pub type OverrideNote = (String, String);
 
-impl Loss {
+impl DrillLoss {
     pub fn number(self) -> Option<u64> {
         match self {
             Self::Counted(number) | Self::Predicted(number) => Some(number),
@@ -109,23 +109,23 @@ impl Loss {
 
 impl Debrief {
     /// The numbers for the list of drills.
-    pub fn result(&self, fault: &Fault, activity: Option<&[Noted]>) -> DrillResult {
+    pub fn result(&self, fault: &DrillFault, activity: Option<&[ActivityEntry]>) -> DrillResult {
         let mistyped = activity.map(|activity| activity::mistyped(activity).count());
         let outage_ms = match self.outage {
             Outage::None => Some(0),
-            Outage::Over(ms, _) => Some(ms),
-            Outage::Lasts | Outage::Unknown => None,
+            Outage::Ended(ms, _) => Some(ms),
+            Outage::Ongoing | Outage::Unknown => None,
         };
         DrillResult {
             scenario: fault.name(),
             took_ms: self.took_ms,
             diagnosis_ms: self.diagnosis_ms,
             outage_ms,
-            still_down: self.outage == Outage::Lasts,
+            still_down: self.outage == Outage::Ongoing,
             lost: self.lost.number(),
-            best: self.best,
+            best: self.best_loss,
             people: self.people.clone(),
-            not_recommended: Some(self.against.len() + self.overridden.len()),
+            not_recommended: Some(self.deviations.len() + self.overrides.len()),
             mistyped,
             help_pages: activity.zip(mistyped).map(|(all, typed)| all.len() - typed),
         }
@@ -133,79 +133,85 @@ impl Debrief {
 }
 
 /// Computes the debrief. Returns `None` if the records are not those of a session.
-pub fn debrief(records: &[Record], drill: &DrillRecord, fault: &Fault) -> Option<Debrief> {
+pub fn compute_debrief(
+    records: &[JournalRecord],
+    drill: &DrillRecord,
+    fault: &DrillFault,
+) -> Option<Debrief> {
     let (first, rest) = records.split_first()?;
     let Event::Opened(opened) = &first.event else {
         return None;
     };
     let began = first.at;
-    let mut reader = Reader {
+    let mut reader = DebriefBuilder {
         drill,
         state: State::open((**opened).clone(), began).ok()?,
-        people: People::new(drill, &opened.operator),
-        waits: Waits::new(began),
+        people: Participants::new(drill, &opened.operator),
+        waits: WaitTimes::new(began),
         diagnosis: None,
         decisions: Vec::new(),
-        against: Vec::new(),
-        overridden: Vec::new(),
+        deviations: Vec::new(),
+        overrides: Vec::new(),
     };
     for record in rest {
-        reader.take(record);
+        reader.push(record);
         reader.state.apply(record.at, &record.event).ok()?;
     }
     let (state, system, happened) = (&reader.state, &drill.system, &drill.happened);
-    for verdict in outputs(state, "verdict") {
-        if text(verdict, "contradicted") == Some("yes")
-            && let Some(challenge) = text(verdict, "challenge")
+    for verdict in register_outputs(state, "verdict") {
+        if str_member(verdict, "contradicted") == Some("yes")
+            && let Some(challenge) = str_member(verdict, "challenge")
         {
             let description = format!("contradicted the evidence: {challenge}");
-            reader.overridden.push((String::new(), description));
+            reader.overrides.push((String::new(), description));
         }
     }
     Some(Debrief {
         began_ms: began.utc_ms,
-        took_ms: ended_at(records).unwrap_or(state.at).since(began),
+        took_ms: ended_at(records)
+            .unwrap_or(state.last_event_at)
+            .since(began),
         diagnosis_ms: reader.diagnosis.map(|(_, at)| at.since(began)),
-        outage: outage(state, system, fault),
-        lost: lost(state, system),
-        best: best(state, system, fault, happened),
-        happenings: happenings(records, state, happened),
+        outage: compute_outage(state, system, fault),
+        lost: compute_loss(state, system),
+        best_loss: smallest_loss(state, system, fault, happened),
+        incidents: list_incidents(records, state, happened),
         speed: state.inventory().vars.get("speed").and_then(Value::as_f64),
         decisions: reader.decisions,
-        against: reader.against,
-        overridden: reader.overridden,
-        was_handed_over: reader.people.has_changed(),
-        people: reader.people.all(),
+        deviations: reader.deviations,
+        overrides: reader.overrides,
+        was_handed_over: reader.people.was_handed_over(),
+        people: reader.people.into_names(),
     })
 }
 
 /// Reads the records in order, with the state at that moment.
-struct Reader<'a> {
+struct DebriefBuilder<'a> {
     drill: &'a DrillRecord,
     state: State,
-    people: People<'a>,
-    waits: Waits,
+    people: Participants<'a>,
+    waits: WaitTimes,
     /// The step that decided how to recover, and when it was answered for the last time.
     diagnosis: Option<(StepId, Stamp)>,
-    decisions: Vec<Decision>,
-    against: Vec<Against>,
-    overridden: Vec<Overridden>,
+    decisions: Vec<TimedDecision>,
+    deviations: Vec<Deviation>,
+    overrides: Vec<OverrideNote>,
 }
 
-impl Reader<'_> {
-    fn take(&mut self, record: &Record) {
+impl DebriefBuilder<'_> {
+    fn push(&mut self, record: &JournalRecord) {
         let at = record.at;
-        self.waits.take(&self.state, record);
-        let current = self.state.current().map(|step| step.id.clone());
+        self.waits.push(&self.state, record);
+        let current = self.state.current_step().map(|step| step.id.clone());
         let current = current.as_ref();
         match &record.event {
             Event::Resumed { operator, .. } => {
-                let previous = self.people.now.clone();
-                self.people.resumed(operator, at);
+                let previous = self.people.current.clone();
+                self.people.on_resumed(operator, at);
                 // If somebody else continues, the time at the open question so far belongs to the earlier person.
                 if let Some(step) = current
-                    && self.people.now != previous
-                    && let Some(decision) = self.reacted(
+                    && self.people.current != previous
+                    && let Some(decision) = self.add_reaction(
                         current,
                         at,
                         format!("Handed over: {}", title(&self.state, step)),
@@ -215,19 +221,19 @@ impl Reader<'_> {
                 }
             }
             Event::Began => {
-                let took_ms = self.waits.before_start;
-                self.decided(took_ms, at, "Start the session".to_owned(), Vec::new());
+                let took_ms = self.waits.before_start_ms;
+                self.add_decision(took_ms, at, "Start the session".to_owned(), Vec::new());
             }
             Event::Confirmed { step, .. } => {
-                if let Some((_, model)) = self.state.step_model(step) {
-                    self.confirmed(&model.clone(), at);
+                if let Some((_, model)) = self.state.phase_and_step(step) {
+                    self.on_confirmed(&model.clone(), at);
                 }
             }
             Event::HostLeftOut { host, .. } => {
-                self.reacted(current, at, format!("Exclude {host}"));
+                self.add_reaction(current, at, format!("Exclude {host}"));
             }
             Event::WentBack { step, .. } => {
-                self.reacted(
+                self.add_reaction(
                     current,
                     at,
                     format!("Go back to: {}", title(&self.state, step)),
@@ -235,25 +241,27 @@ impl Reader<'_> {
             }
             Event::Overridden { step, reason, .. } => {
                 let title = title(&self.state, step);
-                self.reacted(Some(step), at, format!("Override a check: {title}"));
+                self.add_reaction(Some(step), at, format!("Override a check: {title}"));
                 let description =
                     format!("overrode a failed check of \u{201c}{title}\u{201d}: {reason}");
-                self.overridden.push((self.people.now.clone(), description));
+                self.overrides
+                    .push((self.people.current.clone(), description));
             }
             Event::StepSkipped { step, reason } => {
                 let title = title(&self.state, step);
-                self.reacted(Some(step), at, format!("Skip: {title}"));
+                self.add_reaction(Some(step), at, format!("Skip: {title}"));
                 let description = format!("skipped \u{201c}{title}\u{201d}: {reason}");
-                self.overridden.push((self.people.now.clone(), description));
+                self.overrides
+                    .push((self.people.current.clone(), description));
             }
             _ => {}
         }
     }
 
-    fn confirmed(&mut self, model: &Step, at: Stamp) {
-        let took_ms = self.waits.end(&model.id);
-        let context = Context::here(&self.state);
-        let inputs: Vec<_> = self.state.asked_by(model).collect();
+    fn on_confirmed(&mut self, model: &Step, at: Stamp) {
+        let took_ms = self.waits.take_ms(&model.id);
+        let context = RenderContext::local(&self.state);
+        let inputs: Vec<_> = self.state.questions_of(model).collect();
         let needs_decision = model.decision.is_some()
             || !inputs.is_empty()
             || !model.checklist.is_empty()
@@ -261,30 +269,31 @@ impl Reader<'_> {
         // An earlier confirmation covers it, unless the session was resumed in between.
         if !model.with.is_empty() || !needs_decision {
             if took_ms > COVERED_MS_MAX {
-                self.decided(took_ms, at, model.title.clone(), Vec::new());
+                self.add_decision(took_ms, at, model.title.clone(), Vec::new());
             }
             return;
         }
-        let is_own = matches!(self.drill.system, System::Own(_));
+        let is_own = matches!(self.drill.system, DrillSystem::Own(_));
         let (mut answers, mut is_diagnosis) = (Vec::new(), false);
         for input in inputs {
             let Some(answer) = context.answer(input) else {
                 continue;
             };
-            let shown = shown(&context, input, &answer);
+            let shown = answer_label(&context, input, &answer);
             let has_advice = context
-                .offered(input)
+                .offered_choices(input)
                 .iter()
                 .any(|choice| choice.advised.is_some());
             // A procedure of the user may recommend no answer.
             is_diagnosis |= (has_advice || is_own) && model.decision.is_some();
-            let recommended = recommended(&context, input, &answer, &self.drill.happened);
-            self.against.extend(recommended.map(|recommended| Against {
-                by: self.people.now.clone(),
-                question: input.title.clone(),
-                chosen: shown.clone(),
-                recommended,
-            }));
+            let recommended = other_recommendation(&context, input, &answer, &self.drill.happened);
+            self.deviations
+                .extend(recommended.map(|recommended| Deviation {
+                    by: self.people.current.clone(),
+                    question: input.title.clone(),
+                    chosen: shown.clone(),
+                    recommended,
+                }));
             answers.extend(Some(shown).filter(|shown| !shown.is_empty()));
         }
         // An answer such as "check again" asks the same question again.
@@ -296,31 +305,36 @@ impl Reader<'_> {
             self.diagnosis = Some((model.id.clone(), at));
         }
 
-        self.decided(took_ms, at, model.title.clone(), answers);
+        self.add_decision(took_ms, at, model.title.clone(), answers);
     }
 
-    fn decided(&mut self, took_ms: u64, at: Stamp, what: String, answers: Vec<String>) {
-        self.decisions.push(Decision {
-            at_ms: at.since(self.state.session.at),
+    fn add_decision(&mut self, took_ms: u64, at: Stamp, what: String, answers: Vec<String>) {
+        self.decisions.push(TimedDecision {
+            at_ms: at.since(self.state.session.opened_at),
             took_ms,
-            by: self.people.now.clone(),
-            what,
+            by: self.people.current.clone(),
+            title: what,
             answers,
         });
     }
 
     /// Adds a decision that no question asked for, if a step waited for it.
-    fn reacted(&mut self, step: Option<&StepId>, at: Stamp, what: String) -> Option<&mut Decision> {
-        let took_ms = self.waits.end(step?);
+    fn add_reaction(
+        &mut self,
+        step: Option<&StepId>,
+        at: Stamp,
+        what: String,
+    ) -> Option<&mut TimedDecision> {
+        let took_ms = self.waits.take_ms(step?);
         if took_ms < PERSON_MS_MIN {
             return None;
         }
-        self.decided(took_ms, at, what, Vec::new());
+        self.add_decision(took_ms, at, what, Vec::new());
         self.decisions.last_mut()
     }
 }
 
-pub fn ended_at(records: &[Record]) -> Option<Stamp> {
+pub fn ended_at(records: &[JournalRecord]) -> Option<Stamp> {
     let ended = records
         .iter()
         .rfind(|record| matches!(record.event, Event::Ended { .. }))?;
@@ -328,45 +342,45 @@ pub fn ended_at(records: &[Record]) -> Option<Stamp> {
 }
 
 /// An answer as the screen showed it.
-fn shown(context: &Context<'_>, input: &Input, answer: &Answer) -> String {
+fn answer_label(context: &RenderContext<'_>, input: &Input, answer: &RecordedAnswer) -> String {
     match answer {
-        Answer::Text(text) => context
-            .offered(input)
+        RecordedAnswer::Text(text) => context
+            .offered_choices(input)
             .into_iter()
             .find(|choice| &choice.value == text)
-            .map_or_else(|| text.clone(), |choice| context.shown(choice)),
-        Answer::Picked { value, entry } => entry_name(entry, value),
-        Answer::Secret => String::new(),
+            .map_or_else(|| text.clone(), |choice| context.choice_label(choice)),
+        RecordedAnswer::Picked { value, entry } => entry_name(entry, value),
+        RecordedAnswer::Secret => String::new(),
     }
 }
 
 fn entry_name(entry: &Value, value: &str) -> String {
-    text(entry, "name")
-        .or(text(entry, "what"))
+    str_member(entry, "name")
+        .or(str_member(entry, "what"))
         .unwrap_or(value)
         .to_owned()
 }
 
 /// The recommended answer, if it is another one.
-fn recommended(
-    context: &Context<'_>,
+fn other_recommendation(
+    context: &RenderContext<'_>,
     input: &Input,
-    answer: &Answer,
-    happened: &[Happened],
+    answer: &RecordedAnswer,
+    happened: &[TriggeredSurprise],
 ) -> Option<String> {
     match (answer, &input.kind) {
-        (Answer::Text(text), _) => {
-            let advised = context.advised(input)?;
-            (&advised.value != text).then(|| context.shown(advised))
+        (RecordedAnswer::Text(text), _) => {
+            let advised = context.recommended_choice(input)?;
+            (&advised.value != text).then(|| context.choice_label(advised))
         }
         // These lists begin with the entry that loses the least.
-        (Answer::Picked { value, .. }, InputKind::Pick { value: member, .. }) => {
-            let entries = context.choices(input);
+        (RecordedAnswer::Picked { value, .. }, InputKind::Pick { value: member, .. }) => {
+            let entries = context.pick_entries(input);
             let usable = entries.iter().find(|entry| is_usable(entry, happened))?;
-            let usable_value = text(usable, member)?;
+            let usable_value = str_member(usable, member)?;
             // Nobody could know that a surprise had damaged the first entry.
             let seemed_best = entries.first().is_some_and(|first| {
-                text(first, member) == Some(value) && is_damaged(first, happened)
+                str_member(first, member) == Some(value) && is_damaged(first, happened)
             });
             (usable_value != value && !seemed_best).then(|| entry_name(usable, usable_value))
         }
@@ -375,35 +389,35 @@ fn recommended(
 }
 
 /// True if an entry of a list, such as a backup, can be restored.
-fn is_usable(entry: &Value, happened: &[Happened]) -> bool {
-    text(entry, "fit").is_none_or(|fit| fit == "yes") && !is_damaged(entry, happened)
+fn is_usable(entry: &Value, happened: &[TriggeredSurprise]) -> bool {
+    str_member(entry, "fit").is_none_or(|fit| fit == "yes") && !is_damaged(entry, happened)
 }
 
 /// True if a surprise damaged the file of this entry.
-fn is_damaged(entry: &Value, happened: &[Happened]) -> bool {
-    let names = ["name", "path"].map(|member| text(entry, member));
+fn is_damaged(entry: &Value, happened: &[TriggeredSurprise]) -> bool {
+    let names = ["name", "path"].map(|member| str_member(entry, member));
     let mut names = names.into_iter().flatten();
     names.any(|name| happened.iter().any(|surprise| surprise.has_damaged(name)))
 }
 
 /// The outputs of a register on every host.
-fn outputs<'a>(state: &'a State, register: &str) -> impl Iterator<Item = &'a Value> {
+fn register_outputs<'a>(state: &'a State, register: &str) -> impl Iterator<Item = &'a Value> {
     let by_host = state.outputs.get(&register.into());
     by_host.into_iter().flat_map(|hosts| hosts.values())
 }
 
-fn text<'a>(value: &'a Value, member: &str) -> Option<&'a str> {
+fn str_member<'a>(value: &'a Value, member: &str) -> Option<&'a str> {
     value.get(member)?.as_str()
 }
 
-fn count(value: &Value, member: &str) -> Option<u64> {
+fn u64_member(value: &Value, member: &str) -> Option<u64> {
     value
         .get(member)?
         .as_u64()
-        .or_else(|| text(value, member)?.parse().ok())
+        .or_else(|| str_member(value, member)?.parse().ok())
 }
 
-fn list<'a>(value: &'a Value, member: &str) -> &'a [Value] {
+fn array_member<'a>(value: &'a Value, member: &str) -> &'a [Value] {
     value
         .get(member)
         .and_then(Value::as_array)
@@ -411,124 +425,137 @@ fn list<'a>(value: &'a Value, member: &str) -> &'a [Value] {
 }
 
 /// Whether the cluster was up when the drill began.
-fn was_up(state: &State, system: &System) -> Option<bool> {
+fn was_up(state: &State, system: &DrillSystem) -> Option<bool> {
     match system {
-        System::Aurora => Some(text(outputs(state, "before").next()?, "registered")? == "yes"),
-        System::Etcd => {
-            let members = outputs(state, "seen").next()?;
-            let majority = count(members, "majority")?;
-            // Members without data can elect a leader, and then serve an empty cluster.
-            let has_data = count(members, "with_their_data")
-                .is_none_or(|count_with_data| count_with_data >= majority);
-            Some(has_data && count(members, "with_a_leader")? >= majority)
+        DrillSystem::Aurora => {
+            Some(str_member(register_outputs(state, "before").next()?, "registered")? == "yes")
         }
-        System::Own(_) => None,
+        DrillSystem::Etcd => {
+            let members = register_outputs(state, "seen").next()?;
+            let majority = u64_member(members, "majority")?;
+            // Members without data can elect a leader, and then serve an empty cluster.
+            let has_data = u64_member(members, "with_their_data")
+                .is_none_or(|count_with_data| count_with_data >= majority);
+            Some(has_data && u64_member(members, "with_a_leader")? >= majority)
+        }
+        DrillSystem::Own(_) => None,
     }
 }
 
-fn outage(state: &State, system: &System, fault: &Fault) -> Outage {
-    let serves = state.service().map(|service| service.serves);
-    if let System::Own(_) = system {
+fn compute_outage(state: &State, system: &DrillSystem, fault: &DrillFault) -> Outage {
+    let serves = state.cluster_health().map(|service| service.availability);
+    if let DrillSystem::Own(_) = system {
         return match serves {
             // It was damaged when the drill began.
-            Some(Serves::Yes) if fault.is_false_alarm() => Outage::None,
-            Some(Serves::Yes) => Outage::Over(state.at.since(state.session.at), true),
-            Some(Serves::No | Serves::InPart) => Outage::Lasts,
+            Some(Availability::Up) if fault.is_false_alarm() => Outage::None,
+            Some(Availability::Up) => {
+                Outage::Ended(state.last_event_at.since(state.session.opened_at), true)
+            }
+            Some(Availability::Down | Availability::Degraded) => Outage::Ongoing,
             _ => Outage::Unknown,
         };
     }
     let was_stopped = state.outage().is_some();
-    let is_up = matches!(serves, Some(Serves::Yes | Serves::InPart));
+    let is_up = matches!(serves, Some(Availability::Up | Availability::Degraded));
     match (was_up(state, system), serves) {
-        (_, Some(Serves::No)) => Outage::Lasts,
-        _ if !state.is_over() && state.down().is_some_and(|(_, still)| still) => Outage::Lasts,
+        (_, Some(Availability::Down)) => Outage::Ongoing,
+        _ if !state.is_over() && state.downtime().is_some_and(|(_, still)| still) => {
+            Outage::Ongoing
+        }
         (Some(true), _) if !was_stopped => Outage::None,
-        (Some(was_up), _) if is_up => match (state.outage(), started(state)) {
-            (Some((_, from, _)), Some(to)) if was_up => Outage::Over(to.since(from), false),
+        (Some(was_up), _) if is_up => match (state.outage(), last_started_at(state)) {
+            (Some((_, from, _)), Some(to)) if was_up => Outage::Ended(to.since(from), false),
             // Nothing was left to stop if every process was already gone.
-            (_, Some(to)) => Outage::Over(to.since(state.session.at), true),
+            (_, Some(to)) => Outage::Ended(to.since(state.session.opened_at), true),
             _ => Outage::Unknown,
         },
-        (Some(false), _) if !was_stopped => Outage::Lasts,
+        (Some(false), _) if !was_stopped => Outage::Ongoing,
         _ => Outage::Unknown,
     }
 }
 
 /// When the cluster was started for the last time, and the checks of that step had passed.
-fn started(state: &State) -> Option<Stamp> {
+fn last_started_at(state: &State) -> Option<Stamp> {
     let last = state
-        .switched
+        .service_changes
         .last()
-        .filter(|last| last.on && state.is_over())?;
-    let checked = state.step(&last.step).and_then(|step| step.closed);
+        .filter(|last| last.is_start && state.is_over())?;
+    let checked = state.step(&last.step).and_then(|step| step.closed_at);
     Some(
         checked
-            .filter(|at| at.utc_ms > last.to.utc_ms)
-            .unwrap_or(last.to),
+            .filter(|at| at.utc_ms > last.finished_at.utc_ms)
+            .unwrap_or(last.finished_at),
     )
 }
 
-fn lost(state: &State, system: &System) -> Loss {
+fn compute_loss(state: &State, system: &DrillSystem) -> DrillLoss {
     let is_untouched = !state.has_changed_anything() && state.outage().is_none();
     match system {
-        System::Own(_) => Loss::Unknown,
-        _ if is_untouched => Loss::Counted(0),
-        System::Aurora => lost_tasks(state),
-        System::Etcd => {
+        DrillSystem::Own(_) => DrillLoss::Unknown,
+        _ if is_untouched => DrillLoss::Counted(0),
+        DrillSystem::Aurora => lost_tasks(state),
+        DrillSystem::Etcd => {
             let source = state.runbook().input(&"source".into());
-            let restored = source.and_then(|(_, input)| Context::here(state).answer(input));
+            let restored = source.and_then(|(_, input)| RenderContext::local(state).answer(input));
             match restored {
-                Some(Answer::Picked { entry, .. }) => {
-                    count(&entry, "lacks").map_or(Loss::Unknown, Loss::Counted)
+                Some(RecordedAnswer::Picked { entry, .. }) => {
+                    u64_member(&entry, "lacks").map_or(DrillLoss::Unknown, DrillLoss::Counted)
                 }
-                _ => Loss::Unknown,
+                _ => DrillLoss::Unknown,
             }
         }
     }
 }
 
-fn lost_tasks(state: &State) -> Loss {
-    if let Some(impact) = outputs(state, "happened").next() {
+fn lost_tasks(state: &State) -> DrillLoss {
+    if let Some(impact) = register_outputs(state, "happened").next() {
         // The numbers of the confirmation, the later kills, and surprises.
         let parts = ["killed", "killed_besides", "gone_unpredicted"]
-            .map(|part| count(impact, part).unwrap_or(0));
-        return Loss::Counted(parts.iter().sum());
+            .map(|part| u64_member(impact, part).unwrap_or(0));
+        return DrillLoss::Counted(parts.iter().sum());
     }
-    let predicted = outputs(state, "unknown").next().and_then(kills);
-    predicted.map_or(Loss::Unknown, Loss::Predicted)
+    let predicted = register_outputs(state, "unknown")
+        .next()
+        .and_then(predicted_kills);
+    predicted.map_or(DrillLoss::Unknown, DrillLoss::Predicted)
 }
 
 /// The tasks that a prediction kills, now or later.
-fn kills(predicted: &Value) -> Option<u64> {
-    let per_job = list(predicted, "killed_jobs")
+fn predicted_kills(predicted: &Value) -> Option<u64> {
+    let per_job = array_member(predicted, "killed_jobs")
         .iter()
-        .filter_map(|job| count(job, "kills"));
-    Some(count(predicted, "kills")?.max(per_job.sum()))
+        .filter_map(|job| u64_member(job, "kills"));
+    Some(u64_member(predicted, "kills")?.max(per_job.sum()))
 }
 
 /// The smallest loss among everything that the session found.
-fn best(state: &State, system: &System, fault: &Fault, happened: &[Happened]) -> Option<u64> {
+fn smallest_loss(
+    state: &State,
+    system: &DrillSystem,
+    fault: &DrillFault,
+    happened: &[TriggeredSurprise],
+) -> Option<u64> {
     if fault.loses_nothing() {
         return Some(0);
     }
     match system {
-        System::Aurora => {
-            let rebuilt = outputs(state, "rebuilt")
-                .filter(|output| text(output, "fit") == Some("yes"))
-                .filter_map(kills);
-            let backups = outputs(state, "early")
-                .chain(outputs(state, "found"))
-                .flat_map(|output| list(output, "backups"))
+        DrillSystem::Aurora => {
+            let rebuilt = register_outputs(state, "rebuilt")
+                .filter(|output| str_member(output, "fit") == Some("yes"))
+                .filter_map(predicted_kills);
+            let backups = register_outputs(state, "early")
+                .chain(register_outputs(state, "found"))
+                .flat_map(|output| array_member(output, "backups"))
                 .filter(|backup| is_usable(backup, happened))
-                .filter_map(|backup| count(backup, "kills"));
+                .filter_map(|backup| u64_member(backup, "kills"));
             rebuilt.chain(backups).min()
         }
-        System::Etcd => outputs(state, "found")
-            .flat_map(|output| list(output, "files"))
+        DrillSystem::Etcd => register_outputs(state, "found")
+            .flat_map(|output| array_member(output, "files"))
             .filter(|file| is_usable(file, happened))
-            .filter_map(|file| count(file, "lacks"))
+            .filter_map(|file| u64_member(file, "lacks"))
             .min(),
-        System::Own(_) => None,
+        DrillSystem::Own(_) => None,
     }
 }
 
@@ -536,7 +563,7 @@ fn best(state: &State, system: &System, fault: &Fault, happened: &[Happened]) ->
 mod tests {
     use std::io::Read as _;
 
-    use super::{super::surprise::What, *};
+    use super::{super::surprise::SurpriseKind, *};
     use practice::Scenario;
 
     /// Restored a backup although one replica still had the log.
@@ -545,7 +572,7 @@ mod tests {
     const RELEASED: &[u8] = include_bytes!("../../../tests/data/released/corrupt-log.jsonl.gz");
     const UNFINISHED: &[u8] = include_bytes!("../../../tests/data/released/unfinished.jsonl.gz");
 
-    fn records(packed: &[u8]) -> Vec<Record> {
+    fn records(packed: &[u8]) -> Vec<JournalRecord> {
         let mut text = Vec::new();
         flate2::read::GzDecoder::new(packed)
             .read_to_end(&mut text)
@@ -555,39 +582,39 @@ mod tests {
             .0
     }
 
-    fn drill(happened: &[Happened]) -> DrillRecord {
+    fn drill(happened: &[TriggeredSurprise]) -> DrillRecord {
         serde_json::from_value(serde_json::json!({
             "format": 1, "system": "aurora", "seed": 5354, "names": ["Ada"], "happened": happened
         }))
         .unwrap()
     }
 
-    fn told(packed: &[u8], scenario: Scenario, happened: &[Happened]) -> Debrief {
+    fn told(packed: &[u8], scenario: Scenario, happened: &[TriggeredSurprise]) -> Debrief {
         let records = records(packed);
-        debrief(&records, &drill(happened), &Fault::Aurora(scenario)).unwrap()
+        compute_debrief(&records, &drill(happened), &DrillFault::Aurora(scenario)).unwrap()
     }
 
     #[test]
     fn a_backup_instead_of_the_good_log_is_named() {
         let debrief = told(AGAINST, Scenario::LostQuorum, &[]);
-        assert_eq!(debrief.lost, Loss::Counted(7));
-        assert_eq!(debrief.best, Some(0));
-        let against = Against {
+        assert_eq!(debrief.lost, DrillLoss::Counted(7));
+        assert_eq!(debrief.best_loss, Some(0));
+        let against = Deviation {
             by: "Ada".to_owned(),
             question: "What do you want to do?".to_owned(),
             chosen: "restore a backup instead".to_owned(),
             recommended: "recover the log".to_owned(),
         };
-        assert_eq!(debrief.against, [against]);
-        assert!(matches!(debrief.outage, Outage::Over(_, true)));
+        assert_eq!(debrief.deviations, [against]);
+        assert!(matches!(debrief.outage, Outage::Ended(_, true)));
         assert!(debrief.diagnosis_ms.unwrap() < debrief.took_ms);
     }
 
     #[test]
     fn the_page_fits_a_terminal() {
         let debrief = told(AGAINST, Scenario::LostQuorum, &[]);
-        let fault = Fault::Aurora(Scenario::LostQuorum);
-        let page = super::super::page::page(&drill(&[]), &fault, &debrief, None, &[]);
+        let fault = DrillFault::Aurora(Scenario::LostQuorum);
+        let page = super::super::page::render(&drill(&[]), &fault, &debrief, None, &[]);
         assert!(page.lines().count() <= 24, "{page}");
         assert!(
             page.lines().all(|line| line.chars().count() <= 80),
@@ -608,12 +635,12 @@ mod tests {
     #[test]
     fn old_sessions_can_be_told() {
         let debrief = told(RELEASED, Scenario::CorruptLog, &[]);
-        assert_eq!(debrief.lost, Loss::Counted(6));
-        assert!(debrief.against.is_empty() && !debrief.decisions.is_empty());
+        assert_eq!(debrief.lost, DrillLoss::Counted(6));
+        assert!(debrief.deviations.is_empty() && !debrief.decisions.is_empty());
         let debrief = told(UNFINISHED, Scenario::CorruptLog, &[]);
         assert_eq!(
             (debrief.lost, debrief.outage),
-            (Loss::Unknown, Outage::Lasts)
+            (DrillLoss::Unknown, Outage::Ongoing)
         );
     }
 
@@ -621,20 +648,20 @@ mod tests {
     fn a_surprise_counts_until_someone_reacts() {
         let records = records(AGAINST);
         let ended = ended_at(&records).unwrap().utc_ms;
-        let died = Happened {
+        let died = TriggeredSurprise {
             number: 0,
             at_ms: ended - 1,
-            what: What::HostDies,
+            what: SurpriseKind::HostDies,
             host: Some("s3".to_owned()),
             damage: None,
             file: None,
             failed: None,
         };
         let debrief = told(AGAINST, Scenario::LostQuorum, &[died]);
-        let [died] = debrief.happenings.as_slice() else {
-            panic!("{:?}", debrief.happenings);
+        let [died] = debrief.incidents.as_slice() else {
+            panic!("{:?}", debrief.incidents);
         };
-        assert_eq!((died.found_ms, &died.reaction), (None, &None));
+        assert_eq!((died.noticed_ms, &died.reaction), (None, &None));
         assert!(died.needs_reaction);
     }
 }

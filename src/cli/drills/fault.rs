@@ -8,14 +8,14 @@ use serde::{Deserialize, Serialize};
 use crate::cli::{
     args::DEFAULT_RUNBOOK,
     locate::{self, RunbookSource},
-    practice_system::{self, Damage, HEALTHY},
+    practice_system::{self, HEALTHY, SystemDamage},
 };
 use practice::Scenario;
 
 /// The kind of cluster that a drill breaks.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(from = "String", into = "String")]
-pub enum System {
+pub enum DrillSystem {
     /// Apache Aurora schedulers.
     #[default]
     Aurora,
@@ -27,10 +27,10 @@ pub enum System {
 
 /// The damage of a practice cluster.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Fault {
+pub enum DrillFault {
     Aurora(Scenario),
-    Etcd(Damage),
-    Own(Damage),
+    Etcd(SystemDamage),
+    Own(SystemDamage),
 }
 
 /// Seeds have four digits, so that people can say them on the phone.
@@ -48,7 +48,7 @@ const AURORA: [Scenario; 7] = [
     Scenario::Healthy,
 ];
 
-impl From<String> for System {
+impl From<String> for DrillSystem {
     fn from(name: String) -> Self {
         match name.as_str() {
             "aurora" => Self::Aurora,
@@ -58,13 +58,13 @@ impl From<String> for System {
     }
 }
 
-impl From<System> for String {
-    fn from(system: System) -> Self {
+impl From<DrillSystem> for String {
+    fn from(system: DrillSystem) -> Self {
         system.name()
     }
 }
 
-impl System {
+impl DrillSystem {
     /// Parses an argument of the command line.
     pub fn parse(word: &str) -> anyhow::Result<Self> {
         match Self::from(word.to_owned()) {
@@ -86,16 +86,16 @@ impl System {
     }
 
     /// The scripts that start and damage it. Aurora's practice cluster has none.
-    pub fn scripts(&self) -> Option<practice_system::System> {
+    pub fn scripts(&self) -> Option<practice_system::PracticeSystem> {
         match self {
             Self::Aurora => None,
-            Self::Etcd => Some(practice_system::System::Etcd),
-            Self::Own(dir) => Some(practice_system::System::Own(dir.clone())),
+            Self::Etcd => Some(practice_system::PracticeSystem::Etcd),
+            Self::Own(dir) => Some(practice_system::PracticeSystem::Own(dir.clone())),
         }
     }
 
     /// Like [`Self::scripts`], for a system that is known to have them.
-    pub fn needed_scripts(&self) -> anyhow::Result<practice_system::System> {
+    pub fn require_scripts(&self) -> anyhow::Result<practice_system::PracticeSystem> {
         self.scripts().context("it has no scripts")
     }
 
@@ -107,7 +107,7 @@ impl System {
     }
 
     /// The things that a bad recovery loses. `None` if Firstlight cannot count them.
-    pub fn unit(&self) -> Option<&'static str> {
+    pub fn loss_unit(&self) -> Option<&'static str> {
         match self {
             Self::Aurora => Some("task"),
             Self::Etcd => Some("revision"),
@@ -115,14 +115,14 @@ impl System {
         }
     }
 
-    pub fn faults(&self) -> anyhow::Result<Vec<Fault>> {
+    pub fn faults(&self) -> anyhow::Result<Vec<DrillFault>> {
         let fault = match self {
-            Self::Aurora => return Ok(AURORA.map(Fault::Aurora).to_vec()),
-            Self::Etcd => Fault::Etcd,
-            Self::Own(_) => Fault::Own,
+            Self::Aurora => return Ok(AURORA.map(DrillFault::Aurora).to_vec()),
+            Self::Etcd => DrillFault::Etcd,
+            Self::Own(_) => DrillFault::Own,
         };
         Ok(self
-            .needed_scripts()?
+            .require_scripts()?
             .damages()?
             .into_iter()
             .map(fault)
@@ -130,12 +130,12 @@ impl System {
     }
 }
 
-impl Fault {
+impl DrillFault {
     /// The fault that a seed means. It is the same on every machine.
-    pub fn of(system: &System, seed: u64) -> anyhow::Result<Self> {
+    pub fn from_seed(system: &DrillSystem, seed: u64) -> anyhow::Result<Self> {
         // The same system can be in different directories.
         let name = match system {
-            System::Own(dir) => dir
+            DrillSystem::Own(dir) => dir
                 .file_name()
                 .and_then(|name| name.to_str())
                 .unwrap_or_default()
@@ -150,7 +150,7 @@ impl Fault {
     }
 
     /// The fault with this name.
-    pub fn named(system: &System, name: &str) -> anyhow::Result<Self> {
+    pub fn from_name(system: &DrillSystem, name: &str) -> anyhow::Result<Self> {
         let faults = system.faults()?;
         let names: Vec<String> = faults.iter().map(Self::name).collect();
         let matching = faults.into_iter().find(|fault| fault.name() == name);
@@ -176,7 +176,7 @@ impl Fault {
     }
 
     /// A sentence about the work that remains after the best recovery, if any.
-    pub fn left_to_do(&self) -> &'static str {
+    pub fn follow_up(&self) -> &'static str {
         match self {
             Self::Etcd(damage) if damage.name == "lost-member" => {
                 " The lost member still has to be replaced: firstlight start etcd-replace-member."
@@ -197,17 +197,17 @@ impl Fault {
     /// Returns a description of the damage, and the best known recovery. The latter is empty if nobody described one.
     pub fn lesson(&self) -> (&str, &str) {
         match self {
-            Self::Aurora(scenario) => (scenario.lesson().fault, scenario.lesson().best),
+            Self::Aurora(scenario) => (scenario.lesson().fault, scenario.lesson().best_recovery),
             Self::Etcd(damage) | Self::Own(damage) => (&damage.fault, &damage.best),
         }
     }
 }
 
 /// Chooses a seed: any with a fault, or any with the wanted one.
-pub fn seed_for(system: &System, wanted: Option<&Fault>) -> anyhow::Result<u64> {
+pub fn choose_seed(system: &DrillSystem, wanted: Option<&DrillFault>) -> anyhow::Result<u64> {
     loop {
         let seed = fastrand::u64(SEEDS);
-        let fault = Fault::of(system, seed)?;
+        let fault = DrillFault::from_seed(system, seed)?;
         if wanted.map_or(!fault.is_false_alarm(), |wanted| *wanted == fault) {
             return Ok(seed);
         }
@@ -220,30 +220,37 @@ mod tests {
 
     #[test]
     fn a_seed_always_means_the_same_fault() {
-        let names = |system: &System| {
-            [1000, 1001, 1002, 4711].map(|seed| Fault::of(system, seed).unwrap().name())
+        let names = |system: &DrillSystem| {
+            [1000, 1001, 1002, 4711].map(|seed| DrillFault::from_seed(system, seed).unwrap().name())
         };
         assert_eq!(
-            names(&System::Aurora),
+            names(&DrillSystem::Aurora),
             ["stale-backup", "stale-backup", "flapping", "flapping"]
         );
         assert_eq!(
-            names(&System::Etcd),
+            names(&DrillSystem::Etcd),
             ["all-lost", "lost-quorum", "healthy", "lost-member"]
         );
     }
 
     #[test]
     fn every_fault_has_a_seed_and_a_name() {
-        for system in [System::Aurora, System::Etcd] {
+        for system in [DrillSystem::Aurora, DrillSystem::Etcd] {
             for fault in system.faults().unwrap() {
-                assert_eq!(Fault::named(&system, &fault.name()).unwrap(), fault);
-                let seed = seed_for(&system, Some(&fault)).unwrap();
-                assert_eq!(Fault::of(&system, seed).unwrap(), fault);
-                let seed = seed_for(&system, None).unwrap();
-                assert!(!Fault::of(&system, seed).unwrap().is_false_alarm());
+                assert_eq!(
+                    DrillFault::from_name(&system, &fault.name()).unwrap(),
+                    fault
+                );
+                let seed = choose_seed(&system, Some(&fault)).unwrap();
+                assert_eq!(DrillFault::from_seed(&system, seed).unwrap(), fault);
+                let seed = choose_seed(&system, None).unwrap();
+                assert!(
+                    !DrillFault::from_seed(&system, seed)
+                        .unwrap()
+                        .is_false_alarm()
+                );
             }
-            assert!(Fault::named(&system, "quake").is_err());
+            assert!(DrillFault::from_name(&system, "quake").is_err());
         }
     }
 }

@@ -10,33 +10,33 @@ use std::{
 
 use anyhow::Context as _;
 
-use super::{activity, join, record::DrillRecord, watch::DrillCluster};
-use crate::cli::{plain, session::Ready};
-use engine::journal::Sessions;
+use super::{activity, ask_who_continues, record::DrillRecord, watch::DrillCluster};
+use crate::cli::{plain, session::OpenSession};
+use engine::journal::SessionStore;
 
 /// The file in the cluster's directory that names the directory of the drill's session.
-const POINTER: &str = "drill-session";
+const POINTER_FILE: &str = "drill-session";
 
 /// Notes in the cluster's directory where the files of its drill are.
-pub fn point_to(cluster: &Path, session: &Path) -> anyhow::Result<()> {
-    let path = cluster.join(POINTER);
+pub fn write_pointer(cluster: &Path, session: &Path) -> anyhow::Result<()> {
+    let path = cluster.join(POINTER_FILE);
     fs::write(&path, session.as_os_str().as_encoded_bytes())
         .with_context(|| format!("writing {}", path.display()))
 }
 
 /// Continues the drill of a session that was just taken over, if it is one. Without its files, the session continues as
 /// an ordinary practice.
-pub fn take_along(sessions: &Sessions, session: &Ready) {
+pub fn adopt_drill(sessions: &SessionStore, session: &OpenSession) {
     if let Err(error) = copy_files(sessions, session) {
         tell!("firstlight: this drill will have no surprises and no debrief: {error:#}");
     }
 }
 
-fn copy_files(sessions: &Sessions, session: &Ready) -> anyhow::Result<()> {
-    let Some(cluster) = DrillCluster::of(&session.state.session.opened) else {
+fn copy_files(sessions: &SessionStore, session: &OpenSession) -> anyhow::Result<()> {
+    let Some(cluster) = DrillCluster::for_session(&session.state.session.opened) else {
         return Ok(());
     };
-    let pointer = fs::read_to_string(cluster.dir().join(POINTER));
+    let pointer = fs::read_to_string(cluster.dir().join(POINTER_FILE));
     let from = PathBuf::from(pointer.unwrap_or_default());
     if !from.ends_with(&session.id) {
         return Ok(());
@@ -52,13 +52,13 @@ fn copy_files(sessions: &Sessions, session: &Ready) -> anyhow::Result<()> {
         if activity.exists() {
             fs::copy(activity, to.join(activity::FILE))?;
         }
-        point_to(cluster.dir(), to)?;
+        write_pointer(cluster.dir(), to)?;
         // The first person is no longer offered this drill.
-        let earlier = Sessions::at(from.parent().unwrap_or(&from)).dir(&session.id)?;
-        earlier.keep_went_on("a colleague took the drill over")?;
+        let earlier = SessionStore::new(from.parent().unwrap_or(&from)).dir(&session.id)?;
+        earlier.save_continued_elsewhere("a colleague took the drill over")?;
     }
     if plain::has_person() {
-        join(
+        ask_who_continues(
             sessions,
             &session.id,
             "This is a drill. Who takes over? A name, or only [Enter]: ",

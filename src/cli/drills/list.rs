@@ -6,31 +6,31 @@ use serde_json::Value;
 
 use super::{
     super::{
-        output::after,
-        page::{Page, Side},
+        output::prefixed,
+        page::{ColumnAlign, TextPage},
     },
-    fault::System,
+    fault::DrillSystem,
     record::DrillRecord,
 };
 use aurora::impact::csv_cell;
-use engine::journal::{Listing, Sessions};
+use engine::journal::{SessionListing, SessionStore};
 use runbook::inventory::scalar_text;
 use text::words::duration;
-use ui::report::DrillDone;
+use ui::report::ComparedDrill;
 
 /// Columns for the names.
-const WHO: usize = 14;
+const NAMES_WIDTH: usize = 14;
 /// Earlier drills in a debrief.
 const EARLIER_MAX: usize = 3;
 /// Drills in the chart of a report.
 const COMPARED_MAX: usize = 12;
 
-/// The members of a [`Row`] that CSV has.
+/// The members of a [`DrillRow`] that CSV has.
 const CSV_COLUMNS: &str = "session,began,system,seed,names,scenario,took_ms,diagnosis_ms,outage_ms,still_down,lost,best_lost,surprises,not_recommended,mistyped,help_pages";
 
 /// The format of the list.
 #[derive(Clone, Copy, PartialEq, clap::ValueEnum)]
-pub enum Format {
+pub enum DrillListFormat {
     /// A table for people.
     Table,
     /// Comma-separated values with a line of names.
@@ -41,12 +41,12 @@ pub enum Format {
 
 /// A drill in the list. Its members are those of the JSON and CSV output.
 #[derive(Serialize)]
-struct Row {
+struct DrillRow {
     session: String,
     /// When it began, UTC.
     began: String,
     began_ms: Option<i64>,
-    system: System,
+    system: DrillSystem,
     seed: u64,
     names: Vec<String>,
     /// `null` until the drill is over.
@@ -64,14 +64,14 @@ struct Row {
     help_pages: Option<usize>,
 }
 
-impl Row {
+impl DrillRow {
     /// Reads the drill of a session. Returns `None` if the session is no drill.
-    fn read(sessions: &Sessions, listing: &Listing) -> anyhow::Result<Option<Self>> {
-        let Some(record) = DrillRecord::of(sessions, &listing.id)? else {
+    fn read(sessions: &SessionStore, listing: &SessionListing) -> anyhow::Result<Option<Self>> {
+        let Some(record) = DrillRecord::for_session(sessions, &listing.id)? else {
             return Ok(None);
         };
         let began_ms = listing
-            .heading
+            .header
             .as_ref()
             .map(|heading| heading.started.utc_ms);
         let (names, is_over) = (record.people(), record.result.is_some());
@@ -115,15 +115,16 @@ impl Row {
         if self.still_down == Some(true) {
             outage = "still down".to_owned();
         }
-        let [lost, best_lost] = [self.lost, self.best_lost].map(|lost| match self.system.unit() {
-            Some(_) => lost.map_or(unknown.to_owned(), |lost| lost.to_string()),
-            None => String::new(),
-        });
+        let [lost, best_lost] =
+            [self.lost, self.best_lost].map(|lost| match self.system.loss_unit() {
+                Some(_) => lost.map_or(unknown.to_owned(), |lost| lost.to_string()),
+                None => String::new(),
+            });
         let fault = self.scenario.as_deref().unwrap_or("not finished");
         let star = if self.surprises.is_some() { "*" } else { "" };
         [
             self.began.split('T').next().unwrap_or_default().to_owned(),
-            text::cut(&self.names.join(", "), WHO, '…'),
+            text::truncate(&self.names.join(", "), NAMES_WIDTH, '…'),
             format!("{fault}{star}"),
             took,
             outage,
@@ -135,30 +136,30 @@ impl Row {
 }
 
 /// Returns the list, newest first.
-pub fn list(sessions: &Sessions, format: Format) -> anyhow::Result<String> {
+pub fn render_list(sessions: &SessionStore, format: DrillListFormat) -> anyhow::Result<String> {
     let mut rows = Vec::new();
     for listing in sessions.list()? {
-        match Row::read(sessions, &listing) {
+        match DrillRow::read(sessions, &listing) {
             Ok(row) => rows.extend(row),
             Err(error) => tell!("firstlight: {}: {error:#}", listing.id),
         }
     }
     Ok(match format {
-        Format::Json => format!("{:#}\n", serde_json::to_value(&rows)?),
-        Format::Csv => csv(&rows)?,
-        Format::Table if rows.is_empty() => {
+        DrillListFormat::Json => format!("{:#}\n", serde_json::to_value(&rows)?),
+        DrillListFormat::Csv => render_csv(&rows)?,
+        DrillListFormat::Table if rows.is_empty() => {
             "There are no drills yet. `firstlight drill` starts one.\n".to_owned()
         }
-        Format::Table => table(&rows),
+        DrillListFormat::Table => render_table(&rows),
     })
 }
 
-fn table(rows: &[Row]) -> String {
+fn render_table(rows: &[DrillRow]) -> String {
     let titles = "DATE WHO FAULT TIME OUTAGE LOST (BEST) SEED".split(' ');
     let mut lines = vec![titles.map(str::to_owned).collect()];
     lines.extend(rows.iter().map(|row| row.cells().to_vec()));
-    let sides = [&[Side::Left; 3][..], &[Side::Right; 5]].concat();
-    let mut page = Page::default();
+    let sides = [&[ColumnAlign::Left; 3][..], &[ColumnAlign::Right; 5]].concat();
+    let mut page = TextPage::default();
     page.table(&sides, &lines);
     page.blank();
     page.paragraph(
@@ -167,7 +168,7 @@ fn table(rows: &[Row]) -> String {
     page.text().to_owned()
 }
 
-fn csv(rows: &[Row]) -> anyhow::Result<String> {
+fn render_csv(rows: &[DrillRow]) -> anyhow::Result<String> {
     let mut writer = csv::Writer::from_writer(Vec::new());
     writer.write_record(CSV_COLUMNS.split(','))?;
     for row in rows {
@@ -187,20 +188,27 @@ fn csv(rows: &[Row]) -> anyhow::Result<String> {
 }
 
 /// Returns this drill and all earlier ones that are over, newest first.
-fn over_until(sessions: &Sessions, id: &str) -> anyhow::Result<impl Iterator<Item = Row>> {
+fn finished_up_to(
+    sessions: &SessionStore,
+    id: &str,
+) -> anyhow::Result<impl Iterator<Item = DrillRow>> {
     let listings = sessions.list()?.into_iter();
     Ok(listings
         .skip_while(move |listing| listing.id != id)
-        .filter_map(|listing| Row::read(sessions, &listing).ok()?)
+        .filter_map(|listing| DrillRow::read(sessions, &listing).ok()?)
         .filter(|row| row.scenario.is_some()))
 }
 
 /// Returns this drill and the newest earlier ones on the same kind of cluster, oldest first.
-pub fn done(sessions: &Sessions, id: &str, system: System) -> anyhow::Result<Vec<DrillDone>> {
-    let mut drills: Vec<DrillDone> = over_until(sessions, id)?
+pub fn comparable_drills(
+    sessions: &SessionStore,
+    id: &str,
+    system: DrillSystem,
+) -> anyhow::Result<Vec<ComparedDrill>> {
+    let mut drills: Vec<ComparedDrill> = finished_up_to(sessions, id)?
         .filter(|row| row.system == system)
         .take(COMPARED_MAX)
-        .map(|row| DrillDone {
+        .map(|row| ComparedDrill {
             label: row.label(),
             session: row.session,
             outage_ms: row.outage_ms,
@@ -213,12 +221,16 @@ pub fn done(sessions: &Sessions, id: &str, system: System) -> anyhow::Result<Vec
 }
 
 /// Describes the newest drills with the same fault that began before this one.
-pub fn earlier(sessions: &Sessions, id: &str, scenario: &str) -> anyhow::Result<Vec<String>> {
-    let rows = over_until(sessions, id)?
+pub fn describe_earlier(
+    sessions: &SessionStore,
+    id: &str,
+    scenario: &str,
+) -> anyhow::Result<Vec<String>> {
+    let rows = finished_up_to(sessions, id)?
         .filter(|row| row.session != id && row.scenario.as_deref() == Some(scenario));
     let lines = rows.take(EARLIER_MAX).map(|row| {
         let [_, _, _, took, outage, lost, ..] = row.cells();
-        let lost = after(", lost ", row.system.unit().and(Some(lost)));
+        let lost = prefixed(", lost ", row.system.loss_unit().and(Some(lost)));
         let surprises = row.surprises.as_ref().map_or("", |_| ", with surprises");
         format!(
             "{}: took {took}, outage {outage}{lost}{surprises}",
@@ -229,11 +241,11 @@ pub fn earlier(sessions: &Sessions, id: &str, scenario: &str) -> anyhow::Result<
 }
 
 /// Finds a drill by its session's id, a part of it, or `last` for the newest drill.
-pub fn resolve(sessions: &Sessions, word: &str) -> anyhow::Result<String> {
+pub fn resolve(sessions: &SessionStore, word: &str) -> anyhow::Result<String> {
     if word != "last" {
         return Ok(sessions.resolve_to_read(word)?);
     }
     let mut ids = sessions.list()?.into_iter().map(|listing| listing.id);
-    ids.find(|id| matches!(DrillRecord::of(sessions, id), Ok(Some(_))))
+    ids.find(|id| matches!(DrillRecord::for_session(sessions, id), Ok(Some(_))))
         .context("there are no drills yet; `firstlight drill` starts one")
 }

@@ -31,43 +31,43 @@ use super::{
     args::bad_input,
     headless,
     locate::{self, RunbookSource},
-    output::{ask, print, print_exact},
-    page::Page,
+    output::{print, print_exact, prompt},
+    page::TextPage,
     plain,
     practice_session::{
-        asked_to_resume, close_replaced, open_on, resumable_on, scenario_answers, stopped_after,
-        tell_if_left, with_its_cluster,
+        close_replaced, confirm_resume, open_session, print_resume_hint, resumable_session,
+        run_then_stop, scenario_answers, with_practice_cluster,
     },
     practice_system::RunningSystem,
-    session::{Front, Ready, reopen, serve},
+    session::{Frontend, OpenSession, reopen, run_session},
 };
-use crate::{exit::Exit, headless::Answers};
+use crate::{exit::Exit, headless::AnswersFile};
 pub use activity::recorder;
 use engine::{
-    journal::{Sessions, Standing},
+    journal::{SessionStore, StoredStatus},
     system_clock,
 };
-use fault::{Fault, System, seed_for};
-pub use hand_over::take_along;
-pub use list::Format;
+use fault::{DrillFault, DrillSystem, choose_seed};
+pub use hand_over::adopt_drill;
+pub use list::DrillListFormat;
 use practice::{Cluster, Options, Scenario, default_dir};
-use record::{DEBRIEF, DrillRecord, DrillResult, FORMAT, Joined};
-pub use report::story;
+use record::{DEBRIEF_FILE, DrillRecord, DrillResult, FORMAT, LateParticipant};
+pub use report::build_report;
 use runbook::{Mode, model::HostName};
 
-use surprise::What;
-pub use surprise::{is_surprises, load_surprises, new_surprises};
-use watch::{DrillCluster, Watch, watch};
+use surprise::SurpriseKind;
+pub use surprise::{is_surprises_file, load_surprises, new_surprises};
+use watch::{DrillCluster, SurpriseThread, spawn_watcher};
 
 /// Longest wait of a check if there are surprises and no person: a dead host never answers.
-const WITHOUT_PERSON_MAX: Duration = Duration::from_secs(100);
+const HEADLESS_WAIT_MAX: Duration = Duration::from_secs(100);
 
 /// Options of `drill`.
 #[derive(clap::Args)]
 pub struct DrillArgs {
     /// `aurora`, `etcd`, or the directory of your own practice system.
-    #[arg(default_value = "aurora", value_parser = System::parse)]
-    system: System,
+    #[arg(default_value = "aurora", value_parser = DrillSystem::parse)]
+    system: DrillSystem,
     /// Repeat the drill with this number. The page at the end of each drill shows it.
     #[arg(long)]
     seed: Option<u64>,
@@ -96,55 +96,57 @@ pub struct DrillArgs {
 }
 
 /// Runs `drill`.
-pub fn drill(args: &DrillArgs) -> anyhow::Result<Exit> {
+pub fn run_drill(args: &DrillArgs) -> anyhow::Result<Exit> {
     let sessions = locate::sessions()?;
     let has_person = !args.headless && plain::has_person();
     if let Some(id) = &args.take_over {
         return take_over(&sessions, id, has_person);
     }
-    let mut record = planned(args).map_err(|error| bad_input(format!("{error:#}")))?;
+    let mut record = plan_drill(args).map_err(|error| bad_input(format!("{error:#}")))?;
     if args.prepare {
-        print(&format!("{}\n", record.command()))?;
+        print(&format!("{}\n", record.repeat_command()))?;
         return Ok(Exit::Done);
     }
-    let dir = place_of(&record.system)?;
-    if !has_person && let Some(why) = surprise::needs_person(&record.surprises) {
+    let dir = cluster_dir(&record.system)?;
+    if !has_person && let Some(why) = surprise::why_person_is_needed(&record.surprises) {
         return Err(bad_input(why));
     }
     if !args.fresh
-        && let Some(id) = unfinished(&sessions, &dir)?
+        && let Some(id) = find_unfinished(&sessions, &dir)?
     {
         if !has_person {
             return Err(bad_input(format!(
                 "the drill {id} is not finished. Continue it with `firstlight resume {id}`, or start a new one with --fresh"
             )));
         }
-        if asked_to_resume(&sessions, &id)? {
+        if confirm_resume(&sessions, &id)? {
             let question = "Who continues? A name, or only [Enter] if it is the same person: ";
-            join(&sessions, &id, question)?;
-            return with_its_cluster(reopen(&sessions, &id)?, |session| {
-                walk(&sessions, session, None)
+            ask_who_continues(&sessions, &id, question)?;
+            return with_practice_cluster(reopen(&sessions, &id)?, |session| {
+                drive_session(&sessions, session, None)
             });
         }
     }
     record.names = welcome(args, &dir, has_person)?;
-    let answers = (!has_person).then(|| answers(&record)).transpose()?;
-    begin(&sessions, &record, dir, answers)
+    let answers = (!has_person)
+        .then(|| headless_answers(&record))
+        .transpose()?;
+    start_drill(&sessions, &record, dir, answers)
 }
 
 /// Chooses the seed and reads the surprises.
-fn planned(args: &DrillArgs) -> anyhow::Result<DrillRecord> {
+fn plan_drill(args: &DrillArgs) -> anyhow::Result<DrillRecord> {
     let system = &args.system;
     let wanted = args
         .scenario
         .as_ref()
-        .map(|name| Fault::named(system, name))
+        .map(|name| DrillFault::from_name(system, name))
         .transpose()?;
     let seed = match args.seed {
         Some(seed) => seed,
-        None => seed_for(system, wanted.as_ref())?,
+        None => choose_seed(system, wanted.as_ref())?,
     };
-    let fault = Fault::of(system, seed)?;
+    let fault = DrillFault::from_seed(system, seed)?;
     anyhow::ensure!(
         wanted.is_none_or(|wanted| wanted == fault),
         "the seed {seed} means another fault than --scenario: leave out one of them"
@@ -163,31 +165,31 @@ fn planned(args: &DrillArgs) -> anyhow::Result<DrillRecord> {
 }
 
 /// The directory of the cluster. It is the same for every fault, so that it reveals nothing.
-fn place_of(system: &System) -> anyhow::Result<PathBuf> {
+fn cluster_dir(system: &DrillSystem) -> anyhow::Result<PathBuf> {
     match system.scripts() {
-        Some(system) => system.place("drill-"),
+        Some(system) => system.run_dir("drill-"),
         None => Ok(default_dir("drill")?),
     }
 }
 
 /// Finds the newest unfinished session on the cluster of an earlier drill.
-fn unfinished(sessions: &Sessions, dir: &Path) -> anyhow::Result<Option<String>> {
+fn find_unfinished(sessions: &SessionStore, dir: &Path) -> anyhow::Result<Option<String>> {
     let (inventory, created_ms) = match (Cluster::open(dir), RunningSystem::open(dir)) {
         (Ok(cluster), _) => (cluster.inventory_path(), cluster.plan().created_ms),
         (_, Some(cluster)) => (cluster.inventory_path(), cluster.created_ms()),
         _ => return Ok(None),
     };
-    resumable_on(sessions, &inventory, created_ms)
+    resumable_session(sessions, &inventory, created_ms)
 }
 
 /// Explains the drill, and asks who takes part.
 fn welcome(args: &DrillArgs, dir: &Path, has_person: bool) -> anyhow::Result<Vec<String>> {
-    let mut page = Page::default();
+    let mut page = TextPage::default();
     page.paragraph(
         "This is a drill on a practice cluster. Something may be broken: find out what, and recover the cluster. At the \
          end you see what it was, and how long each decision took.",
     );
-    if args.system == System::Aurora {
+    if args.system == DrillSystem::Aurora {
         page.paragraph(
             "If you want a colleague in the data centre to switch a dead host on, type this in another terminal:",
         );
@@ -204,29 +206,29 @@ fn welcome(args: &DrillArgs, dir: &Path, has_person: bool) -> anyhow::Result<Vec
     }
     write!(stderr(), "{}", page.text())?;
     match &args.names {
-        Some(names) => Ok(split(names)),
-        None if has_person => asked("Who takes part? Names with commas, or only [Enter]: "),
+        Some(names) => Ok(split_names(names)),
+        None if has_person => ask_names("Who takes part? Names with commas, or only [Enter]: "),
         None => Ok(Vec::new()),
     }
 }
 
-fn asked(question: &str) -> anyhow::Result<Vec<String>> {
-    Ok(split(&ask(question)?.unwrap_or_default()))
+fn ask_names(question: &str) -> anyhow::Result<Vec<String>> {
+    Ok(split_names(&prompt(question)?.unwrap_or_default()))
 }
 
-fn split(names: &str) -> Vec<String> {
+fn split_names(names: &str) -> Vec<String> {
     let names = names.split(',').map(|name| text::clean::line(name.trim()));
     names.filter(|name| !name.is_empty()).collect()
 }
 
 /// Asks who continues a drill, so that the debrief can tell the people apart.
-fn join(sessions: &Sessions, id: &str, question: &str) -> anyhow::Result<()> {
+fn ask_who_continues(sessions: &SessionStore, id: &str, question: &str) -> anyhow::Result<()> {
     let dir = sessions.dir(id)?;
-    let names = asked(question)?;
+    let names = ask_names(question)?;
     if let Some(mut record) = DrillRecord::read(dir.path())?
         && !names.is_empty()
     {
-        record.joined.push(Joined {
+        record.joined.push(LateParticipant {
             at_ms: system_clock().utc_ms,
             name: names.join(", "),
         });
@@ -236,61 +238,61 @@ fn join(sessions: &Sessions, id: &str, question: &str) -> anyhow::Result<()> {
 }
 
 /// The answers for a drill without a person.
-fn answers(record: &DrillRecord) -> anyhow::Result<Answers> {
+fn headless_answers(record: &DrillRecord) -> anyhow::Result<AnswersFile> {
     let system = &record.system;
     let (mut answers, course) = match record.fault()? {
-        Fault::Aurora(Scenario::Healthy) => (
+        DrillFault::Aurora(Scenario::Healthy) => (
             scenario_answers(Scenario::CorruptLog)?,
             Some("do not restore"),
         ),
-        Fault::Aurora(scenario) => (scenario_answers(scenario)?, None),
+        DrillFault::Aurora(scenario) => (scenario_answers(scenario)?, None),
         // The other files are for practice with a known damage, and have another runbook or mode.
-        Fault::Etcd(damage) if damage.name != "all-lost" => {
+        DrillFault::Etcd(damage) if damage.name != "all-lost" => {
             let is_up = matches!(damage.name.as_str(), "healthy" | "lost-member");
             (
-                system.needed_scripts()?.answers("lost-quorum")?,
+                system.require_scripts()?.answers("lost-quorum")?,
                 is_up.then_some("leave it"),
             )
         }
-        Fault::Etcd(damage) | Fault::Own(damage) => {
-            (system.needed_scripts()?.answers(&damage.name)?, None)
+        DrillFault::Etcd(damage) | DrillFault::Own(damage) => {
+            (system.require_scripts()?.answers(&damage.name)?, None)
         }
     };
     if let Some(course) = course {
         answers.inputs.insert("course".into(), course.to_owned());
     }
     if !record.surprises.is_empty() {
-        answers.wait = Some(WITHOUT_PERSON_MAX);
+        answers.wait = Some(HEADLESS_WAIT_MAX);
     }
     Ok(answers)
 }
 
 /// Starts the cluster and the session, and stops the cluster at the end.
-fn begin(
-    sessions: &Sessions,
+fn start_drill(
+    sessions: &SessionStore,
     record: &DrillRecord,
     dir: PathBuf,
-    answers: Option<Answers>,
+    answers: Option<AnswersFile>,
 ) -> anyhow::Result<Exit> {
     tell!("firstlight: starting the cluster …");
     let runbook = record.system.runbook()?;
     let (cluster, inventory) = create_cluster(record, dir, &runbook)?;
     close_replaced(sessions, &inventory)?;
     let mut session_id = None;
-    let exit = stopped_after(
+    let exit = run_then_stop(
         cluster.dir(),
-        || cluster.down(),
+        || cluster.stop(),
         || {
             if let DrillCluster::Aurora(cluster) = &cluster {
                 cluster.start()?;
             }
-            let session = open_on(sessions, &runbook, &inventory, Mode::Recovery)?;
+            let session = open_session(sessions, &runbook, &inventory, Mode::Recovery)?;
             let dir = sessions.dir(&session.id)?;
             record.write(dir.path())?;
-            hand_over::point_to(cluster.dir(), dir.path())?;
+            hand_over::write_pointer(cluster.dir(), dir.path())?;
             session_id = Some(session.id.clone());
-            let _watch = watched(sessions, &session);
-            walk(sessions, session, answers)
+            let _watch = start_surprises(sessions, &session);
+            drive_session(sessions, session, answers)
         },
     )?;
     if let Some(id) = session_id {
@@ -300,9 +302,9 @@ fn begin(
 }
 
 /// Continues a drill after its session was killed. The cluster still runs.
-fn take_over(sessions: &Sessions, id: &str, has_person: bool) -> anyhow::Result<Exit> {
-    let record = named_drill(sessions, id)?;
-    let mut page = Page::default();
+fn take_over(sessions: &SessionStore, id: &str, has_person: bool) -> anyhow::Result<Exit> {
+    let record = require_drill(sessions, id)?;
+    let mut page = TextPage::default();
     page.blank();
     page.paragraph(
         "The session was KILLED, as if this machine had lost its power. The cluster is as it was at that moment. The next \
@@ -310,21 +312,21 @@ fn take_over(sessions: &Sessions, id: &str, has_person: bool) -> anyhow::Result<
     );
     write!(stderr(), "{}", page.text())?;
     let answers = if has_person {
-        join(sessions, id, "Who takes over? A name, or only [Enter]: ")?;
+        ask_who_continues(sessions, id, "Who takes over? A name, or only [Enter]: ")?;
         None
     } else {
-        Some(answers(&record)?)
+        Some(headless_answers(&record)?)
     };
     let session = reopen(sessions, id)?;
-    let cluster = DrillCluster::of(&session.state.session.opened)
+    let cluster = DrillCluster::for_session(&session.state.session.opened)
         .context("the cluster of this drill no longer exists")?;
-    let exit = stopped_after(
+    let exit = run_then_stop(
         cluster.dir(),
-        || cluster.down(),
+        || cluster.stop(),
         || {
             cluster.start()?;
-            let _watch = watched(sessions, &session);
-            walk(sessions, session, answers)
+            let _watch = start_surprises(sessions, &session);
+            drive_session(sessions, session, answers)
         },
     )?;
     finish(sessions, id);
@@ -332,8 +334,9 @@ fn take_over(sessions: &Sessions, id: &str, has_person: bool) -> anyhow::Result<
 }
 
 /// Reads a drill that the user named.
-fn named_drill(sessions: &Sessions, id: &str) -> anyhow::Result<DrillRecord> {
-    DrillRecord::of(sessions, id)?.ok_or_else(|| bad_input(format!("the session {id} is no drill")))
+fn require_drill(sessions: &SessionStore, id: &str) -> anyhow::Result<DrillRecord> {
+    DrillRecord::for_session(sessions, id)?
+        .ok_or_else(|| bad_input(format!("the session {id} is no drill")))
 }
 
 /// Creates the damaged cluster. Returns the path of its inventory, too.
@@ -343,9 +346,9 @@ fn create_cluster(
     runbook: &RunbookSource,
 ) -> anyhow::Result<(DrillCluster, PathBuf)> {
     let scenario = match record.fault()? {
-        Fault::Aurora(scenario) => scenario,
-        Fault::Etcd(damage) | Fault::Own(damage) => {
-            let system = record.system.needed_scripts()?;
+        DrillFault::Aurora(scenario) => scenario,
+        DrillFault::Etcd(damage) | DrillFault::Own(damage) => {
+            let system = record.system.require_scripts()?;
             system.check(runbook)?;
             let cluster = RunningSystem::create(&system, &dir, &damage.name)?;
             let inventory = cluster.inventory_path();
@@ -354,7 +357,7 @@ fn create_cluster(
     };
     // A drill that was killed leaves its cluster running.
     if let Ok(old) = Cluster::open(&dir)
-        && !old.is_looked_after()
+        && !old.has_live_starter()
     {
         old.down()?;
     }
@@ -363,7 +366,7 @@ fn create_cluster(
         dir: Some(dir),
         scenario,
         seed: record.seed,
-        secret: true,
+        hide_scenario: true,
         ..Options::new(program)
     };
     let cluster = Cluster::create(&options).context("making the cluster")?;
@@ -371,33 +374,41 @@ fn create_cluster(
     Ok((DrillCluster::Aurora(Box::new(cluster)), inventory))
 }
 
-fn walk(sessions: &Sessions, session: Ready, answers: Option<Answers>) -> anyhow::Result<Exit> {
+fn drive_session(
+    sessions: &SessionStore,
+    session: OpenSession,
+    answers: Option<AnswersFile>,
+) -> anyhow::Result<Exit> {
     if let Some(answers) = answers {
-        return walk_alone(sessions, session, answers);
+        return drive_headless(sessions, session, answers);
     }
     let id = session.id.clone();
-    let exit = serve(sessions, session, Front::Wizard)?;
-    tell_if_left(exit, &id);
+    let exit = run_session(sessions, session, Frontend::Wizard)?;
+    print_resume_hint(exit, &id);
     Ok(exit)
 }
 
 /// Recovers without a person. If a host has died meanwhile, excludes it and continues. If a disk has filled up, frees
 /// space and continues.
-fn walk_alone(sessions: &Sessions, session: Ready, mut answers: Answers) -> anyhow::Result<Exit> {
+fn drive_headless(
+    sessions: &SessionStore,
+    session: OpenSession,
+    mut answers: AnswersFile,
+) -> anyhow::Result<Exit> {
     let id = session.id.clone();
-    let cluster = DrillCluster::of(&session.state.session.opened);
-    let mut exit = headless::walk(sessions, session, answers.clone(), false)?;
-    while sessions.listing(&id).standing == Standing::Unfinished {
-        let record = DrillRecord::of(sessions, &id)?.unwrap_or_default();
+    let cluster = DrillCluster::for_session(&session.state.session.opened);
+    let mut exit = headless::run_with_answers(sessions, session, answers.clone(), false)?;
+    while sessions.listing(&id).status == StoredStatus::Unfinished {
+        let record = DrillRecord::for_session(sessions, &id)?.unwrap_or_default();
         let mut has_reacted = false;
         for surprise in record.happened {
             let host = HostName(surprise.host.unwrap_or_default());
             has_reacted |= match (surprise.what, &cluster) {
-                (What::HostDies, _) => answers
+                (SurpriseKind::HostDies, _) => answers
                     .leave_out
                     .insert(host, "it died during the drill".to_owned())
                     .is_none(),
-                (What::DiskFills, Some(DrillCluster::Aurora(cluster))) => {
+                (SurpriseKind::DiskFills, Some(DrillCluster::Aurora(cluster))) => {
                     let file = cluster.layout().home(host.as_str()).full_file();
                     fs::remove_file(file).is_ok()
                 }
@@ -407,38 +418,39 @@ fn walk_alone(sessions: &Sessions, session: Ready, mut answers: Answers) -> anyh
         if !has_reacted {
             break;
         }
-        exit = headless::walk(sessions, reopen(sessions, &id)?, answers.clone(), false)?;
+        exit =
+            headless::run_with_answers(sessions, reopen(sessions, &id)?, answers.clone(), false)?;
     }
     Ok(exit)
 }
 
 /// Watches a session for its surprises, if it is a drill. The session continues without them if their file is damaged.
-pub fn watched(sessions: &Sessions, session: &Ready) -> Option<Watch> {
+pub fn start_surprises(sessions: &SessionStore, session: &OpenSession) -> Option<SurpriseThread> {
     let header = &session.state.session;
-    let cluster = DrillCluster::of(&header.opened).filter(|_| session.is_driver())?;
-    watch(cluster, sessions, &session.id, header.at.utc_ms).unwrap_or_else(|error| {
+    let cluster = DrillCluster::for_session(&header.opened).filter(|_| session.is_driver())?;
+    spawn_watcher(cluster, sessions, &session.id, header.opened_at.utc_ms).unwrap_or_else(|error| {
         tell!("firstlight: no more surprises: {error:#}");
         None
     })
 }
 
 /// Prints and saves the debrief, if this session is a drill that is over.
-pub fn finish(sessions: &Sessions, id: &str) {
+pub fn finish(sessions: &SessionStore, id: &str) {
     if let Err(error) = write_debrief(sessions, id) {
         tell!("firstlight: the debrief is incomplete: {error:#}");
     }
 }
 
-fn write_debrief(sessions: &Sessions, id: &str) -> anyhow::Result<()> {
+fn write_debrief(sessions: &SessionStore, id: &str) -> anyhow::Result<()> {
     let dir = sessions.dir(id)?;
     if let Some(mut record) = DrillRecord::read(dir.path())?
-        && let Some((page, result)) = debriefed(sessions, id, &record, false)?
+        && let Some((page, result)) = render_debrief(sessions, id, &record, false)?
     {
         record.result = Some(result);
         save_debrief(dir.path(), &record, &page)?;
-        super::write_report::renew(sessions, id);
+        super::write_report::rewrite(sessions, id);
         print(&format!("\n{page}"))?;
-        tell!("debrief: {}", dir.path().join(DEBRIEF).display());
+        tell!("debrief: {}", dir.path().join(DEBRIEF_FILE).display());
         for dir in &record.earlier_dirs {
             save_debrief(dir, &record, &page)?;
         }
@@ -447,14 +459,14 @@ fn write_debrief(sessions: &Sessions, id: &str) -> anyhow::Result<()> {
 }
 
 fn save_debrief(dir: &Path, record: &DrillRecord, page: &str) -> anyhow::Result<()> {
-    let path = dir.join(DEBRIEF);
+    let path = dir.join(DEBRIEF_FILE);
     fs::write(&path, page).with_context(|| format!("writing {}", path.display()))?;
     record.write(dir)
 }
 
 /// The page of a drill. `None` if the drill is not over.
-fn debriefed(
-    sessions: &Sessions,
+fn render_debrief(
+    sessions: &SessionStore,
     id: &str,
     record: &DrillRecord,
     reveal: bool,
@@ -464,39 +476,39 @@ fn debriefed(
         return Ok(None);
     }
     let fault = record.fault()?;
-    let debrief =
-        debrief::debrief(&records, record, &fault).context("the records contradict each other")?;
+    let debrief = debrief::compute_debrief(&records, record, &fault)
+        .context("the records contradict each other")?;
     let activity = activity::read(sessions.dir(id)?.path());
     let result = debrief.result(&fault, activity.as_deref());
-    let earlier = list::earlier(sessions, id, &result.scenario)?;
-    let page = page::page(record, &fault, &debrief, activity.as_deref(), &earlier);
+    let earlier = list::describe_earlier(sessions, id, &result.scenario)?;
+    let page = page::render(record, &fault, &debrief, activity.as_deref(), &earlier);
     Ok(Some((page, result)))
 }
 
 /// Runs `drills`: lists all drills, or prints the debrief of one.
-pub fn drills(id: Option<&str>, format: Format, reveal: bool) -> anyhow::Result<()> {
+pub fn run_drills(id: Option<&str>, format: DrillListFormat, reveal: bool) -> anyhow::Result<()> {
     let sessions = locate::sessions()?;
     match id {
-        Some(id) => print(&debrief_of(
+        Some(id) => print(&debrief_page(
             &sessions,
             &list::resolve(&sessions, id)?,
             reveal,
         )?),
-        None if format == Format::Table => print(&list::list(&sessions, format)?),
-        None => print_exact(&list::list(&sessions, format)?),
+        None if format == DrillListFormat::Table => print(&list::render_list(&sessions, format)?),
+        None => print_exact(&list::render_list(&sessions, format)?),
     }
 }
 
-fn debrief_of(sessions: &Sessions, id: &str, reveal: bool) -> anyhow::Result<String> {
-    let record = named_drill(sessions, id)?;
+fn debrief_page(sessions: &SessionStore, id: &str, reveal: bool) -> anyhow::Result<String> {
+    let record = require_drill(sessions, id)?;
     let dir = sessions.dir(id)?;
     // A colleague has finished it, so the journal here is incomplete.
-    if dir.went_on().is_some()
-        && let Ok(page) = fs::read_to_string(dir.path().join(DEBRIEF))
+    if dir.continued_elsewhere().is_some()
+        && let Ok(page) = fs::read_to_string(dir.path().join(DEBRIEF_FILE))
     {
         return Ok(page);
     }
-    match debriefed(sessions, id, &record, reveal)? {
+    match render_debrief(sessions, id, &record, reveal)? {
         Some((page, _)) => Ok(page),
         None => Err(bad_input(format!(
             "the drill {id} is not finished. `firstlight resume {id}` continues it; --reveal shows its fault"

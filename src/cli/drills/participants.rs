@@ -3,25 +3,25 @@
 use std::collections::{BTreeMap, HashMap};
 
 use super::record::DrillRecord;
-use engine::journal::{Record, TAKEN_OVER};
+use engine::journal::{JournalRecord, TAKEN_OVER};
 use runbook::model::StepId;
-use session::{Event, State, StepCondition, step_condition};
+use session::{Event, State, StepDisplayStatus, display_status};
 use text::units::Stamp;
 
 /// The people who drove the session.
-pub struct People<'a> {
+pub struct Participants<'a> {
     drill: &'a DrillRecord,
     /// The names by the user name of the operator.
     names: BTreeMap<String, String>,
     /// Everyone who drove the session, in order. The last one may not drive it any more.
     all: Vec<String>,
     /// The person who drives the session.
-    pub now: String,
+    pub current: String,
     /// When the session was opened or last resumed, in milliseconds UTC.
     since_ms: i64,
 }
 
-impl<'a> People<'a> {
+impl<'a> Participants<'a> {
     pub fn new(drill: &'a DrillRecord, operator: &str) -> Self {
         let first = if drill.names.is_empty() {
             operator.to_owned()
@@ -32,13 +32,13 @@ impl<'a> People<'a> {
             drill,
             names: BTreeMap::from([(operator.to_owned(), first.clone())]),
             all: vec![first.clone()],
-            now: first,
+            current: first,
             since_ms: i64::MIN,
         }
     }
 
     /// Another process has resumed the session. Its driver was asked for a name, or has a user name.
-    pub fn resumed(&mut self, operator: &str, at: Stamp) {
+    pub fn on_resumed(&mut self, operator: &str, at: Stamp) {
         let since_ms = std::mem::replace(&mut self.since_ms, at.utc_ms);
         let mut joined = self.drill.joined.iter();
         if let Some(person) =
@@ -47,21 +47,21 @@ impl<'a> People<'a> {
             self.names.insert(operator.to_owned(), person.name.clone());
         }
         let name = self.names.entry(operator.to_owned());
-        self.now = name.or_insert_with(|| operator.to_owned()).clone();
-        if !self.all.contains(&self.now) {
-            self.all.push(self.now.clone());
+        self.current = name.or_insert_with(|| operator.to_owned()).clone();
+        if !self.all.contains(&self.current) {
+            self.all.push(self.current.clone());
         }
     }
 
     /// True if somebody else continued the session.
-    pub fn has_changed(&self) -> bool {
+    pub fn was_handed_over(&self) -> bool {
         self.all.len() > 1
     }
 
     /// Everyone who took part. Empty if nobody gave a name, and nobody else continued the session.
-    pub fn all(self) -> Vec<String> {
+    pub fn into_names(self) -> Vec<String> {
         let mut all = self.drill.names.clone();
-        if self.has_changed() {
+        if self.was_handed_over() {
             all.extend(self.all.into_iter().skip(usize::from(!all.is_empty())));
         }
         all
@@ -70,28 +70,28 @@ impl<'a> People<'a> {
 
 /// How long each step waited for a person. Time does not count while something runs, while nobody drives the session,
 /// and while Firstlight plays the trainee.
-pub struct Waits {
+pub struct WaitTimes {
     last: Stamp,
     has_begun: bool,
     has_person: bool,
     /// How long the start of the session waited.
-    pub before_start: u64,
+    pub before_start_ms: u64,
     steps: HashMap<StepId, u64>,
 }
 
-impl Waits {
+impl WaitTimes {
     pub fn new(at: Stamp) -> Self {
         Self {
             last: at,
             has_begun: false,
             has_person: true,
-            before_start: 0,
+            before_start_ms: 0,
             steps: HashMap::new(),
         }
     }
 
     /// Counts the time since the last record. `state` does not contain this record yet.
-    pub fn take(&mut self, state: &State, record: &Record) {
+    pub fn push(&mut self, state: &State, record: &JournalRecord) {
         let elapsed_ms = record.at.since(self.last);
         self.last = record.at;
         match &record.event {
@@ -99,9 +99,9 @@ impl Waits {
             Event::Resumed { .. } => self.has_person = true,
             Event::Noted { text } if text.starts_with(TAKEN_OVER) => {}
             _ if !self.has_person => {}
-            _ if !self.has_begun => self.before_start += elapsed_ms,
+            _ if !self.has_begun => self.before_start_ms += elapsed_ms,
             _ => {
-                if let Some(step) = waiting(state) {
+                if let Some(step) = waiting_step(state) {
                     *self.steps.entry(step.clone()).or_default() += elapsed_ms;
                 }
             }
@@ -117,20 +117,20 @@ impl Waits {
     }
 
     /// Returns how long this step has waited since its last decision, and starts counting again.
-    pub fn end(&mut self, step: &StepId) -> u64 {
+    pub fn take_ms(&mut self, step: &StepId) -> u64 {
         self.steps.remove(step).unwrap_or(0)
     }
 }
 
 /// The step that waits for a person, if nothing runs.
-fn waiting(state: &State) -> Option<&StepId> {
-    let step = state.current().filter(|_| !state.is_busy())?;
+fn waiting_step(state: &State) -> Option<&StepId> {
+    let step = state.current_step().filter(|_| !state.is_busy())?;
     let is_waiting = matches!(
-        step_condition(state, step, state.at),
-        StepCondition::Ready
-            | StepCondition::Blocked
-            | StepCondition::InDoubt
-            | StepCondition::Failed
+        display_status(state, step, state.last_event_at),
+        StepDisplayStatus::Ready
+            | StepDisplayStatus::Blocked
+            | StepDisplayStatus::InDoubt
+            | StepDisplayStatus::Failed
     );
     is_waiting.then_some(&step.id)
 }

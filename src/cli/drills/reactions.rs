@@ -2,21 +2,21 @@
 
 use std::slice::from_ref;
 
-use super::surprise::{Happened, What};
-use engine::journal::Record;
+use super::surprise::{SurpriseKind, TriggeredSurprise};
+use engine::journal::JournalRecord;
 use runbook::model::HostName;
-use session::{Answer, Event, Finding, Outcome, State};
+use session::{Event, Finding, Outcome, RecordedAnswer, State};
 
 /// Something that happened during the drill, and how long it took until someone reacted.
 #[derive(Debug)]
-pub struct Happening {
+pub struct Incident {
     /// The kind of surprise; `None` for an excluded host that came back.
-    pub kind: Option<What>,
-    pub what: String,
+    pub kind: Option<SurpriseKind>,
+    pub description: String,
     /// From the start of the drill.
     pub at_ms: u64,
     /// Until a check of the session found it.
-    pub found_ms: Option<u64>,
+    pub noticed_ms: Option<u64>,
     /// What the trainee did about it.
     pub reaction: Option<Reaction>,
     /// True if the trainee had to do something about it.
@@ -29,21 +29,26 @@ pub struct Reaction {
     /// How long after it happened.
     pub after_ms: u64,
     /// The step that ran again, the question with a new answer, or what was done with the host.
-    pub what: String,
+    pub description: String,
 }
 
 /// Lists them in the order of the surprises, and then the hosts that came back.
-pub fn happenings(records: &[Record], state: &State, happened: &[Happened]) -> Vec<Happening> {
-    let began_ms = state.session.at.utc_ms;
+pub fn list_incidents(
+    records: &[JournalRecord],
+    state: &State,
+    happened: &[TriggeredSurprise],
+) -> Vec<Incident> {
+    let began_ms = state.session.opened_at.utc_ms;
     let surprises = happened.iter().map(|surprise| {
-        let noticed = since(records, surprise.at_ms).find(|record| finds(&record.event, surprise));
-        Happening {
+        let noticed =
+            records_since(records, surprise.at_ms).find(|record| reveals(&record.event, surprise));
+        Incident {
             kind: Some(surprise.what),
-            what: surprise.words(),
-            at_ms: passed(began_ms, surprise.at_ms),
-            found_ms: noticed.map(|record| passed(surprise.at_ms, record.at.utc_ms)),
-            reaction: reaction(records, state, surprise),
-            needs_reaction: surprise.what == What::HostDies && surprise.failed.is_none(),
+            description: surprise.describe(),
+            at_ms: elapsed_ms(began_ms, surprise.at_ms),
+            noticed_ms: noticed.map(|record| elapsed_ms(surprise.at_ms, record.at.utc_ms)),
+            reaction: first_reaction(records, state, surprise),
+            needs_reaction: surprise.what == SurpriseKind::HostDies && surprise.failed.is_none(),
         }
     });
     let mut returned_hosts = Vec::new();
@@ -53,17 +58,17 @@ pub fn happenings(records: &[Record], state: &State, happened: &[Happened]) -> V
         {
             returned_hosts.push(host);
             let at_ms = record.at.utc_ms;
-            let reaction = since(records, at_ms).find_map(|record| {
+            let reaction = records_since(records, at_ms).find_map(|record| {
                 Some(Reaction {
-                    after_ms: passed(at_ms, record.at.utc_ms),
-                    what: handled(&record.event, host.as_str())?,
+                    after_ms: elapsed_ms(at_ms, record.at.utc_ms),
+                    description: describe_host_event(&record.event, host.as_str())?,
                 })
             });
-            Some(Happening {
+            Some(Incident {
                 kind: None,
-                what: format!("{host} came back after it had been excluded"),
-                at_ms: passed(began_ms, at_ms),
-                found_ms: Some(0),
+                description: format!("{host} came back after it had been excluded"),
+                at_ms: elapsed_ms(began_ms, at_ms),
+                noticed_ms: Some(0),
                 reaction,
                 needs_reaction: true,
             })
@@ -73,27 +78,31 @@ pub fn happenings(records: &[Record], state: &State, happened: &[Happened]) -> V
     surprises.chain(returned).collect()
 }
 
-fn passed(from_ms: i64, to_ms: i64) -> u64 {
+fn elapsed_ms(from_ms: i64, to_ms: i64) -> u64 {
     u64::try_from(to_ms - from_ms).unwrap_or(0)
 }
 
-fn since(records: &[Record], at_ms: i64) -> impl Iterator<Item = &Record> {
+fn records_since(records: &[JournalRecord], at_ms: i64) -> impl Iterator<Item = &JournalRecord> {
     records
         .iter()
         .filter(move |record| record.at.utc_ms >= at_ms)
 }
 
 /// Finds the first thing that the trainee did about a surprise.
-fn reaction(records: &[Record], state: &State, happened: &Happened) -> Option<Reaction> {
+fn first_reaction(
+    records: &[JournalRecord],
+    state: &State,
+    happened: &TriggeredSurprise,
+) -> Option<Reaction> {
     let host = happened.host.as_deref();
     let mut is_noticed = false;
     // The steps that have to run again because of it.
     let mut reopened = Vec::new();
-    for record in since(records, happened.at_ms) {
+    for record in records_since(records, happened.at_ms) {
         let event = &record.event;
-        is_noticed |= finds(event, happened);
+        is_noticed |= reveals(event, happened);
         let what = match event {
-            Event::StepReopened { step, .. } if finds(event, happened) => {
+            Event::StepReopened { step, .. } if reveals(event, happened) => {
                 reopened.push(step);
                 continue;
             }
@@ -102,13 +111,13 @@ fn reaction(records: &[Record], state: &State, happened: &Happened) -> Option<Re
             }
             // Space was freed.
             Event::RowRestarted { step, host: row }
-                if happened.what == What::DiskFills && host == Some(row.as_str()) =>
+                if happened.what == SurpriseKind::DiskFills && host == Some(row.as_str()) =>
             {
                 Some(ui::report::title(state, step))
             }
             Event::Answered {
                 input,
-                answer: Some(Answer::Picked { value, .. }),
+                answer: Some(RecordedAnswer::Picked { value, .. }),
             } if is_noticed && happened.file.is_some() && !happened.has_damaged(value) => {
                 let input = state.runbook().input(input);
                 Some(
@@ -117,19 +126,22 @@ fn reaction(records: &[Record], state: &State, happened: &Happened) -> Option<Re
                         .unwrap_or_default(),
                 )
             }
-            _ => host.and_then(|host| handled(event, host)),
+            _ => host.and_then(|host| describe_host_event(event, host)),
         };
         if let Some(what) = what {
-            let after_ms = passed(happened.at_ms, record.at.utc_ms);
-            return Some(Reaction { after_ms, what });
+            let after_ms = elapsed_ms(happened.at_ms, record.at.utc_ms);
+            return Some(Reaction {
+                after_ms,
+                description: what,
+            });
         }
     }
     None
 }
 
 /// True if this record shows the surprise: a check that does not pass names its host or its file.
-fn finds(event: &Event, happened: &Happened) -> bool {
-    if happened.what == What::SessionKilled {
+fn reveals(event: &Event, happened: &TriggeredSurprise) -> bool {
+    if happened.what == SurpriseKind::SessionKilled {
         return matches!(event, Event::Resumed { .. });
     }
     let (hosts, text) = match event {
@@ -168,7 +180,7 @@ fn finds(event: &Event, happened: &Happened) -> bool {
 }
 
 /// Describes the event if it excludes, includes or repairs this host.
-fn handled(event: &Event, host: &str) -> Option<String> {
+fn describe_host_event(event: &Event, host: &str) -> Option<String> {
     let (verb, subject) = match event {
         Event::HostLeftOut { host, .. } => ("Exclude", host),
         Event::HostTakenIn { host, .. } => ("Include", host),

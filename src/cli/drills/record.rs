@@ -12,15 +12,15 @@ use anyhow::Context as _;
 use serde::{Deserialize, Serialize};
 
 use super::{
-    super::write_report::replace,
-    fault::{Fault, System},
-    surprise::{Happened, Surprise},
+    super::write_report::replace_file,
+    fault::{DrillFault, DrillSystem},
+    surprise::{Surprise, TriggeredSurprise},
 };
-use engine::journal::Sessions;
+use engine::journal::SessionStore;
 
 const FILE: &str = "drill.json";
 /// The page that is printed at the end.
-pub const DEBRIEF: &str = "debrief.txt";
+pub const DEBRIEF_FILE: &str = "debrief.txt";
 /// Version of this file.
 pub const FORMAT: u32 = 1;
 
@@ -28,14 +28,14 @@ pub const FORMAT: u32 = 1;
 #[derive(Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct DrillRecord {
     pub format: u32,
-    pub system: System,
+    pub system: DrillSystem,
     pub seed: u64,
     /// The people who began it.
     #[serde(default)]
     pub names: Vec<String>,
     /// The people who continued it, if Firstlight asked for their names.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub joined: Vec<Joined>,
+    pub joined: Vec<LateParticipant>,
     /// The directories of the session before `resume --from`. They get the result, too.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub earlier_dirs: Vec<PathBuf>,
@@ -44,14 +44,14 @@ pub struct DrillRecord {
     #[serde(default)]
     pub surprises: Vec<Surprise>,
     #[serde(default)]
-    pub happened: Vec<Happened>,
+    pub happened: Vec<TriggeredSurprise>,
     /// The result, once the drill is over.
     pub result: Option<DrillResult>,
 }
 
 /// Somebody who continued a drill.
 #[derive(Debug, PartialEq, Serialize, Deserialize)]
-pub struct Joined {
+pub struct LateParticipant {
     /// Right before the session was resumed, in milliseconds UTC.
     pub at_ms: i64,
     /// One name, or several with commas.
@@ -84,7 +84,7 @@ pub struct DrillResult {
 
 impl DrillRecord {
     /// Reads the file of a session. Returns `None` if the session is no drill.
-    pub fn of(sessions: &Sessions, id: &str) -> anyhow::Result<Option<Self>> {
+    pub fn for_session(sessions: &SessionStore, id: &str) -> anyhow::Result<Option<Self>> {
         Self::read(sessions.dir(id)?.path())
     }
 
@@ -101,15 +101,15 @@ impl DrillRecord {
 
     /// Replaces the file completely or not at all.
     pub fn write(&self, dir: &Path) -> anyhow::Result<()> {
-        replace(&dir.join(FILE), &serde_json::to_string_pretty(self)?, 0o600)
+        replace_file(&dir.join(FILE), &serde_json::to_string_pretty(self)?, 0o600)
     }
 
     /// The hidden fault.
-    pub fn fault(&self) -> anyhow::Result<Fault> {
+    pub fn fault(&self) -> anyhow::Result<DrillFault> {
         match &self.result {
             // The damages of a system may have changed since.
-            Some(result) => Fault::named(&self.system, &result.scenario),
-            None => Fault::of(&self.system, self.seed),
+            Some(result) => DrillFault::from_name(&self.system, &result.scenario),
+            None => DrillFault::from_seed(&self.system, self.seed),
         }
     }
 
@@ -125,15 +125,15 @@ impl DrillRecord {
     }
 
     /// The command that repeats the drill.
-    pub fn command(&self) -> String {
+    pub fn repeat_command(&self) -> String {
         let (seed, system) = (self.seed.to_string(), self.system.name());
         let mut words = vec!["firstlight", "drill"];
-        words.extend((self.system != System::Aurora).then_some(system.as_str()));
+        words.extend((self.system != DrillSystem::Aurora).then_some(system.as_str()));
         words.extend(["--seed", &seed]);
         if let Some(from) = &self.surprises_from {
             words.extend(["--surprises", from]);
         }
-        super::super::page::command(&words)
+        super::super::page::shell_command(&words)
     }
 }
 
@@ -148,7 +148,7 @@ mod tests {
         let text = r#"{"format":1,"system":"aurora","seed":4711,"new":true,"result":{"scenario":"lost-quorum","took_ms":5}}"#;
         fs::write(dir.path().join(FILE), text).unwrap();
         let record = DrillRecord::read(dir.path()).unwrap().unwrap();
-        assert_eq!(record.command(), "firstlight drill --seed 4711");
+        assert_eq!(record.repeat_command(), "firstlight drill --seed 4711");
         assert_eq!(record.result.as_ref().unwrap().lost, None);
         record.write(dir.path()).unwrap();
         assert_eq!(DrillRecord::read(dir.path()).unwrap(), Some(record));

@@ -4,31 +4,32 @@ use std::{fs, path::Path};
 
 use super::{
     list,
-    record::{DEBRIEF, DrillRecord},
+    record::{DEBRIEF_FILE, DrillRecord},
 };
-use engine::journal::{Record, Sessions};
+use engine::journal::{JournalRecord, SessionStore};
 use session::State;
-use ui::report::{DrillTold, Story};
+use ui::report::{DrillSection, SessionReport};
 
 /// Collects the report of a session. The report of a finished drill begins with its debrief.
-pub fn story(root: &Path, records: &[Record], state: &State) -> Story {
-    let mut report = ui::report::tell(records, state);
-    report.drill = told(&Sessions::at(root), &report.session).unwrap_or_else(|error| {
-        tell!("firstlight: the report lacks the debrief of the drill: {error:#}");
-        None
-    });
+pub fn build_report(root: &Path, records: &[JournalRecord], state: &State) -> SessionReport {
+    let mut report = ui::report::build_report(records, state);
+    report.drill =
+        drill_section(&SessionStore::new(root), &report.session).unwrap_or_else(|error| {
+            tell!("firstlight: the report lacks the debrief of the drill: {error:#}");
+            None
+        });
     report
 }
 
-fn told(sessions: &Sessions, id: &str) -> anyhow::Result<Option<DrillTold>> {
+fn drill_section(sessions: &SessionStore, id: &str) -> anyhow::Result<Option<DrillSection>> {
     let dir = sessions.dir(id)?;
     let Some(record) = DrillRecord::read(dir.path())?.filter(|record| record.result.is_some())
     else {
         return Ok(None);
     };
-    let debrief = fs::read_to_string(dir.path().join(DEBRIEF)).unwrap_or_default();
-    Ok(Some(DrillTold {
+    let debrief = fs::read_to_string(dir.path().join(DEBRIEF_FILE)).unwrap_or_default();
+    Ok(Some(DrillSection {
         debrief: debrief.lines().map(str::to_owned).collect(),
-        drills: list::done(sessions, id, record.system)?,
+        drills: list::comparable_drills(sessions, id, record.system)?,
     }))
 }

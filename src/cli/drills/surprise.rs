@@ -8,21 +8,21 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     super::locate,
-    fault::{Fault, System},
+    fault::{DrillFault, DrillSystem},
 };
 use crate::headless::load_yaml;
 use practice::Scenario;
 use runbook::{
     Problems,
     checker::Checker,
-    duration_ms,
     inventory::scalar_text,
     model::Danger,
-    problem::{DocPath, nearest, one_of},
+    parse_duration_ms,
+    problem::{DocPath, most_similar, one_of},
 };
 
 /// The files that are included, by name.
-const INCLUDED: [(&str, &str); 6] = [
+const BUILTIN: [(&str, &str); 6] = [
     (
         "host-dies",
         include_str!("../../../assets/practice/drills/host-dies.yaml"),
@@ -58,7 +58,7 @@ const TEMPLATE: &str = include_str!("../../../assets/new-drill.yaml");
 /// An event that a drill can trigger.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum What {
+pub enum SurpriseKind {
     /// A host does not answer any more.
     HostDies,
     /// A dead host is back, with its old log and a running scheduler.
@@ -78,7 +78,7 @@ pub enum What {
 /// When an event comes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum When {
+pub enum SurpriseTrigger {
     /// When this step is done.
     After(String),
     /// When this step waits for the trainee.
@@ -90,8 +90,8 @@ pub enum When {
 /// A planned event.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Surprise {
-    pub when: When,
-    pub what: What,
+    pub when: SurpriseTrigger,
+    pub what: SurpriseKind,
     pub host: Option<String>,
     /// The name of the damage.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -100,12 +100,12 @@ pub struct Surprise {
 
 /// An event that has happened.
 #[derive(Debug, PartialEq, Serialize, Deserialize)]
-pub struct Happened {
+pub struct TriggeredSurprise {
     /// Its position in the list of surprises.
     pub number: usize,
     /// When, in milliseconds UTC.
     pub at_ms: i64,
-    pub what: What,
+    pub what: SurpriseKind,
     pub host: Option<String>,
     /// The name of the damage.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -153,7 +153,7 @@ struct RawSurprise {
     at: Option<serde_json::Value>,
 }
 
-impl Happened {
+impl TriggeredSurprise {
     /// True if this event damaged the file with this name or path.
     pub fn has_damaged(&self, path: &str) -> bool {
         self.file
@@ -162,16 +162,16 @@ impl Happened {
     }
 
     /// The event as a sentence without a full stop.
-    pub fn words(&self) -> String {
+    pub fn describe(&self) -> String {
         let host = self.host.as_deref().unwrap_or("a host");
         let sentence = match self.what {
-            What::HostDies => format!("{host} died"),
-            What::HostReturns => format!("{host} returned with its old log"),
-            What::ColleagueStartsScheduler => format!("A colleague started {host}"),
-            What::NewestBackupDamaged => "The newest backup was damaged".to_owned(),
-            What::DiskFills => format!("The disk of {host} filled up"),
-            What::SessionKilled => "The session was killed".to_owned(),
-            What::Damage => {
+            SurpriseKind::HostDies => format!("{host} died"),
+            SurpriseKind::HostReturns => format!("{host} returned with its old log"),
+            SurpriseKind::ColleagueStartsScheduler => format!("A colleague started {host}"),
+            SurpriseKind::NewestBackupDamaged => "The newest backup was damaged".to_owned(),
+            SurpriseKind::DiskFills => format!("The disk of {host} filled up"),
+            SurpriseKind::SessionKilled => "The session was killed".to_owned(),
+            SurpriseKind::Damage => {
                 let name = self.damage.as_deref().unwrap_or_default();
                 format!("The damage \u{201c}{name}\u{201d} was added")
             }
@@ -183,7 +183,7 @@ impl Happened {
     }
 }
 
-impl What {
+impl SurpriseKind {
     const ALL: [Self; 6] = [
         Self::HostDies,
         Self::HostReturns,
@@ -207,19 +207,19 @@ impl What {
 }
 
 /// Reads the surprises that `--surprises` names: a file, an included one, or `random`.
-pub fn find(word: &str, system: &System, seed: u64) -> anyhow::Result<Vec<Surprise>> {
-    if let System::Own(_) = system
+pub fn find(word: &str, system: &DrillSystem, seed: u64) -> anyhow::Result<Vec<Surprise>> {
+    if let DrillSystem::Own(_) = system
         && [RANDOM, NEXT_PERSON].contains(&word)
     {
-        return own(system, seed, word == RANDOM);
+        return own_system_surprises(system, seed, word == RANDOM);
     }
     if word == RANDOM {
-        return random(system, seed);
+        return random_surprises(system, seed);
     }
-    let bytes = match INCLUDED.iter().find(|(name, _)| *name == word) {
+    let bytes = match BUILTIN.iter().find(|(name, _)| *name == word) {
         Some(&(_, text)) => text.into(),
         None => std::fs::read(word).with_context(|| {
-            let names = INCLUDED.map(|(name, _)| name).join(", ");
+            let names = BUILTIN.map(|(name, _)| name).join(", ");
             format!("reading the surprises {word} (included are {names}, and {RANDOM} chooses one)")
         })?,
     };
@@ -234,11 +234,11 @@ pub fn find(word: &str, system: &System, seed: u64) -> anyhow::Result<Vec<Surpri
 }
 
 /// Why a drill with these surprises needs a person. `None` if Firstlight can play the trainee.
-pub fn needs_person(surprises: &[Surprise]) -> Option<String> {
+pub fn why_person_is_needed(surprises: &[Surprise]) -> Option<String> {
     surprises.iter().find_map(|surprise| {
         let task = match surprise.what {
-            What::NewestBackupDamaged => "choose another backup",
-            What::HostReturns => "decide what to do with the host",
+            SurpriseKind::NewestBackupDamaged => "choose another backup",
+            SurpriseKind::HostReturns => "decide what to do with the host",
             _ => return None,
         };
         Some(format!(
@@ -250,24 +250,24 @@ pub fn needs_person(surprises: &[Surprise]) -> Option<String> {
 }
 
 /// The same seed always brings the same surprises, so that a colleague can repeat the drill.
-fn random(system: &System, seed: u64) -> anyhow::Result<Vec<Surprise>> {
+fn random_surprises(system: &DrillSystem, seed: u64) -> anyhow::Result<Vec<Surprise>> {
     let hash = text::digest::sha256_hex(format!("surprises {seed}").as_bytes());
     let mut digits = hash.bytes();
     let [dies, is_early, is_second] =
         [(); 3].map(|()| digits.next().unwrap_or(0).is_multiple_of(2));
     // Not the first host, which may have the only good data.
     let (stop, second, third) = match system {
-        System::Etcd => ("stop", "m2", "m3"),
+        DrillSystem::Etcd => ("stop", "m2", "m3"),
         _ => ("stop-schedulers", "s2", "s3"),
     };
     // Without a second host there would be no quorum.
-    let may_die = Fault::of(system, seed)? != Fault::Aurora(Scenario::DeadHost);
+    let may_die = DrillFault::from_seed(system, seed)? != DrillFault::Aurora(Scenario::DeadHost);
     Ok(vec![Surprise {
-        when: When::After(if is_early { stop } else { "hold" }.to_owned()),
+        when: SurpriseTrigger::After(if is_early { stop } else { "hold" }.to_owned()),
         what: if dies && may_die {
-            What::HostDies
+            SurpriseKind::HostDies
         } else {
-            What::ColleagueStartsScheduler
+            SurpriseKind::ColleagueStartsScheduler
         },
         host: Some(if is_second { second } else { third }.to_owned()),
         damage: None,
@@ -276,24 +276,28 @@ fn random(system: &System, seed: u64) -> anyhow::Result<Vec<Surprise>> {
 
 /// A surprise for the user's own practice system, after the first step that changes something: another damage, or the
 /// end of the session.
-fn own(system: &System, seed: u64, wants_damage: bool) -> anyhow::Result<Vec<Surprise>> {
-    let runbook = locate::loaded(&system.runbook()?)?;
+fn own_system_surprises(
+    system: &DrillSystem,
+    seed: u64,
+    wants_damage: bool,
+) -> anyhow::Result<Vec<Surprise>> {
+    let runbook = locate::parse_runbook(&system.runbook()?)?;
     let (_, step) = runbook
-        .steps()
+        .steps_with_phases()
         .find(|(_, step)| step.danger != Danger::Reads)
         .with_context(|| format!("the runbook of {} changes nothing", system.name()))?;
-    let fault = Fault::of(system, seed)?.name();
-    let mut others = damages(system)?;
+    let fault = DrillFault::from_seed(system, seed)?.name();
+    let mut others = damage_names(system)?;
     others.retain(|name| wants_damage && *name != fault);
     let damage = others
         .get(usize::try_from(seed)? % others.len().max(1))
         .cloned();
     Ok(vec![Surprise {
-        when: When::After(step.id.to_string()),
+        when: SurpriseTrigger::After(step.id.to_string()),
         what: if damage.is_some() {
-            What::Damage
+            SurpriseKind::Damage
         } else {
-            What::SessionKilled
+            SurpriseKind::SessionKilled
         },
         host: None,
         damage,
@@ -301,10 +305,10 @@ fn own(system: &System, seed: u64, wants_damage: bool) -> anyhow::Result<Vec<Sur
 }
 
 /// The names of all damages of a system.
-fn damages(system: &System) -> anyhow::Result<Vec<String>> {
+fn damage_names(system: &DrillSystem) -> anyhow::Result<Vec<String>> {
     let faults = system.faults()?;
     let broken = faults.iter().filter(|fault| !fault.is_false_alarm());
-    Ok(broken.map(Fault::name).collect())
+    Ok(broken.map(DrillFault::name).collect())
 }
 
 /// Creates a file with surprises to fill in.
@@ -320,20 +324,20 @@ pub fn new_surprises(path: &str) -> anyhow::Result<()> {
 }
 
 /// True if a file has surprises and is no runbook.
-pub fn is_surprises(bytes: &[u8]) -> bool {
+pub fn is_surprises_file(bytes: &[u8]) -> bool {
     String::from_utf8_lossy(bytes)
         .lines()
         .any(|line| line.starts_with("surprises:"))
 }
 
 /// Reads and checks a file with surprises.
-pub fn load_surprises(name: &str, bytes: &[u8]) -> Result<(System, Vec<Surprise>), Problems> {
+pub fn load_surprises(name: &str, bytes: &[u8]) -> Result<(DrillSystem, Vec<Surprise>), Problems> {
     load_yaml(
         name,
         bytes,
         "a file with surprises",
         |raw: RawSurprises, checker| {
-            let names = Names::of(Path::new(name), raw.system)
+            let names = ValidNames::for_system(Path::new(name), raw.system)
                 .map_err(|error| {
                     checker.report(&DocPath::root().key("system"), format!("{error:#}"), None);
                 })
@@ -348,40 +352,43 @@ pub fn load_surprises(name: &str, bytes: &[u8]) -> Result<(System, Vec<Surprise>
 }
 
 /// The names that surprises for a system can use.
-struct Names {
-    system: System,
+struct ValidNames {
+    system: DrillSystem,
     hosts: Vec<&'static str>,
     steps: Vec<String>,
-    events: Vec<(String, What)>,
+    events: Vec<(String, SurpriseKind)>,
 }
 
-impl Names {
+impl ValidNames {
     /// Reads the `system` of a file. A path begins at the directory of the file.
-    fn of(file: &Path, system: Option<String>) -> anyhow::Result<Self> {
-        let mut system = system.map(System::from).unwrap_or_default();
-        if let System::Own(dir) = &system {
+    fn for_system(file: &Path, system: Option<String>) -> anyhow::Result<Self> {
+        let mut system = system.map(DrillSystem::from).unwrap_or_default();
+        if let DrillSystem::Own(dir) = &system {
             let dir = file.parent().unwrap_or(Path::new(".")).join(dir);
-            system = System::parse(&dir.display().to_string())?;
+            system = DrillSystem::parse(&dir.display().to_string())?;
         }
-        let runbook = locate::loaded(&system.runbook()?)?;
-        let mut events = What::ALL.map(|what| (what.name(), what)).to_vec();
+        let runbook = locate::parse_runbook(&system.runbook()?)?;
+        let mut events = SurpriseKind::ALL.map(|what| (what.name(), what)).to_vec();
         let hosts = match system {
-            System::Aurora => vec!["s1", "s2", "s3"],
-            System::Etcd => {
-                events.retain(|(_, what)| *what != What::DiskFills);
+            DrillSystem::Aurora => vec!["s1", "s2", "s3"],
+            DrillSystem::Etcd => {
+                events.retain(|(_, what)| *what != SurpriseKind::DiskFills);
                 vec!["m1", "m2", "m3"]
             }
-            System::Own(_) => {
-                events = damages(&system)?
+            DrillSystem::Own(_) => {
+                events = damage_names(&system)?
                     .into_iter()
-                    .map(|name| (name, What::Damage))
+                    .map(|name| (name, SurpriseKind::Damage))
                     .collect();
-                events.push((What::SessionKilled.name(), What::SessionKilled));
+                events.push((
+                    SurpriseKind::SessionKilled.name(),
+                    SurpriseKind::SessionKilled,
+                ));
                 Vec::new()
             }
         };
         let steps = runbook
-            .steps()
+            .steps_with_phases()
             .map(|(_, step)| step.id.to_string())
             .collect();
         Ok(Self {
@@ -428,13 +435,13 @@ impl Names {
         }
         let when = match (raw.after, raw.r#while, raw.at) {
             (Some(step), None, None) => {
-                When::After(self.step(checker, &path.key("after"), step)?)
+                SurpriseTrigger::After(self.check_step(checker, &path.key("after"), step)?)
             }
             (None, Some(step), None) => {
-                When::While(self.step(checker, &path.key("while"), step)?)
+                SurpriseTrigger::While(self.check_step(checker, &path.key("while"), step)?)
             }
-            (None, None, Some(time)) => duration_ms(&scalar_text(&time))
-                .map(When::At)
+            (None, None, Some(time)) => parse_duration_ms(&scalar_text(&time))
+                .map(SurpriseTrigger::At)
                 .map_err(|why| checker.report(&path.key("at"), why, None))
                 .ok()?,
             _ => {
@@ -450,16 +457,21 @@ impl Names {
             when,
             what,
             host: raw.host,
-            damage: (what == What::Damage).then_some(raw.event),
+            damage: (what == SurpriseKind::Damage).then_some(raw.event),
         })
     }
 
     /// Returns the step if the runbook has it.
-    fn step(&self, checker: &mut Checker<'_>, path: &DocPath, step: String) -> Option<String> {
+    fn check_step(
+        &self,
+        checker: &mut Checker<'_>,
+        path: &DocPath,
+        step: String,
+    ) -> Option<String> {
         if self.steps.contains(&step) {
             return Some(step);
         }
-        let hint = match nearest(&step, self.steps.iter().map(String::as_str)) {
+        let hint = match most_similar(&step, self.steps.iter().map(String::as_str)) {
             Some(step) => format!("did you mean {step}?"),
             None => format!("the steps are {}", self.steps.join(", ")),
         };
@@ -474,10 +486,10 @@ mod tests {
 
     #[test]
     fn the_included_files_and_the_template_are_good() {
-        for (name, text) in INCLUDED.iter().copied().chain([("new", TEMPLATE)]) {
+        for (name, text) in BUILTIN.iter().copied().chain([("new", TEMPLATE)]) {
             let (_, surprises) = load_surprises(name, text.as_bytes()).unwrap();
             assert!(!surprises.is_empty(), "{name}");
-            assert!(is_surprises(text.as_bytes()));
+            assert!(is_surprises_file(text.as_bytes()));
         }
     }
 
@@ -504,12 +516,15 @@ mod tests {
 
     #[test]
     fn chance_is_repeatable() {
-        let random = |system: &System, seed| random(system, seed).unwrap();
+        let random = |system: &DrillSystem, seed| random_surprises(system, seed).unwrap();
         for seed in 1000..1020 {
-            assert_eq!(random(&System::Aurora, seed), random(&System::Aurora, seed));
+            assert_eq!(
+                random(&DrillSystem::Aurora, seed),
+                random(&DrillSystem::Aurora, seed)
+            );
         }
         let all: std::collections::BTreeSet<String> = (1000..1020)
-            .map(|seed| format!("{:?}", random(&System::Etcd, seed)))
+            .map(|seed| format!("{:?}", random(&DrillSystem::Etcd, seed)))
             .collect();
         assert!(all.len() > 3, "{all:?}");
     }

@@ -3,18 +3,18 @@
 use serde_json::{Value, json};
 
 use super::{
-    debrief::{Debrief, Outage, debrief},
-    fault::{Fault, System},
-    page::page,
+    debrief::{Debrief, Outage, compute_debrief},
+    fault::{DrillFault, DrillSystem},
+    page::render,
     reactions::Reaction,
-    record::{DrillRecord, Joined},
-    surprise::{Happened, Surprise, What, When, needs_person},
+    record::{DrillRecord, LateParticipant},
+    surprise::{Surprise, SurpriseKind, SurpriseTrigger, TriggeredSurprise, why_person_is_needed},
 };
-use engine::journal::{LineHash, Record};
+use engine::journal::{JournalRecord, LineHash};
 use runbook::{Mode, inventory::load_inventory, model::HostName};
 use session::{
-    ActionRequest, CheckRequest, Command, Context, Effect, Event, Given, Opened, Outcome, Report,
-    State, decide,
+    ActionRequest, CheckRequest, Command, Effect, Event, GivenAnswer, Outcome, RenderContext,
+    Report, SessionStart, State, decide,
 };
 use text::units::Stamp;
 
@@ -35,26 +35,26 @@ const BEGAN_MS: i64 = 1_800_000_000_000;
 struct Drill {
     state: State,
     now: Stamp,
-    records: Vec<Record>,
-    orders: Vec<ActionRequest>,
-    looks: Vec<CheckRequest>,
+    records: Vec<JournalRecord>,
+    actions: Vec<ActionRequest>,
+    checks: Vec<CheckRequest>,
     record: DrillRecord,
     /// Members with a leader. None has its data.
-    led: u32,
+    with_leader: u32,
 }
 
 impl Drill {
     /// A drill of Ann on a cluster that is down, up to the first decision.
     fn new() -> Self {
-        Self::led(0)
+        Self::with_leaders(0)
     }
 
-    fn led(with_leader: u32) -> Self {
+    fn with_leaders(with_leader: u32) -> Self {
         let now = Stamp {
             utc_ms: BEGAN_MS,
             mono_ms: 0,
         };
-        let opened = Opened {
+        let opened = SessionStart {
             session: "20270115-080000-west-1".to_owned(),
             mode: Mode::Recovery,
             operator: "root".to_owned(),
@@ -71,19 +71,19 @@ impl Drill {
             state: State::open(opened.clone(), now).unwrap(),
             now,
             records: Vec::new(),
-            orders: Vec::new(),
-            looks: Vec::new(),
+            actions: Vec::new(),
+            checks: Vec::new(),
             record: serde_json::from_value(record).unwrap(),
-            led: with_leader,
+            with_leader,
         };
-        drill.written(Event::Opened(Box::new(opened)));
-        drill.ask(&Command::Begin);
+        drill.append(Event::Opened(Box::new(opened)));
+        drill.send(&Command::Begin);
         drill.settle();
         drill
     }
 
-    fn written(&mut self, event: Event) {
-        self.records.push(Record {
+    fn append(&mut self, event: Event) {
+        self.records.push(JournalRecord {
             seq: self.records.len() as u64,
             at: self.now,
             event,
@@ -96,27 +96,27 @@ impl Drill {
         self.now.mono_ms += u64::from(seconds) * 1000;
     }
 
-    fn ask(&mut self, command: &Command) {
+    fn send(&mut self, command: &Command) {
         let decision = decide(&self.state, self.now, command).unwrap();
         for event in decision.events {
             self.state.apply(self.now, &event).unwrap();
-            self.written(event);
+            self.append(event);
         }
         for effect in decision.effects {
             match effect {
-                Effect::Attempt(request) | Effect::Reattach(request) => self.orders.push(request),
-                Effect::Check(check) => self.looks.push(check),
+                Effect::Attempt(request) | Effect::Reattach(request) => self.actions.push(request),
+                Effect::Check(check) => self.checks.push(check),
             }
         }
     }
 
     /// Every action and check succeeds. Each service was stopped before.
     fn settle(&mut self) {
-        while !self.orders.is_empty() || !self.looks.is_empty() {
-            for request in std::mem::take(&mut self.orders) {
+        while !self.actions.is_empty() || !self.checks.is_empty() {
+            for request in std::mem::take(&mut self.actions) {
                 let outputs = match request.step.as_str() {
                     "seen" => json!({
-                        "with_a_leader": self.led, "with_their_data": 0, "majority": 2,
+                        "with_a_leader": self.with_leader, "with_their_data": 0, "majority": 2,
                         "backups": [
                             { "name": "b3", "fit": "yes" }, { "name": "b2", "fit": "yes" }, { "name": "b1", "fit": "yes" }
                         ],
@@ -126,28 +126,28 @@ impl Drill {
                 };
                 let report = Report {
                     outputs,
-                    ..Report::holds("done")
+                    ..Report::passes("done")
                 };
                 self.finish(&request, Outcome::Done(report));
             }
-            for check in std::mem::take(&mut self.looks) {
-                self.ask(&Command::Looked {
+            for check in std::mem::take(&mut self.checks) {
+                self.send(&Command::Checked {
                     purpose: check.purpose.clone(),
-                    report: Report::holds("it is so"),
+                    report: Report::passes("it is so"),
                 });
             }
         }
     }
 
     fn finish(&mut self, request: &ActionRequest, outcome: Outcome) {
-        self.ask(&Command::Finished {
+        self.send(&Command::Finished {
             attempt: request.attempt,
             outcome,
         });
     }
 
-    fn answer(&mut self, input: &str, given: Given) {
-        self.ask(&Command::Answer {
+    fn answer(&mut self, input: &str, given: GivenAnswer) {
+        self.send(&Command::Answer {
             input: input.into(),
             given,
         });
@@ -155,15 +155,15 @@ impl Drill {
 
     /// Confirms the current step, and lets nothing finish yet.
     fn confirm(&mut self, shown: &str) {
-        let step = self.state.current().unwrap().id.clone();
-        let (_, model) = self.state.step_model(&step).unwrap();
+        let step = self.state.current_step().unwrap().id.clone();
+        let (_, model) = self.state.phase_and_step(&step).unwrap();
         let typed = match &model.confirm {
             runbook::model::Confirm::Phrase(text) => {
-                Some(Context::here(&self.state).text(text).unwrap())
+                Some(RenderContext::local(&self.state).render(text).unwrap())
             }
             _ => None,
         };
-        self.ask(&Command::Run {
+        self.send(&Command::Run {
             step,
             typed,
             shown: shown.to_owned(),
@@ -178,21 +178,21 @@ impl Drill {
 
     /// Decides to restore, stops the members, and is asked for the backup.
     fn up_to_the_backup(&mut self) {
-        self.answer("course", Given::Text("restore".to_owned()));
+        self.answer("course", GivenAnswer::Text("restore".to_owned()));
         self.run();
         self.run();
     }
 
     /// Restores this backup, and ends the session.
     fn restore(&mut self, backup: &str) {
-        self.answer("backup", Given::Pick(backup.to_owned()));
+        self.answer("backup", GivenAnswer::Pick(backup.to_owned()));
         self.run();
         self.run();
-        assert!(self.state.is_over(), "{:?}", self.state.current());
+        assert!(self.state.is_over(), "{:?}", self.state.current_step());
     }
 
     fn leave_and_resume(&mut self, operator: &str, seconds: u32) {
-        self.ask(&Command::Leave {
+        self.send(&Command::Leave {
             why: "the engineer left".to_owned(),
         });
         self.wait(seconds);
@@ -203,11 +203,11 @@ impl Drill {
             pid: 2,
         };
         self.state.apply(self.now, &event).unwrap();
-        self.written(event);
+        self.append(event);
     }
 
-    fn happens(&mut self, what: What, host: Option<&str>, file: Option<&str>) {
-        self.record.happened.push(Happened {
+    fn trigger(&mut self, what: SurpriseKind, host: Option<&str>, file: Option<&str>) {
+        self.record.happened.push(TriggeredSurprise {
             number: 0,
             at_ms: self.now.utc_ms,
             what,
@@ -219,15 +219,15 @@ impl Drill {
     }
 
     fn debrief(&self) -> Debrief {
-        debrief(&self.records, &self.record, &self.fault()).unwrap()
+        compute_debrief(&self.records, &self.record, &self.fault()).unwrap()
     }
 
-    fn fault(&self) -> Fault {
-        Fault::named(&System::Etcd, "all-lost").unwrap()
+    fn fault(&self) -> DrillFault {
+        DrillFault::from_name(&DrillSystem::Etcd, "all-lost").unwrap()
     }
 
     fn page(&self) -> String {
-        page(&self.record, &self.fault(), &self.debrief(), None, &[])
+        render(&self.record, &self.fault(), &self.debrief(), None, &[])
     }
 }
 
@@ -235,7 +235,7 @@ impl Drill {
 fn times(debrief: &Debrief) -> Vec<(&str, u64)> {
     let decisions = debrief.decisions.iter();
     decisions
-        .map(|decision| (decision.what.as_str(), decision.took_ms / 1000))
+        .map(|decision| (decision.title.as_str(), decision.took_ms / 1000))
         .collect()
 }
 
@@ -248,41 +248,44 @@ fn a_cluster_without_any_process_is_up_again_at_the_end() {
     drill.restore("b3");
     drill.wait(5);
     let debrief = drill.debrief();
-    assert_eq!(debrief.outage, Outage::Over(30_000, true));
+    assert_eq!(debrief.outage, Outage::Ended(30_000, true));
     let result = debrief.result(&drill.fault(), None);
     assert_eq!((result.outage_ms, result.still_down), (Some(30_000), false));
 }
 
 #[test]
 fn a_cluster_that_serves_no_data_is_down() {
-    let mut drill = Drill::led(2);
+    let mut drill = Drill::with_leaders(2);
     drill.wait(10);
     drill.up_to_the_backup();
     drill.restore("b3");
-    assert_eq!(drill.debrief().outage, Outage::Over(10_000, true));
+    assert_eq!(drill.debrief().outage, Outage::Ended(10_000, true));
 }
 
 #[test]
 fn a_damaged_backup_is_never_recommended() {
     let mut drill = Drill::new();
     drill.up_to_the_backup();
-    drill.happens(What::NewestBackupDamaged, None, Some("b3"));
+    drill.trigger(SurpriseKind::NewestBackupDamaged, None, Some("b3"));
     drill.restore("b2");
-    assert_eq!(drill.debrief().against, []);
+    assert_eq!(drill.debrief().deviations, []);
     assert!(!drill.page().contains("Restore the newest snapshot"));
 
     // Nobody could know it yet.
     let mut drill = Drill::new();
     drill.up_to_the_backup();
-    drill.happens(What::NewestBackupDamaged, None, Some("b3"));
+    drill.trigger(SurpriseKind::NewestBackupDamaged, None, Some("b3"));
     drill.restore("b3");
-    assert_eq!(drill.debrief().against, []);
+    assert_eq!(drill.debrief().deviations, []);
 
     let mut drill = Drill::new();
     drill.up_to_the_backup();
-    drill.happens(What::NewestBackupDamaged, None, Some("b3"));
+    drill.trigger(SurpriseKind::NewestBackupDamaged, None, Some("b3"));
     drill.restore("b1");
-    assert_eq!(drill.debrief().against.first().unwrap().recommended, "b2");
+    assert_eq!(
+        drill.debrief().deviations.first().unwrap().recommended,
+        "b2"
+    );
     assert!(drill.page().contains("newest undamaged snapshot"));
 }
 
@@ -290,17 +293,17 @@ fn a_damaged_backup_is_never_recommended() {
 fn only_the_time_of_an_open_question_counts() {
     let mut drill = Drill::new();
     drill.wait(4);
-    drill.answer("course", Given::Text("restore".to_owned()));
+    drill.answer("course", GivenAnswer::Text("restore".to_owned()));
     drill.run();
     drill.wait(5);
     drill.confirm("shown");
     drill.wait(60);
     drill.settle();
     drill.wait(7);
-    drill.answer("backup", Given::Pick("b3".to_owned()));
+    drill.answer("backup", GivenAnswer::Pick("b3".to_owned()));
     drill.confirm("shown");
     drill.wait(30);
-    let request = drill.orders.remove(0);
+    let request = drill.actions.remove(0);
     let why = "b3 cannot be read".to_owned();
     drill.finish(&request, Outcome::Failed { why });
     drill.wait(8);
@@ -323,7 +326,7 @@ fn only_the_time_of_an_open_question_counts() {
 #[test]
 fn waiting_without_a_person_is_no_decision() {
     let mut drill = Drill::new();
-    drill.answer("course", Given::Text("restore".to_owned()));
+    drill.answer("course", GivenAnswer::Text("restore".to_owned()));
     drill.confirm("Choose what to do: Only a person can decide.");
     drill.settle();
     drill.wait(100);
@@ -342,7 +345,7 @@ fn waiting_without_a_person_is_no_decision() {
 fn going_back_is_a_decision_of_its_own() {
     let mut drill = Drill::new();
     drill.wait(9);
-    drill.ask(&Command::GoBack {
+    drill.send(&Command::GoBack {
         step: "seen".into(),
         reason: "m2 is back".to_owned(),
     });
@@ -362,9 +365,9 @@ fn going_back_is_a_decision_of_its_own() {
 fn the_diagnosis_ends_with_the_last_answer() {
     let mut drill = Drill::new();
     drill.wait(9);
-    drill.answer("course", Given::Text("look again".to_owned()));
+    drill.answer("course", GivenAnswer::Text("look again".to_owned()));
     drill.run();
-    drill.ask(&Command::GoBack {
+    drill.send(&Command::GoBack {
         step: "decide".into(),
         reason: "look again".to_owned(),
     });
@@ -408,11 +411,11 @@ fn each_person_has_only_their_own_time_at_a_question() {
     let mut drill = Drill::new();
     drill.up_to_the_backup();
     drill.wait(30);
-    drill.ask(&Command::Leave {
+    drill.send(&Command::Leave {
         why: "the engineer left".to_owned(),
     });
     drill.wait(100);
-    drill.written(Event::Noted {
+    drill.append(Event::Noted {
         text: format!("{}root on vm", engine::journal::TAKEN_OVER),
     });
     drill.leave_and_resume("bob", 0);
@@ -434,7 +437,7 @@ fn the_same_person_continues_unless_another_name_was_given() {
     let mut drill = Drill::new();
     drill.leave_and_resume("root", 50);
     assert_eq!(drill.debrief().people, ["Ann"]);
-    drill.record.joined.push(Joined {
+    drill.record.joined.push(LateParticipant {
         at_ms: drill.now.utc_ms,
         name: "Cy".to_owned(),
     });
@@ -445,10 +448,10 @@ fn the_same_person_continues_unless_another_name_was_given() {
 fn the_reaction_to_a_surprise_is_named() {
     let mut drill = Drill::new();
     drill.up_to_the_backup();
-    drill.answer("backup", Given::Pick("b3".to_owned()));
-    drill.happens(What::NewestBackupDamaged, None, Some("b3"));
+    drill.answer("backup", GivenAnswer::Pick("b3".to_owned()));
+    drill.trigger(SurpriseKind::NewestBackupDamaged, None, Some("b3"));
     drill.confirm("shown");
-    let request = drill.orders.remove(0);
+    let request = drill.actions.remove(0);
     let why = "b3 cannot be read".to_owned();
     drill.finish(&request, Outcome::Failed { why });
     drill.wait(12);
@@ -456,21 +459,21 @@ fn the_reaction_to_a_surprise_is_named() {
     let debrief = drill.debrief();
     let reaction = Reaction {
         after_ms: 12_000,
-        what: "Which backup?".to_owned(),
+        description: "Which backup?".to_owned(),
     };
-    let happening = debrief.happenings.first().unwrap();
+    let happening = debrief.incidents.first().unwrap();
     assert_eq!(happening.reaction, Some(reaction));
 
     let mut drill = Drill::new();
     drill.up_to_the_backup();
-    drill.happens(What::ColleagueStartsScheduler, Some("m2"), None);
+    drill.trigger(SurpriseKind::ColleagueStartsScheduler, Some("m2"), None);
     let event = Event::StepReopened {
         step: "stop".into(),
         why: "its result on m2 has changed: etcd runs".to_owned(),
         hosts: vec![HostName::from("m2")],
     };
     drill.state.apply(drill.now, &event).unwrap();
-    drill.written(event);
+    drill.append(event);
     drill.wait(24);
     drill.run();
     let page = drill.page();
@@ -487,14 +490,18 @@ fn the_reaction_to_a_surprise_is_named() {
 #[test]
 fn without_a_person_some_surprises_are_refused() {
     let surprise = |what| Surprise {
-        when: When::At(0),
+        when: SurpriseTrigger::At(0),
         what,
         host: None,
         damage: None,
     };
-    for what in [What::NewestBackupDamaged, What::HostReturns] {
-        let why = needs_person(&[surprise(What::HostDies), surprise(what)]).unwrap();
+    for what in [SurpriseKind::NewestBackupDamaged, SurpriseKind::HostReturns] {
+        let why =
+            why_person_is_needed(&[surprise(SurpriseKind::HostDies), surprise(what)]).unwrap();
         assert!(why.contains(&what.name()), "{why}");
     }
-    assert_eq!(needs_person(&[surprise(What::HostDies)]), None);
+    assert_eq!(
+        why_person_is_needed(&[surprise(SurpriseKind::HostDies)]),
+        None
+    );
 }

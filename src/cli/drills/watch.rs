@@ -22,17 +22,17 @@ use serde_json::Value;
 use super::{
     super::practice_system::RunningSystem,
     record::DrillRecord,
-    surprise::{Happened, Surprise, What, When},
+    surprise::{Surprise, SurpriseKind, SurpriseTrigger, TriggeredSurprise},
 };
 use engine::{
-    journal::{SessionDir, Sessions},
+    journal::{SessionDir, SessionStore},
     system_clock,
 };
-use practice::{Reply, Service, Verb};
-use session::Opened;
+use practice::{ControlReply, ControlVerb, PracticeService};
+use session::SessionStart;
 
 /// Time between two reads of the journal.
-const LOOK_EVERY: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The practice cluster of a drill.
 pub enum DrillCluster {
@@ -43,8 +43,8 @@ pub enum DrillCluster {
 
 impl DrillCluster {
     /// Opens the practice cluster of a session. Returns `None` for any other cluster.
-    pub fn of(opened: &Opened) -> Option<Self> {
-        if let Some(system) = RunningSystem::of(opened) {
+    pub fn for_session(opened: &SessionStart) -> Option<Self> {
+        if let Some(system) = RunningSystem::for_session(opened) {
             return Some(Self::Scripts(system));
         }
         let dir = opened.inventory.practice_directory()?;
@@ -67,10 +67,10 @@ impl DrillCluster {
         }
     }
 
-    pub fn down(&self) -> anyhow::Result<()> {
+    pub fn stop(&self) -> anyhow::Result<()> {
         match self {
             Self::Aurora(cluster) => Ok(cluster.down()?),
-            Self::Scripts(cluster) => cluster.down(),
+            Self::Scripts(cluster) => cluster.stop(),
         }
     }
 
@@ -79,35 +79,35 @@ impl DrillCluster {
         let host = surprise.host.as_deref().unwrap_or_default();
         match (self, surprise.what) {
             // `Watcher` kills the session itself.
-            (_, What::SessionKilled) => Ok(None),
-            (Self::Scripts(system), What::Damage) => {
+            (_, SurpriseKind::SessionKilled) => Ok(None),
+            (Self::Scripts(system), SurpriseKind::Damage) => {
                 let damage = surprise.damage.as_deref().unwrap_or_default();
                 system.damage(&[damage]).map(|_| None)
             }
             (Self::Scripts(system), what) => {
                 let printed = system.damage(&[&what.name(), host])?;
-                Ok((what == What::NewestBackupDamaged).then_some(printed))
+                Ok((what == SurpriseKind::NewestBackupDamaged).then_some(printed))
             }
-            (Self::Aurora(cluster), What::NewestBackupDamaged) => {
+            (Self::Aurora(cluster), SurpriseKind::NewestBackupDamaged) => {
                 let schedulers = cluster.plan().schedulers.iter();
                 let backups: Vec<PathBuf> = schedulers
                     .map(|scheduler| cluster.layout().home(&scheduler.name).backup_dir())
                     .collect();
-                damage(&backups).map(Some)
+                truncate_newest(&backups).map(Some)
             }
-            (Self::Aurora(cluster), What::DiskFills) => {
+            (Self::Aurora(cluster), SurpriseKind::DiskFills) => {
                 cluster.fill_disk(host)?;
                 Ok(None)
             }
             (Self::Aurora(cluster), what) => {
                 let (service, verb) = match what {
-                    What::HostDies => (Service::Machine, Verb::Stop),
-                    What::HostReturns => (Service::Machine, Verb::Start),
-                    _ => (Service::Scheduler, Verb::Start),
+                    SurpriseKind::HostDies => (PracticeService::Machine, ControlVerb::Stop),
+                    SurpriseKind::HostReturns => (PracticeService::Machine, ControlVerb::Start),
+                    _ => (PracticeService::Scheduler, ControlVerb::Start),
                 };
                 match cluster.service(host, service, verb)? {
-                    Reply::Refused { why } => bail!(why),
-                    Reply::Running { .. } | Reply::Stopped { .. } => Ok(None),
+                    ControlReply::Refused { why } => bail!(why),
+                    ControlReply::Running { .. } | ControlReply::Stopped { .. } => Ok(None),
                 }
             }
         }
@@ -115,7 +115,7 @@ impl DrillCluster {
 }
 
 /// Cuts the newest file in the middle, and returns its name.
-fn damage(dirs: &[PathBuf]) -> anyhow::Result<String> {
+fn truncate_newest(dirs: &[PathBuf]) -> anyhow::Result<String> {
     let files = dirs
         .iter()
         .filter_map(|dir| fs::read_dir(dir).ok())
@@ -143,12 +143,12 @@ fn damage(dirs: &[PathBuf]) -> anyhow::Result<String> {
 }
 
 /// The thread that triggers the surprises. Dropping this stops it.
-pub struct Watch {
+pub struct SurpriseThread {
     stop: Arc<AtomicBool>,
     thread: Option<JoinHandle<()>>,
 }
 
-impl Drop for Watch {
+impl Drop for SurpriseThread {
     fn drop(&mut self) {
         self.stop.store(true, Ordering::Relaxed);
         if let Some(thread) = self.thread.take() {
@@ -158,12 +158,12 @@ impl Drop for Watch {
 }
 
 /// Starts to watch a session, if its drill has surprises left.
-pub fn watch(
+pub fn spawn_watcher(
     cluster: DrillCluster,
-    sessions: &Sessions,
+    sessions: &SessionStore,
     id: &str,
     began_ms: i64,
-) -> anyhow::Result<Option<Watch>> {
+) -> anyhow::Result<Option<SurpriseThread>> {
     let dir = sessions.dir(id)?;
     let record = DrillRecord::read(dir.path())?.unwrap_or_default();
     if record.surprises.len() <= record.happened.len() {
@@ -175,20 +175,20 @@ pub fn watch(
         dir,
         record,
         began_ms,
-        read: 0,
-        steps: Steps::default(),
+        offset: 0,
+        steps: StepProgress::default(),
     };
     let stopped = Arc::clone(&stop);
     let thread = thread::Builder::new()
         .name("surprises".to_owned())
         .spawn(move || {
             while !stopped.load(Ordering::Relaxed) {
-                watcher.look();
-                thread::sleep(LOOK_EVERY);
+                watcher.poll();
+                thread::sleep(POLL_INTERVAL);
             }
         })
         .context("starting the surprises")?;
-    Ok(Some(Watch {
+    Ok(Some(SurpriseThread {
         stop,
         thread: Some(thread),
     }))
@@ -199,7 +199,7 @@ fn kill_session(dir: &SessionDir) {
     let Some(id) = dir.path().file_name() else {
         return;
     };
-    drop(ui::put_back());
+    drop(ui::restore_terminal());
     let options = std::env::args_os().filter(|word| word == "--plain" || word == "--headless");
     if let Ok(program) = std::env::current_exe() {
         // It returns only if it fails. Then the drill goes on without this event.
@@ -218,21 +218,21 @@ struct Watcher {
     record: DrillRecord,
     began_ms: i64,
     /// Bytes of the journal that were read.
-    read: u64,
-    steps: Steps,
+    offset: u64,
+    steps: StepProgress,
 }
 
 /// The steps that the journal has shown so far.
 #[derive(Default)]
-struct Steps {
+struct StepProgress {
     waiting: Vec<String>,
     done: Vec<String>,
     /// True once the session is over. Then nothing more happens.
     is_over: bool,
 }
 
-impl Steps {
-    fn take(&mut self, line: &[u8]) {
+impl StepProgress {
+    fn push_line(&mut self, line: &[u8]) {
         let Ok(record) = serde_json::from_slice::<Value>(line) else {
             return;
         };
@@ -243,25 +243,25 @@ impl Steps {
         self.is_over |= record.pointer("/event/ended").is_some();
     }
 
-    fn has_come(&self, when: &When, since_ms: i64) -> bool {
+    fn is_due(&self, when: &SurpriseTrigger, since_ms: i64) -> bool {
         match when {
             _ if self.is_over => false,
-            When::After(step) => self.done.contains(step),
-            When::While(step) => self.waiting.contains(step),
-            When::At(ms) => since_ms >= i64::try_from(*ms).unwrap_or(i64::MAX),
+            SurpriseTrigger::After(step) => self.done.contains(step),
+            SurpriseTrigger::While(step) => self.waiting.contains(step),
+            SurpriseTrigger::At(ms) => since_ms >= i64::try_from(*ms).unwrap_or(i64::MAX),
         }
     }
 }
 
 impl Watcher {
-    fn look(&mut self) {
+    fn poll(&mut self) {
         // The next call reads what this one could not.
-        drop(self.read_on());
+        drop(self.read_new_lines());
         let now = system_clock().utc_ms;
         for (number, surprise) in self.record.surprises.clone().into_iter().enumerate() {
             let mut happened = self.record.happened.iter();
             if happened.any(|past| past.number == number)
-                || !self.steps.has_come(&surprise.when, now - self.began_ms)
+                || !self.steps.is_due(&surprise.when, now - self.began_ms)
             {
                 continue;
             }
@@ -269,7 +269,7 @@ impl Watcher {
                 Ok(file) => (file, None),
                 Err(error) => (None, Some(format!("{error:#}"))),
             };
-            self.record.happened.push(Happened {
+            self.record.happened.push(TriggeredSurprise {
                 number,
                 at_ms: now,
                 what: surprise.what,
@@ -281,22 +281,22 @@ impl Watcher {
             // If this fails, the debrief lacks the event, and the drill goes on.
             let written = self.record.write(self.dir.path());
             // Without the record, the next process would kill the session again.
-            if surprise.what == What::SessionKilled && written.is_ok() {
+            if surprise.what == SurpriseKind::SessionKilled && written.is_ok() {
                 kill_session(&self.dir);
             }
         }
     }
 
     /// Reads the complete new lines of the journal.
-    fn read_on(&mut self) -> std::io::Result<()> {
+    fn read_new_lines(&mut self) -> std::io::Result<()> {
         let mut file = File::open(self.dir.journal())?;
-        file.seek(SeekFrom::Start(self.read))?;
+        file.seek(SeekFrom::Start(self.offset))?;
         let mut bytes = Vec::new();
         file.read_to_end(&mut bytes)?;
         for line in bytes.split_inclusive(|byte| *byte == b'\n') {
             if line.ends_with(b"\n") {
-                self.read += line.len() as u64;
-                self.steps.take(line);
+                self.offset += line.len() as u64;
+                self.steps.push_line(line);
             }
         }
         Ok(())
@@ -309,22 +309,22 @@ mod tests {
 
     #[test]
     fn a_surprise_comes_at_its_step_or_time() {
-        let mut steps = Steps::default();
-        steps.take(br#"{"event":{"step_ready":{"step":"commit"}}}"#);
-        steps.take(br#"{"event":{"step_done":{"step":"stop-schedulers"}}}"#);
-        steps.take(br#"{"event":"began"}"#);
-        steps.take(b"half a li");
+        let mut steps = StepProgress::default();
+        steps.push_line(br#"{"event":{"step_ready":{"step":"commit"}}}"#);
+        steps.push_line(br#"{"event":{"step_done":{"step":"stop-schedulers"}}}"#);
+        steps.push_line(br#"{"event":"began"}"#);
+        steps.push_line(b"half a li");
         for (when, has_come) in [
-            (When::After("stop-schedulers".to_owned()), true),
-            (When::After("commit".to_owned()), false),
-            (When::While("commit".to_owned()), true),
-            (When::At(5_000), true),
-            (When::At(5_001), false),
+            (SurpriseTrigger::After("stop-schedulers".to_owned()), true),
+            (SurpriseTrigger::After("commit".to_owned()), false),
+            (SurpriseTrigger::While("commit".to_owned()), true),
+            (SurpriseTrigger::At(5_000), true),
+            (SurpriseTrigger::At(5_001), false),
         ] {
-            assert_eq!(steps.has_come(&when, 5_000), has_come, "{when:?}");
+            assert_eq!(steps.is_due(&when, 5_000), has_come, "{when:?}");
         }
-        steps.take(br#"{"event":{"ended":{"outcome":"practice is UP"}}}"#);
-        assert!(!steps.has_come(&When::At(0), 5_000));
+        steps.push_line(br#"{"event":{"ended":{"outcome":"practice is UP"}}}"#);
+        assert!(!steps.is_due(&SurpriseTrigger::At(0), 5_000));
     }
 
     #[test]
@@ -333,9 +333,12 @@ mod tests {
         for (name, text) in [("backup-1", "older"), ("backup-2", "newest")] {
             fs::write(dir.path().join(name), text).unwrap();
         }
-        assert_eq!(damage(&[dir.path().to_owned()]).unwrap(), "backup-2");
+        assert_eq!(
+            truncate_newest(&[dir.path().to_owned()]).unwrap(),
+            "backup-2"
+        );
         assert_eq!(fs::read(dir.path().join("backup-1")).unwrap(), b"older");
         assert_eq!(fs::read(dir.path().join("backup-2")).unwrap(), b"new");
-        assert!(damage(&[dir.path().join("none")]).is_err());
+        assert!(truncate_newest(&[dir.path().join("none")]).is_err());
     }
 }

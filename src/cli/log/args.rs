@@ -44,14 +44,14 @@ pub fn after_help() -> String {
             "a directory or a file is missing or not readable",
         ),
         (
-            Exit::NotKnown,
+            Exit::Unknown,
             "unknown: too little can be read; `scan`: no known line",
         ),
-        (Exit::NotSound, Exit::NotSound.meaning()),
+        (Exit::BadReplica, Exit::BadReplica.meaning()),
         (Exit::Reinitialize, Exit::Reinitialize.meaning()),
         (Exit::Survivor, Exit::Survivor.meaning()),
-        (Exit::OneReplica, Exit::OneReplica.meaning()),
-        (Exit::NotTheLog, Exit::NotTheLog.meaning()),
+        (Exit::QuorumIntact, Exit::QuorumIntact.meaning()),
+        (Exit::LogHealthy, Exit::LogHealthy.meaning()),
     ];
     let lines = codes.map(|(exit, meaning)| format!("  {:>2}  {meaning}\n", exit.code()));
     format!("Exit codes:\n{}", lines.concat())

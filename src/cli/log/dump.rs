@@ -7,26 +7,26 @@ use clap::Args;
 use serde_json::json;
 
 use super::{
-    inspect::{Library, without_end_slashes},
+    inspect::{LevelDbArg, trim_end_slashes},
     inspect_text::wrapped,
 };
 use crate::{
     cli::{
         args::bad_input,
         output::{print, print_exact},
-        page::Page,
+        page::TextPage,
     },
     exit::Exit,
 };
-use hosts::Disk;
+use hosts::LocalDirectory;
 use logs::replog::{
-    Inspection, MesosView, Span, Summary, content::Line, inspect_as, spans_of, subtract,
-    verdict::one_line,
+    MesosView, PositionSpan, ReplicaInspection, ReplicaSummary, content::PositionInfo, inspect_as,
+    spans_of, subtract, verdict::describe_replica,
 };
 use text::words;
 
 /// Bytes to print at once.
-const CHUNK: usize = 64 * 1024;
+const CHUNK_BYTES: usize = 64 * 1024;
 
 #[derive(Debug, Args)]
 pub struct DumpArgs {
@@ -43,31 +43,31 @@ pub struct DumpArgs {
     #[arg(long)]
     json: bool,
     /// The version of LevelDB that opens the log.
-    #[arg(long, value_enum, default_value_t = Library::Bundled)]
-    leveldb: Library,
+    #[arg(long, value_enum, default_value_t = LevelDbArg::Bundled)]
+    leveldb: LevelDbArg,
 }
 
 /// Prints the positions of a replica.
 pub(super) fn dump(args: &DumpArgs) -> anyhow::Result<Exit> {
-    let dir = without_end_slashes(&args.dir);
-    let source = Disk::new(Path::new(&dir));
-    let inspection = inspect_as(&source, args.leveldb.profile());
+    let dir = trim_end_slashes(&args.dir);
+    let source = LocalDirectory::new(Path::new(&dir));
+    let inspection = inspect_as(&source, args.leveldb.version());
     let view = &inspection.mesos_view;
     if let Some(finding) = inspection.finding("directory-unreadable") {
-        return Err(Exit::Unreadable.because(format!("{dir}: {}", finding.message)));
+        return Err(Exit::Unreadable.error(format!("{dir}: {}", finding.message)));
     }
     if !inspection.summary.exists {
         let why =
             format!("{dir} does not exist. Check the path (-native_log_file_path) and the host");
-        return Err(Exit::Unreadable.because(why));
+        return Err(Exit::Unreadable.error(why));
     }
     let present = inspection
         .actions()
         .iter()
-        .chain(inspection.hidden())
+        .chain(inspection.hidden_actions())
         .map(|stored| stored.action.position);
     let (first, last) = (present.clone().min(), present.max());
-    let range = Span::new(
+    let range = PositionSpan::new(
         args.from.or(view.begin).or(first).unwrap_or(0),
         args.to.or(view.end.max(last)).unwrap_or(0),
     );
@@ -79,22 +79,27 @@ pub(super) fn dump(args: &DumpArgs) -> anyhow::Result<Exit> {
         return Err(bad_input(why));
     }
     if !args.json {
-        heading(&inspection.summary)?;
+        print_heading(&inspection.summary)?;
     }
     if view.opens || !inspection.actions().is_empty() {
-        rows(&source, &inspection, range, args.json)?;
+        print_positions(&source, &inspection, range, args.json)?;
     }
-    hidden(&source, &inspection, range, args.json)?;
+    print_hidden(&source, &inspection, range, args.json)?;
     Ok(match view {
         MesosView { certain: false, .. } => Exit::Unreadable,
         MesosView { opens: true, .. } => Exit::Done,
-        _ => Exit::NotSound,
+        _ => Exit::BadReplica,
     })
 }
 
 /// Prints positions in the files that no replica would see.
-fn hidden(source: &Disk, inspection: &Inspection, range: Span, json: bool) -> anyhow::Result<()> {
-    let mut hidden = inspection.hidden().iter();
+fn print_hidden(
+    source: &LocalDirectory,
+    inspection: &ReplicaInspection,
+    range: PositionSpan,
+    json: bool,
+) -> anyhow::Result<()> {
+    let mut hidden = inspection.hidden_actions().iter();
     if !hidden.any(|stored| range.contains(stored.action.position)) {
         return Ok(());
     }
@@ -104,54 +109,62 @@ fn hidden(source: &Disk, inspection: &Inspection, range: Span, json: bool) -> an
             "Also in the files, but hidden from a replica that opens this directory:",
         ))?;
     }
-    let mut rows = Rows::default();
-    inspection.hidden_lines(source, range, &mut |line| {
-        rows.add(&held_row(&line, json, true));
+    let mut rows = RowPrinter::default();
+    inspection.describe_hidden_positions(source, range, &mut |line| {
+        rows.add(&position_row(&line, json, true));
     });
-    rows.end()
+    rows.finish()
 }
 
 /// Prints rows in large pieces. Stops after the first error.
 #[derive(Default)]
-struct Rows {
-    waiting: String,
-    failed: Option<anyhow::Error>,
+struct RowPrinter {
+    buffer: String,
+    error: Option<anyhow::Error>,
 }
 
-impl Rows {
+impl RowPrinter {
     fn add(&mut self, row: &str) {
-        self.waiting.push_str(row);
-        if self.waiting.len() > CHUNK {
-            let rows = std::mem::take(&mut self.waiting);
-            if self.failed.is_none() {
-                self.failed = print_exact(&rows).err();
+        self.buffer.push_str(row);
+        if self.buffer.len() > CHUNK_BYTES {
+            let rows = std::mem::take(&mut self.buffer);
+            if self.error.is_none() {
+                self.error = print_exact(&rows).err();
             }
         }
     }
 
-    fn end(self) -> anyhow::Result<()> {
-        self.failed.map_or_else(|| print_exact(&self.waiting), Err)
+    fn finish(self) -> anyhow::Result<()> {
+        self.error.map_or_else(|| print_exact(&self.buffer), Err)
     }
 }
 
-fn heading(summary: &Summary) -> anyhow::Result<()> {
-    let mut page = Page::default();
-    page.words("", &format!("{}: {}", summary.path, one_line(summary)));
+fn print_heading(summary: &ReplicaSummary) -> anyhow::Result<()> {
+    let mut page = TextPage::default();
+    page.hanging(
+        "",
+        &format!("{}: {}", summary.path, describe_replica(summary)),
+    );
     if !summary.mesos_view.opens && summary.mesos_view.certain {
-        page.words(
+        page.hanging(
             "",
             "No replica can open it. These positions can still be read from its files:",
         );
     }
     page.line(&format!(
         "{}contents",
-        columns("position", "state", "kind", "bytes")
+        format_columns("position", "state", "kind", "bytes")
     ));
     print(page.text())
 }
 
 /// Prints the positions in a range, with the gaps between them. There are no gaps after the end of the log.
-fn rows(source: &Disk, inspection: &Inspection, range: Span, json: bool) -> anyhow::Result<()> {
+fn print_positions(
+    source: &LocalDirectory,
+    inspection: &ReplicaInspection,
+    range: PositionSpan,
+    json: bool,
+) -> anyhow::Result<()> {
     let view = &inspection.mesos_view;
     let present = spans_of(
         inspection
@@ -163,39 +176,39 @@ fn rows(source: &Disk, inspection: &Inspection, range: Span, json: bool) -> anyh
         .end
         .or_else(|| present.last().map(|span| span.last))
         .unwrap_or(0);
-    let known = Span::new(
+    let known = PositionSpan::new(
         range.first.max(view.begin.unwrap_or(0)),
         range.last.min(end),
     );
     let mut gaps = subtract(known, &present).into_iter().peekable();
 
-    let mut rows = Rows::default();
-    inspection.lines(source, range, &mut |line| {
+    let mut rows = RowPrinter::default();
+    inspection.describe_positions(source, range, &mut |line| {
         while let Some(span) = gaps.next_if(|span| span.first < line.position) {
             rows.add(&gap_row(span, json, view.certain));
         }
-        rows.add(&held_row(&line, json, false));
+        rows.add(&position_row(&line, json, false));
     });
     gaps.for_each(|span| rows.add(&gap_row(span, json, view.certain)));
-    rows.end()
+    rows.finish()
 }
 
 /// Formats the columns before the contents of a position.
-fn columns(position: &str, state: &str, kind: &str, bytes: &str) -> String {
+fn format_columns(position: &str, state: &str, kind: &str, bytes: &str) -> String {
     format!("{position:>10}  {state:<8}  {kind:<8}  {bytes:>8}  ")
 }
 
 /// Formats a position. `hidden` means that no replica would see it.
-fn held_row(line: &Line, json: bool, hidden: bool) -> String {
+fn position_row(line: &PositionInfo, json: bool, hidden: bool) -> String {
     if json {
         let value = json!({
             "position": line.position,
-            "state": state(line),
+            "state": position_state(line),
             "promised": line.promised,
             "performed": line.performed,
             "kind": line.kind,
             "bytes": line.bytes,
-            "holds": contents(line),
+            "holds": describe_contents(line),
             "hidden": hidden,
         });
         return format!("{value}\n");
@@ -206,12 +219,17 @@ fn held_row(line: &Line, json: bool, hidden: bool) -> String {
         .unwrap_or_default();
     let kind = line.kind.as_deref().unwrap_or_default().to_lowercase();
     wrapped(
-        &columns(&line.position.to_string(), state(line), &kind, &bytes),
-        &contents(line),
+        &format_columns(
+            &line.position.to_string(),
+            position_state(line),
+            &kind,
+            &bytes,
+        ),
+        &describe_contents(line),
     )
 }
 
-fn gap_row(span: Span, json: bool, certain: bool) -> String {
+fn gap_row(span: PositionSpan, json: bool, certain: bool) -> String {
     let (code, state, what) = if certain {
         ("hole", "HOLE", "missing")
     } else {
@@ -223,12 +241,12 @@ fn gap_row(span: Span, json: bool, certain: bool) -> String {
     }
     let count = words::count(span.count(), "position");
     wrapped(
-        &columns(&span.first.to_string(), state, "", ""),
+        &format_columns(&span.first.to_string(), state, "", ""),
         &format!("{count} {what}"),
     )
 }
 
-fn state(line: &Line) -> &'static str {
+fn position_state(line: &PositionInfo) -> &'static str {
     match (line.learned, &line.kind) {
         (true, _) => "learned",
         (false, Some(_)) => "written",
@@ -237,10 +255,10 @@ fn state(line: &Line) -> &'static str {
 }
 
 /// Describes the contents of a position.
-fn contents(line: &Line) -> String {
+fn describe_contents(line: &PositionInfo) -> String {
     let taken = line
         .timestamp_ms
-        .map(|ms| format!("taken {}", words::moment(ms)));
+        .map(|ms| format!("taken {}", words::utc_time(ms)));
     let parts = [
         line.class.clone(),
         (!line.note.is_empty()).then(|| line.note.clone()),

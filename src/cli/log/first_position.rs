@@ -8,16 +8,16 @@ use std::{fs, path::Path};
 use clap::Args;
 use serde::Deserialize;
 
-use super::inspect::without_end_slashes;
+use super::inspect::trim_end_slashes;
 use crate::cli::args::bad_input;
-use hosts::Disk;
-use logs::replog::{Begin, BeginError, OldEnds, Summary, inspect};
+use hosts::LocalDirectory;
+use logs::replog::{FirstPosition, FirstPositionError, OldEnds, ReplicaSummary, inspect};
 
 /// Largest file with the output of `log inspect`.
-const PRINTED_MAX: u64 = 64 << 20;
+const INSPECT_JSON_BYTES_MAX: u64 = 64 << 20;
 
 #[derive(Debug, Args)]
-pub(super) struct BeginArgs {
+pub(super) struct FirstPositionArgs {
     /// Begin at this position, the same on every host. It must lie beyond the end of every old replica, or a host that
     /// returns later can bring the old state back.
     #[arg(long, value_name = "POSITION")]
@@ -30,25 +30,29 @@ pub(super) struct BeginArgs {
 
 /// The part of the output of `log inspect --json` that is needed.
 #[derive(Deserialize)]
-struct Printed {
-    directories: Vec<Summary>,
+struct InspectJson {
+    directories: Vec<ReplicaSummary>,
 }
 
-impl BeginArgs {
+impl FirstPositionArgs {
     /// Returns the first position, if an option sets it.
-    pub fn position(&self) -> anyhow::Result<Option<Begin>> {
-        let begin = self.begin.map(Begin::at).transpose().map_err(too_far)?;
+    pub fn position(&self) -> anyhow::Result<Option<FirstPosition>> {
+        let begin = self
+            .begin
+            .map(FirstPosition::new)
+            .transpose()
+            .map_err(out_of_range)?;
         if self.beyond.is_empty() {
             return Ok(begin);
         }
-        let old = self.old()?;
+        let old = self.old_ends()?;
         let Some(begin) = begin else {
-            return old.begin().map(Some).map_err(too_far);
+            return old.safe_first_position().map(Some).map_err(out_of_range);
         };
         if old.is_behind(begin) {
             return Ok(Some(begin));
         }
-        let safe = old.begin().map_err(too_far)?.position();
+        let safe = old.safe_first_position().map_err(out_of_range)?.position();
         Err(bad_input(format!(
             "--begin {}: an old replica ends at position {} and has promised {}; begin at {safe} or later",
             begin.position(),
@@ -58,17 +62,19 @@ impl BeginArgs {
     }
 
     /// Returns the ends of the old replicas.
-    fn old(&self) -> anyhow::Result<OldEnds> {
-        let mut summaries: Vec<Summary> = Vec::new();
+    fn old_ends(&self) -> anyhow::Result<OldEnds> {
+        let mut summaries: Vec<ReplicaSummary> = Vec::new();
         for name in &self.beyond {
             let path = Path::new(name);
             if path.is_dir() {
-                summaries.push(inspect(&Disk::new(Path::new(&without_end_slashes(name)))).summary);
+                summaries.push(
+                    inspect(&LocalDirectory::new(Path::new(&trim_end_slashes(name)))).summary,
+                );
             } else {
-                summaries.extend(printed(path)?);
+                summaries.extend(read_inspect_json(path)?);
             }
         }
-        let old = OldEnds::of(
+        let old = OldEnds::from_replicas(
             summaries
                 .iter()
                 .map(|summary| (summary.path.as_str(), Some(summary))),
@@ -88,21 +94,21 @@ impl BeginArgs {
     }
 }
 
-fn too_far(error: BeginError) -> anyhow::Error {
+fn out_of_range(error: FirstPositionError) -> anyhow::Error {
     bad_input(error.to_string())
 }
 
-fn printed(path: &Path) -> anyhow::Result<Vec<Summary>> {
+fn read_inspect_json(path: &Path) -> anyhow::Result<Vec<ReplicaSummary>> {
     let shown = path.display();
     let metadata =
         fs::metadata(path).map_err(|error| bad_input(format!("reading {shown}: {error}")))?;
-    if !metadata.is_file() || metadata.len() > PRINTED_MAX {
+    if !metadata.is_file() || metadata.len() > INSPECT_JSON_BYTES_MAX {
         return Err(bad_input(format!(
             "{shown} is neither a replica's directory nor output of `log inspect --json`"
         )));
     }
     let bytes = fs::read(path).map_err(|error| bad_input(format!("reading {shown}: {error}")))?;
-    let printed: Printed = serde_json::from_slice(&bytes).map_err(|error| {
+    let printed: InspectJson = serde_json::from_slice(&bytes).map_err(|error| {
         bad_input(format!(
             "{shown} is not output of `log inspect --json`: {error}"
         ))

@@ -3,15 +3,17 @@
 use clap::Args;
 use serde_json::json;
 
-use super::new_log::{NewLogArgs, Planned, files_json, heading, make, plan};
+use super::new_log::{NewLogArgs, NewLogPlan, create_log, files_json, heading, plan};
 use crate::{
     cli::{
         output::{print, print_json},
-        page::Page,
+        page::TextPage,
     },
     exit::Exit,
 };
-use logs::replog::{Begin, NewFile, Status, Summary, begun_files, initialized_files};
+use logs::replog::{
+    FirstPosition, NewFile, ReplicaSummary, VotingStatus, files_beginning_at, initialized_files,
+};
 use text::digest::sha256_hex;
 use text::words;
 
@@ -28,27 +30,27 @@ pub struct InitArgs {
 pub(super) fn init(InitArgs { dir, new_log: args }: &InitArgs) -> anyhow::Result<Exit> {
     let begin = args.begin.position()?;
     let planned = plan(dir, args)?;
-    let files = begin.map_or_else(initialized_files, begun_files);
+    let files = begin.map_or_else(initialized_files, files_beginning_at);
     if !args.dry_run {
-        make(&planned, &files, &|summary| is_new(summary, begin))?;
+        create_log(&planned, &files, &|summary| is_blank_log(summary, begin))?;
     }
-    report(args, &planned, begin, &files)?;
+    print_report(args, &planned, begin, &files)?;
     Ok(Exit::Done)
 }
 
 /// Returns whether a log votes, begins at the right position, and has no entries.
-fn is_new(summary: &Summary, begin: Option<Begin>) -> bool {
+fn is_blank_log(summary: &ReplicaSummary, begin: Option<FirstPosition>) -> bool {
     let view = &summary.mesos_view;
-    view.status == Some(Status::Voting)
-        && view.written() == 0
-        && view.begun_at == begin.map(Begin::position)
-        && summary.damage().is_none()
+    view.status == Some(VotingStatus::Voting)
+        && view.written_actions() == 0
+        && view.begun_at == begin.map(FirstPosition::position)
+        && summary.first_damage().is_none()
 }
 
-fn report(
+fn print_report(
     args: &NewLogArgs,
-    planned: &Planned,
-    begin: Option<Begin>,
+    planned: &NewLogPlan,
+    begin: Option<FirstPosition>,
     files: &[NewFile],
 ) -> anyhow::Result<()> {
     let path = planned.target.display().to_string();
@@ -84,31 +86,31 @@ fn report(
     );
     page.field("owner", &format!("{owner}; mode {:04o}", planned.mode));
     for (name, bytes) in files {
-        page.words(
+        page.hanging(
             "  ",
             &format!("{name}, {}", words::count(bytes.len() as u64, "byte")),
         );
-        page.words("    sha256 ", &sha256_hex(bytes));
+        page.hanging("    sha256 ", &sha256_hex(bytes));
     }
     if !args.dry_run {
-        page.words(
+        page.hanging(
             "",
             "Initialize all replicas or none: two empty ones outvote one that still has data.",
         );
-        elsewhere(&mut page, &path, begin);
+        add_advice_for_other_hosts(&mut page, &path, begin);
     }
     print(page.text())
 }
 
 /// Adds what to do on the other hosts.
-fn elsewhere(page: &mut Page, path: &str, begin: Option<Begin>) {
+fn add_advice_for_other_hosts(page: &mut TextPage, path: &str, begin: Option<FirstPosition>) {
     let Some(begin) = begin else {
         let text = "Is a host dead? When it comes back, its old log can undo the new one. Prevent that: begin the new log \
                     beyond the old one (--beyond, --begin).";
-        page.words("", text);
+        page.hanging("", text);
         return;
     };
-    page.words("", "Begin it at the same position on every other host:");
+    page.hanging("", "Begin it at the same position on every other host:");
     let position = begin.position().to_string();
     page.command(&["firstlight", "log", "init", path, "--begin", &position]);
 }

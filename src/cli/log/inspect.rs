@@ -5,26 +5,26 @@ use std::{collections::BTreeMap, ffi::OsString, path::Path};
 use clap::{Args, ValueEnum};
 
 use super::{
-    inspect_report::{InspectOptions, report},
+    inspect_report::{InspectOptions, build_report},
     inspect_text,
 };
 use crate::{
     cli::{
         args::bad_input,
         output::{print, print_json},
-        suggested_command::{Kept, way_on},
+        suggested_command::{DirContents, suggest_command},
     },
     exit::Exit,
 };
 use logs::replog::{
-    NOT_A_LOG, Profile,
-    verdict::{Answer, Answers},
+    LevelDbVersion, NOT_A_LOG,
+    verdict::{TriageAnswer, TriageAnswers},
 };
 
 /// Logs with fewer bytes have no state.
-const HOLDS_BYTES: u64 = 4 << 10;
+const STATE_BYTES_MIN: u64 = 4 << 10;
 /// Larger files are compared by name and size only.
-const COMPARED_BYTES: u64 = 4 << 20;
+const COMPARED_BYTES_MAX: u64 = 4 << 20;
 
 #[derive(Debug, Args)]
 pub struct InspectArgs {
@@ -47,8 +47,8 @@ pub struct InspectArgs {
     #[arg(long)]
     user: Option<String>,
     /// The version of LevelDB that opens the log. Versions differ in what they silently drop.
-    #[arg(long, value_enum, default_value_t = Library::Bundled)]
-    leveldb: Library,
+    #[arg(long, value_enum, default_value_t = LevelDbArg::Bundled)]
+    leveldb: LevelDbArg,
     /// The log file of a scheduler, as for `log scan`: it shows who leads. Repeat the option for each host.
     #[arg(long, value_name = "[HOST=]FILE")]
     logs: Vec<String>,
@@ -57,19 +57,19 @@ pub struct InspectArgs {
     #[arg(long, requires = "logs")]
     zone: Option<String>,
     /// Your own answer: does the leader keep changing?
-    #[arg(long, value_enum, default_value_t = AnswerWord::Unsure)]
-    failing_over: AnswerWord,
+    #[arg(long, value_enum, default_value_t = AnswerArg::Unsure)]
+    failing_over: AnswerArg,
     /// Your own answer: do the logs show unusual replica messages?
-    #[arg(long, value_enum, default_value_t = AnswerWord::Unsure)]
-    unusual_messages: AnswerWord,
+    #[arg(long, value_enum, default_value_t = AnswerArg::Unsure)]
+    unusual_messages: AnswerArg,
     /// Your own answer: is the log missing or corrupt on any replica?
-    #[arg(long, value_enum, default_value_t = AnswerWord::Unsure)]
-    log_corrupt: AnswerWord,
+    #[arg(long, value_enum, default_value_t = AnswerArg::Unsure)]
+    log_corrupt: AnswerArg,
 }
 
 /// The LevelDB that Mesos was built with.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub(super) enum Library {
+pub(super) enum LevelDbArg {
     /// Mesos up to 1.2.
     #[value(name = "1.4")]
     Old,
@@ -81,16 +81,16 @@ pub(super) enum Library {
     Distribution,
 }
 
-impl Library {
-    pub fn profile(self) -> Profile {
+impl LevelDbArg {
+    pub fn version(self) -> LevelDbVersion {
         match self {
-            Self::Old => Profile::Leveldb14,
-            Self::Bundled => Profile::Leveldb119,
-            Self::Distribution => Profile::Leveldb123,
+            Self::Old => LevelDbVersion::Leveldb14,
+            Self::Bundled => LevelDbVersion::Leveldb119,
+            Self::Distribution => LevelDbVersion::Leveldb123,
         }
     }
 
-    pub fn name(self) -> &'static str {
+    pub fn description(self) -> &'static str {
         match self {
             Self::Old => "1.4, bundled with Mesos up to 1.2",
             Self::Bundled => "1.19, bundled with Mesos since 1.3",
@@ -100,42 +100,38 @@ impl Library {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-enum AnswerWord {
+enum AnswerArg {
     Yes,
     No,
     Unsure,
 }
 
-impl From<AnswerWord> for Answer {
-    fn from(word: AnswerWord) -> Self {
+impl From<AnswerArg> for TriageAnswer {
+    fn from(word: AnswerArg) -> Self {
         match word {
-            AnswerWord::Yes => Self::Yes,
-            AnswerWord::No => Self::No,
-            AnswerWord::Unsure => Self::Unsure,
+            AnswerArg::Yes => Self::Yes,
+            AnswerArg::No => Self::No,
+            AnswerArg::Unsure => Self::Unsure,
         }
     }
 }
 
 /// Prints each directory and, for several, the verdict.
 pub(super) fn inspect(args: &InspectArgs) -> anyhow::Result<Exit> {
-    let dirs: Vec<String> = args
-        .dirs
-        .iter()
-        .map(|dir| without_end_slashes(dir))
-        .collect();
-    if let Some((first, second)) = two_names_of_one(&dirs) {
+    let dirs: Vec<String> = args.dirs.iter().map(|dir| trim_end_slashes(dir)).collect();
+    if let Some((first, second)) = find_duplicate_directory(&dirs) {
         let why =
             format!("{first} and {second} are the same directory: name each replica only once");
         return Err(bad_input(why));
     }
     if dirs.len() > 1 && !dirs.iter().any(|dir| Path::new(dir).exists()) {
         let why = "none of these directories exists. Check the paths (-native_log_file_path) and the host";
-        return Err(Exit::Unreadable.because(why));
+        return Err(Exit::Unreadable.error(why));
     }
     let copies = if args.alike {
         Vec::new()
     } else {
-        copies(&dirs)
+        find_equal_directories(&dirs)
     };
     for (first, second) in &copies {
         tell!(
@@ -147,15 +143,15 @@ pub(super) fn inspect(args: &InspectArgs) -> anyhow::Result<Exit> {
             "firstlight: {file} is a file, but a replica's log is a directory. Unpack an archive first"
         );
     }
-    let logs = super::scan::summaries(&args.logs, args.zone.as_deref())?;
-    let inspected = report(&InspectOptions {
+    let logs = super::scan::summarize_logs(&args.logs, args.zone.as_deref())?;
+    let inspected = build_report(&InspectOptions {
         logs: &logs,
         dirs: &dirs,
         copies: &copies,
         quorum: args.quorum,
         user: args.user.as_deref(),
         library: args.leveldb,
-        answers: Answers {
+        answers: TriageAnswers {
             failing_over: args.failing_over.into(),
             unusual_messages: args.unusual_messages.into(),
             log_corrupt: args.log_corrupt.into(),
@@ -169,15 +165,16 @@ pub(super) fn inspect(args: &InspectArgs) -> anyhow::Result<Exit> {
     let not_logs = inspected
         .directories
         .iter()
-        .filter(|dir| dir.summary.has(NOT_A_LOG));
-    for hint in not_logs.filter_map(|dir| way_on(&dir.summary.path, Kept::Replica)) {
+        .filter(|dir| dir.summary.has_finding(NOT_A_LOG));
+    for hint in not_logs.filter_map(|dir| suggest_command(&dir.summary.path, DirContents::Replica))
+    {
         tell!("firstlight: {hint}");
     }
     Ok(inspected.exit())
 }
 
 /// Finds two names for one directory.
-fn two_names_of_one(dirs: &[String]) -> Option<(&str, &str)> {
+fn find_duplicate_directory(dirs: &[String]) -> Option<(&str, &str)> {
     let mut by_real_path = BTreeMap::new();
     dirs.iter().map(String::as_str).find_map(|dir| {
         let real = std::fs::canonicalize(dir).ok()?;
@@ -186,14 +183,14 @@ fn two_names_of_one(dirs: &[String]) -> Option<(&str, &str)> {
 }
 
 /// LevelDB's text files and its lock, which are not part of the log.
-const BESIDE_THE_LOG: [&str; 3] = ["LOG", "LOG.old", "LOCK"];
+const IGNORED_FILES: [&str; 3] = ["LOG", "LOG.old", "LOCK"];
 
 /// Returns pairs of equal directories. Empty logs do not count, because they are always equal.
-fn copies(dirs: &[String]) -> Vec<(&str, &str)> {
+fn find_equal_directories(dirs: &[String]) -> Vec<(&str, &str)> {
     let logs: Vec<_> = dirs
         .iter()
-        .filter_map(|dir| Some((dir.as_str(), log_files(dir)?)))
-        .filter(|(_, files)| files.values().sum::<u64>() > HOLDS_BYTES)
+        .filter_map(|dir| Some((dir.as_str(), file_sizes(dir)?)))
+        .filter(|(_, files)| files.values().sum::<u64>() > STATE_BYTES_MIN)
         .collect();
     let mut pairs = Vec::new();
     for (index, (first, files)) in logs.iter().enumerate() {
@@ -207,14 +204,14 @@ fn copies(dirs: &[String]) -> Vec<(&str, &str)> {
 }
 
 /// Returns the files of a log with their sizes.
-fn log_files(dir: &str) -> Option<BTreeMap<OsString, u64>> {
+fn file_sizes(dir: &str) -> Option<BTreeMap<OsString, u64>> {
     let mut files = BTreeMap::new();
     for entry in std::fs::read_dir(dir).ok()?.flatten() {
         let name = entry.file_name();
         if let Ok(metadata) = entry.metadata()
             && metadata.is_file()
             && metadata.len() > 0
-            && !BESIDE_THE_LOG.iter().any(|ignored| name == *ignored)
+            && !IGNORED_FILES.iter().any(|ignored| name == *ignored)
         {
             files.insert(name, metadata.len());
         }
@@ -226,7 +223,7 @@ fn log_files(dir: &str) -> Option<BTreeMap<OsString, u64>> {
 fn have_same_contents(first: &str, second: &str, files: &BTreeMap<OsString, u64>) -> bool {
     files
         .iter()
-        .filter(|(_, bytes)| **bytes <= COMPARED_BYTES)
+        .filter(|(_, bytes)| **bytes <= COMPARED_BYTES_MAX)
         .all(|(name, _)| {
             let [first, second] =
                 [first, second].map(|dir| std::fs::read(Path::new(dir).join(name)).ok());
@@ -235,7 +232,7 @@ fn have_same_contents(first: &str, second: &str, files: &BTreeMap<OsString, u64>
 }
 
 /// Removes slashes at the end, as Mesos does.
-pub(super) fn without_end_slashes(dir: &str) -> String {
+pub(super) fn trim_end_slashes(dir: &str) -> String {
     let cut = dir.trim_end_matches('/');
     if cut.is_empty() { dir } else { cut }.to_owned()
 }

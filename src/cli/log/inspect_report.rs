@@ -5,29 +5,33 @@ use std::{collections::BTreeMap, path::Path};
 use schemars::{JsonSchema, Schema, schema_for};
 use serde::Serialize;
 
-use super::{directory_info::surround, inspect::Library};
+use super::{directory_info::read_directory_info, inspect::LevelDbArg};
 use crate::exit::Exit;
-use hosts::Disk;
-use logs::logscan::{HostLogSummary, leadership, messages};
+use hosts::LocalDirectory;
+use logs::logscan::{HostLogSummary, judge_leadership, unusual_messages};
 use logs::replog::{
-    ComparedReplica, Comparison, Finding, Inspection, Lock, NOT_A_LOG, ReplicaGroup, Status,
-    Summary, Surroundings, compare, inspect_as,
-    verdict::{AnswerCheck, Answers, Decision, Evidence, Reason, Replica, Values, Verdict, judge},
+    ComparedReplica, DirectoryInfo, LockStatus, LogFinding, NOT_A_LOG, ReplicaComparison,
+    ReplicaGroup, ReplicaInspection, ReplicaSummary, VotingStatus, compare, inspect_as,
+    verdict::{
+        AnswerCheck, LogDecision, LogVerdict, ReplicaEvidence, TriageAnswers, ValueDigests,
+        VerdictInput, VerdictReason, judge,
+    },
 };
 
 /// If the last writes of several directories differ by a time in this range, they are copies of running replicas, made
 /// one after the other.
-const MOMENT_MS: i64 = 5_000;
+const SIMULTANEOUS_MS: i64 = 5_000;
 const COPIED_WITHIN_MS: i64 = 15 * 60_000;
 
 /// One directory: what a replica would find in it, Aurora's contents, and its surroundings.
 #[derive(Serialize, JsonSchema)]
-pub(super) struct Directory {
+#[schemars(rename = "Directory")]
+pub(super) struct InspectedDirectory {
     /// The contents.
     #[serde(flatten)]
-    pub summary: Summary,
+    pub summary: ReplicaSummary,
     /// Owner, mode, free space, newest write, lock.
-    pub surroundings: Surroundings,
+    pub surroundings: DirectoryInfo,
     /// True if the log is good, but its owner, its mode or its disk is wrong.
     #[serde(skip)]
     pub only_hindered: bool,
@@ -35,7 +39,8 @@ pub(super) struct Directory {
 
 /// The assumptions of the verdict.
 #[derive(Serialize, JsonSchema)]
-pub(super) struct Assumed {
+#[schemars(rename = "Assumed")]
+pub(super) struct Assumptions {
     /// The quorum (`-native_log_quorum_size`).
     pub quorum: u32,
     /// Whether the quorum was given as an option. Otherwise it is the majority of the directories.
@@ -48,7 +53,8 @@ pub(super) struct Assumed {
 
 /// The verdict over several directories.
 #[derive(Serialize, JsonSchema)]
-pub(super) struct Judged {
+#[schemars(rename = "Judged")]
+pub(super) struct InspectVerdict {
     /// `healthy`, `reinitialize`, `survivor`, `one_replica`, `not_the_log` or `cannot_tell`.
     pub decision: String,
     /// The directory that the decision is about, for `survivor` and `one_replica`.
@@ -56,7 +62,7 @@ pub(super) struct Judged {
     /// The decision in words.
     pub headline: String,
     /// The reasons: first the decisive one, then each directory.
-    pub reasons: Vec<Reason>,
+    pub reasons: Vec<VerdictReason>,
     /// Missing information.
     pub missing: Vec<String>,
     /// The engineer's answers, compared with the evidence.
@@ -67,24 +73,25 @@ pub(super) struct Judged {
 
 /// The output of `log inspect --json`.
 #[derive(Serialize, JsonSchema)]
-pub(super) struct Report {
+#[schemars(rename = "Report")]
+pub(super) struct InspectReport {
     /// The directories, in the order in which they were named.
-    pub directories: Vec<Directory>,
+    pub directories: Vec<InspectedDirectory>,
     /// The comparison of several directories, position by position.
-    pub comparison: Option<Comparison>,
+    pub comparison: Option<ReplicaComparison>,
     /// The recommendation, if several directories were named.
-    pub verdict: Option<Judged>,
+    pub verdict: Option<InspectVerdict>,
     /// The assumptions of the verdict.
-    pub assumed: Assumed,
+    pub assumed: Assumptions,
     #[serde(skip)]
-    decision: Option<Decision>,
+    decision: Option<LogDecision>,
     /// Whether an owner, a mode or a disk prevents a replica from working.
     #[serde(skip)]
     hindered: bool,
 }
 
 pub fn schema() -> Schema {
-    schema_for!(Report)
+    schema_for!(InspectReport)
 }
 
 pub(super) struct InspectOptions<'a> {
@@ -93,56 +100,59 @@ pub(super) struct InspectOptions<'a> {
     pub copies: &'a [(&'a str, &'a str)],
     pub quorum: Option<u32>,
     pub user: Option<&'a str>,
-    pub library: Library,
-    pub answers: Answers,
+    pub library: LevelDbArg,
+    pub answers: TriageAnswers,
     pub logs: &'a [HostLogSummary],
 }
 
 /// Reads every directory and judges them together.
-pub(super) fn report(options: &InspectOptions<'_>) -> Report {
+pub(super) fn build_report(options: &InspectOptions<'_>) -> InspectReport {
     let mut inspected = Vec::new();
     for dir in options.dirs {
         let path = Path::new(dir);
-        let inspection = inspect_as(&Disk::new(path), options.library.profile());
-        inspected.push((inspection, surround(path, options.user)));
+        let inspection = inspect_as(&LocalDirectory::new(path), options.library.version());
+        inspected.push((inspection, read_directory_info(path, options.user)));
     }
     let majority = u32::try_from(inspected.len() / 2 + 1).unwrap_or(u32::MAX);
     let quorum = options.quorum.unwrap_or(majority);
     let (comparison, evidence) = (inspected.len() > 1)
         .then(|| {
             (
-                comparison(&inspected, quorum),
-                evidence(&inspected, quorum, options),
+                compare_directories(&inspected, quorum),
+                verdict_input(&inspected, quorum, options),
             )
         })
         .unzip();
-    let mut report = Report {
+    let mut report = InspectReport {
         hindered: inspected
             .iter()
             .flat_map(|(_, info)| &info.findings)
-            .any(Finding::is_damage),
+            .any(LogFinding::is_damage),
         directories: inspected
             .into_iter()
-            .map(|(inspection, info)| directory(inspection.summary, info))
+            .map(|(inspection, info)| merge_findings(inspection.summary, info))
             .collect(),
         comparison,
         verdict: None,
         decision: None,
-        assumed: Assumed {
+        assumed: Assumptions {
             quorum,
             quorum_given: options.quorum.is_some(),
-            leveldb: options.library.name().to_owned(),
+            leveldb: options.library.description().to_owned(),
             user: options.user.map(str::to_owned),
         },
     };
     if let Some(mut evidence) = evidence {
         let verdict = judge_without_copies(&mut evidence, options.copies);
-        report.add_verdict(verdict, evidence.unnamed());
+        report.add_verdict(verdict, evidence.unlisted_replicas());
     }
     report
 }
 
-fn comparison(inspected: &[(Inspection, Surroundings)], quorum: u32) -> Comparison {
+fn compare_directories(
+    inspected: &[(ReplicaInspection, DirectoryInfo)],
+    quorum: u32,
+) -> ReplicaComparison {
     let all: Vec<ComparedReplica<'_>> = inspected
         .iter()
         .map(|(inspection, _)| ComparedReplica {
@@ -162,9 +172,9 @@ fn comparison(inspected: &[(Inspection, Surroundings)], quorum: u32) -> Comparis
 
 /// Returns the verdict. A backup copy is not a second vote: if the verdict would give up a replica because the others
 /// agree, the copies do not count, and the logs of their hosts are unknown.
-fn judge_without_copies(evidence: &mut Evidence, copies: &[(&str, &str)]) -> Verdict {
+fn judge_without_copies(evidence: &mut VerdictInput, copies: &[(&str, &str)]) -> LogVerdict {
     let verdict = judge(evidence);
-    if copies.is_empty() || !matches!(verdict.decision, Decision::OneReplicaOnly { .. }) {
+    if copies.is_empty() || !matches!(verdict.decision, LogDecision::OneReplicaOnly { .. }) {
         return verdict;
     }
     // With several originals, the first one is named.
@@ -175,7 +185,7 @@ fn judge_without_copies(evidence: &mut Evidence, copies: &[(&str, &str)]) -> Ver
         .collect();
     for replica in &mut evidence.replicas {
         if originals.contains_key(replica.host.as_str()) {
-            (replica.summary, replica.values) = (None, None);
+            (replica.summary, replica.digests) = (None, None);
         }
     }
     let mut verdict = judge(evidence);
@@ -197,7 +207,7 @@ fn judge_without_copies(evidence: &mut Evidence, copies: &[(&str, &str)]) -> Ver
 }
 
 /// Returns whether these directories look like copies of running replicas, made one after the other.
-fn are_from_different_times(directories: &[Directory]) -> bool {
+fn are_from_different_times(directories: &[InspectedDirectory]) -> bool {
     let written = directories
         .iter()
         .filter_map(|dir| Some(dir.surroundings.newest_write.as_ref()?.1));
@@ -205,17 +215,20 @@ fn are_from_different_times(directories: &[Directory]) -> bool {
     let spread = newest
         .zip(written.min())
         .map_or(0, |(newest, oldest)| newest - oldest);
-    (MOMENT_MS..=COPIED_WITHIN_MS).contains(&spread)
+    (SIMULTANEOUS_MS..=COPIED_WITHIN_MS).contains(&spread)
 }
 
-fn paths_where(directories: &[Directory], predicate: fn(&Directory) -> bool) -> Vec<&str> {
+fn paths_where(
+    directories: &[InspectedDirectory],
+    predicate: fn(&InspectedDirectory) -> bool,
+) -> Vec<&str> {
     let matching = directories.iter().filter(|dir| predicate(dir));
     matching.map(|dir| dir.summary.path.as_str()).collect()
 }
 
 /// Returns another headline for healthy logs if a replica cannot use its log, or if not everything could be read.
-fn healthy_headline(directories: &[Directory], is_unusable: bool) -> Option<String> {
-    let unread = paths_where(directories, |dir| !dir.known());
+fn healthy_headline(directories: &[InspectedDirectory], is_unusable: bool) -> Option<String> {
+    let unread = paths_where(directories, |dir| !dir.is_known());
     if is_unusable {
         Some("the log is healthy, but NOT EVERY REPLICA CAN USE IT: an owner, a mode or a disk is wrong".to_owned())
     } else if unread.is_empty() {
@@ -228,90 +241,99 @@ fn healthy_headline(directories: &[Directory], is_unusable: bool) -> Option<Stri
     }
 }
 
-fn evidence(
-    inspected: &[(Inspection, Surroundings)],
+fn verdict_input(
+    inspected: &[(ReplicaInspection, DirectoryInfo)],
     quorum: u32,
     options: &InspectOptions<'_>,
-) -> Evidence {
-    let replicas = inspected.iter().map(|(inspection, info)| Replica {
+) -> VerdictInput {
+    let replicas = inspected.iter().map(|(inspection, info)| ReplicaEvidence {
         host: inspection.summary.path.clone(),
         summary: Some(inspection.summary.clone()),
-        values: Values::of(inspection),
-        live: matches!(info.lock, Lock::Held { .. }),
+        digests: ValueDigests::from_inspection(inspection),
+        is_running: matches!(info.lock, LockStatus::Held { .. }),
     });
-    let (leadership, leading) = leadership(options.logs);
-    Evidence {
+    let (leadership, leading) = judge_leadership(options.logs);
+    VerdictInput {
         replicas: replicas.collect(),
         quorum,
         answers: options.answers,
         leadership,
-        leading,
-        messages: messages(options.logs),
-        ..Evidence::default()
+        leadership_description: leading,
+        messages: unusual_messages(options.logs),
+        ..VerdictInput::default()
     }
 }
 
 /// Merges the findings in a directory and those around it into one list, worst first.
-fn directory(mut summary: Summary, mut surroundings: Surroundings) -> Directory {
+fn merge_findings(
+    mut summary: ReplicaSummary,
+    mut surroundings: DirectoryInfo,
+) -> InspectedDirectory {
     let mut extra = std::mem::take(&mut surroundings.findings);
-    let only_hindered = summary.damage().is_none() && extra.iter().any(Finding::is_damage);
+    let only_hindered = summary.first_damage().is_none() && extra.iter().any(LogFinding::is_damage);
     // Reports an unreadable directory only once.
-    if summary.has("directory-missing") || summary.has("directory-unreadable") {
+    if summary.has_finding("directory-missing") || summary.has_finding("directory-unreadable") {
         extra.retain(|finding| finding.code != "directory-problem");
     }
     summary.findings.extend(extra);
-    Finding::sort(&mut summary.findings);
-    Directory {
+    LogFinding::sort(&mut summary.findings);
+    InspectedDirectory {
         summary,
         surroundings,
         only_hindered,
     }
 }
 
-impl Directory {
+impl InspectedDirectory {
     /// Returns whether nothing could be read.
-    pub fn unread(&self) -> bool {
-        self.summary.has("directory-unreadable")
+    pub fn is_unreadable(&self) -> bool {
+        self.summary.has_finding("directory-unreadable")
     }
 
     /// Returns whether the directory could be read, and is a log or empty.
-    fn known(&self) -> bool {
-        let packed = self.summary.has("file-packed");
-        self.summary.mesos_view.certain && !self.unread() && !packed && !self.summary.has(NOT_A_LOG)
+    fn is_known(&self) -> bool {
+        let packed = self.summary.has_finding("file-packed");
+        self.summary.mesos_view.certain
+            && !self.is_unreadable()
+            && !packed
+            && !self.summary.has_finding(NOT_A_LOG)
     }
 
     /// Returns whether the scheduler's user may not use it.
-    pub fn foreign_owner(&self) -> bool {
-        self.summary.has("owner-directory") || self.summary.has("owner-files")
+    pub fn has_wrong_owner(&self) -> bool {
+        self.summary.has_finding("owner-directory") || self.summary.has_finding("owner-files")
     }
 
     /// Returns whether the replica votes, and nothing is or would be lost.
-    pub fn sound(&self) -> bool {
-        self.summary.mesos_view.status == Some(Status::Voting) && self.summary.damage().is_none()
+    pub fn is_healthy(&self) -> bool {
+        self.summary.mesos_view.status == Some(VotingStatus::Voting)
+            && self.summary.first_damage().is_none()
     }
 }
 
-impl Report {
+impl InspectReport {
     /// Adds the verdict, with the doubts that only this command knows. `unnamed` replicas of the group were not given.
-    fn add_verdict(&mut self, mut verdict: Verdict, unnamed: usize) {
+    fn add_verdict(&mut self, mut verdict: LogVerdict, unnamed: usize) {
         let mut headline = verdict.headline();
         match verdict.decision {
-            Decision::Healthy => {
+            LogDecision::Healthy => {
                 headline = healthy_headline(&self.directories, self.hindered).unwrap_or(headline);
             }
             // Replicas that were not named may have the data that these lost.
-            Decision::Reinitialize if unnamed > 0 => {
-                verdict.decision = Decision::CannotTell;
+            LogDecision::Reinitialize if unnamed > 0 => {
+                verdict.decision = LogDecision::CannotTell;
                 headline = format!(
                     "cannot tell: these replicas have lost the log, but {unnamed} more may have it. Name every replica, and do not initialize any"
                 );
             }
-            Decision::DoNotTouchSurvivor { .. } if unnamed > 0 => {
+            LogDecision::DoNotTouchSurvivor { .. } if unnamed > 0 => {
                 headline = format!(
                     "name every replica before you rename any log, because {unnamed} more may have the same data. Of these: {headline}"
                 );
             }
-            Decision::DoNotTouchSurvivor { .. } if are_from_different_times(&self.directories) => {
+            LogDecision::DoNotTouchSurvivor { .. }
+                if are_from_different_times(&self.directories) =>
+            {
                 headline = format!(
                     "if these are not copies from different times (the later one would have more): {headline}"
                 );
@@ -323,8 +345,8 @@ impl Report {
         if !missing_paths.is_empty() {
             headline = format!("{missing_paths} does not exist. If this path is right: {headline}");
         }
-        self.verdict = Some(Judged {
-            decision: verdict.decision.word().to_owned(),
+        self.verdict = Some(InspectVerdict {
+            decision: verdict.decision.as_str().to_owned(),
             directory: verdict.decision.host().map(str::to_owned),
             headline,
             reasons: verdict.reasons,
@@ -339,18 +361,20 @@ impl Report {
     pub fn exit(&self) -> Exit {
         match (&self.decision, self.directories.as_slice()) {
             // The logs are good, but the user may not use them, or the disk is full.
-            (Some(Decision::Healthy), _) if self.hindered => Exit::NotSound,
+            (Some(LogDecision::Healthy), _) if self.hindered => Exit::BadReplica,
             // Only the readable ones are healthy.
-            (Some(Decision::Healthy), all) if !all.iter().all(Directory::known) => Exit::NotKnown,
-            (Some(Decision::Healthy), _) => Exit::Done,
-            (Some(Decision::NotTheLog), _) => Exit::NotTheLog,
-            (Some(Decision::Reinitialize), _) => Exit::Reinitialize,
-            (Some(Decision::DoNotTouchSurvivor { .. }), _) => Exit::Survivor,
-            (Some(Decision::OneReplicaOnly { .. }), _) => Exit::OneReplica,
-            (Some(Decision::CannotTell), _) => Exit::NotKnown,
-            (None, [only]) if !(only.known() && only.summary.exists) => Exit::Unreadable,
-            (None, [only]) if only.sound() => Exit::Done,
-            (None, _) => Exit::NotSound,
+            (Some(LogDecision::Healthy), all) if !all.iter().all(InspectedDirectory::is_known) => {
+                Exit::Unknown
+            }
+            (Some(LogDecision::Healthy), _) => Exit::Done,
+            (Some(LogDecision::NotTheLog), _) => Exit::LogHealthy,
+            (Some(LogDecision::Reinitialize), _) => Exit::Reinitialize,
+            (Some(LogDecision::DoNotTouchSurvivor { .. }), _) => Exit::Survivor,
+            (Some(LogDecision::OneReplicaOnly { .. }), _) => Exit::QuorumIntact,
+            (Some(LogDecision::CannotTell), _) => Exit::Unknown,
+            (None, [only]) if !(only.is_known() && only.summary.exists) => Exit::Unreadable,
+            (None, [only]) if only.is_healthy() => Exit::Done,
+            (None, _) => Exit::BadReplica,
         }
     }
 }

@@ -1,14 +1,14 @@
 //! Prints the result of `log inspect` for a terminal.
 
-use super::inspect_report::{Directory, Judged, Report};
-use crate::cli::page::{Page, Side};
+use super::inspect_report::{InspectReport, InspectVerdict, InspectedDirectory};
+use crate::cli::page::{ColumnAlign, TextPage};
 use logs::replog::{
-    Comparison, Finding, Lock, Restart, Severity, Surroundings,
-    content::{Content, Replay},
-    describe,
-    verdict::{Pointer, one_line},
+    DirectoryInfo, FindingSeverity, LockStatus, LogFinding, ReplicaComparison, RestartOutcome,
+    content::{LogContent, ReplayOutcome},
+    describe_spans,
+    verdict::{EvidencePointer, describe_replica},
 };
-use text::{cut_front, words};
+use text::{truncate_start, words};
 
 /// Findings to show per directory without `--all`.
 const FINDINGS_SHOWN: usize = 8;
@@ -16,7 +16,7 @@ const FINDINGS_SHOWN: usize = 8;
 const NAME_WIDTH: usize = 26;
 
 /// Describes how long ago a time was.
-fn age(ms: i64) -> String {
+fn describe_age(ms: i64) -> String {
     words::age(Some(
         jiff::Timestamp::now().as_millisecond().saturating_sub(ms),
     ))
@@ -24,16 +24,16 @@ fn age(ms: i64) -> String {
 
 /// Returns one paragraph, wrapped below its lead.
 pub(super) fn wrapped(lead: &str, text: &str) -> String {
-    let mut page = Page::default();
-    page.words(lead, text);
+    let mut page = TextPage::default();
+    page.hanging(lead, text);
     page.text().to_owned()
 }
 
-pub(super) fn page(report: &Report, all: bool) -> String {
-    let mut page = Page::default();
+pub(super) fn page(report: &InspectReport, all: bool) -> String {
+    let mut page = TextPage::default();
     let shown = if all { usize::MAX } else { FINDINGS_SHOWN };
     if let Some(verdict) = &report.verdict {
-        page.words("", &verdict.headline);
+        page.hanging("", &verdict.headline);
         add_reasons(&mut page, verdict);
     }
     for directory in &report.directories {
@@ -42,14 +42,14 @@ pub(super) fn page(report: &Report, all: bool) -> String {
     }
     if let Some(comparison) = &report.comparison {
         page.blank();
-        comparison_table(&mut page, comparison);
+        add_comparison(&mut page, comparison);
     }
     page.blank();
-    assumed(&mut page, report);
+    add_assumptions(&mut page, report);
     page.text().to_owned()
 }
 
-fn assumed(page: &mut Page, report: &Report) {
+fn add_assumptions(page: &mut TextPage, report: &InspectReport) {
     let mut text = format!("LevelDB {}", report.assumed.leveldb);
     if report.comparison.is_some() {
         let given = if report.assumed.quorum_given {
@@ -63,36 +63,36 @@ fn assumed(page: &mut Page, report: &Report) {
         Some(user) => format!("the scheduler runs as {user}"),
         None => "owners are checked only with --user".to_owned(),
     };
-    page.words("Assumed: ", &format!("{text}; {user}"));
+    page.hanging("Assumed: ", &format!("{text}; {user}"));
 }
 
-fn headline(directory: &Directory) -> &'static str {
+fn headline(directory: &InspectedDirectory) -> &'static str {
     if !directory.summary.exists {
         "NO LOG HERE"
-    } else if directory.unread() {
+    } else if directory.is_unreadable() {
         "NOT READABLE"
     } else if !directory.summary.mesos_view.certain {
         "UNKNOWN, because not everything could be read"
     } else if directory.only_hindered {
         "GOOD, but a replica cannot use it"
-    } else if directory.summary.damage().is_some() {
+    } else if directory.summary.first_damage().is_some() {
         "DAMAGED, or a replica would lose data by opening it"
-    } else if directory.sound() && directory.summary.has("wal-torn") {
+    } else if directory.is_healthy() && directory.summary.has_finding("wal-torn") {
         "GOOD, except for an incomplete last write"
-    } else if directory.sound() {
+    } else if directory.is_healthy() {
         "GOOD"
     } else {
         "does not vote"
     }
 }
 
-fn add_directory(page: &mut Page, directory: &Directory, shown: usize) {
+fn add_directory(page: &mut TextPage, directory: &InspectedDirectory, shown: usize) {
     let summary = &directory.summary;
     let view = &summary.mesos_view;
-    page.words("", &summary.path);
-    page.words(
+    page.hanging("", &summary.path);
+    page.hanging(
         "",
-        &format!("{}: {}", headline(directory), one_line(summary)),
+        &format!("{}: {}", headline(directory), describe_replica(summary)),
     );
     if summary.exists && view.opens {
         page.field(
@@ -105,7 +105,7 @@ fn add_directory(page: &mut Page, directory: &Directory, shown: usize) {
         ] {
             let text = match count {
                 Some(0) => "0".to_owned(),
-                Some(count) => format!("{} ({})", words::grouped(count), describe(spans)),
+                Some(count) => format!("{} ({})", words::grouped(count), describe_spans(spans)),
                 None => "?".to_owned(),
             };
             page.field(name, &text);
@@ -118,24 +118,24 @@ fn add_directory(page: &mut Page, directory: &Directory, shown: usize) {
             &format!(
                 "{} ({})",
                 words::grouped(salvage.hidden),
-                describe(&salvage.hidden_spans)
+                describe_spans(&salvage.hidden_spans)
             ),
         );
     }
-    if summary.exists && !directory.unread() {
+    if summary.exists && !directory.is_unreadable() {
         let content = match summary.content.replay {
-            Replay::EmptyByLoss if !view.certain => {
+            ReplayOutcome::EmptyByLoss if !view.certain => {
                 "parts of a snapshot; the rest is unknown".to_owned()
             }
             _ if !view.certain => format!(
                 "{}; the unreadable rest is unknown",
-                content(&summary.content)
+                describe_content(&summary.content)
             ),
-            _ => content(&summary.content),
+            _ => describe_content(&summary.content),
         };
         page.field("content", &content);
     }
-    surroundings(page, summary.files, &directory.surroundings);
+    add_directory_info(page, summary.files, &directory.surroundings);
     for finding in summary.findings.iter().take(shown) {
         add_finding(page, finding);
     }
@@ -146,45 +146,45 @@ fn add_directory(page: &mut Page, directory: &Directory, shown: usize) {
     add_advice(page, directory);
 }
 
-fn add_finding(page: &mut Page, finding: &Finding) {
+fn add_finding(page: &mut TextPage, finding: &LogFinding) {
     let sign = match finding.severity {
-        Severity::Damage => "✗",
-        Severity::Warning => "!",
-        Severity::Info => "·",
+        FindingSeverity::Damage => "✗",
+        FindingSeverity::Warning => "!",
+        FindingSeverity::Info => "·",
     };
-    page.words(&format!("  {sign} "), &finding.in_words());
+    page.hanging(&format!("  {sign} "), &finding.describe());
 }
 
 /// Adds what to do about a directory with a problem.
-fn add_advice(page: &mut Page, directory: &Directory) {
+fn add_advice(page: &mut TextPage, directory: &InspectedDirectory) {
     let summary = &directory.summary;
     let path = &summary.path;
     if let Some(advice) = how_to_read(directory) {
-        page.words("  → ", advice);
+        page.hanging("  → ", advice);
     } else if directory.only_hindered {
         if let Some(user) = &directory.surroundings.expected_user
-            && directory.foreign_owner()
+            && directory.has_wrong_owner()
         {
-            page.words("  → ", "change its owner:");
+            page.hanging("  → ", "change its owner:");
             page.command(&["chown", "-R", user, path]);
         }
-    } else if summary.damage().is_some() && summary.salvage.learned > 0 {
+    } else if summary.first_damage().is_some() && summary.salvage.learned > 0 {
         // `cp` would copy a link, not its target.
         let real_path = std::fs::canonicalize(path)
             .map_or_else(|_| path.clone(), |path| path.display().to_string());
-        page.words("  → ", "back it up before anything opens it:");
+        page.hanging("  → ", "back it up before anything opens it:");
         page.command(&["cp", "-a", &real_path, &format!("{real_path}.copy")]);
     }
 }
 
 /// Returns what to do if a directory could not be read completely.
-fn how_to_read(directory: &Directory) -> Option<&'static str> {
+fn how_to_read(directory: &InspectedDirectory) -> Option<&'static str> {
     let summary = &directory.summary;
     Some(if !summary.exists {
         "check the path (-native_log_file_path) and the host"
-    } else if directory.unread() {
+    } else if directory.is_unreadable() {
         "name the directory itself, and run as the scheduler's user or with sudo"
-    } else if summary.has("directory-changing") {
+    } else if summary.has_finding("directory-changing") {
         "a replica keeps writing to it: try again, or stop its scheduler first"
     } else if !summary.mesos_view.certain {
         "run as the scheduler's user or with sudo"
@@ -193,17 +193,17 @@ fn how_to_read(directory: &Directory) -> Option<&'static str> {
     })
 }
 
-fn content(content: &Content) -> String {
+fn describe_content(content: &LogContent) -> String {
     let since = match content.transactions_since_snapshot {
         0 => "nothing since".to_owned(),
         count => format!("{} since", words::count(count, "transaction")),
     };
     match (content.replay, content.snapshots.last()) {
-        (Replay::Blank, _) => "no data of Aurora".to_owned(),
-        (Replay::NoopsOnly, _) => format!("only {}", words::count(content.noops, "noop")),
-        (Replay::FromSnapshot, Some(snapshot)) => {
+        (ReplayOutcome::Blank, _) => "no data of Aurora".to_owned(),
+        (ReplayOutcome::NoopsOnly, _) => format!("only {}", words::count(content.noops, "noop")),
+        (ReplayOutcome::FromSnapshot, Some(snapshot)) => {
             let taken = match snapshot.timestamp_ms {
-                Some(ms) => format!("of {} ({} ago)", words::moment(ms), age(ms)),
+                Some(ms) => format!("of {} ({} ago)", words::utc_time(ms), describe_age(ms)),
                 None => "of an unknown time".to_owned(),
             };
             format!(
@@ -211,29 +211,29 @@ fn content(content: &Content) -> String {
                 words::count(snapshot.tasks, "task")
             )
         }
-        (Replay::FromSnapshot, None) => "a snapshot".to_owned(),
-        (Replay::TransactionsOnly, _) => format!(
+        (ReplayOutcome::FromSnapshot, None) => "a snapshot".to_owned(),
+        (ReplayOutcome::TransactionsOnly, _) => format!(
             "no snapshot, {}",
             words::count(content.transactions, "transaction")
         ),
-        (Replay::EmptyByLoss, _) => {
+        (ReplayOutcome::EmptyByLoss, _) => {
             "a scheduler would start EMPTY, because the only snapshot is incomplete".to_owned()
         }
-        (Replay::Fatal, _) => match content.fatal_at {
+        (ReplayOutcome::Fatal, _) => match content.fatal_at {
             Some(position) => format!("every scheduler crashes on it at position {position}"),
             None => "every scheduler crashes on it".to_owned(),
         },
     }
 }
 
-fn surroundings(page: &mut Page, files: u64, info: &Surroundings) {
+fn add_directory_info(page: &mut TextPage, files: u64, info: &DirectoryInfo) {
     let Some(directory) = &info.directory else {
         return;
     };
     let written = info
         .newest_write
         .as_ref()
-        .map(|(name, ms)| format!("; {name} written {} ago", age(*ms)));
+        .map(|(name, ms)| format!("; {name} written {} ago", describe_age(*ms)));
     page.field(
         "files",
         &format!(
@@ -252,21 +252,21 @@ fn surroundings(page: &mut Page, files: u64, info: &Surroundings) {
         ),
     );
     let lock = match &info.lock {
-        Lock::Held {
+        LockStatus::Held {
             pid: Some(pid),
             program: Some(name),
         } => format!("in use by process {pid} ({name})"),
-        Lock::Held { pid: Some(pid), .. } => format!("in use by process {pid}"),
-        Lock::Held { .. } => "in use by a process that cannot be seen from here".to_owned(),
-        Lock::Free => "not in use".to_owned(),
-        Lock::NoFile => "no such file".to_owned(),
-        Lock::NotLooked => "not checked".to_owned(),
-        Lock::Unknown { why } => format!("unknown: {why}"),
+        LockStatus::Held { pid: Some(pid), .. } => format!("in use by process {pid}"),
+        LockStatus::Held { .. } => "in use by a process that cannot be seen from here".to_owned(),
+        LockStatus::Free => "not in use".to_owned(),
+        LockStatus::NoFile => "no such file".to_owned(),
+        LockStatus::NotLooked => "not checked".to_owned(),
+        LockStatus::Unknown { why } => format!("unknown: {why}"),
     };
     page.field("LOCK", &lock);
 }
 
-fn comparison_table(page: &mut Page, comparison: &Comparison) {
+fn add_comparison(page: &mut TextPage, comparison: &ReplicaComparison) {
     let head = [
         "directory",
         "status",
@@ -285,12 +285,12 @@ fn comparison_table(page: &mut Page, comparison: &Comparison) {
         let [begin, end] = [member.begin, member.end]
             .map(|at| at.map_or_else(|| "?".to_owned(), |at| at.to_string()));
         table.push(vec![
-            cut_front(&member.name, NAME_WIDTH, '…'),
+            truncate_start(&member.name, NAME_WIDTH, '…'),
             status,
             begin,
             end,
             member.only_here_count.to_string(),
-            restart(member.restart).to_owned(),
+            describe_restart(member.restart).to_owned(),
         ]);
     }
     page.line(&format!(
@@ -302,12 +302,12 @@ fn comparison_table(page: &mut Page, comparison: &Comparison) {
     ));
     page.table(
         &[
-            Side::Left,
-            Side::Left,
-            Side::Right,
-            Side::Right,
-            Side::Right,
-            Side::Left,
+            ColumnAlign::Left,
+            ColumnAlign::Left,
+            ColumnAlign::Right,
+            ColumnAlign::Right,
+            ColumnAlign::Right,
+            ColumnAlign::Left,
         ],
         &table,
     );
@@ -316,27 +316,31 @@ fn comparison_table(page: &mut Page, comparison: &Comparison) {
     }
 }
 
-fn restart(restart: Restart) -> &'static str {
+fn describe_restart(restart: RestartOutcome) -> &'static str {
     match restart {
-        Restart::Votes => "votes",
-        Restart::CatchesUp => "copies",
-        Restart::InitializesItself => "initializes itself",
-        Restart::WaitsForInitialize => "waits forever",
-        Restart::StuckForEver => "hangs forever",
-        Restart::DoesNotStart => "does not start",
-        Restart::Unknown => "unknown",
+        RestartOutcome::Votes => "votes",
+        RestartOutcome::CatchesUp => "copies",
+        RestartOutcome::InitializesItself => "initializes itself",
+        RestartOutcome::WaitsForInitialize => "waits forever",
+        RestartOutcome::StuckForEver => "hangs forever",
+        RestartOutcome::DoesNotStart => "does not start",
+        RestartOutcome::Unknown => "unknown",
     }
 }
 
-fn add_reasons(page: &mut Page, verdict: &Judged) {
+fn add_reasons(page: &mut TextPage, verdict: &InspectVerdict) {
     for reason in &verdict.reasons {
-        let places: Vec<String> = reason.evidence.iter().filter_map(place).collect();
+        let places: Vec<String> = reason
+            .evidence
+            .iter()
+            .filter_map(describe_pointer)
+            .collect();
         let places = if places.is_empty() {
             String::new()
         } else {
             format!(" [{}]", places.join("; "))
         };
-        page.words("  - ", &format!("{}{places}", reason.text));
+        page.hanging("  - ", &format!("{}{places}", reason.text));
     }
     for answer in &verdict.answers {
         let sign = if answer.contradicts {
@@ -348,22 +352,22 @@ fn add_reasons(page: &mut Page, verdict: &Judged) {
             "{:?} {}? you: {}{sign}; evidence: {} ({})",
             answer.question,
             answer.asked,
-            answer.answered.word(),
-            answer.evidence.word(),
+            answer.answered.as_str(),
+            answer.evidence.as_str(),
             answer.says
         );
-        page.words("  ? ", &text);
+        page.hanging("  ? ", &text);
     }
     for missing in &verdict.missing {
-        page.words("  … unknown: ", missing);
+        page.hanging("  … unknown: ", missing);
     }
     if !verdict.copy_first.is_empty() {
-        page.words("  → back up first: ", &verdict.copy_first.join(", "));
+        page.hanging("  → back up first: ", &verdict.copy_first.join(", "));
     }
 }
 
 /// Returns the place of a reason's evidence, if it is in a file.
-fn place(pointer: &Pointer) -> Option<String> {
+fn describe_pointer(pointer: &EvidencePointer) -> Option<String> {
     let file = pointer.file.as_ref()?;
     let at = pointer
         .offset
@@ -371,7 +375,7 @@ fn place(pointer: &Pointer) -> Option<String> {
         .unwrap_or_default();
     let positions = match pointer.positions.as_slice() {
         [] => String::new(),
-        spans => format!(", positions {}", describe(spans)),
+        spans => format!(", positions {}", describe_spans(spans)),
     };
     Some(format!("{} in {file}{at}{positions}", pointer.code))
 }

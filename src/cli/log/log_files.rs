@@ -17,14 +17,15 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{
-    file_order::{Begin, begin, copies, in_turn, side_by_side},
-    inspect::without_end_slashes,
-    progress::Progress,
+    file_order::{FilePreview, are_sequential, find_copies, overlap_in_time, read_preview},
+    inspect::trim_end_slashes,
+    progress::ReadProgress,
 };
-use crate::cli::suggested_command::{Kept, holds};
-use aurora::snapshot::{told_by_begin, told_by_end};
+use crate::cli::suggested_command::{DirContents, dir_contains};
+use aurora::snapshot::{describe_replica_file_by_head, describe_replica_file_by_tail};
 use logs::logscan::{
-    Age, CURRENT, Days, JOURNAL_ARGS, Program, Scanner, Unpack, is_log, rotated, without_days,
+    DateMatching, ExternalUnpacker, JOURNAL_ARGS, LogUnpacker, RotationAge, SVLOGD_CURRENT,
+    Scanner, may_be_log, parse_rotated_name, strip_dates,
 };
 use text::clean;
 
@@ -33,35 +34,35 @@ const READ_BYTES: usize = 256 * 1024;
 /// Zero bytes that replace a hole in a file.
 const HOLE_BYTES: usize = 4096;
 /// Bytes to keep of a program's standard error.
-const SAID_BYTES: u64 = 4096;
+const STDERR_BYTES_MAX: u64 = 4096;
 /// Most names to read in a directory.
 const NAMES_MAX: usize = 10_000;
 /// Levels of directories to search: a site's hosts, and the log directory below each.
-const LEVELS: usize = 4;
+const DEPTH_MAX: usize = 4;
 /// Unread directories to list in a message.
-const DEEPER_SHOWN: usize = 5;
+const SUBDIRS_SHOWN: usize = 5;
 /// Last bytes to remember of a growing file, about one line. They show whether it was replaced.
 const LAST_BYTES: usize = 256;
 /// First bytes that distinguish a log from other files.
-const BEGIN_BYTES: u64 = 64;
+const MAGIC_BYTES: u64 = 64;
 /// The first bytes of every backup: the field with its time.
-const BACKUP: [u8; 6] = [10, 0, 1, 0, 0, 1];
+const BACKUP_MAGIC: [u8; 6] = [10, 0, 1, 0, 0, 1];
 /// Time between two reads of a growing file.
-const POLL: Duration = Duration::from_millis(200);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// The preview of each file.
-type Begins = BTreeMap<PathBuf, Begin>;
+type Previews = BTreeMap<PathBuf, FilePreview>;
 
 /// A source of log lines.
 #[derive(PartialEq)]
-pub(super) enum Location {
+pub(super) enum LogLocation {
     File(PathBuf),
     Stdin,
     /// The systemd journal of a unit.
     Journal(String),
 }
 
-impl Location {
+impl LogLocation {
     pub fn file(&self) -> Option<&Path> {
         match self {
             Self::File(path) => Some(path),
@@ -71,28 +72,29 @@ impl Location {
 }
 
 /// The sources of each host, oldest first.
-pub(super) type Hosts = BTreeMap<String, Vec<Location>>;
+pub(super) type LocationsByHost = BTreeMap<String, Vec<LogLocation>>;
 
 /// A file that could not be read.
 #[derive(Serialize, JsonSchema)]
-pub(super) struct NotRead {
+#[schemars(rename = "NotRead")]
+pub(super) struct UnreadFile {
     /// The file or directory.
     pub place: String,
     /// The reason.
     pub why: String,
 }
 
-impl NotRead {
-    fn of(place: &Path, error: &io::Error) -> Self {
+impl UnreadFile {
+    fn new(place: &Path, error: &io::Error) -> Self {
         Self {
             place: place.display().to_string(),
-            why: why(place, error),
+            why: describe_error(place, error),
         }
     }
 }
 
 /// Describes an error. If the file is a link, its target is missing.
-fn why(place: &Path, error: &io::Error) -> String {
+fn describe_error(place: &Path, error: &io::Error) -> String {
     match fs::read_link(place) {
         Ok(target) if error.kind() == io::ErrorKind::NotFound => {
             format!(
@@ -105,43 +107,43 @@ fn why(place: &Path, error: &io::Error) -> String {
 }
 
 /// A source whose host is not known yet.
-struct Source {
+struct FoundLog {
     /// The host that the user named.
     host: Option<String>,
     dir: PathBuf,
     /// The common name of its rotated set.
     base: String,
     /// Its age in the set.
-    age: Age,
-    place: Location,
+    age: RotationAge,
+    location: LogLocation,
 }
 
-impl Source {
-    fn of_file(file: PathBuf, host: Option<String>) -> Self {
-        let (base, age) = rotated(&file_name(&file));
+impl FoundLog {
+    fn from_file(file: PathBuf, host: Option<String>) -> Self {
+        let (base, age) = parse_rotated_name(&file_name(&file));
         Self {
             host,
             dir: file.parent().map(Path::to_path_buf).unwrap_or_default(),
             base,
             age,
-            place: Location::File(file),
+            location: LogLocation::File(file),
         }
     }
 
     /// A source that is not a file.
-    fn stream(place: Location, name: &str, host: Option<String>) -> Self {
+    fn from_stream(place: LogLocation, name: &str, host: Option<String>) -> Self {
         Self {
             host: host.or_else(|| Some(name.to_owned())),
             dir: PathBuf::new(),
             base: name.to_owned(),
-            age: Age::Live,
-            place,
+            age: RotationAge::Current,
+            location: place,
         }
     }
 
     /// Files with the same key belong to one rotated set.
-    fn set(&self) -> (&str, Option<&Path>) {
-        (&self.base, self.place.file().and_then(Path::parent))
+    fn rotation_key(&self) -> (&str, Option<&Path>) {
+        (&self.base, self.location.file().and_then(Path::parent))
     }
 }
 
@@ -151,11 +153,11 @@ pub(super) fn file_name(path: &Path) -> String {
 }
 
 /// Resolves the arguments (`HOST=FILE`, `FILE`, a directory, or `-`). Returns files that cannot be read separately.
-pub(super) fn sources(
+pub(super) fn resolve_sources(
     args: &[String],
     host: Option<&str>,
     journal: &[String],
-) -> Result<(Hosts, Vec<NotRead>), String> {
+) -> Result<(LocationsByHost, Vec<UnreadFile>), String> {
     let (mut sources, mut not_read) = (Vec::new(), Vec::new());
     for arg in args {
         let (named, path) = match arg.split_once('=') {
@@ -165,29 +167,32 @@ pub(super) fn sources(
             _ => (host.map(str::to_owned), arg.as_str()),
         };
         if path == "-" {
-            sources.push(Source::stream(Location::Stdin, path, named));
+            sources.push(FoundLog::from_stream(LogLocation::Stdin, path, named));
             continue;
         }
-        for file in files(&without_end_slashes(path), &mut not_read)? {
-            sources.push(Source::of_file(file, named.clone()));
+        for file in list_log_files(&trim_end_slashes(path), &mut not_read)? {
+            sources.push(FoundLog::from_file(file, named.clone()));
         }
     }
-    let previews = without_copies(&mut sources)?;
+    let previews = remove_copies(&mut sources)?;
     remove_dates(&mut sources, &previews);
-    part_hosts(&mut sources, &previews);
+    split_concurrent_logs(&mut sources, &previews);
     for unit in journal {
-        let place = Location::Journal(unit.clone());
-        sources.push(Source::stream(place, unit, host.map(str::to_owned)));
+        let place = LogLocation::Journal(unit.clone());
+        sources.push(FoundLog::from_stream(place, unit, host.map(str::to_owned)));
     }
-    let names = HostNames::of(&sources);
-    let mut hosts: BTreeMap<String, Vec<Source>> = BTreeMap::new();
+    let names = HostNames::new(&sources);
+    let mut hosts: BTreeMap<String, Vec<FoundLog>> = BTreeMap::new();
     for source in sources {
-        let host = source.host.clone().unwrap_or_else(|| names.find(&source));
+        let host = source
+            .host
+            .clone()
+            .unwrap_or_else(|| names.name_for(&source));
         hosts.entry(host).or_default().push(source);
     }
     let hosts = hosts
         .into_iter()
-        .map(|(host, of_host)| (host, in_order(of_host, &previews)));
+        .map(|(host, of_host)| (host, sort_by_age(of_host, &previews)));
     Ok((hosts.collect(), not_read))
 }
 
@@ -198,7 +203,7 @@ struct HostNames {
 }
 
 impl HostNames {
-    fn of(sources: &[Source]) -> Self {
+    fn new(sources: &[FoundLog]) -> Self {
         let mut dirs: BTreeMap<String, BTreeSet<PathBuf>> = BTreeMap::new();
         for source in sources.iter().filter(|source| source.host.is_none()) {
             dirs.entry(source.base.clone())
@@ -208,13 +213,16 @@ impl HostNames {
         Self { dirs }
     }
 
-    fn find(&self, source: &Source) -> String {
+    fn name_for(&self, source: &FoundLog) -> String {
         let dirs = self.dirs.get(&source.base);
         // All logs of svlogd are called `current`, so the directory gives the name.
-        if source.base == CURRENT
-            && let Some(name) = service(&source.dir)
+        if source.base == SVLOGD_CURRENT
+            && let Some(name) = svlogd_service(&source.dir)
         {
-            let same = dirs.into_iter().flatten().filter_map(|dir| service(dir));
+            let same = dirs
+                .into_iter()
+                .flatten()
+                .filter_map(|dir| svlogd_service(dir));
             if same.filter(|other| *other == name).count() <= 1 {
                 return name;
             }
@@ -229,13 +237,15 @@ impl HostNames {
 }
 
 /// Returns the sources of one host, oldest first.
-fn in_order(mut sources: Vec<Source>, previews: &Begins) -> Vec<Location> {
-    sources.sort_by(|a, b| (&a.dir, a.set(), &a.age).cmp(&(&b.dir, b.set(), &b.age)));
-    sources.dedup_by(|a, b| a.place == b.place);
+fn sort_by_age(mut sources: Vec<FoundLog>, previews: &Previews) -> Vec<LogLocation> {
+    sources.sort_by(|a, b| {
+        (&a.dir, a.rotation_key(), &a.age).cmp(&(&b.dir, b.rotation_key(), &b.age))
+    });
+    sources.dedup_by(|a, b| a.location == b.location);
     // The names of one rotated set are in order. Other names and directories are not.
     let is_one_set = sources
         .array_windows()
-        .all(|[a, b]| a.set() == b.set() && a.age != b.age);
+        .all(|[a, b]| a.rotation_key() == b.rotation_key() && a.age != b.age);
     if !is_one_set
         && sources
             .iter()
@@ -243,12 +253,12 @@ fn in_order(mut sources: Vec<Source>, previews: &Begins) -> Vec<Location> {
     {
         sources.sort_by_key(|source| first_ms(source, previews));
     }
-    sources.into_iter().map(|source| source.place).collect()
+    sources.into_iter().map(|source| source.location).collect()
 }
 
 /// Returns the time of the first line, if it is known. An empty file comes first, because its place does not matter.
-fn first_ms(source: &Source, previews: &Begins) -> Option<i64> {
-    let file = source.place.file()?;
+fn first_ms(source: &FoundLog, previews: &Previews) -> Option<i64> {
+    let file = source.location.file()?;
     let first = previews.get(file).and_then(|begin| begin.first_ms);
     let is_empty = fs::metadata(file).is_ok_and(|metadata| metadata.len() == 0);
     first.or(is_empty.then_some(i64::MIN))
@@ -256,51 +266,51 @@ fn first_ms(source: &Source, previews: &Begins) -> Option<i64> {
 
 /// Removes dates from the directories' names. An ambiguous name counts as a date only if no two of its logs were
 /// written at the same time.
-fn remove_dates(sources: &mut [Source], previews: &Begins) {
+fn remove_dates(sources: &mut [FoundLog], previews: &Previews) {
     let mut sets: BTreeMap<(PathBuf, &str), Vec<&Path>> = BTreeMap::new();
     for source in sources.iter() {
-        let dir = without_days(&source.dir, Days::Perhaps);
+        let dir = strip_dates(&source.dir, DateMatching::Loose);
         let files = sets.entry((dir, &source.base)).or_default();
-        files.extend(source.place.file());
+        files.extend(source.location.file());
     }
     let is_ambiguous = sets
         .values()
         .any(|files| files.array_windows().any(|[a, b]| a.parent() != b.parent()));
     let are_all_in_turn = sets
         .values()
-        .all(|files| in_turn(files.iter().filter_map(|file| previews.get(*file))));
+        .all(|files| are_sequential(files.iter().filter_map(|file| previews.get(*file))));
     let days = if is_ambiguous && are_all_in_turn {
-        Days::Perhaps
+        DateMatching::Loose
     } else {
-        Days::Sure
+        DateMatching::Strict
     };
     for source in sources {
-        source.dir = without_days(&source.dir, days);
+        source.dir = strip_dates(&source.dir, days);
     }
 }
 
 /// Removes copies of other files, and reports them. Returns the preview of each file if there are several. Refuses one
 /// log for two hosts, because it would count twice.
-fn without_copies(sources: &mut Vec<Source>) -> Result<Begins, String> {
-    let mut by_host: BTreeMap<Option<String>, Begins> = BTreeMap::new();
+fn remove_copies(sources: &mut Vec<FoundLog>) -> Result<Previews, String> {
+    let mut by_host: BTreeMap<Option<String>, Previews> = BTreeMap::new();
     if sources.len() > 1 {
         for source in sources.iter() {
             let files = by_host.entry(source.host.clone()).or_default();
             files.extend(
                 source
-                    .place
+                    .location
                     .file()
-                    .map(|file| (file.to_owned(), begin(file))),
+                    .map(|file| (file.to_owned(), read_preview(file))),
             );
         }
     }
-    let copied: BTreeMap<PathBuf, PathBuf> = by_host.values().flat_map(copies).collect();
-    let all: Begins = by_host
+    let copied: BTreeMap<PathBuf, PathBuf> = by_host.values().flat_map(find_copies).collect();
+    let all: Previews = by_host
         .values()
         .flatten()
         .map(|(file, begin)| (file.clone(), begin.clone()))
         .collect();
-    if let Some(why) = given_twice(&by_host, &all) {
+    if let Some(why) = find_duplicate_log(&by_host, &all) {
         return Err(why);
     }
     for (copy, other) in &copied {
@@ -312,7 +322,7 @@ fn without_copies(sources: &mut Vec<Source>) -> Result<Begins, String> {
     }
     sources.retain(|source| {
         !source
-            .place
+            .location
             .file()
             .is_some_and(|file| copied.contains_key(file))
     });
@@ -320,12 +330,15 @@ fn without_copies(sources: &mut Vec<Source>) -> Result<Begins, String> {
 }
 
 /// Finds two hosts with the same log. A single common old file does not count.
-fn given_twice(by_host: &BTreeMap<Option<String>, Begins>, all: &Begins) -> Option<String> {
+fn find_duplicate_log(
+    by_host: &BTreeMap<Option<String>, Previews>,
+    all: &Previews,
+) -> Option<String> {
     let hosts = by_host.iter().filter(|(host, _)| host.is_some());
     if hosts.clone().count() < 2 {
         return None;
     }
-    let copies = copies(all);
+    let copies = find_copies(all);
     let mut logs: BTreeMap<BTreeSet<&PathBuf>, &str> = BTreeMap::new();
     for (host, files) in hosts {
         let originals: BTreeSet<&PathBuf> = files
@@ -346,27 +359,27 @@ fn given_twice(by_host: &BTreeMap<Option<String>, Begins>, all: &Begins) -> Opti
 }
 
 /// Assigns numbered files to several hosts if they were written at the same time: `scheduler.1.log`, `scheduler.2.log`.
-fn part_hosts(sources: &mut [Source], previews: &Begins) {
-    let mut sets: BTreeMap<(PathBuf, String), Vec<&Begin>> = BTreeMap::new();
+fn split_concurrent_logs(sources: &mut [FoundLog], previews: &Previews) {
+    let mut sets: BTreeMap<(PathBuf, String), Vec<&FilePreview>> = BTreeMap::new();
     for source in sources.iter().filter(|source| source.host.is_none()) {
         let logs = sets
             .entry((source.dir.clone(), source.base.clone()))
             .or_default();
-        logs.extend(source.place.file().and_then(|file| previews.get(file)));
+        logs.extend(source.location.file().and_then(|file| previews.get(file)));
     }
     // Files of svlogd have no such numbers.
-    sets.retain(|(_, base), logs| base != CURRENT && side_by_side(logs.iter().copied()));
+    sets.retain(|(_, base), logs| base != SVLOGD_CURRENT && overlap_in_time(logs.iter().copied()));
     for source in sources.iter_mut().filter(|source| source.host.is_none()) {
         if sets.contains_key(&(source.dir.clone(), source.base.clone()))
-            && let Some(name) = source.place.file().map(file_name)
+            && let Some(name) = source.location.file().map(file_name)
         {
-            (source.base, source.age) = (name, Age::Live);
+            (source.base, source.age) = (name, RotationAge::Current);
         }
     }
 }
 
 /// Returns the service's name from a directory of svlogd: `aurora1/log`, `sv/aurora/log/main`.
-fn service(directory: &Path) -> Option<String> {
+fn svlogd_service(directory: &Path) -> Option<String> {
     let mut names = directory
         .iter()
         .rev()
@@ -375,19 +388,20 @@ fn service(directory: &Path) -> Option<String> {
 }
 
 /// Returns the file, or the log files in a directory.
-fn files(path: &str, not_read: &mut Vec<NotRead>) -> Result<Vec<PathBuf>, String> {
+fn list_log_files(path: &str, not_read: &mut Vec<UnreadFile>) -> Result<Vec<PathBuf>, String> {
     let place = PathBuf::from(path);
-    let metadata =
-        fs::metadata(&place).map_err(|error| format!("{path}: {}", why(&place, &error)))?;
+    let metadata = fs::metadata(&place)
+        .map_err(|error| format!("{path}: {}", describe_error(&place, &error)))?;
     if metadata.is_file() {
-        return no_log(&place).map_or_else(|| Ok(vec![place]), |why| Err(format!("{path}: {why}")));
+        return not_a_log_reason(&place)
+            .map_or_else(|| Ok(vec![place]), |why| Err(format!("{path}: {why}")));
     }
     if !metadata.is_dir() {
         return Err(format!(
             "{path} is neither a file nor a directory; pipe it in and name it -"
         ));
     }
-    if holds(&place, Kept::Replica) && !holds(&place, Kept::Logs) {
+    if dir_contains(&place, DirContents::Replica) && !dir_contains(&place, DirContents::Logs) {
         return Err(format!(
             "{path} is a replica of the replicated log, not a log file: use `firstlight log inspect {path}`"
         ));
@@ -396,19 +410,21 @@ fn files(path: &str, not_read: &mut Vec<NotRead>) -> Result<Vec<PathBuf>, String
     let (mut logs, mut subdirs, mut others) = (Vec::new(), Vec::new(), Vec::new());
     for entry in entries.take(NAMES_MAX) {
         let file = entry.map_err(|error| format!("{path}: {error}"))?.path();
-        if !is_log(&file_name(&file)) {
+        if !may_be_log(&file_name(&file)) {
             continue;
         }
         match fs::metadata(&file) {
-            Ok(metadata) if metadata.is_file() && no_log(&file).is_some() => others.push(file),
+            Ok(metadata) if metadata.is_file() && not_a_log_reason(&file).is_some() => {
+                others.push(file)
+            }
             Ok(metadata) if metadata.is_file() => logs.push(file),
             Ok(metadata) if metadata.is_dir() => subdirs.push(file),
             Ok(_) => {}
-            Err(error) => not_read.push(NotRead::of(&file, &error)),
+            Err(error) => not_read.push(UnreadFile::new(&file, &error)),
         }
     }
     subdirs.sort();
-    if let Some(why) = others.iter().find_map(|file| no_log(file)) {
+    if let Some(why) = others.iter().find_map(|file| not_a_log_reason(file)) {
         // Next to a replica's files, empty files belong to the replica.
         logs.retain(|file| fs::metadata(file).is_ok_and(|metadata| metadata.len() > 0));
         if logs.is_empty() && subdirs.is_empty() {
@@ -421,7 +437,7 @@ fn files(path: &str, not_read: &mut Vec<NotRead>) -> Result<Vec<PathBuf>, String
     if !logs.iter().any(|file| is_surely_log(file)) {
         let below: Vec<PathBuf> = subdirs
             .iter()
-            .flat_map(|dir| logs_below(dir, LEVELS - 1, not_read))
+            .flat_map(|dir| find_logs(dir, DEPTH_MAX - 1, not_read))
             .collect();
         if !below.is_empty() {
             return Ok(below);
@@ -432,12 +448,12 @@ fn files(path: &str, not_read: &mut Vec<NotRead>) -> Result<Vec<PathBuf>, String
         .map(|dir| clean::line(file_name(dir)))
         .collect();
     if !subdirs.is_empty() {
-        let more = if subdirs.len() > DEEPER_SHOWN {
+        let more = if subdirs.len() > SUBDIRS_SHOWN {
             ", …"
         } else {
             ""
         };
-        subdirs.truncate(DEEPER_SHOWN);
+        subdirs.truncate(SUBDIRS_SHOWN);
         let subdirs = subdirs.join(", ");
         tell!(
             "firstlight: skipped the directories in {path}: {subdirs}{more}. If they contain logs, name them, too"
@@ -454,16 +470,16 @@ fn files(path: &str, not_read: &mut Vec<NotRead>) -> Result<Vec<PathBuf>, String
 }
 
 /// Recognises a file that is not a log. Returns what it is, with the right command.
-fn no_log(path: &Path) -> Option<&'static str> {
+fn not_a_log_reason(path: &Path) -> Option<&'static str> {
     let file = File::open(path).ok()?;
     let (mut begin, mut end) = (Vec::new(), [0; 8]);
-    (&file).take(BEGIN_BYTES).read_to_end(&mut begin).ok()?;
-    if begin.starts_with(&BACKUP) {
+    (&file).take(MAGIC_BYTES).read_to_end(&mut begin).ok()?;
+    if begin.starts_with(&BACKUP_MAGIC) {
         return Some("it is a backup: use `firstlight backup inspect`");
     }
     let from = file.metadata().ok()?.len().checked_sub(end.len() as u64)?;
     file.read_exact_at(&mut end, from).ok()?;
-    told_by_begin(&begin).or_else(|| told_by_end(&end))
+    describe_replica_file_by_head(&begin).or_else(|| describe_replica_file_by_tail(&end))
 }
 
 /// Returns whether a file is certainly a log by its name.
@@ -477,16 +493,17 @@ pub(in crate::cli) fn is_surely_log(file: &Path) -> bool {
     let written = [".log.", ".log-", ".INFO", ".WARNING", ".ERROR", ".FATAL"]
         .iter()
         .any(|part| name.contains(part));
-    is_log(&name) && (written || stem.is_some() || name == CURRENT || name.starts_with('@'))
+    may_be_log(&name)
+        && (written || stem.is_some() || name == SVLOGD_CURRENT || name.starts_with('@'))
 }
 
 /// Finds the logs in a directory and below. Skips LevelDB's files. Directories named after days do not count as a
 /// level.
-fn logs_below(dir: &Path, levels: usize, not_read: &mut Vec<NotRead>) -> Vec<PathBuf> {
+fn find_logs(dir: &Path, levels: usize, not_read: &mut Vec<UnreadFile>) -> Vec<PathBuf> {
     let entries = match fs::read_dir(dir) {
         Ok(entries) => entries.flatten().take(NAMES_MAX),
         Err(error) => {
-            not_read.push(NotRead::of(dir, &error));
+            not_read.push(UnreadFile::new(dir, &error));
             return Vec::new();
         }
     };
@@ -500,18 +517,18 @@ fn logs_below(dir: &Path, levels: usize, not_read: &mut Vec<NotRead>) -> Vec<Pat
     }
     // Links may form a loop.
     let is_day = !dir.is_symlink()
-        && dir
-            .parent()
-            .is_some_and(|above| without_days(dir, Days::Sure) == without_days(above, Days::Sure));
+        && dir.parent().is_some_and(|above| {
+            strip_dates(dir, DateMatching::Strict) == strip_dates(above, DateMatching::Strict)
+        });
     let levels = if is_day { levels } else { levels - 1 };
     let mut logs = Vec::new();
     for path in entries {
         match fs::metadata(&path) {
             Ok(metadata) if metadata.is_dir() && levels > 0 => {
-                logs.extend(logs_below(&path, levels, not_read));
+                logs.extend(find_logs(&path, levels, not_read));
             }
             Ok(metadata) if metadata.is_file() && is_surely_log(&path) => logs.push(path),
-            Err(error) if is_surely_log(&path) => not_read.push(NotRead::of(&path, &error)),
+            Err(error) if is_surely_log(&path) => not_read.push(UnreadFile::new(&path, &error)),
             Ok(_) | Err(_) => {}
         }
     }
@@ -519,50 +536,55 @@ fn logs_below(dir: &Path, levels: usize, not_read: &mut Vec<NotRead>) -> Vec<Pat
 }
 
 /// Returns when a file was last written, in milliseconds since 1970. No line in it is newer.
-pub(super) fn written_ms(path: &Path) -> Option<i64> {
+pub(super) fn modified_ms(path: &Path) -> Option<i64> {
     let written = fs::metadata(path).ok()?.modified().ok()?;
     i64::try_from(written.duration_since(UNIX_EPOCH).ok()?.as_millis()).ok()
 }
 
 /// Reads a source into the scanner. Returns a text if something could not be read.
-pub(super) fn read(place: &Location, scanner: &mut Scanner) -> Result<Option<String>, String> {
+pub(super) fn read_location(
+    place: &LogLocation,
+    scanner: &mut Scanner,
+) -> Result<Option<String>, String> {
     match place {
-        Location::Stdin => {
-            let mut unpack = Unpack::default();
+        LogLocation::Stdin => {
+            let mut unpack = LogUnpacker::default();
             pump(&mut io::stdin().lock(), &mut |bytes| {
                 unpack.feed(bytes, &mut |log| scanner.feed(log))
             })
             .map_err(|error| error.to_string())?;
             Ok(unpack.finish(&mut |log| scanner.feed(log)))
         }
-        Location::Journal(unit) => match journal(unit, scanner) {
+        LogLocation::Journal(unit) => match read_journal(unit, scanner) {
             Ok(status) if status.success() => Ok(None),
             Ok(status) => Err(format!("journalctl ended with {status}")),
             Err(error) => Err(format!("journalctl: {error}")),
         },
-        Location::File(path) => file(path, scanner).map_err(|error| why(path, &error)),
+        LogLocation::File(path) => {
+            read_file(path, scanner).map_err(|error| describe_error(path, &error))
+        }
     }
 }
 
-fn file(path: &Path, scanner: &mut Scanner) -> io::Result<Option<String>> {
+fn read_file(path: &Path, scanner: &mut Scanner) -> io::Result<Option<String>> {
     // Reading a pipe could wait forever.
     if !fs::metadata(path)?.is_file() {
         return Err(io::Error::other("not a regular file"));
     }
-    let mut unpack = Unpack::default();
+    let mut unpack = LogUnpacker::default();
     let mut file = File::open(path)?;
     let len = file.metadata()?.len();
-    let mut progress = Progress::of(path, len);
+    let mut progress = ReadProgress::new(path, len);
     let (mut offset, mut bytes) = (0, vec![0; READ_BYTES]);
     loop {
-        let hole = data_from(&mut file, offset)? - offset;
+        let hole = seek_data(&mut file, offset)? - offset;
         offset += hole;
         // A few zero bytes are enough to show the unpacker a hole.
         let begin = usize::try_from(hole).unwrap_or(usize::MAX).min(HOLE_BYTES);
         if hole > 0 && !unpack.feed(&vec![0; begin], &mut |log| scanner.feed(log)) {
             break;
         }
-        scanner.zeros(hole - begin as u64);
+        scanner.skip_zeros(hole - begin as u64);
         let count = match file.read(&mut bytes) {
             Err(error) if error.kind() == io::ErrorKind::Interrupted => continue,
             read => read?,
@@ -572,17 +594,17 @@ fn file(path: &Path, scanner: &mut Scanner) -> io::Result<Option<String>> {
             break;
         }
         offset += count as u64;
-        progress.at(offset);
+        progress.update(offset);
     }
-    match unpack.program(len) {
-        Some(program) => by_program(&program, path, scanner),
+    match unpack.external_unpacker(len) {
+        Some(program) => read_with_unpacker(&program, path, scanner),
         None => Ok(unpack.finish(&mut |log| scanner.feed(log))),
     }
 }
 
 /// Returns the next position with data. A log that was truncated while it was written begins with a hole, which may be
 /// larger than the disk.
-fn data_from(file: &mut File, offset: u64) -> io::Result<u64> {
+fn seek_data(file: &mut File, offset: u64) -> io::Result<u64> {
     match rustix::fs::seek(&*file, rustix::fs::SeekFrom::Data(offset)) {
         Ok(data) => Ok(data),
         // The rest of the file is a hole.
@@ -592,7 +614,11 @@ fn data_from(file: &mut File, offset: u64) -> io::Result<u64> {
     }
 }
 
-fn by_program(program: &Program, path: &Path, scanner: &mut Scanner) -> io::Result<Option<String>> {
+fn read_with_unpacker(
+    program: &ExternalUnpacker,
+    path: &Path,
+    scanner: &mut Scanner,
+) -> io::Result<Option<String>> {
     let argv = program.argv(&path.to_string_lossy());
     let [name, args @ ..] = argv.as_slice() else {
         return Ok(None);
@@ -606,10 +632,9 @@ fn by_program(program: &Program, path: &Path, scanner: &mut Scanner) -> io::Resu
     let byte_count = read_output(&mut child, scanner);
     let mut stderr = Vec::new();
     // Its messages are short, so they wait in the pipe.
-    let stderr_read = child
-        .stderr
-        .take()
-        .map_or(Ok(0), |err| err.take(SAID_BYTES).read_to_end(&mut stderr));
+    let stderr_read = child.stderr.take().map_or(Ok(0), |err| {
+        err.take(STDERR_BYTES_MAX).read_to_end(&mut stderr)
+    });
     child.wait()?;
     let byte_count = byte_count?;
     stderr_read.map(|_| program.finish(byte_count, &stderr))
@@ -641,7 +666,7 @@ fn pump(from: &mut dyn Read, sink: &mut dyn FnMut(&[u8]) -> bool) -> io::Result<
     }
 }
 
-fn journal(unit: &str, scanner: &mut Scanner) -> io::Result<ExitStatus> {
+fn read_journal(unit: &str, scanner: &mut Scanner) -> io::Result<ExitStatus> {
     let mut child = Command::new("journalctl")
         .args(JOURNAL_ARGS)
         .arg(unit)
@@ -679,7 +704,7 @@ pub(super) fn follow(
         loop {
             let count = file.read(&mut bytes)?;
             // Checked after reading, because the file may have been truncated at any moment before.
-            if !still_before(&file, offset, &last)? {
+            if !has_bytes_before(&file, offset, &last)? {
                 file.rewind()?;
                 (offset, last) = (0, Vec::new());
                 notes.push(
@@ -712,12 +737,12 @@ pub(super) fn follow(
                 continue;
             }
         }
-        std::thread::sleep(POLL.min(until.saturating_duration_since(Instant::now())));
+        std::thread::sleep(POLL_INTERVAL.min(until.saturating_duration_since(Instant::now())));
     }
 }
 
 /// Returns whether these bytes are still before this position of a file.
-fn still_before(file: &File, offset: u64, last: &[u8]) -> io::Result<bool> {
+fn has_bytes_before(file: &File, offset: u64, last: &[u8]) -> io::Result<bool> {
     let mut actual = vec![0; last.len()];
     match file.read_exact_at(&mut actual, offset.saturating_sub(last.len() as u64)) {
         Ok(()) => Ok(actual == last),

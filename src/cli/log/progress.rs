@@ -6,53 +6,53 @@ use std::{
     time::{Duration, Instant},
 };
 
-use text::{clean, cut, words};
+use text::{clean, truncate, words};
 
 /// Time before the first line, and between two updates.
-const EVERY: Duration = Duration::from_secs(1);
+const INTERVAL: Duration = Duration::from_secs(1);
 /// Columns for the name.
-const NAME: usize = 40;
+const NAME_WIDTH: usize = 40;
 
 /// A line on the terminal that is overwritten, and removed at the end.
-pub(super) struct Progress {
+pub(super) struct ReadProgress {
     name: String,
     len: u64,
-    told: Option<Instant>,
-    shown: bool,
+    updated: Option<Instant>,
+    is_shown: bool,
 }
 
-impl Progress {
+impl ReadProgress {
     /// Prints nothing if standard error is not a terminal.
-    pub fn of(path: &Path, len: u64) -> Self {
+    pub fn new(path: &Path, len: u64) -> Self {
         let name = path
             .file_name()
             .unwrap_or(path.as_os_str())
             .to_string_lossy();
-        let name = cut(&clean::line(&*name), NAME, '…');
+        let name = truncate(&clean::line(&*name), NAME_WIDTH, '…');
         Self {
             name,
             len,
-            told: io::stderr().is_terminal().then(Instant::now),
-            shown: false,
+            updated: io::stderr().is_terminal().then(Instant::now),
+            is_shown: false,
         }
     }
 
     /// Updates the line. `read` is the number of bytes so far.
-    pub fn at(&mut self, read: u64) {
-        let Some(updated) = self.told.filter(|updated| updated.elapsed() >= EVERY) else {
+    pub fn update(&mut self, read: u64) {
+        let Some(updated) = self.updated.filter(|updated| updated.elapsed() >= INTERVAL) else {
             return;
         };
-        self.told = Some(updated + updated.elapsed());
-        self.shown = true;
+        self.updated = Some(updated + updated.elapsed());
+        self.is_shown = true;
         let (read, len) = (words::bytes(read), words::bytes(self.len));
         // If the terminal was closed, nobody is waiting.
         let _ = write!(io::stderr(), "\r\x1b[K{}: {read} of {len} read", self.name);
     }
 }
 
-impl Drop for Progress {
+impl Drop for ReadProgress {
     fn drop(&mut self) {
-        if self.shown {
+        if self.is_shown {
             let _ = write!(io::stderr(), "\r\x1b[K");
         }
     }

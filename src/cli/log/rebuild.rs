@@ -7,10 +7,10 @@ use std::path::Path;
 use clap::Args;
 use serde_json::json;
 
-use super::directory_info::surround;
+use super::directory_info::read_directory_info;
 use super::{
-    inspect::without_end_slashes,
-    new_log::{NewLogArgs, Planned, files_json, heading, make, plan},
+    inspect::trim_end_slashes,
+    new_log::{NewLogArgs, NewLogPlan, create_log, files_json, heading, plan},
 };
 use crate::{
     cli::{
@@ -19,10 +19,10 @@ use crate::{
     },
     exit::Exit,
 };
-use hosts::Disk;
+use hosts::LocalDirectory;
 use logs::replog::{
-    Lock, Part, RebuildError, Rebuilt, Span, Summary, describe, positions, recover,
-    verdict::one_line,
+    LockStatus, PositionSpan, RebuildError, RebuildInput, RebuildOutput, ReplicaSummary,
+    describe_spans, describe_with_count, rebuild_and_verify, verdict::describe_replica,
 };
 use text::words;
 
@@ -42,54 +42,54 @@ pub struct RebuildArgs {
 pub(super) fn run(args: &RebuildArgs) -> anyhow::Result<Exit> {
     let begin = args.new_log.begin.position()?;
     let planned = plan(&args.to, &args.new_log)?;
-    let dirs: Vec<String> = args
-        .dirs
-        .iter()
-        .map(|dir| without_end_slashes(dir))
-        .collect();
+    let dirs: Vec<String> = args.dirs.iter().map(|dir| trim_end_slashes(dir)).collect();
     for dir in &dirs {
         if Path::new(dir).try_exists().is_ok_and(|exists| !exists) {
             return Err(bad_input(format!(
                 "{dir} does not exist. Correct the name, or leave it out if this replica has lost its log. Nothing was written"
             )));
         }
-        match surround(Path::new(dir), None).lock {
-            Lock::Held { .. } => {
+        match read_directory_info(Path::new(dir), None).lock {
+            LockStatus::Held { .. } => {
                 return Err(bad_input(format!(
                     "a process has {dir} open: stop its scheduler first, or name a copy"
                 )));
             }
-            Lock::Unknown { why } => {
+            LockStatus::Unknown { why } => {
                 tell!("firstlight: it is unknown whether a process has {dir} open: {why}")
             }
             _ => {}
         }
     }
-    let disks: Vec<Disk> = dirs.iter().map(|dir| Disk::new(Path::new(dir))).collect();
-    let inputs: Vec<Part<'_>> = dirs
+    let disks: Vec<LocalDirectory> = dirs
+        .iter()
+        .map(|dir| LocalDirectory::new(Path::new(dir)))
+        .collect();
+    let inputs: Vec<RebuildInput<'_>> = dirs
         .iter()
         .zip(&disks)
-        .map(|(name, source)| Part {
+        .map(|(name, source)| RebuildInput {
             name: name.clone(),
             source,
         })
         .collect();
-    let (rebuilt, summary) = recover(&inputs, None, begin).map_err(|error| match error {
-        RebuildError::Unread(_) => Exit::Unreadable.because(error.to_string()),
-        _ => bad_input(format!("{error}. Nothing was written")),
-    })?;
-    one_log(&rebuilt)?;
+    let (rebuilt, summary) =
+        rebuild_and_verify(&inputs, None, begin).map_err(|error| match error {
+            RebuildError::Unread(_) => Exit::Unreadable.error(error.to_string()),
+            _ => bad_input(format!("{error}. Nothing was written")),
+        })?;
+    ensure_same_log(&rebuilt)?;
     if !args.new_log.dry_run {
-        make(&planned, &rebuilt.files, &|written| {
+        create_log(&planned, &rebuilt.files, &|written| {
             written.mesos_view == summary.mesos_view && written.content == summary.content
         })?;
     }
-    report(&args.new_log, &planned, &rebuilt, &summary)?;
+    print_report(&args.new_log, &planned, &rebuilt, &summary)?;
     Ok(Exit::Done)
 }
 
 /// Refuses replicas of different logs. The user has to choose one log.
-fn one_log(rebuilt: &Rebuilt) -> anyhow::Result<()> {
+fn ensure_same_log(rebuilt: &RebuildOutput) -> anyhow::Result<()> {
     let replicas = &rebuilt.report.replicas;
     let Some(other) = replicas.iter().find(|replica| replica.refused.is_some()) else {
         return Ok(());
@@ -103,11 +103,11 @@ fn one_log(rebuilt: &Rebuilt) -> anyhow::Result<()> {
     )))
 }
 
-fn report(
+fn print_report(
     args: &NewLogArgs,
-    planned: &Planned,
-    rebuilt: &Rebuilt,
-    summary: &Summary,
+    planned: &NewLogPlan,
+    rebuilt: &RebuildOutput,
+    summary: &ReplicaSummary,
 ) -> anyhow::Result<()> {
     let path = planned.target.display().to_string();
     if args.json {
@@ -118,15 +118,15 @@ fn report(
     }
     let report = &rebuilt.report;
     let mut page = heading(&path, args.dry_run, "written and checked");
-    page.field("log", &one_line(summary));
-    let range = Span::new(report.begin, report.end);
+    page.field("log", &describe_replica(summary));
+    let range = PositionSpan::new(report.begin, report.end);
     page.field("built from", &format!("positions {range} of the old log"));
     let missing = if report.missing_count == 0 {
         "nothing".to_owned()
     } else {
         format!(
             "{}: no replica has them",
-            positions(report.missing_count, &report.missing)
+            describe_with_count(report.missing_count, &report.missing)
         )
     };
     page.field("missing", &missing);
@@ -134,9 +134,9 @@ fn report(
         let gives = if replica.gives.is_empty() {
             "nothing more".to_owned()
         } else {
-            describe(&replica.gives)
+            describe_spans(&replica.gives)
         };
-        page.words(
+        page.hanging(
             "  ",
             &format!(
                 "{}: has {}, gave {gives}",
@@ -146,10 +146,10 @@ fn report(
         );
     }
     if !args.dry_run {
-        page.words("", "Stop every scheduler and rename each old log directory. Put this log on every host, with the same bytes, before you start one:");
+        page.hanging("", "Stop every scheduler and rename each old log directory. Put this log on every host, with the same bytes, before you start one:");
         page.command(&["cp", "-a", &path, "LOG_DIRECTORY"]);
         if report.begins_at.is_none() {
-            page.words("", "If a replica of the old log may come back from a dead host, build the log with --begin, beyond its end.");
+            page.hanging("", "If a replica of the old log may come back from a dead host, build the log with --begin, beyond its end.");
         }
     }
     print(page.text())

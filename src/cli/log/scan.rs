@@ -16,7 +16,10 @@ use serde::Serialize;
 
 use super::{
     inspect_text::wrapped,
-    log_files::{Hosts, Location, NotRead, follow, read, sources, written_ms},
+    log_files::{
+        LocationsByHost, LogLocation, UnreadFile, follow, modified_ms, read_location,
+        resolve_sources,
+    },
     scan_text,
 };
 use crate::{
@@ -28,8 +31,8 @@ use crate::{
     exit::Exit,
 };
 use logs::logscan::{
-    Clock, Diagnosis, Election, End, Health, HostLogSummary, KnownLine, NOT_TOLD, Scan, Scanner,
-    Table, across, is_obstacle, on_one_clock,
+    Diagnosis, HostLogSummary, INCONCLUSIVE, LeaderEnd, LeaderTerm, LineHealth, LogClock, LogScan,
+    MatchedLine, PatternTable, Scanner, align_clocks, diagnose_cluster, is_open_error,
 };
 use text::units::{duration, zone};
 use text::{decode, words};
@@ -38,11 +41,11 @@ use text::{decode, words};
 const PATTERNS_BYTES_MAX: u64 = 4 << 20;
 
 /// Exit codes from good to worst. The worst ones can lead to the loss of the last copy.
-const RANKS: [Exit; 6] = [
+const EXITS_BY_SEVERITY: [Exit; 6] = [
     Exit::Done,
-    Exit::NotTheLog,
-    Exit::OneReplica,
-    Exit::NotSound,
+    Exit::LogHealthy,
+    Exit::QuorumIntact,
+    Exit::BadReplica,
     Exit::Reinitialize,
     Exit::Survivor,
 ];
@@ -76,7 +79,7 @@ pub struct ScanArgs {
     #[arg(long, short)]
     follow: bool,
     /// With --follow: stop after this time.
-    #[arg(long = "for", value_name = "TIME", default_value = "1h", value_parser = duration::read)]
+    #[arg(long = "for", value_name = "TIME", default_value = "1h", value_parser = duration::parse)]
     lasts: Duration,
     /// With --follow: stop after this number of known lines.
     #[arg(long, value_name = "N", default_value_t = 100_000)]
@@ -100,13 +103,13 @@ pub(super) struct HostLog {
     pub incomplete: bool,
     /// The contents of the lines.
     #[serde(flatten)]
-    pub scan: Scan,
+    pub scan: LogScan,
     /// The conclusions.
     pub diagnoses: Vec<Diagnosis>,
 }
 
 impl HostLog {
-    fn of(scan: Scan, sources: Vec<String>, notes: Vec<String>) -> Self {
+    fn new(scan: LogScan, sources: Vec<String>, notes: Vec<String>) -> Self {
         Self {
             diagnoses: scan.diagnoses(),
             sources,
@@ -117,7 +120,7 @@ impl HostLog {
     }
 
     /// Returns whether every line was read, and has a certain time.
-    fn is_whole(&self) -> bool {
+    fn is_complete(&self) -> bool {
         let scan = &self.scan;
         // Without times, the last event is unknown.
         let is_timed = scan.matched == 0 || scan.last_ms.is_some();
@@ -128,46 +131,48 @@ impl HostLog {
 
 /// A leadership.
 #[derive(Serialize, JsonSchema)]
-pub(super) struct Led {
+#[schemars(rename = "Led")]
+pub(super) struct HostLeaderTerm {
     /// The leader.
     pub host: String,
     /// How long it lasted, in milliseconds; `null` if it has not ended, or if times are missing.
     pub lasted_ms: Option<i64>,
     /// When it began, and why it ended.
     #[serde(flatten)]
-    pub election: Election,
+    pub election: LeaderTerm,
 }
 
 /// The output of `log scan --json`.
 #[derive(Serialize, JsonSchema)]
-pub(super) struct Report {
+#[schemars(rename = "Report")]
+pub(super) struct ScanReport {
     /// The logs of each host.
     pub hosts: BTreeMap<String, HostLog>,
     /// The leaderships on all hosts, in order.
-    pub leaderships: Vec<Led>,
+    pub leaderships: Vec<HostLeaderTerm>,
     /// The conclusions from the logs of all hosts.
     pub across: Vec<Diagnosis>,
     /// Files that could not be read.
-    pub not_read: Vec<NotRead>,
+    pub not_read: Vec<UnreadFile>,
 }
 
 pub fn scan_schema() -> Schema {
-    schema_for!(Report)
+    schema_for!(ScanReport)
 }
 
-impl Report {
-    fn of(mut hosts: BTreeMap<String, HostLog>, not_read: Vec<NotRead>) -> Self {
-        let mut scans: BTreeMap<String, Scan> = hosts
+impl ScanReport {
+    fn new(mut hosts: BTreeMap<String, HostLog>, not_read: Vec<UnreadFile>) -> Self {
+        let mut scans: BTreeMap<String, LogScan> = hosts
             .iter()
             .map(|(host, log)| (host.clone(), log.scan.clone()))
             .collect();
-        let mut diagnoses = on_one_clock(&mut scans);
+        let mut diagnoses = align_clocks(&mut scans);
         for (log, scan) in hosts.values_mut().zip(scans.values()) {
             if scan.clock_ahead_ms.is_some() {
                 (log.diagnoses, log.scan) = (scan.diagnoses(), scan.clone());
             }
         }
-        diagnoses.extend(across(&scans));
+        diagnoses.extend(diagnose_cluster(&scans));
         Self {
             across: diagnoses,
             leaderships: leaderships(&scans),
@@ -183,7 +188,7 @@ impl Report {
     }
 
     /// Adds a note if the clock of a host is wrong, because `--since` and `--until` use that clock.
-    fn by_own_clock(&mut self) {
+    fn add_clock_notes(&mut self) {
         for log in self.hosts.values_mut() {
             if log.scan.clock_ahead_ms.is_some() {
                 log.notes
@@ -198,25 +203,25 @@ impl Report {
         let mut hosts = self.hosts.values().filter(|host| !host.scan.only_notes);
         let worst = self
             .diagnoses()
-            .map(|diagnosis| self.weigh(diagnosis))
-            .max_by_key(|exit| RANKS.iter().position(|rank| rank == exit));
+            .map(|diagnosis| self.exit_for(diagnosis))
+            .max_by_key(|exit| EXITS_BY_SEVERITY.iter().position(|rank| rank == exit));
         match worst.unwrap_or(Exit::Done) {
-            Exit::Done if hosts.clone().any(|host| host.scan.matched == 0) => Exit::NotKnown,
-            Exit::Done if !self.not_read.is_empty() || !hosts.all(HostLog::is_whole) => {
+            Exit::Done if hosts.clone().any(|host| host.scan.matched == 0) => Exit::Unknown,
+            Exit::Done if !self.not_read.is_empty() || !hosts.all(HostLog::is_complete) => {
                 Exit::Unreadable
             }
-            Exit::Done if self.is_not_told() => Exit::NotKnown,
+            Exit::Done if self.is_inconclusive() => Exit::Unknown,
             worst => worst,
         }
     }
 
     /// Returns whether the lines are missing that would prove a healthy log.
-    pub fn is_not_told(&self) -> bool {
-        self.is_across(NOT_TOLD) || self.is_across("extract")
+    pub fn is_inconclusive(&self) -> bool {
+        self.has_cluster_diagnosis(INCONCLUSIVE) || self.has_cluster_diagnosis("extract")
     }
 
     /// Returns whether the logs of all hosts together lead to this conclusion.
-    fn is_across(&self, code: &str) -> bool {
+    fn has_cluster_diagnosis(&self, code: &str) -> bool {
         self.across.iter().any(|diagnosis| diagnosis.code == code)
     }
 
@@ -228,33 +233,34 @@ impl Report {
     }
 
     /// Returns the exit code for one conclusion.
-    fn weigh(&self, diagnosis: &Diagnosis) -> Exit {
+    fn exit_for(&self, diagnosis: &Diagnosis) -> Exit {
         // Messages of one replica about itself mean only that one, unless two have them.
-        let is_one_replica = self.is_across("one-damaged") != self.is_across("one-behind");
+        let is_one_replica =
+            self.has_cluster_diagnosis("one-damaged") != self.has_cluster_diagnosis("one-behind");
         match diagnosis.code.as_str() {
             "survivor" => Exit::Survivor,
             "all-uninitialized" => Exit::Reinitialize,
-            "one-damaged" | "one-behind" => Exit::OneReplica,
+            "one-damaged" | "one-behind" => Exit::QuorumIntact,
             "replica-stuck" | "replica-not-voting" | "others-not-voting" | "directory-damaged"
                 if is_one_replica =>
             {
-                Exit::OneReplica
+                Exit::QuorumIntact
             }
-            "mesos-side" | "not-registering" | "loopback" if diagnosis.bad => Exit::NotTheLog,
-            code if diagnosis.bad && is_obstacle(code) => Exit::NotTheLog,
+            "mesos-side" | "not-registering" | "loopback" if diagnosis.bad => Exit::LogHealthy,
+            code if diagnosis.bad && is_open_error(code) => Exit::LogHealthy,
             // Unread lines have their own exit code.
             "extract" => Exit::Done,
-            _ if diagnosis.bad => Exit::NotSound,
+            _ if diagnosis.bad => Exit::BadReplica,
             _ => Exit::Done,
         }
     }
 }
 
 /// Returns the leaderships on all hosts, in order.
-fn leaderships(scans: &BTreeMap<String, Scan>) -> Vec<Led> {
+fn leaderships(scans: &BTreeMap<String, LogScan>) -> Vec<HostLeaderTerm> {
     let mut all = Vec::new();
     for (host, scan) in scans {
-        all.extend(scan.elections.iter().map(|election| Led {
+        all.extend(scan.elections.iter().map(|election| HostLeaderTerm {
             host: host.clone(),
             lasted_ms: election.lasted_ms(),
             election: election.clone(),
@@ -270,7 +276,7 @@ fn leaderships(scans: &BTreeMap<String, Scan>) -> Vec<Led> {
         let Some(start) = leader.election.started_ms else {
             continue;
         };
-        if leader.election.end == Some(End::Died)
+        if leader.election.end == Some(LeaderEnd::Died)
             && let Some((next, _)) = starts
                 .iter()
                 .find(|(at, host)| *at > start && *host != leader.host)
@@ -284,14 +290,14 @@ fn leaderships(scans: &BTreeMap<String, Scan>) -> Vec<Led> {
 
 /// Reads all files, or follows one, and prints the conclusions.
 pub(super) fn scan(args: &ScanArgs) -> anyhow::Result<Exit> {
-    let zone = zone(args.zone.as_deref())?;
+    let zone = resolve_zone(args.zone.as_deref())?;
     let now = Timestamp::now();
-    let from = moment(args.since.as_deref(), &zone, now)?;
-    let to = moment(args.until.as_deref(), &zone, now)?;
-    let table = table(args)?;
+    let from = parse_time_option(args.since.as_deref(), &zone, now)?;
+    let to = parse_time_option(args.until.as_deref(), &zone, now)?;
+    let table = load_patterns(args)?;
     let (found, mut not_read) =
-        sources(&args.files, args.host.as_deref(), &args.journal).map_err(unreadable)?;
-    let clock = Clock {
+        resolve_sources(&args.files, args.host.as_deref(), &args.journal).map_err(unreadable)?;
+    let clock = LogClock {
         now_ms: now.as_millisecond(),
         zone,
     };
@@ -305,23 +311,26 @@ pub(super) fn scan(args: &ScanArgs) -> anyhow::Result<Exit> {
     };
     let hosts = if args.follow {
         let mut all = found.iter().map(|(host, places)| (host, places.as_slice()));
-        let (Some((host, [Location::File(path)])), None) = (all.next(), all.next()) else {
-            return Err(Exit::Usage.because("--follow needs exactly one file"));
+        let (Some((host, [LogLocation::File(path)])), None) = (all.next(), all.next()) else {
+            return Err(Exit::Usage.error("--follow needs exactly one file"));
         };
-        BTreeMap::from([(host.clone(), followed(args, path, scanner.start())?)])
+        BTreeMap::from([(
+            host.clone(),
+            follow_file(args, path, scanner.new_scanner())?,
+        )])
     } else {
-        all_hosts(&found, &scanner, args.zone.is_none(), &mut not_read)?
+        scan_hosts(&found, &scanner, args.zone.is_none(), &mut not_read)?
     };
     if let Some(first) = not_read.first().filter(|_| hosts.is_empty()) {
         return Err(unreadable(format!("{}: {}", first.place, first.why)));
     }
-    let mut report = Report::of(hosts, not_read);
+    let mut report = ScanReport::new(hosts, not_read);
     if args.follow {
         // A followed log is always incomplete.
-        report.across.retain(|found| found.code != NOT_TOLD);
+        report.across.retain(|found| found.code != INCONCLUSIVE);
     }
     if from.or(to).is_some() {
-        report.by_own_clock();
+        report.add_clock_notes();
     }
     if args.json {
         print_json(&report)?;
@@ -335,7 +344,7 @@ pub(super) fn scan(args: &ScanArgs) -> anyhow::Result<Exit> {
             .flat_map(|host| host.scan.counts.keys())
             .collect();
         let mut unmatched: Vec<&str> = table
-            .own()
+            .user_patterns()
             .iter()
             .filter(|own| !found.contains(&own.kind))
             .map(|own| own.kind.as_str())
@@ -348,38 +357,40 @@ pub(super) fn scan(args: &ScanArgs) -> anyhow::Result<Exit> {
 
 /// The settings that the scanners of all hosts share.
 struct ScannerOptions<'t> {
-    clock: Clock,
-    table: &'t Arc<Table>,
+    clock: LogClock,
+    table: &'t Arc<PatternTable>,
     from: Option<i64>,
     to: Option<i64>,
     by_host: bool,
 }
 
 impl ScannerOptions<'_> {
-    fn start(&self) -> Scanner {
-        let mut scanner = Scanner::with(self.clock.clone(), self.table.clone());
-        scanner.within(self.from, self.to);
+    fn new_scanner(&self) -> Scanner {
+        let mut scanner = Scanner::with_patterns(self.clock.clone(), self.table.clone());
+        scanner.set_period(self.from, self.to);
         if self.by_host {
-            scanner.by_host();
+            scanner.split_by_host();
         }
         scanner
     }
 }
 
 fn unreadable(why: String) -> anyhow::Error {
-    Exit::Unreadable.because(why)
+    Exit::Unreadable.error(why)
 }
 
 /// Reads the logs of all hosts. `guesses_zone` is true if the user named no time zone.
-fn all_hosts(
-    by_host: &Hosts,
+fn scan_hosts(
+    by_host: &LocationsByHost,
     scanner: &ScannerOptions<'_>,
     guesses_zone: bool,
-    not_read: &mut Vec<NotRead>,
+    not_read: &mut Vec<UnreadFile>,
 ) -> anyhow::Result<BTreeMap<String, HostLog>> {
     let mut hosts = BTreeMap::new();
     for (name, places) in by_host {
-        for (host, mut log) in whole(places, scanner.start(), not_read).map_err(unreadable)? {
+        for (host, mut log) in
+            scan_locations(places, scanner.new_scanner(), not_read).map_err(unreadable)?
+        {
             if let Some(zone) = &log.scan.zone_word
                 && zone.settled
                 && guesses_zone
@@ -387,7 +398,7 @@ fn all_hosts(
                 log.notes.push(format!(
                     "{} was read as this machine's time zone, {}. If that is wrong, use --zone",
                     zone.word,
-                    this_zone()
+                    local_zone_name()
                 ));
             }
             let host = host.unwrap_or_else(|| name.clone());
@@ -403,19 +414,19 @@ fn all_hosts(
 }
 
 /// Reads the log files of several hosts for the verdict on their replicas.
-pub(super) fn summaries(
+pub(super) fn summarize_logs(
     logs: &[String],
     named_zone: Option<&str>,
 ) -> anyhow::Result<Vec<HostLogSummary>> {
-    let clock = Clock {
-        zone: zone(named_zone)?,
+    let clock = LogClock {
+        zone: resolve_zone(named_zone)?,
         now_ms: Timestamp::now().as_millisecond(),
     };
-    let (by_host, mut not_read) = sources(logs, None, &[]).map_err(unreadable)?;
+    let (by_host, mut not_read) = resolve_sources(logs, None, &[]).map_err(unreadable)?;
     let mut scans = BTreeMap::new();
     for (name, places) in by_host {
-        let logs =
-            whole(&places, Scanner::new(clock.clone()), &mut not_read).map_err(unreadable)?;
+        let logs = scan_locations(&places, Scanner::new(clock.clone()), &mut not_read)
+            .map_err(unreadable)?;
         scans.extend(
             logs.into_iter()
                 .map(|(host, log)| (format!("{name} {}", host.unwrap_or_default()), log.scan)),
@@ -428,61 +439,61 @@ pub(super) fn summaries(
             failure.why
         );
     }
-    on_one_clock(&mut scans);
-    Ok(scans.values().map(HostLogSummary::of).collect())
+    align_clocks(&mut scans);
+    Ok(scans.values().map(HostLogSummary::from_scan).collect())
 }
 
-fn name(place: &Location) -> String {
+fn location_name(place: &LogLocation) -> String {
     match place {
-        Location::File(path) => path.display().to_string(),
-        Location::Stdin => "-".to_owned(),
-        Location::Journal(unit) => format!("journal of {unit}"),
+        LogLocation::File(path) => path.display().to_string(),
+        LogLocation::Stdin => "-".to_owned(),
+        LogLocation::Journal(unit) => format!("journal of {unit}"),
     }
 }
 
 /// Reads the logs in these places. If their lines name several hosts, returns one log for each.
-fn whole(
-    places: &[Location],
+fn scan_locations(
+    places: &[LogLocation],
     mut scanner: Scanner,
-    not_read: &mut Vec<NotRead>,
+    not_read: &mut Vec<UnreadFile>,
 ) -> Result<Vec<(Option<String>, HostLog)>, String> {
     let (mut notes, mut names) = (Vec::new(), Vec::new());
     for place in places {
-        let name = name(place);
-        scanner.file(&name, place.file().and_then(written_ms));
-        match (read(place, &mut scanner), place) {
+        let name = location_name(place);
+        scanner.begin_file(&name, place.file().and_then(modified_ms));
+        match (read_location(place, &mut scanner), place) {
             (Ok(note), _) => notes.extend(note.map(|note| format!("{name}: {note}"))),
             // The other files are still useful.
-            (Err(why), Location::File(_)) => {
-                not_read.push(NotRead { place: name, why });
+            (Err(why), LogLocation::File(_)) => {
+                not_read.push(UnreadFile { place: name, why });
                 continue;
             }
-            (Err(why), Location::Stdin | Location::Journal(_)) => return Err(why),
+            (Err(why), LogLocation::Stdin | LogLocation::Journal(_)) => return Err(why),
         }
         names.push(name);
     }
     if names.is_empty() {
         return Ok(Vec::new());
     }
-    let logs = scanner.finish_each().into_iter().map(|(host, scan)| {
-        let mut log = HostLog::of(scan, names.clone(), notes.clone());
+    let logs = scanner.finish_per_host().into_iter().map(|(host, scan)| {
+        let mut log = HostLog::new(scan, names.clone(), notes.clone());
         log.incomplete = !notes.is_empty();
         (host, log)
     });
     Ok(logs.collect())
 }
 
-fn followed(
+fn follow_file(
     args: &ScanArgs,
     path: &std::path::Path,
     mut scanner: Scanner,
 ) -> anyhow::Result<HostLog> {
     let name = path.display().to_string();
-    scanner.as_it_comes();
-    scanner.file(&name, None);
+    scanner.follow();
+    scanner.begin_file(&name, None);
     let mut known = 0;
     let mut failed = None;
-    let duration_text = words::span(args.lasts);
+    let duration_text = words::std_duration(args.lasts);
     if !args.json {
         let text = format!(
             "Following {name} for {duration_text}, or until {} known lines.",
@@ -492,10 +503,10 @@ fn followed(
     }
     let mut notes = follow(path, args.lasts, &mut |bytes| {
         let mut out = String::new();
-        scanner.feed_to(bytes, &mut |line: KnownLine<'_>| {
+        scanner.feed_with(bytes, &mut |line: MatchedLine<'_>| {
             known += 1;
-            if line.pattern.health != Health::Normal && !args.json {
-                out.push_str(&scan_text::live(&line));
+            if line.pattern.health != LineHealth::Normal && !args.json {
+                out.push_str(&scan_text::format_live_line(&line));
             }
         });
         failed = print(&out).err();
@@ -510,12 +521,12 @@ fn followed(
     } else {
         format!("followed until {known} known lines (--lines)")
     });
-    Ok(HostLog::of(scanner.finish(), vec![name], notes))
+    Ok(HostLog::new(scanner.finish(), vec![name], notes))
 }
 
-fn table(args: &ScanArgs) -> anyhow::Result<Arc<Table>> {
+fn load_patterns(args: &ScanArgs) -> anyhow::Result<Arc<PatternTable>> {
     let Some(path) = &args.patterns else {
-        return Ok(Table::embedded());
+        return Ok(PatternTable::built_in());
     };
     let name = path.display();
     let metadata = fs::metadata(path).with_context(|| format!("reading {name}"))?;
@@ -525,20 +536,20 @@ fn table(args: &ScanArgs) -> anyhow::Result<Arc<Table>> {
         )));
     }
     let bytes = fs::read(path).with_context(|| format!("reading {name}"))?;
-    let text = String::from_utf8(decode::whole(&bytes).into_owned())
+    let text = String::from_utf8(decode::to_utf8(&bytes).into_owned())
         .map_err(|_| bad_input(format!("{name} is not text: save it as UTF-8")))?;
-    Table::with_own(&text).map_err(|error| bad_input(format!("{name}: {error}")))
+    PatternTable::with_user_patterns(&text).map_err(|error| bad_input(format!("{name}: {error}")))
 }
 
-fn zone(text: Option<&str>) -> anyhow::Result<TimeZone> {
+fn resolve_zone(text: Option<&str>) -> anyhow::Result<TimeZone> {
     let Some(text) = text else {
-        return Ok(locate::zone());
+        return Ok(locate::time_zone());
     };
-    zone::read(text).map_err(|why| Exit::Usage.because(why))
+    zone::parse(text).map_err(|why| Exit::Usage.error(why))
 }
 
-fn this_zone() -> String {
-    let zone = locate::zone();
+fn local_zone_name() -> String {
+    let zone = locate::time_zone();
     match zone.iana_name() {
         Some(name) => name.to_owned(),
         None => zone.to_offset(Timestamp::now()).to_string(),
@@ -546,16 +557,20 @@ fn this_zone() -> String {
 }
 
 /// Reads a time of the command line, as milliseconds since 1970.
-fn moment(text: Option<&str>, zone: &TimeZone, now: Timestamp) -> anyhow::Result<Option<i64>> {
-    let read = text.map(|text| read_moment(text, zone, now)).transpose();
-    read.map_err(|why| Exit::Usage.because(why))
+fn parse_time_option(
+    text: Option<&str>,
+    zone: &TimeZone,
+    now: Timestamp,
+) -> anyhow::Result<Option<i64>> {
+    let read = text.map(|text| parse_time(text, zone, now)).transpose();
+    read.map_err(|why| Exit::Usage.error(why))
 }
 
-fn read_moment(text: &str, zone: &TimeZone, now: Timestamp) -> Result<i64, String> {
+fn parse_time(text: &str, zone: &TimeZone, now: Timestamp) -> Result<i64, String> {
     if let Ok(at) = text.parse::<Timestamp>() {
         return Ok(at.as_millisecond());
     }
-    if let Ok(ago) = duration::read(text) {
+    if let Ok(ago) = duration::parse(text) {
         let ago = i64::try_from(ago.as_millis()).map_err(|error| format!("{text}: {error}"))?;
         return Ok(now.as_millisecond().saturating_sub(ago));
     }

@@ -4,14 +4,17 @@ use std::cmp::Reverse;
 
 use super::{
     inspect_text::wrapped,
-    scan::{HostLog, Led, Report},
+    scan::{HostLeaderTerm, HostLog, ScanReport},
 };
 use crate::{
-    cli::page::{Page, Side},
+    cli::page::{ColumnAlign, TextPage},
     exit::Exit,
 };
-use logs::logscan::{CURRENT, Clock, Diagnosis, End, Health, KnownLine, Sample, parse, timed};
-use text::{clean, cut, words};
+use logs::logscan::{
+    Diagnosis, LeaderEnd, LineHealth, LogClock, MatchedLine, SVLOGD_CURRENT, SampleLine, parse,
+    unwrap_line,
+};
+use text::{clean, truncate, words};
 
 /// Log lines to show for each conclusion.
 const EVIDENCE_SHOWN: usize = 3;
@@ -21,14 +24,14 @@ const EVIDENCE_COLUMNS: usize = 200;
 const LEADERSHIPS_SHOWN: usize = 12;
 
 /// Returns the whole text. `unmatched` are kinds in the user's own patterns that match no line.
-pub(super) fn page(report: &Report, unmatched: &[&str], all: bool) -> String {
-    let mut page = Page::default();
-    page.words("", &headline(report));
+pub(super) fn page(report: &ScanReport, unmatched: &[&str], all: bool) -> String {
+    let mut page = TextPage::default();
+    page.hanging("", &headline(report));
     for failure in &report.not_read {
-        page.words("not read  ", &format!("{}: {}", failure.place, failure.why));
+        page.hanging("not read  ", &format!("{}: {}", failure.place, failure.why));
     }
     if !unmatched.is_empty() {
-        page.words(
+        page.hanging(
             "",
             &format!("No line matches your own kinds {}.", unmatched.join(", ")),
         );
@@ -37,22 +40,22 @@ pub(super) fn page(report: &Report, unmatched: &[&str], all: bool) -> String {
         page.blank();
     }
     for conclusion in &report.across {
-        diagnosis(&mut page, conclusion, true);
+        add_diagnosis(&mut page, conclusion, true);
     }
-    leaderships(
+    add_leaderships(
         &mut page,
         &report.leaderships,
         if all { usize::MAX } else { LEADERSHIPS_SHOWN },
     );
     for (name, log) in &report.hosts {
         page.blank();
-        host(&mut page, name, log, all);
+        add_host(&mut page, name, log, all);
     }
     page.text().to_owned()
 }
 
 /// Returns the meaning of the exit code in one line.
-fn headline(report: &Report) -> String {
+fn headline(report: &ScanReport) -> String {
     let exit = report.exit();
     // Without lines in the chosen time, nothing is known.
     let logs = report.hosts.values();
@@ -60,7 +63,7 @@ fn headline(report: &Report) -> String {
         .filter(|host| host.scan.matched == 0 && host.scan.outside_known)
         .collect();
     let last = silent.iter().filter_map(|host| host.scan.last_ms).max();
-    if let Some(last) = last.filter(|_| exit == Exit::NotKnown) {
+    if let Some(last) = last.filter(|_| exit == Exit::Unknown) {
         let who = if silent.len() == report.hosts.len() {
             "No log"
         } else {
@@ -68,26 +71,26 @@ fn headline(report: &Report) -> String {
         };
         return format!(
             "{who} has lines in the chosen time. The last line is from {}.",
-            words::moment(last)
+            words::utc_time(last)
         );
     }
     let text = match exit {
         Exit::Done => "These logs show no problem.",
-        Exit::NotTheLog if !report.is_mesos_side() => {
+        Exit::LogHealthy if !report.is_mesos_side() => {
             "The replicated log is healthy in these logs, but something else is wrong: see BAD."
         }
-        Exit::NotTheLog => {
+        Exit::LogHealthy => {
             "Leaders do not register with Mesos. The replicated log is healthy in these logs."
         }
-        Exit::OneReplica => "Only one replica is damaged or behind. Do not change the others.",
+        Exit::QuorumIntact => "Only one replica is damaged or behind. Do not change the others.",
         Exit::Reinitialize => "No replica is initialized.",
         Exit::Survivor => {
             "ONLY ONE REPLICA VOTES: back up its directory, and do not initialize any replica."
         }
-        Exit::NotKnown if report.is_not_told() => {
+        Exit::Unknown if report.is_inconclusive() => {
             "UNKNOWN: these lines do not show whether anything is wrong."
         }
-        Exit::NotKnown => "UNKNOWN: not every file is the log of a scheduler or a replica.",
+        Exit::Unknown => "UNKNOWN: not every file is the log of a scheduler or a replica.",
         Exit::Unreadable => "The readable lines show no problem, but not everything could be read.",
         _ => "Something is wrong: see BAD.",
     };
@@ -95,47 +98,47 @@ fn headline(report: &Report) -> String {
 }
 
 /// Adds a conclusion with its lines. With `with_file`, each line has its file.
-fn diagnosis(page: &mut Page, conclusion: &Diagnosis, with_file: bool) {
-    page.words(
+fn add_diagnosis(page: &mut TextPage, conclusion: &Diagnosis, with_file: bool) {
+    page.hanging(
         if conclusion.bad { "BAD   " } else { "note  " },
         &format!("{}: {}", conclusion.code, conclusion.message),
     );
     for sample in conclusion.evidence.iter().take(EVIDENCE_SHOWN) {
         let file = if with_file {
-            format!("{}:", short(&sample.file))
+            format!("{}:", short_file_name(&sample.file))
         } else {
             "line ".to_owned()
         };
-        page.words(
+        page.hanging(
             "        ",
-            &cut(&(file + &numbered(sample)), EVIDENCE_COLUMNS, '…'),
+            &truncate(&(file + &format_sample(sample)), EVIDENCE_COLUMNS, '…'),
         );
     }
 }
 
 /// Formats a new line of a followed log, with its meaning.
-pub(super) fn live(known: &KnownLine<'_>) -> String {
+pub(super) fn format_live_line(known: &MatchedLine<'_>) -> String {
     let text = time_and_message(known.time_ms, &clean::line(known.bytes));
     wrapped(
-        &format!("{:<8}", sign(known.pattern.health)),
-        &cut(&text, EVIDENCE_COLUMNS, '…'),
+        &format!("{:<8}", health_label(known.pattern.health)),
+        &truncate(&text, EVIDENCE_COLUMNS, '…'),
     )
 }
 
 /// Returns the time and the message of a line, without the other prefixes, which are too long for 80 columns.
 fn time_and_message(time_ms: Option<i64>, line: &str) -> String {
     // The clock does not matter, because the time is known already.
-    let clock = Clock::default();
-    let (_, text) = timed(line, &clock);
+    let clock = LogClock::default();
+    let (_, text) = unwrap_line(line, &clock);
     let message = parse(&text, &clock).message;
     match time_ms {
-        Some(ms) => format!("{} {message}", brief(ms)),
+        Some(ms) => format!("{} {message}", format_time(ms)),
         None => message.to_owned(),
     }
 }
 
 /// Returns the number of a line, its time and its message.
-fn numbered(sample: &Sample) -> String {
+fn format_sample(sample: &SampleLine) -> String {
     format!(
         "{} {}",
         sample.line,
@@ -144,16 +147,16 @@ fn numbered(sample: &Sample) -> String {
 }
 
 /// Formats a time in UTC without the year.
-fn brief(ms: i64) -> String {
+fn format_time(ms: i64) -> String {
     jiff::Timestamp::from_millisecond(ms)
         .map(|at| at.strftime("%m-%d %H:%M:%S").to_string())
         .unwrap_or_default()
 }
 
 /// Returns a file's name. If all logs have the same name, adds the directories.
-fn short(file: &str) -> &str {
+fn short_file_name(file: &str) -> &str {
     let name = file.rsplit('/').next().unwrap_or(file);
-    let parts = if name == CURRENT || name.starts_with('@') {
+    let parts = if name == SVLOGD_CURRENT || name.starts_with('@') {
         3
     } else {
         1
@@ -165,7 +168,7 @@ fn short(file: &str) -> &str {
     file.get(from..).unwrap_or(name)
 }
 
-fn leaderships(page: &mut Page, all: &[Led], shown: usize) {
+fn add_leaderships(page: &mut TextPage, all: &[HostLeaderTerm], shown: usize) {
     if all.is_empty() {
         return;
     }
@@ -176,7 +179,7 @@ fn leaderships(page: &mut Page, all: &[Led], shown: usize) {
     } else {
         String::new()
     };
-    page.words(
+    page.hanging(
         "",
         &format!(
             "{}, times in UTC{more}",
@@ -203,41 +206,54 @@ fn leaderships(page: &mut Page, all: &[Led], shown: usize) {
             "not registered"
         };
         rows.push(vec![
-            election.started_ms.map_or_else(|| "?".to_owned(), brief),
+            election
+                .started_ms
+                .map_or_else(|| "?".to_owned(), format_time),
             lasted.map_or_else(|| "-".to_owned(), words::duration),
-            format!("{}, {registered}", election.end.map_or(no_end, reason)),
+            format!(
+                "{}, {registered}",
+                election.end.map_or(no_end, describe_end)
+            ),
             leader.host.clone(),
         ]);
     }
-    page.whole_table(&[Side::Left, Side::Right, Side::Left, Side::Left], &rows);
+    page.wrapped_table(
+        &[
+            ColumnAlign::Left,
+            ColumnAlign::Right,
+            ColumnAlign::Left,
+            ColumnAlign::Left,
+        ],
+        &rows,
+    );
 }
 
-fn reason(end: End) -> &'static str {
+fn describe_end(end: LeaderEnd) -> &'static str {
     match end {
-        End::Commit => "backup committed",
-        End::Quit => "stopped by a user",
-        End::RegistrationTimeout => "Mesos did not answer",
-        End::LostLeadership => "lost in ZooKeeper",
-        End::AutomaticFailover => "automatic failover",
-        End::ContentCorrupt => "content corrupt",
-        End::LogFailed => "log failed",
-        End::MesosError => "Mesos refused",
-        End::OutOfMemory => "out of memory",
-        End::Exception => "exception",
-        End::Shutdown => "shut down",
-        End::Unexplained => "ended without a reason",
-        End::Died => "crashed",
+        LeaderEnd::Commit => "backup committed",
+        LeaderEnd::Quit => "stopped by a user",
+        LeaderEnd::RegistrationTimeout => "Mesos did not answer",
+        LeaderEnd::LostLeadership => "lost in ZooKeeper",
+        LeaderEnd::AutomaticFailover => "automatic failover",
+        LeaderEnd::ContentCorrupt => "content corrupt",
+        LeaderEnd::LogFailed => "log failed",
+        LeaderEnd::MesosError => "Mesos refused",
+        LeaderEnd::OutOfMemory => "out of memory",
+        LeaderEnd::Exception => "exception",
+        LeaderEnd::Shutdown => "shut down",
+        LeaderEnd::Unexplained => "ended without a reason",
+        LeaderEnd::Died => "crashed",
     }
 }
 
-fn host(page: &mut Page, name: &str, log: &HostLog, all: bool) {
+fn add_host(page: &mut TextPage, name: &str, log: &HostLog, all: bool) {
     let scan = &log.scan;
     let grouped = words::grouped;
     let (sources, lines) = (
         words::count(log.sources.len() as u64, "source"),
         words::count(scan.lines, "line"),
     );
-    page.words(
+    page.hanging(
         "",
         &format!(
             "{name}: {sources}, {lines}, {} known",
@@ -247,7 +263,7 @@ fn host(page: &mut Page, name: &str, log: &HostLog, all: bool) {
     if let (Some(first), Some(last)) = (scan.first_ms, scan.last_ms) {
         page.field(
             "time",
-            &format!("{} to {}", words::moment(first), words::moment(last)),
+            &format!("{} to {}", words::utc_time(first), words::utc_time(last)),
         );
     }
     if scan.outside > 0 {
@@ -270,8 +286,8 @@ fn host(page: &mut Page, name: &str, log: &HostLog, all: bool) {
             "not read",
             &format!(
                 "{unread} {what}: {}:{}",
-                short(&first.file),
-                numbered(first)
+                short_file_name(&first.file),
+                format_sample(first)
             ),
         );
     }
@@ -295,7 +311,7 @@ fn host(page: &mut Page, name: &str, log: &HostLog, all: bool) {
         } else {
             format!(", {} of them", words::bytes(most.bytes))
         };
-        let (file, offset) = (short(&most.file), grouped(most.offset));
+        let (file, offset) = (short_file_name(&most.file), grouped(most.offset));
         let lost = "lines were lost in a crash, or the file was truncated while it was written";
         page.field(
             "zeros",
@@ -309,40 +325,46 @@ fn host(page: &mut Page, name: &str, log: &HostLog, all: bool) {
         page.field("note", note);
     }
     for conclusion in &log.diagnoses {
-        diagnosis(page, conclusion, log.sources.len() > 1);
+        add_diagnosis(page, conclusion, log.sources.len() > 1);
     }
     // The user's own kinds are always shown.
     let mut kinds: Vec<_> = scan
         .counts
         .iter()
-        .filter(|(_, kind)| all || kind.own || kind.health != Health::Normal)
+        .filter(|(_, kind)| all || kind.own || kind.health != LineHealth::Normal)
         .collect();
     kinds.sort_by_key(|(_, kind)| Reverse(kind.health));
     let rows: Vec<Vec<String>> = kinds
         .into_iter()
         .map(|(name, kind)| {
-            let last = kind.last_ms.map(brief).unwrap_or_default();
+            let last = kind.last_ms.map(format_time).unwrap_or_default();
             vec![
                 grouped(kind.count),
-                sign(kind.health).to_owned(),
+                health_label(kind.health).to_owned(),
                 name.clone(),
                 last,
                 kind.meaning.clone(),
             ]
         })
         .collect();
-    page.whole_table(
-        &[Side::Right, Side::Left, Side::Left, Side::Left, Side::Left],
+    page.wrapped_table(
+        &[
+            ColumnAlign::Right,
+            ColumnAlign::Left,
+            ColumnAlign::Left,
+            ColumnAlign::Left,
+            ColumnAlign::Left,
+        ],
         &rows,
     );
 }
 
-fn sign(health: Health) -> &'static str {
+fn health_label(health: LineHealth) -> &'static str {
     match health {
-        Health::Good => "good",
-        Health::Normal => "normal",
-        Health::Change => "change",
-        Health::Warn => "warn",
-        Health::Bad => "BAD",
+        LineHealth::Good => "good",
+        LineHealth::Normal => "normal",
+        LineHealth::Change => "change",
+        LineHealth::Warn => "warn",
+        LineHealth::Bad => "BAD",
     }
 }

@@ -13,14 +13,14 @@ use anyhow::{Context as _, Result, bail, ensure};
 use serde::{Deserialize, Serialize};
 
 use super::super::{
-    args::{EndsWith, bad_input},
+    args::{ExitError, bad_input},
     cluster_identity,
     locate::{self, RunbookSource},
     page,
 };
 use crate::{
     exit::Exit,
-    headless::{Answers, load_answers},
+    headless::{AnswersFile, load_answers},
 };
 use engine::journal::sessions_root;
 use practice::default_dir;
@@ -48,7 +48,7 @@ macro_rules! files {
 }
 
 /// The files that `firstlight new --practice` writes.
-const NEW: &[(&str, &str)] = files![
+const TEMPLATE_FILES: &[(&str, &str)] = files![
     "new",
     "practice.yaml",
     "runbook.yaml",
@@ -58,7 +58,7 @@ const NEW: &[(&str, &str)] = files![
     "clock",
     "answers.yaml"
 ];
-const ETCD: &[(&str, &str)] = files![
+const ETCD_FILES: &[(&str, &str)] = files![
     "etcd",
     "practice.yaml",
     "up",
@@ -74,7 +74,7 @@ const ETCD: &[(&str, &str)] = files![
 /// A practice system.
 #[derive(Clone, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum System {
+pub enum PracticeSystem {
     Etcd,
     /// The user's own, in this directory.
     Own(PathBuf),
@@ -82,7 +82,7 @@ pub enum System {
 
 /// A kind of damage.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Damage {
+pub struct SystemDamage {
     pub name: String,
     /// What is broken.
     pub fault: String,
@@ -108,7 +108,7 @@ pub fn system_dir(dir: &Path) -> Result<PathBuf> {
     )))
 }
 
-impl System {
+impl PracticeSystem {
     /// Its name for people.
     pub fn name(&self) -> String {
         match self {
@@ -121,7 +121,7 @@ impl System {
     }
 
     /// The directory for its running copy. `kind` separates drills from other practice.
-    pub fn place(&self, kind: &str) -> Result<PathBuf> {
+    pub fn run_dir(&self, kind: &str) -> Result<PathBuf> {
         match self {
             Self::Etcd if kind.is_empty() => {
                 let root =
@@ -142,10 +142,10 @@ impl System {
     }
 
     /// The text of a file, if there is one.
-    fn text(&self, name: &str) -> Result<Option<String>> {
+    fn read_file(&self, name: &str) -> Result<Option<String>> {
         match self {
             Self::Etcd => {
-                let file = ETCD.iter().find(|(known, _)| *known == name);
+                let file = ETCD_FILES.iter().find(|(known, _)| *known == name);
                 Ok(file.map(|(_, text)| (*text).to_owned()))
             }
             Self::Own(dir) => match fs::read_to_string(dir.join(name)) {
@@ -158,7 +158,7 @@ impl System {
     }
 
     /// The name of a file in messages.
-    fn shown(&self, name: &str) -> String {
+    fn display_path(&self, name: &str) -> String {
         match self {
             Self::Etcd => format!("etcd/{name}"),
             Self::Own(dir) => dir.join(name).display().to_string(),
@@ -166,16 +166,16 @@ impl System {
     }
 
     /// Every kind of damage, and `healthy` at the end.
-    pub fn damages(&self) -> Result<Vec<Damage>> {
-        let mut damages = described(&self.text(DAMAGE)?.unwrap_or_default());
+    pub fn damages(&self) -> Result<Vec<SystemDamage>> {
+        let mut damages = parse_damages(&self.read_file(DAMAGE)?.unwrap_or_default());
         if damages.is_empty() {
             return Err(bad_input(format!(
                 "{} does not describe its damages. Write a line for each one, such as: # damage crashed: The service has crashed.",
-                self.shown(DAMAGE)
+                self.display_path(DAMAGE)
             )));
         }
         damages.retain(|damage| damage.name != HEALTHY);
-        damages.push(Damage {
+        damages.push(SystemDamage {
             name: HEALTHY.to_owned(),
             fault: "Nothing was broken: this was a false alarm.".to_owned(),
             best: "Stop after the diagnosis, and change nothing.".to_owned(),
@@ -184,7 +184,7 @@ impl System {
     }
 
     /// The damage with this name, or else the first one.
-    pub fn damage(&self, name: Option<&str>) -> Result<Damage> {
+    pub fn damage(&self, name: Option<&str>) -> Result<SystemDamage> {
         let all = self.damages()?;
         let matching = all
             .iter()
@@ -237,18 +237,18 @@ impl System {
     }
 
     /// The answers that recover from a damage without a person.
-    pub fn answers(&self, damage: &str) -> Result<Answers> {
+    pub fn answers(&self, damage: &str) -> Result<AnswersFile> {
         for name in [format!("{damage}.{ANSWERS}"), ANSWERS.to_owned()] {
-            if let Some(text) = self.text(&name)? {
-                return Ok(load_answers(&self.shown(&name), text.as_bytes())?);
+            if let Some(text) = self.read_file(&name)? {
+                return Ok(load_answers(&self.display_path(&name), text.as_bytes())?);
             }
         }
         let why = format!(
             "{} does not exist, and neither does {damage}.{ANSWERS}. Without a terminal, the answers come from there: `firstlight \
              manual unattended` explains them. Write `plan: practice`",
-            self.shown(ANSWERS)
+            self.display_path(ANSWERS)
         );
-        Err(Exit::MissingAnswer.because(why))
+        Err(Exit::MissingAnswer.error(why))
     }
 
     /// The inventory of a copy in `dir`, and its text. Adds a free port for each name that has none yet.
@@ -257,13 +257,13 @@ impl System {
         dir: &Path,
         ports: &mut BTreeMap<String, u16>,
     ) -> Result<(Inventory, String)> {
-        let name = self.shown(INVENTORY);
+        let name = self.display_path(INVENTORY);
         let template = self
-            .text(INVENTORY)?
+            .read_file(INVENTORY)?
             .with_context(|| format!("{name} does not exist"))?;
-        let text = super::ports::filled_in(&template, dir, ports)?;
+        let text = super::ports::fill_template(&template, dir, ports)?;
         let inventory = load_inventory(&name, text.as_bytes())?;
-        only_practice(&inventory, dir).map_err(|error| bad_input(format!("{name}: {error}")))?;
+        ensure_isolated(&inventory, dir).map_err(|error| bad_input(format!("{name}: {error}")))?;
         Ok((inventory, text))
     }
 
@@ -271,14 +271,14 @@ impl System {
     pub fn copy_to(&self, to: &Path) -> Result<()> {
         fs::create_dir_all(to).with_context(|| format!("creating {}", to.display()))?;
         match self {
-            Self::Etcd => write(ETCD, to)?,
+            Self::Etcd => write_files(ETCD_FILES, to)?,
             Self::Own(dir) => {
                 ensure!(
                     !to.starts_with(dir),
                     "the copy cannot be inside of {}: choose another --dir",
                     dir.display()
                 );
-                copy(dir, to)?;
+                copy_dir(dir, to)?;
             }
         }
         SCRIPTS
@@ -289,12 +289,12 @@ impl System {
     /// Checks the files before anything starts.
     pub fn check(&self, source: &RunbookSource) -> Result<()> {
         let (inventory, _) = self.inventory(Path::new("/practice"), &mut BTreeMap::new())?;
-        let runbook = locate::checked(source, &self.shown(INVENTORY), &inventory)?;
+        let runbook = locate::parse_runbook_for(source, &self.display_path(INVENTORY), &inventory)?;
         for name in SCRIPTS {
-            if !self.text(name)?.unwrap_or_default().starts_with("#!") {
+            if !self.read_file(name)?.unwrap_or_default().starts_with("#!") {
                 return Err(bad_input(format!(
                     "{} does not begin with the name of its interpreter, such as #!/bin/sh",
-                    self.shown(name)
+                    self.display_path(name)
                 )));
             }
         }
@@ -307,7 +307,7 @@ impl System {
                     )));
                 }
                 // A person needs no answers file.
-                Err(error) if !error.is::<EndsWith>() => return Err(error),
+                Err(error) if !error.is::<ExitError>() => return Err(error),
                 _ => {}
             }
         }
@@ -316,7 +316,7 @@ impl System {
 }
 
 /// Creates a practice system that already runs.
-pub fn new(dir: &str) -> Result<()> {
+pub fn create_from_template(dir: &str) -> Result<()> {
     let path = Path::new(dir);
     if fs::read_dir(path).is_ok_and(|mut entries| entries.next().is_some()) {
         return Err(bad_input(format!(
@@ -324,7 +324,7 @@ pub fn new(dir: &str) -> Result<()> {
         )));
     }
     fs::create_dir_all(path).with_context(|| format!("creating {dir}"))?;
-    write(NEW, path)?;
+    write_files(TEMPLATE_FILES, path)?;
     // A name without a slash could be a subcommand.
     let dir = if dir.contains('/') {
         dir.to_owned()
@@ -333,13 +333,13 @@ pub fn new(dir: &str) -> Result<()> {
     };
     tell!(
         "{dir}\nPractise on it with `{}`. `firstlight manual runbooks` explains its files.",
-        page::command(&["firstlight", "practice", &dir])
+        page::shell_command(&["firstlight", "practice", &dir])
     );
     Ok(())
 }
 
 /// Writes files that are part of the program. Scripts become executable.
-fn write(files: &[(&str, &str)], to: &Path) -> Result<()> {
+fn write_files(files: &[(&str, &str)], to: &Path) -> Result<()> {
     for (name, text) in files {
         let path = to.join(name);
         fs::write(&path, text).with_context(|| format!("writing {}", path.display()))?;
@@ -356,7 +356,7 @@ fn make_executable(path: &Path) -> Result<()> {
 }
 
 /// Copies a directory with everything below it. Links lead to the same files as before.
-fn copy(from: &Path, to: &Path) -> Result<()> {
+fn copy_dir(from: &Path, to: &Path) -> Result<()> {
     let context = || format!("copying {}", from.display());
     for entry in fs::read_dir(from).with_context(context)? {
         let entry = entry.with_context(context)?;
@@ -364,7 +364,7 @@ fn copy(from: &Path, to: &Path) -> Result<()> {
         let kind = entry.file_type().with_context(context)?;
         if kind.is_dir() && entry.file_name() != ".git" {
             fs::create_dir_all(&copied).with_context(context)?;
-            copy(&source, &copied)?;
+            copy_dir(&source, &copied)?;
         } else if kind.is_symlink() {
             let target = source.canonicalize().with_context(context)?;
             symlink(target, &copied).with_context(context)?;
@@ -376,12 +376,14 @@ fn copy(from: &Path, to: &Path) -> Result<()> {
 }
 
 /// Refuses an inventory that could lead a session to something that the system has not started.
-fn only_practice(inventory: &Inventory, dir: &Path) -> Result<()> {
+fn ensure_isolated(inventory: &Inventory, dir: &Path) -> Result<()> {
     ensure!(
         inventory.practice,
         "write `practice: true` below `cluster`, so that nobody takes it for a real cluster"
     );
-    if let Some(host) = cluster_identity::hosts(inventory).find(|host| host.reach != Reach::Local) {
+    if let Some(host) =
+        cluster_identity::all_hosts(inventory).find(|host| host.reach != Reach::Local)
+    {
         bail!(
             "{} is another machine. A practice system runs on this one only: write `reach: local`",
             host.name
@@ -406,7 +408,7 @@ fn only_practice(inventory: &Inventory, dir: &Path) -> Result<()> {
 
 /// Finds the damages that a script describes in its comments: `# damage NAME: FAULT. Better: RECOVERY.` The text can
 /// continue in indented comments.
-fn described(script: &str) -> Vec<Damage> {
+fn parse_damages(script: &str) -> Vec<SystemDamage> {
     let mut damages: Vec<(String, String)> = Vec::new();
     let mut continues = false;
     for line in script.lines() {
@@ -434,7 +436,7 @@ fn described(script: &str) -> Vec<Damage> {
         .into_iter()
         .map(|(name, text)| {
             let (fault, best) = text.split_once("Better:").unwrap_or((&text, ""));
-            Damage {
+            SystemDamage {
                 name,
                 fault: text::clean::line(fault.trim()),
                 best: text::clean::line(best.trim()),
@@ -451,7 +453,7 @@ mod tests {
     fn damages_are_described_in_comments() {
         let script = "#!/bin/sh\n# Breaks it.\n# damage old: The list is old. Better: copy\n#   the new one.\n# A remark.\n#   more\n\
                       # damage gone: It is gone.\ncase $1 in\ndamage x: y\nesac\n";
-        let damages = described(script);
+        let damages = parse_damages(script);
         let names: Vec<&str> = damages.iter().map(|damage| damage.name.as_str()).collect();
         assert_eq!(names, ["old", "gone"]);
         assert_eq!(damages[0].fault, "The list is old.");
@@ -467,7 +469,7 @@ mod tests {
                  }}\ngroups: {{ all: {{ hosts: [{{ name: a, reach: {reach} }}] }} }}\n"
             );
             let inventory = load_inventory("practice.yaml", text.as_bytes()).unwrap();
-            only_practice(&inventory, dir).map_err(|error| error.to_string())
+            ensure_isolated(&inventory, dir).map_err(|error| error.to_string())
         };
         let practice = ", practice: true";
         assert_eq!(refused(practice, "local", "/copy/s"), Ok(()));

@@ -17,18 +17,18 @@ use super::{
     args::{bad_input, print_usage},
     headless, locate,
     output::print,
-    page::{Page, command},
+    page::{TextPage, shell_command},
     plain,
     practice_session::{
-        asked_to_resume, close_replaced, open_on, stopped_after, tell_if_left, unfinished_on,
-        with_its_cluster,
+        close_replaced, confirm_resume, newest_unfinished_session, open_session, print_resume_hint,
+        run_then_stop, with_practice_cluster,
     },
-    session::{Front, Ready, reopen, serve},
+    session::{Frontend, OpenSession, reopen, run_session},
     write_report,
 };
-use crate::{exit::Exit, headless::Answers};
-pub use definition::{Damage, HEALTHY, System, new, system_dir};
-use engine::journal::{Listing, Sessions};
+use crate::{exit::Exit, headless::AnswersFile};
+pub use definition::{HEALTHY, PracticeSystem, SystemDamage, create_from_template, system_dir};
+use engine::journal::{SessionListing, SessionStore};
 use runbook::Mode;
 pub use running::RunningSystem;
 
@@ -59,12 +59,12 @@ pub struct SystemArgs {
     fresh: bool,
     /// `up` only starts the cluster, `down` stops it.
     #[arg(value_enum)]
-    only: Option<Only>,
+    only: Option<SystemCommand>,
 }
 
 /// Commands without a session.
 #[derive(Clone, Copy, PartialEq, clap::ValueEnum)]
-enum Only {
+enum SystemCommand {
     /// Start the cluster with its damage, and leave it running.
     Up,
     /// Stop the cluster.
@@ -74,7 +74,7 @@ enum Only {
 /// Practise your own procedure on your own practice system.
 #[derive(clap::Parser)]
 #[command(name = "firstlight practice", term_width = 80)]
-struct OwnArgs {
+struct OwnSystemArgs {
     /// The directory of the practice system. `firstlight manual runbooks` explains it.
     #[arg(value_name = "DIR")]
     system: PathBuf,
@@ -92,49 +92,49 @@ pub fn run_own(words: &[OsString]) -> Result<Exit> {
         && !word.as_encoded_bytes().starts_with(b"-")
     {
         let word = word.to_string_lossy();
-        return Err(Exit::Usage.because(format!(
+        return Err(Exit::Usage.error(format!(
             "`practice` has no subcommand {word}, and there is no directory with this name. `firstlight practice --help` lists the \
              subcommands"
         )));
     }
     let program = OsString::from("firstlight practice");
-    match OwnArgs::try_parse_from([program].iter().chain(words)) {
+    match OwnSystemArgs::try_parse_from([program].iter().chain(words)) {
         Ok(own) => {
             if own.plain {
-                plain::ask_for(true);
+                plain::set_requested(true);
             }
-            run(&System::Own(system_dir(&own.system)?), &own.args)
+            run(&PracticeSystem::Own(system_dir(&own.system)?), &own.args)
         }
         Err(error) => Ok(print_usage(&error)),
     }
 }
 
 /// Runs `practice` with a system.
-pub fn run(system: &System, args: &SystemArgs) -> Result<Exit> {
+pub fn run(system: &PracticeSystem, args: &SystemArgs) -> Result<Exit> {
     let refused_option = match args.only {
-        Some(Only::Down) if args.scenario.is_some() => Some("--scenario"),
-        Some(Only::Down) if args.fresh => Some("--fresh"),
+        Some(SystemCommand::Down) if args.scenario.is_some() => Some("--scenario"),
+        Some(SystemCommand::Down) if args.fresh => Some("--fresh"),
         Some(_) if args.headless => Some("--headless"),
         _ => None,
     };
     if let Some(name) = refused_option {
-        return Err(Exit::Usage.because(format!(
+        return Err(Exit::Usage.error(format!(
             "`up` and `down` of `practice {}` do not take {name}",
             system.name()
         )));
     }
     if args.list {
-        print(&list(&system.damages()?))?;
+        print(&list_damages(&system.damages()?))?;
         return Ok(Exit::Done);
     }
     let dir = match &args.dir {
         Some(dir) => std::path::absolute(dir)?,
-        None => system.place("")?,
+        None => system.run_dir("")?,
     };
-    if args.only == Some(Only::Down) {
+    if args.only == Some(SystemCommand::Down) {
         let cluster = RunningSystem::open(&dir)
             .with_context(|| format!("there is no practice cluster in {}", dir.display()))?;
-        cluster.down()?;
+        cluster.stop()?;
         tell!("stopped: {}", dir.display());
         return Ok(Exit::Done);
     }
@@ -145,29 +145,29 @@ pub fn run(system: &System, args: &SystemArgs) -> Result<Exit> {
         .then(|| system.answers(&damage.name))
         .transpose()?;
     let sessions = locate::sessions()?;
-    if let Some(id) = unfinished(&sessions, &dir, args.fresh)? {
+    if let Some(id) = find_unfinished(&sessions, &dir, args.fresh)? {
         if !has_person || args.only.is_some() {
             return Err(bad_input(format!(
                 "session {id} on this practice cluster is not finished. Continue it with `firstlight resume {id}`, or create a \
                  new cluster with --fresh"
             )));
         }
-        if asked_to_resume(&sessions, &id)? {
-            return with_its_cluster(reopen(&sessions, &id)?, |session| {
-                walk(&sessions, session, None, false)
+        if confirm_resume(&sessions, &id)? {
+            return with_practice_cluster(reopen(&sessions, &id)?, |session| {
+                drive_session(&sessions, session, None, false)
             });
         }
     }
-    begin(system, &dir, &damage, &sessions, answers, args)
+    start_and_run(system, &dir, &damage, &sessions, answers, args)
 }
 
 /// Starts the cluster and a session, and stops the cluster at the end.
-fn begin(
-    system: &System,
+fn start_and_run(
+    system: &PracticeSystem,
     dir: &Path,
-    damage: &Damage,
-    sessions: &Sessions,
-    answers: Option<Answers>,
+    damage: &SystemDamage,
+    sessions: &SessionStore,
+    answers: Option<AnswersFile>,
     args: &SystemArgs,
 ) -> Result<Exit> {
     let runbook = system.runbook_for(&damage.name)?;
@@ -180,10 +180,10 @@ fn begin(
     let cluster = RunningSystem::create(system, dir, &damage.name)?;
     let inventory = cluster.inventory_path();
     close_replaced(sessions, &inventory)?;
-    if args.only == Some(Only::Up) {
+    if args.only == Some(SystemCommand::Up) {
         let system_arg = match system {
-            System::Etcd => "etcd".to_owned(),
-            System::Own(dir) => dir.display().to_string(),
+            PracticeSystem::Etcd => "etcd".to_owned(),
+            PracticeSystem::Own(dir) => dir.display().to_string(),
         };
         let mut words = vec!["firstlight", "practice", &system_arg, "down"];
         let dir = dir.display().to_string();
@@ -193,28 +193,28 @@ fn begin(
         tell!(
             "inventory: {}\nStop the cluster with `{}`.",
             inventory.display(),
-            command(&words)
+            shell_command(&words)
         );
         return Ok(Exit::Done);
     }
-    stopped_after(
+    run_then_stop(
         cluster.dir(),
-        || cluster.down(),
+        || cluster.stop(),
         || {
             let mode = if damage.name == HEALTHY {
                 Mode::Training
             } else {
                 Mode::Recovery
             };
-            let session = open_on(sessions, &runbook, &inventory, mode)?;
-            walk(sessions, session, answers, args.json)
+            let session = open_session(sessions, &runbook, &inventory, mode)?;
+            drive_session(sessions, session, answers, args.json)
         },
     )
 }
 
 /// The kinds of damage, one per line.
-fn list(damages: &[Damage]) -> String {
-    let mut page = Page::default();
+fn list_damages(damages: &[SystemDamage]) -> String {
+    let mut page = TextPage::default();
     let width = damages.iter().map(|damage| damage.name.len()).max();
     for damage in damages {
         let name = format!("{:1$}  ", damage.name, width.unwrap_or(0));
@@ -223,29 +223,35 @@ fn list(damages: &[Damage]) -> String {
         } else {
             &damage.fault
         };
-        page.words(&name, fault);
+        page.hanging(&name, fault);
     }
     page.text().to_owned()
 }
 
-fn walk(sessions: &Sessions, session: Ready, answers: Option<Answers>, json: bool) -> Result<Exit> {
+fn drive_session(
+    sessions: &SessionStore,
+    session: OpenSession,
+    answers: Option<AnswersFile>,
+    json: bool,
+) -> Result<Exit> {
     if let Some(answers) = answers {
-        return headless::walk(sessions, session, answers, json);
+        return headless::run_with_answers(sessions, session, answers, json);
     }
     let (id, dir) = (session.id.clone(), session.dir.clone());
-    let exit = serve(sessions, session, Front::Wizard)?;
-    tell!("report:  {}", write_report::places(&dir));
-    tell_if_left(exit, &id);
+    let exit = run_session(sessions, session, Frontend::Wizard)?;
+    tell!("report:  {}", write_report::describe_paths(&dir));
+    print_resume_hint(exit, &id);
     Ok(exit)
 }
 
 /// Finds the newest unfinished session on the cluster in this directory. Refuses if it is open in another terminal.
-fn unfinished(sessions: &Sessions, dir: &Path, fresh: bool) -> Result<Option<String>> {
+fn find_unfinished(sessions: &SessionStore, dir: &Path, fresh: bool) -> Result<Option<String>> {
     let Some(cluster) = RunningSystem::open(dir) else {
         return Ok(None);
     };
-    let newest = unfinished_on(sessions, &cluster.inventory_path(), cluster.created_ms())?;
-    if let Some(Listing {
+    let newest =
+        newest_unfinished_session(sessions, &cluster.inventory_path(), cluster.created_ms())?;
+    if let Some(SessionListing {
         id,
         held_by: Some(holder),
         ..

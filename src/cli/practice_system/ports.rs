@@ -15,7 +15,7 @@ const OPEN: &str = "{{ practice.";
 const CLOSE: &str = " }}";
 
 /// Replaces `{{ practice.dir }}` and `{{ practice.port.NAME }}`. Adds a free port for each name that has none yet.
-pub fn filled_in(
+pub fn fill_template(
     template: &str,
     dir: &Path,
     ports: &mut BTreeMap<String, u16>,
@@ -28,7 +28,7 @@ pub fn filled_in(
         let (name, rest) = piece.split_once(CLOSE).unwrap_or((piece, ""));
         match name.strip_prefix("port.") {
             _ if name == "dir" => text.push_str(&dir.display().to_string()),
-            Some(name) if is_name(name) => {
+            Some(name) if is_variable_name(name) => {
                 let port = match ports.get(name) {
                     Some(port) => *port,
                     None => {
@@ -56,7 +56,7 @@ pub fn filled_in(
 }
 
 /// True if a shell variable can have this name.
-fn is_name(name: &str) -> bool {
+fn is_variable_name(name: &str) -> bool {
     !name.is_empty()
         && name
             .chars()
@@ -71,11 +71,11 @@ mod tests {
     fn each_name_has_one_port() {
         let mut ports = BTreeMap::from([("a".to_owned(), 4711)]);
         let template = "{{ practice.dir }}/x {{ practice.port.a }} {{ practice.port.b }} {{ practice.port.b }} {{ host.name }}";
-        let text = filled_in(template, Path::new("/copy"), &mut ports).unwrap();
+        let text = fill_template(template, Path::new("/copy"), &mut ports).unwrap();
         let b = ports["b"];
         assert_eq!(text, format!("/copy/x 4711 {b} {b} {{{{ host.name }}}}"));
         for wrong in ["{{ practice.home }}", "{{ practice.port.a-b }}"] {
-            assert!(filled_in(wrong, Path::new("/copy"), &mut ports).is_err());
+            assert!(fill_template(wrong, Path::new("/copy"), &mut ports).is_err());
         }
     }
 }

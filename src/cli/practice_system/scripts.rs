@@ -13,23 +13,23 @@ use anyhow::Context as _;
 use rustix::process::{Pid, PidfdFlags, Signal, kill_process_group, pidfd_open, pidfd_send_signal};
 
 use super::definition::DOWN;
-use crate::{cli::session::signalled, exit::Exit};
+use crate::{cli::session::wait_for_signal, exit::Exit};
 
 /// The environment variable that marks all processes of a practice system. Its value is the system's directory.
-pub const MARK: &str = "FIRSTLIGHT_PRACTICE";
+pub const MARKER_VAR: &str = "FIRSTLIGHT_PRACTICE";
 /// Processes that `down` stops may take this long to end.
-const END_WITHIN: Duration = Duration::from_secs(2);
+const EXIT_TIMEOUT: Duration = Duration::from_secs(2);
 /// Longest time for `up`, and for `damage`.
-const UP_WITHIN: Duration = Duration::from_mins(5);
+const UP_TIMEOUT: Duration = Duration::from_mins(5);
 /// Longest time for `down`.
-const DOWN_WITHIN: Duration = Duration::from_mins(1);
+const DOWN_TIMEOUT: Duration = Duration::from_mins(1);
 /// Time between two checks while waiting.
-const LOOK_EVERY: Duration = Duration::from_millis(50);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// Lines of a failed script's output in a message.
 const LAST_LINES: usize = 12;
 
 /// A script, and how it runs.
-pub struct Script<'a> {
+pub struct SystemScript<'a> {
     pub name: &'a str,
     pub args: &'a [&'a str],
     /// The directory of the running copy.
@@ -37,18 +37,18 @@ pub struct Script<'a> {
     pub ports: &'a BTreeMap<String, u16>,
 }
 
-enum End {
+enum ScriptOutcome {
     Exited(ExitStatus),
     TimedOut,
     Interrupted(&'static str),
 }
 
-impl Script<'_> {
-    fn limit(&self) -> Duration {
+impl SystemScript<'_> {
+    fn timeout(&self) -> Duration {
         if self.name == DOWN {
-            DOWN_WITHIN
+            DOWN_TIMEOUT
         } else {
-            UP_WITHIN
+            UP_TIMEOUT
         }
     }
 
@@ -56,21 +56,21 @@ impl Script<'_> {
     pub fn run(&self) -> anyhow::Result<String> {
         let log = self.dir.join(format!("{}.log", self.name));
         let end = self
-            .run_to(&log)
+            .run_with_log(&log)
             .with_context(|| format!("running {}", self.dir.join(self.name).display()))?;
         let bytes = fs::read(&log).unwrap_or_default();
         let output = String::from_utf8_lossy(&bytes);
         let (exit, how) = match end {
-            End::Exited(status) if status.success() => {
+            ScriptOutcome::Exited(status) if status.success() => {
                 let last = output.lines().rfind(|line| !line.trim().is_empty());
                 return Ok(last.unwrap_or_default().to_owned());
             }
-            End::Exited(status) => (Exit::BadInput, format!("failed ({status})")),
-            End::TimedOut => {
-                let limit = text::words::span(self.limit());
+            ScriptOutcome::Exited(status) => (Exit::BadInput, format!("failed ({status})")),
+            ScriptOutcome::TimedOut => {
+                let limit = text::words::std_duration(self.timeout());
                 (Exit::BadInput, format!("was stopped after {limit}"))
             }
-            End::Interrupted(signal) => (Exit::Left, format!("was stopped by {signal}")),
+            ScriptOutcome::Interrupted(signal) => (Exit::Left, format!("was stopped by {signal}")),
         };
         let lines: Vec<&str> = output.lines().collect();
         let last = lines.iter().skip(lines.len().saturating_sub(LAST_LINES));
@@ -84,16 +84,16 @@ impl Script<'_> {
         };
         let command = [&[self.name], self.args].concat().join(" ");
         let why = format!("the script `{command}` of the practice system {how}{output_note}");
-        Err(exit.because(why))
+        Err(exit.error(why))
     }
 
-    fn run_to(&self, log: &Path) -> anyhow::Result<End> {
+    fn run_with_log(&self, log: &Path) -> anyhow::Result<ScriptOutcome> {
         let out = File::create(log)?;
         let mut command = tokio::process::Command::new(self.dir.join(self.name));
         command
             .args(self.args)
             .current_dir(self.dir)
-            .env(MARK, self.dir)
+            .env(MARKER_VAR, self.dir)
             .envs(
                 self.ports
                     .iter()
@@ -114,13 +114,13 @@ impl Script<'_> {
                 if self.name == DOWN {
                     std::future::pending().await
                 } else {
-                    signalled().await
+                    wait_for_signal().await
                 }
             };
             let end = tokio::select! {
-                status = child.wait() => return Ok(End::Exited(status?)),
-                () = tokio::time::sleep(self.limit()) => End::TimedOut,
-                signal = interrupted => End::Interrupted(signal),
+                status = child.wait() => return Ok(ScriptOutcome::Exited(status?)),
+                () = tokio::time::sleep(self.timeout()) => ScriptOutcome::TimedOut,
+                signal = interrupted => ScriptOutcome::Interrupted(signal),
             };
             if let Some(group) = group {
                 kill_process_group(group, Signal::KILL)?;
@@ -132,38 +132,38 @@ impl Script<'_> {
 }
 
 /// Stops the processes of a practice system that `down` left running, and returns their names.
-pub fn stop_rest(dir: &Path) -> Vec<String> {
-    if ended(dir, END_WITHIN) {
+pub fn stop_leftovers(dir: &Path) -> Vec<String> {
+    if wait_for_exit(dir, EXIT_TIMEOUT) {
         return Vec::new();
     }
-    let names = marked(dir).into_iter().map(|(pid, name)| {
-        signal(pid, dir, Signal::TERM);
+    let names = marked_processes(dir).into_iter().map(|(pid, name)| {
+        send_signal(pid, dir, Signal::TERM);
         format!("{name} ({})", pid.as_raw_nonzero())
     });
     let names = names.collect();
-    if !ended(dir, END_WITHIN) {
-        for (pid, _) in marked(dir) {
-            signal(pid, dir, Signal::KILL);
+    if !wait_for_exit(dir, EXIT_TIMEOUT) {
+        for (pid, _) in marked_processes(dir) {
+            send_signal(pid, dir, Signal::KILL);
         }
-        ended(dir, END_WITHIN);
+        wait_for_exit(dir, EXIT_TIMEOUT);
     }
     names
 }
 
 /// Waits until no process of the practice system is left. Returns false after the timeout.
-fn ended(dir: &Path, timeout: Duration) -> bool {
+fn wait_for_exit(dir: &Path, timeout: Duration) -> bool {
     let deadline = Instant::now() + timeout;
-    while !marked(dir).is_empty() {
+    while !marked_processes(dir).is_empty() {
         if Instant::now() >= deadline {
             return false;
         }
-        thread::sleep(LOOK_EVERY);
+        thread::sleep(POLL_INTERVAL);
     }
     true
 }
 
 /// The processes that were started by this practice system, with their names.
-fn marked(dir: &Path) -> Vec<(Pid, String)> {
+fn marked_processes(dir: &Path) -> Vec<(Pid, String)> {
     let processes = fs::read_dir("/proc").into_iter().flatten().flatten();
     let pids = processes.filter_map(|entry| {
         let pid: i32 = entry.file_name().to_str()?.parse().ok()?;
@@ -171,21 +171,21 @@ fn marked(dir: &Path) -> Vec<(Pid, String)> {
     });
     pids.filter(|pid| is_marked(*pid, dir))
         .map(|pid| {
-            let name = fs::read_to_string(of(pid, "comm")).unwrap_or_default();
+            let name = fs::read_to_string(proc_path(pid, "comm")).unwrap_or_default();
             (pid, text::clean::line(name.trim()))
         })
         .collect()
 }
 
-fn of(pid: Pid, file: &str) -> PathBuf {
+fn proc_path(pid: Pid, file: &str) -> PathBuf {
     PathBuf::from(format!("/proc/{}/{file}", pid.as_raw_nonzero()))
 }
 
 fn is_marked(pid: Pid, dir: &Path) -> bool {
-    let mut marker = format!("{MARK}=").into_bytes();
+    let mut marker = format!("{MARKER_VAR}=").into_bytes();
     marker.extend(dir.as_os_str().as_encoded_bytes());
     // Other users' processes cannot be read.
-    fs::read(of(pid, "environ")).is_ok_and(|environ| {
+    fs::read(proc_path(pid, "environ")).is_ok_and(|environ| {
         environ
             .split(|byte| *byte == 0)
             .any(|variable| variable == marker)
@@ -193,7 +193,7 @@ fn is_marked(pid: Pid, dir: &Path) -> bool {
 }
 
 /// Sends a signal to a process of this practice system, and never to a new one with the same number.
-fn signal(pid: Pid, dir: &Path, signal: Signal) {
+fn send_signal(pid: Pid, dir: &Path, signal: Signal) {
     if let Ok(process) = pidfd_open(pid, PidfdFlags::empty())
         && is_marked(pid, dir)
     {

@@ -6,7 +6,7 @@ use std::{
 };
 
 /// A file that only grows.
-pub trait Disk: Send + std::fmt::Debug {
+pub trait JournalDisk: Send + std::fmt::Debug {
     /// Writes at the end, and returns the number of written bytes.
     fn append(&mut self, bytes: &[u8]) -> io::Result<usize>;
 
@@ -18,7 +18,7 @@ pub trait Disk: Send + std::fmt::Debug {
 #[derive(Debug)]
 pub struct FileDisk(pub File);
 
-impl Disk for FileDisk {
+impl JournalDisk for FileDisk {
     fn append(&mut self, bytes: &[u8]) -> io::Result<usize> {
         loop {
             match self.0.write(bytes) {

@@ -4,11 +4,11 @@ use std::{io, path::PathBuf};
 
 use thiserror::Error;
 
-use super::Holder;
+use super::JournalHolder;
 
 /// The problem with a line.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
-pub enum Damage {
+pub enum LineDamage {
     /// Its end is missing.
     #[error("it is cut off")]
     CutOff,
@@ -47,7 +47,7 @@ pub enum Damage {
     TooLong,
 }
 
-impl Damage {
+impl LineDamage {
     /// True if an interrupted write can leave such a last line.
     pub(super) fn may_be_torn(&self) -> bool {
         matches!(self, Self::CutOff | Self::Nul | Self::Checksum)
@@ -68,7 +68,7 @@ pub enum JournalError {
         line: u64,
         /// Start of the line in bytes.
         offset: u64,
-        what: Damage,
+        what: LineDamage,
     },
     /// There is no complete record.
     #[error("journal {0} has no complete record: the session did nothing yet, so start a new one")]
@@ -80,7 +80,7 @@ pub enum JournalError {
     Locked {
         session: String,
         /// That process.
-        by: Holder,
+        by: JournalHolder,
     },
     /// There is no such session.
     #[error("there is no session {word} in {root}; `firstlight sessions` lists them")]

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::Damage;
+use super::LineDamage;
 use session::Event;
 use text::units::Stamp;
 
@@ -27,7 +27,7 @@ impl LineHash {
     pub const NONE: Self = Self([0; 32]);
 
     /// The hash of a line with its end.
-    pub fn of(line: &[u8]) -> Self {
+    pub fn from_line(line: &[u8]) -> Self {
         Self(text::digest::sha256(line))
     }
 
@@ -45,7 +45,7 @@ impl std::fmt::Display for LineHash {
 
 /// An event with its place in the journal.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Record {
+pub struct JournalRecord {
     /// Its number, which is the number of its line.
     pub seq: u64,
     /// When it happened.
@@ -81,15 +81,15 @@ struct LineIn {
 }
 
 impl LineIn {
-    fn into_record(self, line: &[u8]) -> Record {
-        Record {
+    fn into_record(self, line: &[u8]) -> JournalRecord {
+        JournalRecord {
             seq: self.seq,
             at: Stamp {
                 utc_ms: self.utc_ms,
                 mono_ms: self.mono_ms,
             },
             event: self.event,
-            hash: LineHash::of(line),
+            hash: LineHash::from_line(line),
         }
     }
 }
@@ -132,22 +132,22 @@ pub fn encode(seq: u64, at: Stamp, prev: LineHash, event: &Event) -> Result<Vec<
 }
 
 /// Reads a line with its end. It must have this number and follow a line with this hash.
-pub fn decode(line: &[u8], seq: u64, prev: LineHash) -> Result<Record, Damage> {
+pub fn decode(line: &[u8], seq: u64, prev: LineHash) -> Result<JournalRecord, LineDamage> {
     let parsed = parse(line)?;
     if parsed.seq != seq {
-        return Err(Damage::Sequence {
+        return Err(LineDamage::Sequence {
             expected: seq,
             found: parsed.seq,
         });
     }
     if parsed.prev != prev.hex() {
-        return Err(Damage::Chain);
+        return Err(LineDamage::Chain);
     }
     if parsed.at != utc_text(parsed.utc_ms) {
-        return Err(Damage::Time);
+        return Err(LineDamage::Time);
     }
     if !parsed.event.is_durable() {
-        return Err(Damage::UnknownEvent(
+        return Err(LineDamage::UnknownEvent(
             "an event that is never kept".to_owned(),
         ));
     }
@@ -155,51 +155,55 @@ pub fn decode(line: &[u8], seq: u64, prev: LineHash) -> Result<Record, Damage> {
 }
 
 /// Reads a line with its end, without looking at the previous one.
-pub(super) fn record_of(line: &[u8]) -> Result<Record, Damage> {
+pub(super) fn decode_unchained(line: &[u8]) -> Result<JournalRecord, LineDamage> {
     Ok(parse(line)?.into_record(line))
 }
 
-fn parse(line: &[u8]) -> Result<LineIn, Damage> {
-    let body = line.strip_suffix(b"\n").ok_or(Damage::CutOff)?;
+fn parse(line: &[u8]) -> Result<LineIn, LineDamage> {
+    let body = line.strip_suffix(b"\n").ok_or(LineDamage::CutOff)?;
     if body.contains(&0) {
-        return Err(Damage::Nul);
+        return Err(LineDamage::Nul);
     }
-    check_sum(body)?;
-    let parsed: LineIn = serde_json::from_slice(body).map_err(|error| unreadable(body, &error))?;
+    verify_checksum(body)?;
+    let parsed: LineIn =
+        serde_json::from_slice(body).map_err(|error| classify_damage(body, &error))?;
     if parsed.v != FORMAT {
-        return Err(Damage::Version(u64::from(parsed.v)));
+        return Err(LineDamage::Version(u64::from(parsed.v)));
     }
     Ok(parsed)
 }
 
-fn check_sum(body: &[u8]) -> Result<(), Damage> {
-    let at = body.len().checked_sub(SUFFIX_LEN).ok_or(Damage::CutOff)?;
-    let (covered, suffix) = body.split_at_checked(at).ok_or(Damage::CutOff)?;
+fn verify_checksum(body: &[u8]) -> Result<(), LineDamage> {
+    let at = body
+        .len()
+        .checked_sub(SUFFIX_LEN)
+        .ok_or(LineDamage::CutOff)?;
+    let (covered, suffix) = body.split_at_checked(at).ok_or(LineDamage::CutOff)?;
     let hex = suffix
         .strip_prefix(SUFFIX_HEAD)
         .and_then(|rest| rest.strip_suffix(SUFFIX_TAIL));
-    let hex = hex.ok_or(Damage::CutOff)?;
+    let hex = hex.ok_or(LineDamage::CutOff)?;
     if hex == format!("{:08x}", crc32c::crc32c(covered)).as_bytes() {
         Ok(())
     } else {
-        Err(Damage::Checksum)
+        Err(LineDamage::Checksum)
     }
 }
 
 /// Finds the problem with a line whose checksum is right.
-fn unreadable(body: &[u8], error: &serde_json::Error) -> Damage {
+fn classify_damage(body: &[u8], error: &serde_json::Error) -> LineDamage {
     if let Ok(VersionIn { v }) = serde_json::from_slice(body)
         && v != u64::from(FORMAT)
     {
-        return Damage::Version(v);
+        return LineDamage::Version(v);
     }
     let message = error.to_string();
     match message
         .strip_prefix("unknown variant `")
         .and_then(|rest| rest.split_once('`'))
     {
-        Some((name, _)) => Damage::UnknownEvent(clipped(name)),
-        None => Damage::Shape(clipped(&message)),
+        Some((name, _)) => LineDamage::UnknownEvent(clipped(name)),
+        None => LineDamage::Shape(clipped(&message)),
     }
 }
 

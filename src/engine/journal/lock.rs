@@ -12,7 +12,7 @@ use std::{
 
 use super::{
     JournalError, SessionDir,
-    store::{doing, private},
+    store::{io_error, private_file_options},
     utc_text,
 };
 use text::units::Stamp;
@@ -26,7 +26,7 @@ const TEXT_BYTES_MAX: u64 = 4096;
 
 /// The process that drives a session.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Holder {
+pub struct JournalHolder {
     pub pid: u32,
     /// The person who started it.
     pub operator: String,
@@ -35,7 +35,7 @@ pub struct Holder {
     pub since: String,
 }
 
-impl Holder {
+impl JournalHolder {
     pub fn this_process(operator: &str, machine: &str, since: Stamp) -> Self {
         Self {
             pid: std::process::id(),
@@ -45,7 +45,7 @@ impl Holder {
         }
     }
 
-    fn text(&self) -> String {
+    fn to_file_text(&self) -> String {
         let [operator, machine] =
             [&self.operator, &self.machine].map(|text| text.replace(char::is_control, " "));
         format!(
@@ -74,7 +74,7 @@ impl Holder {
     }
 }
 
-impl std::fmt::Display for Holder {
+impl std::fmt::Display for JournalHolder {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(
             f,
@@ -86,39 +86,43 @@ impl std::fmt::Display for Holder {
 
 /// The lock. It is released when this is dropped.
 #[derive(Debug)]
-pub(super) struct Lock {
+pub(super) struct JournalLock {
     _file: File,
 }
 
 /// Locks a session's directory, and writes the holder into the lock file. `session` is for the error.
-pub(super) fn take(dir: &SessionDir, session: &str, holder: &Holder) -> Result<Lock, JournalError> {
-    let path = &dir.lock();
-    let mut file = private()
+pub(super) fn acquire(
+    dir: &SessionDir,
+    session: &str,
+    holder: &JournalHolder,
+) -> Result<JournalLock, JournalError> {
+    let path = &dir.lock_file();
+    let mut file = private_file_options()
         .read(true)
         .write(true)
         .create(true)
         .truncate(false)
         .open(path)
-        .map_err(doing("locking", path))?;
+        .map_err(io_error("locking", path))?;
     for attempt in 1..=TRIES {
         match file.try_lock() {
             Ok(()) => {
-                write_holder(&mut file, holder).map_err(doing("locking", path))?;
-                return Ok(Lock { _file: file });
+                write_holder(&mut file, holder).map_err(io_error("locking", path))?;
+                return Ok(JournalLock { _file: file });
             }
             Err(TryLockError::WouldBlock) if attempt < TRIES => std::thread::sleep(PAUSE),
             Err(TryLockError::WouldBlock) => {}
-            Err(TryLockError::Error(source)) => return Err(doing("locking", path)(source)),
+            Err(TryLockError::Error(source)) => return Err(io_error("locking", path)(source)),
         }
     }
     Err(JournalError::Locked {
         session: session.to_owned(),
-        by: read_holder(&mut file).map_err(doing("locking", path))?,
+        by: read_holder(&mut file).map_err(io_error("locking", path))?,
     })
 }
 
 /// The holder of the lock, if there is one. A missing file is not locked.
-pub(super) fn holder(path: &Path) -> io::Result<Option<Holder>> {
+pub(super) fn current_holder(path: &Path) -> io::Result<Option<JournalHolder>> {
     let mut file = match File::open(path) {
         Ok(file) => file,
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
@@ -131,15 +135,15 @@ pub(super) fn holder(path: &Path) -> io::Result<Option<Holder>> {
     }
 }
 
-fn write_holder(file: &mut File, holder: &Holder) -> io::Result<()> {
+fn write_holder(file: &mut File, holder: &JournalHolder) -> io::Result<()> {
     file.set_len(0)?;
     file.rewind()?;
-    file.write_all(holder.text().as_bytes())
+    file.write_all(holder.to_file_text().as_bytes())
 }
 
-fn read_holder(file: &mut File) -> io::Result<Holder> {
+fn read_holder(file: &mut File) -> io::Result<JournalHolder> {
     let mut bytes = Vec::new();
     file.rewind()?;
     file.take(TEXT_BYTES_MAX).read_to_end(&mut bytes)?;
-    Ok(Holder::parse(&String::from_utf8_lossy(&bytes)))
+    Ok(JournalHolder::parse(&String::from_utf8_lossy(&bytes)))
 }

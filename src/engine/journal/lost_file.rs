@@ -12,14 +12,14 @@ use std::{
 };
 
 use super::{
-    Holder, JournalError, SessionDir,
-    adopt::replace,
-    lock::{self, Lock},
-    store::{doing, make_dirs},
+    JournalError, JournalHolder, SessionDir,
+    adopt::replace_file,
+    lock::{self, JournalLock},
+    store::{io_error, make_dirs},
 };
 
 /// Someone may still be deleting the directory, so a new file counts only if it survives this long.
-const STAYS: Duration = Duration::from_millis(300);
+const SURVIVAL_TIME: Duration = Duration::from_millis(300);
 /// How often the journal is written again until it survives.
 const TRIES: u32 = 10;
 
@@ -28,37 +28,37 @@ const TRIES: u32 = 10;
 pub struct JournalFile {
     dir: SessionDir,
     file: File,
-    holder: Holder,
+    holder: JournalHolder,
     claim: Option<String>,
-    anew: Mutex<Option<Anew>>,
+    replacement: Mutex<Option<RewrittenFile>>,
 }
 
 /// The new file after the old one was removed.
 #[derive(Debug)]
-struct Anew {
+struct RewrittenFile {
     id: FileId,
-    _lock: Lock,
+    _lock: JournalLock,
 }
 
 type FileId = (u64, u64);
 
-fn id_of(metadata: fs::Metadata) -> FileId {
+fn file_id(metadata: fs::Metadata) -> FileId {
     (metadata.dev(), metadata.ino())
 }
 
 impl JournalFile {
-    pub(super) fn of(
+    pub(super) fn open(
         dir: &SessionDir,
         journal: &Path,
-        holder: &Holder,
+        holder: &JournalHolder,
     ) -> Result<Self, JournalError> {
         let claim = fs::read_to_string(dir.claim_file()).ok();
         Ok(Self {
             dir: dir.clone(),
-            file: File::open(journal).map_err(doing("opening", journal))?,
+            file: File::open(journal).map_err(io_error("opening", journal))?,
             holder: holder.clone(),
             claim,
-            anew: Mutex::new(None),
+            replacement: Mutex::new(None),
         })
     }
 
@@ -70,14 +70,17 @@ impl JournalFile {
     /// so that the session can be resumed.
     pub fn check(&self) -> Result<(), JournalError> {
         let path = self.dir.journal();
-        let current = fs::metadata(&path).map(id_of);
+        let current = fs::metadata(&path).map(file_id);
         if let (Ok(current), Ok(opened)) = (&current, self.file.metadata())
-            && *current == id_of(opened)
+            && *current == file_id(opened)
         {
             return Ok(());
         }
         // After a panic, the file may or may not exist; it is checked again.
-        let mut replacement = self.anew.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut replacement = self
+            .replacement
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
         let may_rewrite = match current {
             Ok(current) => replacement
                 .as_ref()
@@ -87,7 +90,7 @@ impl JournalFile {
         if may_rewrite {
             // Release the old lock, because the next step takes it again.
             *replacement = None;
-            *replacement = self.write_anew();
+            *replacement = self.rewrite_until_it_survives();
         }
         let advice = if may_rewrite && replacement.is_some() {
             "Firstlight has written it again: resume the session"
@@ -97,13 +100,13 @@ impl JournalFile {
         Err(JournalError::Vanished { path, then: advice })
     }
 
-    fn write_anew(&self) -> Option<Anew> {
+    fn rewrite_until_it_survives(&self) -> Option<RewrittenFile> {
         let path = self.dir.journal();
         for _ in 0..TRIES {
-            let written = self.write();
-            sleep(STAYS);
+            let written = self.rewrite();
+            sleep(SURVIVAL_TIME);
             if let Ok(replacement) = written
-                && fs::metadata(&path).is_ok_and(|metadata| id_of(metadata) == replacement.id)
+                && fs::metadata(&path).is_ok_and(|metadata| file_id(metadata) == replacement.id)
             {
                 return Some(replacement);
             }
@@ -111,21 +114,21 @@ impl JournalFile {
         None
     }
 
-    fn write(&self) -> Result<Anew, JournalError> {
+    fn rewrite(&self) -> Result<RewrittenFile, JournalError> {
         let path = self.dir.journal();
         make_dirs(self.dir.path())?;
-        let lock = lock::take(&self.dir, "", &self.holder)?;
+        let lock = lock::acquire(&self.dir, "", &self.holder)?;
         if let Some(claim) = &self.claim {
-            self.dir.keep_claim(claim)?;
+            self.dir.save_claim(claim)?;
         }
         let (mut file, mut bytes) = (&self.file, Vec::new());
         file.rewind()
             .and_then(|()| file.read_to_end(&mut bytes))
-            .map_err(doing("reading", &path))?;
-        replace(&self.dir, &path, &bytes)?;
+            .map_err(io_error("reading", &path))?;
+        replace_file(&self.dir, &path, &bytes)?;
         let id = fs::metadata(&path)
-            .map(id_of)
-            .map_err(doing("looking at", &path))?;
-        Ok(Anew { id, _lock: lock })
+            .map(file_id)
+            .map_err(io_error("looking at", &path))?;
+        Ok(RewrittenFile { id, _lock: lock })
     }
 }

@@ -7,11 +7,11 @@ use std::{
     sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
 
-use super::Disk;
+use super::JournalDisk;
 
 /// The error to simulate, and its time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub enum Fault {
+pub enum DiskFault {
     #[default]
     None,
     /// The disk is full after this many bytes.
@@ -25,22 +25,22 @@ pub enum Fault {
 }
 
 #[derive(Debug, Default)]
-struct Inner {
+struct DiskState {
     bytes: Vec<u8>,
     synced: usize,
     syncs: usize,
     appends: usize,
-    fault: Fault,
+    fault: DiskFault,
     frozen: bool,
 }
 
 /// A disk in memory. Clones share it.
 #[derive(Debug, Clone, Default)]
-pub struct MemoryDisk(Arc<Mutex<Inner>>);
+pub struct MemoryDisk(Arc<Mutex<DiskState>>);
 
 impl MemoryDisk {
     /// An empty disk with an error.
-    pub fn with(fault: Fault) -> Self {
+    pub fn with_fault(fault: DiskFault) -> Self {
         let disk = Self::default();
         disk.lock().fault = fault;
         disk
@@ -66,12 +66,12 @@ impl MemoryDisk {
         self.lock().appends
     }
 
-    fn lock(&self) -> MutexGuard<'_, Inner> {
+    fn lock(&self) -> MutexGuard<'_, DiskState> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-impl Disk for MemoryDisk {
+impl JournalDisk for MemoryDisk {
     fn append(&mut self, bytes: &[u8]) -> io::Result<usize> {
         let mut inner = self.lock();
         if inner.frozen {
@@ -79,9 +79,9 @@ impl Disk for MemoryDisk {
         }
         inner.appends += 1;
         let accepted = match inner.fault {
-            Fault::FullAfter(limit) => bytes.len().min(limit.saturating_sub(inner.bytes.len())),
-            Fault::ShortWrites(limit) => bytes.len().min(limit),
-            Fault::None | Fault::SyncFails(_) | Fault::FreezeAtSync(_) => bytes.len(),
+            DiskFault::FullAfter(limit) => bytes.len().min(limit.saturating_sub(inner.bytes.len())),
+            DiskFault::ShortWrites(limit) => bytes.len().min(limit),
+            DiskFault::None | DiskFault::SyncFails(_) | DiskFault::FreezeAtSync(_) => bytes.len(),
         };
         if accepted == 0 && !bytes.is_empty() {
             return Err(io::Error::from(io::ErrorKind::StorageFull));
@@ -95,12 +95,12 @@ impl Disk for MemoryDisk {
         let nth = inner.syncs + 1;
         match inner.fault {
             _ if inner.frozen => return Err(io::Error::other("the disk is gone")),
-            Fault::FreezeAtSync(at) if nth >= at => {
+            DiskFault::FreezeAtSync(at) if nth >= at => {
                 inner.frozen = true;
                 return Err(io::Error::other("the disk is gone"));
             }
-            Fault::SyncFails(at) if nth == at => {
-                inner.fault = Fault::None;
+            DiskFault::SyncFails(at) if nth == at => {
+                inner.fault = DiskFault::None;
                 return Err(io::Error::other("input/output error"));
             }
             _ => {}

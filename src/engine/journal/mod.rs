@@ -56,15 +56,17 @@ mod store;
 mod unfinished;
 mod write;
 
-pub use adopt::{Elsewhere, TAKEN_OVER};
-pub use disk::{Disk, FileDisk};
-pub use error::{Damage, JournalError};
-pub use format::{FORMAT, LINE_BYTES_MAX, LineHash, Record, decode, encode, utc_text};
+pub use adopt::{RemoteSession, TAKEN_OVER};
+pub use disk::{FileDisk, JournalDisk};
+pub use error::{JournalError, LineDamage};
+pub use format::{FORMAT, JournalRecord, LINE_BYTES_MAX, LineHash, decode, encode, utc_text};
 pub use id::{check_id, session_id};
-pub use lock::Holder;
+pub use lock::JournalHolder;
 pub use lost_file::JournalFile;
-pub use memory::{Fault, MemoryDisk};
-pub use read::{FILE_BYTES_MAX, Torn, Verified, read, verify};
-pub use store::{Heading, Listing, SessionDir, Sessions, Standing, sessions_root};
-pub use unfinished::Unfinished;
-pub use write::{Head, Journal};
+pub use memory::{DiskFault, MemoryDisk};
+pub use read::{FILE_BYTES_MAX, TornTail, VerifiedJournal, read, verify};
+pub use store::{
+    SessionDir, SessionHeader, SessionListing, SessionStore, StoredStatus, sessions_root,
+};
+pub use unfinished::UnfinishedSession;
+pub use write::{Journal, JournalHead};

@@ -7,7 +7,8 @@ use std::{
 };
 
 use super::{
-    Damage, JournalError, LINE_BYTES_MAX, LineHash, Record, decode, format::record_of, store::doing,
+    JournalError, JournalRecord, LINE_BYTES_MAX, LineDamage, LineHash, decode,
+    format::decode_unchained, store::io_error,
 };
 use session::Event;
 use text::units::Stamp;
@@ -16,22 +17,22 @@ use text::units::Stamp;
 pub const FILE_BYTES_MAX: u64 = 1 << 30;
 
 /// The last records are almost always within this many bytes.
-const END_BYTES: u64 = 16 << 10;
+const TAIL_BYTES: u64 = 16 << 10;
 
 /// The end of a journal if it is not a complete record, after an interrupted write. Its action did not start.
 /// Users are told anyway, because a disk could also have damaged a complete record.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Torn {
+pub struct TornTail {
     /// Its start in bytes, which is the length of the complete part.
     pub offset: u64,
     pub bytes: Vec<u8>,
     /// Why it is not a record.
-    pub what: Damage,
+    pub damage: LineDamage,
 }
 
 /// The result of a complete check.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Verified {
+pub struct VerifiedJournal {
     /// Number of records.
     pub records: u64,
     /// Time of the first record.
@@ -41,18 +42,21 @@ pub struct Verified {
     /// Hash of the last line, which covers all lines.
     pub head: LineHash,
     /// The incomplete end, if there is one.
-    pub torn: Option<Torn>,
+    pub torn: Option<TornTail>,
 }
 
 /// Reads all records, and the incomplete end if there is one. `path` is for messages.
-pub fn read(input: impl Read, path: &Path) -> Result<(Vec<Record>, Option<Torn>), JournalError> {
+pub fn read(
+    input: impl Read,
+    path: &Path,
+) -> Result<(Vec<JournalRecord>, Option<TornTail>), JournalError> {
     let mut records = Vec::new();
     let torn = scan(input, path, &mut |record| records.push(record))?;
     Ok((records, torn))
 }
 
 /// Checks a journal without keeping its records. `path` is the file or the session's directory.
-pub fn verify(path: &Path) -> Result<Verified, JournalError> {
+pub fn verify(path: &Path) -> Result<VerifiedJournal, JournalError> {
     let file = if path.is_dir() {
         path.join(super::store::JOURNAL)
     } else {
@@ -66,7 +70,7 @@ pub fn verify(path: &Path) -> Result<Verified, JournalError> {
         head = record.hash;
     })?;
     let first = first.ok_or(JournalError::Empty(file))?;
-    Ok(Verified {
+    Ok(VerifiedJournal {
         records,
         first,
         last,
@@ -78,13 +82,13 @@ pub fn verify(path: &Path) -> Result<Verified, JournalError> {
 /// Opens a journal up to its present end. Without that limit, a record that is written meanwhile could look like
 /// damage.
 pub(super) fn open(path: &Path) -> Result<io::Take<File>, JournalError> {
-    let file = File::open(path).map_err(doing("opening", path))?;
-    let metadata = file.metadata().map_err(doing("opening", path))?;
+    let file = File::open(path).map_err(io_error("opening", path))?;
+    let metadata = file.metadata().map_err(io_error("opening", path))?;
     Ok(file.take(metadata.len()))
 }
 
 /// The first record, if it can be read.
-pub(super) fn first(path: &Path) -> Option<Record> {
+pub(super) fn first_record(path: &Path) -> Option<JournalRecord> {
     let mut line = Vec::new();
     let file = File::open(path).ok()?.take(LINE_BYTES_MAX as u64);
     BufReader::new(file).read_until(b'\n', &mut line).ok()?;
@@ -92,17 +96,17 @@ pub(super) fn first(path: &Path) -> Option<Record> {
 }
 
 /// The end of a finished session.
-pub(super) struct Ended {
+pub(super) struct RecordedEnd {
     pub outcome: String,
     /// The last record. Notes may follow the end.
-    pub last: Record,
+    pub last: JournalRecord,
 }
 
 /// The end of a session, if its last records have it. Earlier records are not checked.
-pub(super) fn ended(path: &Path) -> Option<Ended> {
+pub(super) fn read_session_end(path: &Path) -> Option<RecordedEnd> {
     let mut file = File::open(path).ok()?;
     let length = file.metadata().ok()?.len();
-    let mut tail_bytes = END_BYTES;
+    let mut tail_bytes = TAIL_BYTES;
     loop {
         let from = length.saturating_sub(tail_bytes);
         file.seek(SeekFrom::Start(from)).ok()?;
@@ -115,15 +119,15 @@ pub(super) fn ended(path: &Path) -> Option<Ended> {
             .collect();
         let mut last = None;
         for line in lines.into_iter().rev() {
-            let record = record_of(line).ok()?;
+            let record = decode_unchained(line).ok()?;
             match &record.event {
                 Event::Ended { outcome } => {
-                    return Some(Ended {
+                    return Some(RecordedEnd {
                         outcome: outcome.clone(),
                         last: last.unwrap_or(record),
                     });
                 }
-                event if event.may_follow_the_end() => {
+                event if event.is_allowed_after_end() => {
                     last.get_or_insert(record);
                 }
                 _ => return None,
@@ -140,8 +144,8 @@ pub(super) fn ended(path: &Path) -> Option<Ended> {
 pub(super) fn scan(
     input: impl Read,
     path: &Path,
-    on_record: &mut dyn FnMut(Record),
-) -> Result<Option<Torn>, JournalError> {
+    on_record: &mut dyn FnMut(JournalRecord),
+) -> Result<Option<TornTail>, JournalError> {
     let mut input = BufReader::with_capacity(1 << 16, input.take(FILE_BYTES_MAX + 1));
     let (mut line, mut seq, mut offset, mut prev) = (Vec::new(), 0, 0_u64, LineHash::NONE);
     loop {
@@ -149,7 +153,7 @@ pub(super) fn scan(
         (&mut input)
             .take(LINE_BYTES_MAX as u64 + 1)
             .read_until(b'\n', &mut line)
-            .map_err(doing("reading", path))?;
+            .map_err(io_error("reading", path))?;
         if line.is_empty() {
             return Ok(None);
         }
@@ -159,7 +163,7 @@ pub(super) fn scan(
             });
         }
         let decoded = if line.len() > LINE_BYTES_MAX {
-            Err(Damage::TooLong)
+            Err(LineDamage::TooLong)
         } else {
             decode(&line, seq + 1, prev)
         };
@@ -172,12 +176,15 @@ pub(super) fn scan(
             }
             Err(damage)
                 if damage.may_be_torn()
-                    && input.fill_buf().map_err(doing("reading", path))?.is_empty() =>
+                    && input
+                        .fill_buf()
+                        .map_err(io_error("reading", path))?
+                        .is_empty() =>
             {
-                return Ok(Some(Torn {
+                return Ok(Some(TornTail {
                     offset,
                     bytes: line,
-                    what: damage,
+                    damage,
                 }));
             }
             Err(damage) => {

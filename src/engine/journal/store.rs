@@ -9,18 +9,18 @@ use std::{
 };
 
 use super::{
-    Head, Holder, Journal, JournalError, Record, Torn, check_id, lock,
+    Journal, JournalError, JournalHead, JournalHolder, JournalRecord, TornTail, check_id, lock,
     lost_file::JournalFile,
     read::{self, scan},
 };
 use runbook::Mode;
-use session::{AttemptId, Event, Opened};
+use session::{AttemptId, Event, SessionStart};
 use text::units::Stamp;
 
 pub(super) const JOURNAL: &str = "journal.jsonl";
 const LOCK: &str = "lock";
 const CLAIM: &str = "claim";
-const WENT_ON: &str = "went-on-elsewhere";
+const CONTINUED_ELSEWHERE: &str = "went-on-elsewhere";
 const OUTPUT: &str = "output";
 const KEPT: &str = "kept";
 const MACHINES: &str = "machines.json";
@@ -65,11 +65,11 @@ impl SessionDir {
     }
 
     /// The file that remembers which machine each host was at the first contact.
-    pub fn machines(&self) -> PathBuf {
+    pub fn machines_file(&self) -> PathBuf {
         self.path.join(MACHINES)
     }
 
-    pub(super) fn lock(&self) -> PathBuf {
+    pub(super) fn lock_file(&self) -> PathBuf {
         self.path.join(LOCK)
     }
 
@@ -78,14 +78,14 @@ impl SessionDir {
         self.path.join(CLAIM)
     }
 
-    pub(super) fn went_on_file(&self) -> PathBuf {
-        self.path.join(WENT_ON)
+    pub(super) fn continued_elsewhere_file(&self) -> PathBuf {
+        self.path.join(CONTINUED_ELSEWHERE)
     }
 }
 
 /// The start of a session, for lists.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Heading {
+pub struct SessionHeader {
     pub cluster: String,
     /// True for a practice cluster.
     pub practice: bool,
@@ -102,7 +102,7 @@ pub struct Heading {
 
 /// Whether a stored session can continue.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Standing {
+pub enum StoredStatus {
     /// It is over.
     Ended { outcome: String },
     /// It can be resumed.
@@ -113,32 +113,32 @@ pub enum Standing {
 
 /// A session in a list.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Listing {
+pub struct SessionListing {
     pub id: String,
     /// Its start; `None` if even that is unreadable.
-    pub heading: Option<Heading>,
+    pub header: Option<SessionHeader>,
     /// Time of the last record.
     pub last: Option<Stamp>,
     /// Number of readable records.
     pub records: u64,
-    pub standing: Standing,
+    pub status: StoredStatus,
     /// The process that drives it now.
-    pub held_by: Option<Holder>,
+    pub held_by: Option<JournalHolder>,
     /// True if its last write was interrupted.
-    pub torn: bool,
+    pub is_torn: bool,
     /// The person who continued it elsewhere, if that is known. This journal is then out of date.
-    pub went_on: Option<String>,
+    pub continued_elsewhere: Option<String>,
 }
 
 /// All sessions in a directory.
 #[derive(Debug, Clone)]
-pub struct Sessions {
+pub struct SessionStore {
     root: PathBuf,
 }
 
-impl Sessions {
+impl SessionStore {
     /// The sessions in this directory, which need not exist yet.
-    pub fn at(root: impl Into<PathBuf>) -> Self {
+    pub fn new(root: impl Into<PathBuf>) -> Self {
         Self { root: root.into() }
     }
 
@@ -159,29 +159,29 @@ impl Sessions {
     }
 
     /// Creates a session with its first event. The directory gets its name only when that event is on the disk.
-    pub fn create(&self, opened: &Opened, at: Stamp) -> Result<Journal, JournalError> {
+    pub fn create(&self, opened: &SessionStart, at: Stamp) -> Result<Journal, JournalError> {
         let dir = self.dir(&opened.session)?;
         if dir.path.exists() {
             return Err(JournalError::Exists(opened.session.clone()));
         }
-        let staging = self.fresh(&opened.session)?;
-        let holder = Holder::this_process(&opened.operator, &opened.machine, at);
-        let lock = lock::take(&staging, &opened.session, &holder)?;
+        let staging = self.create_staging_dir(&opened.session)?;
+        let holder = JournalHolder::this_process(&opened.operator, &opened.machine, at);
+        let lock = lock::acquire(&staging, &opened.session, &holder)?;
         let path = staging.journal();
-        let file = private()
+        let file = private_file_options()
             .append(true)
             .create_new(true)
             .open(&path)
-            .map_err(doing("making", &path))?;
-        let journal_file = JournalFile::of(&dir, &path, &holder)?;
-        let mut journal = Journal::in_dir(file, Head::EMPTY, journal_file, lock);
+            .map_err(io_error("making", &path))?;
+        let journal_file = JournalFile::open(&dir, &path, &holder)?;
+        let mut journal = Journal::in_dir(file, JournalHead::EMPTY, journal_file, lock);
         journal.append(at, &[Event::Opened(Box::new(opened.clone()))])?;
-        self.name(&staging, &dir)?;
+        self.publish_dir(&staging, &dir)?;
         Ok(journal)
     }
 
     /// The directory of a new session, before it has its name.
-    pub(super) fn fresh(&self, id: &str) -> Result<SessionDir, JournalError> {
+    pub(super) fn create_staging_dir(&self, id: &str) -> Result<SessionDir, JournalError> {
         make_dirs(&self.root)?;
         // This is no valid id, so no other function takes it for a session.
         let staging = self.unchecked_dir(&format!(".{id}.new"));
@@ -197,9 +197,13 @@ impl Sessions {
     }
 
     /// Gives the directory its name. Its contents must be on the disk.
-    pub(super) fn name(&self, staging: &SessionDir, dir: &SessionDir) -> Result<(), JournalError> {
+    pub(super) fn publish_dir(
+        &self,
+        staging: &SessionDir,
+        dir: &SessionDir,
+    ) -> Result<(), JournalError> {
         sync_dir(&staging.path)?;
-        fs::rename(&staging.path, &dir.path).map_err(doing("naming", &dir.path))?;
+        fs::rename(&staging.path, &dir.path).map_err(io_error("naming", &dir.path))?;
         sync_dir(&self.root)
     }
 
@@ -208,7 +212,7 @@ impl Sessions {
         let Some(dir) = journal.dir().filter(|_| journal.head().seq == 1).cloned() else {
             return Ok(());
         };
-        fs::remove_dir_all(&dir.path).map_err(doing("removing", &dir.path))?;
+        fs::remove_dir_all(&dir.path).map_err(io_error("removing", &dir.path))?;
         sync_dir(&self.root)
     }
 
@@ -216,10 +220,10 @@ impl Sessions {
     pub fn open_for_writing(
         &self,
         id: &str,
-        holder: &Holder,
-    ) -> Result<(Journal, Vec<Record>, Option<Torn>), JournalError> {
-        let dir = self.existing(id)?;
-        let lock = lock::take(&dir, id, holder)?;
+        holder: &JournalHolder,
+    ) -> Result<(Journal, Vec<JournalRecord>, Option<TornTail>), JournalError> {
+        let dir = self.existing_dir(id)?;
+        let lock = lock::acquire(&dir, id, holder)?;
         let path = dir.journal();
         let (records, torn) = read::read(read::open(&path)?, &path)?;
         let last = records
@@ -228,16 +232,16 @@ impl Sessions {
         let file = OpenOptions::new()
             .append(true)
             .open(&path)
-            .map_err(doing("opening", &path))?;
+            .map_err(io_error("opening", &path))?;
         if let Some(torn) = &torn {
             save_numbered(&dir, "journal.torn", "torn ends", &torn.bytes)?;
             file.set_len(torn.offset)
-                .map_err(doing("shortening", &path))?;
+                .map_err(io_error("shortening", &path))?;
         }
         // A killed process may have written records without a sync.
-        file.sync_all().map_err(doing("syncing", &path))?;
-        let bytes = file.metadata().map_err(doing("measuring", &path))?.len();
-        let head = Head {
+        file.sync_all().map_err(io_error("syncing", &path))?;
+        let bytes = file.metadata().map_err(io_error("measuring", &path))?.len();
+        let head = JournalHead {
             seq: last.seq,
             hash: last.hash,
             bytes,
@@ -248,7 +252,7 @@ impl Sessions {
                 make_dir(&subdir)?;
             }
         }
-        let journal_file = JournalFile::of(&dir, &path, holder)?;
+        let journal_file = JournalFile::open(&dir, &path, holder)?;
         Ok((
             Journal::in_dir(file, head, journal_file, lock),
             records,
@@ -257,7 +261,7 @@ impl Sessions {
     }
 
     /// True if the journal has more than the first event.
-    pub(super) fn holds_something(&self, id: &str) -> bool {
+    pub(super) fn has_progress(&self, id: &str) -> bool {
         let journal = self.unchecked_dir(id).journal();
         let lines =
             File::open(journal).map(|file| BufReader::new(file).split(b'\n').take(2).count());
@@ -268,7 +272,7 @@ impl Sessions {
     pub fn resolve_to_read(&self, query: &str) -> Result<String, JournalError> {
         if query == "last" {
             let mut ids = self.ids().unwrap_or_default().into_iter();
-            if let Some(id) = ids.rfind(|id| self.holds_something(id)) {
+            if let Some(id) = ids.rfind(|id| self.has_progress(id)) {
                 return Ok(id);
             }
         }
@@ -276,8 +280,11 @@ impl Sessions {
     }
 
     /// Reads a session, even if another process writes it.
-    pub fn open_read_only(&self, id: &str) -> Result<(Vec<Record>, Option<Torn>), JournalError> {
-        let path = self.existing(id)?.journal();
+    pub fn open_read_only(
+        &self,
+        id: &str,
+    ) -> Result<(Vec<JournalRecord>, Option<TornTail>), JournalError> {
+        let path = self.existing_dir(id)?.journal();
         let (records, torn) = read::read(read::open(&path)?, &path)?;
         if records.is_empty() {
             Err(JournalError::Empty(path))
@@ -287,8 +294,11 @@ impl Sessions {
     }
 
     /// The records before the first damaged one, and the damage.
-    pub fn salvage(&self, id: &str) -> Result<(Vec<Record>, Option<JournalError>), JournalError> {
-        let path = self.existing(id)?.journal();
+    pub fn salvage(
+        &self,
+        id: &str,
+    ) -> Result<(Vec<JournalRecord>, Option<JournalError>), JournalError> {
+        let path = self.existing_dir(id)?.journal();
         let mut records = Vec::new();
         let end = scan(read::open(&path)?, &path, &mut |record| {
             records.push(record);
@@ -297,7 +307,7 @@ impl Sessions {
     }
 
     /// All sessions, newest first.
-    pub fn list(&self) -> Result<Vec<Listing>, JournalError> {
+    pub fn list(&self) -> Result<Vec<SessionListing>, JournalError> {
         Ok(self
             .ids()?
             .iter()
@@ -330,11 +340,11 @@ impl Sessions {
         let entries = match fs::read_dir(&self.root) {
             Ok(entries) => entries,
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
-            Err(source) => return Err(doing("listing", &self.root)(source)),
+            Err(source) => return Err(io_error("listing", &self.root)(source)),
         };
         let mut ids = Vec::new();
         for entry in entries {
-            let entry = entry.map_err(doing("listing", &self.root))?;
+            let entry = entry.map_err(io_error("listing", &self.root))?;
             let name = entry.file_name().to_string_lossy().into_owned();
             if check_id(&name).is_ok() && entry.path().is_dir() {
                 ids.push(name);
@@ -344,7 +354,7 @@ impl Sessions {
         Ok(ids)
     }
 
-    fn existing(&self, id: &str) -> Result<SessionDir, JournalError> {
+    fn existing_dir(&self, id: &str) -> Result<SessionDir, JournalError> {
         let dir = self.dir(id)?;
         if dir.path.is_dir() {
             return Ok(dir);
@@ -356,53 +366,55 @@ impl Sessions {
     }
 
     /// The entry of a session in the list.
-    pub fn listing(&self, id: &str) -> Listing {
+    pub fn listing(&self, id: &str) -> SessionListing {
         let dir = self.unchecked_dir(id);
-        let mut listing = Listing {
+        let mut listing = SessionListing {
             id: id.to_owned(),
-            heading: None,
+            header: None,
             last: None,
             records: 0,
-            standing: Standing::Unfinished,
-            held_by: lock::holder(&dir.lock()).unwrap_or(None),
-            torn: false,
-            went_on: dir.went_on(),
+            status: StoredStatus::Unfinished,
+            held_by: lock::current_holder(&dir.lock_file()).unwrap_or(None),
+            is_torn: false,
+            continued_elsewhere: dir.continued_elsewhere(),
         };
         let path = dir.journal();
         // For a finished session, the first and last records are enough.
-        if let (Some(first), Some(ended)) = (read::first(&path), read::ended(&path)) {
-            listing.take(&first);
+        if let (Some(first), Some(ended)) =
+            (read::first_record(&path), read::read_session_end(&path))
+        {
+            listing.add_record(&first);
             listing.records = ended.last.seq;
             listing.last = Some(ended.last.at);
-            listing.standing = Standing::Ended {
+            listing.status = StoredStatus::Ended {
                 outcome: ended.outcome,
             };
             return listing;
         }
         let scanned = read::open(&path)
-            .and_then(|file| scan(file, &path, &mut |record| listing.take(&record)));
+            .and_then(|file| scan(file, &path, &mut |record| listing.add_record(&record)));
         let error = match scanned {
             Ok(_) if listing.records == 0 => JournalError::Empty(path),
             Ok(torn) => {
-                listing.torn = torn.is_some();
+                listing.is_torn = torn.is_some();
                 return listing;
             }
             Err(error) => error,
         };
-        listing.standing = Standing::Damaged {
+        listing.status = StoredStatus::Damaged {
             why: error.to_string(),
         };
         listing
     }
 }
 
-impl Listing {
-    fn take(&mut self, record: &Record) {
+impl SessionListing {
+    fn add_record(&mut self, record: &JournalRecord) {
         self.records += 1;
         self.last = Some(record.at);
         match &record.event {
             Event::Opened(opened) => {
-                self.heading = Some(Heading {
+                self.header = Some(SessionHeader {
                     cluster: opened.inventory.cluster.clone(),
                     practice: opened.inventory.practice,
                     directory: Path::new(&opened.inventory_name)
@@ -416,7 +428,7 @@ impl Listing {
                 });
             }
             Event::Ended { outcome } => {
-                self.standing = Standing::Ended {
+                self.status = StoredStatus::Ended {
                     outcome: outcome.clone(),
                 }
             }
@@ -435,22 +447,26 @@ pub(super) fn save_numbered(
 ) -> Result<(), JournalError> {
     for n in 1..=NUMBERED_MAX {
         let path = dir.path.join(format!("{prefix}-{n}"));
-        match private().write(true).create_new(true).open(&path) {
+        match private_file_options()
+            .write(true)
+            .create_new(true)
+            .open(&path)
+        {
             Ok(mut file) => {
                 file.write_all(bytes)
                     .and_then(|()| file.sync_all())
-                    .map_err(doing("setting aside", &path))?;
+                    .map_err(io_error("setting aside", &path))?;
                 return sync_dir(&dir.path);
             }
             Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {}
-            Err(source) => return Err(doing("setting aside", &path)(source)),
+            Err(source) => return Err(io_error("setting aside", &path)(source)),
         }
     }
     let full = io::Error::other(format!("{NUMBERED_MAX} {what} are there"));
-    Err(doing("setting aside", &dir.journal())(full))
+    Err(io_error("setting aside", &dir.journal())(full))
 }
 
-pub(super) fn private() -> OpenOptions {
+pub(super) fn private_file_options() -> OpenOptions {
     let mut options = OpenOptions::new();
     options.mode(0o600);
     options
@@ -460,7 +476,7 @@ fn make_dir(path: &Path) -> Result<(), JournalError> {
     DirBuilder::new()
         .mode(0o700)
         .create(path)
-        .map_err(doing("making", path))
+        .map_err(io_error("making", path))
 }
 
 /// Creates a directory with its parents, and waits until each of them is on the disk.
@@ -473,7 +489,7 @@ pub(super) fn make_dirs(path: &Path) -> Result<(), JournalError> {
         .mode(0o700)
         .recursive(true)
         .create(path)
-        .map_err(doing("making", path))?;
+        .map_err(io_error("making", path))?;
     missing
         .iter()
         .filter_map(|dir| dir.parent())
@@ -484,10 +500,10 @@ pub(super) fn make_dirs(path: &Path) -> Result<(), JournalError> {
 pub(super) fn sync_dir(path: &Path) -> Result<(), JournalError> {
     File::open(path)
         .and_then(|dir| dir.sync_all())
-        .map_err(doing("syncing", path))
+        .map_err(io_error("syncing", path))
 }
 
-pub(super) fn doing<'a>(
+pub(super) fn io_error<'a>(
     doing: &'static str,
     path: &'a Path,
 ) -> impl FnOnce(io::Error) -> JournalError + 'a {

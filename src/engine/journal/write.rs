@@ -3,15 +3,15 @@
 use std::{fs::File, sync::Arc};
 
 use super::{
-    Disk, FILE_BYTES_MAX, FileDisk, JournalError, LineHash, SessionDir, encode, lock::Lock,
-    lost_file::JournalFile,
+    FILE_BYTES_MAX, FileDisk, JournalDisk, JournalError, LineHash, SessionDir, encode,
+    lock::JournalLock, lost_file::JournalFile,
 };
 use session::Event;
 use text::units::Stamp;
 
 /// The end of a journal.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Head {
+pub struct JournalHead {
     /// Number of the newest record; 0 if there is none.
     pub seq: u64,
     /// Hash of its line.
@@ -20,7 +20,7 @@ pub struct Head {
     pub bytes: u64,
 }
 
-impl Head {
+impl JournalHead {
     /// The end of an empty journal.
     pub const EMPTY: Self = Self {
         seq: 0,
@@ -32,30 +32,35 @@ impl Head {
 /// A journal that is open for writing. It holds the lock of its session.
 #[derive(Debug)]
 pub struct Journal {
-    disk: Box<dyn Disk>,
-    head: Head,
+    disk: Box<dyn JournalDisk>,
+    head: JournalHead,
     closed: Option<String>,
-    place: Option<Arc<JournalFile>>,
-    _lock: Option<Lock>,
+    file: Option<Arc<JournalFile>>,
+    _lock: Option<JournalLock>,
 }
 
 impl Journal {
     /// A journal that continues after `head`, without a directory and a lock.
-    pub fn on(disk: Box<dyn Disk>, head: Head) -> Self {
+    pub fn new(disk: Box<dyn JournalDisk>, head: JournalHead) -> Self {
         Self {
             disk,
             head,
             closed: None,
-            place: None,
+            file: None,
             _lock: None,
         }
     }
 
-    pub(super) fn in_dir(file: File, head: Head, journal_file: JournalFile, lock: Lock) -> Self {
+    pub(super) fn in_dir(
+        file: File,
+        head: JournalHead,
+        journal_file: JournalFile,
+        lock: JournalLock,
+    ) -> Self {
         Self {
-            place: Some(Arc::new(journal_file)),
+            file: Some(Arc::new(journal_file)),
             _lock: Some(lock),
-            ..Self::on(Box::new(FileDisk(file)), head)
+            ..Self::new(Box::new(FileDisk(file)), head)
         }
     }
 
@@ -70,23 +75,23 @@ impl Journal {
     }
 
     /// The end of the journal on the disk.
-    pub fn head(&self) -> Head {
+    pub fn head(&self) -> JournalHead {
         self.head
     }
 
     /// Why it accepts no more events, if it does not.
-    pub fn closed(&self) -> Option<&str> {
+    pub fn closed_reason(&self) -> Option<&str> {
         self.closed.as_deref()
     }
 
     /// The directory of the session; `None` after [`Journal::new`].
     pub fn dir(&self) -> Option<&SessionDir> {
-        self.place.as_ref().map(|journal_file| journal_file.dir())
+        self.file.as_ref().map(|journal_file| journal_file.dir())
     }
 
     /// The open file, to check whether it is still at its path; `None` after [`Journal::new`].
-    pub fn place(&self) -> Option<Arc<JournalFile>> {
-        self.place.clone()
+    pub fn file(&self) -> Option<Arc<JournalFile>> {
+        self.file.clone()
     }
 
     fn try_append(&mut self, at: Stamp, events: &[Event]) -> Result<(), JournalError> {
@@ -100,7 +105,7 @@ impl Journal {
             head.seq += 1;
             let line = encode(head.seq, at, head.hash, event)
                 .map_err(|why| JournalError::Refused { seq: head.seq, why })?;
-            head.hash = LineHash::of(&line);
+            head.hash = LineHash::from_line(&line);
             batch.extend_from_slice(&line);
         }
         head.bytes += batch.len() as u64;
@@ -122,7 +127,7 @@ impl Journal {
             source,
         })?;
         // The directory gets its name after the first record.
-        if let Some(journal_file) = self.place.as_ref().filter(|_| first > 1) {
+        if let Some(journal_file) = self.file.as_ref().filter(|_| first > 1) {
             journal_file.check()?;
         }
         self.head = head;

@@ -18,160 +18,164 @@ use tokio::{
 
 use super::{
     ShellHost,
-    detached_output::{Piece, Pieces},
-    detached_scripts::{KeptProgram, SECOND, STILL},
-    exec::{self, ENDING_MAX, HEARD_MAX},
-    runner::{Feed, Operation, ask, last_line},
-    syntax::one_line,
+    detached_output::{ChunkParser, OutputChunk},
+    detached_scripts::{ALREADY_STARTED, DetachedScripts, EARLIER_ATTEMPT_RUNNING},
+    exec::{self, EXIT_REPORT_TIMEOUT, TERMINATE_TIMEOUT},
+    runner::{Operation, ScriptInput, last_line, run_script},
+    syntax::encode_for_printf,
 };
 use crate::{
-    DetachedId, End, HostError, Output, Ran, Result, Run, Stop,
+    DetachedId, HostError, OutputSink, ProgramEnd, Result, Run, RunResult, StopSignal,
     bytes::random_key,
-    capture::{Capture, LEAK, Pipe, end_of},
+    capture::{OutputCapture, PIPE_CLOSE_TIMEOUT, Pipe, decode_exit_code},
     transport::{RunningScript, ScriptEnd},
 };
 
 /// Time between a lost connection and the next one.
-const AGAIN_AFTER: Duration = Duration::from_secs(1);
+const RECONNECT_DELAY: Duration = Duration::from_secs(1);
 /// Longest silence of a working connection: the host sends a sign of life every few seconds.
-const SILENT_MAX: Duration = Duration::from_secs(40);
+const SILENCE_TIMEOUT: Duration = Duration::from_secs(40);
 /// Longest wait for a host that is asked about the program of an earlier process, so that the engineer does not
 /// wait for a host that may be gone.
-const FOUND_MAX: Duration = Duration::from_mins(1);
+const FIND_TIMEOUT: Duration = Duration::from_mins(1);
 /// Maximum size of a script's error messages.
-const WORDS_BYTES: usize = 16 * 1024;
+const STDERR_BYTES_MAX: usize = 16 * 1024;
 
 pub(super) async fn run(
     host: &ShellHost,
     run: &Run,
     detached: &DetachedId,
-    output: &dyn Output,
-    stop: &Stop,
-) -> Result<Ran> {
-    let follower = Follow {
+    output: &dyn OutputSink,
+    stop: &StopSignal,
+) -> Result<RunResult> {
+    let follower = DetachedFollower {
         host,
         run,
         detached,
-        heard: Capture::new(run, output),
-        known: [0; 2],
+        capture: OutputCapture::new(run, output),
+        offsets: [0; 2],
         pid: None,
-        last: None,
-        met: false,
-        broken: false,
+        final_status: None,
+        is_confirmed: false,
+        is_reconnecting: false,
     };
-    follower.until_end(stop).await
+    follower.wait(stop).await
 }
 
 /// Whether the next connection starts the program or searches for it.
 #[derive(Clone, Copy, PartialEq)]
-enum NextLine {
-    Begin,
+enum AttachMode {
+    Start,
     Find,
 }
 
 /// The result of a connection.
-enum Round {
+enum AttachResult {
     /// The host reported how the program ended.
-    Told,
+    Finished,
     /// The connection was lost.
-    Broke(String),
+    Disconnected(String),
     /// The program must be ended first.
-    End(End),
+    MustTerminate(ProgramEnd),
 }
 
 /// Follows a program on its host.
-struct Follow<'a> {
+struct DetachedFollower<'a> {
     host: &'a ShellHost,
     run: &'a Run,
     detached: &'a DetachedId,
-    heard: Capture<'a>,
+    capture: OutputCapture<'a>,
     /// Number of received bytes of both outputs.
-    known: [u64; 2],
+    offsets: [u64; 2],
     pid: Option<i32>,
     /// The host's report of how the program ended.
-    last: Option<String>,
+    final_status: Option<String>,
     /// Whether the host has confirmed that the program exists.
-    met: bool,
+    is_confirmed: bool,
     /// Whether the connection was lost, and the host has not answered since.
-    broken: bool,
+    is_reconnecting: bool,
 }
 
-impl Follow<'_> {
-    async fn until_end(mut self, stop: &Stop) -> Result<Ran> {
+impl DetachedFollower<'_> {
+    async fn wait(mut self, stop: &StopSignal) -> Result<RunResult> {
         let started_at = Instant::now();
         let deadline = started_at + self.run.timeout;
-        let mut mode = if self.detached.begun {
-            NextLine::Find
+        let mut mode = if self.detached.may_have_started {
+            AttachMode::Find
         } else {
-            NextLine::Begin
+            AttachMode::Start
         };
         let mut termination = None;
         let mut give_up_at = deadline;
         loop {
             let round = tokio::select! {
-                round = self.over_one_line(mode) => round?,
-                () = sleep_until(deadline), if termination.is_none() => Round::End(End::TimedOut),
-                () = stop.stopped(), if termination.is_none() => Round::End(End::Stopped),
+                round = self.attach(mode) => round?,
+                () = sleep_until(deadline), if termination.is_none() => AttachResult::MustTerminate(ProgramEnd::TimedOut),
+                () = stop.stopped(), if termination.is_none() => AttachResult::MustTerminate(ProgramEnd::Stopped),
                 () = sleep_until(give_up_at), if termination.is_some() => {
-                    return Err(self.run.lost("it was told to stop, and did not answer"));
+                    return Err(self.run.lost_error("it was told to stop, and did not answer"));
                 }
             };
-            mode = NextLine::Find;
+            mode = AttachMode::Find;
             match round {
-                Round::Told => return self.result(termination),
-                Round::Broke(why)
-                    if self.detached.begun && !self.met && started_at.elapsed() > FOUND_MAX =>
+                AttachResult::Finished => return self.result(termination),
+                AttachResult::Disconnected(why)
+                    if self.detached.may_have_started
+                        && !self.is_confirmed
+                        && started_at.elapsed() > FIND_TIMEOUT =>
                 {
-                    return Err(self.run.lost(why));
+                    return Err(self.run.lost_error(why));
                 }
-                Round::Broke(why) => self.broke(&why),
-                Round::End(why) => {
-                    self.end().await?;
+                AttachResult::Disconnected(why) => self.note_disconnect(&why),
+                AttachResult::MustTerminate(why) => {
+                    self.terminate().await?;
                     termination = Some(why);
-                    give_up_at = Instant::now() + HEARD_MAX;
+                    give_up_at = Instant::now() + EXIT_REPORT_TIMEOUT;
                 }
             }
         }
     }
 
     /// Starts or finds the program, and follows it until it ends or the connection is lost.
-    async fn over_one_line(&mut self, mode: NextLine) -> Result<Round> {
-        if self.broken {
-            sleep(AGAIN_AFTER).await;
+    async fn attach(&mut self, mode: AttachMode) -> Result<AttachResult> {
+        if self.is_reconnecting {
+            sleep(RECONNECT_DELAY).await;
         }
         let key = random_key();
-        let scripts = self.kept(&key);
+        let scripts = self.scripts(&key);
         let (script, input) = match mode {
-            NextLine::Begin => (
-                self.host.change_script(&scripts.begin(self.run)?).await,
+            AttachMode::Start => (
+                self.host.change_script(&scripts.start(self.run)?).await,
                 self.input(),
             ),
-            NextLine::Find => (
-                self.host.checked_script(&scripts.find()?).await,
+            AttachMode::Find => (
+                self.host.script_with_machine_check(&scripts.find()?).await,
                 String::new(),
             ),
         };
         let opened = match script {
-            Ok(script) if input.is_empty() => self.host.line.open_plain(&script).await,
-            Ok(script) => self.host.line.open(&script).await,
+            Ok(script) if input.is_empty() => {
+                self.host.transport.start_without_input(&script).await
+            }
+            Ok(script) => self.host.transport.start(&script).await,
             Err(error) => Err(error),
         };
         match (opened, mode) {
             (Ok(running), _) => {
-                self.follow(running, input.as_bytes(), Pieces::new(&key), mode)
+                self.follow(running, input.as_bytes(), ChunkParser::new(&key), mode)
                     .await
             }
-            (Err(error), NextLine::Begin) => Err(error),
-            (Err(error), NextLine::Find) => Ok(Round::Broke(error.to_string())),
+            (Err(error), AttachMode::Start) => Err(error),
+            (Err(error), AttachMode::Find) => Ok(AttachResult::Disconnected(error.to_string())),
         }
     }
 
-    fn kept<'k>(&'k self, key: &'k str) -> KeptProgram<'k> {
-        KeptProgram {
+    fn scripts<'k>(&'k self, key: &'k str) -> DetachedScripts<'k> {
+        DetachedScripts {
             host: &self.host.name.0,
             detached: self.detached,
             key,
-            known: self.known,
+            offsets: self.offsets,
         }
     }
 
@@ -181,17 +185,17 @@ impl Follow<'_> {
             .run
             .stdin
             .as_ref()
-            .map(|bytes| format!("{}\n", one_line(bytes)));
-        exec::variables(self.run) + &stdin.unwrap_or_default()
+            .map(|bytes| format!("{}\n", encode_for_printf(bytes)));
+        exec::environment_input(self.run) + &stdin.unwrap_or_default()
     }
 
     async fn follow(
         &mut self,
         running: RunningScript,
         input: &[u8],
-        mut parser: Pieces,
-        mode: NextLine,
-    ) -> Result<Round> {
+        mut parser: ChunkParser,
+        mode: AttachMode,
+    ) -> Result<AttachResult> {
         let RunningScript {
             mut stdin,
             stdout,
@@ -204,124 +208,125 @@ impl Follow<'_> {
             let _ = stdin.shutdown().await;
         });
         let (mut input_sent, mut errors, mut script_end) = (false, Vec::new(), None);
-        let mut silence_deadline = Instant::now() + SILENT_MAX;
+        let mut silence_deadline = Instant::now() + SILENCE_TIMEOUT;
         while script_end.is_none() || stdout.is_open() || stderr.is_open() {
             tokio::select! {
                 end = &mut ended, if script_end.is_none() => {
                     script_end = Some(end);
-                    silence_deadline = Instant::now() + LEAK;
+                    silence_deadline = Instant::now() + PIPE_CLOSE_TIMEOUT;
                 }
                 bytes = stdout.read(), if stdout.is_open() => {
-                    parser.take(bytes).into_iter().for_each(|chunk| self.take(chunk));
-                    if self.last.is_some() {
+                    parser.push(bytes).into_iter().for_each(|chunk| self.handle_chunk(chunk));
+                    if self.final_status.is_some() {
                         // After the result, only the end of the connection follows.
                         if script_end.is_none() {
-                            let _ = timeout(LEAK, ended).await;
+                            let _ = timeout(PIPE_CLOSE_TIMEOUT, ended).await;
                         }
-                        return Ok(Round::Told);
+                        return Ok(AttachResult::Finished);
                     }
                     if !bytes.is_empty() {
-                        silence_deadline = Instant::now() + if script_end.is_none() { SILENT_MAX } else { LEAK };
+                        silence_deadline = Instant::now() + if script_end.is_none() { SILENCE_TIMEOUT } else { PIPE_CLOSE_TIMEOUT };
                     }
                 }
                 bytes = stderr.read(), if stderr.is_open() => {
-                    errors.extend(bytes.iter().take(WORDS_BYTES.saturating_sub(errors.len())));
+                    errors.extend(bytes.iter().take(STDERR_BYTES_MAX.saturating_sub(errors.len())));
                 }
                 () = &mut writing, if !input_sent => input_sent = true,
                 () = sleep_until(silence_deadline) => break,
             }
         }
-        self.why_broken(script_end, &errors, mode).map(Round::Broke)
+        self.disconnect_reason(script_end, &errors, mode)
+            .map(AttachResult::Disconnected)
     }
 
     /// Returns why a connection ended before the host reported how the program ended, or an error if another connection
     /// would not help.
-    fn why_broken(
+    fn disconnect_reason(
         &self,
         script_end: Option<ScriptEnd>,
         stderr: &[u8],
-        mode: NextLine,
+        mode: AttachMode,
     ) -> Result<String> {
-        let operation = Operation::moment("run", self.run.program());
+        let operation = Operation::short("run", self.run.program());
         match script_end {
-            None => Ok(format!("no data for {}", text::words::span(SILENT_MAX))),
-            Some(ScriptEnd::NotStarted { why }) if mode == NextLine::Begin => Err(HostError::NotReached { why }),
+            None => Ok(format!("no data for {}", text::words::std_duration(SILENCE_TIMEOUT))),
+            Some(ScriptEnd::NotStarted { why }) if mode == AttachMode::Start => Err(HostError::Unreachable { why }),
             Some(ScriptEnd::NotStarted { why } | ScriptEnd::Lost { why }) => Ok(why),
             Some(ScriptEnd::Signalled(signal)) => Ok(format!("its shell was killed by signal {signal}")),
             Some(ScriptEnd::Exited(code)) => Err(match code {
                 0 => return Ok("the host's answer is incomplete".to_owned()),
-                SECOND => operation.lost(format!(
+                ALREADY_STARTED => operation.lost_error(format!(
                     "attempt {} was already started on this host by another process, and is not started twice",
                     self.detached.attempt
                 )),
-                STILL => operation.io(format!("{}; nothing else was started", last_line(stderr))),
-                _ if mode == NextLine::Begin => operation.failure(code, stderr),
-                _ => operation.lost(format!("its result cannot be looked up: {}", operation.failure(code, stderr))),
+                EARLIER_ATTEMPT_RUNNING => operation.io_error(format!("{}; nothing else was started", last_line(stderr))),
+                _ if mode == AttachMode::Start => operation.exit_error(code, stderr),
+                _ => operation.lost_error(format!("its result cannot be looked up: {}", operation.exit_error(code, stderr))),
             }),
         }
     }
 
-    fn take(&mut self, chunk: Piece) {
-        self.met = true;
-        if std::mem::take(&mut self.broken) {
-            self.heard.note("the host answers again");
+    fn handle_chunk(&mut self, chunk: OutputChunk) {
+        self.is_confirmed = true;
+        if std::mem::take(&mut self.is_reconnecting) {
+            self.capture.note("the host answers again");
         }
         match chunk {
-            Piece::Runs(pid) => {
+            OutputChunk::Running(pid) => {
                 self.pid = Some(pid);
-                self.host.running().insert(pid);
+                self.host.running_sessions().insert(pid);
             }
-            Piece::Printed(stream, bytes) => {
-                let [out, err] = &mut self.known;
+            OutputChunk::Printed(stream, bytes) => {
+                let [out, err] = &mut self.offsets;
                 if stream == Stream::Err {
                     *err += bytes.len() as u64;
-                    self.heard.err(&bytes);
+                    self.capture.push_stderr(&bytes);
                 } else {
                     *out += bytes.len() as u64;
-                    self.heard.out(&bytes);
+                    self.capture.push_stdout(&bytes);
                 }
             }
-            Piece::Ended(result) => self.last = Some(result),
+            OutputChunk::Ended(result) => self.final_status = Some(result),
         }
     }
 
-    fn broke(&mut self, why: &str) {
-        if !std::mem::replace(&mut self.broken, true) {
-            self.heard.note(&format!(
+    fn note_disconnect(&mut self, why: &str) {
+        if !std::mem::replace(&mut self.is_reconnecting, true) {
+            self.capture.note(&format!(
                 "{why}; the program continues there, and Firstlight tries to find it until its time is over"
             ));
         }
     }
 
-    fn result(mut self, termination: Option<End>) -> Result<Ran> {
-        let last = self.last.take().unwrap_or_default();
+    fn result(mut self, termination: Option<ProgramEnd>) -> Result<RunResult> {
+        let last = self.final_status.take().unwrap_or_default();
         let mut words = last.split_ascii_whitespace();
         let first = words.next().unwrap_or_default();
         let truncated: Vec<&str> = words.collect();
         if !truncated.is_empty() {
-            self.heard.stdout_cut |= truncated.contains(&"out");
-            self.heard
+            self.capture.stdout_truncated |= truncated.contains(&"out");
+            self.capture
                 .note("the host could not keep the complete output; the rest is lost");
         }
         let (code, output_left_open) = first
             .strip_suffix("-held")
             .map_or((first, false), |code| (code, true));
         if let Ok(code) = code.parse() {
-            return Ok(self.heard.ran(
-                termination.unwrap_or_else(|| end_of(code)),
+            return Ok(self.capture.finish(
+                termination.unwrap_or_else(|| decode_exit_code(code)),
                 output_left_open,
             ));
         }
         if let Some(why) = termination.filter(|_| code == "gone") {
-            return Ok(self.heard.ran(why, output_left_open));
+            return Ok(self.capture.finish(why, output_left_open));
         }
         let DetachedId {
-            begun: may_have_started,
+            may_have_started,
             number,
             ..
         } = *self.detached;
-        Err(self.run.lost(match code {
-            "never" if self.pid.is_some() || self.known != [0; 2] => {
+        Err(self.run.lost_error(match code {
+            "never" if self.pid.is_some() || self.offsets != [0; 2] => {
                 "the host no longer knows this program: the host was restarted, or the program's files were removed"
             }
             // The traces of an attempt's first program may have been deleted. For later ones, a missing trace
@@ -330,7 +335,7 @@ impl Follow<'_> {
                 "the host does not know this program: it never started there, or its files were removed"
             }
             "never" => {
-                return Err(HostError::not_reached(if may_have_started {
+                return Err(HostError::unreachable(if may_have_started {
                     "the process that ran it had ended before this program started"
                 } else {
                     "the connection broke before the program started, and it will not start"
@@ -343,33 +348,38 @@ impl Follow<'_> {
     }
 
     /// Ends the whole process group on the host, or prevents the program from starting.
-    async fn end(&self) -> Result<()> {
-        let script = self.kept("").end()?;
+    async fn terminate(&self) -> Result<()> {
+        let script = self.scripts("").terminate()?;
         let terminate = async {
-            let script = self.host.checked_script(&script).await?;
-            ask(&*self.host.line, &script, exec::ending(), Feed::Nothing)
-                .await?
-                .success()
+            let script = self.host.script_with_machine_check(&script).await?;
+            run_script(
+                &*self.host.transport,
+                &script,
+                exec::terminate_operation(),
+                ScriptInput::Empty,
+            )
+            .await?
+            .into_stdout()
         };
-        match timeout(ENDING_MAX, terminate).await {
+        match timeout(TERMINATE_TIMEOUT, terminate).await {
             Ok(Ok(stdout)) if stdout.starts_with(b"never") => {
-                Err(HostError::not_reached("it was stopped before it started"))
+                Err(HostError::unreachable("it was stopped before it started"))
             }
             Ok(Ok(_)) => Ok(()),
-            Ok(Err(error)) => Err(self.run.lost(format!(
+            Ok(Err(error)) => Err(self.run.lost_error(format!(
                 "it could not be stopped, and may still be running there: {error}"
             ))),
             Err(_) => Err(self
                 .run
-                .lost("it could not be stopped, and may still be running there")),
+                .lost_error("it could not be stopped, and may still be running there")),
         }
     }
 }
 
-impl Drop for Follow<'_> {
+impl Drop for DetachedFollower<'_> {
     fn drop(&mut self) {
         if let Some(pid) = self.pid {
-            self.host.running().remove(&pid);
+            self.host.running_sessions().remove(&pid);
         }
     }
 }

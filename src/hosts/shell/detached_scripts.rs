@@ -17,7 +17,7 @@
 //! if scripts arrive late. A script that searches for a missing program also creates the file, and so
 //! prevents a delayed script from starting it.
 
-use super::{exec, syntax::word};
+use super::{exec, syntax::quote_path};
 use crate::{DetachedId, Result, Run};
 
 /// Maximum size of each saved output. The program continues if it prints more.
@@ -26,9 +26,9 @@ pub(super) const KEPT_BYTES_MAX: u64 = 8 * 1024 * 1024;
 const BLOCK_BYTES: u64 = 512;
 /// Maximum number of files of earlier programs (three each) in the directory. Deleting them costs an additional
 /// process.
-const OVER_MAX: usize = 24;
+const FINISHED_FILES_MAX: usize = 24;
 /// Files of other sessions are deleted after this many days.
-const OLD_DAYS: u32 = 30;
+const RETENTION_DAYS: u32 = 30;
 
 /// Shell functions for processes. `started PID` sets `$g` to the start time in ticks, which distinguishes a
 /// process from a later one with the same id. `who` sets `$p` and `$g` for the calling shell. `alone PROGRAM`
@@ -36,7 +36,7 @@ const OLD_DAYS: u32 = 30;
 /// so that `pgrep -f` finds no additional shell. `now` sets `$a` to hundredths of a second, independent of
 /// clock changes. `bound SECONDS` ends the group of process `$p` after that time if it is still `mine`, and
 /// wakes the reader of descriptor 4 until then.
-pub(super) const BOUND: &str = r#"ticks() { shift 19; g=$1; }
+pub(super) const PROCESS_FUNCTIONS: &str = r#"ticks() { shift 19; g=$1; }
 started() { read -r g 2> /dev/null < "/proc/$1/stat" && ticks ${g##*) }; }
 who() { read -r g < /proc/self/stat; p=${g%% *}; ticks ${g##*) }; }
 alone() { command -v "$1" > /dev/null 2>&1 || { echo "$1: not found" >&2; exit 127; }; exec setsid "$@"; }
@@ -50,7 +50,7 @@ mine && group TERM "$p"; sleep 5 & s=$!; wait "$s"; mine && group KILL "$p"; }
 /// `runs FILE` tests whether a saved program still runs. It reads boot, process and start time as `$c`, `$p`
 /// and `$t`, then exit code, full stop and `whole` as `$r`, `$z` and `$v`. A program of another user (through
 /// sudo) may be hidden by `hidepid`. Then a signal shows whether it exists, even if it is not permitted.
-const RUNS: &str = r#"runs() { c=; p=; t=; r=; z=; v=; read -r c p t r z v 2> /dev/null < "$1" && [ -n "$t" ] && [ -z "$z" ] && [ "$c" = "$k" ] || return
+const RUNS_FUNCTION: &str = r#"runs() { c=; p=; t=; r=; z=; v=; read -r c p t r z v 2> /dev/null < "$1" && [ -n "$t" ] && [ -z "$z" ] && [ "$c" = "$k" ] || return
 if started "$p"; then [ "$g" = "$t" ]; else hidden "$p"; fi; }
 hidden() { ! [ -r /proc/1/stat ] && case $(LC_ALL=C; kill -0 "$1" 2>&1) in '' | *ermitted*) ;; *) return 1;; esac; }
 IFS=- read -r k x < /proc/sys/kernel/random/boot_id
@@ -58,14 +58,14 @@ IFS=- read -r k x < /proc/sys/kernel/random/boot_id
 /// Sets `$l` to the directories for programs of user `$u`. Usually there is one; more if somebody else took its
 /// name or its disk was full. `own DIR` tests that nobody else can write to a directory. If session `$s` has
 /// already started something there, this was tested before.
-const PLACES: &str = r#"own() { [ -O "$1" ] && [ -d "$1" ] && ! [ -L "$1" ] && { [ -O "$1/${s:?}" ] || case $(ls -ld -- "$1") in drwx--[-S]---*) ;; *) return 1;; esac; }; }
+const FIND_DIRECTORIES: &str = r#"own() { [ -O "$1" ] && [ -d "$1" ] && ! [ -L "$1" ] && { [ -O "$1/${s:?}" ] || case $(ls -ld -- "$1") in drwx--[-S]---*) ;; *) return 1;; esac; }; }
 while read -r a g u x; do [ "$a" != Uid: ] || break; done < /proc/self/status
 l=; for b in "/var/tmp/firstlight-$u" "/var/tmp/firstlight-$u".?????? "/tmp/firstlight-$u" "/tmp/firstlight-$u".??????; do
 if own "$b"; then l="$l $b"; fi; done
 "#;
 /// `take` creates the attempt's file `$d` in the first usable directory; `$j` tells whether it already exists.
 /// `line TEXT` writes the line in its final length.
-const TAKE: &str = r#"line() { printf '%-48s\n' "$1" 1<> "$d"; }
+const CREATE_ATTEMPT_FILE: &str = r#"line() { printf '%-48s\n' "$1" 1<> "$d"; }
 put() { d=$1/$s/$i; [ -d "$1/$s" ] || ( umask 077; mkdir -p -- "$1/$s" ) || return
 j=; set -C; printf '' > "$d" || j=there; set +C; if [ -n "$j" ]; then [ -e "$d" ]; return; fi
 fill || { rm -f -- "$d" "$d.out" "$d.err"; return 1; }; }
@@ -113,26 +113,26 @@ printf '\036KEYended %s\n' "$x"; exit 0"#;
 
 /// Ends the group of process `$p` that was started at `$t`, unless the id now belongs to another process. A
 /// group can outlive its first process.
-pub(super) const END: &str = r#"if IFS= read -r s 2> /dev/null < "/proc/$p/stat"; then s=${s##*) }; set -- $s; [ "${20}" = "$t" ] || exit 0; fi
+pub(super) const TERMINATE_GROUP: &str = r#"if IFS= read -r s 2> /dev/null < "/proc/$p/stat"; then s=${s##*) }; set -- $s; [ "${20}" = "$t" ] || exit 0; fi
 group TERM "$p" || exit 0
 n=0; while [ $n -lt 30 ] && group 0 "$p"; do sleep 0.1 2> /dev/null || sleep 1; n=$((n + 1)); done
 group KILL "$p"; exit 0"#;
 
 /// Builds the scripts that start, find and terminate one detached program.
-pub(super) struct KeptProgram<'a> {
+pub(super) struct DetachedScripts<'a> {
     /// The host's name in the inventory, because two names may be one machine.
     pub host: &'a str,
     pub detached: &'a DetachedId,
     /// Marker at the start of each chunk of [`FOLLOW`].
     pub key: &'a str,
     /// Number of received bytes of both outputs.
-    pub known: [u64; 2],
+    pub offsets: [u64; 2],
 }
 
-impl KeptProgram<'_> {
+impl DetachedScripts<'_> {
     /// Returns the script that starts and follows the program.
-    pub fn begin(&self, run: &Run) -> Result<String> {
-        let before = exec::around(run)?;
+    pub fn start(&self, run: &Run) -> Result<String> {
+        let before = exec::setup_script(run)?;
         // The input arrives as one line, and is kept in `$y`.
         let (input, feed, from) = match run.stdin {
             Some(_) => (
@@ -144,21 +144,21 @@ impl KeptProgram<'_> {
         };
         let keeper = KEEPER
             .replace("BLOCKS", &(KEPT_BYTES_MAX / BLOCK_BYTES).to_string())
-            .replace("LATE", &crate::capture::LATE.to_string())
-            .replace("LONGEST", &exec::longest(run).to_string())
+            .replace("LATE", &crate::capture::TIMED_OUT_OFFSET.to_string())
+            .replace("LONGEST", &exec::host_timeout_seconds(run).to_string())
             .replace("WORDS", &exec::quoted_command(run)?);
         Ok(format!(
             "tool setsid\n{before}{input}{place}\
-             set --; for b in $l; do if [ -e \"$b/$s/$i\" ]; then exit {SECOND}; fi\n\
+             set --; for b in $l; do if [ -e \"$b/$s/$i\" ]; then exit {ALREADY_STARTED}; fi\n\
              for x in \"$b/$s\"/*; do case ${{x##*/}} in {attempt}-* | *.* | '*') continue;; esac\n\
-             if runs \"$x\"; then echo \"${{x##*/}} still runs there, as process $p: wait for it, or end it with kill -- -$p\" >&2; exit {STILL}; fi\n\
+             if runs \"$x\"; then echo \"${{x##*/}} still runs there, as process $p: wait for it, or end it with kill -- -$p\" >&2; exit {EARLIER_ATTEMPT_RUNNING}; fi\n\
              set -- \"$@\" \"$x\" \"$x.out\" \"$x.err\"; done; done\n\
              fill() {{ line \"$k\" && printf '' > \"$d.out\" && printf '' > \"$d.err\"; }}\n\
              take 2> /dev/null || {{ fill() {{ echo \"$k\" | cat > \"$d\"; }}; x=$(take 2>&1); echo \"nothing was begun, since nothing can be kept in /var/tmp or /tmp: ${{x##*: }}\" >&2; exit 1; }}\n\
-             [ -z \"$j\" ] || exit {SECOND}\n\
+             [ -z \"$j\" ] || exit {ALREADY_STARTED}\n\
              {keeper}{{ exec < /dev/null 2> /dev/null; {feed}keeper {from}& }} |\n\
-             {{ [ $# -lt {OVER_MAX} ] || rm -f -- \"$@\"\nread -r g; {follow}; }}",
-            place = self.place()?,
+             {{ [ $# -lt {FINISHED_FILES_MAX} ] || rm -f -- \"$@\"\nread -r g; {follow}; }}",
+            place = self.path_variables()?,
             attempt = self.detached.attempt,
             follow = self.follow(),
         ))
@@ -170,34 +170,34 @@ impl KeptProgram<'_> {
         Ok(format!(
             "{sought}[ -n \"$j\" ] || {{ printf '\\036{key}ended never\\n'; exit 0; }}\n\
              exec < /dev/null\n{follow}",
-            sought = self.sought()?,
+            sought = self.locate_or_prevent()?,
             key = self.key,
             follow = self.follow(),
         ))
     }
 
     /// Returns the script that ends the program. It prints `never` if it prevented the start.
-    pub fn end(&self) -> Result<String> {
+    pub fn terminate(&self) -> Result<String> {
         Ok(format!(
             "{sought}[ -n \"$j\" ] || {{ echo never; exit 0; }}\n\
              n=0; until runs \"$d\"; do if [ \"$z\" = . ] || [ $n -ge 30 ]; then exit 0; fi\n\
-             sleep 0.1 2> /dev/null || sleep 1; n=$((n + 1)); done\n{END}",
-            sought = self.sought()?,
+             sleep 0.1 2> /dev/null || sleep 1; n=$((n + 1)); done\n{TERMINATE_GROUP}",
+            sought = self.locate_or_prevent()?,
         ))
     }
 
     /// Sets `$d` to the program's file. If the program was never started, creates the file to prevent that, and
     /// `$j` is empty.
-    fn sought(&self) -> Result<String> {
+    fn locate_or_prevent(&self) -> Result<String> {
         Ok(format!(
             "{place}fill() {{ :; }}\nj=; for b in $l; do d=$b/$s/$i; if [ -e \"$d\" ]; then j=there; break; fi; done\n\
              [ -n \"$j\" ] || take || exit 1\n",
-            place = self.place()?
+            place = self.path_variables()?
         ))
     }
 
     /// Sets the variables for the directories: `$s` and `$i` below each of `$l`.
-    fn place(&self) -> Result<String> {
+    fn path_variables(&self) -> Result<String> {
         let DetachedId {
             session,
             attempt,
@@ -205,17 +205,17 @@ impl KeptProgram<'_> {
             ..
         } = self.detached;
         let (session, host, own) = (
-            word(session)?,
-            word(self.host)?,
-            word(&format!("{attempt}-{number}"))?,
+            quote_path(session)?,
+            quote_path(self.host)?,
+            quote_path(&format!("{attempt}-{number}"))?,
         );
         Ok(format!(
-            "{BOUND}{RUNS}s={session}/{host}; i={own}\n{PLACES}{TAKE}"
+            "{PROCESS_FUNCTIONS}{RUNS_FUNCTION}s={session}/{host}; i={own}\n{FIND_DIRECTORIES}{CREATE_ATTEMPT_FILE}"
         ))
     }
 
     fn follow(&self) -> String {
-        let [out, err] = self.known.map(|bytes| bytes.to_string());
+        let [out, err] = self.offsets.map(|bytes| bytes.to_string());
         FOLLOW
             .replace("KEY", self.key)
             .replace("OUT", &out)
@@ -224,34 +224,34 @@ impl KeptProgram<'_> {
 }
 
 /// The attempt was already started on this host.
-pub(super) const SECOND: i32 = 98;
+pub(super) const ALREADY_STARTED: i32 = 98;
 /// A program of an earlier attempt still runs there.
-pub(super) const STILL: i32 = 99;
+pub(super) const EARLIER_ATTEMPT_RUNNING: i32 = 99;
 
 /// A session without an end counts as active for this many minutes.
-const AT_WORK_MINUTES: u32 = 24 * 60;
+const ACTIVE_MINUTES: u32 = 24 * 60;
 
 /// Prints the names of other sessions that recently started something here and have not ended, once per
 /// program.
-pub(super) fn others(session: &str) -> Result<String> {
+pub(super) fn other_sessions_script(session: &str) -> Result<String> {
     Ok(format!(
-        "s={own}\n{PLACES}for b in $l; do find \"$b\" -mindepth 3 -type f -mmin -{AT_WORK_MINUTES} 2> /dev/null |\n\
+        "s={own}\n{FIND_DIRECTORIES}for b in $l; do find \"$b\" -mindepth 3 -type f -mmin -{ACTIVE_MINUTES} 2> /dev/null |\n\
          while IFS= read -r x; do x=${{x#\"$b\"/}}; x=${{x%%/*}}; [ \"$x\" = {own} ] || printf '%s\\n' \"$x\"; done; done; exit 0",
-        own = word(session)?,
+        own = quote_path(session)?,
     ))
 }
 
 /// Deletes the files of a session and old files. Prints programs that still run, and keeps them. Also keeps the
 /// user's directory, because another session may be about to use it.
-pub(super) fn clear(session: &str) -> Result<String> {
+pub(super) fn cleanup_script(session: &str) -> Result<String> {
     Ok(format!(
-        "{BOUND}{RUNS}s={session}\n{PLACES}for b in $l; do s=$b/{session}\n\
+        "{PROCESS_FUNCTIONS}{RUNS_FUNCTION}s={session}\n{FIND_DIRECTORIES}for b in $l; do s=$b/{session}\n\
          for x in \"$s\"/*/*; do case ${{x##*/}} in *.* | '*') continue;; esac\n\
          if runs \"$x\"; then echo \"${{x##*/}} as process $p\"; else rm -f -- \"$x\" \"$x.out\" \"$x.err\"; fi; done\n\
          rmdir -- \"$s\"/* \"$s\" 2> /dev/null\n\
-         find \"$b\" -mindepth 1 -maxdepth 1 -mtime +{OLD_DAYS} 2> /dev/null | while read -r s; do\n\
+         find \"$b\" -mindepth 1 -maxdepth 1 -mtime +{RETENTION_DAYS} 2> /dev/null | while read -r s; do\n\
          for x in \"$s\"/*/*; do if runs \"$x\"; then continue 2; fi; done; rm -rf -- \"$s\"; done\n\
          done; exit 0",
-        session = word(session)?,
+        session = quote_path(session)?,
     ))
 }

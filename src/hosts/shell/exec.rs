@@ -14,24 +14,24 @@ use tokio::{
 
 use super::{
     ShellHost, detached,
-    detached_scripts::{BOUND, END},
+    detached_scripts::{PROCESS_FUNCTIONS, TERMINATE_GROUP},
     runner::Operation,
-    syntax::{NO_CWD, argument, one_line, word},
+    syntax::{NO_CWD, encode_for_printf, quote_argument, quote_path},
 };
 use crate::{
-    End, HostError, Output, Ran, Result, Run, Stop,
-    bytes::{number, split_once},
-    capture::{Capture, LATE, LEAK, Pipe, end_of},
-    frame::{Frame, Marks},
-    transport::{Out, ScriptEnd, ScriptEnding},
+    HostError, OutputSink, ProgramEnd, Result, Run, RunResult, StopSignal,
+    bytes::{parse_number, split_once},
+    capture::{OutputCapture, PIPE_CLOSE_TIMEOUT, Pipe, TIMED_OUT_OFFSET, decode_exit_code},
+    frame::{FrameParser, Markers},
+    transport::{ScriptEnd, ScriptEndFuture, ScriptReader},
 };
 
 /// After our time limit, the host waits this long before it ends the program itself, in case nobody else does.
-const BEYOND: Duration = Duration::from_mins(1);
+const HOST_TIMEOUT_MARGIN: Duration = Duration::from_mins(1);
 /// Time for the script that ends a group: it waits three seconds before it kills.
-pub(super) const ENDING_MAX: Duration = Duration::from_secs(20);
+pub(super) const TERMINATE_TIMEOUT: Duration = Duration::from_secs(20);
 /// Time after that for the host to report the end.
-pub(super) const HEARD_MAX: Duration = Duration::from_secs(10);
+pub(super) const EXIT_REPORT_TIMEOUT: Duration = Duration::from_secs(10);
 /// Environment for every program: English messages and no questions.
 const ENVIRONMENT: &str = "LC_ALL=C TERM=dumb PAGER=cat SYSTEMD_PAGER=cat SYSTEMD_COLORS=0 DEBIAN_FRONTEND=noninteractive\n\
                            export LC_ALL TERM PAGER SYSTEMD_PAGER SYSTEMD_COLORS DEBIAN_FRONTEND\n";
@@ -39,18 +39,20 @@ const ENVIRONMENT: &str = "LC_ALL=C TERM=dumb PAGER=cat SYSTEMD_PAGER=cat SYSTEM
 pub(super) async fn run(
     host: &ShellHost,
     run: &Run,
-    output: &dyn Output,
-    stop: &Stop,
-) -> Result<Ran> {
+    output: &dyn OutputSink,
+    stop: &StopSignal,
+) -> Result<RunResult> {
     if let Some(detached) = &run.detached {
         return detached::run(host, run, detached, output, stop).await;
     }
-    let markers = Marks::new(fastrand::u128(..));
-    let script = host.checked_script(&script(run, &markers)?).await?;
-    let running = host.line.open(&script).await?;
+    let markers = Markers::new(fastrand::u128(..));
+    let script = host
+        .script_with_machine_check(&program_script(run, &markers)?)
+        .await?;
+    let running = host.transport.start(&script).await?;
     // The environment comes first, one line per variable, then the program's own input.
     let input = [
-        variables(run).as_bytes(),
+        environment_input(run).as_bytes(),
         run.stdin.as_deref().unwrap_or_default(),
     ]
     .concat();
@@ -60,73 +62,76 @@ pub(super) async fn run(
         let _ = stdin.write_all(&input).await;
         let _ = stdin.shutdown().await;
     });
-    let monitor = Watch {
+    let monitor = RemoteMonitor {
         host,
         run,
-        frame: Frame::new(&markers),
-        head: Some(Vec::new()),
-        started: None,
-        heard: Capture::new(run, output),
-        ending: None,
+        frame: FrameParser::new(&markers),
+        header: Some(Vec::new()),
+        process: None,
+        capture: OutputCapture::new(run, output),
+        termination: None,
     };
     let pipes = [running.stdout, running.stderr].map(|from| Pipe::new(Some(from)));
-    let result = monitor.until_end(pipes, running.ended, stop).await;
+    let result = monitor.wait(pipes, running.ended, stop).await;
     stdin_writer.abort();
     result
 }
 
 /// Returns the values of the variables, one per line.
-pub(super) fn variables(run: &Run) -> String {
+pub(super) fn environment_input(run: &Run) -> String {
     run.env
         .values()
-        .map(|value| format!("{}\n", one_line(value.as_bytes())))
+        .map(|value| format!("{}\n", encode_for_printf(value.as_bytes())))
         .collect()
 }
 
 /// Returns the program and its arguments as words of a script.
 pub(super) fn quoted_command(run: &Run) -> Result<String> {
     run.check_program()?;
-    let words: Result<Vec<_>, _> = run.argv.iter().map(|text| argument(text)).collect();
+    let words: Result<Vec<_>, _> = run.argv.iter().map(|text| quote_argument(text)).collect();
     Ok(words?.join(" "))
 }
 
 /// Returns the operation that ends a program.
-pub(super) fn ending() -> Operation<'static> {
-    Operation::moment("end", "a program").within(ENDING_MAX)
+pub(super) fn terminate_operation() -> Operation<'static> {
+    Operation::short("end", "a program").with_timeout(TERMINATE_TIMEOUT)
 }
 
 /// Returns the script that sets variables and directory. The values are read from the input.
-pub(super) fn around(run: &Run) -> Result<String> {
+pub(super) fn setup_script(run: &Run) -> Result<String> {
     let cwd = match &run.cwd {
-        Some(cwd) => format!("cd -- {} || exit {NO_CWD}\n", word(cwd)?),
+        Some(cwd) => format!("cd -- {} || exit {NO_CWD}\n", quote_path(cwd)?),
         None => String::new(),
     };
-    Ok(format!("{ENVIRONMENT}{}{cwd}", environment(&run.env)?))
+    Ok(format!(
+        "{ENVIRONMENT}{}{cwd}",
+        environment_script(&run.env)?
+    ))
 }
 
 /// Returns the number of seconds after which the host ends the program itself.
-pub(super) fn longest(run: &Run) -> u64 {
+pub(super) fn host_timeout_seconds(run: &Run) -> u64 {
     run.timeout
-        .saturating_add(BEYOND)
+        .saturating_add(HOST_TIMEOUT_MARGIN)
         .as_secs()
         .min(u64::from(u32::MAX))
 }
 
-fn script(run: &Run, markers: &Marks) -> Result<String> {
-    let (program, seconds) = (quoted_command(run)?, longest(run));
-    let (begin, end) = (markers.begin_text(), markers.end_text());
+fn program_script(run: &Run, markers: &Markers) -> Result<String> {
+    let (program, seconds) = (quoted_command(run)?, host_timeout_seconds(run));
+    let (begin, end) = (markers.begin_for_printf(), markers.end_for_printf());
     Ok(format!(
-        "tool setsid\n{around}{BOUND}exec 3<&0; now; m=$a\n\
+        "tool setsid\n{around}{PROCESS_FUNCTIONS}exec 3<&0; now; m=$a\n\
          ( who; printf '{begin}%s %s\\n' \"$p\" \"$g\"; alone {program} <&3 3<&- ) & p=$!\n\
          exec 3<&- 2> /dev/null; started $p; t=$g; mine() {{ started $p && [ \"$g\" = \"$t\" ]; }}; bound {seconds} 4>&- & w=$!\nwait $p; r=$?; kill $w\n\
-         now; [ $((a - m)) -lt {seconds}00 ] || r=$((r + {LATE}))\nprintf '{end}%s\\n' $r",
-        around = around(run)?,
+         now; [ $((a - m)) -lt {seconds}00 ] || r=$((r + {TIMED_OUT_OFFSET}))\nprintf '{end}%s\\n' $r",
+        around = setup_script(run)?,
     ))
 }
 
 /// Returns the script that reads the variables from the input, so that their values are not visible in the
 /// process list.
-fn environment(env: &BTreeMap<String, String>) -> Result<String> {
+fn environment_script(env: &BTreeMap<String, String>) -> Result<String> {
     let mut script = String::new();
     for name in env.keys() {
         let first = name.starts_with(|first: char| first.is_ascii_alphabetic() || first == '_');
@@ -156,28 +161,28 @@ fn environment(env: &BTreeMap<String, String>) -> Result<String> {
 struct RemoteProcess {
     pid: i32,
     /// Start time in ticks since boot, to detect that the id was reused.
-    at: u64,
+    start_ticks: u64,
 }
 
 /// The state of a running program.
-struct Watch<'a> {
+struct RemoteMonitor<'a> {
     host: &'a ShellHost,
     run: &'a Run,
-    frame: Frame,
+    frame: FrameParser,
     /// The process id, which comes before the program's own output.
-    head: Option<Vec<u8>>,
-    started: Option<RemoteProcess>,
-    heard: Capture<'a>,
-    ending: Option<End>,
+    header: Option<Vec<u8>>,
+    process: Option<RemoteProcess>,
+    capture: OutputCapture<'a>,
+    termination: Option<ProgramEnd>,
 }
 
-impl Watch<'_> {
-    async fn until_end(
+impl RemoteMonitor<'_> {
+    async fn wait(
         mut self,
-        [mut out, mut err]: [Pipe<Out>; 2],
-        mut script_end: ScriptEnding,
-        stop: &Stop,
-    ) -> Result<Ran> {
+        [mut out, mut err]: [Pipe<ScriptReader>; 2],
+        mut script_end: ScriptEndFuture,
+        stop: &StopSignal,
+    ) -> Result<RunResult> {
         let deadline = Instant::now() + self.run.timeout;
         let mut give_up_at = deadline;
         let mut ended = None;
@@ -187,97 +192,111 @@ impl Watch<'_> {
             tokio::select! {
                 end = &mut script_end, if ended.is_none() => {
                     ended = Some(end);
-                    pipe_deadline = Instant::now() + LEAK;
+                    pipe_deadline = Instant::now() + PIPE_CLOSE_TIMEOUT;
                 }
-                bytes = out.read(), if out.is_open() => self.take_out(bytes),
-                bytes = err.read(), if err.is_open() => self.heard.err(bytes),
+                bytes = out.read(), if out.is_open() => self.push_stdout(bytes),
+                bytes = err.read(), if err.is_open() => self.capture.push_stderr(bytes),
                 () = sleep_until(pipe_deadline), if ended.is_some() => {
                     output_left_open = true;
                     break;
                 }
-                () = sleep_until(deadline), if self.ending.is_none() && ended.is_none() => {
-                    give_up_at = self.end(End::TimedOut).await?;
+                () = sleep_until(deadline), if self.termination.is_none() && ended.is_none() => {
+                    give_up_at = self.terminate(ProgramEnd::TimedOut).await?;
                 }
-                () = stop.stopped(), if self.ending.is_none() && ended.is_none() => {
-                    give_up_at = self.end(End::Stopped).await?;
+                () = stop.stopped(), if self.termination.is_none() && ended.is_none() => {
+                    give_up_at = self.terminate(ProgramEnd::Stopped).await?;
                 }
-                () = sleep_until(give_up_at), if self.ending.is_some() && ended.is_none() => {
-                    return Err(self.run.lost("it was told to stop, and did not answer"));
+                () = sleep_until(give_up_at), if self.termination.is_some() && ended.is_none() => {
+                    return Err(self.run.lost_error("it was told to stop, and did not answer"));
                 }
             }
         }
-        if self.head.is_none() {
-            self.heard.out(&self.frame.rest());
+        if self.header.is_none() {
+            self.capture.push_stdout(&self.frame.flush());
         }
         self.result(ended, output_left_open)
     }
 
-    fn result(mut self, ended: Option<ScriptEnd>, output_left_open: bool) -> Result<Ran> {
+    fn result(mut self, ended: Option<ScriptEnd>, output_left_open: bool) -> Result<RunResult> {
         let why = match ended {
             Some(ScriptEnd::Exited(code)) => {
-                match self.ending.or(self.frame.exit_code().map(end_of)) {
-                    Some(end) => return Ok(self.heard.ran(end, output_left_open)),
+                match self
+                    .termination
+                    .or(self.frame.exit_code().map(decode_exit_code))
+                {
+                    Some(end) => return Ok(self.capture.finish(end, output_left_open)),
                     // The program was not started, and the script printed why.
-                    None if self.started.is_none() => {
-                        let operation = Operation::moment("run", self.run.program());
-                        return Err(operation.failure(code, &self.heard.take_err()));
+                    None if self.process.is_none() => {
+                        let operation = Operation::short("run", self.run.program());
+                        return Err(operation.exit_error(code, &self.capture.take_stderr()));
                     }
                     None => "its exit code is missing".to_owned(),
                 }
             }
-            Some(ScriptEnd::NotStarted { why }) => return Err(HostError::NotReached { why }),
+            Some(ScriptEnd::NotStarted { why }) => return Err(HostError::Unreachable { why }),
             Some(ScriptEnd::Lost { why }) => why,
             Some(ScriptEnd::Signalled(signal)) => {
                 format!("its shell was killed by signal {signal}")
             }
             None => "it did not end".to_owned(),
         };
-        Err(self.run.lost(why))
+        Err(self.run.lost_error(why))
     }
 
-    fn take_out(&mut self, bytes: &[u8]) {
-        let output = self.frame.take(bytes);
-        let Some(header) = &mut self.head else {
-            return self.heard.out(&output);
+    fn push_stdout(&mut self, bytes: &[u8]) {
+        let output = self.frame.push(bytes);
+        let Some(header) = &mut self.header else {
+            return self.capture.push_stdout(&output);
         };
         header.extend(output);
         let Some((line, rest)) = split_once(header, "\n") else {
             return;
         };
-        self.started = split_once(line, " ").and_then(|(pid, start_ticks)| {
+        self.process = split_once(line, " ").and_then(|(pid, start_ticks)| {
             Some(RemoteProcess {
-                pid: number(pid)?,
-                at: number(start_ticks)?,
+                pid: parse_number(pid)?,
+                start_ticks: parse_number(start_ticks)?,
             })
         });
-        if let Some(started) = self.started {
-            self.host.running().insert(started.pid);
+        if let Some(started) = self.process {
+            self.host.running_sessions().insert(started.pid);
         }
-        self.heard.out(rest);
-        self.head = None;
+        self.capture.push_stdout(rest);
+        self.header = None;
     }
 
     /// Ends the whole group on the host. Returns the time after which the result counts as unknown.
-    async fn end(&mut self, why: End) -> Result<Instant> {
-        self.ending = Some(why);
-        let Some(RemoteProcess { pid, at }) = self.started else {
+    async fn terminate(&mut self, why: ProgramEnd) -> Result<Instant> {
+        self.termination = Some(why);
+        let Some(RemoteProcess {
+            pid,
+            start_ticks: at,
+        }) = self.process
+        else {
             return Err(self
                 .run
-                .lost("it was stopped before it reported that it runs"));
+                .lost_error("it was stopped before it reported that it runs"));
         };
-        let script = format!("p={pid}; t={at}\n{END}");
-        match timeout(ENDING_MAX, self.host.look(&script, ending())).await {
-            Ok(Ok(_)) => Ok(Instant::now() + HEARD_MAX),
-            Ok(Err(error)) => Err(self.run.lost(format!("it could not be stopped: {error}"))),
-            Err(_) => Err(self.run.lost("it could not be stopped")),
+        let script = format!("p={pid}; t={at}\n{TERMINATE_GROUP}");
+        match timeout(
+            TERMINATE_TIMEOUT,
+            self.host.inspect(&script, terminate_operation()),
+        )
+        .await
+        {
+            Ok(Ok(_)) => Ok(Instant::now() + EXIT_REPORT_TIMEOUT),
+            Ok(Err(error)) => Err(self
+                .run
+                .lost_error(format!("it could not be stopped: {error}"))),
+            Err(_) => Err(self.run.lost_error("it could not be stopped")),
         }
     }
 }
 
-impl Drop for Watch<'_> {
+impl Drop for RemoteMonitor<'_> {
     fn drop(&mut self) {
-        if let Some(started) = self.started {
-            self.host.running().remove(&started.pid);
+        if let Some(started) = self.process {
+            self.host.running_sessions().remove(&started.pid);
         }
     }
 }

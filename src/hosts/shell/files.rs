@@ -13,28 +13,29 @@ use tokio::io::{AsyncRead, AsyncReadExt as _, BufReader, ReadBuf};
 
 use super::{
     ShellHost,
-    mount_point::{is_within, put_back_script, set_aside_script},
-    runner::{Feed, Operation},
+    mount_point::{is_direct_child, restore_script, set_aside_script},
+    runner::{Operation, ScriptInput},
     syntax::{
-        ALREADY_THERE, CHANGED, OTHER_DIGEST, OTHER_FILE_SYSTEM, OVERWRITTEN, reading_script, word,
+        ALREADY_EXISTS, CHANGED, DIGEST_MISMATCH, OTHER_FILE_SYSTEM, OVERWRITTEN, quote_path,
+        read_only_script,
     },
 };
 use crate::{
-    Aside, Attributes, HostError, Replacement, Result, Written, disk,
-    transport::{Line, Out, RunningScript, ScriptEnd, ScriptEnding},
+    AsidePlan, Attributes, HostError, Replacement, Result, WrittenFile, disk,
+    transport::{RunningScript, ScriptEnd, ScriptEndFuture, ScriptReader, Transport},
 };
 
 /// Without a known digest, up to this many bytes are read before they are sent, to calculate it: an interrupted
 /// stream must not count as a complete file. The manifest of a large backup directory can be large.
-const HELD_BYTES_MAX: u64 = 64 * 1024 * 1024;
+const BUFFERED_BYTES_MAX: u64 = 64 * 1024 * 1024;
 /// Files of at least this size are compressed for the transfer, if the host can do that.
-const PACKED_FROM: usize = 256 * 1024;
+const COMPRESS_BYTES_MIN: usize = 256 * 1024;
 /// First line of a stream that is compressed.
-const PACKED: &str = "gz";
+const GZIP_HEADER: &str = "gz";
 /// Printed if something was at the destination and was kept.
-const STAYS: &str = "stays";
+const KEPT_ASIDE: &str = "stays";
 /// Maximum size of an error message.
-const WORDS_BYTES_MAX: u64 = 64 * 1024;
+const STDERR_BYTES_MAX: u64 = 64 * 1024;
 
 /// `sync_file` and `sync_dir_of` write to the disk. Old versions of sync accept no names, report that, and sync
 /// everything.
@@ -47,13 +48,13 @@ sync_dir_of() { d=${1%/*}; sync_file \"${d:-/}\"; }
 /// confined service cannot read a file without its context. Only GNU cp can copy just these; otherwise owner
 /// and mode must be enough. Before coreutils 8.17, it also empties the file. Other users cannot read `$p` until
 /// it is complete.
-const LIKE_BEFORE: &str = "\
+const COPY_ATTRIBUTES: &str = "\
 if [ -e \"$t\" ]; then o=$(LC_ALL=C cp --attributes-only --preserve=all --no-preserve=timestamps -- \"$t\" \"$p\" 2>&1)
 case $o in '' | *option* | *sage:*) ;; *) printf '%s\\n' \"$o\" >&2; exit 1;; esac; chmod -- 0600 \"$p\" || exit 1; fi
 ";
 
 /// Sets owner and mode of `$p`.
-pub(super) fn give(attributes: &Attributes) -> String {
+pub(super) fn attributes_script(attributes: &Attributes) -> String {
     let Attributes { uid, gid, mode } = attributes;
     format!(
         "[ \"$(stat -c %u:%g -- \"$p\")\" = {uid}:{gid} ] || chown -- {uid}:{gid} \"$p\" || exit 1\n\
@@ -82,7 +83,7 @@ pub(super) fn rename_script(from: &str, to: &str, [before, after]: [&str; 2]) ->
 /// Exits if a process has locked the file `LOCK` in the directory `$f`. The kernel lists files as
 /// `major:minor:inode`. The device is that of the file, or that of the mount point if each subvolume has its
 /// own.
-pub(super) const UNLOCKED: &str = "\
+pub(super) const EXIT_IF_LOCKED: &str = "\
 if [ -e \"$f/LOCK\" ]; then l=$(stat -L -c '%d %i' -- \"$f/LOCK\") || exit 1; d=${l% *}; l=${l#* }
 k=$(printf '%02x:%02x' $(( (d >> 8) & 4095 )) $(( (d & 255) | ((d >> 12) & 1048320) )))
 r=$(readlink -f -- \"$f/LOCK\"); v=; n=0
@@ -96,84 +97,91 @@ pub(super) async fn run_rename(
     host: &ShellHost,
     script: &str,
     operation: Operation<'_>,
-    input: Feed<'_>,
+    input: ScriptInput<'_>,
     to: &str,
 ) -> Result<Vec<u8>> {
-    let output = host.change_with(script, operation, input).await?;
+    let output = host.change_with_input(script, operation, input).await?;
     let to = to.to_owned();
     match output.code {
-        ALREADY_THERE => Err(HostError::AlreadyThere(to)),
+        ALREADY_EXISTS => Err(HostError::AlreadyExists(to)),
         OTHER_FILE_SYSTEM => Err(HostError::OtherFileSystem {
             from: output.operation.path.to_owned(),
             to,
         }),
-        _ => output.success(),
+        _ => output.into_stdout(),
     }
 }
 
 /// Writes a manifest and renames the path in one script.
-pub(super) async fn set_aside(host: &ShellHost, path: &str, aside: &Aside<'_>) -> Result<()> {
-    let (path, to) = (disk::guard(path)?, disk::guard(aside.to)?);
-    let operation = Operation::moment("rename", path).long();
-    let (t, manifest) = (word(to)?, word(aside.manifest)?);
-    let digest = sha256_hex(aside.text);
+pub(super) async fn set_aside(host: &ShellHost, path: &str, aside: &AsidePlan<'_>) -> Result<()> {
+    let (path, to) = (
+        disk::check_movable(path)?,
+        disk::check_movable(aside.destination)?,
+    );
+    let operation = Operation::short("rename", path).with_long_timeout();
+    let (t, manifest) = (quote_path(to)?, quote_path(aside.manifest_path)?);
+    let digest = sha256_hex(aside.manifest_text);
     let private = Attributes {
         mode: 0o600,
-        ..*aside.like
+        ..*aside.attributes
     };
-    let rename = if is_within(to, path) {
-        set_aside_script(&word(path)?, &t)
+    let rename = if is_direct_child(to, path) {
+        set_aside_script(&quote_path(path)?, &t)
     } else {
-        rename_script(&word(path)?, &t, [UNLOCKED, &empty_place(aside.like)])
+        rename_script(
+            &quote_path(path)?,
+            &t,
+            [EXIT_IF_LOCKED, &recreate_dir_script(aside.attributes)],
+        )
     };
     let script = format!(
-        "if [ -e {t} ] || [ -L {t} ]; then exit {ALREADY_THERE}; fi\n( {write} ) || exit 1\n( {rename} )\n\
+        "if [ -e {t} ] || [ -L {t} ]; then exit {ALREADY_EXISTS}; fi\n( {write} ) || exit 1\n( {rename} )\n\
          c=$?; [ \"$c\" = 0 ] || [ -e {t} ] || [ -L {t} ] || rm -f -- {manifest}; exit \"$c\"",
         write = write_script(&manifest, &private, &digest, ""),
     );
-    let input = Feed::Bytes(aside.text.as_bytes());
+    let input = ScriptInput::Bytes(aside.manifest_text.as_bytes());
     run_rename(host, &script, operation, input, to)
         .await
         .map(drop)
 }
 
 /// Restores something that was moved aside, in one script. An empty directory at the destination is removed last.
-pub(super) async fn put_back(
+pub(super) async fn restore_aside(
     host: &ShellHost,
     from: &str,
     to: &str,
     aside: &str,
     manifest: &str,
 ) -> Result<bool> {
-    let (from, to) = (disk::guard(from)?, disk::guard(to)?);
-    disk::guard(aside)?;
-    disk::guard(manifest)?;
-    let operation = Operation::moment("rename", from).long();
-    let (f, t) = (word(from)?, word(to)?);
-    let (w, m) = (word(aside)?, word(manifest)?);
-    if is_within(from, to) {
-        let back = put_back_script(&f, &t, &w);
-        let script = format!("( {back} ) || exit\nrm -f -- {m}\n[ ! -e {w} ] || echo {STAYS}");
+    let (from, to) = (disk::check_movable(from)?, disk::check_movable(to)?);
+    disk::check_movable(aside)?;
+    disk::check_movable(manifest)?;
+    let operation = Operation::short("rename", from).with_long_timeout();
+    let (f, t) = (quote_path(from)?, quote_path(to)?);
+    let (w, m) = (quote_path(aside)?, quote_path(manifest)?);
+    if is_direct_child(from, to) {
+        let back = restore_script(&f, &t, &w);
+        let script = format!("( {back} ) || exit\nrm -f -- {m}\n[ ! -e {w} ] || echo {KEPT_ASIDE}");
         let stdout = host.change(&script, operation).await?;
-        return Ok(stdout.starts_with(STAYS.as_bytes()));
+        return Ok(stdout.starts_with(KEPT_ASIDE.as_bytes()));
     }
     let script = format!(
         "s=; if [ -e {t} ] || [ -L {t} ]; then s=1; ( {clear} ) || exit; fi\n( {rename} )\n\
          c=$?; if [ \"$c\" != 0 ] && [ -n \"$s\" ] && ! [ -e {t} ]; then mv -n -- {w} {t} || echo 'what was there is at '{w} >&2; fi\n\
-         [ \"$c\" = 0 ] || exit \"$c\"\nrm -f -- {m}\n[ -z \"$s\" ] || rmdir -- {w} 2> /dev/null || echo {STAYS}",
-        clear = rename_script(&t, &w, [UNLOCKED, ""]),
+         [ \"$c\" = 0 ] || exit \"$c\"\nrm -f -- {m}\n[ -z \"$s\" ] || rmdir -- {w} 2> /dev/null || echo {KEPT_ASIDE}",
+        clear = rename_script(&t, &w, [EXIT_IF_LOCKED, ""]),
         rename = rename_script(&f, &t, [""; 2]),
     );
-    let stdout = run_rename(host, &script, operation, Feed::Nothing, to).await?;
-    Ok(stdout.starts_with(STAYS.as_bytes()))
+    let stdout = run_rename(host, &script, operation, ScriptInput::Empty, to).await?;
+    Ok(stdout.starts_with(KEPT_ASIDE.as_bytes()))
 }
 
 /// For [`rename_script`]: creates an empty directory in place of a renamed one, or undoes the rename.
-fn empty_place(attributes: &Attributes) -> String {
+fn recreate_dir_script(attributes: &Attributes) -> String {
     format!(
         "p=$f\n[ ! -d \"$t\" ] || [ -L \"$t\" ] || ( ( umask 077; mkdir -- \"$p\" ) || exit 1\n{} ) || {{ rmdir -- \"$f\" 2> /dev/null\n\
          [ -e \"$f\" ] || mv -n -- \"$t\" \"$f\"; [ ! -e \"$t\" ] || echo \"what was there is at $t\" >&2; exit 1; }}\n",
-        give(attributes)
+        attributes_script(attributes)
     )
 }
 
@@ -182,46 +190,46 @@ pub(super) fn remove_script(path: &str) -> String {
     format!(
         "p={path}\nd=${{p%/*}}; w=$d/.${{p##*/}}.firstlight-tmp\n[ -d \"$w\" ] || rm -f -- \"$w\"\n\
          if ! [ -e \"$p\" ] && ! [ -L \"$p\" ]; then [ -x \"$d\" ] || {{ ls -d -- \"$p\" > /dev/null 2> /dev/null; }}; echo absent; exit 0; fi\n\
-         if [ -d \"$p\" ] && ! [ -L \"$p\" ]; then f=$p\n{UNLOCKED}rm -rf -- \"$p\" || exit 1; else rm -f -- \"$p\" || exit 1; fi\n\
+         if [ -d \"$p\" ] && ! [ -L \"$p\" ]; then f=$p\n{EXIT_IF_LOCKED}rm -rf -- \"$p\" || exit 1; else rm -f -- \"$p\" || exit 1; fi\n\
          {SYNC}sync_dir_of \"$p\" && echo removed"
     )
 }
 
 /// Writes a file atomically. The host compares the digest before the file gets its name, so a lost connection
 /// only leaves a temporary file, which the script removes.
-pub(super) async fn atomic(
+pub(super) async fn write_atomic(
     host: &ShellHost,
     path: &str,
     source: &mut (dyn AsyncRead + Send + Unpin),
     attributes: &Attributes,
     sha256: Option<&str>,
-) -> Result<Written> {
-    let operation = Operation::moment("write", path).long();
+) -> Result<WrittenFile> {
+    let operation = Operation::short("write", path).with_long_timeout();
     let (buffered, sha256) = match sha256 {
         Some(sha256) => (None, sha256.to_ascii_lowercase()),
         None => {
-            let bytes = hold(source, path).await?;
+            let bytes = read_into_memory(source, path).await?;
             let digest = sha256_hex(&bytes);
             (Some(bytes), digest)
         }
     };
-    let script = write_script(&word(path)?, attributes, &word(&sha256)?, "");
+    let script = write_script(&quote_path(path)?, attributes, &quote_path(&sha256)?, "");
     let input = match &buffered {
-        Some(bytes) => Feed::Bytes(bytes),
-        None => Feed::Stream(source),
+        Some(bytes) => ScriptInput::Bytes(bytes),
+        None => ScriptInput::Stream(source),
     };
-    let output = host.change_with(&script, operation, input).await?;
-    if output.code == OTHER_DIGEST {
-        let actual = String::from_utf8_lossy(&output.out).trim().to_owned();
-        return Err(HostError::Digest {
+    let output = host.change_with_input(&script, operation, input).await?;
+    if output.code == DIGEST_MISMATCH {
+        let actual = String::from_utf8_lossy(&output.stdout).trim().to_owned();
+        return Err(HostError::DigestMismatch {
             path: path.to_owned(),
-            wanted: sha256,
-            found: actual,
+            expected: sha256,
+            actual,
         });
     }
-    let len = output.sent;
-    output.success()?;
-    Ok(Written { len, sha256 })
+    let len = output.bytes_sent;
+    output.into_stdout()?;
+    Ok(WrittenFile { len, sha256 })
 }
 
 /// Replaces a file in one script, if it is still as it was read.
@@ -230,18 +238,21 @@ pub(super) async fn replace(
     path: &str,
     replacement: &Replacement<'_>,
 ) -> Result<()> {
-    let (operation, q) = (Operation::moment("write", path).long(), word(path)?);
+    let (operation, q) = (
+        Operation::short("write", path).with_long_timeout(),
+        quote_path(path)?,
+    );
     let (seen, wanted) = (
-        replacement.seen.map(sha256_hex),
-        sha256_hex(replacement.with),
+        replacement.old_content.map(sha256_hex),
+        sha256_hex(replacement.new_content),
     );
     let mut script = String::new();
-    if let (Some(keep), Some(seen)) = (replacement.keep, &seen) {
+    if let (Some(keep), Some(seen)) = (replacement.backup_path, &seen) {
         // The old content is copied on the host. If its digest differs, the file has changed since it was read.
-        let write = write_script(&word(keep)?, replacement.like, seen, "");
+        let write = write_script(&quote_path(keep)?, replacement.attributes, seen, "");
         script = format!(
             "[ -e {q} ] || exit {CHANGED}\n( {write} ) < {q} > /dev/null\n\
-             case $? in 0) ;; {OTHER_DIGEST}) exit {CHANGED};; *) exit 1;; esac\n"
+             case $? in 0) ;; {DIGEST_MISMATCH}) exit {CHANGED};; *) exit 1;; esac\n"
         );
     }
     let still = match &seen {
@@ -250,29 +261,36 @@ pub(super) async fn replace(
         }
         None => format!("[ ! -e \"$t\" ] || exit {CHANGED}\n"),
     };
-    script.push_str(&write_script(&q, replacement.like, &wanted, &still));
+    script.push_str(&write_script(&q, replacement.attributes, &wanted, &still));
     let back = format!(
         " || exit 1\nh=$(sha256sum < \"$t\") && [ \"${{h%% *}}\" = {wanted} ] || exit {OVERWRITTEN}"
     );
     script.push_str(&back);
-    host.change_with(&script, operation, Feed::Bytes(replacement.with))
-        .await?
-        .success()
-        .map(drop)
+    host.change_with_input(
+        &script,
+        operation,
+        ScriptInput::Bytes(replacement.new_content),
+    )
+    .await?
+    .into_stdout()
+    .map(drop)
 }
 
-async fn hold(source: &mut (dyn AsyncRead + Send + Unpin), path: &str) -> Result<Vec<u8>> {
+async fn read_into_memory(
+    source: &mut (dyn AsyncRead + Send + Unpin),
+    path: &str,
+) -> Result<Vec<u8>> {
     let mut bytes = Vec::new();
     let read = source
-        .take(HELD_BYTES_MAX + 1)
+        .take(BUFFERED_BYTES_MAX + 1)
         .read_to_end(&mut bytes)
         .await;
     let len = read.map_err(disk::io_error("read the source of", Path::new(path)))? as u64;
-    if len > HELD_BYTES_MAX {
+    if len > BUFFERED_BYTES_MAX {
         return Err(HostError::TooLarge {
             path: path.to_owned(),
             len,
-            limit: HELD_BYTES_MAX,
+            limit: BUFFERED_BYTES_MAX,
         });
     }
     Ok(bytes)
@@ -288,16 +306,16 @@ fn write_script(path: &str, attributes: &Attributes, wanted: &str, before: &str)
          case $t in */*) ;; *) t=./$t;; esac\n\
          d=${{t%/*}}; p=$d/.${{t##*/}}.firstlight-tmp\nrm -f -- \"$p\" || exit 1\n\
          trap 'rm -f -- \"$p\"' EXIT; trap 'exit 1' HUP INT TERM PIPE\n\
-         ( umask 077; set -C; printf '' > \"$p\" ) || exit 1\n{LIKE_BEFORE}\
+         ( umask 077; set -C; printf '' > \"$p\" ) || exit 1\n{COPY_ATTRIBUTES}\
          ( cat > \"$p\" ) || exit 1\n\
          h=$(sha256sum < \"$p\") || exit 1; h=${{h%% *}}\n[ \"$h\" = {wanted} ] || {{ printf '%s\\n' \"$h\"; exit 95; }}\n\
          {give}\n{SYNC}sync_file \"$p\" || exit 1\n{before}mv -f -- \"$p\" \"$t\" || exit 1\ntrap - EXIT\nsync_dir_of \"$t\"",
-        give = give(attributes),
+        give = attributes_script(attributes),
     )
 }
 
 /// Returns a script that prints the size of a file and its content, up to `limit`.
-pub(super) fn whole_script(path: &str, limit: u64) -> String {
+pub(super) fn content_script(path: &str, limit: u64) -> String {
     let most = limit.saturating_add(1);
     format!(
         "regular {path}; s=$(size {path}) || exit 1; printf '%s\\n' \"$s\"; head -c {most} < {path}"
@@ -306,29 +324,29 @@ pub(super) fn whole_script(path: &str, limit: u64) -> String {
 
 /// Returns a script that streams a file. Its first line confirms that the file is open, and is empty or
 /// [`GZIP_HEADER`]. Large files often shrink to a tenth, which saves most of the time on a slow connection.
-fn read_script(path: &str) -> String {
+fn stream_script(path: &str) -> String {
     format!(
         "regular {path}; exec 3< {path} || exit 1\n\
-         if [ \"$(size {path})\" -ge {PACKED_FROM} ] && command -v gzip > /dev/null 2>&1; then echo {PACKED}; gzip -1 <&3\n\
+         if [ \"$(size {path})\" -ge {COMPRESS_BYTES_MIN} ] && command -v gzip > /dev/null 2>&1; then echo {GZIP_HEADER}; gzip -1 <&3\n\
          else echo; cat <&3; fi"
     )
 }
 
 /// Returns a file as a stream that ends with an error if it is incomplete.
-pub(super) async fn reader(transport: &dyn Line, path: &str) -> Result<Out> {
-    let script = reading_script(&read_script(&word(path)?));
+pub(super) async fn reader(transport: &dyn Transport, path: &str) -> Result<ScriptReader> {
+    let script = read_only_script(&stream_script(&quote_path(path)?));
     let RunningScript {
         stdin,
         mut stdout,
         mut stderr,
         ended,
-    } = transport.open(&script).await?;
+    } = transport.start(&script).await?;
     drop(stdin);
     if let Some(encoding) = first_line(&mut stdout).await {
         // Unread messages of the script must not block it.
         tokio::spawn(async move { tokio::io::copy(&mut stderr, &mut tokio::io::sink()).await });
         let stream = ScriptStream {
-            out: stdout,
+            stdout,
             ended: Some(ended),
             path: path.to_owned(),
         };
@@ -341,21 +359,21 @@ pub(super) async fn reader(transport: &dyn Line, path: &str) -> Result<Out> {
         return Ok(Box::new(unpacked));
     }
     let mut err = Vec::new();
-    let mut messages = stderr.take(WORDS_BYTES_MAX);
+    let mut messages = stderr.take(STDERR_BYTES_MAX);
     let (_, ended) = tokio::join!(messages.read_to_end(&mut err), ended);
     Err(match ended {
-        ScriptEnd::Exited(code) => Operation::moment("read", path).failure(code, &err),
-        ScriptEnd::NotStarted { why } => HostError::NotReached { why },
+        ScriptEnd::Exited(code) => Operation::short("read", path).exit_error(code, &err),
+        ScriptEnd::NotStarted { why } => HostError::Unreachable { why },
         ScriptEnd::Signalled(_) | ScriptEnd::Lost { .. } => {
-            HostError::lost("read", path, ending_text(&ended))
+            HostError::connection_lost("read", path, describe_end(&ended))
         }
     })
 }
 
 /// Reads the first line of [`stream_script`] byte by byte, so that nothing after it is consumed.
-async fn first_line(stdout: &mut Out) -> Option<Vec<u8>> {
+async fn first_line(stdout: &mut ScriptReader) -> Option<Vec<u8>> {
     let mut line = Vec::new();
-    while line.len() <= PACKED.len() {
+    while line.len() <= GZIP_HEADER.len() {
         match stdout.read_u8().await.ok()? {
             b'\n' => return Some(line),
             byte => line.push(byte),
@@ -364,7 +382,7 @@ async fn first_line(stdout: &mut Out) -> Option<Vec<u8>> {
     None
 }
 
-fn ending_text(ended: &ScriptEnd) -> String {
+fn describe_end(ended: &ScriptEnd) -> String {
     match ended {
         ScriptEnd::Exited(code) => format!("the command exited with {code}"),
         ScriptEnd::Signalled(signal) => format!("the command was killed by signal {signal}"),
@@ -374,8 +392,8 @@ fn ending_text(ended: &ScriptEnd) -> String {
 
 /// A stream that only ends successfully if its script did, because half a file would otherwise look complete.
 struct ScriptStream {
-    out: Out,
-    ended: Option<ScriptEnding>,
+    stdout: ScriptReader,
+    ended: Option<ScriptEndFuture>,
     path: String,
 }
 
@@ -397,11 +415,11 @@ impl AsyncRead for ScriptStream {
                 return Poll::Ready(Err(io::Error::other(format!(
                     "{}: {}",
                     self.path,
-                    ending_text(&ended)
+                    describe_end(&ended)
                 ))));
             }
         }
-        match Pin::new(&mut self.out).poll_read(context, buffer) {
+        match Pin::new(&mut self.stdout).poll_read(context, buffer) {
             Poll::Ready(Ok(())) if buffer.filled().len() == before && self.ended.is_some() => {
                 Poll::Pending
             }

@@ -10,59 +10,63 @@ use tokio::{sync::watch, time::timeout};
 
 use super::{
     ShellHost,
-    runner::{Feed, Operation, ScriptOutput, ask, look},
-    syntax::word,
+    runner::{Operation, ScriptInput, ScriptOutput, run_read_only, run_script},
+    syntax::quote_path,
 };
 use crate::{
-    End, Host as _, HostError, Output, Result, Run, Stop, clean,
-    helper::{ANSWER, Binary, Packed},
-    transport::Line,
+    Host as _, HostError, OutputSink, ProgramEnd, Result, Run, StopSignal, clean,
+    helper::{CompressedBinary, HELPER_COMMAND, HelperBinary},
+    transport::Transport,
 };
 
 /// Maximum size of an answer: the values of a million positions and a page of findings.
 const ANSWER_BYTES_MAX: usize = 64 * 1024 * 1024;
 /// Number of transfers per request.
-const TRIES: usize = 2;
+const UPLOADS_MAX: usize = 2;
 /// Longest time to delete it when everything is closed.
-const LEAVE_MAX: Duration = Duration::from_secs(10);
+const REMOVE_TIMEOUT: Duration = Duration::from_secs(10);
 /// The name of the copy in error messages.
-const OWN: &str = "firstlight's own binary";
+const DISPLAY_NAME: &str = "firstlight's own binary";
 /// A directory without use for this many minutes belongs to a killed process. If it is still in use, a running
 /// program continues, and the next request sends a new copy.
-const LEFT_MINUTES: u32 = 60;
+const STALE_MINUTES: u32 = 60;
 /// Exit code if the file is missing or changed.
-const NOT_OURS: i32 = 98;
+const MISSING_OR_CHANGED: i32 = 98;
 
 /// Runs `$0` if its digest is `$1`.
-const RUN: &str = "h=$(sha256sum 2> /dev/null < \"$0\") && [ \"${h%% *}\" = \"$1\" ] || exit 98\n\
+const RUN_IF_UNCHANGED: &str = "h=$(sha256sum 2> /dev/null < \"$0\") && [ \"${h%% *}\" = \"$1\" ] || exit 98\n\
                    touch -- \"${0%/*}\" 2> /dev/null; exec \"$0\" \"$2\"";
 
 /// The copy on one machine.
-pub(super) struct Helper {
-    binary: Arc<Binary>,
-    state: Arc<watch::Sender<State>>,
+pub(super) struct RemoteHelper {
+    binary: Arc<HelperBinary>,
+    state: Arc<watch::Sender<UploadState>>,
 }
 
 #[derive(Clone, Default)]
-enum State {
+enum UploadState {
     /// It was never sent, or has been removed.
     #[default]
-    Away,
+    Absent,
     /// The transfer failed for this reason.
-    Lost(HostError),
-    Coming,
+    Interrupted(HostError),
+    Uploading,
     /// It is in this directory.
-    There(String),
+    Installed(String),
     /// It does not run on this host. With its directory, if it was created.
-    Useless(HostError, Option<String>),
+    Unusable(HostError, Option<String>),
 }
 
-fn io(why: impl Display) -> HostError {
-    HostError::io("run", OWN, why)
+fn helper_error(why: impl Display) -> HostError {
+    HostError::io("run", DISPLAY_NAME, why)
 }
 
 /// Changes the state if the condition is true of it, and returns whether it did.
-fn change_if(state: &watch::Sender<State>, condition: impl Fn(&State) -> bool, to: State) -> bool {
+fn set_state_if(
+    state: &watch::Sender<UploadState>,
+    condition: impl Fn(&UploadState) -> bool,
+    to: UploadState,
+) -> bool {
     state.send_if_modified(|state| {
         let is_met = condition(state);
         if is_met {
@@ -72,8 +76,8 @@ fn change_if(state: &watch::Sender<State>, condition: impl Fn(&State) -> bool, t
     })
 }
 
-impl Helper {
-    pub fn new(binary: Arc<Binary>) -> Self {
+impl RemoteHelper {
+    pub fn new(binary: Arc<HelperBinary>) -> Self {
         Self {
             binary,
             state: Arc::default(),
@@ -86,174 +90,191 @@ impl Helper {
         host: &ShellHost,
         request: &[u8],
         time_limit: Duration,
-        output: &dyn Output,
-        stop: &Stop,
+        output: &dyn OutputSink,
+        stop: &StopSignal,
     ) -> Result<Option<Vec<u8>>> {
-        let Some(packed) = self.binary.packed().await.map_err(io)? else {
+        let Some(packed) = self.binary.compressed().await.map_err(helper_error)? else {
             return Ok(None);
         };
-        for _ in 0..TRIES {
-            let dir = self.place(host, packed).await?;
+        for _ in 0..UPLOADS_MAX {
+            let dir = self.ensure_installed(host, packed).await?;
             let argv = [
                 "sh",
                 "-c",
-                RUN,
+                RUN_IF_UNCHANGED,
                 &format!("{dir}/{}", packed.sha256),
                 &packed.sha256,
-                ANSWER,
+                HELPER_COMMAND,
             ];
-            let mut run = Run::of(&argv, time_limit);
+            let mut run = Run::from_args(&argv, time_limit);
             run.stdin = Some(request.to_vec());
-            run.keep_bytes = ANSWER_BYTES_MAX;
+            run.stdout_limit = ANSWER_BYTES_MAX;
             let result = host.exec(&run, output, stop).await?;
             let message = clean::lines(&result.stderr, usize::MAX)
                 .pop()
                 .unwrap_or_default();
             match result.end {
-                End::Exited(0) if result.stdout_cut => {
-                    return Err(io("its answer is too long"));
+                ProgramEnd::Exited(0) if result.stdout_truncated => {
+                    return Err(helper_error("its answer is too long"));
                 }
-                End::Exited(0) => return Ok(Some(result.stdout)),
-                End::Exited(NOT_OURS) => self.forget(&*host.line, dir).await,
-                End::TimedOut | End::Stopped => {
-                    return Err(io("it was stopped before it answered"));
+                ProgramEnd::Exited(0) => return Ok(Some(result.stdout)),
+                ProgramEnd::Exited(MISSING_OR_CHANGED) => {
+                    self.discard_copy(&*host.transport, dir).await
                 }
-                End::Exited(code) => {
+                ProgramEnd::TimedOut | ProgramEnd::Stopped => {
+                    return Err(helper_error("it was stopped before it answered"));
+                }
+                ProgramEnd::Exited(code) => {
                     let why = format!("it exited with {code}: {message}");
-                    return Err(self.useless(why, Some(dir)));
+                    return Err(self.mark_unusable(why, Some(dir)));
                 }
-                End::Signalled(signal) => {
+                ProgramEnd::Signalled(signal) => {
                     return Err(
-                        self.useless(format!("it was killed by signal {signal}"), Some(dir))
+                        self.mark_unusable(format!("it was killed by signal {signal}"), Some(dir))
                     );
                 }
             }
         }
-        Err(self.useless(
+        Err(self.mark_unusable(
             "it is changed or removed there as soon as it is copied",
             None,
         ))
     }
 
     /// Records a failure, so that the copy is not tried again.
-    fn useless(&self, why: impl Display, dir: Option<String>) -> HostError {
-        let error = io(why);
-        self.state.send_replace(State::Useless(error.clone(), dir));
+    fn mark_unusable(&self, why: impl Display, dir: Option<String>) -> HostError {
+        let error = helper_error(why);
+        self.state
+            .send_replace(UploadState::Unusable(error.clone(), dir));
         error
     }
 
     /// Returns the directory of the copy, and sends it first if necessary.
-    async fn place(&self, host: &ShellHost, packed: &Packed) -> Result<String> {
-        if let State::There(dir) = &*self.state.borrow() {
+    async fn ensure_installed(
+        &self,
+        host: &ShellHost,
+        packed: &CompressedBinary,
+    ) -> Result<String> {
+        if let UploadState::Installed(dir) = &*self.state.borrow() {
             return Ok(dir.clone());
         }
         let key = format!("{:016x}", fastrand::u64(..));
-        let script = host.checked_script(&bring_script(packed, &key)).await?;
-        if change_if(
+        let script = host
+            .script_with_machine_check(&install_script(packed, &key))
+            .await?;
+        if set_state_if(
             &self.state,
-            |state| matches!(state, State::Away | State::Lost(_)),
-            State::Coming,
+            |state| matches!(state, UploadState::Absent | UploadState::Interrupted(_)),
+            UploadState::Uploading,
         ) {
             // The caller may have less time than the transfer needs, but the next caller benefits from it.
-            let upload = Coming {
+            let upload = HelperUpload {
                 state: Arc::clone(&self.state),
                 binary: Arc::clone(&self.binary),
             };
-            let transport = Arc::clone(&host.line);
-            tokio::spawn(async move { upload.bring(&*transport, &script).await });
+            let transport = Arc::clone(&host.transport);
+            tokio::spawn(async move { upload.run(&*transport, &script).await });
         }
         let mut state = self.state.subscribe();
         let settled = state
-            .wait_for(|state| !matches!(state, State::Coming))
+            .wait_for(|state| !matches!(state, UploadState::Uploading))
             .await;
         match settled.map(|state| state.clone()) {
-            Ok(State::There(dir)) => Ok(dir),
-            Ok(State::Useless(error, _) | State::Lost(error)) => Err(error),
-            Ok(State::Away | State::Coming) | Err(_) => Err(io("someone has removed it")),
+            Ok(UploadState::Installed(dir)) => Ok(dir),
+            Ok(UploadState::Unusable(error, _) | UploadState::Interrupted(error)) => Err(error),
+            Ok(UploadState::Absent | UploadState::Uploading) | Err(_) => {
+                Err(helper_error("someone has removed it"))
+            }
         }
     }
 
     /// Deletes the copy from the host.
-    pub async fn leave(&self, transport: &dyn Line) {
+    pub async fn uninstall(&self, transport: &dyn Transport) {
         let mut state = self.state.subscribe();
         let _ = timeout(
-            LEAVE_MAX,
-            state.wait_for(|state| !matches!(state, State::Coming)),
+            REMOVE_TIMEOUT,
+            state.wait_for(|state| !matches!(state, UploadState::Uploading)),
         )
         .await;
-        if let State::There(dir) | State::Useless(_, Some(dir)) =
-            self.state.send_replace(State::Away)
+        if let UploadState::Installed(dir) | UploadState::Unusable(_, Some(dir)) =
+            self.state.send_replace(UploadState::Absent)
         {
             remove(transport, &dir).await;
         }
     }
 
     /// Removes a changed copy. Another request may already have sent a new one, which stays.
-    async fn forget(&self, transport: &dyn Line, dir: String) {
-        change_if(
+    async fn discard_copy(&self, transport: &dyn Transport, dir: String) {
+        set_state_if(
             &self.state,
-            |state| matches!(state, State::There(current) if *current == dir),
-            State::Away,
+            |state| matches!(state, UploadState::Installed(current) if *current == dir),
+            UploadState::Absent,
         );
         remove(transport, &dir).await;
     }
 }
 
 /// Removes the directory of a copy. If that fails, the next session that sends a copy finds it.
-async fn remove(transport: &dyn Line, dir: &str) {
-    let operation = Operation::moment("remove", OWN).within(LEAVE_MAX);
-    if let Ok(dir) = word(dir) {
-        let _ = look(transport, &format!("rm -rf -- {dir}"), operation).await;
+async fn remove(transport: &dyn Transport, dir: &str) {
+    let operation = Operation::short("remove", DISPLAY_NAME).with_timeout(REMOVE_TIMEOUT);
+    if let Ok(dir) = quote_path(dir) {
+        let _ = run_read_only(transport, &format!("rm -rf -- {dir}"), operation).await;
     }
 }
 
 /// A running transfer. If nobody waits for its end, the next request starts a new one.
-struct Coming {
-    state: Arc<watch::Sender<State>>,
-    binary: Arc<Binary>,
+struct HelperUpload {
+    state: Arc<watch::Sender<UploadState>>,
+    binary: Arc<HelperBinary>,
 }
 
-impl Coming {
-    async fn bring(self, transport: &dyn Line, script: &str) {
-        let operation = Operation::moment("bring", OWN).long();
-        let Ok(Some(packed)) = self.binary.packed().await else {
+impl HelperUpload {
+    async fn run(self, transport: &dyn Transport, script: &str) {
+        let operation = Operation::short("bring", DISPLAY_NAME).with_long_timeout();
+        let Ok(Some(packed)) = self.binary.compressed().await else {
             return;
         };
-        let output = ask(transport, script, operation, Feed::Bytes(&packed.gzip)).await;
-        let state = match output.and_then(ScriptOutput::success) {
-            Ok(dir) => State::There(
+        let output = run_script(
+            transport,
+            script,
+            operation,
+            ScriptInput::Bytes(&packed.gzip),
+        )
+        .await;
+        let state = match output.and_then(ScriptOutput::into_stdout) {
+            Ok(dir) => UploadState::Installed(
                 String::from_utf8_lossy(&dir)
                     .trim_end_matches('\n')
                     .to_owned(),
             ),
-            Err(error @ (HostError::Lost { .. } | HostError::NotReached { .. })) => {
-                State::Lost(error)
+            Err(error @ (HostError::ConnectionLost { .. } | HostError::Unreachable { .. })) => {
+                UploadState::Interrupted(error)
             }
-            Err(error) => State::Useless(error, None),
+            Err(error) => UploadState::Unusable(error, None),
         };
         self.state.send_replace(state);
     }
 }
 
-impl Drop for Coming {
+impl Drop for HelperUpload {
     fn drop(&mut self) {
-        change_if(
+        set_state_if(
             &self.state,
-            |state| matches!(state, State::Coming),
-            State::Away,
+            |state| matches!(state, UploadState::Uploading),
+            UploadState::Absent,
         );
     }
 }
 
 /// Returns a script that creates a private directory on a disk with enough space where files can be executed,
 /// and writes its input there atomically.
-fn bring_script(packed: &Packed, key: &str) -> String {
+fn install_script(packed: &CompressedBinary, key: &str) -> String {
     format!(
         "tool gzip; tool sha256sum\nm=$(uname -m)\n\
          case '{machine}' in ''|\"$m\") ;; *) echo \"the host is $m, the binary is for {machine}\" >&2; exit 1;; esac\n\
          d=; w=; u=$(id -u)\nfor b in /var/tmp /tmp \"$HOME\"; do\n\
          [ -n \"$b\" ] && [ -d \"$b\" ] && [ -w \"$b\" ] || continue\n\
-         find \"$b/\" -maxdepth 1 -type d -user \"$u\" -name 'firstlight-helper-*' -mmin +{LEFT_MINUTES} -exec rm -rf -- {{}} + 2> /dev/null\n\
+         find \"$b/\" -maxdepth 1 -type d -user \"$u\" -name 'firstlight-helper-*' -mmin +{STALE_MINUTES} -exec rm -rf -- {{}} + 2> /dev/null\n\
          d=$b/firstlight-helper-{key}\n( umask 077; mkdir -- \"$d\" ) 2> /dev/null || {{ d=; continue; }}\n\
          printf '#!/bin/sh\\nexit 0\\n' > \"$d/try\" && chmod 0700 \"$d/try\" && \"$d/try\" 2> /dev/null &&\n\
          head -c {len} /dev/zero 2> /dev/null > \"$d/draft\" && break\n\

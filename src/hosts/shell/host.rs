@@ -10,27 +10,31 @@ use std::{
 
 use async_trait::async_trait;
 use runbook::model::HostName;
-use text::directory::Source;
+use text::directory::DirSource;
 use tokio::{io::AsyncRead, sync::OnceCell, time::timeout};
 
 use super::{
-    copied_dir::Copied,
+    copied_dir::CopiedDirectory,
     detached_scripts, exec,
     files::{self, SYNC},
-    helper::Helper,
+    helper::RemoteHelper,
     lock_dir, metadata, preconditions, process_table,
-    runner::{Feed, Operation, ScriptOutput, ask, last_line, look, look_together},
-    syntax::{NO_TOOL, script_on, word},
+    runner::{
+        Operation, ScriptInput, ScriptOutput, last_line, run_read_only, run_read_only_batch,
+        run_script,
+    },
+    syntax::{NO_TOOL, quote_path, script_for_machine},
 };
 use crate::{
-    Answer, Aside, Attributes, Claim, Entry, FileContent, Host, HostError, Identity, Output,
-    Precondition, Proc, Ran, Replacement, Result, Run, Site, Stat, Stop, Written, above,
-    bytes::{number, split_line},
+    AsidePlan, Attributes, FileContent, Host, HostError, HostIdentity, LockDir, OutputSink,
+    PortState, Precondition, ProcessInfo, RenameSurvey, Replacement, Result, Run, RunResult, Stat,
+    StopSignal, TreeEntry, WrittenFile,
+    bytes::{parse_number, split_line},
     clean, disk,
-    file_locks::{holder_in, mounted, numbers},
-    helper::Binary,
-    lock,
-    transport::{Line, LocalLine},
+    file_locks::{device_numbers, find_lock_holder, mount_device},
+    helper::HelperBinary,
+    lock, parent_dir,
+    transport::{LocalTransport, Transport},
 };
 
 /// Maximum length of a name with its metadata in a list; a name has at most 255 bytes, a path some more.
@@ -40,13 +44,13 @@ const LIST_BYTES_MAX: usize = 64 * 1024 * 1024;
 /// Maximum size of all processes with their arguments; a Java service needs some thousand bytes.
 const PROCESSES_BYTES_MAX: usize = 64 * 1024 * 1024;
 /// Longest time to clean up, because an ended session does not wait for an unreachable host.
-const CLEAR_MAX: Duration = Duration::from_secs(10);
+const CLEANUP_TIMEOUT: Duration = Duration::from_secs(10);
 /// Maximum number of lines in answers about sessions.
-const LINES_MAX: usize = 1024;
+const SESSION_LINES_MAX: usize = 1024;
 /// Maximum number of listed programs that still run.
-const LEFT_LINES: usize = 20;
+const STILL_RUNNING_LINES_MAX: usize = 20;
 /// Messages for an address that does not answer; some firewalls cause them too.
-const SILENCE: [&str; 2] = ["imed out", "o route to host"];
+const NO_RESPONSE_MESSAGES: [&str; 2] = ["imed out", "o route to host"];
 /// Maximum size of the list of locks.
 const LOCKS_BYTES_MAX: usize = 4 * 1024 * 1024;
 /// Maximum size of the list of mount points; a host with many containers has some thousand lines.
@@ -56,15 +60,15 @@ const MOUNTS_BYTES_MAX: usize = 4 * 1024 * 1024;
 #[derive(Clone)]
 pub struct ShellHost {
     pub(super) name: HostName,
-    pub(super) line: Arc<dyn Line>,
+    pub(super) transport: Arc<dyn Transport>,
     /// Whether the scripts run on this machine. Then they need not check which machine they are on.
     is_local: bool,
-    own: Arc<OnceCell<Identity>>,
+    identity: Arc<OnceCell<HostIdentity>>,
     /// Sessions of the programs that we currently run there, so that they are not mistaken for services.
-    running: Arc<Mutex<BTreeSet<i32>>>,
-    helper: Option<Arc<Helper>>,
+    running_sessions: Arc<Mutex<BTreeSet<i32>>>,
+    helper: Option<Arc<RemoteHelper>>,
     /// Conditions of the next change.
-    still: Arc<Mutex<Vec<Precondition>>>,
+    preconditions: Arc<Mutex<Vec<Precondition>>>,
 }
 
 impl Debug for ShellHost {
@@ -75,15 +79,15 @@ impl Debug for ShellHost {
 
 impl ShellHost {
     /// Creates the host with its name in the inventory and its connection.
-    pub fn new(name: HostName, transport: Arc<dyn Line>) -> Self {
+    pub fn new(name: HostName, transport: Arc<dyn Transport>) -> Self {
         Self {
             name,
-            line: transport,
+            transport,
             is_local: false,
-            own: Arc::default(),
-            running: Arc::default(),
+            identity: Arc::default(),
+            running_sessions: Arc::default(),
             helper: None,
-            still: Arc::default(),
+            preconditions: Arc::default(),
         }
     }
 
@@ -91,14 +95,14 @@ impl ShellHost {
     pub fn local(name: HostName, stub: Option<&Path>) -> Self {
         Self {
             is_local: true,
-            ..Self::new(name, Arc::new(LocalLine::new(stub)))
+            ..Self::new(name, Arc::new(LocalTransport::new(stub)))
         }
     }
 
     /// Allows a copy of Firstlight on the host, if there is one to send.
     #[must_use]
-    pub fn with_helper(mut self, binary: Option<Arc<Binary>>) -> Self {
-        self.helper = binary.map(|binary| Arc::new(Helper::new(binary)));
+    pub fn with_helper(mut self, binary: Option<Arc<HelperBinary>>) -> Self {
+        self.helper = binary.map(|binary| Arc::new(RemoteHelper::new(binary)));
         self
     }
 
@@ -106,66 +110,66 @@ impl ShellHost {
     #[must_use]
     pub fn with_preconditions(&self, preconditions: Vec<Precondition>) -> Self {
         Self {
-            still: Arc::new(Mutex::new(preconditions)),
+            preconditions: Arc::new(Mutex::new(preconditions)),
             ..self.clone()
         }
     }
 
     /// Tests the conditions of the next change, if no script makes it.
     pub async fn check_preconditions(&self) -> Result<()> {
-        if lock(&self.still).is_empty() {
+        if lock(&self.preconditions).is_empty() {
             return Ok(());
         }
-        let operation = Operation::moment("look at", "the conditions");
+        let operation = Operation::short("look at", "the conditions");
         self.change(":", operation).await.map(drop)
     }
 
     /// Returns the sessions of the programs that we currently run there.
-    pub(super) fn running(&self) -> std::sync::MutexGuard<'_, BTreeSet<i32>> {
-        lock(&self.running)
+    pub(super) fn running_sessions(&self) -> std::sync::MutexGuard<'_, BTreeSet<i32>> {
+        lock(&self.running_sessions)
     }
 
     /// Deletes the copy of Firstlight.
-    pub async fn leave(&self) {
+    pub async fn remove_helper(&self) {
         if let Some(helper) = &self.helper {
-            helper.leave(&*self.line).await;
+            helper.uninstall(&*self.transport).await;
         }
     }
 
-    pub(super) async fn look<'a>(
+    pub(super) async fn inspect<'a>(
         &self,
         body: &str,
         operation: Operation<'a>,
     ) -> Result<ScriptOutput<'a>> {
-        look(&*self.line, body, operation).await
+        run_read_only(&*self.transport, body, operation).await
     }
 
     /// Returns the output of a read-only script that must succeed.
     async fn read(&self, body: &str, operation: Operation<'_>) -> Result<Vec<u8>> {
-        self.look(body, operation).await?.success()
+        self.inspect(body, operation).await?.into_stdout()
     }
 
-    async fn look_together<'a, const N: usize>(
+    async fn inspect_batch<'a, const N: usize>(
         &self,
         scripts: [String; N],
         operation: Operation<'a>,
     ) -> Result<[ScriptOutput<'a>; N]> {
-        let outputs = look_together(&*self.line, &scripts, operation).await?;
+        let outputs = run_read_only_batch(&*self.transport, &scripts, operation).await?;
         outputs
             .try_into()
-            .map_err(|_| operation.io("an answer is missing"))
+            .map_err(|_| operation.io_error("an answer is missing"))
     }
 
     /// Returns a script that only runs on the machine that answered first.
-    pub(super) async fn checked_script(&self, body: &str) -> Result<String> {
-        Ok(script_on(self.expected_machine().await?, body))
+    pub(super) async fn script_with_machine_check(&self, body: &str) -> Result<String> {
+        Ok(script_for_machine(self.expected_machine().await?, body))
     }
 
     /// Adds the machine check to a script that changes something. The first such script also tests the conditions.
     pub(super) async fn change_script(&self, body: &str) -> Result<String> {
         let machine = self.expected_machine().await?;
-        let conditions = std::mem::take(&mut *lock(&self.still));
-        Ok(script_on(
+        let conditions = std::mem::take(&mut *lock(&self.preconditions));
+        Ok(script_for_machine(
             machine,
             &format!("{}{body}", preconditions::script(&conditions)?),
         ))
@@ -173,32 +177,33 @@ impl ShellHost {
 
     /// Returns the output of a script that changes something and must succeed.
     pub(super) async fn change(&self, body: &str, operation: Operation<'_>) -> Result<Vec<u8>> {
-        self.change_with(body, operation, Feed::Nothing)
+        self.change_with_input(body, operation, ScriptInput::Empty)
             .await?
-            .success()
+            .into_stdout()
     }
 
-    pub(super) async fn change_with<'a>(
+    pub(super) async fn change_with_input<'a>(
         &self,
         body: &str,
         operation: Operation<'a>,
-        input: Feed<'_>,
+        input: ScriptInput<'_>,
     ) -> Result<ScriptOutput<'a>> {
         let script = self.change_script(body).await?;
-        ask(&*self.line, &script, operation, input).await
+        run_script(&*self.transport, &script, operation, input).await
     }
 
     /// Deletes the files about a session's programs. Returns the programs that still run, whose files are kept,
     /// or why nothing was done.
-    pub async fn clear(&self, session: &str) -> Vec<String> {
+    pub async fn remove_session_files(&self, session: &str) -> Vec<String> {
         let name = &self.name;
-        let operation = Operation::moment("clear", "what is kept of programs").within(CLEAR_MAX);
+        let operation =
+            Operation::short("clear", "what is kept of programs").with_timeout(CLEANUP_TIMEOUT);
         let stdout = async {
-            self.change(&detached_scripts::clear(session)?, operation)
+            self.change(&detached_scripts::cleanup_script(session)?, operation)
                 .await
         };
-        match timeout(CLEAR_MAX, stdout).await {
-            Ok(Ok(stdout)) => clean::lines(&stdout, LEFT_LINES)
+        match timeout(CLEANUP_TIMEOUT, stdout).await {
+            Ok(Ok(stdout)) => clean::lines(&stdout, STILL_RUNNING_LINES_MAX)
                 .into_iter()
                 .map(|line| {
                     format!("{name}: a program of this session is still running there: {line}")
@@ -214,41 +219,47 @@ impl ShellHost {
     }
 
     /// Returns other sessions that recently started something there and have not ended.
-    pub async fn others(&self, session: &str) -> Result<BTreeSet<String>> {
-        let operation = Operation::moment("look for", "other sessions").within(CLEAR_MAX);
+    pub async fn other_sessions(&self, session: &str) -> Result<BTreeSet<String>> {
+        let operation =
+            Operation::short("look for", "other sessions").with_timeout(CLEANUP_TIMEOUT);
         let stdout = self
-            .read(&detached_scripts::others(session)?, operation)
+            .read(
+                &detached_scripts::other_sessions_script(session)?,
+                operation,
+            )
             .await?;
-        Ok(clean::lines(&stdout, LINES_MAX).into_iter().collect())
+        Ok(clean::lines(&stdout, SESSION_LINES_MAX)
+            .into_iter()
+            .collect())
     }
 
     /// Returns the machine on which a script may run; `None` if it needs no check.
-    async fn expected_machine(&self) -> Result<Option<&Identity>> {
+    async fn expected_machine(&self) -> Result<Option<&HostIdentity>> {
         if self.is_local {
             return Ok(None);
         }
-        self.known_identity().await.map(Some)
+        self.cached_identity().await.map(Some)
     }
 
     /// Returns the identity of the machine, which is only read once.
-    async fn known_identity(&self) -> Result<&Identity> {
-        self.own.get_or_try_init(|| self.asked_identity()).await
+    async fn cached_identity(&self) -> Result<&HostIdentity> {
+        self.identity.get_or_try_init(|| self.read_identity()).await
     }
 
     /// Returns the identity of the machine, if it is known.
-    pub fn machine(&self) -> Option<&Identity> {
-        self.own.get()
+    pub fn identity_if_known(&self) -> Option<&HostIdentity> {
+        self.identity.get()
     }
 
-    async fn asked_identity(&self) -> Result<Identity> {
-        let operation = Operation::moment("look at", "the machine's identity");
+    async fn read_identity(&self) -> Result<HostIdentity> {
+        let operation = Operation::short("look at", "the machine's identity");
         let script = "first() { v=; [ -r \"$1\" ] && IFS= read -r v < \"$1\"; printf '%s\\n' \"$v\"; }\n\
                       first /proc/sys/kernel/hostname; first /etc/machine-id; first /proc/sys/kernel/random/boot_id; id -un";
         let stdout = self.read(script, operation).await?;
-        let identity = Identity::from_texts(String::from_utf8_lossy(&stdout).lines());
+        let identity = HostIdentity::from_texts(String::from_utf8_lossy(&stdout).lines());
         if identity.host_name.is_empty() || identity.user.is_empty() {
             return Err(
-                operation.io("it cannot be identified: it is not Linux, or /proc is missing")
+                operation.io_error("it cannot be identified: it is not Linux, or /proc is missing")
             );
         }
         Ok(identity)
@@ -261,15 +272,20 @@ impl Host for ShellHost {
         &self.name
     }
 
-    async fn identity(&self) -> Result<Identity> {
-        self.known_identity().await.cloned()
+    async fn identity(&self) -> Result<HostIdentity> {
+        self.cached_identity().await.cloned()
     }
 
-    fn guarded(&self, preconditions: Vec<Precondition>) -> Option<Arc<dyn Host>> {
+    fn with_guard(&self, preconditions: Vec<Precondition>) -> Option<Arc<dyn Host>> {
         Some(Arc::new(self.with_preconditions(preconditions)))
     }
 
-    async fn exec(&self, run: &Run, output: &dyn Output, stop: &Stop) -> Result<Ran> {
+    async fn exec(
+        &self,
+        run: &Run,
+        output: &dyn OutputSink,
+        stop: &StopSignal,
+    ) -> Result<RunResult> {
         exec::run(self, run, output, stop).await
     }
 
@@ -277,8 +293,8 @@ impl Host for ShellHost {
         &self,
         request: &[u8],
         time_limit: Duration,
-        output: &dyn Output,
-        stop: &Stop,
+        output: &dyn OutputSink,
+        stop: &StopSignal,
     ) -> Result<Option<Vec<u8>>> {
         match &self.helper {
             Some(helper) => helper.ask(self, request, time_limit, output, stop).await,
@@ -287,26 +303,26 @@ impl Host for ShellHost {
     }
 
     async fn read_file(&self, path: &str, limit: u64) -> Result<Vec<u8>> {
-        let operation = Operation::moment("read", path).at_most(room_for(limit));
-        let script = files::whole_script(&word(path)?, limit);
-        parse_content(self.look(&script, operation).await?, limit)
+        let operation = Operation::short("read", path).with_output_limit(content_limit(limit));
+        let script = files::content_script(&quote_path(path)?, limit);
+        parse_content(self.inspect(&script, operation).await?, limit)
     }
 
     async fn read_files(&self, paths: &[&str], limit: u64) -> Result<Vec<Option<FileContent>>> {
         let mut scripts = Vec::new();
         for path in paths {
-            let p = word(path)?;
+            let p = quote_path(path)?;
             scripts.extend([
                 metadata::stat_target_script(&p),
-                files::whole_script(&p, limit),
+                files::content_script(&p, limit),
             ]);
         }
-        let limit_bytes = room_for(limit)
+        let limit_bytes = content_limit(limit)
             .saturating_add(ENTRY_BYTES)
             .saturating_mul(paths.len());
-        let operation = Operation::moment("read", paths.first().copied().unwrap_or_default())
-            .at_most(limit_bytes);
-        let mut outputs = look_together(&*self.line, &scripts, operation)
+        let operation = Operation::short("read", paths.first().copied().unwrap_or_default())
+            .with_output_limit(limit_bytes);
+        let mut outputs = run_read_only_batch(&*self.transport, &scripts, operation)
             .await?
             .into_iter();
         let mut files = Vec::new();
@@ -326,14 +342,14 @@ impl Host for ShellHost {
         Ok(files)
     }
 
-    async fn read_end(&self, path: &str, limit: u64) -> Result<Vec<u8>> {
-        let operation = Operation::moment("read", path).at_most(room_for(limit));
-        let p = word(path)?;
+    async fn read_tail(&self, path: &str, limit: u64) -> Result<Vec<u8>> {
+        let operation = Operation::short("read", path).with_output_limit(content_limit(limit));
+        let p = quote_path(path)?;
         let script = format!(
             "regular {p}; s=$(size {p}) || exit 1; printf '%s\\n' \"$s\"; \
              if [ \"$s\" -gt {limit} ]; then tail -c {limit} < {p}; else head -c {limit} < {p}; fi"
         );
-        let (len, bytes) = split_size(self.look(&script, operation).await?)?;
+        let (len, bytes) = split_size(self.inspect(&script, operation).await?)?;
         if len > limit {
             // The first line is probably incomplete.
             return Ok(split_line(&bytes).1.to_vec());
@@ -342,7 +358,7 @@ impl Host for ShellHost {
     }
 
     async fn reader(&self, path: &str) -> Result<Box<dyn AsyncRead + Send + Unpin>> {
-        files::reader(&*self.line, path).await
+        files::reader(&*self.transport, path).await
     }
 
     async fn write_atomic(
@@ -351,8 +367,8 @@ impl Host for ShellHost {
         source: &mut (dyn AsyncRead + Send + Unpin),
         attributes: &Attributes,
         sha256: Option<&str>,
-    ) -> Result<Written> {
-        files::atomic(self, path, source, attributes, sha256).await
+    ) -> Result<WrittenFile> {
+        files::write_atomic(self, path, source, attributes, sha256).await
     }
 
     async fn replace(&self, path: &str, replacement: &Replacement<'_>) -> Result<()> {
@@ -360,27 +376,41 @@ impl Host for ShellHost {
     }
 
     async fn stat(&self, path: &str) -> Result<Option<Stat>> {
-        let script = metadata::stat_script(&word(path)?);
-        let operation = Operation::moment("look at", path);
-        metadata::parse_stat(&self.look(&script, operation).await?, path)
+        let script = metadata::stat_script(&quote_path(path)?);
+        let operation = Operation::short("look at", path);
+        metadata::parse_stat(&self.inspect(&script, operation).await?, path)
     }
 
-    async fn list(&self, path: &str, limit: usize) -> Result<Vec<Entry>> {
-        let operation = Operation::moment("list", path).at_most(room_for_names(limit));
-        let script = metadata::list_script(&word(path)?);
-        metadata::parse_list(&self.look(&script, operation).await?, limit)
+    async fn list(&self, path: &str, limit: usize) -> Result<Vec<TreeEntry>> {
+        let operation = Operation::short("list", path).with_output_limit(listing_limit(limit));
+        let script = metadata::list_script(&quote_path(path)?);
+        metadata::parse_list(&self.inspect(&script, operation).await?, limit)
     }
 
-    async fn tree(&self, path: &str, limit: usize, digest_limit: u64) -> Result<Vec<Entry>> {
-        let operation = Operation::moment("list", path)
-            .long()
-            .at_most(room_for_names(limit));
-        let script = metadata::tree_script(&word(path)?, digest_limit);
-        metadata::parse_tree(&self.look(&script, operation).await?, limit, digest_limit)
+    async fn tree(&self, path: &str, limit: usize, digest_limit: u64) -> Result<Vec<TreeEntry>> {
+        let operation = Operation::short("list", path)
+            .with_long_timeout()
+            .with_output_limit(listing_limit(limit));
+        let script = metadata::tree_script(&quote_path(path)?, digest_limit);
+        metadata::parse_tree(
+            &self.inspect(&script, operation).await?,
+            limit,
+            digest_limit,
+        )
     }
 
-    async fn survey(&self, path: &str, to: &str, limit: usize, digest_limit: u64) -> Result<Site> {
-        let (p, t, parent) = (word(path)?, word(to)?, word(above(path))?);
+    async fn survey(
+        &self,
+        path: &str,
+        to: &str,
+        limit: usize,
+        digest_limit: u64,
+    ) -> Result<RenameSurvey> {
+        let (p, t, parent) = (
+            quote_path(path)?,
+            quote_path(to)?,
+            quote_path(parent_dir(path))?,
+        );
         let scripts = [
             metadata::stat_script(&p),
             metadata::tree_script(&p, digest_limit),
@@ -388,73 +418,81 @@ impl Host for ShellHost {
             metadata::list_script(&parent),
             metadata::mount_points_script(&p),
         ];
-        let limit_bytes = room_for_names(limit).saturating_mul(2) + MOUNTS_BYTES_MAX;
-        let operation = Operation::moment("list", path).long().at_most(limit_bytes);
+        let limit_bytes = listing_limit(limit).saturating_mul(2) + MOUNTS_BYTES_MAX;
+        let operation = Operation::short("list", path)
+            .with_long_timeout()
+            .with_output_limit(limit_bytes);
         let [stat, entries, target, siblings, mounts] =
-            self.look_together(scripts, operation).await?;
+            self.inspect_batch(scripts, operation).await?;
         let stat = metadata::parse_stat(&stat, path)?;
-        Ok(Site {
+        Ok(RenameSurvey {
             entries: match stat {
                 Some(_) => metadata::parse_tree(&entries, limit, digest_limit)?,
                 None => Vec::new(),
             },
-            found: stat,
+            stat,
             target: metadata::parse_stat(&target, to)?,
-            is_mount_point: metadata::is_mount_point(&mounts.success()?),
-            beside: metadata::parse_list(&siblings, limit).unwrap_or_default(),
+            is_mount_point: metadata::is_mount_point(&mounts.into_stdout()?),
+            siblings: metadata::parse_list(&siblings, limit).unwrap_or_default(),
         })
     }
 
     async fn is_mount_point(&self, path: &str) -> Result<bool> {
-        let operation = Operation::moment("look at", path).at_most(MOUNTS_BYTES_MAX);
-        let script = metadata::mount_points_script(&word(path)?);
+        let operation = Operation::short("look at", path).with_output_limit(MOUNTS_BYTES_MAX);
+        let script = metadata::mount_points_script(&quote_path(path)?);
         Ok(metadata::is_mount_point(
             &self.read(&script, operation).await?,
         ))
     }
 
     async fn rename(&self, from: &str, to: &str) -> Result<()> {
-        let (from, to) = (disk::guard(from)?, disk::guard(to)?);
-        let script = files::rename_script(&word(from)?, &word(to)?, [""; 2]);
-        let operation = Operation::moment("rename", from);
-        files::run_rename(self, &script, operation, Feed::Nothing, to)
+        let (from, to) = (disk::check_movable(from)?, disk::check_movable(to)?);
+        let script = files::rename_script(&quote_path(from)?, &quote_path(to)?, [""; 2]);
+        let operation = Operation::short("rename", from);
+        files::run_rename(self, &script, operation, ScriptInput::Empty, to)
             .await
             .map(drop)
     }
 
-    async fn set_aside(&self, path: &str, aside: &Aside<'_>) -> Result<()> {
+    async fn set_aside(&self, path: &str, aside: &AsidePlan<'_>) -> Result<()> {
         files::set_aside(self, path, aside).await
     }
 
-    async fn put_back(&self, from: &str, to: &str, aside: &str, manifest: &str) -> Result<bool> {
-        files::put_back(self, from, to, aside, manifest).await
+    async fn restore_aside(
+        &self,
+        from: &str,
+        to: &str,
+        aside: &str,
+        manifest: &str,
+    ) -> Result<bool> {
+        files::restore_aside(self, from, to, aside, manifest).await
     }
 
     async fn remove(&self, path: &str) -> Result<bool> {
-        let path = disk::guard(path)?;
-        let operation = Operation::moment("remove", path).long();
+        let path = disk::check_movable(path)?;
+        let operation = Operation::short("remove", path).with_long_timeout();
         let stdout = self
-            .change(&files::remove_script(&word(path)?), operation)
+            .change(&files::remove_script(&quote_path(path)?), operation)
             .await?;
         Ok(stdout.starts_with(b"removed"))
     }
 
     async fn make_dir(&self, path: &str, attributes: &Attributes) -> Result<()> {
-        let operation = Operation::moment("make directory", path);
-        let p = word(path.trim_end_matches('/'))?;
+        let operation = Operation::short("make directory", path);
+        let p = quote_path(path.trim_end_matches('/'))?;
         let script = format!(
             "{SYNC}p={p}\n( umask 077; mkdir -- \"$p\" ) || exit 1\n{}\nsync_dir_of \"$p\"",
-            files::give(attributes)
+            files::attributes_script(attributes)
         );
         self.change(&script, operation).await.map(drop)
     }
 
-    async fn take(&self, lock_dir: &Claim, files: &[(String, String)]) -> Result<()> {
-        lock_dir::take(self, lock_dir, files).await
+    async fn acquire_lock(&self, lock_dir: &LockDir, files: &[(String, String)]) -> Result<()> {
+        lock_dir::acquire(self, lock_dir, files).await
     }
 
-    async fn let_go(&self, lock_dir: &Claim) -> Result<bool> {
-        lock_dir::let_go(self, lock_dir).await
+    async fn release_lock(&self, lock_dir: &LockDir) -> Result<bool> {
+        lock_dir::release(self, lock_dir).await
     }
 
     async fn append(&self, path: &str, expected_len: u64, bytes: &[u8]) -> Result<()> {
@@ -462,8 +500,8 @@ impl Host for ShellHost {
     }
 
     async fn sha256(&self, path: &str) -> Result<String> {
-        let operation = Operation::moment("read", path).long();
-        let p = word(path)?;
+        let operation = Operation::short("read", path).with_long_timeout();
+        let p = quote_path(path)?;
         let script = format!("tool sha256sum; regular {p}; sha256sum < {p}");
         let stdout = self.read(&script, operation).await?;
         let text = String::from_utf8_lossy(&stdout);
@@ -471,69 +509,70 @@ impl Host for ShellHost {
         if digest.len() == 64 && digest.chars().all(|char| char.is_ascii_hexdigit()) {
             return Ok(digest.to_owned());
         }
-        Err(operation.io("sha256sum printed no checksum"))
+        Err(operation.io_error("sha256sum printed no checksum"))
     }
 
     async fn free_bytes(&self, path: &str) -> Result<u64> {
-        let operation = Operation::moment("look at", path);
+        let operation = Operation::short("look at", path);
         // If stat cannot show file systems, df is used, which counts in blocks of 1024 bytes.
         let script = format!(
             "p={}\n[ -e \"$p\" ] || {{ ls -d -- \"$p\" > /dev/null; exit 1; }}\n\
              if f=$(stat -f -c '%a %S' -- \"$p\" 2> /dev/null); then printf '%s\\n' \"$f\"; else \
              f=$(df -Pk -- \"$p\") || exit 1; set -- $(printf '%s\\n' \"$f\" | tail -n 1); printf '%s 1024\\n' \"$4\"; fi",
-            word(path)?
+            quote_path(path)?
         );
         let stdout = self.read(&script, operation).await?;
         let text = String::from_utf8_lossy(&stdout);
         let mut numbers = text.split_ascii_whitespace().map(str::parse::<u64>);
         match (numbers.next(), numbers.next()) {
             (Some(Ok(blocks)), Some(Ok(bytes))) => Ok(blocks.saturating_mul(bytes)),
-            _ => Err(operation.io("the free space is unknown")),
+            _ => Err(operation.io_error("the free space is unknown")),
         }
     }
 
-    async fn processes(&self) -> Result<Vec<Proc>> {
-        let operation = Operation::moment("look at", "/proc").at_most(PROCESSES_BYTES_MAX);
+    async fn processes(&self) -> Result<Vec<ProcessInfo>> {
+        let operation = Operation::short("look at", "/proc").with_output_limit(PROCESSES_BYTES_MAX);
         // Read before the process list too, because a program may end in between.
-        let mut own_sessions = self.running().clone();
+        let mut own_sessions = self.running_sessions().clone();
         let stdout = self.read(process_table::SCRIPT, operation).await?;
-        own_sessions.extend(&*self.running());
-        process_table::read(&stdout, &own_sessions)
-            .ok_or_else(|| operation.io("it does not show all processes"))
+        own_sessions.extend(&*self.running_sessions());
+        process_table::parse(&stdout, &own_sessions)
+            .ok_or_else(|| operation.io_error("it does not show all processes"))
     }
 
     async fn lock_holder(&self, path: &str) -> Result<Option<i32>> {
-        let operation = Operation::moment("look at the lock of", path).at_most(LOCKS_BYTES_MAX);
-        let p = word(path)?;
+        let operation =
+            Operation::short("look at the lock of", path).with_output_limit(LOCKS_BYTES_MAX);
+        let p = quote_path(path)?;
         let scripts = [
             metadata::stat_target_script(&p),
             format!("readlink -f -- {p}"),
             "cat /proc/self/mountinfo /proc/locks".to_owned(),
         ];
-        let [stat, real_path, lists] = self.look_together(scripts, operation).await?;
+        let [stat, real_path, lists] = self.inspect_batch(scripts, operation).await?;
         let Some(stat) = metadata::parse_stat(&stat, path)? else {
             return Ok(None);
         };
-        let (real_path, lists) = (real_path.success()?, lists.success()?);
+        let (real_path, lists) = (real_path.into_stdout()?, lists.into_stdout()?);
         let (real_path, lists) = (
             String::from_utf8_lossy(&real_path),
             String::from_utf8_lossy(&lists),
         );
         let devices = [
-            numbers(stat.device),
-            mounted(&lists, real_path.trim_end_matches('\n')),
+            device_numbers(stat.device),
+            mount_device(&lists, real_path.trim_end_matches('\n')),
         ];
-        Ok(holder_in(&lists, stat.inode, &devices))
+        Ok(find_lock_holder(&lists, stat.inode, &devices))
     }
 
-    async fn connect(&self, address: &str, time_limit: Duration) -> Answer {
+    async fn probe_port(&self, address: &str, time_limit: Duration) -> PortState {
         let parts = address
             .rsplit_once(':')
             .map(|(host, port)| (host.trim_matches(['[', ']']), port));
         let Some((host, port)) = parts
             .filter(|(host, port)| is_address(host) && is_address(port) && !host.starts_with('-'))
         else {
-            return Answer::Untried(format!("{address:?} is not address:port"));
+            return PortState::Unknown(format!("{address:?} is not address:port"));
         };
         let seconds = time_limit.as_secs().max(1);
         let script = format!(
@@ -541,28 +580,36 @@ impl Host for ShellHost {
              if command -v bash > /dev/null; then $t bash -c ': 3<> \"/dev/tcp/$0/$1\"' {host} {port}; exit; fi\n\
              command -v nc > /dev/null || exit 90\n$t nc -z -v -w {seconds} {host} {port}"
         );
-        let operation = Operation::moment("connect to", address)
-            .within(time_limit.saturating_add(Duration::from_secs(10)));
-        let output = match self.look(&script, operation).await {
+        let operation = Operation::short("connect to", address)
+            .with_timeout(time_limit.saturating_add(Duration::from_secs(10)));
+        let output = match self.inspect(&script, operation).await {
             Ok(output) => output,
-            Err(error) => return Answer::Untried(error.to_string()),
+            Err(error) => return PortState::Unknown(error.to_string()),
         };
-        let (errors, last) = (String::from_utf8_lossy(&output.err), last_line(&output.err));
+        let (errors, last) = (
+            String::from_utf8_lossy(&output.stderr),
+            last_line(&output.stderr),
+        );
         match output.code {
-            0 => Answer::Open,
-            NO_TOOL => Answer::Untried("the host has neither bash nor nc to test it".to_owned()),
-            _ if errors.contains("onnection refused") => Answer::Refused,
-            _ if last.is_empty() => Answer::Silent(format!(
+            0 => PortState::Open,
+            NO_TOOL => PortState::Unknown("the host has neither bash nor nc to test it".to_owned()),
+            _ if errors.contains("onnection refused") => PortState::Refused,
+            _ if last.is_empty() => PortState::NoResponse(format!(
                 "no answer within {}",
-                text::words::span(time_limit)
+                text::words::std_duration(time_limit)
             )),
-            _ if SILENCE.iter().any(|message| errors.contains(message)) => Answer::Silent(last),
-            _ => Answer::Untried(last),
+            _ if NO_RESPONSE_MESSAGES
+                .iter()
+                .any(|message| errors.contains(message)) =>
+            {
+                PortState::NoResponse(last)
+            }
+            _ => PortState::Unknown(last),
         }
     }
 
-    fn log_source(&self, path: &str) -> Box<dyn Source + Send> {
-        Box::new(Copied::new(Arc::clone(&self.line), path))
+    fn open_directory(&self, path: &str) -> Box<dyn DirSource + Send> {
+        Box::new(CopiedDirectory::new(Arc::clone(&self.transport), path))
     }
 }
 
@@ -573,7 +620,7 @@ fn is_address(text: &str) -> bool {
 }
 
 /// Returns the maximum size of an answer with this many names.
-fn room_for_names(limit: usize) -> usize {
+fn listing_limit(limit: usize) -> usize {
     limit
         .saturating_add(3)
         .saturating_mul(ENTRY_BYTES)
@@ -581,7 +628,7 @@ fn room_for_names(limit: usize) -> usize {
 }
 
 /// Returns the maximum size of an answer with a file of this size.
-fn room_for(len: u64) -> usize {
+fn content_limit(len: u64) -> usize {
     usize::try_from(len.saturating_add(64)).unwrap_or(usize::MAX)
 }
 
@@ -603,8 +650,8 @@ fn parse_content(output: ScriptOutput, limit: u64) -> Result<Vec<u8>> {
 /// Splits an answer into the size in its first line and the rest.
 fn split_size(output: ScriptOutput) -> Result<(u64, Vec<u8>)> {
     let operation = output.operation;
-    let bytes = output.success()?;
+    let bytes = output.into_stdout()?;
     let (first, rest) = split_line(&bytes);
-    let size = number(first).ok_or_else(|| operation.io("its answer has no number"))?;
+    let size = parse_number(first).ok_or_else(|| operation.io_error("its answer has no number"))?;
     Ok((size, rest.to_vec()))
 }

@@ -10,41 +10,42 @@ use std::fmt::Write as _;
 use super::{
     ShellHost,
     files::SYNC,
-    runner::{Feed, Operation},
-    syntax::{ALREADY_THERE, CHANGED, one_line, word},
+    runner::{Operation, ScriptInput},
+    syntax::{ALREADY_EXISTS, CHANGED, encode_for_printf, quote_path},
 };
-use crate::{HostError, Result, above};
+use crate::{HostError, Result, parent_dir};
 
 /// Reason why a directory cannot be used.
-pub const OPEN_TO_ALL: &str = "everybody can write to its parent directory, and could replace it";
+pub const PARENT_WORLD_WRITABLE: &str =
+    "everybody can write to its parent directory, and could replace it";
 
 /// A lock directory and its owner.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Claim {
+pub struct LockDir {
     /// Path of the directory.
     pub path: String,
     /// Name of the owner's subdirectory.
-    pub by: String,
+    pub owner: String,
 }
 
-impl Claim {
+impl LockDir {
     /// Returns the path of one of the owner's files.
     pub fn file(&self, name: &str) -> String {
-        format!("{}/{}/{name}", self.path, self.by)
+        format!("{}/{}/{name}", self.path, self.owner)
     }
 
     /// Returns the temporary path for creating and removing it.
-    fn draft(&self) -> Result<String> {
+    fn temp_path(&self) -> Result<String> {
         let name = self.path.rsplit('/').next().unwrap_or_default();
         let why = if !self.path.starts_with('/') || name.is_empty() {
             "it is not the absolute path of a directory"
-        } else if self.by.is_empty() || self.by.starts_with('.') || self.by.contains('/') {
+        } else if self.owner.is_empty() || self.owner.starts_with('.') || self.owner.contains('/') {
             "the owner's name cannot be the name of a directory"
         } else {
             return Ok(format!(
                 "{}/.{name}.{}.firstlight-tmp",
-                above(&self.path).trim_end_matches('/'),
-                self.by
+                parent_dir(&self.path).trim_end_matches('/'),
+                self.owner
             ));
         };
         Err(HostError::refused(&self.path, why))
@@ -53,7 +54,7 @@ impl Claim {
 
 /// Creates the lock directory at `$w` with the attributes of the parent directory, and renames it to `$t`. `mv -T` only
 /// renames within one directory. If mv does not support it, the lock is not acquired.
-const TAKE: &str = r#"tool stat; u=${t%/*}; u=${u:-/}
+const ACQUIRE: &str = r#"tool stat; u=${t%/*}; u=${u:-/}
 held() { rm -rf -- "$w"; if [ -e "$t" ] || [ -L "$t" ]; then exit ALREADY_THERE; fi; [ -z "$1" ] || printf '%s\n' "$1" >&2; exit 1; }
 o=$(stat -L -c '%u %g %a' -- "$u" 2>&1) || held "$o"
 set -- $o; m=0700; f=0600
@@ -67,18 +68,18 @@ sync_dir_of "$t"
 "#;
 
 /// Sets the paths of a lock directory: `$t` for itself, `$c` for its owner, `$w` for the temporary path.
-fn places(lock_dir: &Claim) -> Result<String> {
+fn path_variables(lock_dir: &LockDir) -> Result<String> {
     Ok(format!(
         "t={}; c={}; w={}\n{SYNC}",
-        word(&lock_dir.path)?,
-        word(&lock_dir.by)?,
-        word(&lock_dir.draft()?)?
+        quote_path(&lock_dir.path)?,
+        quote_path(&lock_dir.owner)?,
+        quote_path(&lock_dir.temp_path()?)?
     ))
 }
 
-pub(super) async fn take(
+pub(super) async fn acquire(
     host: &ShellHost,
-    lock_dir: &Claim,
+    lock_dir: &LockDir,
     files: &[(String, String)],
 ) -> Result<()> {
     let mut fill = ":".to_owned();
@@ -86,27 +87,27 @@ pub(super) async fn take(
         let _ = write!(
             fill,
             " && printf %b '{}' > \"$w/$c/\"{}",
-            one_line(text.as_bytes()),
-            word(name)?
+            encode_for_printf(text.as_bytes()),
+            quote_path(name)?
         );
     }
-    let take = TAKE
-        .replace("ALREADY_THERE", &ALREADY_THERE.to_string())
-        .replace("OPEN_TO_ALL", OPEN_TO_ALL);
-    let script = format!("{}fill() {{ {fill}; }}\n{take}", places(lock_dir)?);
-    host.change(&script, Operation::moment("take", &lock_dir.path))
+    let take = ACQUIRE
+        .replace("ALREADY_THERE", &ALREADY_EXISTS.to_string())
+        .replace("OPEN_TO_ALL", PARENT_WORLD_WRITABLE);
+    let script = format!("{}fill() {{ {fill}; }}\n{take}", path_variables(lock_dir)?);
+    host.change(&script, Operation::short("take", &lock_dir.path))
         .await
         .map(drop)
 }
 
-pub(super) async fn let_go(host: &ShellHost, lock_dir: &Claim) -> Result<bool> {
+pub(super) async fn release(host: &ShellHost, lock_dir: &LockDir) -> Result<bool> {
     let script = format!(
         "{}rm -rf -- \"$w\"; [ -d \"$t/$c\" ] || {{ echo absent; exit 0; }}\n\
          mv -f -T -- \"$t/$c\" \"$w\" || exit 1\n\
          rmdir -- \"$t\" 2> /dev/null; rm -rf -- \"$w\" || exit 1\nsync_dir_of \"$t\" && echo removed",
-        places(lock_dir)?
+        path_variables(lock_dir)?
     );
-    let operation = Operation::moment("release", &lock_dir.path);
+    let operation = Operation::short("release", &lock_dir.path);
     let stdout = host.change(&script, operation).await?;
     Ok(stdout.starts_with(b"removed"))
 }
@@ -119,12 +120,12 @@ pub(super) async fn append(host: &ShellHost, path: &str, at: u64, bytes: &[u8]) 
          o=$( (cat >> \"$p\") 2>&1) || {{ regular \"$p\"; printf '%s\\n' \"$o\" >&2; exit 1; }}\n\
          touch -c -- \"$p\" && sync_file \"$p\" || exit 1\n\
          [ \"$(stat -c '%d %i' -- \"$p\" 2> /dev/null)\" = \"$i\" ] || {{ echo 'No such file' >&2; exit 1; }}",
-        word(path)?
+        quote_path(path)?
     );
-    let operation = Operation::moment("write", path);
-    host.change_with(&script, operation, Feed::Bytes(bytes))
+    let operation = Operation::short("write", path);
+    host.change_with_input(&script, operation, ScriptInput::Bytes(bytes))
         .await?
-        .success()
+        .into_stdout()
         .map(drop)
 }
 
@@ -134,16 +135,16 @@ mod tests {
 
     #[test]
     fn a_claim_is_drafted_beside_its_place() {
-        let lock_dir = |path: &str, owner: &str| Claim {
+        let lock_dir = |path: &str, owner: &str| LockDir {
             path: path.to_owned(),
-            by: owner.to_owned(),
+            owner: owner.to_owned(),
         };
         assert_eq!(
-            lock_dir("/a/db.session", "x").draft().unwrap(),
+            lock_dir("/a/db.session", "x").temp_path().unwrap(),
             "/a/.db.session.x.firstlight-tmp"
         );
         assert_eq!(
-            lock_dir("/db", "x").draft().unwrap(),
+            lock_dir("/db", "x").temp_path().unwrap(),
             "/.db.x.firstlight-tmp"
         );
         assert_eq!(lock_dir("/a/b", "x").file("f"), "/a/b/x/f");
@@ -154,7 +155,7 @@ mod tests {
             ("/a", ".."),
             ("/a", "b/c"),
         ] {
-            assert!(lock_dir(path, owner).draft().is_err(), "{path} {owner}");
+            assert!(lock_dir(path, owner).temp_path().is_err(), "{path} {owner}");
         }
     }
 }

@@ -7,8 +7,8 @@ use super::{
     runner::{Operation, ScriptOutput},
 };
 use crate::{
-    Attributes, Entry, FileKind, HostError, Result, Stat,
-    disk::{bytes_of, name_text, sort_by_name},
+    Attributes, HostError, PathKind, Result, Stat, TreeEntry,
+    disk::{escape_name, sort_by_name, total_file_size},
 };
 
 /// Maximum depth of a directory tree, as on this machine.
@@ -17,17 +17,17 @@ const DEPTH_MAX: usize = 65;
 const DIGESTS: &str = "digests";
 
 /// Output format of find: the metadata and the relative path of each file, both with a final NUL.
-const FIND: &str = r"-printf 'F %y %m %s %U %G %T@ %D %i %u\0%P\0'";
+const FIND_FORMAT: &str = r"-printf 'F %y %m %s %U %G %T@ %D %i %u\0%P\0'";
 /// The same output with stat, if find cannot print, with one process per file. `$0` is the starting path. Only
 /// files that disappear in the meantime are omitted.
-const STAT: &str = r#"-exec sh -c 'for f; do s=$(LC_ALL=C stat -c "S %f %s %u %g %Y %d %i %U" -- "$f" 2>&1) || case $s in *"No such file"*) continue;; *) printf "%s\n" "$s" >&2; exit 1;; esac; r=${f#"$0"}; printf "%s\0%s\0" "$s" "${r#/}"; done'"#;
+const STAT_FALLBACK: &str = r#"-exec sh -c 'for f; do s=$(LC_ALL=C stat -c "S %f %s %u %g %Y %d %i %U" -- "$f" 2>&1) || case $s in *"No such file"*) continue;; *) printf "%s\n" "$s" >&2; exit 1;; esac; r=${f#"$0"}; printf "%s\0%s\0" "$s" "${r#/}"; done'"#;
 
 /// Returns a script that prints the metadata of a path (a shell word) and of everything below it. `tests` are
 /// options of find. If the path itself is a link, it is not followed.
 pub(super) fn walk_script(path: &str, tests: &str) -> String {
     format!(
-        "p={path}; if find / -maxdepth 0 -printf '' > /dev/null 2>&1; then find \"$p\" {tests} {FIND}; \
-         else tool stat; find \"$p\" {tests} {STAT} \"$p\" {{}} +; fi"
+        "p={path}; if find / -maxdepth 0 -printf '' > /dev/null 2>&1; then find \"$p\" {tests} {FIND_FORMAT}; \
+         else tool stat; find \"$p\" {tests} {STAT_FALLBACK} \"$p\" {{}} +; fi"
     )
 }
 
@@ -64,7 +64,7 @@ pub(super) fn is_mount_point(stdout: &[u8]) -> bool {
     let text = String::from_utf8_lossy(stdout);
     let mut lines = text.lines();
     let path = lines.next().unwrap_or_default();
-    lines.any(|point| unescaped(point) == path.as_bytes())
+    lines.any(|point| unescape_octal(point) == path.as_bytes())
 }
 
 /// Returns the script for a path and everything below it, with digests if all files together have at most
@@ -90,9 +90,9 @@ pub(super) fn tree_script(path: &str, digested: u64) -> String {
 }
 
 /// Parses the records. One entry more than `limit` is enough, because that is an error for the caller.
-pub(super) fn read(bytes: &[u8], limit: usize) -> Result<Vec<Entry>, String> {
-    let mut records = bytes.split(|byte| *byte == 0).map(name_text);
-    let mut entries: Vec<Entry> = Vec::new();
+pub(super) fn parse_entries(bytes: &[u8], limit: usize) -> Result<Vec<TreeEntry>, String> {
+    let mut records = bytes.split(|byte| *byte == 0).map(escape_name);
+    let mut entries: Vec<TreeEntry> = Vec::new();
     while let (Some(record), Some(name)) = (records.next(), records.next()) {
         if record == DIGESTS {
             let mut digests = BTreeMap::new();
@@ -107,23 +107,24 @@ pub(super) fn read(bytes: &[u8], limit: usize) -> Result<Vec<Entry>, String> {
         if entries.len() > limit {
             break;
         }
-        let stat = stat(&record).ok_or_else(|| format!("its facts cannot be read: {record:?}"))?;
-        entries.push(Entry::new(name, stat));
+        let stat =
+            parse_record(&record).ok_or_else(|| format!("its facts cannot be read: {record:?}"))?;
+        entries.push(TreeEntry::new(name, stat));
     }
     Ok(entries)
 }
 
 /// Parses the metadata of one file in either format.
-fn stat(record: &str) -> Option<Stat> {
+fn parse_record(record: &str) -> Option<Stat> {
     let (kind, mode, rest) = match record.split_once(' ')? {
         ("F", rest) => {
             let (letter, rest) = rest.split_once(' ')?;
             let (mode, rest) = rest.split_once(' ')?;
             let kind = match letter {
-                "f" => FileKind::File,
-                "d" => FileKind::Directory,
-                "l" => FileKind::Link,
-                _ => FileKind::Other,
+                "f" => PathKind::File,
+                "d" => PathKind::Directory,
+                "l" => PathKind::Link,
+                _ => PathKind::Other,
             };
             (kind, u32::from_str_radix(mode, 8).ok()?, rest)
         }
@@ -132,10 +133,10 @@ fn stat(record: &str) -> Option<Stat> {
             let raw = u32::from_str_radix(raw, 16).ok()?;
             // The upper bits contain the type, see inode(7).
             let kind = match raw >> 12 {
-                0o10 => FileKind::File,
-                0o4 => FileKind::Directory,
-                0o12 => FileKind::Link,
-                _ => FileKind::Other,
+                0o10 => PathKind::File,
+                0o4 => PathKind::Directory,
+                0o12 => PathKind::Link,
+                _ => PathKind::Other,
             };
             (kind, raw & 0o7777, rest)
         }
@@ -155,14 +156,14 @@ fn stat(record: &str) -> Option<Stat> {
         },
         // busybox has no name for an unlisted user.
         owner: if owner == "UNKNOWN" { uid } else { owner }.to_owned(),
-        modified_ms: milliseconds(modified)?,
+        modified_ms: parse_time_ms(modified)?,
         device: device.parse().ok()?,
         inode: inode.parse().ok()?,
     })
 }
 
 /// Parses seconds with or without a fraction. Times before the epoch count as the epoch, as on this machine.
-fn milliseconds(text: &str) -> Option<i64> {
+fn parse_time_ms(text: &str) -> Option<i64> {
     let (seconds, fraction) = text.split_once('.').unwrap_or((text, ""));
     let seconds: i64 = seconds.parse().ok()?;
     let thousandths: String = fraction.chars().chain("000".chars()).take(3).collect();
@@ -170,7 +171,7 @@ fn milliseconds(text: &str) -> Option<i64> {
 }
 
 /// Decodes a path from the kernel's lists, where spaces and backslashes are octal numbers.
-fn unescaped(mut rest: &str) -> Vec<u8> {
+fn unescape_octal(mut rest: &str) -> Vec<u8> {
     let mut bytes = Vec::new();
     while let Some((before, after)) = rest.split_once('\\') {
         let decoded = after
@@ -185,30 +186,30 @@ fn unescaped(mut rest: &str) -> Vec<u8> {
 }
 
 /// Parses the output of [`walk_script`], up to a limit.
-fn parse_walk(output: &ScriptOutput, limit: usize) -> Result<Vec<Entry>> {
+fn parse_walk(output: &ScriptOutput, limit: usize) -> Result<Vec<TreeEntry>> {
     // Files that disappear in the meantime are skipped; find reports them and continues.
-    let vanished = String::from_utf8_lossy(&output.err)
+    let vanished = String::from_utf8_lossy(&output.stderr)
         .lines()
         .all(|line| line.contains("No such file"));
-    if output.code != 0 && (output.out.is_empty() || !vanished) {
-        return Err(output.failure());
+    if output.code != 0 && (output.stdout.is_empty() || !vanished) {
+        return Err(output.error());
     }
-    let mut entries =
-        read(&output.out, limit.saturating_add(1)).map_err(|why| output.operation.io(why))?;
+    let mut entries = parse_entries(&output.stdout, limit.saturating_add(1))
+        .map_err(|why| output.operation.io_error(why))?;
     sort_by_name(&mut entries);
     Ok(entries)
 }
 
-fn at_most(entries: Vec<Entry>, path: &str, limit: usize) -> Result<Vec<Entry>> {
+fn check_count(entries: Vec<TreeEntry>, path: &str, limit: usize) -> Result<Vec<TreeEntry>> {
     if entries.len() > limit {
-        return Err(HostError::too_many(path, limit));
+        return Err(HostError::too_many_entries(path, limit));
     }
     Ok(entries)
 }
 
 /// Parses the output of [`list_script`].
-pub(super) fn parse_list(output: &ScriptOutput, limit: usize) -> Result<Vec<Entry>> {
-    at_most(parse_walk(output, limit)?, output.operation.path, limit)
+pub(super) fn parse_list(output: &ScriptOutput, limit: usize) -> Result<Vec<TreeEntry>> {
+    check_count(parse_walk(output, limit)?, output.operation.path, limit)
 }
 
 /// Parses the output of [`tree_script`].
@@ -216,33 +217,33 @@ pub(super) fn parse_tree(
     output: &ScriptOutput,
     limit: usize,
     digest_limit: u64,
-) -> Result<Vec<Entry>> {
+) -> Result<Vec<TreeEntry>> {
     let path = output.operation.path;
     let mut entries = parse_walk(output, limit.saturating_add(1))?;
     // For a directory, only its contents are returned; for anything else, itself.
-    entries.retain(|entry| !(entry.name.is_empty() && entry.stat.kind == FileKind::Directory));
+    entries.retain(|entry| !(entry.name.is_empty() && entry.stat.kind == PathKind::Directory));
     if digest_limit > 0
-        && bytes_of(&entries) <= digest_limit
+        && total_file_size(&entries) <= digest_limit
         && let Some(entry) = entries
             .iter()
             .find(|entry| entry.is_file() && entry.sha256.is_none())
     {
         return Err(HostError::NotFound(format!("{path}/{}", entry.name)));
     }
-    at_most(entries, path, limit)
+    check_count(entries, path, limit)
 }
 
 /// Parses the output of [`stat_script`] for this path.
 pub(super) fn parse_stat(output: &ScriptOutput, path: &str) -> Result<Option<Stat>> {
-    let operation = Operation::moment("look at", path);
+    let operation = Operation::short("look at", path);
     if output.code != 0 {
-        return match operation.failure(output.code, &output.err) {
+        return match operation.exit_error(output.code, &output.stderr) {
             HostError::NotFound(_) => Ok(None),
             HostError::Io { why, .. } if why.contains("Not a directory") => Ok(None),
             error => Err(error),
         };
     }
-    let entries = read(&output.out, 1).map_err(|why| operation.io(why))?;
+    let entries = parse_entries(&output.stdout, 1).map_err(|why| operation.io_error(why))?;
     Ok(entries.into_iter().next().map(|entry| entry.stat))
 }
 
@@ -255,7 +256,7 @@ mod tests {
         let find = "F f 4640 12 1001 33 1700000000.1234567890 2049 77 the owner";
         let by_stat = "S 89a0 12 1001 33 1700000000 2049 77 the owner";
         let expected = Stat {
-            kind: FileKind::File,
+            kind: PathKind::File,
             len: 12,
             attributes: Attributes {
                 uid: 1001,
@@ -267,18 +268,18 @@ mod tests {
             device: 2049,
             inode: 77,
         };
-        assert_eq!(stat(find), Some(expected.clone()));
+        assert_eq!(parse_record(find), Some(expected.clone()));
         assert_eq!(
-            stat(by_stat).map(|parsed| parsed.kind),
-            Some(FileKind::File)
+            parse_record(by_stat).map(|parsed| parsed.kind),
+            Some(PathKind::File)
         );
         for (text, kind) in [
-            ("S 41ed", FileKind::Directory),
-            ("S a1ff", FileKind::Link),
-            ("S 1180", FileKind::Other),
+            ("S 41ed", PathKind::Directory),
+            ("S a1ff", PathKind::Link),
+            ("S 1180", PathKind::Other),
         ] {
             assert_eq!(
-                stat(&format!("{text} 1 0 0 1 1 1 root")).map(|parsed| parsed.kind),
+                parse_record(&format!("{text} 1 0 0 1 1 1 root")).map(|parsed| parsed.kind),
                 Some(kind),
                 "{text}"
             );
@@ -291,7 +292,7 @@ mod tests {
             "X f 644 1 1 1 1 1 1 a",
             "F f 644 -1 1 1 1 1 1 a",
         ] {
-            assert_eq!(stat(wrong), None, "{wrong}");
+            assert_eq!(parse_record(wrong), None, "{wrong}");
         }
     }
 }

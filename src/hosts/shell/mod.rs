@@ -26,6 +26,6 @@ mod runner;
 mod syntax;
 
 pub use host::ShellHost;
-pub use lock_dir::{Claim, OPEN_TO_ALL};
+pub use lock_dir::{LockDir, PARENT_WORLD_WRITABLE};
 pub(super) use mount_point::LOST_AND_FOUND;
-pub use mount_point::is_beside;
+pub use mount_point::is_aside_or_lost_found;

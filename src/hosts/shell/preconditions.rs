@@ -2,15 +2,15 @@
 
 use std::fmt::Write as _;
 
-use super::syntax::{MARK, NO_LONGER, argument, word};
-use crate::{Precondition, Result, processes::is_class, ssh};
+use super::syntax::{PRECONDITION_FAILED, SCRIPT_MARKER, quote_argument, quote_path};
+use crate::{Precondition, Result, processes::is_java_class, ssh};
 
 /// `nobody TEXT WORD CLASS` fails if a process has the text in its command line, twice in a row, because the
 /// first match may be somebody else's search for the same text. WORD is a part of the text without spaces, to
 /// preselect the processes. Our own scripts match too and are excluded later. The preselection therefore always finds
 /// something unless grep does not work, and then all processes are examined. That is also the case if grep
 /// stops at a NUL, like that of busybox: it would only find the script.
-const NOBODY: &str = r#"nobody() { none "$@" || { sleep 1; none "$@"; }; }
+const NO_PROCESS_TEST: &str = r#"nobody() { none "$@" || { sleep 1; none "$@"; }; }
 none() { [ -r /proc/1/stat ] || exit 92
 o=; ! printf 'a\000b' | grep -qF b || o=$(LC_ALL=C grep -lsF -e "$2" -e MARK -e READ_BACK /proc/[0-9]*/cmdline)
 [ -n "$o" ] || o=$(printf '%s\n' /proc/[0-9]*/cmdline)
@@ -22,13 +22,13 @@ if cut_off "$c" "$3" 2> /dev/null; then echo "the kernel shows only the beginnin
 /// `cut_off FILE CLASS` succeeds if a text may be in the missing part of a command line. If CLASS is not empty,
 /// the text is the name of a Java class, which can only follow in the command line of Java, and only if no
 /// other class is visible.
-const CUT_OFF: &str = r#"cut_off() { [ "$(wc -c < "$1")" -eq 4096 ] || return 1; [ -n "$2" ] || return 0; tr '\000' '\n' < "$1" | {
+const TRUNCATION_TEST: &str = r#"cut_off() { [ "$(wc -c < "$1")" -eq 4096 ] || return 1; [ -n "$2" ] || return 0; tr '\000' '\n' < "$1" | {
 IFS= read -r a; case ${a##*/} in *java* | jsvc) ;; *) exit 1;; esac
 while IFS= read -r a; do case $a in -cp | -classpath | --class-path | -p | --module-path | --add-modules) IFS= read -r a;; -*) ;; *.*) exit 1;; *) exit 0;; esac
 done; exit 0; }; }
 "#;
 /// `ended FILE` fails if the process in the pid file runs. A zombie has ended.
-const ENDED: &str = r#"ended() { [ -e "$1" ] || return 0; [ -r /proc/1/stat ] || exit 92; o=$(tr -d ' \t\r\n' < "$1"); case $o in '' | *[!0-9]*) return 1;; esac
+const PID_FILE_TEST: &str = r#"ended() { [ -e "$1" ] || return 0; [ -r /proc/1/stat ] || exit 92; o=$(tr -d ' \t\r\n' < "$1"); case $o in '' | *[!0-9]*) return 1;; esac
 a=; [ ! -d "/proc/$o" ] || IFS= read -r a 2> /dev/null < "/proc/$o/stat"; case ${a##*) } in '' | Z* | X*) ;; *) return 1;; esac; }
 "#;
 
@@ -40,18 +40,18 @@ pub(super) fn script(conditions: &[Precondition]) -> Result<String> {
         .iter()
         .any(|condition| matches!(condition, Precondition::NoProcessWith(_)))
     {
-        script.push_str(CUT_OFF);
+        script.push_str(TRUNCATION_TEST);
         script.push_str(
-            &NOBODY
-                .replace("MARK", MARK)
-                .replace("READ_BACK", &argument(ssh::READ_BACK)?),
+            &NO_PROCESS_TEST
+                .replace("MARK", SCRIPT_MARKER)
+                .replace("READ_BACK", &quote_argument(ssh::DECODE_AND_RUN)?),
         );
     }
     if conditions
         .iter()
-        .any(|condition| matches!(condition, Precondition::Ended(_)))
+        .any(|condition| matches!(condition, Precondition::ProcessEnded(_)))
     {
-        script.push_str(ENDED);
+        script.push_str(PID_FILE_TEST);
     }
     for condition in conditions {
         let so = match condition {
@@ -60,21 +60,29 @@ pub(super) fn script(conditions: &[Precondition]) -> Result<String> {
                     .split(' ')
                     .max_by_key(|part| part.len())
                     .unwrap_or_default();
-                let class = if is_class(text) { "class" } else { "''" };
-                format!("nobody {} {} {class}", argument(text)?, argument(longest)?)
+                let class = if is_java_class(text) { "class" } else { "''" };
+                format!(
+                    "nobody {} {} {class}",
+                    quote_argument(text)?,
+                    quote_argument(longest)?
+                )
             }
-            Precondition::Ended(path) => format!("ended {}", word(path)?),
-            Precondition::Holds(path, sha256) => {
-                let (path, sha256) = (word(path)?, word(&sha256.to_ascii_lowercase())?);
+            Precondition::ProcessEnded(path) => format!("ended {}", quote_path(path)?),
+            Precondition::HasDigest(path, sha256) => {
+                let (path, sha256) = (quote_path(path)?, quote_path(&sha256.to_ascii_lowercase())?);
                 format!("tool sha256sum; o=$(sha256sum < {path}) && [ \"${{o%% *}}\" = {sha256} ]")
             }
-            Precondition::There(path) => format!("[ -e {p} ] || [ -L {p} ]", p = word(path)?),
-            Precondition::Absent(path) => format!("[ ! -e {p} ] && [ ! -L {p} ]", p = word(path)?),
+            Precondition::Exists(path) => {
+                format!("[ -e {p} ] || [ -L {p} ]", p = quote_path(path)?)
+            }
+            Precondition::Absent(path) => {
+                format!("[ ! -e {p} ] && [ ! -L {p} ]", p = quote_path(path)?)
+            }
         };
-        let why = argument(&condition.to_string())?;
+        let why = quote_argument(&condition.to_string())?;
         let _ = writeln!(
             script,
-            "{{ {so}; }} || {{ printf '%s\\n' {why} >&2; exit {NO_LONGER}; }}"
+            "{{ {so}; }} || {{ printf '%s\\n' {why} >&2; exit {PRECONDITION_FAILED}; }}"
         );
     }
     Ok(script)
@@ -84,8 +92,8 @@ pub(super) fn script(conditions: &[Precondition]) -> Result<String> {
 mod tests {
     use std::{fs, process::Command};
 
-    use super::CUT_OFF;
-    use crate::processes::{from_stat, split_args};
+    use super::TRUNCATION_TEST;
+    use crate::processes::{parse_process, split_args};
 
     /// The script and `ProcessInfo` agree on the truncated command lines of an old kernel.
     #[test]
@@ -108,15 +116,19 @@ mod tests {
         ] {
             let shown_bytes = line.as_bytes().get(..4_096).unwrap();
             fs::write(&file, shown_bytes).unwrap();
-            let process = from_stat(
+            let process = parse_process(
                 7,
                 b"7 (java) S 1 7 7 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0 5 0",
                 split_args(shown_bytes, 0),
                 0,
             );
-            assert_eq!(process.unwrap().has(text).is_none(), may_be, "{text}");
+            assert_eq!(
+                process.unwrap().command_line_contains(text).is_none(),
+                may_be,
+                "{text}"
+            );
             let class = if text == service { "class" } else { "" };
-            let script = format!("{CUT_OFF}cut_off \"$1\" \"$2\"");
+            let script = format!("{TRUNCATION_TEST}cut_off \"$1\" \"$2\"");
             let status = Command::new("sh")
                 .args(["-c", &script, "sh"])
                 .arg(&file)

@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::syntax::MARK;
+use super::syntax::SCRIPT_MARKER;
 use crate::{
-    Proc,
-    bytes::{number, split_once},
+    ProcessInfo,
+    bytes::{parse_number, split_once},
     processes, ssh,
 };
 
@@ -25,14 +25,14 @@ exit 0"#;
 
 /// Parses the records, without our scripts, their sessions and the given sessions. `None` if process 1 is
 /// missing, because others may be hidden too.
-pub(super) fn read(bytes: &[u8], own_sessions: &BTreeSet<i32>) -> Option<Vec<Proc>> {
+pub(super) fn parse(bytes: &[u8], own_sessions: &BTreeSet<i32>) -> Option<Vec<ProcessInfo>> {
     let mut booted_ms = 0;
     let mut stats: BTreeMap<i32, &[u8]> = BTreeMap::new();
     let mut arguments: BTreeMap<i32, Vec<String>> = BTreeMap::new();
     for record in bytes.split(|byte| *byte == 0) {
         if let Some(text) = record.strip_prefix(b"boot:btime ") {
-            booted_ms = number(text).unwrap_or(0) * 1000;
-        } else if let Some((pid, file, content)) = parts(record) {
+            booted_ms = parse_number(text).unwrap_or(0) * 1000;
+        } else if let Some((pid, file, content)) = split_record(record) {
             match file {
                 b"stat" => drop(stats.insert(pid, content)),
                 b"cmdline" => {
@@ -49,10 +49,10 @@ pub(super) fn read(bytes: &[u8], own_sessions: &BTreeSet<i32>) -> Option<Vec<Pro
     if !stats.contains_key(&1) {
         return None;
     }
-    let mut all: Vec<Proc> = stats
+    let mut all: Vec<ProcessInfo> = stats
         .into_iter()
         .filter_map(|(pid, stat)| {
-            processes::from_stat(
+            processes::parse_process(
                 pid,
                 stat,
                 arguments.remove(&pid).unwrap_or_default(),
@@ -80,18 +80,18 @@ pub(super) fn read(bytes: &[u8], own_sessions: &BTreeSet<i32>) -> Option<Vec<Pro
 }
 
 /// Returns whether a process runs one of our scripts.
-fn is_script(process: &Proc) -> bool {
+fn is_script(process: &ProcessInfo) -> bool {
     process
         .args
         .iter()
-        .any(|argument| argument.contains(MARK) || argument.contains(ssh::READ_BACK))
+        .any(|argument| argument.contains(SCRIPT_MARKER) || argument.contains(ssh::DECODE_AND_RUN))
 }
 
 /// Splits `/proc/PID/FILE:CONTENT`.
-fn parts(record: &[u8]) -> Option<(i32, &[u8], &[u8])> {
+fn split_record(record: &[u8]) -> Option<(i32, &[u8], &[u8])> {
     let (pid, rest) = split_once(record.strip_prefix(b"/proc/")?, "/")?;
     let (file, content) = split_once(rest, ":")?;
-    Some((number(pid)?, file, content))
+    Some((parse_number(pid)?, file, content))
 }
 
 #[cfg(test)]
@@ -126,7 +126,7 @@ mod tests {
             // Started in the foreground by somebody who is gone.
             (50, 1, 50, "java service"),
         ]);
-        let processes = read(text.as_bytes(), &BTreeSet::from([40])).unwrap();
+        let processes = parse(text.as_bytes(), &BTreeSet::from([40])).unwrap();
         assert_eq!(
             processes
                 .iter()
@@ -135,7 +135,7 @@ mod tests {
             [1, 10, 50]
         );
         assert_eq!(
-            read(
+            parse(
                 table(&[(10, 1, 10, "java service")]).as_bytes(),
                 &BTreeSet::new()
             ),

@@ -2,131 +2,133 @@
 
 use std::time::Duration;
 
-use super::{master::OPEN_MAX, route::Route};
-use crate::{End, Ran, clean};
+use super::{master::CONNECT_TIMEOUT, route::Route};
+use crate::{ProgramEnd, RunResult, clean};
 
 /// Printed instead of opening a new connection, if only the existing one may be used.
 pub const NO_MASTER: &str = "firstlight: no master";
 /// Maximum number of quoted characters of ssh's messages.
-const WORDS_MAX: usize = 300;
+const MESSAGE_CHARS_MAX: usize = 300;
 /// Time before an unreachable host is tried again, because every step checks every few seconds.
-const AGAIN_AFTER: Duration = Duration::from_secs(5);
+const RETRY_DELAY: Duration = Duration::from_secs(5);
 /// Time before a login is tried again after the host refused it. Servers lock out an address with too many refused
 /// logins: OpenSSH 9.8 after three within 15 seconds, fail2ban after five within ten minutes.
-const LOGIN_AGAIN_AFTER: Duration = Duration::from_mins(3);
+const LOGIN_RETRY_DELAY: Duration = Duration::from_mins(3);
 
 /// Why a connection could not be opened.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Trouble {
+pub enum SshErrorKind {
     /// The host's key is unknown. A user can check and accept it.
     UnknownKey,
     /// The host's key has changed. The user is not asked.
     ChangedKey,
     /// None of the available keys was accepted. A user can enter a password.
-    Login,
+    LoginRefused,
     /// The connection was closed before the host identified itself: the host has too many logins, or a program on
     /// the way could not log in. Clients since 9.5 print no message then.
-    Way,
+    ClosedEarly,
     /// The host did not log in within the time. A user may have to confirm the login elsewhere.
-    NoAnswer,
+    TimedOut,
     /// Any other reason: unknown name, no route, connection refused.
     Other,
 }
 
-impl Trouble {
+impl SshErrorKind {
     /// Returns whether a user at the terminal may be able to connect.
     pub fn needs_user(self) -> bool {
         matches!(
             self,
-            Self::UnknownKey | Self::Login | Self::Way | Self::NoAnswer
+            Self::UnknownKey | Self::LoginRefused | Self::ClosedEarly | Self::TimedOut
         )
     }
 
     /// Returns the time before the next attempt without a user.
-    pub fn again_after(self) -> Duration {
-        if self == Self::Login {
-            LOGIN_AGAIN_AFTER
+    pub fn retry_delay(self) -> Duration {
+        if self == Self::LoginRefused {
+            LOGIN_RETRY_DELAY
         } else {
-            AGAIN_AFTER
+            RETRY_DELAY
         }
     }
 }
 
 /// Interprets the messages of ssh.
-fn trouble(stderr: &[u8]) -> Trouble {
+fn classify(stderr: &[u8]) -> SshErrorKind {
     let text = String::from_utf8_lossy(stderr);
     if text.contains("IDENTIFICATION HAS CHANGED")
         || text.contains("has changed and you have requested strict")
     {
-        Trouble::ChangedKey
+        SshErrorKind::ChangedKey
     } else if text.contains("Host key verification failed") {
-        Trouble::UnknownKey
-    } else if text.contains("Permission denied (") || too_many_keys(stderr) {
-        Trouble::Login
+        SshErrorKind::UnknownKey
+    } else if text.contains("Permission denied (") || offered_too_many_keys(stderr) {
+        SshErrorKind::LoginRefused
     } else if text.contains("kex_exchange_identification")
         || text.contains("UNKNOWN port 65535")
         || text.trim().is_empty()
     {
-        Trouble::Way
+        SshErrorKind::ClosedEarly
     } else {
-        Trouble::Other
+        SshErrorKind::Other
     }
 }
 
 /// Explains why a connection was not opened, and what to do. `manual_command` is the equivalent for a user.
 pub fn explain(
-    result: &Ran,
+    result: &RunResult,
     to: &str,
     manual_command: &str,
     route: &Route,
     jump_host: Option<&str>,
-) -> (Trouble, String) {
-    let messages = words(&result.stderr);
+) -> (SshErrorKind, String) {
+    let messages = last_messages(&result.stderr);
     let in_brackets = in_brackets(&messages);
-    if result.end == End::TimedOut {
+    if result.end == ProgramEnd::TimedOut {
         // Without a terminal, a request for a second factor looks like this.
         return (
-            Trouble::NoAnswer,
-            format!("{to} did not log in within {OPEN_MAX:?}"),
+            SshErrorKind::TimedOut,
+            format!("{to} did not log in within {CONNECT_TIMEOUT:?}"),
         );
     }
-    let trouble = trouble(&result.stderr);
+    let trouble = classify(&result.stderr);
     // ssh hides the message of the jump host.
-    if let Some(jump_host) = jump_host.filter(|_| trouble == Trouble::Way) {
+    if let Some(jump_host) = jump_host.filter(|_| trouble == SshErrorKind::ClosedEarly) {
         let server = &route.server;
         let why = format!(
             "the jump host {jump_host} cannot connect to {to} ({server}). {to} is down, or {jump_host} does not \
              allow forwarding (`AllowTcpForwarding` in its sshd_config)"
         );
-        return (Trouble::Other, why);
+        return (SshErrorKind::Other, why);
     }
     let why = match trouble {
-        Trouble::UnknownKey => format!(
+        SshErrorKind::UnknownKey => format!(
             "the host key of {to} is unknown on this machine, and was not accepted. At a terminal, Firstlight \
              shows the key and asks you before the session starts; `{manual_command}` asks too"
         ),
-        Trouble::ChangedKey => format!(
+        SshErrorKind::ChangedKey => format!(
             "the host key of {to} has changed: the host was reinstalled, or someone intercepts the connection. \
              The key was not accepted. Compare it with `ssh-keygen -lf` of the host's own key file. If it is \
              right, remove the old one with `ssh-keygen -R` ({messages})"
         ),
-        Trouble::Login if too_many_keys(&result.stderr) => format!(
+        SshErrorKind::LoginRefused if offered_too_many_keys(&result.stderr) => format!(
             "ssh offered too many keys, and {to} closed the connection before the right one ({messages}). Set that \
              key for {to} in ~/.ssh/config, with `IdentityFile` and `IdentitiesOnly yes`"
         ),
-        Trouble::Login => format!(
+        SshErrorKind::LoginRefused => format!(
             "none of your keys can log in to {to} ({messages}). Load one with `ssh-add`, or start or resume the \
              session at a terminal, where you can type a password before it starts"
         ),
-        Trouble::Way if route.program => format!(
+        SshErrorKind::ClosedEarly if route.uses_proxy_command => format!(
             "the connection to {to} ended before {to} identified itself{in_brackets}. Its ProxyCommand may need a \
              password or another key. At a terminal, ssh asks, and shows the cause; so does `{manual_command}`"
         ),
-        Trouble::Way => format!(
+        SshErrorKind::ClosedEarly => format!(
             "{to} closed the connection before it identified itself{in_brackets}. It may block this machine after \
              refused logins, or have too many logins. Wait a minute, then try `{manual_command}`"
         ),
-        Trouble::Other | Trouble::NoAnswer => format!("{to} cannot be reached: {messages}"),
+        SshErrorKind::Other | SshErrorKind::TimedOut => {
+            format!("{to} cannot be reached: {messages}")
+        }
     };
     (trouble, why)
 }
@@ -141,14 +143,14 @@ pub fn in_brackets(messages: &str) -> String {
 }
 
 /// Returns whether the host accepts no more keys, so that another key would not help.
-fn too_many_keys(stderr: &[u8]) -> bool {
+fn offered_too_many_keys(stderr: &[u8]) -> bool {
     String::from_utf8_lossy(stderr)
         .to_ascii_lowercase()
         .contains("too many authentication failures")
 }
 
 /// Returns the last useful messages of ssh in one line.
-pub fn words(stderr: &[u8]) -> String {
+pub fn last_messages(stderr: &[u8]) -> String {
     let lines = clean::lines(stderr, usize::MAX);
     let is_useful =
         |line: &&String| line.chars().any(char::is_alphanumeric) && !line.contains(NO_MASTER);
@@ -161,7 +163,7 @@ pub fn words(stderr: &[u8]) -> String {
         .collect();
     last_lines.reverse();
     let text = last_lines.join("; ");
-    match text.char_indices().nth(WORDS_MAX) {
+    match text.char_indices().nth(MESSAGE_CHARS_MAX) {
         Some((at, _)) => format!("{}\u{2026}", text.get(..at).unwrap_or_default()),
         None => text,
     }
@@ -201,32 +203,32 @@ mod tests {
         for (stderr, expected) in [
             (
                 "No ED25519 host key is known for a and you have requested strict checking.\r\nHost key verification failed.\r\n",
-                Trouble::UnknownKey,
+                SshErrorKind::UnknownKey,
             ),
             (
                 "@ WARNING: REMOTE HOST IDENTIFICATION HAS CHANGED! @\nHost key verification failed.\n",
-                Trouble::ChangedKey,
+                SshErrorKind::ChangedKey,
             ),
             (
                 "me@a: Permission denied (publickey,password).\n",
-                Trouble::Login,
+                SshErrorKind::LoginRefused,
             ),
             (
                 "Received disconnect from a port 22:2: Too many authentication failures\r\n",
-                Trouble::Login,
+                SshErrorKind::LoginRefused,
             ),
             (
                 "kex_exchange_identification: Connection closed by remote host\n",
-                Trouble::Way,
+                SshErrorKind::ClosedEarly,
             ),
             (
                 "ssh: connect to host a port 22: Connection refused\n",
-                Trouble::Other,
+                SshErrorKind::Other,
             ),
-            ("bash: /x: Permission denied\n", Trouble::Other),
-            ("", Trouble::Way),
+            ("bash: /x: Permission denied\n", SshErrorKind::Other),
+            ("", SshErrorKind::ClosedEarly),
         ] {
-            assert_eq!(trouble(stderr.as_bytes()), expected, "{stderr}");
+            assert_eq!(classify(stderr.as_bytes()), expected, "{stderr}");
         }
     }
 
@@ -260,7 +262,10 @@ mod tests {
 
     #[test]
     fn words_are_short_and_clean() {
-        assert_eq!(words(b"@@@@\nssh: no way\x1b[31m\r\n\n"), "ssh: no way");
-        assert!(words(&[b'x'; 10_000]).chars().count() < 400);
+        assert_eq!(
+            last_messages(b"@@@@\nssh: no way\x1b[31m\r\n\n"),
+            "ssh: no way"
+        );
+        assert!(last_messages(&[b'x'; 10_000]).chars().count() < 400);
     }
 }

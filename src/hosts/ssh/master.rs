@@ -25,36 +25,38 @@ use tokio::{
 
 use super::{
     control::{self, ControlDir},
-    diagnostics::{self, NO_MASTER, Trouble},
+    diagnostics::{self, NO_MASTER, SshErrorKind},
     mux_client::{self, SessionEnd},
-    pool::JumpHosts,
+    pool::MasterPool,
     route::{self, Destination, Route},
-    session::Session,
+    session::SshSession,
 };
-use crate::{End, HostError, Quiet, Ran, Result, Run, Stop, child, lock};
+use crate::{
+    DiscardOutput, HostError, ProgramEnd, Result, Run, RunResult, StopSignal, child, lock,
+};
 
 /// Longest time to connect without a user.
-pub(super) const OPEN_MAX: Duration = Duration::from_secs(30);
+pub(super) const CONNECT_TIMEOUT: Duration = Duration::from_secs(30);
 /// Longest time for a user who enters a password or compares a fingerprint.
-const PERSON_MAX: Duration = Duration::from_mins(5);
+const INTERACTIVE_TIMEOUT: Duration = Duration::from_mins(5);
 /// Longest time for a request to ssh's own process on this machine.
-const CONTROL_MAX: Duration = Duration::from_secs(5);
+const CONTROL_TIMEOUT: Duration = Duration::from_secs(5);
 /// Longest time for an empty command over a working connection.
-const PROBE_MAX: Duration = Duration::from_secs(8);
+const PROBE_TIMEOUT: Duration = Duration::from_secs(8);
 /// Waiting times before a login is repeated that the server did not even begin, in milliseconds, because others may
 /// use up its limit of simultaneous logins (`MaxStartups`).
-const TOO_MANY_AGAIN_AFTER_MS: [u64; 3] = [500, 1500, 3000];
+const LOGIN_RETRY_DELAYS_MS: [u64; 3] = [500, 1500, 3000];
 /// Maximum number of parallel commands on one host. Servers allow ten per connection (`MaxSessions`), and the
 /// connection test needs one.
 const SESSIONS_MAX: usize = 8;
 /// Maximum number of additional connections to one host.
-const MORE_MAX: usize = SESSIONS_MAX - 1;
+const EXTRA_LINKS_MAX: usize = SESSIONS_MAX - 1;
 /// Waiting times before a refused command is sent again, in milliseconds, because the server may notice the end
 /// of earlier commands late.
-const AGAIN_AFTER_MS: [u64; 6] = [50, 200, 500, 1000, 2000, 4000];
+const SESSION_RETRY_DELAYS_MS: [u64; 6] = [50, 200, 500, 1000, 2000, 4000];
 /// Options for every call of ssh. It uses the engineer's keys, agents, jump hosts and known hosts, never accepts an
 /// unknown key, and runs only commands.
-const ALWAYS: &[&str] = &[
+const COMMON_OPTIONS: &[&str] = &[
     "-T",
     "-oClearAllForwardings=yes",
     "-oForwardAgent=no",
@@ -67,18 +69,18 @@ const ALWAYS: &[&str] = &[
 ];
 /// Disables a remote command from the engineer's configuration. Clients before 7.6 do not know this option and
 /// refuse it.
-const NO_COMMAND: &str = "-oRemoteCommand=none";
+const NO_REMOTE_COMMAND: &str = "-oRemoteCommand=none";
 /// Disables all questions.
 const BATCH: &str = "-oBatchMode=yes";
 /// Options if there is no user.
-const QUIETLY: &[&str] = &[BATCH, "-oStrictHostKeyChecking=yes", "-oLogLevel=ERROR"];
+const BATCH_OPTIONS: &[&str] = &[BATCH, "-oStrictHostKeyChecking=yes", "-oLogLevel=ERROR"];
 /// Options that make ssh hold a connection. It ends after this time without a command, so that it does not
 /// outlive this process for long.
-const AS_MASTER: &[&str] = &["-M", "-N", "-f", "-oControlPersist=15m"];
+const MASTER_OPTIONS: &[&str] = &["-M", "-N", "-f", "-oControlPersist=15m"];
 
 /// Settings and state that all connections share.
 #[derive(Debug)]
-pub struct Shared {
+pub struct SshContext {
     /// The exec stub for child processes.
     pub stub: PathBuf,
     /// A configuration file to use instead of the engineer's own.
@@ -86,30 +88,32 @@ pub struct Shared {
     /// The directory for sockets.
     pub control: ControlDir,
     /// Limits how many scripts can start at the same time on all hosts together, because each needs a login.
-    pub beginnings: Arc<Semaphore>,
+    pub start_permits: Arc<Semaphore>,
     /// Whether this machine's ssh supports [`NO_REMOTE_COMMAND`]; tested before the first connection.
-    pub knows_no_command: OnceCell<bool>,
+    pub supports_remote_command: OnceCell<bool>,
     /// The connections to all hosts and jump hosts.
-    pub jump_hosts: JumpHosts,
+    pub pool: MasterPool,
 }
 
-impl Shared {
+impl SshContext {
     /// Runs ssh on this machine, without a terminal.
-    async fn ssh(&self, argv: &[&str], time_limit: Duration) -> Result<Ran> {
+    async fn ssh(&self, argv: &[&str], time_limit: Duration) -> Result<RunResult> {
         child::run(
             &self.stub,
-            &Run::of(argv, time_limit),
-            &Quiet,
-            &Stop::never(),
+            &Run::from_args(argv, time_limit),
+            &DiscardOutput,
+            &StopSignal::never(),
         )
         .await
     }
 
     /// Detects which options ssh supports. With `-V`, it reports an unknown option before it prints its version.
-    async fn ask_client(&self) {
-        self.knows_no_command
+    async fn detect_client_features(&self) {
+        self.supports_remote_command
             .get_or_init(async || {
-                let result = self.ssh(&["ssh", NO_COMMAND, "-V"], CONTROL_MAX).await;
+                let result = self
+                    .ssh(&["ssh", NO_REMOTE_COMMAND, "-V"], CONTROL_TIMEOUT)
+                    .await;
                 !result.is_ok_and(|result| {
                     String::from_utf8_lossy(&result.stderr)
                         .to_ascii_lowercase()
@@ -122,27 +126,27 @@ impl Shared {
 
 /// Whether a user can be asked while a connection is opened.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Person {
+pub enum LoginMode {
     /// A user is at this process's terminal.
-    AtTheTerminal,
+    Interactive,
     /// There is no user.
-    Away,
+    Batch,
 }
 
 /// Why a connection could not be opened.
 #[derive(Debug, Clone)]
-pub struct NotOpened {
-    pub trouble: Trouble,
+pub struct SshConnectError {
+    pub kind: SshErrorKind,
     /// A sentence with the reason and what to do.
     pub why: String,
     /// The jump host that is the reason, if it is not the host itself.
-    pub jump_host: Option<Arc<Master>>,
+    pub jump_host: Option<Arc<SshMaster>>,
 }
 
-impl NotOpened {
-    fn new(trouble: Trouble, why: impl Display) -> Self {
+impl SshConnectError {
+    fn new(trouble: SshErrorKind, why: impl Display) -> Self {
         Self {
-            trouble,
+            kind: trouble,
             why: why.to_string(),
             jump_host: None,
         }
@@ -151,8 +155,8 @@ impl NotOpened {
 
 /// The connection to one destination.
 #[derive(Debug)]
-pub struct Master {
-    shared: Arc<Shared>,
+pub struct SshMaster {
+    shared: Arc<SshContext>,
     pub(super) destination: Destination,
     /// Distinguishes the sockets of the hosts.
     number: usize,
@@ -160,67 +164,67 @@ pub struct Master {
     route: OnceCell<Route>,
     /// The jump host on this route.
     jump_host: OnceCell<Option<Arc<Self>>>,
-    state: Mutex<State>,
-    pub(super) sessions: Arc<Semaphore>,
+    state: Mutex<LinkState>,
+    pub(super) session_permits: Arc<Semaphore>,
     /// A shell that has run a script and can run another one. It does not count as a running command.
-    waiting: std::sync::Mutex<Option<Waiting>>,
+    idle_shell: std::sync::Mutex<Option<IdleShell>>,
 }
 
 /// A shell that waits for a script.
 #[derive(Debug)]
-pub(super) struct Waiting {
+pub(super) struct IdleShell {
     /// Its user, if it is not the login user.
     pub sudo: Option<String>,
     /// The runtime that drives the session; other runtimes cannot use it.
     pub runtime: Id,
-    pub session: Session,
+    pub session: SshSession,
 }
 
 #[derive(Debug, Default)]
-struct State {
-    up: Option<Link>,
+struct LinkState {
+    primary: Option<SshLink>,
     /// Additional connections, if the server allows fewer parallel commands per connection (`MaxSessions`) than
     /// needed.
-    more: Vec<Link>,
+    extra: Vec<SshLink>,
     /// Another connection is not possible. It is not tried repeatedly, because servers could mistake that for an
     /// attack.
-    no_more: bool,
-    opened: u32,
-    failed: Option<(Instant, NotOpened)>,
+    extra_refused: bool,
+    sockets_created: u32,
+    last_failure: Option<(Instant, SshConnectError)>,
     /// Keeps the connection to a jump host open while no other connection uses it, because only the user may be
     /// able to log in again.
-    kept_open: Option<std::os::unix::net::UnixStream>,
+    keep_alive: Option<std::os::unix::net::UnixStream>,
 }
 
-impl State {
+impl LinkState {
     /// Removes and returns all connections.
-    fn all(&mut self) -> Vec<Link> {
-        self.up
+    fn take_all(&mut self) -> Vec<SshLink> {
+        self.primary
             .take()
             .into_iter()
-            .chain(self.more.drain(..))
+            .chain(self.extra.drain(..))
             .collect()
     }
 }
 
 /// A connection that worked when it was last tested.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Link {
+pub struct SshLink {
     socket: PathBuf,
     pid: i32,
 }
 
-impl Link {
+impl SshLink {
     /// Returns whether the process that holds the connection still runs.
-    fn lives(&self) -> bool {
+    fn is_alive(&self) -> bool {
         // Its title contains the socket. A zombie has no title.
         let title = std::fs::read(format!("/proc/{}/cmdline", self.pid)).unwrap_or_default();
         let socket = self.socket.as_os_str().as_encoded_bytes();
         memchr::memmem::find(&title, socket).is_some() && self.socket.exists()
     }
 
-    fn end(&self) {
-        if self.lives()
+    fn kill(&self) {
+        if self.is_alive()
             && let Some(pid) = Pid::from_raw(self.pid)
         {
             // A hanging process ignores other signals.
@@ -230,9 +234,9 @@ impl Link {
     }
 }
 
-impl Master {
+impl SshMaster {
     /// Creates the connection to a destination; it is opened when it is first needed.
-    pub(super) fn new(shared: Arc<Shared>, destination: Destination, number: usize) -> Self {
+    pub(super) fn new(shared: Arc<SshContext>, destination: Destination, number: usize) -> Self {
         Self {
             shared,
             destination,
@@ -240,8 +244,8 @@ impl Master {
             route: OnceCell::new(),
             jump_host: OnceCell::new(),
             state: Mutex::default(),
-            sessions: Arc::new(Semaphore::new(SESSIONS_MAX)),
-            waiting: std::sync::Mutex::default(),
+            session_permits: Arc::new(Semaphore::new(SESSIONS_MAX)),
+            idle_shell: std::sync::Mutex::default(),
         }
     }
 
@@ -259,31 +263,31 @@ impl Master {
     }
 
     /// Waits until another script may start.
-    pub(super) async fn beginning(&self) -> Option<OwnedSemaphorePermit> {
-        Arc::clone(&self.shared.beginnings)
+    pub(super) async fn acquire_start_permit(&self) -> Option<OwnedSemaphorePermit> {
+        Arc::clone(&self.shared.start_permits)
             .acquire_owned()
             .await
             .ok()
     }
 
     /// Returns a working connection, and opens one without asking the user if necessary.
-    pub async fn link(&self) -> Result<Link> {
-        self.open(Person::Away)
+    pub async fn link(&self) -> Result<SshLink> {
+        self.open(LoginMode::Batch)
             .await
-            .map_err(|error| HostError::NotReached { why: error.why })
+            .map_err(|error| HostError::Unreachable { why: error.why })
     }
 
     /// Returns a working connection, and a stream to its control socket.
-    pub(super) async fn asked(&self) -> Result<(Link, UnixStream)> {
+    pub(super) async fn connect_socket(&self) -> Result<(SshLink, UnixStream)> {
         let link = self.link().await?;
         if let Ok(master) = UnixStream::connect(&link.socket).await {
             return Ok((link, master));
         }
         // The connection has just ended, and nothing was requested over it.
-        self.give_up(&link).await;
+        self.discard_link(&link).await;
         let link = self.link().await?;
         let master = UnixStream::connect(&link.socket).await.map_err(|error| {
-            HostError::not_reached(format!(
+            HostError::unreachable(format!(
                 "the connection to {} accepts no commands: {error}",
                 self.to()
             ))
@@ -292,15 +296,15 @@ impl Master {
     }
 
     /// Runs a command over the connection `link`, or over another one if the server refuses it there.
-    pub(super) async fn carry(
+    pub(super) async fn run_command(
         master: Weak<Self>,
-        link: &std::sync::Mutex<Link>,
+        link: &std::sync::Mutex<SshLink>,
         mut stream: UnixStream,
         command: &str,
         pipes: [OwnedFd; 3],
     ) -> SessionEnd {
         let mut pipes = Some(pipes);
-        let mut delays = AGAIN_AFTER_MS.into_iter();
+        let mut delays = SESSION_RETRY_DELAYS_MS.into_iter();
         loop {
             let session_end = mux_client::run(stream, command, &mut pipes).await;
             let Some(master) = master
@@ -310,10 +314,10 @@ impl Master {
                 return session_end;
             };
             // The idle shell may occupy the last session.
-            let freed = master.waiting().take().is_some();
-            let may_open = !freed && delays.len() < AGAIN_AFTER_MS.len();
+            let freed = master.idle_shell().take().is_some();
+            let may_open = !freed && delays.len() < SESSION_RETRY_DELAYS_MS.len();
             let current = lock(link).clone();
-            let next = match master.further(&current, may_open).await {
+            let next = match master.next_link(&current, may_open).await {
                 Some(next) => next,
                 None => {
                     let Some(wait) = delays.next() else {
@@ -335,143 +339,154 @@ impl Master {
     }
 
     /// Returns the slot of the idle shell.
-    pub(super) fn waiting(&self) -> std::sync::MutexGuard<'_, Option<Waiting>> {
-        lock(&self.waiting)
+    pub(super) fn idle_shell(&self) -> std::sync::MutexGuard<'_, Option<IdleShell>> {
+        lock(&self.idle_shell)
     }
 
     /// Returns the connection after this one, and may open another one after the last.
-    async fn further(&self, link: &Link, may_open: bool) -> Option<Link> {
+    async fn next_link(&self, link: &SshLink, may_open: bool) -> Option<SshLink> {
         let mut state = self.state.lock().await;
         state
-            .more
-            .extract_if(.., |link| !link.lives())
-            .for_each(|link| link.end());
+            .extra
+            .extract_if(.., |link| !link.is_alive())
+            .for_each(|link| link.kill());
         let index = state
-            .more
+            .extra
             .iter()
             .position(|other| other == link)
             .map_or(0, |index| index + 1);
-        if let Some(next) = state.more.get(index) {
+        if let Some(next) = state.extra.get(index) {
             return Some(next.clone());
         }
-        if !may_open || state.more.len() >= MORE_MAX || state.no_more {
+        if !may_open || state.extra.len() >= EXTRA_LINKS_MAX || state.extra_refused {
             return None;
         }
         let socket = self.next_socket(&mut state).ok()?;
-        let opened = self.open_at(socket, Person::Away).await;
-        state.no_more = opened.is_err();
-        state.more.extend(opened.clone().ok());
+        let opened = self.open_at(socket, LoginMode::Batch).await;
+        state.extra_refused = opened.is_err();
+        state.extra.extend(opened.clone().ok());
         opened.ok()
     }
 
     /// Ends a useless connection with all its commands; the next command opens another one.
-    async fn give_up(&self, link: &Link) {
+    async fn discard_link(&self, link: &SshLink) {
         let mut state = self.state.lock().await;
-        state.up.take_if(|up| up == link);
-        state.more.retain(|other| other != link);
-        link.end();
+        state.primary.take_if(|up| up == link);
+        state.extra.retain(|other| other != link);
+        link.kill();
     }
 
     /// Returns whether the connection is open.
     pub async fn is_open(&self) -> bool {
-        self.state.lock().await.up.as_ref().is_some_and(Link::lives)
+        self.state
+            .lock()
+            .await
+            .primary
+            .as_ref()
+            .is_some_and(SshLink::is_alive)
     }
 
     /// Opens the connection, unless it is already open.
-    pub async fn open(&self, interaction: Person) -> Result<Link, NotOpened> {
+    pub async fn open(&self, interaction: LoginMode) -> Result<SshLink, SshConnectError> {
         let mut state = self.state.lock().await;
-        if let Some(link) = state.up.take_if(|link| !link.lives()) {
-            link.end();
+        if let Some(link) = state.primary.take_if(|link| !link.is_alive()) {
+            link.kill();
         }
-        if let Some(link) = &state.up {
+        if let Some(link) = &state.primary {
             return Ok(link.clone());
         }
-        if interaction == Person::Away
-            && let Some((failed_at, error)) = &state.failed
-            && failed_at.elapsed() < error.trouble.again_after()
+        if interaction == LoginMode::Batch
+            && let Some((failed_at, error)) = &state.last_failure
+            && failed_at.elapsed() < error.kind.retry_delay()
         {
             return Err(error.clone());
         }
         let opened = match self.next_socket(&mut state) {
             Ok(socket) => self.open_at(socket, interaction).await,
-            Err(error) => Err(NotOpened::new(Trouble::Other, error)),
+            Err(error) => Err(SshConnectError::new(SshErrorKind::Other, error)),
         };
         match &opened {
             Ok(link) => {
-                (state.up, state.failed, state.kept_open) = (Some(link.clone()), None, None);
+                (state.primary, state.last_failure, state.keep_alive) =
+                    (Some(link.clone()), None, None);
             }
             // The jump host remembers its own errors.
             Err(error) if error.jump_host.is_some() => {}
-            Err(error) => state.failed = Some((Instant::now(), error.clone())),
+            Err(error) => state.last_failure = Some((Instant::now(), error.clone())),
         }
         opened
     }
 
-    fn next_socket(&self, state: &mut State) -> Result<PathBuf> {
-        state.opened += 1;
+    fn next_socket(&self, state: &mut LinkState) -> Result<PathBuf> {
+        state.sockets_created += 1;
         self.shared
             .control
-            .socket(&format!("{}-{}", self.number, state.opened))
+            .socket(&format!("{}-{}", self.number, state.sockets_created))
     }
 
-    async fn open_at(&self, socket: PathBuf, interaction: Person) -> Result<Link, NotOpened> {
-        self.shared.ask_client().await;
+    async fn open_at(
+        &self,
+        socket: PathBuf,
+        interaction: LoginMode,
+    ) -> Result<SshLink, SshConnectError> {
+        self.shared.detect_client_features().await;
         let (route, jump_host) = (self.route().await, self.jump_host().await);
         let through = match &jump_host {
             Some(jump_host) => {
-                let proxy_option = Box::pin(jump_host.passage(route.relay.as_deref())).await;
-                proxy_option.map_err(|error| jump_host.is_why(error))?
+                let proxy_option = Box::pin(jump_host.proxy_option(route.relay.as_deref())).await;
+                proxy_option.map_err(|error| jump_host.as_cause_of(error))?
             }
             None => None,
         };
         let through: Vec<_> = through.as_deref().into_iter().collect();
-        let _permit = self.shared.jump_hosts.turn(&route.server).await;
+        let _permit = self.shared.pool.acquire_login_permit(&route.server).await;
         let path = socket.display().to_string();
         match interaction {
-            Person::Away => {
-                let options = [&through, AS_MASTER, QUIETLY, &["-S", &path]].concat();
-                let mut delays = TOO_MANY_AGAIN_AFTER_MS.into_iter();
+            LoginMode::Batch => {
+                let options = [&through, MASTER_OPTIONS, BATCH_OPTIONS, &["-S", &path]].concat();
+                let mut delays = LOGIN_RETRY_DELAYS_MS.into_iter();
                 loop {
-                    let result = self.ssh(&options, OPEN_MAX).await;
-                    let result = result.map_err(|error| NotOpened::new(Trouble::Other, error))?;
-                    if result.end == End::Exited(0) {
+                    let result = self.ssh(&options, CONNECT_TIMEOUT).await;
+                    let result =
+                        result.map_err(|error| SshConnectError::new(SshErrorKind::Other, error))?;
+                    if result.end == ProgramEnd::Exited(0) {
                         break;
                     }
                     let jump_host = jump_host.as_deref().map(Self::to);
                     let (trouble, why) = diagnostics::explain(
                         &result,
                         self.to(),
-                        &self.by_hand(),
+                        &self.manual_command(),
                         &route,
                         jump_host,
                     );
-                    let error = NotOpened::new(trouble, why);
+                    let error = SshConnectError::new(trouble, why);
                     // Another program on the way may have logged in somewhere, and been refused.
-                    let wait = delays
-                        .next()
-                        .filter(|_| error.trouble == Trouble::Way && !route.program);
+                    let wait = delays.next().filter(|_| {
+                        error.kind == SshErrorKind::ClosedEarly && !route.uses_proxy_command
+                    });
                     sleep(Duration::from_millis(wait.ok_or(error)?)).await;
                 }
             }
-            Person::AtTheTerminal => self
-                .open_with_a_person(&through, &path)
+            LoginMode::Interactive => self
+                .open_interactively(&through, &path)
                 .await
-                .map_err(|why| NotOpened::new(Trouble::Login, why))?,
+                .map_err(|why| SshConnectError::new(SshErrorKind::LoginRefused, why))?,
         }
-        let pid = self.pid_of(&path).await.ok_or_else(|| {
+        let pid = self.master_pid(&path).await.ok_or_else(|| {
             let why = format!(
                 "ssh to {} logged in, but does not keep the connection open",
                 self.to()
             );
-            NotOpened::new(Trouble::Other, why)
+            SshConnectError::new(SshErrorKind::Other, why)
         })?;
-        Ok(Link { socket, pid })
+        Ok(SshLink { socket, pid })
     }
 
     /// Finds out how ssh reaches the destination. An old client cannot tell, and has no jump hosts either.
     async fn route(&self) -> Route {
-        let query = async || match self.ssh(&["-G"], CONTROL_MAX).await {
-            Ok(result) if result.end == End::Exited(0) => Ok(route::route(
+        let query = async || match self.ssh(&["-G"], CONTROL_TIMEOUT).await {
+            Ok(result) if result.end == ProgramEnd::Exited(0) => Ok(route::parse_route(
                 &String::from_utf8_lossy(&result.stdout),
                 &self.destination,
             )),
@@ -491,7 +506,7 @@ impl Master {
     async fn jump_host(&self) -> Option<Arc<Self>> {
         let cell = self.jump_host.get_or_init(async || {
             let jump_host = self.route().await.jump?;
-            let jump_host = self.shared.jump_hosts.get(&self.shared, &jump_host);
+            let jump_host = self.shared.pool.get(&self.shared, &jump_host);
             let next = |master: &Arc<Self>| master.jump_host.get().cloned().flatten();
             let mut chain = std::iter::successors(Some(Arc::clone(&jump_host)), next);
             let is_loop = chain.any(|master| master.destination == self.destination);
@@ -502,17 +517,17 @@ impl Master {
 
     /// Opens the connection to this jump host if necessary, and returns ssh's options to go through it. No options
     /// are necessary if ssh can use a connection that the user has already opened.
-    async fn passage(&self, relay: Option<&str>) -> Result<Option<String>, NotOpened> {
-        if !self.is_open().await && self.route().await.shared {
-            let result = self.ssh(&["-Ocheck", BATCH], CONTROL_MAX).await;
-            if result.is_ok_and(|result| result.end == End::Exited(0)) {
+    async fn proxy_option(&self, relay: Option<&str>) -> Result<Option<String>, SshConnectError> {
+        if !self.is_open().await && self.route().await.has_control_path {
+            let result = self.ssh(&["-Ocheck", BATCH], CONTROL_TIMEOUT).await;
+            if result.is_ok_and(|result| result.end == ProgramEnd::Exited(0)) {
                 return Ok(None);
             }
         }
-        let link = self.open(Person::Away).await?;
+        let link = self.open(LoginMode::Batch).await?;
         let mut state = self.state.lock().await;
-        if state.kept_open.is_none() {
-            state.kept_open = std::os::unix::net::UnixStream::connect(&link.socket).ok();
+        if state.keep_alive.is_none() {
+            state.keep_alive = std::os::unix::net::UnixStream::connect(&link.socket).ok();
         }
         // This command only uses the open connection, so that each host needs one login.
         let socket = link.socket.display();
@@ -528,25 +543,25 @@ impl Master {
     }
 
     /// Names this jump host as the reason why a host behind it cannot be reached.
-    fn is_why(self: &Arc<Self>, error: NotOpened) -> NotOpened {
+    fn as_cause_of(self: &Arc<Self>, error: SshConnectError) -> SshConnectError {
         let why = format!(
             "the way there is the jump host {}: {}",
             self.to(),
             error.why
         );
         let jump_host = error.jump_host.unwrap_or_else(|| Arc::clone(self));
-        NotOpened {
-            trouble: error.trouble,
+        SshConnectError {
+            kind: error.kind,
             why,
             jump_host: Some(jump_host),
         }
     }
 
     /// Lets ssh ask the user directly on the terminal for a password, a second factor, or an unknown key.
-    async fn open_with_a_person(&self, through: &[&str], socket: &str) -> Result<(), String> {
+    async fn open_interactively(&self, through: &[&str], socket: &str) -> Result<(), String> {
         let options = [
             through,
-            AS_MASTER,
+            MASTER_OPTIONS,
             &["-oStrictHostKeyChecking=ask", "-S", socket],
         ];
         let mut child = Command::new("ssh")
@@ -556,16 +571,16 @@ impl Master {
             .spawn()
             .map_err(|error| format!("ssh cannot be run: {error}"))?;
         let to = self.to();
-        Err(match timeout(PERSON_MAX, child.wait()).await {
+        Err(match timeout(INTERACTIVE_TIMEOUT, child.wait()).await {
             Ok(Ok(status)) if status.success() => return Ok(()),
             Ok(Ok(_)) => format!("ssh to {to} could not log in; its messages are above"),
             Ok(Err(error)) => format!("ssh to {to}: {error}"),
-            Err(_) => format!("ssh to {to} did not log in within {PERSON_MAX:?}"),
+            Err(_) => format!("ssh to {to} did not log in within {INTERACTIVE_TIMEOUT:?}"),
         })
     }
 
     /// Returns the equivalent command for a user.
-    fn by_hand(&self) -> String {
+    fn manual_command(&self) -> String {
         let Destination {
             config,
             options,
@@ -578,9 +593,9 @@ impl Master {
         format!("ssh {config}{options}{to}")
     }
 
-    async fn pid_of(&self, socket: &str) -> Option<i32> {
+    async fn master_pid(&self, socket: &str) -> Option<i32> {
         let result = self
-            .ssh(&["-Ocheck", BATCH, "-S", socket], CONTROL_MAX)
+            .ssh(&["-Ocheck", BATCH, "-S", socket], CONTROL_TIMEOUT)
             .await
             .ok()?;
         let stderr = String::from_utf8_lossy(&result.stderr);
@@ -594,37 +609,39 @@ impl Master {
 
     /// Tests whether the connection still carries commands. If not, it is ended with all its commands, and the
     /// next command opens another one.
-    pub(super) async fn probe(&self, link: &Link) -> Result<(), String> {
+    pub(super) async fn probe(&self, link: &SshLink) -> Result<(), String> {
         let path = link.socket.display().to_string();
         // Without a proxy command that fails, ssh would open its own connection if the shared one is gone.
         let failing_proxy = format!("-oProxyCommand=echo {NO_MASTER} >&2; exit 1");
-        let mut argv = self.argv(&[QUIETLY, &[&failing_proxy, "-S", &path]].concat());
+        let mut argv = self.argv(&[BATCH_OPTIONS, &[&failing_proxy, "-S", &path]].concat());
         argv.push("exit 0");
-        let result = self.shared.ssh(&argv, PROBE_MAX).await;
+        let result = self.shared.ssh(&argv, PROBE_TIMEOUT).await;
         // If the server refuses another command, it still answered, which is all that matters.
-        if matches!(&result, Ok(result) if result.end != End::TimedOut) && link.lives() {
+        if matches!(&result, Ok(result) if result.end != ProgramEnd::TimedOut) && link.is_alive() {
             return Ok(());
         }
-        self.give_up(link).await;
+        self.discard_link(link).await;
         Err(format!(
-            "the connection to {} did not answer within {PROBE_MAX:?}, and was closed",
+            "the connection to {} did not answer within {PROBE_TIMEOUT:?}, and was closed",
             self.to()
         ))
     }
 
     /// Closes the connection normally, or kills it.
     pub async fn close(&self) {
-        self.waiting().take();
-        let links = self.state.lock().await.all();
+        self.idle_shell().take();
+        let links = self.state.lock().await.take_all();
         for link in links {
             let path = link.socket.display().to_string();
-            let _ = self.ssh(&["-Oexit", BATCH, "-S", &path], CONTROL_MAX).await;
-            link.end();
+            let _ = self
+                .ssh(&["-Oexit", BATCH, "-S", &path], CONTROL_TIMEOUT)
+                .await;
+            link.kill();
         }
     }
 
     /// Runs ssh for this destination.
-    async fn ssh(&self, options: &[&str], time_limit: Duration) -> Result<Ran> {
+    async fn ssh(&self, options: &[&str], time_limit: Duration) -> Result<RunResult> {
         self.shared.ssh(&self.argv(options), time_limit).await
     }
 
@@ -634,9 +651,9 @@ impl Master {
         if let Some(config) = &self.destination.config {
             argv.extend(["-F", config]);
         }
-        argv.extend(ALWAYS);
-        if self.shared.knows_no_command.get() != Some(&false) {
-            argv.push(NO_COMMAND);
+        argv.extend(COMMON_OPTIONS);
+        if self.shared.supports_remote_command.get() != Some(&false) {
+            argv.push(NO_REMOTE_COMMAND);
         }
         argv.extend(options);
         if !options.contains(&"-M") {
@@ -648,20 +665,24 @@ impl Master {
     }
 }
 
-impl Drop for Master {
+impl Drop for SshMaster {
     /// Kills the connections, because a destructor cannot wait for a normal end.
     fn drop(&mut self) {
-        self.state.get_mut().all().iter().for_each(Link::end);
+        self.state
+            .get_mut()
+            .take_all()
+            .iter()
+            .for_each(SshLink::kill);
     }
 }
 
 /// Closes the connections of this user's killed processes.
-pub async fn sweep(shared: &Shared) {
-    let (sockets, dirs) = control::left_behind();
+pub async fn close_stale_connections(shared: &SshContext) {
+    let (sockets, dirs) = control::stale_sockets_and_dirs();
     for socket in sockets {
         let path = socket.display().to_string();
         let argv = ["ssh", BATCH, "-Oexit", "-S", &path, "left-behind"];
-        let _ = shared.ssh(&argv, CONTROL_MAX).await;
+        let _ = shared.ssh(&argv, CONTROL_TIMEOUT).await;
     }
     for dir in dirs {
         let _ = std::fs::remove_dir_all(dir);

@@ -14,8 +14,10 @@ mod session;
 mod transport;
 
 pub use control::ControlDir;
-pub use diagnostics::Trouble;
-pub use master::{Link, Master, NotOpened, Person, Shared, sweep};
-pub use pool::JumpHosts;
-pub use remote_command::READ_BACK;
-pub use transport::SshLine;
+pub use diagnostics::SshErrorKind;
+pub use master::{
+    LoginMode, SshConnectError, SshContext, SshLink, SshMaster, close_stale_connections,
+};
+pub use pool::MasterPool;
+pub use remote_command::DECODE_AND_RUN;
+pub use transport::SshTransport;

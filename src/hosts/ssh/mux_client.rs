@@ -37,7 +37,7 @@ pub enum SessionEnd {
     /// The command never reached the host.
     Refused(String),
     /// Nothing was reported.
-    Broke,
+    Disconnected,
 }
 
 /// Runs a command with these pipe ends as input, output and error. If the session was not opened, nothing was
@@ -48,27 +48,27 @@ pub async fn run(
     pipes: &mut Option<[OwnedFd; 3]>,
 ) -> SessionEnd {
     let mut is_requested = false;
-    match talk(master, command, pipes, &mut is_requested).await {
+    match run_protocol(master, command, pipes, &mut is_requested).await {
         Ok(session_end) => session_end,
         Err(_) if is_requested => {
             *pipes = None;
-            SessionEnd::Broke
+            SessionEnd::Disconnected
         }
         Err(error) => SessionEnd::Refused(error.to_string()),
     }
 }
 
-async fn talk(
+async fn run_protocol(
     mut master: UnixStream,
     command: &str,
     pipes: &mut Option<[OwnedFd; 3]>,
     is_requested: &mut bool,
 ) -> io::Result<SessionEnd> {
     master
-        .write_all(&Message::new(HELLO).number(VERSION).whole())
+        .write_all(&MuxMessage::new(HELLO).number(VERSION).into_bytes())
         .await?;
-    let hello = answer(&mut master).await?;
-    if (number(&hello, 0), number(&hello, 1)) != (Some(HELLO), Some(VERSION)) {
+    let hello = read_message(&mut master).await?;
+    if (number_at(&hello, 0), number_at(&hello, 1)) != (Some(HELLO), Some(VERSION)) {
         *pipes = None;
         return Ok(SessionEnd::Refused(
             "this ssh uses another protocol for shared connections than OpenSSH since 5.4"
@@ -78,29 +78,29 @@ async fn talk(
     *is_requested = true;
     // No terminal, X11 forwarding, agent or subsystem.
     let request = [0, 0, 0, 0, NO_ESCAPE].into_iter().fold(
-        Message::new(NEW_SESSION).number(0).text(""),
-        Message::number,
+        MuxMessage::new(NEW_SESSION).number(0).text(""),
+        MuxMessage::number,
     );
     master
-        .write_all(&request.text("").text(command).whole())
+        .write_all(&request.text("").text(command).into_bytes())
         .await?;
     for end in pipes.iter().flatten() {
         master
-            .async_io(Interest::WRITABLE, || hand_over(&master, end))
+            .async_io(Interest::WRITABLE, || send_descriptor(&master, end))
             .await?;
     }
     let mut code = None;
     loop {
-        let answer = match answer(&mut master).await {
+        let answer = match read_message(&mut master).await {
             Err(error) if error.kind() == ErrorKind::UnexpectedEof => {
-                return Ok(code.map_or(SessionEnd::Broke, SessionEnd::Exited));
+                return Ok(code.map_or(SessionEnd::Disconnected, SessionEnd::Exited));
             }
             answer => answer?,
         };
-        match number(&answer, 0) {
+        match number_at(&answer, 0) {
             // Our copies are closed, so that the streams end when the session ends.
             Some(OPENED) => *pipes = None,
-            Some(EXIT) => code = number(&answer, 2).map(u32::cast_signed),
+            Some(EXIT) => code = number_at(&answer, 2).map(u32::cast_signed),
             Some(kind @ (DENIED | FAILURE)) => {
                 if kind == DENIED {
                     *pipes = None;
@@ -115,7 +115,7 @@ async fn talk(
 }
 
 /// Sends a file descriptor, together with one byte.
-fn hand_over(master: &UnixStream, end: &OwnedFd) -> io::Result<()> {
+fn send_descriptor(master: &UnixStream, end: &OwnedFd) -> io::Result<()> {
     let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(1))];
     let mut control = SendAncillaryBuffer::new(&mut space);
     let pipes = [end.as_fd()];
@@ -129,7 +129,7 @@ fn hand_over(master: &UnixStream, end: &OwnedFd) -> io::Result<()> {
     Ok(())
 }
 
-async fn answer(master: &mut UnixStream) -> io::Result<Vec<u8>> {
+async fn read_message(master: &mut UnixStream) -> io::Result<Vec<u8>> {
     let len = master.read_u32().await? as usize;
     if len > ANSWER_BYTES_MAX {
         return Err(ErrorKind::InvalidData.into());
@@ -140,14 +140,14 @@ async fn answer(master: &mut UnixStream) -> io::Result<Vec<u8>> {
 }
 
 /// Returns the number at this index of an answer that begins with numbers.
-fn number(answer: &[u8], index: usize) -> Option<u32> {
+fn number_at(answer: &[u8], index: usize) -> Option<u32> {
     Some(u32::from_be_bytes(*answer.get(index * 4..)?.first_chunk()?))
 }
 
 /// A message: numbers, and texts with their length in front.
-struct Message(Vec<u8>);
+struct MuxMessage(Vec<u8>);
 
-impl Message {
+impl MuxMessage {
     fn new(kind: u32) -> Self {
         Self(kind.to_be_bytes().to_vec())
     }
@@ -164,7 +164,7 @@ impl Message {
     }
 
     /// Returns the message with its total length in front.
-    fn whole(self) -> Vec<u8> {
+    fn into_bytes(self) -> Vec<u8> {
         [&(self.0.len() as u32).to_be_bytes(), self.0.as_slice()].concat()
     }
 }

@@ -11,37 +11,41 @@ use std::{
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use super::{
-    master::{Master, Shared},
+    master::{SshContext, SshMaster},
     route::Destination,
 };
 use crate::lock;
 
 /// The connections that are in use, and the servers that were logged in to.
 #[derive(Debug, Default)]
-pub struct JumpHosts {
-    masters: Mutex<Vec<Weak<Master>>>,
-    logins: Mutex<BTreeMap<String, Arc<Semaphore>>>,
+pub struct MasterPool {
+    masters: Mutex<Vec<Weak<SshMaster>>>,
+    login_permits: Mutex<BTreeMap<String, Arc<Semaphore>>>,
 }
 
-impl JumpHosts {
+impl MasterPool {
     /// Returns the only connection to a destination.
-    pub(super) fn get(&self, shared: &Arc<Shared>, to: &Destination) -> Arc<Master> {
+    pub(super) fn get(&self, shared: &Arc<SshContext>, to: &Destination) -> Arc<SshMaster> {
         let mut masters = lock(&self.masters);
         let existing = masters
             .iter()
             .filter_map(Weak::upgrade)
             .find(|master| master.destination == *to);
         existing.unwrap_or_else(|| {
-            let master = Arc::new(Master::new(Arc::clone(shared), to.clone(), masters.len()));
+            let master = Arc::new(SshMaster::new(
+                Arc::clone(shared),
+                to.clone(),
+                masters.len(),
+            ));
             masters.push(Arc::downgrade(&master));
             master
         })
     }
 
     /// Returns the connection to a host of an inventory, which may be a jump host too.
-    pub fn host(shared: &Arc<Shared>, to: &str, port: Option<u16>) -> Arc<Master> {
+    pub fn master_for(shared: &Arc<SshContext>, to: &str, port: Option<u16>) -> Arc<SshMaster> {
         let options = port.map(|port| format!("-p{port}")).into_iter().collect();
-        shared.jump_hosts.get(
+        shared.pool.get(
             shared,
             &Destination {
                 config: shared.config.clone(),
@@ -52,7 +56,7 @@ impl JumpHosts {
     }
 
     /// Returns all connections. A jump host that is reached through another one comes before it.
-    pub fn all(&self) -> Vec<Arc<Master>> {
+    pub fn all(&self) -> Vec<Arc<SshMaster>> {
         lock(&self.masters)
             .iter()
             .filter_map(Weak::upgrade)
@@ -61,8 +65,8 @@ impl JumpHosts {
 
     /// Waits until no other login to this server is in progress. A server may accept only a few at a time
     /// (`MaxStartups`), and others log in there too.
-    pub(super) async fn turn(&self, server: &str) -> Option<OwnedSemaphorePermit> {
-        let permits = lock(&self.logins)
+    pub(super) async fn acquire_login_permit(&self, server: &str) -> Option<OwnedSemaphorePermit> {
+        let permits = lock(&self.login_permits)
             .entry(server.to_owned())
             .or_insert_with(|| Arc::new(Semaphore::new(1)))
             .clone();

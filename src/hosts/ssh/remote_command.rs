@@ -12,7 +12,7 @@ use std::fmt::Write as _;
 /// sent while one runs, so a script may read ahead. Scripts see no input and no variables of this shell. Each
 /// starts in the directory with the original name, even if that is a new directory by now. Not every shell
 /// exits if it cannot read a script.
-pub const ONE_AFTER_THE_OTHER: &str = r#"unset TMOUT; LC_ALL=C; export LC_ALL
+pub const SCRIPT_LOOP: &str = r#"unset TMOUT; LC_ALL=C; export LC_ALL
 while read -r n; do x=$(head -c "$n") && [ "${#x}" = "$n" ] || exit 1
 cd "$PWD" 2> /dev/null || cd /
 eval "n=; x=; r=; $x" < /dev/null
@@ -20,7 +20,7 @@ eval "n=; x=; r=; $x" < /dev/null
 
 /// Decodes the script, and identifies our scripts in a process list. All its characters are plain for sh, csh
 /// and fish inside single quotes. A shell begins its error messages with the name before the script.
-pub const READ_BACK: &str = r#"x=$(printf %b "$@"); set --; eval "$x""#;
+pub const DECODE_AND_RUN: &str = r#"x=$(printf %b "$@"); set --; eval "$x""#;
 const NAME: &str = "firstlight";
 /// Maximum length of one word.
 const WORD_BYTES: usize = 3000;
@@ -46,7 +46,7 @@ pub fn command(script: &str, sudo: Option<&str>) -> Option<String> {
     let prefix = sudo.map_or_else(String::new, |user| {
         format!("env LC_ALL=C sudo -n -u {user} -- ")
     });
-    let command = format!("exec {prefix}sh -c '{READ_BACK}' {NAME} '{words}'");
+    let command = format!("exec {prefix}sh -c '{DECODE_AND_RUN}' {NAME} '{words}'");
     (command.len() <= COMMAND_BYTES_MAX).then_some(command)
 }
 
@@ -84,7 +84,7 @@ mod tests {
     }
 
     /// Returns the output of a shell that runs the scripts in order, in this directory; `None` if it is not installed.
-    fn one_after_the_other(shell: &str, dir: &std::path::Path, scripts: &[&str]) -> Option<String> {
+    fn run_script_loop(shell: &str, dir: &std::path::Path, scripts: &[&str]) -> Option<String> {
         let input: String = scripts
             .iter()
             .map(|script| format!("{}\n{script}", script.len()))
@@ -94,7 +94,7 @@ mod tests {
         let mut process = std::process::Command::new(name);
         process
             .args(more.split_whitespace())
-            .args(["-c", ONE_AFTER_THE_OTHER]);
+            .args(["-c", SCRIPT_LOOP]);
         process
             .stdin(std::fs::File::open(dir.join("input")).unwrap())
             .current_dir(dir.join("home"));
@@ -122,7 +122,7 @@ mod tests {
                 "(",
                 "echo never",
             ];
-            let Some(stdout) = one_after_the_other(shell, dir.path(), &scripts) else {
+            let Some(stdout) = run_script_loop(shell, dir.path(), &scripts) else {
                 continue;
             };
             assert_eq!(stdout, "new\n/\nits\n", "{shell}");
@@ -155,7 +155,7 @@ mod tests {
         assert!(
             command
                 .split('\'')
-                .any(|argument| argument.contains(READ_BACK))
+                .any(|argument| argument.contains(DECODE_AND_RUN))
         );
         assert_eq!(super::command(&"x".repeat(COMMAND_BYTES_MAX), None), None);
     }

@@ -3,14 +3,14 @@
 //! ssh itself evaluates the user's configuration (`ssh -G`, since OpenSSH 6.8).
 
 /// Options of ssh that have a value, as in its manual.
-const WITH_VALUE: &str = "BbcDEeFIiJLlmOoPpQRSWw";
+const OPTIONS_WITH_VALUE: &str = "BbcDEeFIiJLlmOoPpQRSWw";
 /// Characters that only a shell can interpret.
-const FOR_A_SHELL: &[char] = &[
+const SHELL_CHARACTERS: &[char] = &[
     '$', '`', '|', '&', ';', '<', '>', '(', ')', '*', '?', '[', '\\', '#',
 ];
 
 /// The option for a jump host. Unlike `-J`, it may follow a `ProxyCommand`, which ssh uses then.
-const JUMP: &str = "-oProxyJump=";
+const PROXY_JUMP: &str = "-oProxyJump=";
 
 /// A destination for ssh, with the options that belong to it.
 #[derive(Debug, Clone, Default, PartialEq)]
@@ -35,26 +35,26 @@ pub struct Route {
     /// The command on the jump host that connects to the destination, if the configuration names one (`nc %h %p`).
     pub relay: Option<String>,
     /// The connection goes through a program (`ProxyCommand`) that is not a plain jump host.
-    pub program: bool,
+    pub uses_proxy_command: bool,
     /// The user's configuration shares connections to this destination (`ControlPath`).
-    pub shared: bool,
+    pub has_control_path: bool,
 }
 
 /// Interprets the output of `ssh -G` for a destination.
-pub fn route(config_dump: &str, destination: &Destination) -> Route {
+pub fn parse_route(config_dump: &str, destination: &Destination) -> Route {
     let (user, address, port) = (
-        value(config_dump, "user"),
-        value(config_dump, "hostname"),
-        value(config_dump, "port"),
+        option_value(config_dump, "user"),
+        option_value(config_dump, "hostname"),
+        option_value(config_dump, "port"),
     );
     let name = destination
         .to
         .rsplit_once('@')
         .map_or(destination.to.as_str(), |(_, name)| name);
-    let command =
-        Some(value(config_dump, "proxycommand")).filter(|command| !matches!(*command, "" | "none"));
-    let jump = match (value(config_dump, "proxyjump"), command) {
-        ("" | "none", command) => command.and_then(jump_of_command),
+    let command = Some(option_value(config_dump, "proxycommand"))
+        .filter(|command| !matches!(*command, "" | "none"));
+    let jump = match (option_value(config_dump, "proxyjump"), command) {
+        ("" | "none", command) => command.and_then(parse_proxy_command),
         (jumps, _) => {
             let tokens = [("%h", address), ("%p", port), ("%r", user), ("%n", name)];
             let jumps = tokens
@@ -62,7 +62,7 @@ pub fn route(config_dump: &str, destination: &Destination) -> Route {
                 .fold(jumps.to_owned(), |jumps, (token, value)| {
                     jumps.replace(token, value)
                 });
-            jump_of_list(&jumps, destination.config.clone()).map(|jump| (jump, None))
+            parse_proxy_jump(&jumps, destination.config.clone()).map(|jump| (jump, None))
         }
     };
     let (jump, relay) = jump.unzip();
@@ -71,19 +71,19 @@ pub fn route(config_dump: &str, destination: &Destination) -> Route {
         Some(command) if program => command.to_owned(),
         _ => format!("{address}:{port}"),
     };
-    let shared = !matches!(value(config_dump, "controlpath"), "" | "none");
+    let shared = !matches!(option_value(config_dump, "controlpath"), "" | "none");
     Route {
         user: user.to_owned(),
         server,
         jump,
         relay: relay.flatten(),
-        program,
-        shared,
+        uses_proxy_command: program,
+        has_control_path: shared,
     }
 }
 
 /// Returns the first value of an option in the output of `ssh -G`; empty if it is missing.
-fn value<'a>(config_dump: &'a str, key: &str) -> &'a str {
+fn option_value<'a>(config_dump: &'a str, key: &str) -> &'a str {
     config_dump
         .lines()
         .filter_map(|line| line.split_once(' '))
@@ -92,7 +92,7 @@ fn value<'a>(config_dump: &'a str, key: &str) -> &'a str {
 }
 
 /// Returns the last jump host of `ProxyJump`, which is reached through the ones before it.
-fn jump_of_list(jumps: &str, config: Option<String>) -> Option<Destination> {
+fn parse_proxy_jump(jumps: &str, config: Option<String>) -> Option<Destination> {
     let (before, last) = jumps.rsplit_once(',').unzip();
     let last = last
         .unwrap_or(jumps)
@@ -117,7 +117,7 @@ fn jump_of_list(jumps: &str, config: Option<String>) -> Option<Destination> {
     };
     let options = port.map(|port| format!("-p{port}")).into_iter();
     let options = options
-        .chain(before.map(|before| format!("{JUMP}{before}")))
+        .chain(before.map(|before| format!("{PROXY_JUMP}{before}")))
         .collect();
     (!host.is_empty()).then_some(Destination {
         config,
@@ -129,13 +129,13 @@ fn jump_of_list(jumps: &str, config: Option<String>) -> Option<Destination> {
 /// Returns the jump host of a command such as `ssh -W %h:%p me@jump`, the usual form before `ProxyJump` existed.
 /// `ssh me@jump nc %h %p` is older still; the command on the jump host is returned too. For any other command, returns
 /// nothing.
-fn jump_of_command(command: &str) -> Option<(Destination, Option<String>)> {
+fn parse_proxy_command(command: &str) -> Option<(Destination, Option<String>)> {
     let command = command
         .trim()
         .trim_start_matches("exec ")
         .trim_end_matches("2>/dev/null")
         .replace("[%h]", "%h");
-    if command.contains(FOR_A_SHELL) {
+    if command.contains(SHELL_CHARACTERS) {
         return None;
     }
     let mut words = shlex::split(&command)?.into_iter();
@@ -167,7 +167,7 @@ fn jump_of_command(command: &str) -> Option<(Destination, Option<String>)> {
         // `-qW %h:%p` is `-q -W %h:%p`.
         while let Some(flag) = flags.chars().next() {
             flags = flags.get(flag.len_utf8()..)?;
-            if !WITH_VALUE.contains(flag) {
+            if !OPTIONS_WITH_VALUE.contains(flag) {
                 if !"NnqTt".contains(flag) {
                     jump.options.push(format!("-{flag}"));
                 }
@@ -182,7 +182,7 @@ fn jump_of_command(command: &str) -> Option<(Destination, Option<String>)> {
                 'W' if value == "%h:%p" => forwards = true,
                 _ if value.contains('%') => return None,
                 'F' => jump.config = Some(value),
-                'J' => jump.options.push(format!("{JUMP}{value}")),
+                'J' => jump.options.push(format!("{PROXY_JUMP}{value}")),
                 _ => jump.options.push(format!("-{flag}{value}")),
             }
             break;
@@ -202,9 +202,9 @@ mod tests {
             to: "me@b".to_owned(),
         };
         let head = "user me\nhostname 10.0.0.2\nport 22\n";
-        let result = route(&format!("{head}{config_dump}\n"), &destination);
+        let result = parse_route(&format!("{head}{config_dump}\n"), &destination);
         assert_eq!(
-            result.program,
+            result.uses_proxy_command,
             result.jump.is_none() && config_dump.starts_with("proxycommand "),
             "{config_dump}"
         );
@@ -267,6 +267,6 @@ mod tests {
         ] {
             assert_eq!(jump(other), None, "{other}");
         }
-        assert_eq!(route("", &Destination::default()).jump, None);
+        assert_eq!(parse_route("", &Destination::default()).jump, None);
     }
 }

@@ -10,40 +10,40 @@ use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use tokio::{net::unix::pipe, task::JoinSet};
 
 use super::{
-    master::{Link, Master},
+    master::{SshLink, SshMaster},
     mux_client::SessionEnd,
 };
 use crate::{HostError, Result};
 
 /// One session of a connection.
 #[derive(Debug)]
-pub(super) struct Session {
+pub(super) struct SshSession {
     /// The connection that currently carries it.
-    pub link: Arc<Mutex<Link>>,
+    pub link: Arc<Mutex<SshLink>>,
     /// Returns how it ended.
-    pub over: JoinSet<SessionEnd>,
+    pub task: JoinSet<SessionEnd>,
     pub stdin: pipe::Sender,
     pub stdout: pipe::Receiver,
     pub stderr: pipe::Receiver,
 }
 
-impl Session {
+impl SshSession {
     /// Starts a session with this command. Errors of the command are only seen later.
-    pub async fn open(master: &Arc<Master>, command: String) -> Result<Self> {
-        let (link, socket) = master.asked().await?;
+    pub async fn open(master: &Arc<SshMaster>, command: String) -> Result<Self> {
+        let (link, socket) = master.connect_socket().await?;
         let (stdin, stdout, stderr, pipe_ends) = pipes().map_err(|error| {
-            HostError::not_reached(format!("cannot create pipes to {}: {error}", master.to()))
+            HostError::unreachable(format!("cannot create pipes to {}: {error}", master.to()))
         })?;
         let link = Arc::new(Mutex::new(link));
         let mut task = JoinSet::new();
         // A weak reference, because the connection may hold the session.
         let (weak_master, task_link) = (Arc::downgrade(master), Arc::clone(&link));
         task.spawn(async move {
-            Master::carry(weak_master, &task_link, socket, &command, pipe_ends).await
+            SshMaster::run_command(weak_master, &task_link, socket, &command, pipe_ends).await
         });
         Ok(Self {
             link,
-            over: task,
+            task,
             stdin,
             stdout,
             stderr,
@@ -51,7 +51,7 @@ impl Session {
     }
 
     /// Returns whether it is open and prints nothing.
-    pub fn rests(&self) -> bool {
+    pub fn is_idle(&self) -> bool {
         let mut pipe_ends = [
             PollFd::new(&self.stdin, PollFlags::empty()),
             PollFd::new(&self.stdout, PollFlags::IN),

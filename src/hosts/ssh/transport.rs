@@ -24,37 +24,37 @@ use tokio::{
 
 use super::{
     diagnostics,
-    master::{Link, Master, Waiting},
+    master::{IdleShell, SshLink, SshMaster},
     mux_client::SessionEnd,
     remote_command,
-    session::Session,
+    session::SshSession,
 };
 use crate::{
     HostError, Result,
-    frame::{Frame, Marks},
+    frame::{FrameParser, Markers},
     lock,
-    transport::{Input, Line, RunningScript, ScriptEnd},
+    transport::{RunningScript, ScriptEnd, ScriptWriter, Transport},
 };
 
 /// A healthy host sends the script's first marker within this time. After that, the connection is tested.
-const BEGIN_MAX: Duration = Duration::from_secs(10);
+const START_TIMEOUT: Duration = Duration::from_secs(10);
 /// Time that a session may stay open after a script, if another process still uses its output.
-const HELD_MAX: Duration = Duration::from_secs(2);
+const SESSION_CLOSE_TIMEOUT: Duration = Duration::from_secs(2);
 /// After a script has ended, both outputs are complete within this time, unless the reader is slow.
-const SETTLED_MAX: Duration = Duration::from_millis(200);
+const DRAIN_TIMEOUT: Duration = Duration::from_millis(200);
 /// Buffer size between the connection and the reader.
 const PIPE_BYTES: usize = 64 * 1024;
 
 /// Runs scripts on one host as one user.
 #[derive(Debug, Clone)]
-pub struct SshLine {
-    master: Arc<Master>,
+pub struct SshTransport {
+    master: Arc<SshMaster>,
     sudo: Option<String>,
 }
 
-impl SshLine {
+impl SshTransport {
     /// Creates the transport for a connection; `sudo` is the user who runs the scripts.
-    pub fn new(master: Arc<Master>, sudo: Option<String>) -> Self {
+    pub fn new(master: Arc<SshMaster>, sudo: Option<String>) -> Self {
         Self { master, sudo }
     }
 
@@ -64,41 +64,43 @@ impl SshLine {
     }
 
     /// Waits until another script may run on the host.
-    async fn turn(&self) -> Result<OwnedSemaphorePermit> {
-        let permit = Arc::clone(&self.master.sessions).acquire_owned().await;
+    async fn acquire_session_permit(&self) -> Result<OwnedSemaphorePermit> {
+        let permit = Arc::clone(&self.master.session_permits)
+            .acquire_owned()
+            .await;
         permit.map_err(|_| {
-            HostError::not_reached(format!("the connection to {} was closed", self.master.to()))
+            HostError::unreachable(format!("the connection to {} was closed", self.master.to()))
         })
     }
 
     /// Removes and returns the idle shell, if it is usable.
-    fn waiting(&self) -> Option<Session> {
+    fn take_idle_shell(&self) -> Option<SshSession> {
         let waiting = self
             .master
-            .waiting()
+            .idle_shell()
             .take_if(|waiting| waiting.sudo == self.sudo)?;
         let is_same_runtime = waiting.runtime == Handle::current().id();
-        Some(waiting.session).filter(|session| is_same_runtime && session.rests())
+        Some(waiting.session).filter(|session| is_same_runtime && session.is_idle())
     }
 
     /// Follows a script in a session. `to_send` is the script, if the session's shell reads one after the other.
     fn follow(
         &self,
-        session: Session,
-        markers: &Marks,
+        session: SshSession,
+        markers: &Markers,
         to_send: Option<String>,
         permit: OwnedSemaphorePermit,
         start_permit: Option<OwnedSemaphorePermit>,
     ) -> RunningScript {
         let until = if to_send.is_some() {
-            Until::Mark
+            ReadUntil::EndMarker
         } else {
-            Until::End
+            ReadUntil::Closed
         };
         let [out, err] =
             [session.stdout, session.stderr].map(|from| Pump::new(from, markers, until));
         let mut pipe = session.stdin;
-        let (stdin, stdin_writer): (Input, _) = match to_send {
+        let (stdin, stdin_writer): (ScriptWriter, _) = match to_send {
             None => (Box::new(pipe), None),
             Some(script) => {
                 let stdin_writer = tokio::spawn(async move {
@@ -108,51 +110,51 @@ impl SshLine {
                 (Box::new(sink()), Some(stdin_writer))
             }
         };
-        let script = Script {
-            line: self.clone(),
+        let script = SshScript {
+            transport: self.clone(),
             link: session.link,
-            over: session.over,
-            given: stdin_writer,
-            turn: permit,
-            beginning: start_permit,
+            session_end: session.task,
+            stdin_writer,
+            permit,
+            start_permit,
             out: out.task,
             err: err.task,
         };
         RunningScript {
             stdin,
-            stdout: Box::new(out.own),
-            stderr: Box::new(err.own),
-            ended: Box::pin(script.until_end(out.begun, out.code)),
+            stdout: Box::new(out.output),
+            stderr: Box::new(err.output),
+            ended: Box::pin(script.wait(out.started, out.code)),
         }
     }
 }
 
 #[async_trait]
-impl Line for SshLine {
-    async fn open(&self, script: &str) -> Result<RunningScript> {
-        let markers = Marks::new(fastrand::u128(..));
-        let command = self.command(&markers.around(script))?;
-        let permit = self.turn().await?;
-        let start_permit = self.master.beginning().await;
-        let session = Session::open(&self.master, command).await?;
+impl Transport for SshTransport {
+    async fn start(&self, script: &str) -> Result<RunningScript> {
+        let markers = Markers::new(fastrand::u128(..));
+        let command = self.command(&markers.wrap_script(script))?;
+        let permit = self.acquire_session_permit().await?;
+        let start_permit = self.master.acquire_start_permit().await;
+        let session = SshSession::open(&self.master, command).await?;
         Ok(self.follow(session, &markers, None, permit, start_permit))
     }
 
-    async fn open_plain(&self, script: &str) -> Result<RunningScript> {
-        let markers = Marks::new(fastrand::u128(..));
-        let permit = self.turn().await?;
-        let (session, start_permit) = match self.waiting() {
+    async fn start_without_input(&self, script: &str) -> Result<RunningScript> {
+        let markers = Markers::new(fastrand::u128(..));
+        let permit = self.acquire_session_permit().await?;
+        let (session, start_permit) = match self.take_idle_shell() {
             Some(session) => (session, None),
             None => {
-                let command = self.command(remote_command::ONE_AFTER_THE_OTHER)?;
-                let start_permit = self.master.beginning().await;
-                (Session::open(&self.master, command).await?, start_permit)
+                let command = self.command(remote_command::SCRIPT_LOOP)?;
+                let start_permit = self.master.acquire_start_permit().await;
+                (SshSession::open(&self.master, command).await?, start_permit)
             }
         };
         Ok(self.follow(
             session,
             &markers,
-            Some(markers.around(script)),
+            Some(markers.wrap_script(script)),
             permit,
             start_permit,
         ))
@@ -161,39 +163,39 @@ impl Line for SshLine {
 
 /// How long an output is read.
 #[derive(Clone, Copy, PartialEq)]
-enum Until {
+enum ReadUntil {
     /// Until it is closed, so that leftover processes do not block the connection.
-    End,
+    Closed,
     /// Until the script's last marker, because the next script uses the same output.
-    Mark,
+    EndMarker,
 }
 
-type Pumped = JoinHandle<(Frame, pipe::Receiver)>;
+type PumpTask = JoinHandle<(FrameParser, pipe::Receiver)>;
 
 /// Passes on a script's output, even if nobody reads it.
 struct Pump {
-    own: DuplexStream,
-    begun: oneshot::Receiver<()>,
+    output: DuplexStream,
+    started: oneshot::Receiver<()>,
     code: oneshot::Receiver<i32>,
-    task: Pumped,
+    task: PumpTask,
 }
 
 impl Pump {
-    fn new(from: pipe::Receiver, markers: &Marks, until: Until) -> Self {
+    fn new(from: pipe::Receiver, markers: &Markers, until: ReadUntil) -> Self {
         let (to, output) = duplex(PIPE_BYTES);
         let (started_sender, started) = oneshot::channel();
         let (code_sender, code) = oneshot::channel();
         let task = tokio::spawn(pump(
             from,
             until,
-            Frame::new(markers),
+            FrameParser::new(markers),
             to,
             started_sender,
             code_sender,
         ));
         Self {
-            own: output,
-            begun: started,
+            output,
+            started,
             code,
             task,
         }
@@ -202,19 +204,19 @@ impl Pump {
 
 async fn pump(
     mut from: pipe::Receiver,
-    until: Until,
-    mut frame: Frame,
+    until: ReadUntil,
+    mut frame: FrameParser,
     mut to: DuplexStream,
     started: oneshot::Sender<()>,
     code: oneshot::Sender<i32>,
-) -> (Frame, pipe::Receiver) {
+) -> (FrameParser, pipe::Receiver) {
     let (mut started, mut code) = (Some(started), Some(code));
     let mut bytes = vec![0; PIPE_BYTES];
-    while !(until == Until::Mark && frame.over())
+    while !(until == ReadUntil::EndMarker && frame.has_ended())
         && let Ok(count @ 1..) = from.read(&mut bytes).await
     {
-        let output = frame.take(bytes.get(..count).unwrap_or_default());
-        if frame.begun()
+        let output = frame.push(bytes.get(..count).unwrap_or_default());
+        if frame.has_started()
             && let Some(started) = started.take()
         {
             let _ = started.send(());
@@ -226,42 +228,42 @@ async fn pump(
             let _ = code.send(exit_code);
         }
     }
-    let _ = to.write_all(&frame.rest()).await;
+    let _ = to.write_all(&frame.flush()).await;
     (frame, from)
 }
 
 /// A script that runs in an ssh session.
-struct Script {
-    line: SshLine,
-    link: Arc<Mutex<Link>>,
+struct SshScript {
+    transport: SshTransport,
+    link: Arc<Mutex<SshLink>>,
     /// Ends with the session.
-    over: JoinSet<SessionEnd>,
+    session_end: JoinSet<SessionEnd>,
     /// Returns the input of a shell that can run another script.
-    given: Option<JoinHandle<Option<pipe::Sender>>>,
-    turn: OwnedSemaphorePermit,
+    stdin_writer: Option<JoinHandle<Option<pipe::Sender>>>,
+    permit: OwnedSemaphorePermit,
     /// Held until the first output.
-    beginning: Option<OwnedSemaphorePermit>,
-    out: Pumped,
-    err: Pumped,
+    start_permit: Option<OwnedSemaphorePermit>,
+    out: PumpTask,
+    err: PumpTask,
 }
 
-impl Script {
-    async fn until_end(
+impl SshScript {
+    async fn wait(
         mut self,
         started: oneshot::Receiver<()>,
         code: oneshot::Receiver<i32>,
     ) -> ScriptEnd {
         let code = tokio::select! {
             code = code => code,
-            why = self.until_unreachable(started) => return self.without_a_start(why).await,
+            why = self.until_unreachable(started) => return self.end_unreachable(why).await,
         };
         let Ok(code) = code else {
-            return self.without_a_code().await;
+            return self.end_without_exit_code().await;
         };
-        match self.given.take() {
-            Some(stdin_writer) => self.wait_for_another(stdin_writer).await,
+        match self.stdin_writer.take() {
+            Some(stdin_writer) => self.keep_shell_for_reuse(stdin_writer).await,
             // The caller may still be reading. The session ends when no process has the output open any more.
-            None => drop(tokio::spawn(self.see_out())),
+            None => drop(tokio::spawn(self.close_session())),
         }
         ScriptEnd::Exited(code)
     }
@@ -269,49 +271,49 @@ impl Script {
     /// Returns the reason if the script does not start and the connection does not answer. Otherwise, it never
     /// returns.
     async fn until_unreachable(&mut self, started: oneshot::Receiver<()>) -> String {
-        if timeout(BEGIN_MAX, started).await.is_err() {
+        if timeout(START_TIMEOUT, started).await.is_err() {
             let link = lock(&self.link).clone();
-            if let Err(why) = self.line.master.probe(&link).await {
+            if let Err(why) = self.transport.master.probe(&link).await {
                 return why;
             }
         }
-        self.beginning = None;
+        self.start_permit = None;
         std::future::pending().await
     }
 
     /// Handles a connection that does not answer. An account that runs no commands may have printed the reason.
-    async fn without_a_start(mut self, why: String) -> ScriptEnd {
-        let (out, err) = self.give_up().await;
-        let noise = said_instead(&out, &err);
+    async fn end_unreachable(mut self, why: String) -> ScriptEnd {
+        let (out, err) = self.abort().await;
+        let noise = describe_noise(&out, &err);
         if noise.is_empty() {
             return ScriptEnd::Lost { why };
         }
-        let to = self.line.master.to();
+        let to = self.transport.master.to();
         ScriptEnd::Lost {
             why: format!("{to} does not run commands for this login. It says: {noise} ({why})"),
         }
     }
 
     /// Keeps the shell for the next script, if this one left it usable.
-    async fn wait_for_another(mut self, stdin_writer: JoinHandle<Option<pipe::Sender>>) {
-        let settled = timeout(SETTLED_MAX, async {
+    async fn keep_shell_for_reuse(mut self, stdin_writer: JoinHandle<Option<pipe::Sender>>) {
+        let settled = timeout(DRAIN_TIMEOUT, async {
             tokio::join!(stdin_writer, &mut self.out, &mut self.err)
         })
         .await;
         let Ok((Ok(Some(stdin)), Ok((out, stdout)), Ok((err, stderr)))) = settled else {
-            drop(tokio::spawn(self.see_out()));
+            drop(tokio::spawn(self.close_session()));
             return;
         };
-        if out.is_last() && err.is_last() {
-            let SshLine { master, sudo } = self.line;
-            let session = Session {
+        if out.has_ended_cleanly() && err.has_ended_cleanly() {
+            let SshTransport { master, sudo } = self.transport;
+            let session = SshSession {
                 link: self.link,
-                over: self.over,
+                task: self.session_end,
                 stdin,
                 stdout,
                 stderr,
             };
-            *master.waiting() = Some(Waiting {
+            *master.idle_shell() = Some(IdleShell {
                 sudo,
                 runtime: Handle::current().id(),
                 session,
@@ -320,20 +322,20 @@ impl Script {
     }
 
     /// Handles the end of the streams without an exit code.
-    async fn without_a_code(mut self) -> ScriptEnd {
-        let session_end = timeout(HELD_MAX, self.over.join_next())
+    async fn end_without_exit_code(mut self) -> ScriptEnd {
+        let session_end = timeout(SESSION_CLOSE_TIMEOUT, self.session_end.join_next())
             .await
             .ok()
             .flatten()
             .and_then(Result::ok);
-        let (out, err) = self.give_up().await;
-        let started = out.begun() || err.begun();
-        let noise = diagnostics::in_brackets(&said_instead(&out, &err));
-        let to = self.line.master.to();
+        let (out, err) = self.abort().await;
+        let started = out.has_started() || err.has_started();
+        let noise = diagnostics::in_brackets(&describe_noise(&out, &err));
+        let to = self.transport.master.to();
         if !started
-            && let Some(user) = &self.line.sudo
+            && let Some(user) = &self.transport.sudo
             && matches!(session_end, Some(SessionEnd::Exited(_)))
-            && let Some(why) = diagnostics::sudo_refusal(err.noise(), user, login(to))
+            && let Some(why) = diagnostics::sudo_refusal(err.noise(), user, login_user(to))
         {
             return ScriptEnd::NotStarted {
                 why: format!("{to}: {why}"),
@@ -355,15 +357,15 @@ impl Script {
         }
     }
 
-    async fn see_out(mut self) {
-        let _ = timeout(HELD_MAX, self.over.join_next()).await;
-        self.over.shutdown().await;
-        drop(self.turn);
+    async fn close_session(mut self) {
+        let _ = timeout(SESSION_CLOSE_TIMEOUT, self.session_end.join_next()).await;
+        self.session_end.shutdown().await;
+        drop(self.permit);
     }
 
     /// Ends the session and returns the text of both streams.
-    async fn give_up(&mut self) -> (Frame, Frame) {
-        self.over.shutdown().await;
+    async fn abort(&mut self) -> (FrameParser, FrameParser) {
+        self.session_end.shutdown().await;
         (
             last_frame(&mut self.out).await,
             last_frame(&mut self.err).await,
@@ -372,21 +374,21 @@ impl Script {
 }
 
 /// Returns the parser of a stream that has ended; an empty one if the stream stays open.
-async fn last_frame(task: &mut Pumped) -> Frame {
-    match timeout(HELD_MAX, task).await {
+async fn last_frame(task: &mut PumpTask) -> FrameParser {
+    match timeout(SESSION_CLOSE_TIMEOUT, task).await {
         Ok(Ok((frame, _))) => frame,
-        _ => Frame::default(),
+        _ => FrameParser::default(),
     }
 }
 
 /// Returns the text that came instead of the script's output, in one line: from the login shell, or from a
 /// forced command of the account.
-fn said_instead(out: &Frame, err: &Frame) -> String {
+fn describe_noise(out: &FrameParser, err: &FrameParser) -> String {
     let (out, err) = (out.noise(), err.noise());
-    diagnostics::words(if err.is_empty() { out } else { err })
+    diagnostics::last_messages(if err.is_empty() { out } else { err })
 }
 
 /// Returns the login user, if the destination contains one.
-fn login(to: &str) -> &str {
+fn login_user(to: &str) -> &str {
     to.rsplit_once('@').map_or("LOGIN_USER", |(user, _)| user)
 }

@@ -11,36 +11,36 @@ use std::{
 
 use foldhash::fast::FixedState;
 
-use super::summary::{Diagnosis, Election, End, Sample, Scan, Scans};
+use super::summary::{Diagnosis, HostScans, LeaderEnd, LeaderTerm, LogScan, SampleLine};
 use ::text::words::duration;
 
 /// Kinds of lines about a message that every replica receives.
-const SHARED: [&str; 4] = [
+const SHARED_KINDS: [&str; 4] = [
     "promise-implicit",
     "promise-explicit",
     "write-request",
     "learned-notice",
 ];
 /// The number of messages to keep per host: those with the smallest digests, so that all hosts keep the same ones.
-const KEPT: usize = 1024;
+const MESSAGES_MAX: usize = 1024;
 /// This many messages must be in both logs, with the same difference.
 const SHARED_MIN: usize = 3;
 /// With fewer messages, it is uncertain that a clock was set meanwhile.
 const CHANGING_MIN: usize = 16;
 /// The longest delay of a message by a busy machine and the network, in milliseconds.
-const WAY_MS: i64 = 10_000;
+const DELAY_MS_MAX: i64 = 10_000;
 /// The usual delay of a message, in milliseconds.
-const AT_ONCE_MS: i64 = 500;
+const USUAL_DELAY_MS: i64 = 500;
 /// This many minutes with the same messages at the same time prove that both hosts received them together.
 const MINUTES_MIN: usize = 4;
 /// Clocks and zones differ by less. A new log may repeat the messages of an old one after days.
-const APART_MAX_MS: i64 = 26 * 3_600_000;
+const DIFFERENCE_MS_MAX: i64 = 26 * 3_600_000;
 /// Two leaders at once for a shorter time are normal, because a leader needs some time to end.
-const BOTH_LEAD_MS: i64 = 60_000;
+const HANDOVER_MS: i64 = 60_000;
 
 /// Returns whether other replicas log the same messages.
 pub(super) fn is_shared(kind: &str) -> bool {
-    SHARED.contains(&kind)
+    SHARED_KINDS.contains(&kind)
 }
 
 /// Messages between replicas by the digest of their text, with their time. `None` if the same text occurs more than
@@ -52,7 +52,7 @@ impl SharedMessages {
     pub(super) fn add(&mut self, message: &[u8], at_ms: Option<i64>) {
         // The digest is the same on every host.
         let digest = FixedState::default().hash_one(message);
-        let is_full = self.0.len() >= KEPT;
+        let is_full = self.0.len() >= MESSAGES_MAX;
         if is_full
             && self
                 .0
@@ -65,7 +65,7 @@ impl SharedMessages {
             .entry(digest)
             .and_modify(|time| *time = time.filter(|time| Some(*time) == at_ms))
             .or_insert(at_ms);
-        if self.0.len() > KEPT {
+        if self.0.len() > MESSAGES_MAX {
             self.0.pop_last();
         }
     }
@@ -76,7 +76,7 @@ impl SharedMessages {
             .0
             .iter()
             .filter_map(|(digest, time)| Some((*time)? - (*other.0.get(digest)?)?));
-        let mut differences: Vec<i64> = shared.filter(|ms| ms.abs() <= APART_MAX_MS).collect();
+        let mut differences: Vec<i64> = shared.filter(|ms| ms.abs() <= DIFFERENCE_MS_MAX).collect();
         differences.sort_unstable();
         differences
     }
@@ -85,29 +85,31 @@ impl SharedMessages {
     /// log repeats only the first messages of the one before, so messages that match minute after minute are the same.
     fn matches_over_time(&self, other: &Self, ahead_ms: i64) -> bool {
         // Each log only keeps the smallest digests.
-        let complete_to = self.complete_to().min(other.complete_to());
+        let complete_to = self.complete_up_to().min(other.complete_up_to());
         let own = self.times(complete_to, ahead_ms);
         let theirs = other.times(complete_to, 0);
         let (Some((own_from, own_to)), Some((from, to))) = (period(&own), period(&theirs)) else {
             return false;
         };
-        let overlap = own_from.max(from) - WAY_MS..=own_to.min(to) + WAY_MS;
+        let overlap = own_from.max(from) - DELAY_MS_MAX..=own_to.min(to) + DELAY_MS_MAX;
         let most = count_within(&own, &overlap).max(count_within(&theirs, &overlap));
         // The time of each message in both logs, and by how much it differs.
         let shared: Vec<(i64, i64)> = own
             .iter()
             .filter_map(|(digest, time)| Some((*time, ((*other.0.get(digest)?)? - time).abs())))
             .collect();
-        let simultaneous = shared.iter().filter(|(_, delay)| *delay <= AT_ONCE_MS);
+        let simultaneous = shared.iter().filter(|(_, delay)| *delay <= USUAL_DELAY_MS);
         let minutes: BTreeSet<i64> = simultaneous.map(|(time, _)| time / 60_000).collect();
-        let same = shared.iter().filter(|(_, delay)| *delay <= 2 * WAY_MS);
-        minutes.len() >= MINUTES_MIN || same.count() * TOGETHER_SHARE >= most
+        let same = shared
+            .iter()
+            .filter(|(_, delay)| *delay <= 2 * DELAY_MS_MAX);
+        minutes.len() >= MINUTES_MIN || same.count() * SHARED_ONE_IN >= most
     }
 
     /// Returns the largest digest up to which every message was kept.
-    fn complete_to(&self) -> u64 {
+    fn complete_up_to(&self) -> u64 {
         match self.0.last_key_value() {
-            Some((last, _)) if self.0.len() >= KEPT => *last,
+            Some((last, _)) if self.0.len() >= MESSAGES_MAX => *last,
             _ => u64::MAX,
         }
     }
@@ -135,11 +137,11 @@ fn count_within(messages: &[(u64, i64)], period: &RangeInclusive<i64>) -> usize 
 }
 
 /// If at least one of this many messages is in both logs, the logs are of the same time.
-const TOGETHER_SHARE: usize = 2;
+const SHARED_ONE_IN: usize = 2;
 
 /// The conclusion from messages that two hosts received.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Clocks {
+enum ClockRelation {
     /// The first clock is ahead by this, in milliseconds. A small value means that they agree.
     Ahead(i64),
     /// One of the clocks was set while the logs were written: the smallest and the largest difference.
@@ -148,39 +150,48 @@ enum Clocks {
     Unknown,
 }
 
-fn compare_clocks(own: &Scan, other: &Scan) -> Clocks {
+fn compare_clocks(own: &LogScan, other: &LogScan) -> ClockRelation {
     let (own, other) = (&own.shared_messages, &other.shared_messages);
     match judge_differences(&own.differences(other)) {
-        Clocks::Ahead(ms) if ms != 0 && !own.matches_over_time(other, ms) => Clocks::Unknown,
+        ClockRelation::Ahead(ms) if ms != 0 && !own.matches_over_time(other, ms) => {
+            ClockRelation::Unknown
+        }
         clocks => clocks,
     }
 }
 
 /// Draws a conclusion from the time differences of equal messages, which must be sorted. Repeated messages, after a new
 /// log or a restart, have scattered differences. The differences of one message are close together.
-fn judge_differences(differences: &[i64]) -> Clocks {
-    let (middle, most) = densest(differences);
+fn judge_differences(differences: &[i64]) -> ClockRelation {
+    let (middle, most) = densest_cluster(differences);
     if most < SHARED_MIN || most * 4 < differences.len() {
-        return Clocks::Unknown;
+        return ClockRelation::Unknown;
     }
 
     let others = differences
         .iter()
         .copied()
-        .filter(|ms| (ms - middle).abs() > 2 * WAY_MS)
+        .filter(|ms| (ms - middle).abs() > 2 * DELAY_MS_MAX)
         .collect::<Vec<i64>>();
-    let (second, count) = densest(&others);
+    let (second, count) = densest_cluster(&others);
     if count >= CHANGING_MIN && count * 4 >= differences.len() {
-        return Clocks::Changing(middle.min(second), middle.max(second));
+        return ClockRelation::Changing(middle.min(second), middle.max(second));
     }
-    Clocks::Ahead(if middle.abs() < WAY_MS { 0 } else { middle })
+    ClockRelation::Ahead(if middle.abs() < DELAY_MS_MAX {
+        0
+    } else {
+        middle
+    })
 }
 
 /// Finds the largest group of differences that are close together. Returns its median and its size.
-fn densest(differences: &[i64]) -> (i64, usize) {
+fn densest_cluster(differences: &[i64]) -> (i64, usize) {
     let counts = differences.iter().enumerate().map(|(from, first)| {
         let later = differences.get(from..).unwrap_or_default();
-        (from, later.partition_point(|ms| *ms <= first + WAY_MS))
+        (
+            from,
+            later.partition_point(|ms| *ms <= first + DELAY_MS_MAX),
+        )
     });
     let (from, count) = counts.max_by_key(|(_, count)| *count).unwrap_or_default();
     (
@@ -193,12 +204,12 @@ fn densest(differences: &[i64]) -> (i64, usize) {
 }
 
 /// Counts the other hosts whose clocks agree with this one, and then those that are ahead of it.
-fn agreement(hosts: &Scans, name: &str, scan: &Scan) -> (usize, i64) {
+fn agreement(hosts: &HostScans, name: &str, scan: &LogScan) -> (usize, i64) {
     let (mut same, mut ahead) = (0, 0);
     for (_, other) in hosts.iter().filter(|(other, _)| *other != name) {
         match compare_clocks(scan, other) {
-            Clocks::Ahead(0) => same += 1,
-            Clocks::Ahead(1..) => ahead += 1,
+            ClockRelation::Ahead(0) => same += 1,
+            ClockRelation::Ahead(1..) => ahead += 1,
             _ => {}
         }
     }
@@ -207,7 +218,7 @@ fn agreement(hosts: &Scans, name: &str, scan: &Scan) -> (usize, i64) {
 
 /// Converts the times of several hosts to one clock, that of most hosts, and reports the changes. If only two hosts
 /// differ, the clock that is behind counts.
-pub fn on_one_clock(hosts: &mut Scans) -> Vec<Diagnosis> {
+pub fn align_clocks(hosts: &mut HostScans) -> Vec<Diagnosis> {
     let known = hosts
         .iter()
         .filter(|(_, scan)| !scan.shared_messages.0.is_empty());
@@ -228,14 +239,14 @@ pub fn on_one_clock(hosts: &mut Scans) -> Vec<Diagnosis> {
                 continue;
             }
             match compare_clocks(own, other) {
-                Clocks::Ahead(ms) => {
+                ClockRelation::Ahead(ms) => {
                     offsets.insert(name.clone(), ahead + ms);
                     pending.push((name, own, ahead + ms));
                 }
-                Clocks::Changing(low, high) => {
+                ClockRelation::Changing(low, high) => {
                     changing.push((name.clone(), from.clone(), low, high));
                 }
-                Clocks::Unknown => {}
+                ClockRelation::Unknown => {}
             }
         }
     }
@@ -246,9 +257,12 @@ pub fn on_one_clock(hosts: &mut Scans) -> Vec<Diagnosis> {
         let Some(scan) = hosts.get_mut(name) else {
             continue;
         };
-        diagnoses.push(diagnosis(scan, &describe_difference(name, *ms, &reference)));
+        diagnoses.push(clock_diagnosis(
+            scan,
+            &describe_difference(name, *ms, &reference),
+        ));
         scan.clock_ahead_ms = Some(*ms);
-        scan.move_back(*ms);
+        scan.shift_times_back(*ms);
     }
     for (name, other, low, high) in changing {
         let message = format!(
@@ -256,7 +270,7 @@ pub fn on_one_clock(hosts: &mut Scans) -> Vec<Diagnosis> {
             signed_duration(low),
             signed_duration(high)
         );
-        diagnoses.extend(hosts.get(&name).map(|scan| diagnosis(scan, &message)));
+        diagnoses.extend(hosts.get(&name).map(|scan| clock_diagnosis(scan, &message)));
     }
     diagnoses.extend(simultaneous_leaders(hosts, &offsets));
     diagnoses
@@ -279,15 +293,15 @@ fn signed_duration(ms: i64) -> String {
     format!("{sign}{}", duration(ms.unsigned_abs()))
 }
 
-fn diagnosis(scan: &Scan, message: &str) -> Diagnosis {
-    let mut diagnosis = scan.diagnosis("clocks-apart", false, &SHARED, message);
+fn clock_diagnosis(scan: &LogScan, message: &str) -> Diagnosis {
+    let mut diagnosis = scan.diagnosis("clocks-apart", false, &SHARED_KINDS, message);
     diagnosis.evidence.truncate(2);
     diagnosis
 }
 
 /// Reports two leaders at the same time, if no message shows whose clock is wrong. `compared` has the hosts whose
 /// clocks were compared with each other.
-fn simultaneous_leaders(hosts: &Scans, compared: &BTreeMap<String, i64>) -> Option<Diagnosis> {
+fn simultaneous_leaders(hosts: &HostScans, compared: &BTreeMap<String, i64>) -> Option<Diagnosis> {
     let unknown = hosts
         .iter()
         .filter(|(host, _)| compared.len() == 1 || !compared.contains_key(*host));
@@ -295,7 +309,7 @@ fn simultaneous_leaders(hosts: &Scans, compared: &BTreeMap<String, i64>) -> Opti
         for (other, other_scan) in hosts.iter().filter(|(other, _)| *other != host) {
             let overlaps = own_scan.elections.iter().flat_map(|own| {
                 other_scan.elections.iter().filter_map(|theirs| {
-                    both_led_ms(own, theirs).or_else(|| both_led_ms(theirs, own))
+                    overlap_ms(own, theirs).or_else(|| overlap_ms(theirs, own))
                 })
             });
             let Some(ms) = overlaps.max() else { continue };
@@ -305,9 +319,10 @@ fn simultaneous_leaders(hosts: &Scans, compared: &BTreeMap<String, i64>) -> Opti
             );
             let elected = [own_scan, other_scan]
                 .into_iter()
-                .filter_map(|scan| scan.last_of("elected"));
+                .filter_map(|scan| scan.last_line_of("elected"));
             return Some(
-                Diagnosis::new("clocks-unsure", false, &message).with(&["elected"], elected),
+                Diagnosis::new("clocks-unsure", false, &message)
+                    .with_samples(&["elected"], elected),
             );
         }
     }
@@ -315,19 +330,21 @@ fn simultaneous_leaders(hosts: &Scans, compared: &BTreeMap<String, i64>) -> Opti
 }
 
 /// Returns how long both led at the same time, if `first` was elected first and both registered.
-fn both_led_ms(first: &Election, other: &Election) -> Option<i64> {
+fn overlap_ms(first: &LeaderTerm, other: &LeaderTerm) -> Option<i64> {
     // If one crashed, its end is known only from its next start.
-    let ended = first.ended_ms.filter(|_| first.end != Some(End::Died));
+    let ended = first
+        .ended_ms
+        .filter(|_| first.end != Some(LeaderEnd::Died));
     let (from, to, next) = (first.started_ms?, ended?, other.started_ms?);
     let overlap = to.min(other.ended_ms.unwrap_or(to)) - next;
-    (first.registered && other.registered && from <= next && overlap > BOTH_LEAD_MS)
+    (first.registered && other.registered && from <= next && overlap > HANDOVER_MS)
         .then_some(overlap)
 }
 
-impl Scan {
+impl LogScan {
     /// Moves all times back by this much.
-    fn move_back(&mut self, by_ms: i64) {
-        let mut samples: Vec<&mut Sample> = Vec::new();
+    fn shift_times_back(&mut self, by_ms: i64) {
+        let mut samples: Vec<&mut SampleLine> = Vec::new();
         let mut times = vec![&mut self.first_ms, &mut self.last_ms];
         for kind in self.counts.values_mut() {
             times.extend([&mut kind.first_ms, &mut kind.last_ms]);
@@ -364,7 +381,7 @@ mod tests {
     fn a_log_that_was_begun_anew_repeats_its_first_words_alone() {
         const LATER: i64 = 35 * 60_000;
         let scan_of = |from_ms: i64, first: usize, own: &str| {
-            let mut scan = Scan::default();
+            let mut scan = LogScan::default();
             for at in 0..60 {
                 let who = if at < first { "all" } else { own };
                 let at_ms = from_ms + at as i64 * 1_000;
@@ -377,11 +394,11 @@ mod tests {
         };
         assert_eq!(
             compare_clocks(&scan_of(LATER, 10, "one"), &scan_of(0, 10, "other")),
-            Clocks::Unknown
+            ClockRelation::Unknown
         );
         assert_eq!(
             compare_clocks(&scan_of(LATER, 50, "one"), &scan_of(0, 50, "other")),
-            Clocks::Ahead(LATER)
+            ClockRelation::Ahead(LATER)
         );
     }
 
@@ -389,7 +406,7 @@ mod tests {
     #[test]
     fn few_messages_tell_where_they_come_again_and_again_at_once() {
         let scan_of = |from_ms: i64, own: &str, every: i64| {
-            let mut scan = Scan::default();
+            let mut scan = LogScan::default();
             for at in 0..240 {
                 let who = if at % 20 == 0 { "all" } else { own };
                 let message = format!("write request for position {at} from {who}");
@@ -403,11 +420,11 @@ mod tests {
                 &scan_of(3_600_000, "one", 5_000),
                 &scan_of(0, "other", 5_000)
             ),
-            Clocks::Ahead(3_600_000)
+            ClockRelation::Ahead(3_600_000)
         );
         assert_eq!(
             compare_clocks(&scan_of(3_600_000, "one", 50), &scan_of(0, "other", 50)),
-            Clocks::Unknown
+            ClockRelation::Unknown
         );
     }
 
@@ -424,19 +441,22 @@ mod tests {
             differences.sort_unstable();
             judge_differences(&differences)
         };
-        assert_eq!(with(&[]), Clocks::Unknown);
-        assert_eq!(with(&[(HOUR, 3)]), Clocks::Unknown);
-        assert_eq!(with(&[(0, 40)]), Clocks::Ahead(0));
+        assert_eq!(with(&[]), ClockRelation::Unknown);
+        assert_eq!(with(&[(HOUR, 3)]), ClockRelation::Unknown);
+        assert_eq!(with(&[(0, 40)]), ClockRelation::Ahead(0));
         assert!(
-            matches!(with(&[(HOUR, 40)]), Clocks::Ahead(HOUR..3_600_500)),
+            matches!(with(&[(HOUR, 40)]), ClockRelation::Ahead(HOUR..3_600_500)),
             "{:?}",
             with(&[(HOUR, 40)])
         );
         assert!(matches!(
             with(&[(-HOUR, 40), (5, 40)]),
-            Clocks::Changing(..0, 0..1_000)
+            ClockRelation::Changing(..0, 0..1_000)
         ));
-        assert_eq!(judge_differences(&[HOUR, HOUR, HOUR]), Clocks::Ahead(HOUR));
-        assert_eq!(judge_differences(&[HOUR, HOUR]), Clocks::Unknown);
+        assert_eq!(
+            judge_differences(&[HOUR, HOUR, HOUR]),
+            ClockRelation::Ahead(HOUR)
+        );
+        assert_eq!(judge_differences(&[HOUR, HOUR]), ClockRelation::Unknown);
     }
 }

@@ -1,33 +1,33 @@
 //! Diagnoses that need the logs of several hosts.
 
 use super::{
-    evidence::{HostLogSummary, leadership, trouble, within},
+    evidence::{HostLogSummary, dominant_cause, elections_in_window, judge_leadership},
     java_date::JavaDate,
     loopback::loopback_diagnosis,
-    patterns::Health,
-    summary::{Diagnosis, Election, End, EndCause, Scan, Scans, plural},
+    patterns::LineHealth,
+    summary::{Diagnosis, EndCause, HostScans, LeaderEnd, LeaderTerm, LogScan, plural},
 };
-use crate::replog::verdict::Leadership;
+use crate::replog::verdict::LeaderStability;
 use ::text::words::duration;
 
 /// The number of positions by which a replica may be behind at its start, as after an ordinary crash.
-const LAG: u64 = 1000;
+const LAG_MAX: u64 = 1000;
 /// Replicas that started within this time can be compared by the positions with which they started. An earlier one had
 /// fewer positions.
-const TOGETHER_MS: i64 = 10 * 60 * 1000;
+const START_WINDOW_MS: i64 = 10 * 60 * 1000;
 /// Logs of hosts that run end within this time of each other, in milliseconds.
-const APART_MS: i64 = 12 * 3_600_000;
+const END_GAP_MS_MAX: i64 = 12 * 3_600_000;
 /// The largest number of samples for one diagnosis.
-const EVIDENCE: usize = 12;
+const SAMPLES_MAX: usize = 12;
 /// The code of the diagnosis that explains why logs without a bad line do not prove that the cluster is healthy.
-pub const NOT_TOLD: &str = "not-told";
+pub const INCONCLUSIVE: &str = "not-told";
 /// Pieces of one log have so many lines each, and follow each other within this time, in milliseconds.
-const PIECE_LINES: u64 = 100;
-const PIECES_APART_MS: i64 = 5_000;
+const PIECE_LINES_MIN: u64 = 100;
+const PIECE_GAP_MS_MAX: i64 = 5_000;
 /// A leader writes more often than this, in milliseconds.
 const SILENT_MS: i64 = 30 * 60_000;
 /// Ordinary lines that prove that a replica or a scheduler works.
-const WORKS: [&str; 13] = [
+const HEALTHY_KINDS: [&str; 13] = [
     "append",
     "backup-saving",
     "candidate-waiting",
@@ -44,7 +44,7 @@ const WORKS: [&str; 13] = [
 ];
 
 /// Kinds of lines of which every running replica has written at least one.
-const OF_REPLICAS: [&str; 10] = [
+const REPLICA_KINDS: [&str; 10] = [
     "coordinator-write",
     "learned-notice",
     "leveldb-timing",
@@ -58,10 +58,10 @@ const OF_REPLICAS: [&str; 10] = [
 ];
 
 /// Returns the diagnoses of all hosts together. Each host has one scan.
-pub fn across(hosts: &Scans) -> Vec<Diagnosis> {
+pub fn diagnose_cluster(hosts: &HostScans) -> Vec<Diagnosis> {
     if hosts.values().any(|scan| scan.only_notes) {
         let known = hosts.iter().filter(|(_, scan)| !scan.only_notes);
-        return across(
+        return diagnose_cluster(
             &known
                 .map(|(host, scan)| (host.clone(), scan.clone()))
                 .collect(),
@@ -93,9 +93,9 @@ pub fn across(hosts: &Scans) -> Vec<Diagnosis> {
 }
 
 /// A leadership, with its host and the scan of that host.
-type Leader<'h> = (&'h String, &'h Scan, &'h Election);
+type HostElection<'h> = (&'h String, &'h LogScan, &'h LeaderTerm);
 
-fn leaders(hosts: &Scans) -> impl Iterator<Item = Leader<'_>> {
+fn leaders(hosts: &HostScans) -> impl Iterator<Item = HostElection<'_>> {
     hosts.iter().flat_map(|(host, scan)| {
         scan.elections
             .iter()
@@ -103,7 +103,7 @@ fn leaders(hosts: &Scans) -> impl Iterator<Item = Leader<'_>> {
     })
 }
 
-fn newest_leader(hosts: &Scans) -> Option<Leader<'_>> {
+fn newest_leader(hosts: &HostScans) -> Option<HostElection<'_>> {
     let has_several = hosts_where(hosts, |scan| !scan.elections.is_empty()).len() > 1;
     leaders(hosts)
         .filter(|(.., election)| election.started_ms.is_some() || !has_several)
@@ -111,7 +111,7 @@ fn newest_leader(hosts: &Scans) -> Option<Leader<'_>> {
 }
 
 /// Explains why these logs do not prove that the cluster is healthy, although they have no bad line.
-fn explain_uncertainty(hosts: &Scans) -> Option<Diagnosis> {
+fn explain_uncertainty(hosts: &HostScans) -> Option<Diagnosis> {
     // The reason why a scheduler does not start is more important.
     if hosts.values().any(|scan| scan.blocked.is_some()) {
         return None;
@@ -125,21 +125,21 @@ fn explain_uncertainty(hosts: &Scans) -> Option<Diagnosis> {
         return None;
     };
     let message = format!("{message}. Scan the complete logs, beginning before the trouble");
-    Some(Diagnosis::new(NOT_TOLD, false, &message).with(&[], ended_at))
+    Some(Diagnosis::new(INCONCLUSIVE, false, &message).with_samples(&[], ended_at))
 }
 
 /// Returns the newest leader, and why it is unknown what became of it.
-fn explain_leader(hosts: &Scans) -> Option<(String, &Election)> {
+fn explain_leader(hosts: &HostScans) -> Option<(String, &LeaderTerm)> {
     let (host, scan, leader) = newest_leader(hosts)?;
     let has_replica = hosts
         .values()
-        .any(|scan| OF_REPLICAS.iter().any(|kind| scan.has(kind)));
+        .any(|scan| REPLICA_KINDS.iter().any(|kind| scan.has_kind(kind)));
     let early_ms = ended_early_by_ms(hosts, scan);
     let message = match leader.end {
-        Some(End::Unexplained | End::Died) if !leader.registered => format!(
+        Some(LeaderEnd::Unexplained | LeaderEnd::Died) if !leader.registered => format!(
             "the newest leader, {host}, ended before it had registered, and this log does not say why"
         ),
-        Some(End::Shutdown | End::Unexplained | End::Died)
+        Some(LeaderEnd::Shutdown | LeaderEnd::Unexplained | LeaderEnd::Died)
             if scan.ordinary_only && !leader.was_signalled() =>
         {
             format!(
@@ -159,7 +159,7 @@ fn explain_leader(hosts: &Scans) -> Option<(String, &Election)> {
 }
 
 /// Returns whether a log shows that its scheduler or its replica works.
-fn shows_health(scan: &Scan) -> bool {
+fn shows_health(scan: &LogScan) -> bool {
     // If no line shows who led, the last line of a process counts.
     let ended = if scan.elections.is_empty() {
         scan.last_time_of(&["dead", "run-exited"])
@@ -167,14 +167,14 @@ fn shows_health(scan: &Scan) -> bool {
         None
     };
     let good = scan.counts.values().any(|kind| {
-        kind.health == Health::Good && !kind.own && (ended.is_none() || kind.last_ms > ended)
+        kind.health == LineHealth::Good && !kind.own && (ended.is_none() || kind.last_ms > ended)
     });
-    good || scan.status_is_voting() || WORKS.iter().any(|kind| scan.has(kind))
+    good || scan.is_voting() || HEALTHY_KINDS.iter().any(|kind| scan.has_kind(kind))
 }
 
 /// Reports logs with too many missing lines.
-fn incomplete_logs(hosts: &Scans) -> Option<Diagnosis> {
-    let names = hosts_where(hosts, Scan::is_extract);
+fn incomplete_logs(hosts: &HostScans) -> Option<Diagnosis> {
+    let names = hosts_where(hosts, LogScan::is_incomplete);
     let message = format!(
         "too much of the log of {} is missing or cannot be read, so it is unknown which replica votes and which is damaged. Scan the complete logs",
         names.join(", ")
@@ -184,16 +184,16 @@ fn incomplete_logs(hosts: &Scans) -> Option<Diagnosis> {
 
 /// Recognises pieces of one log: long logs that each begin a moment after another one ends. Their last lines are not of
 /// the same time.
-fn pieces_of_one_log(hosts: &Scans) -> Option<Diagnosis> {
+fn pieces_of_one_log(hosts: &HostScans) -> Option<Diagnosis> {
     let mut spans: Vec<(i64, i64, &String)> = hosts
         .iter()
         .filter_map(|(host, scan)| Some((scan.first_ms?, scan.last_ms?, host)))
         .collect();
     spans.sort_unstable();
-    let are_long = hosts.values().all(|scan| scan.lines >= PIECE_LINES);
+    let are_long = hosts.values().all(|scan| scan.lines >= PIECE_LINES_MIN);
     let follow_each_other = spans
         .array_windows()
-        .all(|[previous, next]| (0..=PIECES_APART_MS).contains(&(next.0 - previous.1)));
+        .all(|[previous, next]| (0..=PIECE_GAP_MS_MAX).contains(&(next.0 - previous.1)));
     if spans.len() < 2 || spans.len() < hosts.len() || !are_long || !follow_each_other {
         return None;
     }
@@ -207,7 +207,7 @@ fn pieces_of_one_log(hosts: &Scans) -> Option<Diagnosis> {
 }
 
 /// Returns how long before the newest line of all hosts a log ends, in milliseconds; 0 if its times are unknown.
-fn ended_early_by_ms(hosts: &Scans, scan: &Scan) -> i64 {
+fn ended_early_by_ms(hosts: &HostScans, scan: &LogScan) -> i64 {
     let newest = hosts.values().filter_map(|scan| scan.last_ms).max();
     newest
         .zip(scan.last_ms)
@@ -215,11 +215,11 @@ fn ended_early_by_ms(hosts: &Scans, scan: &Scan) -> i64 {
 }
 
 /// Reports logs that end long before the others.
-fn logs_that_end_early(hosts: &Scans) -> Option<Diagnosis> {
+fn logs_that_end_early(hosts: &HostScans) -> Option<Diagnosis> {
     let gap = hosts
         .iter()
         .map(|(host, scan)| (host, ended_early_by_ms(hosts, scan)));
-    let early = gap.filter(|(_, gap)| *gap > APART_MS);
+    let early = gap.filter(|(_, gap)| *gap > END_GAP_MS_MAX);
     let early: Vec<String> = early
         .map(|(host, gap)| format!("{host} {}", duration(gap.unsigned_abs())))
         .collect();
@@ -231,19 +231,19 @@ fn logs_that_end_early(hosts: &Scans) -> Option<Diagnosis> {
 }
 
 /// Creates a bad diagnosis, with the lines of one kind in several logs as evidence.
-fn shown_by(code: &str, message: &str, scans: &[&Scan], kind: &str) -> Diagnosis {
+fn diagnosis_with_samples(code: &str, message: &str, scans: &[&LogScan], kind: &str) -> Diagnosis {
     let mut diagnosis = Diagnosis::new(code, true, message);
     for scan in scans {
         diagnosis = diagnosis.with_kinds_of(scan, &[kind]);
     }
     diagnosis.kinds.dedup();
-    diagnosis.evidence.truncate(EVIDENCE);
+    diagnosis.evidence.truncate(SAMPLES_MAX);
     diagnosis
 }
 
 /// Reports which replicas vote.
-fn voting_replicas(hosts: &Scans) -> Option<Diagnosis> {
-    let known: Vec<&Scan> = hosts
+fn voting_replicas(hosts: &HostScans) -> Option<Diagnosis> {
+    let known: Vec<&LogScan> = hosts
         .values()
         .filter(|scan| votes(scan).is_some())
         .collect();
@@ -253,13 +253,18 @@ fn voting_replicas(hosts: &Scans) -> Option<Diagnosis> {
     let voting = hosts_where(hosts, |scan| votes(scan) == Some(true));
     let others = hosts_where(hosts, |scan| votes(scan) == Some(false));
     let unknown = hosts_where(hosts, |scan| votes(scan).is_none());
-    let stuck = known.iter().any(|scan| scan.stuck());
+    let stuck = known.iter().any(|scan| scan.is_stuck());
     let (code, bad, message) = match (voting.as_slice(), others.as_slice()) {
-        ([], _) if known.iter().any(|scan| scan.voter_answers()) => {
+        ([], _) if known.iter().any(|scan| scan.has_answer_from_voter()) => {
             let message = "the only replica that votes is one whose log was not read. It may have the last copy of the data: back it up before you initialize any replica";
-            return Some(shown_by("survivor", message, &known, "recover-response"));
+            return Some(diagnosis_with_samples(
+                "survivor",
+                message,
+                &known,
+                "recover-response",
+            ));
         }
-        ([], _) if known.iter().any(|scan| scan.has("not-initialized")) => (
+        ([], _) if known.iter().any(|scan| scan.has_kind("not-initialized")) => (
             "all-uninitialized",
             true,
             "no replica is initialized: initialize all of them (if there is data, it is elsewhere)"
@@ -282,7 +287,7 @@ fn voting_replicas(hosts: &Scans) -> Option<Diagnosis> {
                 "only {host} votes, and has the last copy of the data: back it up before you initialize any replica"
             ),
         ),
-        ([_, ..], []) if known.iter().any(|scan| scan.has("quorum-ignored")) => return None,
+        ([_, ..], []) if known.iter().any(|scan| scan.has_kind("quorum-ignored")) => return None,
         ([_, ..], []) => (
             "all-voting",
             false,
@@ -292,7 +297,7 @@ fn voting_replicas(hosts: &Scans) -> Option<Diagnosis> {
         // It is reported as damaged.
         (_, [host]) if hosts.get(*host).is_some_and(|scan| scan.unopened.is_some()) => return None,
         (_, [host]) if !unknown.is_empty() => (
-            NOT_TOLD,
+            INCONCLUSIVE,
             false,
             format!(
                 "{host} does not vote, and the log of {} does not say whether it does. Scan the complete logs",
@@ -314,14 +319,15 @@ fn voting_replicas(hosts: &Scans) -> Option<Diagnosis> {
     };
     let evidence = known
         .iter()
-        .filter_map(|scan| scan.unopened.as_ref().or_else(|| scan.last_status_at()));
+        .filter_map(|scan| scan.unopened.as_ref().or_else(|| scan.last_status_line()));
     Some(
-        Diagnosis::new(code, bad, &message).with(&["replica-status", "status-persisted"], evidence),
+        Diagnosis::new(code, bad, &message)
+            .with_samples(&["replica-status", "status-persisted"], evidence),
     )
 }
 
 /// Returns the hosts whose scans fulfil a condition.
-fn hosts_where(hosts: &Scans, predicate: fn(&Scan) -> bool) -> Vec<&str> {
+fn hosts_where(hosts: &HostScans, predicate: fn(&LogScan) -> bool) -> Vec<&str> {
     hosts
         .iter()
         .filter(|(_, scan)| predicate(scan))
@@ -330,19 +336,19 @@ fn hosts_where(hosts: &Scans, predicate: fn(&Scan) -> bool) -> Vec<&str> {
 }
 
 /// Returns whether a replica votes; `None` if its log does not say.
-fn votes(scan: &Scan) -> Option<bool> {
+fn votes(scan: &LogScan) -> Option<bool> {
     if scan.unopened.is_some() {
         return Some(false);
     }
-    scan.last_status.is_some().then(|| scan.status_is_voting())
+    scan.last_status.is_some().then(|| scan.is_voting())
 }
 
 /// Reports the recent leaders of all hosts, and why they ended.
-fn recent_leaders(hosts: &Scans) -> Option<Diagnosis> {
-    let summaries: Vec<HostLogSummary> = hosts.values().map(HostLogSummary::of).collect();
-    let recent = within(&summaries);
-    let (leadership, message) = leadership(&summaries);
-    let trouble = trouble(&recent);
+fn recent_leaders(hosts: &HostScans) -> Option<Diagnosis> {
+    let summaries: Vec<HostLogSummary> = hosts.values().map(HostLogSummary::from_scan).collect();
+    let recent = elections_in_window(&summaries);
+    let (leadership, message) = judge_leadership(&summaries);
+    let trouble = dominant_cause(&recent);
     if let Some(EndCause::Content(is_logged)) = trouble {
         // Without a line that says so, someone may have stopped them.
         let (message, unless) = if is_logged {
@@ -355,19 +361,19 @@ fn recent_leaders(hosts: &Scans) -> Option<Diagnosis> {
         };
         let message = format!(
             "{} {message}: {unless}the log's content is corrupt, and its quorum is fine",
-            count_leaders(&recent, &CONTENT)
+            describe_leader_count(&recent, &CONTENT_CAUSES)
         );
-        return Some(leaders_ended(
+        return Some(ended_leaders_diagnosis(
             "dies-on-content",
             &message,
             &recent,
-            &CONTENT,
+            &CONTENT_CAUSES,
         ));
     }
-    if leadership == Leadership::NotRegistering {
+    if leadership == LeaderStability::NotRegistering {
         let message =
             "leaders end because they do not register with Mesos: check Mesos, not the log";
-        return Some(leaders_ended(
+        return Some(ended_leaders_diagnosis(
             "mesos-side",
             message,
             &recent,
@@ -383,35 +389,37 @@ fn recent_leaders(hosts: &Scans) -> Option<Diagnosis> {
         let causes = [EndCause::Quorum];
         let message = format!(
             "{} ended because they could not read or write the log: no quorum votes, or the leader's own replica does not ({} led)",
-            count_leaders(&recent, &causes),
+            describe_leader_count(&recent, &causes),
             plural(led.count() as u64, "host")
         );
-        return Some(leaders_ended(
+        return Some(ended_leaders_diagnosis(
             "no-quorum-rotation",
             &message,
             &recent,
             &causes,
         ));
     }
-    if leadership == Leadership::Flapping {
+    if leadership == LeaderStability::Flapping {
         let causes = [
-            CONTENT.as_slice(),
+            CONTENT_CAUSES.as_slice(),
             &[EndCause::Quorum, EndCause::Mesos, EndCause::Other],
         ]
         .concat();
-        return Some(leaders_ended("flapping", &message, &recent, &causes));
+        return Some(ended_leaders_diagnosis(
+            "flapping", &message, &recent, &causes,
+        ));
     }
     stable_leader(hosts)
 }
 
 /// The log's content as the cause, whether or not a line says so.
-const CONTENT: [EndCause; 2] = [EndCause::Content(false), EndCause::Content(true)];
+const CONTENT_CAUSES: [EndCause; 2] = [EndCause::Content(false), EndCause::Content(true)];
 
 /// Creates the diagnosis of leaders that ended for one of these causes. The newest ones show the current state.
-fn leaders_ended(
+fn ended_leaders_diagnosis(
     code: &str,
     message: &str,
-    recent: &[&Election],
+    recent: &[&LeaderTerm],
     causes: &[EndCause],
 ) -> Diagnosis {
     let lines = recent
@@ -419,11 +427,11 @@ fn leaders_ended(
         .rev()
         .filter(|election| election.cause().is_none_or(|cause| causes.contains(&cause)))
         .filter_map(|election| election.ended_at.as_ref());
-    Diagnosis::new(code, true, message).with(&["elected"], lines.take(EVIDENCE))
+    Diagnosis::new(code, true, message).with_samples(&["elected"], lines.take(SAMPLES_MAX))
 }
 
 /// Describes how many of the recent leaders ended for one of these causes.
-fn count_leaders(recent: &[&Election], causes: &[EndCause]) -> String {
+fn describe_leader_count(recent: &[&LeaderTerm], causes: &[EndCause]) -> String {
     if recent.len() == 1 {
         return "the last leader".to_owned();
     }
@@ -436,12 +444,12 @@ fn count_leaders(recent: &[&Election], causes: &[EndCause]) -> String {
 }
 
 /// Reports the newest leader, if it still leads and has registered.
-fn stable_leader(hosts: &Scans) -> Option<Diagnosis> {
+fn stable_leader(hosts: &HostScans) -> Option<Diagnosis> {
     let (host, scan, newest) = newest_leader(hosts)?;
     if newest.end.is_some() || !newest.registered || ended_early_by_ms(hosts, scan) > SILENT_MS {
         return None;
     }
-    let writes = scan.has("writer-started") || scan.has("coordinator-write");
+    let writes = scan.has_kind("writer-started") || scan.has_kind("coordinator-write");
     let message = format!("{host} leads{}", if writes { " and writes" } else { "" });
     let kinds = [
         "elected",
@@ -460,7 +468,7 @@ fn stable_leader(hosts: &Scans) -> Option<Diagnosis> {
 
 /// Reports a leader that read an older state than the leaders before it. Either an old replica replaced the newer
 /// state, or someone restored a backup.
-fn state_went_back(hosts: &Scans) -> Option<Diagnosis> {
+fn state_went_back(hosts: &HostScans) -> Option<Diagnosis> {
     let mut all: Vec<_> = leaders(hosts)
         .filter(|(.., election)| election.started_ms.is_some())
         .collect();
@@ -478,7 +486,7 @@ fn state_went_back(hosts: &Scans) -> Option<Diagnosis> {
             before = Some((host, scan, text, date));
         }
         // A committed backup is older, as expected.
-        if election.end == Some(End::Commit) {
+        if election.end == Some(LeaderEnd::Commit) {
             (before, regression) = (None, None);
         }
     }
@@ -486,7 +494,7 @@ fn state_went_back(hosts: &Scans) -> Option<Diagnosis> {
     let message = format!(
         "the state went back: {older_host} read a snapshot of {older_date}, although {newer_host} had read one of {newer_date} before. Unless someone committed a backup in between, all changes since then are lost, and tasks that were started since then are killed"
     );
-    let mut diagnosis = shown_by(
+    let mut diagnosis = diagnosis_with_samples(
         "state-went-back",
         &message,
         &[newer, older],
@@ -501,13 +509,13 @@ fn state_went_back(hosts: &Scans) -> Option<Diagnosis> {
 /// The end of a replica's log at its last start.
 struct LogEnd<'h> {
     host: &'h String,
-    scan: &'h Scan,
+    scan: &'h LogScan,
     position: u64,
     time_ms: Option<i64>,
 }
 
 impl<'h> LogEnd<'h> {
-    fn of(host: &'h String, scan: &'h Scan) -> Option<Self> {
+    fn from_scan(host: &'h String, scan: &'h LogScan) -> Option<Self> {
         let last = scan.last_positions.as_ref()?;
         let (_, after) = last.text.split_once(" -> ")?;
         Some(Self {
@@ -528,16 +536,16 @@ impl<'h> LogEnd<'h> {
         let is_earlier = most
             .time_ms
             .zip(self.time_ms)
-            .is_some_and(|(most, own)| own + TOGETHER_MS < most);
-        most.position - self.position > LAG && !has_caught_up && !is_earlier
+            .is_some_and(|(most, own)| own + START_WINDOW_MS < most);
+        most.position - self.position > LAG_MAX && !has_caught_up && !is_earlier
     }
 }
 
 /// Compares the positions of the replicas at their last start.
-fn lost_positions(hosts: &Scans) -> Option<Diagnosis> {
+fn lost_positions(hosts: &HostScans) -> Option<Diagnosis> {
     let ends: Vec<LogEnd<'_>> = hosts
         .iter()
-        .filter_map(|(host, scan)| LogEnd::of(host, scan))
+        .filter_map(|(host, scan)| LogEnd::from_scan(host, scan))
         .collect();
     let last = ends.iter().max_by_key(|end| end.position)?;
     let first = ends
@@ -548,7 +556,7 @@ fn lost_positions(hosts: &Scans) -> Option<Diagnosis> {
         "{} ended at {}, {} at {}: the ones that are behind must not form a quorum alone",
         first.host, first.position, last.host, last.position
     );
-    Some(shown_by(
+    Some(diagnosis_with_samples(
         "positions-differ",
         &message,
         &[first.scan, last.scan],
@@ -557,7 +565,7 @@ fn lost_positions(hosts: &Scans) -> Option<Diagnosis> {
 }
 
 /// Reports damaged directories.
-fn damaged_directories(hosts: &Scans) -> Option<Diagnosis> {
+fn damaged_directories(hosts: &HostScans) -> Option<Diagnosis> {
     let broken = hosts_where(hosts, |scan| scan.unopened.is_some());
     let names = broken.join(", ");
     let (code, message) = match broken.as_slice() {
@@ -582,8 +590,8 @@ fn damaged_directories(hosts: &Scans) -> Option<Diagnosis> {
         _ => return None,
     };
     let lines = hosts.values().filter_map(|scan| scan.unopened.as_ref());
-    Some(
-        Diagnosis::new(code, true, &message)
-            .with(&["recover-failed", "record-corrupt"], lines.take(EVIDENCE)),
-    )
+    Some(Diagnosis::new(code, true, &message).with_samples(
+        &["recover-failed", "record-corrupt"],
+        lines.take(SAMPLES_MAX),
+    ))
 }

@@ -4,14 +4,17 @@ use csv::{ByteRecord, ReaderBuilder};
 use memchr::memchr2;
 
 use super::{
-    file_format::Output,
-    line::{Head, head, line_starts},
-    log_store::{Entry, HOSTS, SOURCE, TEXTS, TIMES, may_be_host, parse_time, shared_zone},
-    time::Clock,
+    file_format::FormatOutput,
+    line::{LinePrefix, classify_prefix, line_starts},
+    log_store::{
+        HOST_KEYS, SOURCE_KEY, StoreEntry, TEXT_KEYS, TIME_KEYS, ambiguous_zone, may_be_host,
+        parse_time,
+    },
+    time::LogClock,
 };
 
 /// The largest row in bytes. Anything longer is not a line.
-const ROW_BYTES: usize = 1 << 20;
+const ROW_BYTES_MAX: usize = 1 << 20;
 /// The separators of a table's cells.
 const SEPARATORS: [u8; 3] = [b',', b';', b'\t'];
 
@@ -20,16 +23,16 @@ const SEPARATORS: [u8; 3] = [b',', b';', b'\t'];
 pub(super) struct CsvTable {
     separator: u8,
     /// The column with the lines.
-    text: usize,
-    time: Option<usize>,
+    text_column: usize,
+    time_column: Option<usize>,
     /// The time of day, if the date has a separate column.
-    time_of_day: Option<usize>,
-    host: Option<usize>,
+    time_of_day_column: Option<usize>,
+    host_column: Option<usize>,
     /// True if the lines are the last column. Separators in an unquoted line then belong to the line.
-    is_last: bool,
+    is_text_last: bool,
     /// The incomplete row, and whether it has an open quote.
     row: Vec<u8>,
-    quoted: bool,
+    in_quotes: bool,
 }
 
 impl CsvTable {
@@ -37,82 +40,87 @@ impl CsvTable {
     /// contains a line.
     pub fn detect(first: &[u8]) -> Option<Self> {
         // A line with commas is not a table.
-        if matches!(head(first), Head::Levelled(_)) {
+        if matches!(classify_prefix(first), LinePrefix::Levelled(_)) {
             return None;
         }
         SEPARATORS.into_iter().find_map(|separator| {
-            let cells = cells(first, separator)?;
-            Self::with_head(&cells, separator)
-                .or_else(|| Self::without_head(first, &cells, separator))
+            let cells = parse_row(first, separator)?;
+            Self::with_header(&cells, separator)
+                .or_else(|| Self::without_header(first, &cells, separator))
         })
     }
 
     /// Returns the table if this row is its head: it names the lines, and their times or hosts.
-    pub fn detect_head(row: &[u8]) -> Option<Self> {
+    pub fn detect_header(row: &[u8]) -> Option<Self> {
         let row = row.trim_ascii_end();
-        if matches!(head(row), Head::Levelled(_)) {
+        if matches!(classify_prefix(row), LinePrefix::Levelled(_)) {
             return None;
         }
         SEPARATORS.into_iter().find_map(|separator| {
-            let cells = cells(row, separator).filter(|_| row.contains(&separator))?;
+            let cells = parse_row(row, separator).filter(|_| row.contains(&separator))?;
             let is_head = cells.iter().all(|cell| std::str::from_utf8(cell).is_ok())
-                && (named(&cells, &TIMES).is_some() || named(&cells, &HOSTS).is_some());
-            Self::with_head(&cells, separator).filter(|_| is_head)
+                && (column_named(&cells, &TIME_KEYS).is_some()
+                    || column_named(&cells, &HOST_KEYS).is_some());
+            Self::with_header(&cells, separator).filter(|_| is_head)
         })
     }
 
-    fn with_head(cells: &ByteRecord, separator: u8) -> Option<Self> {
-        let text = named(cells, &TEXTS)?;
-        let (time, time_of_day) = match (named(cells, &["date"]), named(cells, &["time"])) {
+    fn with_header(cells: &ByteRecord, separator: u8) -> Option<Self> {
+        let text = column_named(cells, &TEXT_KEYS)?;
+        let (time, time_of_day) = match (
+            column_named(cells, &["date"]),
+            column_named(cells, &["time"]),
+        ) {
             (Some(date), Some(time)) => (Some(date), Some(time)),
-            _ => (named(cells, &TIMES), None),
+            _ => (column_named(cells, &TIME_KEYS), None),
         };
         Some(Self {
             separator,
-            text,
-            time,
-            time_of_day,
-            host: named(cells, &HOSTS).or_else(|| named(cells, &[SOURCE])),
-            is_last: text + 1 == cells.len(),
+            text_column: text,
+            time_column: time,
+            time_of_day_column: time_of_day,
+            host_column: column_named(cells, &HOST_KEYS)
+                .or_else(|| column_named(cells, &[SOURCE_KEY])),
+            is_text_last: text + 1 == cells.len(),
             ..Self::default()
         })
     }
 
-    fn without_head(first: &[u8], cells: &ByteRecord, separator: u8) -> Option<Self> {
-        let clock = Clock::fixed(0, 0);
-        let time = column(cells, |cell| parse_time(cell, &clock).is_some());
+    fn without_header(first: &[u8], cells: &ByteRecord, separator: u8) -> Option<Self> {
+        let clock = LogClock::fixed(0, 0);
+        let time = find_column(cells, |cell| parse_time(cell, &clock).is_some());
         // A time and a tab before each line are not a table. They are read together with the line.
         let is_timed = time.is_some() && (separator != b'\t' || cells.len() > 2);
         let levelled = cells.iter().position(|cell| {
-            matches!(head(cell), Head::Levelled(_)) && is_quoted(cell, first)
+            matches!(classify_prefix(cell), LinePrefix::Levelled(_)) && is_quoted(cell, first)
                 || is_timed && is_line_start(cell)
         });
         // After its time, a line may lack its level.
-        let text =
-            levelled.or_else(|| longest_words(cells, separator, time).filter(|_| is_timed))?;
+        let text = levelled
+            .or_else(|| longest_text_column(cells, separator, time).filter(|_| is_timed))?;
         Some(Self {
             separator,
-            text,
-            time,
-            host: cells.iter().enumerate().position(|(index, cell)| {
+            text_column: text,
+            time_column: time,
+            host_column: cells.iter().enumerate().position(|(index, cell)| {
                 Some(index) != time && index != text && is_host_name(cell)
             }),
-            is_last: cells.get(text).is_some_and(|cell| {
+            is_text_last: cells.get(text).is_some_and(|cell| {
                 !is_quoted(cell, first) && (is_line_start(cell) || text + 1 == cells.len())
             }),
             ..Self::default()
         })
     }
 
-    pub fn feed(&mut self, bytes: &[u8], out: &mut Output<'_>) {
+    pub fn feed(&mut self, bytes: &[u8], out: &mut FormatOutput<'_>) {
         let mut rest = bytes;
         while let Some(index) = memchr2(b'"', b'\n', rest) {
             let (row, after) = rest.split_at(index + 1);
             self.row.extend_from_slice(row);
             rest = after;
             if row.ends_with(b"\"") {
-                self.quoted = !self.quoted;
-            } else if !self.quoted || self.row.len() > ROW_BYTES {
+                self.in_quotes = !self.in_quotes;
+            } else if !self.in_quotes || self.row.len() > ROW_BYTES_MAX {
                 self.end_row(out);
             }
         }
@@ -120,29 +128,29 @@ impl CsvTable {
     }
 
     /// Reads the complete row.
-    pub fn end_row(&mut self, out: &mut Output<'_>) {
+    pub fn end_row(&mut self, out: &mut FormatOutput<'_>) {
         let row = std::mem::take(&mut self.row);
-        self.quoted = false;
+        self.in_quotes = false;
         if row.trim_ascii().is_empty() {
             return;
         }
-        let cells = cells(&row, self.separator).unwrap_or_default();
-        let text = if self.is_last && !row.contains(&b'"') {
-            row.splitn(self.text + 1, |byte| *byte == self.separator)
-                .nth(self.text)
+        let cells = parse_row(&row, self.separator).unwrap_or_default();
+        let text = if self.is_text_last && !row.contains(&b'"') {
+            row.splitn(self.text_column + 1, |byte| *byte == self.separator)
+                .nth(self.text_column)
                 .map(|rest| String::from_utf8_lossy(rest.trim_ascii_end()).into_owned())
         } else {
-            cell_text(&cells, Some(self.text))
+            cell_text(&cells, Some(self.text_column))
         };
         let Some(text) = text else {
             return (out.lines)(&row);
         };
         // This is a head, or a title above it.
-        if is_one_of(&text, &TEXTS) || text.trim().is_empty() {
+        if is_one_of(&text, &TEXT_KEYS) || text.trim().is_empty() {
             return;
         }
-        let time_of_day = cell_text(&cells, self.time_of_day).unwrap_or_default();
-        let time = cell_text(&cells, self.time)
+        let time_of_day = cell_text(&cells, self.time_of_day_column).unwrap_or_default();
+        let time = cell_text(&cells, self.time_column)
             .filter(|time| !time.trim().is_empty())
             .map(|time| {
                 format!("{time} {}", time_of_day.trim())
@@ -150,23 +158,23 @@ impl CsvTable {
                     .to_owned()
             });
         let time_ms = time.as_deref().and_then(|time| parse_time(time, out.clock));
-        out.entries.push(Entry {
+        out.entries.push(StoreEntry {
             time_ms,
-            host: cell_text(&cells, self.host)
+            host: cell_text(&cells, self.host_column)
                 .map(|host| host.trim().to_owned())
                 .filter(|host| may_be_host(host)),
             // People type a space after a comma.
             text: Some(text.trim_start_matches(' ').to_owned()),
-            number: 0,
+            line_number: 0,
             zone: time
                 .as_deref()
-                .and_then(|time| shared_zone(time, out.clock)),
-            odd_time: time.filter(|_| time_ms.is_none()),
+                .and_then(|time| ambiguous_zone(time, out.clock)),
+            unparsed_time: time.filter(|_| time_ms.is_none()),
         });
     }
 }
 
-fn cells(row: &[u8], separator: u8) -> Option<ByteRecord> {
+fn parse_row(row: &[u8], separator: u8) -> Option<ByteRecord> {
     let mut reader = ReaderBuilder::new()
         .has_headers(false)
         .flexible(true)
@@ -181,14 +189,14 @@ fn cell_text(cells: &ByteRecord, column: Option<usize>) -> Option<String> {
 }
 
 /// Returns the first column whose cell is such a text.
-fn column(cells: &ByteRecord, predicate: impl Fn(&str) -> bool) -> Option<usize> {
+fn find_column(cells: &ByteRecord, predicate: impl Fn(&str) -> bool) -> Option<usize> {
     cells
         .iter()
         .position(|cell| std::str::from_utf8(cell).is_ok_and(&predicate))
 }
 
 /// Returns the column with the longest cell of several words, which may be a line without a level.
-fn longest_words(cells: &ByteRecord, separator: u8, time: Option<usize>) -> Option<usize> {
+fn longest_text_column(cells: &ByteRecord, separator: u8, time: Option<usize>) -> Option<usize> {
     let others = cells.iter().enumerate().filter(|(index, cell)| {
         Some(*index) != time
             && cell.contains(&b' ')
@@ -205,8 +213,8 @@ fn is_milliseconds(cell: &[u8]) -> bool {
 }
 
 /// Returns the first column whose cell has one of these names.
-fn named(cells: &ByteRecord, names: &[&str]) -> Option<usize> {
-    column(cells, |cell| is_one_of(cell, names))
+fn column_named(cells: &ByteRecord, names: &[&str]) -> Option<usize> {
+    find_column(cells, |cell| is_one_of(cell, names))
 }
 
 fn is_one_of(cell: &str, names: &[&str]) -> bool {

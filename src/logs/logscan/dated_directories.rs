@@ -5,7 +5,7 @@ use std::path::{Component, Path, PathBuf};
 use super::time::is_number;
 
 /// The separators within a date.
-const BETWEEN: [char; 7] = ['-', '_', '.', ' ', ',', ':', '+'];
+const SEPARATORS: [char; 7] = ['-', '_', '.', ' ', ',', ':', '+'];
 const MONTHS: [&str; 12] = [
     "january",
     "february",
@@ -30,20 +30,20 @@ const WEEKDAYS: [&str; 7] = [
     "sunday",
 ];
 /// The number of letters that identify a month or weekday.
-const SHORT: usize = 3;
+const ABBREVIATION_LEN: usize = 3;
 
 /// The names that count as a day.
 #[derive(Clone, Copy)]
-pub enum Days {
+pub enum DateMatching {
     /// A date with its year.
-    Sure,
+    Strict,
     /// Also `Mar-01`, `03-01`, `day1` and `mon`, which can be names of hosts.
-    Perhaps,
+    Loose,
 }
 
 /// Returns a path without its dates: `logs/2026-03-01/aurora1`, `logs/2026/03/02/aurora1` and `logs/aurora1-20260303`
 /// all become `logs/aurora1`.
-pub fn without_days(path: &Path, days: Days) -> PathBuf {
+pub fn strip_dates(path: &Path, days: DateMatching) -> PathBuf {
     let mut stripped = PathBuf::new();
     // The number of date parts in the directories right above: a year, a month, a day.
     let mut above = 0;
@@ -63,8 +63,9 @@ pub fn without_days(path: &Path, days: Days) -> PathBuf {
         } else if is_year(&name) {
             1
         } else {
-            let rest = without_date(&name, days);
-            let is_month = rest.is_empty() && groups(&name).len() == 2 && name.starts_with("20");
+            let rest = strip_date(&name, days);
+            let is_month =
+                rest.is_empty() && split_groups(&name).len() == 2 && name.starts_with("20");
             if !rest.is_empty() {
                 stripped.push(rest);
             }
@@ -75,10 +76,10 @@ pub fn without_days(path: &Path, days: Days) -> PathBuf {
 }
 
 /// Removes the date from a name, with its separator. The result is empty if the name is a date.
-fn without_date(name: &str, days: Days) -> String {
+fn strip_date(name: &str, days: DateMatching) -> String {
     let lower = name.to_ascii_lowercase();
-    let parts = groups(&lower);
-    if is_day_alone(&parts, days) {
+    let parts = split_groups(&lower);
+    if is_day_without_year(&parts, days) {
         return String::new();
     }
     for (at, &(from, _)) in parts.iter().enumerate() {
@@ -92,7 +93,7 @@ fn without_date(name: &str, days: Days) -> String {
             .skip(at + len)
             .find(|(_, part)| number(part).is_none() && !["t", "z", "h", "utc"].contains(part))
             .map_or(name.len(), |(to, _)| *to);
-        let before = name.split_at(from).0.trim_end_matches(BETWEEN);
+        let before = name.split_at(from).0.trim_end_matches(SEPARATORS);
         let after = name.split_at(to).1;
         return if before.is_empty() || after.is_empty() {
             format!("{before}{after}")
@@ -104,13 +105,13 @@ fn without_date(name: &str, days: Days) -> String {
 }
 
 /// Returns the groups of digits and letters in a name, each with its position.
-fn groups(name: &str) -> Vec<(usize, &str)> {
+fn split_groups(name: &str) -> Vec<(usize, &str)> {
     let mut parts = Vec::new();
     let mut rest = name;
     while let Some(kind) = rest.chars().next().map(char_kind) {
         let end = rest.find(|next| char_kind(next) != kind);
         let (part, after) = rest.split_at(end.unwrap_or(rest.len()));
-        if !part.starts_with(BETWEEN) {
+        if !part.starts_with(SEPARATORS) {
             parts.push((name.len() - rest.len(), part));
         }
         rest = after;
@@ -120,7 +121,7 @@ fn groups(name: &str) -> Vec<(usize, &str)> {
 
 /// Returns whether this is a digit, and whether it is a separator.
 fn char_kind(char: char) -> (bool, bool) {
-    (char.is_ascii_digit(), BETWEEN.contains(&char))
+    (char.is_ascii_digit(), SEPARATORS.contains(&char))
 }
 
 /// Returns how many of these parts are a date, if they begin with one.
@@ -128,8 +129,8 @@ fn date_parts(parts: &[(usize, &str)]) -> Option<usize> {
     match parts {
         [(_, digits), ..] if is_date_of_digits(digits) => Some(1),
         [(_, first), (_, second), (_, third), ..]
-            if is_year(first) && is_day(second, third)
-                || is_year(third) && is_day(first, second) =>
+            if is_year(first) && is_month_and_day(second, third)
+                || is_year(third) && is_month_and_day(first, second) =>
         {
             Some(3)
         }
@@ -154,16 +155,20 @@ fn begins_with_day(digits: &str) -> bool {
     digits
         .get(..2)
         .zip(digits.get(2..4))
-        .is_some_and(|(first, second)| is_day(first, second))
+        .is_some_and(|(first, second)| is_month_and_day(first, second))
 }
 
 /// Returns whether a name is a day without a year.
-fn is_day_alone(parts: &[(usize, &str)], days: Days) -> bool {
+fn is_day_without_year(parts: &[(usize, &str)], days: DateMatching) -> bool {
     match (parts, days) {
-        ([(_, day)], Days::Sure) => WEEKDAYS.contains(day) || ["today", "yesterday"].contains(day),
-        ([(_, day)], Days::Perhaps) => is_day_alone(parts, Days::Sure) || is_named(&WEEKDAYS, day),
-        ([(_, first), (_, second)], Days::Perhaps) => {
-            is_day(first, second) || *first == "day" && number(second).is_some()
+        ([(_, day)], DateMatching::Strict) => {
+            WEEKDAYS.contains(day) || ["today", "yesterday"].contains(day)
+        }
+        ([(_, day)], DateMatching::Loose) => {
+            is_day_without_year(parts, DateMatching::Strict) || is_named(&WEEKDAYS, day)
+        }
+        ([(_, first), (_, second)], DateMatching::Loose) => {
+            is_month_and_day(first, second) || *first == "day" && number(second).is_some()
         }
         _ => false,
     }
@@ -171,11 +176,11 @@ fn is_day_alone(parts: &[(usize, &str)], days: Days) -> bool {
 
 /// Returns whether a text is one of these names, complete or abbreviated.
 fn is_named(names: &[&str], text: &str) -> bool {
-    text.len() >= SHORT && names.iter().any(|name| name.starts_with(text))
+    text.len() >= ABBREVIATION_LEN && names.iter().any(|name| name.starts_with(text))
 }
 
 /// Returns whether this is a month and a day, in either order.
-fn is_day(first: &str, second: &str) -> bool {
+fn is_month_and_day(first: &str, second: &str) -> bool {
     is_month(first) && is_day_of_month(second) || is_day_of_month(first) && is_month(second)
 }
 
@@ -225,7 +230,7 @@ mod tests {
             "yesterday",
         ] {
             let path = |start: &str, end: &str| {
-                without_days(&Path::new(start).join(day).join(end), Days::Sure)
+                strip_dates(&Path::new(start).join(day).join(end), DateMatching::Strict)
             };
             assert_eq!(
                 path("/logs", "aurora1/log"),
@@ -237,11 +242,11 @@ mod tests {
         for day in ["Mar-01", "mar1", "03-01", "31.12", "mon", "day1", "day-02"] {
             let path = Path::new("logs").join(day);
             assert_eq!(
-                without_days(&path, Days::Perhaps),
+                strip_dates(&path, DateMatching::Loose),
                 Path::new("logs"),
                 "{day}"
             );
-            assert_eq!(without_days(&path, Days::Sure), path, "{day}");
+            assert_eq!(strip_dates(&path, DateMatching::Strict), path, "{day}");
         }
         for (named, stripped) in [
             ("logs-2026-03-01", "logs"),
@@ -250,7 +255,7 @@ mod tests {
             ("a-2026-03-01-b", "a-b"),
         ] {
             assert_eq!(
-                without_days(Path::new(named), Days::Sure),
+                strip_dates(Path::new(named), DateMatching::Strict),
                 Path::new(stripped),
                 "{named}"
             );
@@ -277,7 +282,7 @@ mod tests {
             "../x",
         ] {
             assert_eq!(
-                without_days(Path::new(host), Days::Perhaps),
+                strip_dates(Path::new(host), DateMatching::Loose),
                 Path::new(host),
                 "{host}"
             );

@@ -3,20 +3,20 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{
-    open_errors::is_obstacle,
-    summary::{Election, End, EndCause, REFUSED, Scan, plural},
+    open_errors::is_open_error,
+    summary::{EndCause, LeaderEnd, LeaderTerm, LogScan, WRITER_RETRIES_MIN, plural},
 };
-use crate::replog::verdict::{Answer, Leadership, Messages};
+use crate::replog::verdict::{LeaderStability, TriageAnswer, UnusualMessages};
 
 /// Elections of all hosts within the window that count as flapping.
-const FLAPPING: u64 = 3;
+const FLAPPING_ELECTIONS: u64 = 3;
 /// The period before the newest line in which leadership is judged, in milliseconds. It is long enough for leaders
 /// that change every few minutes, and too short to include yesterday's upgrade.
 const WINDOW_MS: i64 = 60 * 60 * 1000;
 /// The count of a host whose replica does not vote by its last status.
 const NOT_VOTING: &str = "not-voting";
 /// Kinds of lines that only occur if replicas do not vote or do not answer.
-const UNUSUAL: [&str; 19] = [
+const UNUSUAL_KINDS: [&str; 19] = [
     NOT_VOTING,
     "recover-request",
     "recover-response",
@@ -42,7 +42,7 @@ const UNUSUAL: [&str; 19] = [
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct HostLogSummary {
     /// Its leaderships, ascending.
-    pub elections: Vec<Election>,
+    pub elections: Vec<LeaderTerm>,
     /// The start of the period in which leadership is judged.
     pub from_ms: Option<i64>,
     /// Lines that were read.
@@ -53,7 +53,7 @@ pub struct HostLogSummary {
 
 impl HostLogSummary {
     /// Creates the summary from the scan of a log.
-    pub fn of(scan: &Scan) -> Self {
+    pub fn from_scan(scan: &LogScan) -> Self {
         let mut counts: BTreeMap<String, u64> = scan
             .counts
             .iter()
@@ -63,7 +63,7 @@ impl HostLogSummary {
             counts.insert(NOT_VOTING.to_owned(), scan.last_status_repeats);
         }
         // Schedulers that start one after another wait for each other, and then continue.
-        if !scan.writer_refused() {
+        if !scan.is_writer_refused() {
             counts.remove("writer-retry");
         }
         Self {
@@ -76,39 +76,39 @@ impl HostLogSummary {
 }
 
 /// The largest difference between the clocks of hosts, and between an end and its line in the log, in milliseconds.
-const APART_MS: i64 = 5_000;
+const TOLERANCE_MS: i64 = 5_000;
 
 /// Marks leaders as stopped on purpose if they ended while someone stopped the schedulers, from and to in milliseconds.
 /// While several are being stopped, one may become leader for a moment, without a quorum. A corrupt log still counts as
 /// the reason.
-pub fn ended_by(stops: &[(i64, i64)], elections: &mut [Election]) {
+pub fn mark_stopped_leaders(stops: &[(i64, i64)], elections: &mut [LeaderTerm]) {
     for election in elections
         .iter_mut()
-        .filter(|election| election.end != Some(End::ContentCorrupt))
+        .filter(|election| election.end != Some(LeaderEnd::ContentCorrupt))
     {
         let (time_ms, after_ms) = match election.end {
             // A killed process does not log its end.
             None => (election.started_ms, 0),
-            Some(_) => (election.ended_ms, APART_MS),
+            Some(_) => (election.ended_ms, TOLERANCE_MS),
         };
         let stop = stops.iter().find(|(from, to)| {
-            time_ms.is_some_and(|at| (from - APART_MS..=to + after_ms).contains(&at))
+            time_ms.is_some_and(|at| (from - TOLERANCE_MS..=to + after_ms).contains(&at))
         });
         if let Some((_, to)) = stop {
-            election.end = Some(End::Quit);
+            election.end = Some(LeaderEnd::Quit);
             election.ended_ms.get_or_insert(*to);
         }
     }
 }
 
 /// Judges the leadership by the logs of all hosts, and returns the reason.
-pub fn leadership(hosts: &[HostLogSummary]) -> (Leadership, String) {
-    let recent = recent_elections(hosts);
+pub fn judge_leadership(hosts: &[HostLogSummary]) -> (LeaderStability, String) {
+    let recent = count_recent_elections(hosts);
     let window = format!(
         "{} within the last hour of the logs, not counting leaders that were stopped",
         plural(recent, "election")
     );
-    let within = within(hosts);
+    let within = elections_in_window(hosts);
     let all = hosts.iter().flat_map(|host| &host.elections);
     let timed = all.filter(|election| election.started_ms.is_some());
     let newest = within
@@ -116,46 +116,52 @@ pub fn leadership(hosts: &[HostLogSummary]) -> (Leadership, String) {
         .copied()
         .or_else(|| timed.max_by_key(|election| election.started_ms));
     let leading = newest.filter(|election| election.end.is_none());
-    if not_registering(&within) {
+    if is_not_registering(&within) {
         let description = format!("leaders end because they do not register with Mesos ({window})");
-        (Leadership::NotRegistering, description)
-    } else if recent >= FLAPPING {
-        let description = match trouble(&within) {
+        (LeaderStability::NotRegistering, description)
+    } else if recent >= FLAPPING_ELECTIONS {
+        let description = match dominant_cause(&within) {
             Some(EndCause::Quorum) => {
                 "leaders end because they cannot read or write the replicated log"
             }
             Some(EndCause::Content(_)) => "leaders end as soon as they read the replicated log",
             _ => "the leader keeps changing",
         };
-        (Leadership::Flapping, format!("{description} ({window})"))
+        (
+            LeaderStability::Flapping,
+            format!("{description} ({window})"),
+        )
     } else if leading.is_some_and(|election| !election.registered) {
         // A leader that has not registered yet may still end.
         (
-            Leadership::Unknown,
+            LeaderStability::Unknown,
             format!("the newest leader has not registered yet ({window})"),
         )
     } else if leading.is_some() {
-        (Leadership::Stable, format!("one leader stays ({window})"))
+        (
+            LeaderStability::Stable,
+            format!("one leader stays ({window})"),
+        )
     } else {
-        (Leadership::Unknown, String::new())
+        (LeaderStability::Unknown, String::new())
     }
 }
 
 /// Counts the recent elections that are a sign of trouble.
-pub fn recent_elections(hosts: &[HostLogSummary]) -> u64 {
-    within(hosts)
+pub fn count_recent_elections(hosts: &[HostLogSummary]) -> u64 {
+    elections_in_window(hosts)
         .iter()
         .filter(|election| !ended_normally(election))
         .count() as u64
 }
 
 /// Returns whether a leader ended normally: someone stopped it, or it committed a backup.
-fn ended_normally(election: &Election) -> bool {
-    election.cause() == Some(EndCause::Nothing)
+fn ended_normally(election: &LeaderTerm) -> bool {
+    election.cause() == Some(EndCause::Normal)
 }
 
 /// Returns the recent leaders of all hosts, oldest first.
-pub(super) fn within(hosts: &[HostLogSummary]) -> Vec<&Election> {
+pub(super) fn elections_in_window(hosts: &[HostLogSummary]) -> Vec<&LeaderTerm> {
     let from_ms = hosts.iter().filter_map(|host| host.from_ms).max();
     // Without times the order of several hosts is unknown.
     if from_ms.is_none()
@@ -168,7 +174,7 @@ pub(super) fn within(hosts: &[HostLogSummary]) -> Vec<&Election> {
         return Vec::new();
     }
     let all = hosts.iter().flat_map(|host| &host.elections);
-    let mut recent: Vec<&Election> = all
+    let mut recent: Vec<&LeaderTerm> = all
         .filter(|election| election.started_ms >= from_ms)
         .collect();
     recent.sort_by_key(|election| election.started_ms);
@@ -177,13 +183,13 @@ pub(super) fn within(hosts: &[HostLogSummary]) -> Vec<&Election> {
 
 /// Returns why most of these leaders ended, if the replicated log is the cause. Without a line that says so, several
 /// must have ended in the same way.
-pub(super) fn trouble(recent: &[&Election]) -> Option<EndCause> {
+pub(super) fn dominant_cause(recent: &[&LeaderTerm]) -> Option<EndCause> {
     let ended: Vec<EndCause> = recent
         .iter()
         .filter_map(|election| election.cause())
-        .filter(|cause| *cause != EndCause::Nothing)
+        .filter(|cause| *cause != EndCause::Normal)
         .collect();
-    let is_frequent = ended.len() as u64 >= FLAPPING;
+    let is_frequent = ended.len() as u64 >= FLAPPING_ELECTIONS;
     let content = ended
         .iter()
         .filter(|cause| matches!(cause, EndCause::Content(_)))
@@ -201,7 +207,7 @@ pub(super) fn trouble(recent: &[&Election]) -> Option<EndCause> {
 
 /// Returns whether most of these leaders ended because Mesos refused them or did not answer, and none has registered
 /// since. Leaders that were stopped before, or still wait, do not count.
-fn not_registering(recent: &[&Election]) -> bool {
+fn is_not_registering(recent: &[&LeaderTerm]) -> bool {
     let conclusive = recent.iter().filter(|election| {
         election.registered || election.end.is_some() && !ended_normally(election)
     });
@@ -217,22 +223,26 @@ fn not_registering(recent: &[&Election]) -> bool {
 }
 
 /// Finds unusual messages of replicas in the logs of all hosts.
-pub fn messages(hosts: &[HostLogSummary]) -> Messages {
+pub fn unusual_messages(hosts: &[HostLogSummary]) -> UnusualMessages {
     let lines: u64 = hosts.iter().map(|host| host.lines).sum();
     let mut parts: Vec<String> = Vec::new();
-    for kind in UNUSUAL {
+    for kind in UNUSUAL_KINDS {
         let count: u64 = hosts.iter().filter_map(|host| host.counts.get(kind)).sum();
-        let unusual = if kind == "writer-retry" { REFUSED } else { 1 };
+        let unusual = if kind == "writer-retry" {
+            WRITER_RETRIES_MIN
+        } else {
+            1
+        };
         parts.extend((count >= unusual).then(|| format!("{count} {kind}")));
     }
     if !parts.is_empty() {
-        return Messages {
-            unusual: Answer::Yes,
-            says: parts.join(", "),
+        return UnusualMessages {
+            unusual: TriageAnswer::Yes,
+            description: parts.join(", "),
         };
     }
     if lines == 0 {
-        return Messages::default();
+        return UnusualMessages::default();
     }
 
     // These errors stop a scheduler from starting, but do not mean that the replicas are bad.
@@ -240,7 +250,7 @@ pub fn messages(hosts: &[HostLogSummary]) -> Messages {
         .iter()
         .flat_map(|host| host.counts.keys())
         .map(String::as_str)
-        .filter(|kind| is_obstacle(kind))
+        .filter(|kind| is_open_error(kind))
         .collect();
     let open_errors = if obstacles.is_empty() {
         String::new()
@@ -248,8 +258,8 @@ pub fn messages(hosts: &[HostLogSummary]) -> Messages {
         let kinds = Vec::from_iter(obstacles).join(", ");
         format!("; a scheduler could not open its log, which looks healthy ({kinds})")
     };
-    Messages {
-        unusual: Answer::No,
-        says: format!("none in {}{open_errors}", plural(lines, "line")),
+    UnusualMessages {
+        unusual: TriageAnswer::No,
+        description: format!("none in {}{open_errors}", plural(lines, "line")),
     }
 }

@@ -8,48 +8,48 @@ use std::borrow::Cow;
 use memchr::{memchr_iter, memchr2, memrchr};
 use serde_json::Value;
 
-use ::text::{Packed, decode::Decoder};
+use ::text::{ArchiveFormat, decode::Decoder};
 
 use super::{
     csv_table::CsvTable,
     json_document::JsonDocument,
-    line::{parse, timed},
-    log_store::Entry,
+    line::{parse, unwrap_line},
+    log_store::StoreEntry,
     reformatted::Reformatted,
-    time::Clock,
+    time::LogClock,
 };
 
 /// The longest first line of a log, in bytes. A longer one may be a document.
-const BEGIN_BYTES: usize = 64 * 1024;
+const DETECTION_BYTES: usize = 64 * 1024;
 /// The largest amount of entries that wait to be sorted, in bytes. Later ones are read in their order.
-const KEPT_BYTES: usize = 512 << 20;
+const BUFFERED_BYTES_MAX: usize = 512 << 20;
 /// A log has its newest line first if at least this many lines go back in time for each one that does not.
-const FALLS_MIN: usize = 3;
+const BACKWARD_STEPS_MIN: usize = 3;
 /// If lines go back by more than this, in milliseconds, they are not from programs that write at the same time. In a
 /// log that was sorted by something else, one in so many lines goes back.
-const APART_MS: i64 = 2_000;
-const FALLS_SHARE: usize = 5;
+const REORDER_MS_MAX: i64 = 2_000;
+const BACKWARD_ONE_IN: usize = 5;
 /// The number of lines at the beginning that may contain the head of a table.
-const HEAD_LINES: usize = 12;
+const HEADER_LINES_MAX: usize = 12;
 
 /// Reads a file's bytes in portions of any size.
 #[derive(Default)]
 pub(super) struct FileReader {
     decoder: Decoder,
-    form: FileFormat,
+    format: LogFormat,
     /// The text so far, while the format is unknown.
-    begin: Vec<u8>,
+    undetected: Vec<u8>,
     /// Passes on each line at once, because the file is being followed.
-    pub as_it_comes: bool,
-    entries: Vec<Entry>,
+    pub is_following: bool,
+    entries: Vec<StoreEntry>,
     /// The number of entries in this file.
-    count: u64,
+    entry_count: u64,
     /// The size of the waiting entries, in bytes.
-    kept: usize,
+    buffered_bytes: usize,
 }
 
 #[derive(Default)]
-enum FileFormat {
+enum LogFormat {
     /// The first line is not complete yet.
     #[default]
     Unknown,
@@ -65,27 +65,27 @@ enum FileFormat {
 }
 
 /// The receiver of text that is read line by line.
-pub(super) type Lines<'l> = dyn FnMut(&[u8]) + 'l;
+pub(super) type LineSink<'l> = dyn FnMut(&[u8]) + 'l;
 
 /// The place for everything that a format extracts from a portion of a file.
-pub(super) struct Output<'o> {
-    pub clock: &'o Clock,
+pub(super) struct FormatOutput<'o> {
+    pub clock: &'o LogClock,
     /// Entries that must be sorted before they are read.
-    pub entries: Vec<Entry>,
-    pub lines: &'o mut Lines<'o>,
+    pub entries: Vec<StoreEntry>,
+    pub lines: &'o mut LineSink<'o>,
 }
 
-impl Output<'_> {
+impl FormatOutput<'_> {
     /// Adds each line of a text as an entry.
     pub fn add_lines(&mut self, text: &[u8]) {
-        self.entries.extend(single_lines(text, self.clock));
+        self.entries.extend(lines_as_entries(text, self.clock));
     }
 }
 
 impl FileReader {
     /// Reads the next bytes. Complete lines are passed on immediately.
-    pub fn take(&mut self, bytes: &[u8], clock: &Clock, lines: &mut Lines<'_>) {
-        let mut out = Output {
+    pub fn feed(&mut self, bytes: &[u8], clock: &LogClock, lines: &mut LineSink<'_>) {
+        let mut out = FormatOutput {
             clock,
             entries: Vec::new(),
             lines,
@@ -96,93 +96,96 @@ impl FileReader {
         self.add_entries(out);
     }
 
-    fn read_text(&mut self, text: &[u8], out: &mut Output<'_>) {
-        match &mut self.form {
-            FileFormat::Lines => (out.lines)(&normalize_line_ends(text)),
-            FileFormat::Archive(_) => {}
-            FileFormat::Document(document) => document.feed(text, out),
-            FileFormat::Table(table) => table.feed(&normalize_line_ends(text), out),
-            FileFormat::Reformatted(reformatted) => reformatted.feed(text, out.lines),
-            FileFormat::NewestFirst(waiting) => {
+    fn read_text(&mut self, text: &[u8], out: &mut FormatOutput<'_>) {
+        match &mut self.format {
+            LogFormat::Lines => (out.lines)(&normalize_line_ends(text)),
+            LogFormat::Archive(_) => {}
+            LogFormat::Document(document) => document.feed(text, out),
+            LogFormat::Table(table) => table.feed(&normalize_line_ends(text), out),
+            LogFormat::Reformatted(reformatted) => reformatted.feed(text, out.lines),
+            LogFormat::NewestFirst(waiting) => {
                 waiting.extend_from_slice(text);
                 if let Some(end) = memrchr(b'\n', waiting) {
                     out.add_lines(waiting.drain(..=end).as_slice());
                 }
             }
-            FileFormat::Unknown => {
-                self.begin.extend_from_slice(text);
+            LogFormat::Unknown => {
+                self.undetected.extend_from_slice(text);
                 // If the file is being followed, its first line must be enough.
-                let is_followed = self.as_it_comes && self.begin.contains(&b'\n');
-                if is_followed || self.begin.len() >= BEGIN_BYTES || self.begin.contains(&0) {
+                let is_followed = self.is_following && self.undetected.contains(&b'\n');
+                if is_followed
+                    || self.undetected.len() >= DETECTION_BYTES
+                    || self.undetected.contains(&0)
+                {
                     self.detect_and_read(out);
                 }
             }
         }
     }
 
-    fn detect_and_read(&mut self, out: &mut Output<'_>) {
-        let begin = std::mem::take(&mut self.begin);
-        self.form = if self.as_it_comes {
-            FileFormat::Lines
+    fn detect_and_read(&mut self, out: &mut FormatOutput<'_>) {
+        let begin = std::mem::take(&mut self.undetected);
+        self.format = if self.is_following {
+            LogFormat::Lines
         } else {
             detect_format(&begin, out.clock)
         };
         self.read_text(&begin, out);
     }
 
-    fn add_entries(&mut self, out: Output<'_>) {
+    fn add_entries(&mut self, out: FormatOutput<'_>) {
         for mut entry in out.entries {
-            self.count += 1;
-            entry.number = self.count;
+            self.entry_count += 1;
+            entry.line_number = self.entry_count;
             // The store's name for the time may be unknown, but the line has its own time.
             entry.time_ms = entry
                 .time_ms
                 .or_else(|| parse(entry.text.as_deref()?.lines().next()?, out.clock).time_ms);
-            self.kept += entry.text.as_ref().map_or(0, String::len);
+            self.buffered_bytes += entry.text.as_ref().map_or(0, String::len);
             self.entries.push(entry);
         }
     }
 
     /// The entries so far, oldest first, if there are too many to wait for the rest.
-    pub fn take_if_too_many(&mut self) -> Vec<Entry> {
-        if self.kept < KEPT_BYTES {
+    pub fn take_if_too_many(&mut self) -> Vec<StoreEntry> {
+        if self.buffered_bytes < BUFFERED_BYTES_MAX {
             return Vec::new();
         }
-        self.kept = 0;
+        self.buffered_bytes = 0;
         sort_by_time(std::mem::take(&mut self.entries))
     }
 
     /// Returns the kind of an archive that was not read, and how to unpack it.
-    pub fn archive(&self) -> Option<&'static str> {
-        match self.form {
-            FileFormat::Archive(advice) => Some(advice),
+    pub fn archive_advice(&self) -> Option<&'static str> {
+        match self.format {
+            LogFormat::Archive(advice) => Some(advice),
             _ => None,
         }
     }
 
     /// Ends the file, and returns the entries, oldest first.
-    pub fn finish(&mut self, clock: &Clock, lines: &mut Lines<'_>) -> Vec<Entry> {
-        let mut out = Output {
+    pub fn finish(&mut self, clock: &LogClock, lines: &mut LineSink<'_>) -> Vec<StoreEntry> {
+        let mut out = FormatOutput {
             clock,
             entries: Vec::new(),
             lines,
         };
         let mut decoder = std::mem::take(&mut self.decoder);
         self.read_text(decoder.finish(), &mut out);
-        if let FileFormat::Unknown = self.form {
+        if let LogFormat::Unknown = self.format {
             self.detect_and_read(&mut out);
         }
         let has_entries = !self.entries.is_empty() || !out.entries.is_empty();
-        match &mut self.form {
-            FileFormat::Unknown | FileFormat::Lines | FileFormat::Archive(_) => {}
-            FileFormat::NewestFirst(line) => out.add_lines(line),
+        match &mut self.format {
+            LogFormat::Unknown | LogFormat::Lines | LogFormat::Archive(_) => {}
+            LogFormat::NewestFirst(line) => out.add_lines(line),
             // The rest was cut off. It may still contain a line, which belongs after the others.
-            FileFormat::Document(document) if has_entries => {
+            LogFormat::Document(document) if has_entries => {
                 out.add_lines(document.buffer.trim_ascii());
             }
-            FileFormat::Document(document) => (out.lines)(document.buffer.trim_ascii()),
-            FileFormat::Table(table) => table.end_row(&mut out),
-            FileFormat::Reformatted(reformatted) => reformatted.finish(out.lines),
+            LogFormat::Document(document) => (out.lines)(document.buffer.trim_ascii()),
+            LogFormat::Table(table) => table.end_row(&mut out),
+            LogFormat::Reformatted(reformatted) => reformatted.finish(out.lines),
         }
         self.add_entries(out);
         sort_by_time(std::mem::take(&mut self.entries))
@@ -203,7 +206,7 @@ fn normalize_line_ends(text: &[u8]) -> Cow<'_, [u8]> {
 }
 
 /// Sorts entries, oldest first. An entry without a time stays after the one before it.
-fn sort_by_time(mut entries: Vec<Entry>) -> Vec<Entry> {
+fn sort_by_time(mut entries: Vec<StoreEntry>) -> Vec<StoreEntry> {
     let times = times_of(&entries);
     if count_steps(&times, |previous, next| next < previous)
         > count_steps(&times, |previous, next| next > previous)
@@ -212,7 +215,7 @@ fn sort_by_time(mut entries: Vec<Entry>) -> Vec<Entry> {
         entries.reverse();
     }
     // If some times cannot be read, the other times do not help to sort those entries.
-    if entries.iter().any(|entry| entry.odd_time.is_some()) {
+    if entries.iter().any(|entry| entry.unparsed_time.is_some()) {
         return entries;
     }
     let mut last = None;
@@ -224,7 +227,7 @@ fn sort_by_time(mut entries: Vec<Entry>) -> Vec<Entry> {
     entries
 }
 
-fn times_of(entries: &[Entry]) -> Vec<i64> {
+fn times_of(entries: &[StoreEntry]) -> Vec<i64> {
     entries.iter().filter_map(|entry| entry.time_ms).collect()
 }
 
@@ -237,15 +240,15 @@ fn count_steps(times: &[i64], predicate: fn(i64, i64) -> bool) -> usize {
 }
 
 /// Returns each line as an entry, with its time.
-fn single_lines(text: &[u8], clock: &Clock) -> Vec<Entry> {
+fn lines_as_entries(text: &[u8], clock: &LogClock) -> Vec<StoreEntry> {
     String::from_utf8_lossy(text)
         .lines()
         .map(|line| {
-            let (time_ms, line) = timed(line, clock);
-            Entry {
+            let (time_ms, line) = unwrap_line(line, clock);
+            StoreEntry {
                 time_ms,
                 text: Some(line.into_owned()),
-                ..Entry::default()
+                ..StoreEntry::default()
             }
         })
         .collect()
@@ -253,27 +256,29 @@ fn single_lines(text: &[u8], clock: &Clock) -> Vec<Entry> {
 
 /// Returns whether the lines have the newest first, or are not sorted at all. Lines of programs that write at the same
 /// time may change places.
-fn is_out_of_order(begin: &[u8], clock: &Clock) -> bool {
-    let times = times_of(&single_lines(begin, clock));
+fn is_out_of_order(begin: &[u8], clock: &LogClock) -> bool {
+    let times = times_of(&lines_as_entries(begin, clock));
     let falls = count_steps(&times, |previous, next| next < previous);
     let rises = count_steps(&times, |previous, next| next > previous);
-    let far_back = count_steps(&times, |previous, next| next + APART_MS < previous);
-    falls >= FALLS_MIN && falls / FALLS_MIN > rises
-        || far_back >= FALLS_MIN && far_back * FALLS_SHARE > times.len()
+    let far_back = count_steps(&times, |previous, next| next + REORDER_MS_MAX < previous);
+    falls >= BACKWARD_STEPS_MIN && falls / BACKWARD_STEPS_MIN > rises
+        || far_back >= BACKWARD_STEPS_MIN && far_back * BACKWARD_ONE_IN > times.len()
 }
 
 /// Recognises the format by the beginning of the file.
-fn detect_format(begin: &[u8], clock: &Clock) -> FileFormat {
-    if let Some(packed) = Packed::told(begin) {
-        return FileFormat::Archive(match packed {
-            Packed::Tar => "a tar archive: unpack it (tar xf), and name its directory",
-            Packed::Zip => "a zip archive: unpack it (unzip), and name its directory",
-            Packed::Gzip | Packed::By(_) => "compressed twice: unpack it once",
+fn detect_format(begin: &[u8], clock: &LogClock) -> LogFormat {
+    if let Some(packed) = ArchiveFormat::detect(begin) {
+        return LogFormat::Archive(match packed {
+            ArchiveFormat::Tar => "a tar archive: unpack it (tar xf), and name its directory",
+            ArchiveFormat::Zip => "a zip archive: unpack it (unzip), and name its directory",
+            ArchiveFormat::Gzip | ArchiveFormat::OtherCompressor(_) => {
+                "compressed twice: unpack it once"
+            }
         });
     }
     let text = begin.trim_ascii_start();
     let line_end = memchr2(b'\n', b'\r', text);
-    let has_first_line = begin.len() < BEGIN_BYTES || line_end.is_some();
+    let has_first_line = begin.len() < DETECTION_BYTES || line_end.is_some();
     let first = text
         .split_at(line_end.unwrap_or(text.len()))
         .0
@@ -288,25 +293,25 @@ fn detect_format(begin: &[u8], clock: &Clock) -> FileFormat {
     };
     if is_json {
         return if has_first_line && is_log_object(first) {
-            FileFormat::Lines
+            LogFormat::Lines
         } else {
-            FileFormat::Document(JsonDocument::default())
+            LogFormat::Document(JsonDocument::default())
         };
     }
     if let Some(reformatted) = Reformatted::detect(&normalize_line_ends(begin)) {
-        return FileFormat::Reformatted(reformatted);
+        return LogFormat::Reformatted(reformatted);
     }
     // A table may have a title above its head, or instructions for a spreadsheet.
     let table = CsvTable::detect(first).or_else(|| {
         text.split(|byte| matches!(byte, b'\n' | b'\r'))
-            .take(HEAD_LINES)
+            .take(HEADER_LINES_MAX)
             .skip(1)
-            .find_map(CsvTable::detect_head)
+            .find_map(CsvTable::detect_header)
     });
     match table.filter(|_| has_first_line) {
-        Some(table) => FileFormat::Table(table),
-        None if is_out_of_order(begin, clock) => FileFormat::NewestFirst(Vec::new()),
-        None => FileFormat::Lines,
+        Some(table) => LogFormat::Table(table),
+        None if is_out_of_order(begin, clock) => LogFormat::NewestFirst(Vec::new()),
+        None => LogFormat::Lines,
     }
 }
 
@@ -324,17 +329,17 @@ mod tests {
     use super::*;
 
     /// Its host, its time, its text.
-    type Taken = (Option<String>, Option<i64>, String);
+    type ExtractedEntry = (Option<String>, Option<i64>, String);
 
     /// Returns the entries and lines of a text that is read in portions of this size.
-    fn taken(text: &str, portion: usize) -> (Vec<Taken>, String) {
+    fn extract(text: &str, portion: usize) -> (Vec<ExtractedEntry>, String) {
         let (mut reader, clock, mut lines) = (
             FileReader::default(),
-            Clock::fixed(1_795_400_000_000, 0),
+            LogClock::fixed(1_795_400_000_000, 0),
             Vec::new(),
         );
         for piece in text.as_bytes().chunks(portion) {
-            reader.take(piece, &clock, &mut |text| lines.extend_from_slice(text));
+            reader.feed(piece, &clock, &mut |text| lines.extend_from_slice(text));
         }
         let entries = reader.finish(&clock, &mut |text| lines.extend_from_slice(text));
         let entries = entries
@@ -377,7 +382,7 @@ mod tests {
         for form in FORMS {
             for portion in [1, 7, 100_000] {
                 assert_eq!(
-                    taken(form, portion),
+                    extract(form, portion),
                     (expected.clone(), String::new()),
                     "{form} in {portion}"
                 );
@@ -388,7 +393,7 @@ mod tests {
     #[test]
     fn a_table_without_a_head_is_known_by_its_lines() {
         let text = "\"2026-11-22T15:35:33Z\",\"ERROR\",\"s1.test\",\"I1122 15:35:33.175 [main, L] a, b\"\n\"2026-11-22T15:35:34Z\",\"ERROR\",\"s1.test\",\"next\"\n";
-        let (entries, lines) = taken(text, 10);
+        let (entries, lines) = extract(text, 10);
         assert_eq!((entries.len(), lines.as_str()), (2, ""));
         assert_eq!(
             entries[1],
@@ -399,10 +404,10 @@ mod tests {
             )
         );
         // Below a title, and with the line ends of old machines.
-        let (entries, _) = taken("time,pod,message\n2026-11-22T15:35:34Z,prod/s1,a\n", 100);
+        let (entries, _) = extract("time,pod,message\n2026-11-22T15:35:34Z,prod/s1,a\n", 100);
         assert_eq!(entries[0].0.as_deref(), Some("prod/s1"));
         let table = "Logs of s1;;\r\rtime;host;message\r2026-11-22T15:35:34Z;s1;a\r2026-11-22T15:35:34Z;s1;b\r";
-        assert_eq!(taken(table, 100).0.len(), 2, "{:?}", taken(table, 100));
+        assert_eq!(extract(table, 100).0.len(), 2, "{:?}", extract(table, 100));
         // There are no quotes, and no level in the first row.
         for (separator, message) in [
             (",", "I1122 15:35:34.175 [main] a"),
@@ -410,7 +415,7 @@ mod tests {
             ("\t", "Elected as leader!"),
         ] {
             let row = ["2026-11-22T15:35:34Z", "s1.test", message].join(separator);
-            let (entries, lines) = taken(&format!("{row}\n{row}\n"), 10);
+            let (entries, lines) = extract(&format!("{row}\n{row}\n"), 10);
             assert_eq!((entries.len(), lines.as_str()), (2, ""), "{row}");
             assert_eq!(
                 entries[0],
@@ -439,7 +444,7 @@ mod tests {
             format!("Common labels: {{}}\nLine limit: 1000\n\n{}", behind(&new)),
         ] {
             for portion in [1, 100, 1 << 20] {
-                let (entries, lines) = taken(&text, portion);
+                let (entries, lines) = extract(&text, portion);
                 let message: Vec<&str> = entries
                     .iter()
                     .filter_map(|(_, _, text)| text.rsplit_once("[main"))
@@ -454,7 +459,7 @@ mod tests {
             }
         }
         let once = [old.as_slice(), &old].concat().join("\n");
-        assert_eq!(taken(&once, 100), (Vec::new(), once));
+        assert_eq!(extract(&once, 100), (Vec::new(), once));
     }
 
     #[test]
@@ -472,7 +477,7 @@ mod tests {
         ] {
             for portion in [1, 100] {
                 assert_eq!(
-                    taken(text, portion),
+                    extract(text, portion),
                     (Vec::new(), text.to_owned()),
                     "{text}"
                 );
@@ -483,11 +488,11 @@ mod tests {
             .map(|minute| format!("I1122 15:{minute}:33.175 [main, L] x\r\tat y\r"))
             .collect();
         assert_eq!(
-            taken(&text, 100_000).1.trim_end(),
+            extract(&text, 100_000).1.trim_end(),
             text.replace('\r', "\n").trim_end()
         );
         // A table that was cut off, or has no lines, is read as plain text.
-        let (entries, lines) = taken(
+        let (entries, lines) = extract(
             "[{\"timestamp\":\"2026-11-22T15:36:34Z\",\"message\":\"a\"},{\"message\":\"I11",
             9,
         );
@@ -497,13 +502,13 @@ mod tests {
         );
         // One of them contains a comma that somebody added.
         let invalid = "{\"time\":\"2026-11-22T15:35:34Z\",\"log\":\"a\"}\n{\"log\":\"I1122 15:36:34.175 [main, L] b\",}\n";
-        let (entries, lines) = taken(invalid, 100);
+        let (entries, lines) = extract(invalid, 100);
         assert!(
             entries.len() == 2 && entries[1].1 == Some(1_795_361_794_175) && lines.is_empty(),
             "{entries:?} {lines}"
         );
         assert_eq!(
-            taken("{\"took\": 5}\n", 5),
+            extract("{\"took\": 5}\n", 5),
             (Vec::new(), "{\"took\": 5}\n".to_owned())
         );
     }

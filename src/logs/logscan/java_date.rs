@@ -3,7 +3,7 @@
 //! It has whole seconds, and a time zone whose abbreviation may have several meanings (CST, IST). It is therefore
 //! never converted to a time, only compared with one.
 
-use super::time::{Clock, OFFSET_MS_MAX, OFFSET_STEP_MS, month_number};
+use super::time::{LogClock, OFFSET_MS_MAX, OFFSET_STEP_MS, month_number};
 
 /// The text before the date of a snapshot that a scheduler reads from its log.
 pub const SNAPSHOT_APPLIED: &str = "Applying snapshot taken on ";
@@ -40,13 +40,13 @@ impl JavaDate {
             0,
         );
         Some(Self {
-            wall_ms: Clock::fixed(0, 0).ms_of(wall.ok()?)?,
+            wall_ms: LogClock::fixed(0, 0).to_epoch_ms(wall.ok()?)?,
             zone: zone.to_owned(),
         })
     }
 
     /// Returns true if this moment (milliseconds UTC) could be written like this.
-    pub fn may_be(&self, at_ms: i64) -> bool {
+    pub fn may_denote(&self, at_ms: i64) -> bool {
         let offset = self.wall_ms - at_ms.div_euclid(1000) * 1000;
         match self.offset_ms() {
             Some(known) => offset == known,
@@ -100,7 +100,7 @@ mod tests {
         ];
         for (text, expected) in cases {
             assert_eq!(
-                JavaDate::parse(text).unwrap().may_be(at_ms),
+                JavaDate::parse(text).unwrap().may_denote(at_ms),
                 expected,
                 "{text}"
             );

@@ -4,12 +4,12 @@ use memchr::memchr2;
 use serde_json::Value;
 
 use super::{
-    file_format::Output,
-    log_store::{in_value, is_column},
+    file_format::FormatOutput,
+    log_store::{entries_in_value, is_column},
 };
 
 /// The largest element of a document, in bytes. Anything longer is not a line.
-const ELEMENT_BYTES: usize = 64 << 20;
+const ELEMENT_BYTES_MAX: usize = 64 << 20;
 
 /// Parses JSON in pieces: each element of a list, or each document, is read once it is complete, and then deleted.
 #[derive(Default)]
@@ -18,27 +18,27 @@ pub(super) struct JsonDocument {
     pub buffer: Vec<u8>,
     /// The start of each open list or object, and whether it is a list.
     open: Vec<(usize, bool)>,
-    in_text: bool,
-    escaped: bool,
-    lines_in: LinesIn,
+    in_string: bool,
+    is_escaped: bool,
+    lines_found: LinesFound,
 }
 
 /// The places where lines were found so far.
 #[derive(Default, PartialEq)]
-enum LinesIn {
+enum LinesFound {
     #[default]
-    Nothing,
+    Nowhere,
     /// In earlier documents. The rest belongs among them.
-    Others,
+    InEarlierDocuments,
     /// In this document.
-    This,
+    InThisDocument,
 }
 
 impl JsonDocument {
-    pub fn feed(&mut self, bytes: &[u8], out: &mut Output<'_>) {
+    pub fn feed(&mut self, bytes: &[u8], out: &mut FormatOutput<'_>) {
         let mut rest = bytes;
         while let Some((byte, after)) = rest.split_first() {
-            if self.in_text && !self.escaped {
+            if self.in_string && !self.is_escaped {
                 // In a string only its end and backslashes matter.
                 let end = memchr2(b'"', b'\\', rest).unwrap_or(rest.len());
                 let (text, after) = rest.split_at(end);
@@ -47,29 +47,29 @@ impl JsonDocument {
                     break;
                 };
                 self.buffer.push(*byte);
-                (self.escaped, self.in_text) = (*byte == b'\\', *byte != b'"');
+                (self.is_escaped, self.in_string) = (*byte == b'\\', *byte != b'"');
                 rest = after;
                 continue;
             }
             rest = after;
             self.buffer.push(*byte);
-            if std::mem::take(&mut self.escaped) {
+            if std::mem::take(&mut self.is_escaped) {
                 continue;
             }
             match byte {
-                b'"' => self.in_text = true,
+                b'"' => self.in_string = true,
                 b'{' | b'[' => self.open.push((self.buffer.len() - 1, *byte == b'[')),
-                b'}' | b']' => self.close(out),
+                b'}' | b']' => self.close_element(out),
                 _ => {}
             }
-            if self.buffer.len() > ELEMENT_BYTES {
+            if self.buffer.len() > ELEMENT_BYTES_MAX {
                 (out.lines)(&self.buffer);
                 *self = Self::default();
             }
         }
     }
 
-    fn close(&mut self, out: &mut Output<'_>) {
+    fn close_element(&mut self, out: &mut FormatOutput<'_>) {
         let Some((at, is_list)) = self.open.pop() else {
             return;
         };
@@ -83,24 +83,24 @@ impl JsonDocument {
             return;
         }
         let entries = value
-            .map(|value| in_value(&value, out.clock))
+            .map(|value| entries_in_value(&value, out.clock))
             .unwrap_or_default();
         if !entries.is_empty() {
             out.entries.extend(entries);
-            self.lines_in = LinesIn::This;
+            self.lines_found = LinesFound::InThisDocument;
             self.buffer.truncate(at);
             self.buffer.extend_from_slice(b"null");
-        } else if outermost && self.lines_in == LinesIn::Others {
+        } else if outermost && self.lines_found == LinesFound::InEarlierDocuments {
             out.add_lines(element);
-        } else if outermost && self.lines_in == LinesIn::Nothing {
+        } else if outermost && self.lines_found == LinesFound::Nowhere {
             // No known member has a line, but the text may contain some.
             (out.lines)(element);
             (out.lines)(b"\n");
         }
         if outermost {
             self.buffer.clear();
-            if self.lines_in == LinesIn::This {
-                self.lines_in = LinesIn::Others;
+            if self.lines_found == LinesFound::InThisDocument {
+                self.lines_found = LinesFound::InEarlierDocuments;
             }
         }
     }

@@ -2,24 +2,24 @@
 
 use super::{
     java_date::SNAPSHOT_APPLIED,
-    lifecycle::Lifecycle,
-    open_errors::is_obstacle,
+    lifecycle::LifecycleTracker,
+    open_errors::is_open_error,
     patterns::CRASHED,
-    summary::{Election, End, LastPositions, OWN_STATUS, Sample, Scan},
+    summary::{LastPositions, LeaderEnd, LeaderTerm, LogScan, STATUS_KINDS, SampleLine},
 };
 
 /// The largest number of elections. Older ones are deleted and counted.
 const ELECTIONS_MAX: usize = 2000;
 
 /// The thread that ends a scheduler after a signal.
-const SIGNALLED: &str = "[ShutdownHook";
+const SHUTDOWN_HOOK: &str = "[ShutdownHook";
 /// The time in which a process logs its last lines, in milliseconds.
-const LAST_WORDS_MS: i64 = 2_000;
+const LAST_LINES_MS: i64 = 2_000;
 /// The time in which a writer starts, in milliseconds.
-const STARTING_MS: i64 = 10_000;
+const WRITER_START_MS: i64 = 10_000;
 
 /// Kinds of lines that matter here, besides those that explain an end.
-const RELEVANT: &[&str] = &[
+const LEADERSHIP_KINDS: &[&str] = &[
     "process-start",
     "elected",
     "registered",
@@ -46,9 +46,9 @@ const RELEVANT: &[&str] = &[
 
 /// Returns whether a kind of line matters here.
 pub(super) fn affects_leadership(kind: &str) -> bool {
-    RELEVANT.contains(&kind)
-        || is_obstacle(kind)
-        || OWN_STATUS.contains(&kind)
+    LEADERSHIP_KINDS.contains(&kind)
+        || is_open_error(kind)
+        || STATUS_KINDS.contains(&kind)
         || cause_of(kind).is_some()
 }
 
@@ -56,9 +56,9 @@ pub(super) fn affects_leadership(kind: &str) -> bool {
 #[derive(Clone, Copy, PartialEq, PartialOrd)]
 enum Certainty {
     /// A problem that a process may survive.
-    Perhaps,
+    Possible,
     /// A request, which may have failed.
-    Asked,
+    Requested,
     /// A failure. The reason is often in the same line, or later in its stack trace.
     Failure,
     /// A specific failure, unless it works later, or another line gives the reason.
@@ -70,28 +70,28 @@ enum Certainty {
 #[derive(Default)]
 pub(super) struct LeadershipTracker {
     /// The reason for the end of the current leader, as far as it is known, with its line.
-    cause: Option<(End, Certainty, Sample)>,
-    leading: bool,
+    cause: Option<(LeaderEnd, Certainty, SampleLine)>,
+    is_leading: bool,
     /// The line that began it.
-    elected: String,
+    election_line: String,
     /// The line that stopped the process before it led. While several schedulers are being stopped, one may become
     /// leader for a moment.
-    stopping: Option<(End, Sample)>,
+    stopping: Option<(LeaderEnd, SampleLine)>,
     /// The process has logged its end.
-    ending: bool,
-    lifecycle: Lifecycle,
+    has_logged_end: bool,
+    lifecycle: LifecycleTracker,
 }
 
 impl LeadershipTracker {
     /// Reads a line. `fatal` means that its program ends with it.
     pub fn read(
         &mut self,
-        scan: &mut Scan,
+        scan: &mut LogScan,
         kind: &str,
         status: Option<&str>,
         message: &str,
         fatal: bool,
-        sample: &Sample,
+        sample: &SampleLine,
     ) {
         if !self
             .lifecycle
@@ -101,37 +101,39 @@ impl LeadershipTracker {
         }
         match kind {
             "process-start" => {
-                self.end_leadership(scan, End::Died, sample);
+                self.end_leadership(scan, LeaderEnd::Died, sample);
                 (self.cause, self.stopping) = (None, None);
                 self.note_start(scan);
             }
             "elected" => self.begin_leadership(scan, sample),
             "registered" | "reregistered" | "active" => {
-                self.change_leader(scan, |election| election.registered = true);
+                self.update_election(scan, |election| election.registered = true);
             }
-            "framework-missing" => self.change_leader(scan, |election| election.empty_state = true),
+            "framework-missing" => {
+                self.update_election(scan, |election| election.empty_state = true)
+            }
             "snapshot-applied" => {
                 let date = message
                     .strip_prefix(SNAPSHOT_APPLIED)
                     .unwrap_or_default()
                     .to_owned();
-                self.change_leader(scan, |election| election.snapshot = Some(date));
+                self.update_election(scan, |election| election.snapshot = Some(date));
             }
             // A signal stopped it right after its election. Its writer had not started yet, but that is not the
             // reason.
             "shutdown"
-                if self.leading
-                    && sample.text.contains(SIGNALLED)
-                    && just_elected(scan, sample) =>
+                if self.is_leading
+                    && sample.text.contains(SHUTDOWN_HOOK)
+                    && was_just_elected(scan, sample) =>
             {
-                self.cause = Some((End::Shutdown, Certainty::Reason, sample.clone()));
+                self.cause = Some((LeaderEnd::Shutdown, Certainty::Reason, sample.clone()));
             }
-            "snapshot-empty" if matches!(self.cause, Some((End::Commit, ..))) => {
-                self.change_leader(scan, |election| election.committed_nothing = true);
+            "snapshot-empty" if matches!(self.cause, Some((LeaderEnd::Commit, ..))) => {
+                self.update_election(scan, |election| election.committed_nothing = true);
             }
             // A call that failed did not end anything.
             "call-failed" => {
-                self.cause.take_if(|(end, ..)| *end == End::Commit);
+                self.cause.take_if(|(end, ..)| *end == LeaderEnd::Commit);
             }
             // The quorum exists after all.
             "writer-started" => {
@@ -140,13 +142,13 @@ impl LeadershipTracker {
             }
             "dead" | "run-exited" => {
                 let end = match scan.elections.last() {
-                    Some(election) if election.registered => End::Shutdown,
-                    _ => End::Unexplained,
+                    Some(election) if election.registered => LeaderEnd::Shutdown,
+                    _ => LeaderEnd::Unexplained,
                 };
                 self.end_leadership(scan, end, sample);
-                self.ending = true;
+                self.has_logged_end = true;
             }
-            "leadership-over" => self.end_leadership(scan, End::Unexplained, sample),
+            "leadership-over" => self.end_leadership(scan, LeaderEnd::Unexplained, sample),
             CRASHED | "aborted" | "process-exited" => self.note_death(scan, sample),
             "recovered-positions" => {
                 self.note_start(scan);
@@ -157,9 +159,11 @@ impl LeadershipTracker {
                 });
             }
             "recover-failed" | "record-corrupt" => scan.unopened = Some(sample.clone()),
-            _ if is_obstacle(kind) => scan.blocked = Some(sample.clone()),
+            _ if is_open_error(kind) => scan.blocked = Some(sample.clone()),
             "promised" => note_status(scan, Some("VOTING"), false),
-            _ if OWN_STATUS.contains(&kind) => note_status(scan, status, kind == "replica-status"),
+            _ if STATUS_KINDS.contains(&kind) => {
+                note_status(scan, status, kind == "replica-status")
+            }
             _ => self.note_cause(scan, kind, sample),
         }
         if fatal {
@@ -167,31 +171,31 @@ impl LeadershipTracker {
         }
     }
 
-    fn note_start(&mut self, scan: &mut Scan) {
-        self.ending = false;
+    fn note_start(&mut self, scan: &mut LogScan) {
+        self.has_logged_end = false;
         scan.died = None;
     }
 
     /// Notes that the process is gone. It did not crash if it logged its end before. The first of several lines counts.
-    fn note_death(&mut self, scan: &mut Scan, sample: &Sample) {
-        if !self.ending && scan.died.is_none() {
+    fn note_death(&mut self, scan: &mut LogScan, sample: &SampleLine) {
+        if !self.has_logged_end && scan.died.is_none() {
             scan.died = Some(sample.clone());
         }
-        self.end_leadership(scan, End::Died, sample);
+        self.end_leadership(scan, LeaderEnd::Died, sample);
     }
 
     /// Remembers the first reason for the coming end.
-    fn note_cause(&mut self, scan: &mut Scan, kind: &str, sample: &Sample) {
+    fn note_cause(&mut self, scan: &mut LogScan, kind: &str, sample: &SampleLine) {
         let Some((end, certainty)) = cause_of(kind) else {
             return;
         };
-        if certainty == Certainty::Reason && !self.leading && end != End::Quit {
+        if certainty == Certainty::Reason && !self.is_leading && end != LeaderEnd::Quit {
             correct_end(scan, end, sample);
         }
-        if !self.leading && matches!(end, End::Shutdown | End::Quit) {
+        if !self.is_leading && matches!(end, LeaderEnd::Shutdown | LeaderEnd::Quit) {
             self.stopping.get_or_insert_with(|| (end, sample.clone()));
         }
-        if self.leading
+        if self.is_leading
             && self
                 .cause
                 .as_ref()
@@ -201,97 +205,97 @@ impl LeadershipTracker {
         }
     }
 
-    fn begin_leadership(&mut self, scan: &mut Scan, sample: &Sample) {
+    fn begin_leadership(&mut self, scan: &mut LogScan, sample: &SampleLine) {
         let mut same_time =
             scan.elections.iter().rev().map(|earlier| {
                 earlier.started_ms.is_some() && earlier.started_ms == sample.time_ms
             });
         // The log has the same line twice.
-        if same_time.next() == Some(true) && self.leading && self.elected == sample.text {
+        if same_time.next() == Some(true) && self.is_leading && self.election_line == sample.text {
             return;
         }
-        self.elected.clone_from(&sample.text);
+        self.election_line.clone_from(&sample.text);
         // If a log was appended to itself, it has every leader twice.
         if same_time.any(|same| same) {
-            self.leading = false;
+            self.is_leading = false;
             return;
         }
-        self.end_leadership(scan, End::Died, sample);
+        self.end_leadership(scan, LeaderEnd::Died, sample);
         self.cause = self
             .stopping
             .take()
             .map(|(end, at)| (end, Certainty::Reason, at));
-        self.leading = true;
+        self.is_leading = true;
         if scan.elections.len() == ELECTIONS_MAX {
             scan.elections.remove(0);
             scan.elections_dropped += 1;
         }
-        scan.elections.push(Election {
+        scan.elections.push(LeaderTerm {
             file: sample.file.clone(),
             line: sample.line,
             started_ms: sample.time_ms,
-            ..Election::default()
+            ..LeaderTerm::default()
         });
     }
 
-    fn change_leader(&mut self, scan: &mut Scan, change: impl FnOnce(&mut Election)) {
-        if self.leading
+    fn update_election(&mut self, scan: &mut LogScan, change: impl FnOnce(&mut LeaderTerm)) {
+        if self.is_leading
             && let Some(election) = scan.elections.last_mut()
         {
             change(election);
         }
     }
 
-    fn end_leadership(&mut self, scan: &mut Scan, default_end: End, sample: &Sample) {
+    fn end_leadership(&mut self, scan: &mut LogScan, default_end: LeaderEnd, sample: &SampleLine) {
         let (end, reason_line) = match self.cause.take() {
             Some((end, _, reason_line)) => (end, reason_line),
             None => (default_end, sample.clone()),
         };
-        self.change_leader(scan, |election| {
+        self.update_election(scan, |election| {
             election.ended_ms = sample.time_ms;
             election.end = Some(end);
             election.ended_at = Some(reason_line);
         });
-        self.leading = false;
+        self.is_leading = false;
     }
 }
 
-impl Election {
+impl LeaderTerm {
     /// Returns whether a signal ended the leader.
     pub(super) fn was_signalled(&self) -> bool {
         self.ended_at
             .as_ref()
-            .is_some_and(|at| at.text.contains(SIGNALLED))
+            .is_some_and(|at| at.text.contains(SHUTDOWN_HOOK))
     }
 }
 
 /// A process that ends normally logs the reason a moment later, unless someone stopped it.
-fn correct_end(scan: &mut Scan, end: End, sample: &Sample) {
+fn correct_end(scan: &mut LogScan, end: LeaderEnd, sample: &SampleLine) {
     if let Some(election) = scan.elections.last_mut()
-        && election.end == Some(End::Shutdown)
+        && election.end == Some(LeaderEnd::Shutdown)
         && !election.was_signalled()
-        && is_soon_after(election.ended_ms, sample, LAST_WORDS_MS)
+        && is_soon_after(election.ended_ms, sample, LAST_LINES_MS)
     {
         (election.end, election.ended_at) = (Some(end), Some(sample.clone()));
     }
 }
 
 /// Returns whether the newest leadership began a moment before this line.
-fn just_elected(scan: &Scan, sample: &Sample) -> bool {
+fn was_just_elected(scan: &LogScan, sample: &SampleLine) -> bool {
     scan.elections
         .last()
-        .is_some_and(|election| is_soon_after(election.started_ms, sample, STARTING_MS))
+        .is_some_and(|election| is_soon_after(election.started_ms, sample, WRITER_START_MS))
 }
 
 /// Returns whether a line was logged less than `within_ms` after a time, if both times are known.
-fn is_soon_after(time_ms: Option<i64>, line: &Sample, within_ms: i64) -> bool {
+fn is_soon_after(time_ms: Option<i64>, line: &SampleLine, within_ms: i64) -> bool {
     time_ms
         .zip(line.time_ms)
         .is_some_and(|(then, now)| now - then < within_ms)
 }
 
 /// Notes the replica's status. `is_repeated` means that the replica repeats it with each attempt to join.
-fn note_status(scan: &mut Scan, status: Option<&str>, is_repeated: bool) {
+fn note_status(scan: &mut LogScan, status: Option<&str>, is_repeated: bool) {
     if scan.last_status.as_deref() == status {
         scan.last_status_repeats += u64::from(is_repeated);
     } else {
@@ -301,23 +305,25 @@ fn note_status(scan: &mut Scan, status: Option<&str>, is_repeated: bool) {
 }
 
 /// Returns the reason that a kind of line gives for the end of a leader, and how certain it is.
-fn cause_of(kind: &str) -> Option<(End, Certainty)> {
+fn cause_of(kind: &str) -> Option<(LeaderEnd, Certainty)> {
     Some(match kind {
-        "recovery-commit" => (End::Commit, Certainty::Asked),
-        "shutdown" => (End::Shutdown, Certainty::Asked),
-        "unchecked-exception" | "advertise-failed" => (End::Exception, Certainty::Failure),
-        "writer-retry" | "writer-timeout" | "writer-failed" => (End::LogFailed, Certainty::Symptom),
-        "recovery-failed" => (End::ContentCorrupt, Certainty::Symptom),
-        "out-of-memory" => (End::OutOfMemory, Certainty::Perhaps),
-        "quit" => (End::Quit, Certainty::Reason),
-        "registration-timeout" => (End::RegistrationTimeout, Certainty::Reason),
-        "lost-leadership" => (End::LostLeadership, Certainty::Reason),
-        "automatic-failover" => (End::AutomaticFailover, Certainty::Reason),
-        "frame-checksum" => (End::ContentCorrupt, Certainty::Reason),
+        "recovery-commit" => (LeaderEnd::Commit, Certainty::Requested),
+        "shutdown" => (LeaderEnd::Shutdown, Certainty::Requested),
+        "unchecked-exception" | "advertise-failed" => (LeaderEnd::Exception, Certainty::Failure),
+        "writer-retry" | "writer-timeout" | "writer-failed" => {
+            (LeaderEnd::LogFailed, Certainty::Symptom)
+        }
+        "recovery-failed" => (LeaderEnd::ContentCorrupt, Certainty::Symptom),
+        "out-of-memory" => (LeaderEnd::OutOfMemory, Certainty::Possible),
+        "quit" => (LeaderEnd::Quit, Certainty::Reason),
+        "registration-timeout" => (LeaderEnd::RegistrationTimeout, Certainty::Reason),
+        "lost-leadership" => (LeaderEnd::LostLeadership, Certainty::Reason),
+        "automatic-failover" => (LeaderEnd::AutomaticFailover, Certainty::Reason),
+        "frame-checksum" => (LeaderEnd::ContentCorrupt, Certainty::Reason),
         "noop-failed" | "log-read-timeout" | "log-read-problem" | "log-append-timeout"
         | "log-append-problem" | "log-unusable" | "coordinator-crash" | "append-failed"
-        | "log-timeout" | "writer-lost" => (End::LogFailed, Certainty::Reason),
-        "mesos-error" => (End::MesosError, Certainty::Reason),
+        | "log-timeout" | "writer-lost" => (LeaderEnd::LogFailed, Certainty::Reason),
+        "mesos-error" => (LeaderEnd::MesosError, Certainty::Reason),
         _ => return None,
     })
 }

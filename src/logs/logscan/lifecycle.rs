@@ -2,22 +2,22 @@
 //! continues after another one began, it belongs to another host: the lines of several hosts are mixed.
 
 /// A step from one state to the next, in the words of the scheduler.
-const STEP: &str = "SchedulerLifecycle state machine transition ";
+const TRANSITION: &str = "SchedulerLifecycle state machine transition ";
 /// The first and the last state of each process.
-const BEGIN: &str = "IDLE";
-const END: &str = "DEAD";
+const FIRST_STATE: &str = "IDLE";
+const LAST_STATE: &str = "DEAD";
 /// Lines so close together may have changed places, in milliseconds.
-const CLOSE_MS: i64 = 2_000;
+const REORDER_MS_MAX: i64 = 2_000;
 /// A clock may go back by an hour. If times go back further, another log follows in the same file. In milliseconds.
-const BACK_MS: i64 = 2 * 3_600_000;
+const CLOCK_JUMP_MS_MAX: i64 = 2 * 3_600_000;
 /// The largest number of processes without a logged end to remember, such as killed ones.
 const PROCESSES_MAX: usize = 8;
 
 /// The running processes, newest last: the state after the last step of each, and its time.
 #[derive(Default)]
-pub(super) struct Lifecycle(Vec<(String, Option<i64>)>);
+pub(super) struct LifecycleTracker(Vec<(String, Option<i64>)>);
 
-impl Lifecycle {
+impl LifecycleTracker {
     /// Reads a message. Returns false if it is a step of a process after which another one had already begun.
     /// `newest_ms` is the latest time so far.
     pub fn is_one_process(
@@ -27,18 +27,18 @@ impl Lifecycle {
         newest_ms: Option<i64>,
     ) -> bool {
         let Some((from, to)) = message
-            .strip_prefix(STEP)
+            .strip_prefix(TRANSITION)
             .and_then(|step| step.split_once(" -> "))
         else {
             return true;
         };
         let current = (to.trim_end().to_owned(), time_ms);
-        if from == BEGIN {
-            self.0.retain(|(state, _)| state != END);
+        if from == FIRST_STATE {
+            self.0.retain(|(state, _)| state != LAST_STATE);
             // The oldest are forgotten first.
             self.0.drain(..self.0.len().saturating_sub(PROCESSES_MAX));
             self.0.push(current);
-            return !is_later(newest_ms, time_ms, BACK_MS);
+            return !is_later(newest_ms, time_ms, CLOCK_JUMP_MS_MAX);
         }
         let Some((newest, before)) = self.0.split_last() else {
             self.0.push(current);
@@ -46,7 +46,7 @@ impl Lifecycle {
         };
         // If no process was in that state, lines are missing, which proves nothing.
         let is_other_process = newest.0 != from
-            && is_later(time_ms, newest.1, CLOSE_MS)
+            && is_later(time_ms, newest.1, REORDER_MS_MAX)
             && before.iter().any(|(state, _)| state == from);
         self.0.pop();
         self.0.push(current);
@@ -66,11 +66,11 @@ mod tests {
     use super::*;
 
     fn whole(steps: &[(i64, &str)]) -> bool {
-        let (mut life, mut newest) = (Lifecycle::default(), 0);
+        let (mut life, mut newest) = (LifecycleTracker::default(), 0);
         steps.iter().all(|(minute, step)| {
             let at = minute * 60_000;
             newest = newest.max(at);
-            life.is_one_process(&format!("{STEP}{step} "), Some(at), Some(newest))
+            life.is_one_process(&format!("{TRANSITION}{step} "), Some(at), Some(newest))
         })
     }
 

@@ -8,24 +8,24 @@
 use std::borrow::Cow;
 
 use super::{
-    log_store::in_line,
-    rotation::name_of_set,
+    log_store::entries_in_line,
+    rotation::rotation_base,
     time::{
-        Clock, HOUR_MS, OFFSET_MS_MAX, OFFSET_STEP_MS, complete, is_number, iso_time, number,
-        syslog_time, time_of_day,
+        HOUR_MS, LogClock, OFFSET_MS_MAX, OFFSET_STEP_MS, is_number, iso_time, parse_number,
+        resolve_local_time, syslog_time, time_of_day,
     },
-    timestamp::{SharedZone, ZonedTime, full, stamp, zoned},
+    timestamp::{AmbiguousZoneRef, ZonedTime, parse_leading_time, parse_short_full, with_zone},
 };
 use text::units::zone_word;
 
 /// The longest delay between a line's own time and that of the log store, in milliseconds.
-const LATE_MS: i64 = 60_000;
+const STORE_DELAY_MS_MAX: i64 = 60_000;
 /// The part of a line in which the text before its message must end, in bytes.
-const PREFIX_BYTES: usize = 256;
+const PREFIX_BYTES_MAX: usize = 256;
 
 /// A parsed line.
 #[derive(Debug, Clone, Copy, Default)]
-pub struct Line<'a> {
+pub struct LogLine<'a> {
     /// `I`, `W`, `E`, `F` or `D`, if the line has a level.
     pub level: Option<char>,
     /// Milliseconds since the epoch, if the line has a time.
@@ -36,11 +36,11 @@ pub struct Line<'a> {
     pub origin: Option<&'a str>,
     pub message: &'a str,
     /// The abbreviation of the time zone, if it has several meanings.
-    pub zone: Option<SharedZone<'a>>,
+    pub zone: Option<AmbiguousZoneRef<'a>>,
 }
 
 /// Parses a line. Without a known prefix, the whole line is the message.
-pub fn parse<'a>(text: &'a str, clock: &Clock) -> Line<'a> {
+pub fn parse<'a>(text: &'a str, clock: &LogClock) -> LogLine<'a> {
     let text = text.trim_end_matches(['\r', '\n', ' ']);
     if let Some(line) = parse_levelled(text, clock).or_else(|| parse_logback(text, clock)) {
         return line;
@@ -50,32 +50,37 @@ pub fn parse<'a>(text: &'a str, clock: &Clock) -> Line<'a> {
         let inner = at.and_then(|at| {
             parse_levelled(without_quote(text, at).or_else(|| text.get(at..))?, clock)
         });
-        let outer = stamp(text, clock);
+        let outer = parse_leading_time(text, clock);
         let host = at.and_then(|at| name_before(text.get(..at)?));
         return with_outer_time(
-            inner.map_or_else(|| without_level(text), |inner| Line { host, ..inner }),
+            inner.map_or_else(
+                || parse_without_level(text),
+                |inner| LogLine { host, ..inner },
+            ),
             outer,
         );
     };
-    let inner = parse_levelled(rest.trim_start(), clock).unwrap_or(without_level(rest));
-    with_outer_time(Line { host, ..inner }, Some(stamped))
+    let inner = parse_levelled(rest.trim_start(), clock).unwrap_or(parse_without_level(rest));
+    with_outer_time(LogLine { host, ..inner }, Some(stamped))
 }
 
 /// Combines a line with the time in front of it.
-pub(super) fn with_outer_time<'a>(line: Line<'a>, stamp: Option<ZonedTime<'a>>) -> Line<'a> {
+pub(super) fn with_outer_time<'a>(line: LogLine<'a>, stamp: Option<ZonedTime<'a>>) -> LogLine<'a> {
     let Some(stamp) = stamp else { return line };
     let (time_ms, zone) = match line.time_ms {
         // The time in the line counts. If both are equal, neither zone is known.
-        Some(own) if stamp.is_unclear() => (
+        Some(own) if stamp.is_ambiguous() => (
             Some(own),
-            stamp.zone.filter(|_| (own - stamp.ms).abs() <= LATE_MS),
+            stamp
+                .zone
+                .filter(|_| (own - stamp.ms).abs() <= STORE_DELAY_MS_MAX),
         ),
         own => (
             Some(own.map_or(stamp.ms, |own| corrected_zone(own, stamp.ms))),
             stamp.zone,
         ),
     };
-    Line {
+    LogLine {
         time_ms,
         zone,
         ..line
@@ -83,17 +88,17 @@ pub(super) fn with_outer_time<'a>(line: Line<'a>, stamp: Option<ZonedTime<'a>>) 
 }
 
 /// Parses a line without its level, which may be in a separate column, and removes the rest of its prefix.
-fn without_level(text: &str) -> Line<'_> {
-    let (origin, message) = match origin(text.trim_start()) {
+fn parse_without_level(text: &str) -> LogLine<'_> {
+    let (origin, message) = match split_origin(text.trim_start()) {
         (None, _) => split_source_position(text).map_or((None, text), |(position, message)| {
             (Some(position), message)
         }),
         split => split,
     };
-    Line {
+    LogLine {
         origin,
         message,
-        ..Line::default()
+        ..LogLine::default()
     }
 }
 
@@ -102,7 +107,7 @@ fn without_level(text: &str) -> Line<'_> {
 fn split_source_position(text: &str) -> Option<(&str, &str)> {
     let (before, message) = text
         .split_once("] ")
-        .filter(|(before, _)| before.len() <= PREFIX_BYTES)?;
+        .filter(|(before, _)| before.len() <= PREFIX_BYTES_MAX)?;
     let position = before.rsplit(' ').next()?;
     let (file, line) = position.split_once(':')?;
     let is_source = [".cpp", ".hpp", ".cc", ".h"]
@@ -121,7 +126,7 @@ fn name_before(text: &str) -> Option<&str> {
         && pod.contains('-')
         && words.iter().all(|word| is_name(word))
     {
-        return Some(name_of_set(pod));
+        return Some(rotation_base(pod));
     }
     let name = if let Some(name) = text.strip_suffix(':') {
         without_line_number(name, ':')
@@ -134,7 +139,7 @@ fn name_before(text: &str) -> Option<&str> {
     };
     // A date is not a name.
     (is_name(name) && !name.starts_with(|first: char| first.is_ascii_digit()))
-        .then(|| name_of_set(name))
+        .then(|| rotation_base(name))
 }
 
 fn is_name(text: &str) -> bool {
@@ -155,8 +160,8 @@ fn without_line_number(text: &str, separator: char) -> &str {
 fn corrected_zone(line: i64, entry: i64) -> i64 {
     let difference = line - entry;
     let zone = (difference + OFFSET_STEP_MS / 2).div_euclid(OFFSET_STEP_MS) * OFFSET_STEP_MS;
-    let is_zone =
-        (HOUR_MS..=OFFSET_MS_MAX).contains(&zone.abs()) && (difference - zone).abs() <= LATE_MS;
+    let is_zone = (HOUR_MS..=OFFSET_MS_MAX).contains(&zone.abs())
+        && (difference - zone).abs() <= STORE_DELAY_MS_MAX;
     if is_zone { line - zone } else { line }
 }
 
@@ -211,30 +216,30 @@ fn without_quote(text: &str, at: usize) -> Option<&str> {
 }
 
 /// `Immdd hh:mm:ss.fraction ...`.
-fn parse_levelled<'a>(text: &'a str, clock: &Clock) -> Option<Line<'a>> {
+fn parse_levelled<'a>(text: &'a str, clock: &LogClock) -> Option<LogLine<'a>> {
     let mut chars = text.chars();
     let level = chars.next().filter(|level| "IWEFD".contains(*level))?;
     let (date, rest) = chars.as_str().split_once(' ')?;
     let (year, date) = match date.len() {
         4 => (None, date),
-        8 => (Some(number(date.get(..4)?)?), date.get(4..)?),
+        8 => (Some(parse_number(date.get(..4)?)?), date.get(4..)?),
         _ => return None,
     };
-    let (month, day) = (number(date.get(..2)?)?, number(date.get(2..)?)?);
+    let (month, day) = (parse_number(date.get(..2)?)?, parse_number(date.get(2..)?)?);
     let (time, rest) = rest.split_once(' ')?;
-    let time_ms = complete(year, month, day, time_of_day(time)?, clock)?;
-    let (origin, message) = origin(rest.trim_start());
-    Some(Line {
+    let time_ms = resolve_local_time(year, month, day, time_of_day(time)?, clock)?;
+    let (origin, message) = split_origin(rest.trim_start());
+    Some(LogLine {
         level: Some(level),
         time_ms: Some(time_ms),
         origin,
         message,
-        ..Line::default()
+        ..LogLine::default()
     })
 }
 
 /// Splits the text between the time and the message.
-fn origin(rest: &str) -> (Option<&str>, &str) {
+fn split_origin(rest: &str) -> (Option<&str>, &str) {
     if let Some((inside, message)) = rest.strip_prefix('[').and_then(split_at_bracket) {
         return (inside.rsplit_once(", ").map(|(_, logger)| logger), message);
     }
@@ -263,10 +268,10 @@ fn split_at_bracket(text: &str) -> Option<(&str, &str)> {
 
 /// Parses the default format of logback and log4j: a time, the thread in brackets and the level in either order, the
 /// logger, ` - ` and the message.
-fn parse_logback<'a>(text: &'a str, clock: &Clock) -> Option<Line<'a>> {
+fn parse_logback<'a>(text: &'a str, clock: &LogClock) -> Option<LogLine<'a>> {
     let (before, message) = text
         .split_once(" - ")
-        .filter(|(before, _)| before.len() <= PREFIX_BYTES)?;
+        .filter(|(before, _)| before.len() <= PREFIX_BYTES_MAX)?;
     if !before.starts_with(|char: char| char.is_ascii_digit()) || !before.contains(':') {
         return None;
     }
@@ -279,19 +284,19 @@ fn parse_logback<'a>(text: &'a str, clock: &Clock) -> Option<Line<'a>> {
         "FATAL" => Some('F'),
         _ => None,
     })?;
-    let line = Line {
+    let line = LogLine {
         level: Some(level),
         origin: words.next_back(),
         message,
-        ..Line::default()
+        ..LogLine::default()
     };
-    Some(with_outer_time(line, stamp(text, clock)))
+    Some(with_outer_time(line, parse_leading_time(text, clock)))
 }
 
 /// Splits off the prefix of syslog, journald or a container runtime: a time, usually a host, and the rest.
 fn split_prefix<'a>(
     text: &'a str,
-    clock: &Clock,
+    clock: &LogClock,
 ) -> Option<(ZonedTime<'a>, Option<&'a str>, &'a str)> {
     let text = text
         .strip_prefix('<')
@@ -302,7 +307,7 @@ fn split_prefix<'a>(
             let (ms, rest) = iso_time(text.strip_prefix("1 ").unwrap_or(text), clock)?;
             Some((ZonedTime { ms, zone: None }, rest))
         })
-        .or_else(|| full(text, clock))?;
+        .or_else(|| parse_short_full(text, clock))?;
     // A container's line has its stream, and whether the line is complete.
     if let Some((_, message)) = ["stdout ", "stderr "]
         .iter()
@@ -348,7 +353,7 @@ fn rfc5424_message(text: &str) -> Option<&str> {
 }
 
 /// Parses the time of syslog, also with a zone after it.
-fn parse_syslog_time<'a>(text: &'a str, clock: &Clock) -> Option<(ZonedTime<'a>, &'a str)> {
+fn parse_syslog_time<'a>(text: &'a str, clock: &LogClock) -> Option<(ZonedTime<'a>, &'a str)> {
     let (ms, rest) = syslog_time(text, clock)?;
     let plain = Some((ZonedTime { ms, zone: None }, rest));
     let Some((word, after)) = rest.split_once(' ') else {
@@ -362,15 +367,15 @@ fn parse_syslog_time<'a>(text: &'a str, clock: &Clock) -> Option<(ZonedTime<'a>,
     let wall = clock
         .zone
         .to_datetime(jiff::Timestamp::from_millisecond(ms).ok()?);
-    match zone_word::read(word, &clock.zone) {
-        Some(_) => Some((zoned(wall, word, clock)?, after)),
+    match zone_word::parse(word, &clock.zone) {
+        Some(_) => Some((with_zone(wall, word, clock)?, after)),
         None => plain,
     }
 }
 
 /// The start of a line's message, found without reading its time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Head {
+pub(super) enum LinePrefix {
     /// A level and a time; the message starts at this byte.
     Levelled(usize),
     /// It may have a prefix of another program, or be an object.
@@ -380,27 +385,27 @@ pub(super) enum Head {
 }
 
 /// Recognises the format by a few bytes.
-pub(super) fn head(line: &[u8]) -> Head {
+pub(super) fn classify_prefix(line: &[u8]) -> LinePrefix {
     match line {
         [b'I' | b'W' | b'E' | b'F' | b'D', a, b, c, d, rest @ ..]
             if [a, b, c, d].iter().all(|byte| byte.is_ascii_digit()) =>
         {
-            let near = rest.get(..PREFIX_BYTES).unwrap_or(rest);
+            let near = rest.get(..PREFIX_BYTES_MAX).unwrap_or(rest);
             // Aurora's older format has no brackets.
             let bare = line
                 .get(19..)
                 .is_some_and(|rest| rest.starts_with(b"THREAD"));
             match memchr::memchr(b']', near) {
                 Some(at) if !bare && near.get(at + 1).is_none_or(|byte| b" \t;".contains(byte)) => {
-                    Head::Levelled((5 + at + 2).min(line.len()))
+                    LinePrefix::Levelled((5 + at + 2).min(line.len()))
                 }
-                _ => Head::Other,
+                _ => LinePrefix::Other,
             }
         }
-        [b'<' | b'{' | b'0'..=b'9', ..] => Head::Other,
-        [b'A'..=b'Z', b'a'..=b'z', b'a'..=b'z', b' ', ..] => Head::Other,
-        _ if line_starts(line).next().is_some() => Head::Other,
-        _ => Head::None,
+        [b'<' | b'{' | b'0'..=b'9', ..] => LinePrefix::Other,
+        [b'A'..=b'Z', b'a'..=b'z', b'a'..=b'z', b' ', ..] => LinePrefix::Other,
+        _ if line_starts(line).next().is_some() => LinePrefix::Other,
+        _ => LinePrefix::None,
     }
 }
 
@@ -410,9 +415,9 @@ pub const JOURNAL_ARGS: [&str; 4] = ["--no-pager", "--all", "--output=json", "--
 
 /// Returns the time of a line, if there is one, and the line as its program wrote it, without the format of the
 /// journal or a container.
-pub fn timed<'a>(text: &'a str, clock: &Clock) -> (Option<i64>, Cow<'a, str>) {
+pub fn unwrap_line<'a>(text: &'a str, clock: &LogClock) -> (Option<i64>, Cow<'a, str>) {
     if text.starts_with('{')
-        && let Some(entry) = in_line(text, clock).into_iter().next()
+        && let Some(entry) = entries_in_line(text, clock).into_iter().next()
         && let Some(inner) = entry.text
     {
         return (entry.time_ms, Cow::Owned(inner));
@@ -426,15 +431,15 @@ mod tests {
 
     use super::{super::time::MinuteCache, *};
 
-    fn clock() -> Clock {
-        Clock::fixed(1_795_374_000_000, 0)
+    fn clock() -> LogClock {
+        LogClock::fixed(1_795_374_000_000, 0)
     }
 
     #[test]
     fn tabs_and_semicolons_divide_a_line_as_blanks_do() {
         let at = |line: &str| {
             (
-                head(line.as_bytes()),
+                classify_prefix(line.as_bytes()),
                 MinuteCache::default().time_ms(line.as_bytes(), &clock()),
             )
         };
@@ -465,7 +470,7 @@ mod tests {
         );
         // The fast ways agree with the slow one.
         let bytes = text.as_bytes();
-        if let Head::Levelled(at) = head(bytes) {
+        if let LinePrefix::Levelled(at) = classify_prefix(bytes) {
             assert_eq!(text.get(at..).unwrap().trim_end(), message, "{text}");
             // Only the slow way reads a year.
             let quick = MinuteCache::default().time_ms(bytes, &clock());
@@ -635,7 +640,7 @@ mod tests {
         assert_eq!(
             parse("Nov 22 15:35:34 CST h1 aurora[17]: x", &clock())
                 .zone
-                .map(|zone| zone.word),
+                .map(|zone| zone.abbreviation),
             Some("CST")
         );
         assert_eq!(
@@ -682,7 +687,7 @@ mod tests {
             "I1122 15:35:34.1 [",
         ] {
             parse(invalid, &clock());
-            head(invalid.as_bytes());
+            classify_prefix(invalid.as_bytes());
             line_starts(invalid.as_bytes()).count();
         }
     }
@@ -690,7 +695,7 @@ mod tests {
     #[test]
     fn zones_and_years() {
         let zone = TimeZone::posix("CET-1CEST,M3.5.0,M10.5.0/3").unwrap();
-        let clock = Clock {
+        let clock = LogClock {
             now_ms: 1_795_374_000_000,
             zone,
         };

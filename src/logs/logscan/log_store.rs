@@ -8,14 +8,14 @@ use serde_json::{Map, Value};
 
 use super::{
     line::parse,
-    summary::ZoneWord,
-    time::{Clock, DAY_MS, is_number, on_day},
-    timestamp::{parse_named_month, split_zone, zoned},
+    summary::AmbiguousZone,
+    time::{DAY_MS, LogClock, datetime_at, is_number},
+    timestamp::{parse_month_name_cell, split_zone, with_zone},
 };
 
 /// The members that can contain the line, in the order of the search. They are in lower case, because some names
 /// differ only in their case.
-pub(super) const TEXTS: [&str; 16] = [
+pub(super) const TEXT_KEYS: [&str; 16] = [
     "syslogmessage",
     "log_message",
     "logmessage",
@@ -34,7 +34,7 @@ pub(super) const TEXTS: [&str; 16] = [
     "log message",
 ];
 /// The members that can contain the time.
-pub(super) const TIMES: [&str; 11] = [
+pub(super) const TIME_KEYS: [&str; 11] = [
     "timegenerated",
     "timegenerated [utc]",
     "__realtime_timestamp",
@@ -48,7 +48,7 @@ pub(super) const TIMES: [&str; 11] = [
     "receivetimestamp",
 ];
 /// The members that can contain the host.
-pub(super) const HOSTS: [&str; 20] = [
+pub(super) const HOST_KEYS: [&str; 20] = [
     "_hostname",
     "hostname",
     "host",
@@ -71,43 +71,49 @@ pub(super) const HOSTS: [&str; 20] = [
     "kubernetes.pod.name",
 ];
 /// Graylog's name for the host. In Splunk it is the file.
-pub(super) const SOURCE: &str = "source";
+pub(super) const SOURCE_KEY: &str = "source";
 /// The members in which Loki, Filebeat and Google Cloud store the host.
-const LABELS: [&str; 5] = ["stream", "labels", "agent", "beat", "resource"];
+const LABEL_KEYS: [&str; 5] = ["stream", "labels", "agent", "beat", "resource"];
 /// No line is more than a day newer than now, and few are older than a year.
 const YEAR_MS: i64 = 366 * DAY_MS;
 /// The possible times of logs: from September 2001, when they got thirteen digits, to 2100.
-const SINCE_2001_MS: std::ops::Range<i64> = 1_000_000_000_000..4_102_444_800_000;
+const PLAUSIBLE_MS: std::ops::Range<i64> = 1_000_000_000_000..4_102_444_800_000;
 /// The deepest nesting of lines in such an object.
 const DEPTH_MAX: usize = 12;
 
 /// An extracted entry: one line, or a few that belong together.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(super) struct Entry {
+pub(super) struct StoreEntry {
     /// Milliseconds since the epoch.
     pub time_ms: Option<i64>,
     pub host: Option<String>,
     /// `None` if it is missing: `journalctl` omits long lines.
     pub text: Option<String>,
     /// The number of its line in the file, counted from 1.
-    pub number: u64,
+    pub line_number: u64,
     /// The text of its time, if that cannot be read.
-    pub odd_time: Option<String>,
+    pub unparsed_time: Option<String>,
     /// The abbreviation of its time zone, if it has several meanings.
-    pub zone: Option<ZoneWord>,
+    pub zone: Option<AmbiguousZone>,
 }
 
 /// Returns the entries in a line that consists of one or more objects.
-pub(super) fn in_line(line: &str, clock: &Clock) -> Vec<Entry> {
+pub(super) fn entries_in_line(line: &str, clock: &LogClock) -> Vec<StoreEntry> {
     serde_json::from_str(line)
-        .map(|value| in_value(&value, clock))
+        .map(|value| entries_in_value(&value, clock))
         .unwrap_or_default()
 }
 
 /// Returns the entries in a value.
-pub(super) fn in_value(value: &Value, clock: &Clock) -> Vec<Entry> {
+pub(super) fn entries_in_value(value: &Value, clock: &LogClock) -> Vec<StoreEntry> {
     let mut entries = Vec::new();
-    collect_entries(value, &Entry::default(), clock, DEPTH_MAX, &mut entries);
+    collect_entries(
+        value,
+        &StoreEntry::default(),
+        clock,
+        DEPTH_MAX,
+        &mut entries,
+    );
     entries
 }
 
@@ -181,14 +187,15 @@ fn rows(columns: &[(&str, &Vec<Value>)]) -> Vec<Value> {
 }
 
 /// Returns the host from an object's members, or from its labels.
-fn host(members: &Map<String, Value>) -> Option<String> {
-    member(members, &HOSTS, host_name).or_else(|| {
-        LABELS
+fn find_host(members: &Map<String, Value>) -> Option<String> {
+    find_member(members, &HOST_KEYS, host_name).or_else(|| {
+        LABEL_KEYS
             .iter()
             .filter_map(|label| members.get(*label)?.as_object())
             .find_map(|within| {
-                member(within, &HOSTS, host_name)
-                    .or_else(|| member(within.get("labels")?.as_object()?, &HOSTS, host_name))
+                find_member(within, &HOST_KEYS, host_name).or_else(|| {
+                    find_member(within.get("labels")?.as_object()?, &HOST_KEYS, host_name)
+                })
             })
     })
 }
@@ -196,10 +203,10 @@ fn host(members: &Map<String, Value>) -> Option<String> {
 /// `outer` has the values from the objects around this value.
 fn collect_entries(
     value: &Value,
-    outer: &Entry,
-    clock: &Clock,
+    outer: &StoreEntry,
+    clock: &LogClock,
     depth: usize,
-    entries: &mut Vec<Entry>,
+    entries: &mut Vec<StoreEntry>,
 ) {
     let Some(depth) = depth.checked_sub(1) else {
         return;
@@ -215,25 +222,30 @@ fn collect_entries(
                     .iter()
                     .for_each(|row| collect_entries(row, outer, clock, depth, entries));
             }
-            let time_ms = member(members, &TIMES, |value| time_ms(value, clock)).or(outer.time_ms);
-            let host = host(members)
+            let time_ms =
+                find_member(members, &TIME_KEYS, |value| time_ms(value, clock)).or(outer.time_ms);
+            let host = find_host(members)
                 .or_else(|| outer.host.clone())
-                .or_else(|| member(members, &[SOURCE], host_name).filter(|name| may_be_host(name)));
-            let zone = member(members, &TIMES, |value| shared_zone(value.as_str()?, clock))
-                .or_else(|| outer.zone.clone());
-            let current = Entry {
+                .or_else(|| {
+                    find_member(members, &[SOURCE_KEY], host_name).filter(|name| may_be_host(name))
+                });
+            let zone = find_member(members, &TIME_KEYS, |value| {
+                ambiguous_zone(value.as_str()?, clock)
+            })
+            .or_else(|| outer.zone.clone());
+            let current = StoreEntry {
                 time_ms,
                 host,
                 zone,
-                ..Entry::default()
+                ..StoreEntry::default()
             };
-            match member(members, &TEXTS, line_text) {
+            match find_member(members, &TEXT_KEYS, line_text) {
                 // An object of one program can be inside that of another.
                 Some(text) => match serde_json::from_str::<Value>(&text) {
                     Ok(inner @ Value::Object(_)) => {
                         collect_entries(&inner, &current, clock, depth, entries);
                     }
-                    _ => entries.push(Entry {
+                    _ => entries.push(StoreEntry {
                         text: Some(text),
                         ..current
                     }),
@@ -246,7 +258,7 @@ fn collect_entries(
         }
         Value::Array(items) => match loki_line(items) {
             Some((time, text)) => {
-                entries.push(Entry {
+                entries.push(StoreEntry {
                     time_ms: time_ms(time, clock),
                     text: Some(text.to_owned()),
                     ..outer.clone()
@@ -257,7 +269,7 @@ fn collect_entries(
                 .for_each(|value| collect_entries(value, outer, clock, depth, entries)),
         },
         Value::String(text) if parse(text, clock).level.is_some() => {
-            entries.push(Entry {
+            entries.push(StoreEntry {
                 text: Some(text.clone()),
                 ..outer.clone()
             });
@@ -267,7 +279,7 @@ fn collect_entries(
 }
 
 /// Returns the first member with one of these names that can be read.
-fn member<T>(
+fn find_member<T>(
     members: &Map<String, Value>,
     names: &[&str],
     read: impl Fn(&Value) -> Option<T>,
@@ -312,17 +324,17 @@ fn is_epoch(text: &str) -> bool {
     text.len() >= 9 && is_number(text)
 }
 
-fn time_ms(value: &Value, clock: &Clock) -> Option<i64> {
+fn time_ms(value: &Value, clock: &LogClock) -> Option<i64> {
     match value {
         Value::String(text) => parse_time(text, clock),
-        Value::Number(number) => since_epoch(number.as_f64()?),
+        Value::Number(number) => epoch_to_ms(number.as_f64()?),
         Value::Array(items) => time_ms(items.first()?, clock),
         _ => None,
     }
 }
 
 /// Converts a number of seconds, milliseconds, microseconds or nanoseconds since the epoch to milliseconds.
-fn since_epoch(number: f64) -> Option<i64> {
+fn epoch_to_ms(number: f64) -> Option<i64> {
     let ms = match number {
         1e17.. => number / 1e6,
         1e14.. => number / 1e3,
@@ -331,25 +343,25 @@ fn since_epoch(number: f64) -> Option<i64> {
         _ => return None,
     };
     // Other long numbers are ids.
-    Some(ms as i64).filter(|ms| SINCE_2001_MS.contains(ms))
+    Some(ms as i64).filter(|ms| PLAUSIBLE_MS.contains(ms))
 }
 
 /// Returns the abbreviation of a time zone, if it has several meanings.
-pub(super) fn shared_zone(text: &str, clock: &Clock) -> Option<ZoneWord> {
+pub(super) fn ambiguous_zone(text: &str, clock: &LogClock) -> Option<AmbiguousZone> {
     let (_, word) = split_zone(text, clock)?;
-    zoned(DateTime::default(), word, clock)?
+    with_zone(DateTime::default(), word, clock)?
         .zone
-        .map(ZoneWord::from)
+        .map(AmbiguousZone::from)
 }
 
 /// Parses a time in the format of a log store.
-pub(super) fn parse_time(text: &str, clock: &Clock) -> Option<i64> {
+pub(super) fn parse_time(text: &str, clock: &LogClock) -> Option<i64> {
     let text = text.trim();
     if let Some(wall) = spreadsheet_serial(text) {
-        return clock.ms_of(wall);
+        return clock.to_epoch_ms(wall);
     }
     if is_epoch(&text.replacen('.', "", 1)) {
-        return since_epoch(text.parse().ok()?);
+        return epoch_to_ms(text.parse().ok()?);
     }
     let (text, zone) = split_zone(text, clock).unwrap_or((text, ""));
     if let Ok(at) = text.parse::<Timestamp>() {
@@ -361,8 +373,8 @@ pub(super) fn parse_time(text: &str, clock: &Clock) -> Option<i64> {
         // The format of Kibana.
         .or_else(|| parse_as("%b %d, %Y @ %H:%M:%S%.f", text))
         .or_else(|| parse_spreadsheet_time(text, clock))
-        .or_else(|| parse_named_month(text))?;
-    zoned(wall, zone, clock).map(|stamp| stamp.ms)
+        .or_else(|| parse_month_name_cell(text))?;
+    with_zone(wall, zone, clock).map(|stamp| stamp.ms)
 }
 
 fn parse_as(format: &str, text: &str) -> Option<DateTime> {
@@ -376,7 +388,7 @@ fn spreadsheet_serial(text: &str) -> Option<DateTime> {
     if !(36_526.0..73_051.0).contains(&days) || days.fract() == 0.0 {
         return None;
     }
-    on_day(
+    datetime_at(
         jiff::civil::date(1899, 12, 30),
         (days * DAY_MS as f64).round() as i64,
     )
@@ -385,7 +397,7 @@ fn spreadsheet_serial(text: &str) -> Option<DateTime> {
 /// Reads a time as spreadsheets write it: `12/20/2026 02:27:52 PM`, `20/12/2026 14:27:52`, `20.12.26 14:27`. If the
 /// order of day and month is unclear, AM or PM means that the month comes first. Otherwise only an order counts that
 /// gives a date within the last year.
-pub(super) fn parse_spreadsheet_time(text: &str, clock: &Clock) -> Option<DateTime> {
+pub(super) fn parse_spreadsheet_time(text: &str, clock: &LogClock) -> Option<DateTime> {
     let text = text.replace(", ", " ");
     let (date, time) = text.split_once(' ')?;
     let dotted = date.contains('.');
@@ -420,7 +432,7 @@ pub(super) fn parse_spreadsheet_time(text: &str, clock: &Clock) -> Option<DateTi
         return candidates.first().copied();
     }
     candidates.retain(|wall| {
-        let ms = clock.ms_of(*wall).unwrap_or(i64::MIN);
+        let ms = clock.to_epoch_ms(*wall).unwrap_or(i64::MIN);
         (clock.now_ms - YEAR_MS..=clock.now_ms + DAY_MS).contains(&ms)
     });
     candidates.pop().filter(|_| candidates.is_empty())
@@ -432,17 +444,17 @@ mod tests {
 
     const AT: i64 = 1_795_361_734_175;
 
-    fn clock() -> Clock {
-        Clock::fixed(AT + 86_400_000, 0)
+    fn clock() -> LogClock {
+        LogClock::fixed(AT + 86_400_000, 0)
     }
 
     #[test]
     fn every_store_has_its_wrapping() {
-        let of = |host: Option<&str>, text: &str| Entry {
+        let of = |host: Option<&str>, text: &str| StoreEntry {
             time_ms: Some(AT),
             host: host.map(str::to_owned),
             text: Some(text.to_owned()),
-            ..Entry::default()
+            ..StoreEntry::default()
         };
         for (line, expected) in [
             // journald
@@ -525,14 +537,14 @@ mod tests {
                 of(None, "I1122 15:35:34.175 [main, L] Said so"),
             ),
         ] {
-            assert_eq!(in_line(line, &clock()), [expected], "{line}");
+            assert_eq!(entries_in_line(line, &clock()), [expected], "{line}");
         }
         let long = r#"{"__REALTIME_TIMESTAMP":"1795361734175000","MESSAGE":null}"#;
         assert_eq!(
-            in_line(long, &clock()),
-            [Entry {
+            entries_in_line(long, &clock()),
+            [StoreEntry {
                 time_ms: Some(AT),
-                ..Entry::default()
+                ..StoreEntry::default()
             }]
         );
         for nothing in [
@@ -542,7 +554,7 @@ mod tests {
             "7",
             r#"{"took":5,"hits":{"total":0,"hits":[]}}"#,
         ] {
-            assert_eq!(in_line(nothing, &clock()), [], "{nothing}");
+            assert_eq!(entries_in_line(nothing, &clock()), [], "{nothing}");
         }
     }
 

@@ -12,11 +12,11 @@ use std::{
 
 use foldhash::fast::FixedState;
 
-use super::summary::{Diagnosis, Scan, Scans};
+use super::summary::{Diagnosis, HostScans, LogScan};
 
 /// Kinds of lines with a request to a quorum, and of lines that follow after an answer.
-const ASKS: [&str; 3] = ["promise-implicit", "promise-ignored", "recover-request"];
-const FOLLOWS: [&str; 6] = [
+const REQUEST_KINDS: [&str; 3] = ["promise-implicit", "promise-ignored", "recover-request"];
+const ANSWERED_KINDS: [&str; 6] = [
     "promise-explicit",
     "write-request",
     "learned-notice",
@@ -24,24 +24,24 @@ const FOLLOWS: [&str; 6] = [
     "coordinator-write",
     "joined",
 ];
-const MEMBERS: &str = "group-members";
+const MEMBERS_KIND: &str = "group-members";
 /// The number of newest requests to remember.
-const REQUESTS: usize = 64;
+const REQUESTS_MAX: usize = 64;
 /// The number of addresses to remember.
-const CALLERS: usize = 64;
+const ADDRESSES_MAX: usize = 64;
 /// This many requests without any effect are a sign.
-const UNANSWERED: u64 = 3;
+const UNANSWERED_MIN: u64 = 3;
 /// The time of a request to another replica on the same machine, in milliseconds.
-const AT_ONCE_MS: i64 = 500;
+const LOCAL_DELAY_MS: i64 = 500;
 
 /// Returns whether lines of this kind contain the addresses of replicas.
-pub(super) fn names_callers(kind: &str) -> bool {
-    ASKS.contains(&kind) || FOLLOWS.contains(&kind) || kind == MEMBERS
+pub(super) fn has_addresses(kind: &str) -> bool {
+    REQUEST_KINDS.contains(&kind) || ANSWERED_KINDS.contains(&kind) || kind == MEMBERS_KIND
 }
 
 /// A request of a replica to the others.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-struct Request {
+struct QuorumRequest {
     /// A digest of the sender's whole name.
     sender: u64,
     address: SocketAddr,
@@ -54,7 +54,7 @@ struct Request {
 pub struct ReplicaRequests {
     /// Loopback addresses, each with the number of its requests since a write followed one.
     unanswered: BTreeMap<SocketAddr, u64>,
-    newest: VecDeque<Request>,
+    newest: VecDeque<QuorumRequest>,
     /// The members of the group in the newest line that lists them, and its time.
     members: BTreeSet<SocketAddr>,
     members_ms: Option<i64>,
@@ -62,7 +62,7 @@ pub struct ReplicaRequests {
 
 impl ReplicaRequests {
     pub(super) fn add(&mut self, kind: &str, message: &[u8], at_ms: Option<i64>) {
-        if kind == MEMBERS {
+        if kind == MEMBERS_KIND {
             (self.members, self.members_ms) = (
                 addresses(message).map(|(_, address)| address).collect(),
                 at_ms,
@@ -70,7 +70,7 @@ impl ReplicaRequests {
             return;
         }
         let sender = addresses(message).next();
-        if !ASKS.contains(&kind) {
+        if !REQUEST_KINDS.contains(&kind) {
             match sender {
                 Some((_, address)) => self.unanswered.remove(&address),
                 // Old releases do not log whose write it is.
@@ -82,14 +82,14 @@ impl ReplicaRequests {
             return;
         };
         if is_local(&address)
-            && (self.unanswered.len() < CALLERS || self.unanswered.contains_key(&address))
+            && (self.unanswered.len() < ADDRESSES_MAX || self.unanswered.contains_key(&address))
         {
             *self.unanswered.entry(address).or_default() += 1;
         }
-        if self.newest.len() == REQUESTS {
+        if self.newest.len() == REQUESTS_MAX {
             self.newest.pop_front();
         }
-        self.newest.push_back(Request {
+        self.newest.push_back(QuorumRequest {
             sender: FixedState::default().hash_one(name),
             address,
             time_ms: at_ms,
@@ -105,21 +105,21 @@ impl ReplicaRequests {
             .map(|request| request.address)
             .filter(is_local);
         let only = asking.next()?;
-        (asking.all(|other| other == only) && *self.unanswered.get(&only)? >= UNANSWERED)
+        (asking.all(|other| other == only) && *self.unanswered.get(&only)? >= UNANSWERED_MIN)
             .then_some(only)
     }
 
     /// Returns whether another log has this request. `None` if that log is from another time.
-    fn has_request(&self, request: &Request, until_ms: i64) -> Option<bool> {
+    fn has_request(&self, request: &QuorumRequest, until_ms: i64) -> Option<bool> {
         let (first_ms, at_ms) = (self.newest.front()?.time_ms?, request.time_ms?);
-        if at_ms + AT_ONCE_MS < first_ms || at_ms > until_ms {
+        if at_ms + LOCAL_DELAY_MS < first_ms || at_ms > until_ms {
             return None;
         }
         Some(self.newest.iter().any(|other| {
             (other.sender, other.address) == (request.sender, request.address)
                 && other
                     .time_ms
-                    .is_some_and(|ms| (ms - at_ms).abs() <= AT_ONCE_MS)
+                    .is_some_and(|ms| (ms - at_ms).abs() <= LOCAL_DELAY_MS)
         }))
     }
 }
@@ -145,10 +145,10 @@ fn is_local(address: &SocketAddr) -> bool {
 }
 
 /// Reports replicas that announce a loopback address, so that no other replica can answer them.
-pub(super) fn loopback_diagnosis(hosts: &Scans) -> Option<Diagnosis> {
+pub(super) fn loopback_diagnosis(hosts: &HostScans) -> Option<Diagnosis> {
     let alone: Vec<(&String, SocketAddr)> = hosts
         .iter()
-        .filter_map(|(host, scan)| Some((host, unheard_address(hosts, host, scan)?)))
+        .filter_map(|(host, scan)| Some((host, isolated_address(hosts, host, scan)?)))
         .collect();
 
     let advice = "Set LIBPROCESS_IP to an address that the other schedulers reach, and restart the scheduler";
@@ -164,7 +164,7 @@ pub(super) fn loopback_diagnosis(hosts: &Scans) -> Option<Diagnosis> {
         [] => {
             let address = hosts
                 .values()
-                .find_map(|scan| shared_address(hosts, &scan.requests.members))?;
+                .find_map(|scan| loopback_member(hosts, &scan.requests.members))?;
             let message = format!(
                 "a scheduler announces itself as {}, a loopback address: schedulers on other machines cannot reach it. {advice}",
                 address.ip()
@@ -196,8 +196,8 @@ pub(super) fn loopback_diagnosis(hosts: &Scans) -> Option<Diagnosis> {
     let mut diagnosis = Diagnosis::new("loopback", true, &message);
     for scan in affected.into_iter().filter_map(|host| hosts.get(host)) {
         let mut own = scan
-            .diagnosis("loopback", true, &ASKS, "")
-            .with_kinds_of(scan, &[MEMBERS, "bound-to-loopback"]);
+            .diagnosis("loopback", true, &REQUEST_KINDS, "")
+            .with_kinds_of(scan, &[MEMBERS_KIND, "bound-to-loopback"]);
         diagnosis.kinds.extend(own.kinds);
         diagnosis.evidence.extend(own.evidence.pop());
     }
@@ -207,7 +207,7 @@ pub(super) fn loopback_diagnosis(hosts: &Scans) -> Option<Diagnosis> {
 }
 
 /// Returns the loopback address from which a host sends requests, if no other log of that time has them.
-fn unheard_address(hosts: &Scans, host: &str, scan: &Scan) -> Option<SocketAddr> {
+fn isolated_address(hosts: &HostScans, host: &str, scan: &LogScan) -> Option<SocketAddr> {
     let address = scan.requests.unanswered_address()?;
 
     let (mut heard, mut missed) = (0, 0);
@@ -227,12 +227,12 @@ fn unheard_address(hosts: &Scans, host: &str, scan: &Scan) -> Option<SocketAddr>
         heard += u64::from(received.contains(&true));
         missed += u64::from(!received.is_empty() && !received.contains(&true));
     }
-    (hosts.len() == 1 || missed >= UNANSWERED && missed > heard).then_some(address)
+    (hosts.len() == 1 || missed >= UNANSWERED_MIN && missed > heard).then_some(address)
 }
 
 /// Returns a loopback address in a group whose members are not all on one machine: other members have reachable
 /// addresses, or the group has more schedulers at one moment than addresses.
-fn shared_address(hosts: &Scans, members: &BTreeSet<SocketAddr>) -> Option<SocketAddr> {
+fn loopback_member(hosts: &HostScans, members: &BTreeSet<SocketAddr>) -> Option<SocketAddr> {
     let local = members.iter().find(|address| is_local(address))?;
     let same_group = hosts
         .values()

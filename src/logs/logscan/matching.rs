@@ -14,36 +14,36 @@ use memchr::{
 use ::text::clean;
 
 use super::{
-    line::{Head, Line, head, line_starts, parse, with_outer_time},
-    log_store::{Entry, in_line},
-    patterns::{EmbeddedMessage, Pattern, Table},
-    rotation::name_of_set,
-    scanner::{KnownLine, Scanner},
-    summary::Sample,
-    tally::{RawSample, text_of},
-    time::{Clock, HOUR_MS},
-    timestamp::{SharedZone, ZonedTime},
+    line::{LinePrefix, LogLine, classify_prefix, line_starts, parse, with_outer_time},
+    log_store::{StoreEntry, entries_in_line},
+    patterns::{EmbeddedMessage, LinePattern, PatternTable},
+    rotation::rotation_base,
+    scanner::{MatchedLine, Scanner},
+    summary::SampleLine,
+    tally::{RawSample, lossy_text},
+    time::{HOUR_MS, LogClock},
+    timestamp::{AmbiguousZoneRef, ZonedTime},
 };
 
 /// The part of a line that is read, in bytes. Lines of both programs are much shorter, except for printed protobufs.
-const LINE_BYTES: usize = 8 * 1024;
+const LINE_BYTES_MAX: usize = 8 * 1024;
 /// A longer line may consist of several that lost their line ends.
-const SEVERAL_BYTES: usize = 200;
+const JOINED_LINE_BYTES: usize = 200;
 /// The largest number of lines into which one line may have been broken.
 const PIECES_MAX: usize = 6;
 /// The most hosts that are distinguished within one file.
-const APART_MAX: usize = 100;
+const HOSTS_MAX: usize = 100;
 /// If a clock is corrected, it goes back by less than this, in milliseconds.
-const BACK_MS: i64 = 60_000;
+const CLOCK_CORRECTION_MS: i64 = 60_000;
 /// The time by which clocks are set back in autumn, with some tolerance, in milliseconds.
-const PUT_BACK_MS: std::ops::Range<i64> = 50 * 60_000..61 * 60_000;
+const DST_SHIFT_MS: std::ops::Range<i64> = 50 * 60_000..61 * 60_000;
 /// The first byte of a colour code.
 const ESCAPE: u8 = 0x1b;
 /// A space at which no browser breaks a line.
-const NO_BREAK: &[u8] = "\u{a0}".as_bytes();
+const NO_BREAK_SPACE: &[u8] = "\u{a0}".as_bytes();
 /// The character that some programs write instead of `->`.
 const ARROW: &[u8] = "\u{2192}".as_bytes();
-const ARROW_OF_PAGES: &[u8] = b"-&gt;";
+const HTML_ARROW: &[u8] = b"-&gt;";
 
 /// A parsed line, before it is compared with the patterns.
 struct ParsedLine<'a> {
@@ -53,9 +53,9 @@ struct ParsedLine<'a> {
     /// The host in a prefix.
     host: Option<&'a str>,
     /// True if the program ends with this line. Its level in glog is F.
-    fatal: bool,
+    is_fatal: bool,
     /// True if patterns that match anywhere are tried.
-    floating: bool,
+    try_floating: bool,
 }
 
 impl<'a> ParsedLine<'a> {
@@ -65,27 +65,27 @@ impl<'a> ParsedLine<'a> {
             line,
             message,
             host: None,
-            fatal: false,
-            floating,
+            is_fatal: false,
+            try_floating: floating,
         }
     }
 }
 
 /// A line that may continue in the next one, as in wrapped text: joined with spaces, and without.
-pub(super) struct OpenLine {
+pub(super) struct WrappedLine {
     joined: [Vec<u8>; 2],
     pieces: usize,
 }
 
 /// The receiver of lines that match a pattern.
-pub(super) type OnMatch<'k> = dyn FnMut(KnownLine<'_>) + 'k;
+pub(super) type OnMatch<'k> = dyn FnMut(MatchedLine<'_>) + 'k;
 
 impl Scanner {
     /// Reads complete lines. With `single`, the bytes are one line without its end.
     pub(super) fn read_block(&mut self, block: &[u8], single: bool, on_match: &mut OnMatch<'_>) {
         let table = Arc::clone(&self.table);
         let any_decorated = is_decorated(block);
-        let mut hits = table.anywhere(block).map(Iterator::peekable);
+        let mut hits = table.floating_candidates(block).map(Iterator::peekable);
         let mut start = 0;
         let mut newest: &[u8] = b"";
         // The line before, if it has a level and no pattern matches.
@@ -99,39 +99,39 @@ impl Scanner {
             }
             let line = block.get(start..end).unwrap_or_default();
             start = end + 1;
-            let line = line.get(..LINE_BYTES).unwrap_or(line);
+            let line = line.get(..LINE_BYTES_MAX).unwrap_or(line);
             let line = line.strip_suffix(b"\r").unwrap_or(line);
             self.scan.lines += 1;
-            self.at_line += 1;
+            self.line_number += 1;
             if line.first() == Some(&b'=')
-                && let Some(name) = heading(line)
+                && let Some(name) = parse_file_heading(line)
             {
                 (self.heading, before) = (Some(name), None);
                 continue;
             }
             if any_decorated && is_decorated(line) || self.heading.is_some() {
-                self.read_prefixed(&table, clean_line(&text_of(line)).as_bytes(), on_match);
+                self.read_prefixed(&table, clean_line(&lossy_text(line)).as_bytes(), on_match);
                 before = None;
                 continue;
             }
             let before_ms = self.time_ms;
-            let (levelled, is_known) = match head(line) {
+            let (levelled, is_known) = match classify_prefix(line) {
                 // Two programs that collect logs, or a script, wrote it twice.
-                Head::Levelled(_) if line == newest => continue,
-                Head::Levelled(at) => {
+                LinePrefix::Levelled(_) if line == newest => continue,
+                LinePrefix::Levelled(at) => {
                     newest = line;
                     let message = line.get(at..).unwrap_or_default().trim_ascii_end();
                     self.read_time(line);
                     let mut parsed_line = ParsedLine::new(line, message, floating);
-                    parsed_line.fatal = line.starts_with(b"F");
+                    parsed_line.is_fatal = line.starts_with(b"F");
                     let is_known = self.match_patterns(&table, &parsed_line, on_match);
-                    if !is_known && line.len() > SEVERAL_BYTES {
+                    if !is_known && line.len() > JOINED_LINE_BYTES {
                         self.read_joined_lines(&table, line, on_match);
                     }
                     (true, is_known)
                 }
-                Head::Other => self.read_prefixed(&table, line, on_match),
-                Head::None => {
+                LinePrefix::Other => self.read_prefixed(&table, line, on_match),
+                LinePrefix::None => {
                     let message = known_exception(&table, line, floating);
                     let parsed_line = ParsedLine::new(line, message, floating);
                     (
@@ -144,17 +144,17 @@ impl Scanner {
             if levelled {
                 // No continuation followed: the line was complete, or cut off.
                 if let Some(complete) = before {
-                    let at = self.at_line.saturating_sub(1);
+                    let at = self.line_number.saturating_sub(1);
                     let at = self.is_in_period(before_ms).then_some(at);
                     self.widest_lines.add(complete, at);
                 }
                 self.widest_lines
                     .note_width(if is_known { line.len() } else { 0 });
-                (before, self.open) = ((!is_known).then_some(line), None);
-            } else if !is_known && (before.is_some() || self.open.is_some()) {
+                (before, self.wrapped_line) = ((!is_known).then_some(line), None);
+            } else if !is_known && (before.is_some() || self.wrapped_line.is_some()) {
                 self.read_continuation(&table, before.take(), line, on_match);
             } else {
-                (before, self.open) = (None, None);
+                (before, self.wrapped_line) = (None, None);
             }
         }
     }
@@ -173,7 +173,7 @@ impl Scanner {
     /// Reads the time of a line with a level.
     fn read_time(&mut self, line: &[u8]) {
         let quick = self.minute.time_ms(line, &self.clock);
-        let ms = quick.or_else(|| parse(&text_of(line), &self.clock).time_ms);
+        let ms = quick.or_else(|| parse(&lossy_text(line), &self.clock).time_ms);
         let ms = self.check_order(ms, line);
         self.count_level(line.first().copied());
         self.note_time(ms);
@@ -184,7 +184,7 @@ impl Scanner {
         let [of_java, native] = self.last_ms_by_program;
         let is_native = is_native(line);
         let last = if is_native { native } else { of_java };
-        let ms = self.second_hour(ms, last);
+        let ms = self.resolve_repeated_hour(ms, last);
         let now = ms.or(last);
         self.last_ms_by_program = if is_native {
             [of_java, now]
@@ -192,7 +192,7 @@ impl Scanner {
             [now, native]
         };
         if let Some((last, now)) = last.zip(ms) {
-            let behind = last - now > BACK_MS && !PUT_BACK_MS.contains(&(last - now));
+            let behind = last - now > CLOCK_CORRECTION_MS && !DST_SHIFT_MS.contains(&(last - now));
             if (behind || !self.pools.is_one_process(line, now)) && self.scan.mixed.is_none() {
                 self.scan.mixed = Some(self.sample(ms, line));
             }
@@ -201,22 +201,23 @@ impl Scanner {
     }
 
     /// Handles the hour that occurs twice in autumn: after the clock was set back, it is the second one.
-    fn second_hour(&mut self, ms: Option<i64>, last: Option<i64>) -> Option<i64> {
+    fn resolve_repeated_hour(&mut self, ms: Option<i64>, last: Option<i64>) -> Option<i64> {
         let ms = ms?;
-        let is_set_back = last.is_some_and(|last| (BACK_MS..=HOUR_MS).contains(&(last - ms)));
-        if !(is_set_back || self.put_back) || !occurs_twice(ms, &self.clock.zone) {
+        let is_set_back =
+            last.is_some_and(|last| (CLOCK_CORRECTION_MS..=HOUR_MS).contains(&(last - ms)));
+        if !(is_set_back || self.is_clock_set_back) || !occurs_twice(ms, &self.clock.zone) {
             return Some(ms);
         }
-        self.put_back = true;
+        self.is_clock_set_back = true;
         Some(ms + HOUR_MS)
     }
 
     /// Counts the lines that distinguish a complete log from one with only warnings.
     fn count_level(&mut self, level: Option<u8>) {
         match level {
-            Some(b'W' | b'E' | b'F') => self.grave_lines += 1,
-            Some(_) => self.ordinary_lines += 1,
-            None => self.bare_lines += 1,
+            Some(b'W' | b'E' | b'F') => self.warning_lines += 1,
+            Some(_) => self.info_lines += 1,
+            None => self.unlevelled_lines += 1,
         }
     }
 
@@ -231,13 +232,13 @@ impl Scanner {
     /// matches.
     fn read_prefixed(
         &mut self,
-        table: &Table,
+        table: &PatternTable,
         line: &[u8],
         on_match: &mut OnMatch<'_>,
     ) -> (bool, bool) {
-        let text = text_of(line);
+        let text = lossy_text(line);
         if text.starts_with('{') {
-            let entries = in_line(&text, &self.clock);
+            let entries = entries_in_line(&text, &self.clock);
             if !entries.is_empty() {
                 let mut is_known = false;
                 for entry in &entries {
@@ -246,7 +247,7 @@ impl Scanner {
                 return (true, is_known);
             }
         }
-        if line.len() > SEVERAL_BYTES && line_starts(line).nth(1).is_some() {
+        if line.len() > JOINED_LINE_BYTES && line_starts(line).nth(1).is_some() {
             return (true, self.read_joined_lines(table, line, on_match));
         }
         let parsed = parse(&text, &self.clock);
@@ -267,7 +268,7 @@ impl Scanner {
     /// Reads lines that lost their line ends when they were copied.
     fn read_joined_lines(
         &mut self,
-        table: &Table,
+        table: &PatternTable,
         line: &[u8],
         on_match: &mut OnMatch<'_>,
     ) -> bool {
@@ -277,7 +278,7 @@ impl Scanner {
         }
         let mut is_known = false;
         for &[start, end] in bounds.array_windows() {
-            let text = text_of(line.get(start..end).unwrap_or_default());
+            let text = lossy_text(line.get(start..end).unwrap_or_default());
             let parsed = parse(&text, &self.clock);
             is_known |= self.read_parsed(table, text.as_bytes(), &parsed, None, on_match);
         }
@@ -285,24 +286,29 @@ impl Scanner {
     }
 
     /// Reads entries of a log store, oldest first.
-    pub(super) fn read_entries(&mut self, entries: &[Entry]) {
+    pub(super) fn read_entries(&mut self, entries: &[StoreEntry]) {
         let table = Arc::clone(&self.table);
         for entry in entries {
             self.scan.lines += 1;
-            self.at_line = entry.number;
+            self.line_number = entry.line_number;
             self.read_entry(&table, entry, &mut |_| ());
         }
     }
 
     /// Reads one entry of a log store. Returns whether a pattern matches.
-    fn read_entry(&mut self, table: &Table, entry: &Entry, on_match: &mut OnMatch<'_>) -> bool {
+    fn read_entry(
+        &mut self,
+        table: &PatternTable,
+        entry: &StoreEntry,
+        on_match: &mut OnMatch<'_>,
+    ) -> bool {
         let Some(text) = &entry.text else {
             self.note_time(entry.time_ms);
             self.count_unread(b"a line that is too long");
             return false;
         };
         // The time of the entry shows the year and the zone of the line.
-        let clock = entry.time_ms.map(|now_ms| Clock {
+        let clock = entry.time_ms.map(|now_ms| LogClock {
             now_ms,
             zone: self.clock.zone.clone(),
         });
@@ -310,13 +316,13 @@ impl Scanner {
         for text in text.lines().map(clean_line) {
             let text = &*text;
             let parsed = parse(text, clock.as_ref().unwrap_or(&self.clock));
-            let zone = entry.zone.as_ref().map(|zone| SharedZone {
-                word: &zone.word,
-                settled: zone.settled,
+            let zone = entry.zone.as_ref().map(|zone| AmbiguousZoneRef {
+                abbreviation: &zone.word,
+                is_resolved: zone.settled,
             });
             let host = entry.host.as_deref().or(parsed.host);
             let parsed = with_outer_time(parsed, entry.time_ms.map(|ms| ZonedTime { ms, zone }));
-            if entry.odd_time.is_some() && parsed.time_ms.is_none() {
+            if entry.unparsed_time.is_some() && parsed.time_ms.is_none() {
                 self.time_ms = None;
             }
             let matches = self.read_parsed(table, text.as_bytes(), &parsed, host, on_match)
@@ -324,12 +330,12 @@ impl Scanner {
             if matches {
                 self.widest_lines.note_width(text.len());
             } else {
-                let at = self.is_in_period(self.time_ms).then_some(entry.number);
+                let at = self.is_in_period(self.time_ms).then_some(entry.line_number);
                 self.widest_lines.add_cell(text.as_bytes(), at);
             }
             is_known |= matches;
         }
-        if let Some(unparsed) = &entry.odd_time {
+        if let Some(unparsed) = &entry.unparsed_time {
             self.count_unread(format!("{unparsed}: the format of this time is unknown").as_bytes());
         }
         is_known
@@ -338,9 +344,9 @@ impl Scanner {
     /// Reads a parsed line.
     fn read_parsed(
         &mut self,
-        table: &Table,
+        table: &PatternTable,
         line: &[u8],
-        parsed: &Line<'_>,
+        parsed: &LogLine<'_>,
         host: Option<&str>,
         on_match: &mut OnMatch<'_>,
     ) -> bool {
@@ -350,7 +356,7 @@ impl Scanner {
         let time_ms = if parsed.level.is_some() {
             self.check_order(parsed.time_ms, line)
         } else {
-            self.second_hour(parsed.time_ms, self.time_ms)
+            self.resolve_repeated_hour(parsed.time_ms, self.time_ms)
         };
         // grep writes this between its results.
         if parsed.message.trim() != "--" {
@@ -362,7 +368,7 @@ impl Scanner {
                 .scan
                 .zone_word
                 .as_ref()
-                .is_none_or(|known| known.settled && !zone.settled)
+                .is_none_or(|known| known.settled && !zone.is_resolved)
         {
             self.scan.zone_word = Some(zone.into());
         }
@@ -381,8 +387,8 @@ impl Scanner {
                 line,
                 message,
                 host,
-                fatal,
-                floating,
+                is_fatal: fatal,
+                try_floating: floating,
             },
             on_match,
         )
@@ -390,20 +396,20 @@ impl Scanner {
 
     /// Returns the scanner of this host's lines, if it is another one.
     fn scanner_of_host(&mut self, host: Option<&str>) -> Option<&mut Self> {
-        let (host, other_hosts) = (host?, self.apart.as_mut()?);
-        let own = self.own.get_or_insert_with(|| host.to_owned());
-        if own == host || other_hosts.len() >= APART_MAX && !other_hosts.contains_key(host) {
+        let (host, other_hosts) = (host?, self.other_hosts.as_mut()?);
+        let own = self.own_host.get_or_insert_with(|| host.to_owned());
+        if own == host || other_hosts.len() >= HOSTS_MAX && !other_hosts.contains_key(host) {
             return None;
         }
         let other = other_hosts.entry(host.to_owned()).or_insert_with(|| {
-            let mut new = Self::with(self.clock.clone(), Arc::clone(&self.table));
-            new.within(self.from_ms, self.to_ms);
+            let mut new = Self::with_patterns(self.clock.clone(), Arc::clone(&self.table));
+            new.set_period(self.from_ms, self.to_ms);
             new
         });
         if other.files.last() != self.files.last() {
             other.files.extend(self.files.last().cloned());
         }
-        other.at_line = self.at_line;
+        other.line_number = self.line_number;
         other.scan.lines += 1;
         self.scan.lines = self.scan.lines.saturating_sub(1);
         Some(other)
@@ -412,7 +418,7 @@ impl Scanner {
     /// Compares a message with the patterns. Returns whether one matches.
     fn match_patterns(
         &mut self,
-        table: &Table,
+        table: &PatternTable,
         parsed_line: &ParsedLine<'_>,
         on_match: &mut OnMatch<'_>,
     ) -> bool {
@@ -420,8 +426,8 @@ impl Scanner {
             line,
             message,
             host,
-            fatal,
-            floating,
+            is_fatal: fatal,
+            try_floating: floating,
         } = *parsed_line;
         if !self.is_in_period(self.time_ms) {
             self.scan.outside += 1;
@@ -432,7 +438,7 @@ impl Scanner {
         let note = self.match_notes(table, line, message);
         let matched = table
             .find(message, floating)
-            .or_else(|| table.crashed().filter(|_| fatal));
+            .or_else(|| table.crash_match().filter(|_| fatal));
         let Some((status, pattern, role)) = matched.and_then(|(index, status)| {
             Some((
                 status,
@@ -440,10 +446,10 @@ impl Scanner {
                 *self.roles.get(index)?,
             ))
         }) else {
-            self.report_known(note, line, on_match);
+            self.report_match(note, line, on_match);
             return false;
         };
-        let place = self.place();
+        let place = self.current_line();
         self.scan.matched += 1;
         if let Some(tally) = self.tallies.get_mut(role.tally) {
             tally.add(self.time_ms, status, place, line);
@@ -454,7 +460,7 @@ impl Scanner {
         if role.is_shared {
             self.scan.shared_messages.add(message, self.time_ms);
         }
-        if role.names_callers {
+        if role.has_addresses {
             self.scan.requests.add(&pattern.kind, message, self.time_ms);
         }
         if fatal || role.affects_leadership {
@@ -463,58 +469,63 @@ impl Scanner {
                 &mut self.scan,
                 &pattern.kind,
                 status,
-                &text_of(message),
+                &lossy_text(message),
                 fatal,
                 &sample,
             );
         }
         // If two match, the worse one counts.
         let worse = note.filter(|note| note.health > pattern.health);
-        self.report_known(worse.or(Some(pattern)), line, on_match);
+        self.report_match(worse.or(Some(pattern)), line, on_match);
         true
     }
 
     /// Counts a match of the user's own patterns. It does not change anything else about this line.
     fn match_notes<'t>(
         &mut self,
-        table: &'t Table,
+        table: &'t PatternTable,
         line: &[u8],
         message: &[u8],
-    ) -> Option<&'t Pattern> {
+    ) -> Option<&'t LinePattern> {
         let index = table
-            .note(message)
-            .or_else(|| table.note(exception_message(message)?))?;
+            .find_note(message)
+            .or_else(|| table.find_note(exception_message(message)?))?;
         // An unknown line is read in several ways.
-        let place = self.place();
-        if self.noted.0 != place {
-            self.noted = (place, Vec::new());
+        let place = self.current_line();
+        if self.counted_notes.0 != place {
+            self.counted_notes = (place, Vec::new());
         }
-        if self.joined || self.noted.1.contains(&index) {
+        if self.is_joined || self.counted_notes.1.contains(&index) {
             return None;
         }
-        self.noted.1.push(index);
+        self.counted_notes.1.push(index);
         self.tallies
             .get_mut(self.roles.get(index)?.tally)?
             .add(self.time_ms, None, place, line);
         table.patterns().get(index)
     }
 
-    fn report_known(&self, pattern: Option<&Pattern>, line: &[u8], on_match: &mut OnMatch<'_>) {
+    fn report_match(&self, pattern: Option<&LinePattern>, line: &[u8], on_match: &mut OnMatch<'_>) {
         if let Some(pattern) = pattern {
-            on_match(KnownLine {
+            on_match(MatchedLine {
                 pattern,
                 time_ms: self.time_ms,
-                line: self.at_line,
+                line: self.line_number,
                 bytes: line,
             });
         }
     }
 
     /// Reads a line without a level that no pattern matches. Its message may come after the text of another program.
-    fn read_embedded(&mut self, table: &Table, line: &[u8], on_match: &mut OnMatch<'_>) -> bool {
-        match table.within(line) {
+    fn read_embedded(
+        &mut self,
+        table: &PatternTable,
+        line: &[u8],
+        on_match: &mut OnMatch<'_>,
+    ) -> bool {
+        match table.find_embedded(line) {
             EmbeddedMessage::Nothing => false,
-            EmbeddedMessage::Perhaps => {
+            EmbeddedMessage::Unreadable => {
                 self.count_unread(line);
                 false
             }
@@ -541,30 +552,30 @@ impl Scanner {
     }
 
     /// Returns the file and the number of the current line.
-    pub(super) fn place(&self) -> (usize, u64) {
-        (self.files.len().saturating_sub(1), self.at_line)
+    pub(super) fn current_line(&self) -> (usize, u64) {
+        (self.files.len().saturating_sub(1), self.line_number)
     }
 
     /// Returns the current line as evidence.
-    fn sample(&self, time_ms: Option<i64>, line: &[u8]) -> Sample {
+    fn sample(&self, time_ms: Option<i64>, line: &[u8]) -> SampleLine {
         let mut sample = RawSample::default();
-        sample.set(self.place(), time_ms, line);
+        sample.set(self.current_line(), time_ms, line);
         sample.to_sample(&self.files)
     }
 
     /// Reads a line that may continue the one before it, as in wrapped text.
     fn read_continuation(
         &mut self,
-        table: &Table,
+        table: &PatternTable,
         before: Option<&[u8]>,
         line: &[u8],
         on_match: &mut OnMatch<'_>,
     ) {
-        let begun = before.map(|before| OpenLine {
+        let begun = before.map(|before| WrappedLine {
             joined: [before.to_vec(), before.to_vec()],
             pieces: 1,
         });
-        let Some(mut open) = begun.or_else(|| self.open.take()) else {
+        let Some(mut open) = begun.or_else(|| self.wrapped_line.take()) else {
             return;
         };
         // A reply to a mail has a mark before each line.
@@ -578,7 +589,7 @@ impl Scanner {
             joined.truncate(joined.trim_ascii_end().len());
             joined.extend_from_slice(if blank { b" " } else { between });
             joined.extend_from_slice(line.get(at..).unwrap_or_default());
-            let text = text_of(joined);
+            let text = lossy_text(joined);
             let parsed = parse(&text, &self.clock);
             if parsed.level.is_some()
                 && table
@@ -586,14 +597,14 @@ impl Scanner {
                     .is_some()
             {
                 // Its parts have already been counted as notes.
-                self.joined = true;
+                self.is_joined = true;
                 self.read_parsed(table, text.as_bytes(), &parsed, parsed.host, on_match);
-                self.joined = false;
+                self.is_joined = false;
                 return;
             }
         }
         open.pieces += 1;
-        self.open = Some(open).filter(|open| open.pieces < PIECES_MAX);
+        self.wrapped_line = Some(open).filter(|open| open.pieces < PIECES_MAX);
     }
 }
 
@@ -613,9 +624,9 @@ fn occurs_twice(ms: i64, zone: &TimeZone) -> bool {
 fn is_decorated(text: &[u8]) -> bool {
     // One search for both, because it reads every byte.
     memchr2(ESCAPE, b'&', text).is_some()
-        && (memchr(ESCAPE, text).is_some() || memmem::find(text, ARROW_OF_PAGES).is_some())
+        && (memchr(ESCAPE, text).is_some() || memmem::find(text, HTML_ARROW).is_some())
         || !text.is_ascii()
-            && [NO_BREAK, ARROW]
+            && [NO_BREAK_SPACE, ARROW]
                 .iter()
                 .any(|special| memmem::find(text, special).is_some())
 }
@@ -634,14 +645,14 @@ fn clean_line(line: &str) -> Cow<'_, str> {
 }
 
 /// Returns the file to which the next lines belong, as `tail` and `head` write it: `==> aurora1/scheduler.log <==`.
-fn heading(line: &[u8]) -> Option<String> {
+fn parse_file_heading(line: &[u8]) -> Option<String> {
     let name = line.strip_prefix(b"==> ")?.strip_suffix(b" <==")?;
-    Some(name_of_set(&text_of(name)).to_owned())
+    Some(rotation_base(&lossy_text(name)).to_owned())
 }
 
 /// Returns the message of an exception in a stack trace, without its class, if a pattern knows it. Otherwise returns
 /// the line.
-fn known_exception<'a>(table: &Table, line: &'a [u8], floating: bool) -> &'a [u8] {
+fn known_exception<'a>(table: &PatternTable, line: &'a [u8], floating: bool) -> &'a [u8] {
     let line = line.trim_ascii_end();
     exception_message(line)
         .filter(|message| table.find(message, floating).is_some())

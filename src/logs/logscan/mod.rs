@@ -33,17 +33,23 @@ mod timestamp;
 mod truncated_lines;
 mod unpack;
 
-pub use clock_differences::on_one_clock;
-pub use cluster::{NOT_TOLD, across};
-pub use dated_directories::{Days, without_days};
-pub use evidence::{HostLogSummary, ended_by, leadership, messages, recent_elections};
+pub use clock_differences::align_clocks;
+pub use cluster::{INCONCLUSIVE, diagnose_cluster};
+pub use dated_directories::{DateMatching, strip_dates};
+pub use evidence::{
+    HostLogSummary, count_recent_elections, judge_leadership, mark_stopped_leaders,
+    unusual_messages,
+};
 pub use java_date::{JavaDate, SNAPSHOT_APPLIED};
-pub use line::{JOURNAL_ARGS, parse, timed};
-pub use open_errors::is_obstacle;
-pub use patterns::{Health, Table};
-pub use rotation::{Age, CURRENT, is_log, packed, rotated, whole_log};
-pub use scanner::{KnownLine, Scanner};
-pub use summary::{Diagnosis, Election, End, Sample, Scan};
-pub use time::Clock;
+pub use line::{JOURNAL_ARGS, parse, unwrap_line};
+pub use open_errors::is_open_error;
+pub use patterns::{LineHealth, PatternTable};
+pub use rotation::{
+    RotationAge, SVLOGD_CURRENT, glog_info_name, may_be_log, parse_rotated_name,
+    strip_compression_suffix,
+};
+pub use scanner::{MatchedLine, Scanner};
+pub use summary::{Diagnosis, LeaderEnd, LeaderTerm, LogScan, SampleLine};
+pub use time::LogClock;
 
-pub use unpack::{Program, Unpack};
+pub use unpack::{ExternalUnpacker, LogUnpacker};

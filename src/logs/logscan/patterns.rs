@@ -20,7 +20,8 @@ use serde::Serialize;
 /// The meaning of a line for the health of the log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
-pub enum Health {
+#[schemars(rename = "Health")]
+pub enum LineHealth {
     /// Something works.
     Good,
     /// Expected.
@@ -34,25 +35,25 @@ pub enum Health {
 }
 
 /// The largest number of rows in a user's own file.
-const OWN_ROWS_MAX: usize = 10_000;
+const USER_ROWS_MAX: usize = 10_000;
 /// The number of cells in a row.
 const COLUMNS: usize = 6;
 /// The shortest text, in bytes, that no other program writes by chance.
-const OWN_BYTES: usize = 16;
+const DISTINCTIVE_BYTES: usize = 16;
 /// The number of places in a line at which a message is searched for.
-const PLACES: usize = 8;
+const EMBEDDED_TRIES_MAX: usize = 8;
 /// The number of bytes at the start of a message by which patterns are found.
-const KEY: usize = 8;
+const KEY_BYTES: usize = 8;
 
 /// One known line.
 #[derive(Debug, Clone)]
-pub struct Pattern {
+pub struct LinePattern {
     /// Stable name; several patterns may share one.
     pub kind: String,
     /// `aurora`, `mesos`, or the source in the user's own file.
     pub source: String,
     /// Its meaning for health.
-    pub health: Health,
+    pub health: LineHealth,
     /// The source's releases that have it, as far as known.
     pub releases: Option<String>,
     /// The meaning in words.
@@ -60,13 +61,13 @@ pub struct Pattern {
     /// The pattern as it was written.
     pub text: String,
     /// Literal parts, and what is allowed before each.
-    parts: Vec<(Gap, Finder<'static>)>,
+    parts: Vec<(Wildcard, Finder<'static>)>,
     /// The text that may follow the last part.
-    tail: Gap,
+    tail: Wildcard,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq)]
-enum Gap {
+enum Wildcard {
     Nothing,
     Anything,
     Status,
@@ -78,7 +79,7 @@ type Match = (usize, Option<&'static str>);
 /// An invalid row of a table.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("line {line}: {why}")]
-pub struct RowError {
+pub struct PatternRowError {
     /// Counted from 1.
     pub line: usize,
     /// The problem.
@@ -91,8 +92,8 @@ pub(super) const CRASHED: &str = "crashed";
 /// Statuses as the lines spell them.
 const STATUSES: [&str; 4] = ["VOTING", "RECOVERING", "STARTING", "EMPTY"];
 
-impl Pattern {
-    fn read(row: &str) -> Result<Self, String> {
+impl LinePattern {
+    fn parse(row: &str) -> Result<Self, String> {
         let mut cells: Vec<String> = row.split('\t').map(unquoted).collect();
         // A spreadsheet gives every row as many cells as the longest row has.
         while cells.len() > COLUMNS && cells.last().is_some_and(String::is_empty) {
@@ -106,29 +107,29 @@ impl Pattern {
             ));
         };
         let health = match health.trim().to_lowercase().as_str() {
-            "good" => Health::Good,
-            "normal" => Health::Normal,
-            "change" => Health::Change,
-            "warn" => Health::Warn,
-            "bad" => Health::Bad,
+            "good" => LineHealth::Good,
+            "normal" => LineHealth::Normal,
+            "change" => LineHealth::Change,
+            "warn" => LineHealth::Warn,
+            "bad" => LineHealth::Bad,
             _ => {
                 return Err(format!(
                     "{health:?} is not good, normal, change, warn or bad"
                 ));
             }
         };
-        let (mut parts, mut gap, mut rest) = (Vec::new(), Gap::Nothing, text.as_str());
+        let (mut parts, mut gap, mut rest) = (Vec::new(), Wildcard::Nothing, text.as_str());
         while !rest.is_empty() {
             (gap, rest) = if let Some(after) = rest.strip_prefix("{}") {
-                (Gap::Anything, after)
+                (Wildcard::Anything, after)
             } else if let Some(after) = rest.strip_prefix("{status}") {
-                (Gap::Status, after)
+                (Wildcard::Status, after)
             } else if rest.starts_with('{') {
                 return Err("{ without } or status}".to_owned());
             } else {
                 let (literal, after) = rest.split_at(rest.find('{').unwrap_or(rest.len()));
                 parts.push((gap, Finder::new(literal).into_owned()));
-                (Gap::Nothing, after)
+                (Wildcard::Nothing, after)
             };
         }
         if kind.is_empty() || parts.is_empty() {
@@ -151,27 +152,27 @@ impl Pattern {
         let mut rest = message;
         let mut status = None;
         for (gap, literal) in &self.parts {
-            if *gap == Gap::Status {
+            if *gap == Wildcard::Status {
                 let word = status_at(rest)?;
                 (status, rest) = (Some(word), rest.get(word.len()..)?);
             }
             rest = match gap {
-                Gap::Nothing | Gap::Status => rest.strip_prefix(literal.needle())?,
-                Gap::Anything => rest.get(literal.find(rest)? + literal.needle().len()..)?,
+                Wildcard::Nothing | Wildcard::Status => rest.strip_prefix(literal.needle())?,
+                Wildcard::Anything => rest.get(literal.find(rest)? + literal.needle().len()..)?,
             };
         }
         match self.tail {
-            Gap::Anything => Some((index, status)),
-            Gap::Nothing => is_end(rest).then_some((index, status)),
-            Gap::Status => Some((index, Some(status_at(rest)?))),
+            Wildcard::Anything => Some((index, status)),
+            Wildcard::Nothing => is_message_end(rest).then_some((index, status)),
+            Wildcard::Status => Some((index, Some(status_at(rest)?))),
         }
     }
 
     /// Returns the fixed start of all matching messages, if there is one.
-    fn start(&self) -> Option<&[u8]> {
+    fn fixed_prefix(&self) -> Option<&[u8]> {
         self.parts
             .first()
-            .filter(|(gap, _)| *gap == Gap::Nothing)
+            .filter(|(gap, _)| *gap == Wildcard::Nothing)
             .map(|(_, literal)| literal.needle())
     }
 }
@@ -190,7 +191,7 @@ const RESIDUES: [&[u8]; 8] = [
 ];
 
 /// Returns whether the message ends before this text: it is empty, or was added when someone copied the line.
-fn is_end(rest: &[u8]) -> bool {
+fn is_message_end(rest: &[u8]) -> bool {
     let more = rest.trim_ascii_start();
     // A field of a log store, or a prompt: `host=s1`, `host.name:s1`, `[root@s1 ~]#`.
     let word = more
@@ -231,59 +232,59 @@ fn status_at(text: &[u8]) -> Option<&'static str> {
 
 /// All patterns: the built-in ones first.
 #[derive(Debug, Default)]
-pub struct Table {
-    patterns: Vec<Pattern>,
+pub struct PatternTable {
+    patterns: Vec<LinePattern>,
     /// Finds the pattern that recognises a line.
-    known: Index,
+    known: PatternIndex,
     /// Finds the user's notes: own patterns of kinds that are not built in.
-    notes: Option<Index>,
+    notes: Option<PatternIndex>,
     /// The pattern for a crash that no other pattern knows.
     crashed: Option<usize>,
     /// The number of built-in patterns.
-    built_in: usize,
+    built_in_count: usize,
 }
 
 /// Some patterns in the order in which they are tried, with indexes that find the few that may match a message.
 #[derive(Debug, Default)]
-struct Index {
+struct PatternIndex {
     /// By the first bytes of a message, each with the next bytes, because many patterns may begin with the same text.
-    starts: HashMap<[u8; KEY], Vec<(usize, Next)>, foldhash::fast::FixedState>,
+    starts: HashMap<[u8; KEY_BYTES], Vec<(usize, SecondKey)>, foldhash::fast::FixedState>,
     /// Patterns with a short start, by their first byte.
     short: Vec<(u8, usize)>,
     /// Patterns that may match anywhere in a line.
     floating: Vec<usize>,
     /// Finds the first literal of each of these patterns.
-    anywhere: Option<AhoCorasick>,
+    floating_search: Option<AhoCorasick>,
     /// Finds the start of messages in lines of an unknown format.
-    within: Option<AhoCorasick>,
+    embedded_search: Option<AhoCorasick>,
 }
 
 /// The bytes after the first ones, as far as a pattern has them.
 #[derive(Debug, Clone, Copy)]
-struct Next {
+struct SecondKey {
     bytes: u64,
     mask: u64,
 }
 
-impl Next {
+impl SecondKey {
     /// Returns the next bytes of a pattern's start.
-    fn of(start: &[u8]) -> Self {
+    fn from_prefix(start: &[u8]) -> Self {
         Self {
-            bytes: next(start),
-            mask: next(&vec![u8::MAX; start.len()]),
+            bytes: second_key(start),
+            mask: second_key(&vec![u8::MAX; start.len()]),
         }
     }
 
     /// Returns false if a message with these next bytes cannot match.
-    fn fits(self, next: u64) -> bool {
+    fn matches(self, next: u64) -> bool {
         next & self.mask == self.bytes
     }
 }
 
 /// Returns the bytes after the first ones, filled with zeros.
-fn next(text: &[u8]) -> u64 {
-    let rest = text.get(KEY..).unwrap_or_default();
-    let mut bytes = [0; KEY];
+fn second_key(text: &[u8]) -> u64 {
+    let rest = text.get(KEY_BYTES..).unwrap_or_default();
+    let mut bytes = [0; KEY_BYTES];
     match rest.first_chunk() {
         Some(chunk) => bytes = *chunk,
         None => bytes
@@ -294,36 +295,36 @@ fn next(text: &[u8]) -> u64 {
     u64::from_le_bytes(bytes)
 }
 
-impl Table {
+impl PatternTable {
     /// Returns the built-in patterns.
-    pub fn embedded() -> Arc<Self> {
-        static TABLE: LazyLock<Arc<Table>> = LazyLock::new(|| {
-            let patterns: Vec<Pattern> = rows(EMBEDDED)
-                .filter_map(|(_, row)| Pattern::read(row).ok())
+    pub fn built_in() -> Arc<Self> {
+        static TABLE: LazyLock<Arc<PatternTable>> = LazyLock::new(|| {
+            let patterns: Vec<LinePattern> = rows(BUILT_IN_TSV)
+                .filter_map(|(_, row)| LinePattern::parse(row).ok())
                 .collect();
             let count = patterns.len();
-            Arc::new(Table::of(patterns, count))
+            Arc::new(PatternTable::new(patterns, count))
         });
         Arc::clone(&TABLE)
     }
 
     /// Returns the built-in patterns and those of the user.
-    pub fn with_own(own: &str) -> Result<Arc<Self>, RowError> {
-        let mut patterns = Self::embedded().patterns.clone();
+    pub fn with_user_patterns(own: &str) -> Result<Arc<Self>, PatternRowError> {
+        let mut patterns = Self::built_in().patterns.clone();
         let built_in = patterns.len();
         for (line, row) in rows(own) {
-            if patterns.len() - built_in == OWN_ROWS_MAX {
-                return Err(RowError {
+            if patterns.len() - built_in == USER_ROWS_MAX {
+                return Err(PatternRowError {
                     line,
-                    why: format!("more than {OWN_ROWS_MAX} patterns"),
+                    why: format!("more than {USER_ROWS_MAX} patterns"),
                 });
             }
-            patterns.push(Pattern::read(row).map_err(|why| RowError { line, why })?);
+            patterns.push(LinePattern::parse(row).map_err(|why| PatternRowError { line, why })?);
         }
-        Ok(Arc::new(Self::of(patterns, built_in)))
+        Ok(Arc::new(Self::new(patterns, built_in)))
     }
 
-    fn of(patterns: Vec<Pattern>, built_in: usize) -> Self {
+    fn new(patterns: Vec<LinePattern>, built_in: usize) -> Self {
         let kinds: HashSet<&str> = patterns
             .iter()
             .take(built_in)
@@ -334,44 +335,44 @@ impl Table {
             .enumerate()
             .partition(|(_, pattern)| kinds.contains(pattern.kind.as_str()));
         Self {
-            known: Index::of(&known),
-            notes: (!notes.is_empty()).then(|| Index::of(&notes)),
+            known: PatternIndex::new(&known),
+            notes: (!notes.is_empty()).then(|| PatternIndex::new(&notes)),
             crashed: patterns.iter().position(|pattern| pattern.kind == CRASHED),
             patterns,
-            built_in,
+            built_in_count: built_in,
         }
     }
 
     /// Returns the pattern for a crash that no other pattern knows.
-    pub(super) fn crashed(&self) -> Option<Match> {
+    pub(super) fn crash_match(&self) -> Option<Match> {
         self.crashed.map(|at| (at, None))
     }
 
     /// Returns the user's own patterns.
-    pub fn own(&self) -> &[Pattern] {
-        self.patterns.get(self.built_in..).unwrap_or_default()
+    pub fn user_patterns(&self) -> &[LinePattern] {
+        self.patterns.get(self.built_in_count..).unwrap_or_default()
     }
 
     /// Returns whether a kind is one of the user's notes.
     pub(super) fn is_note(&self, kind: &str) -> bool {
         self.patterns
             .iter()
-            .take(self.built_in)
+            .take(self.built_in_count)
             .all(|pattern| pattern.kind != kind)
     }
 
     /// Returns all patterns, with the built-in ones first.
-    pub fn patterns(&self) -> &[Pattern] {
+    pub fn patterns(&self) -> &[LinePattern] {
         &self.patterns
     }
 
     /// Returns the positions in a block where a floating pattern may match, sorted; `None` if every position is
     /// possible.
-    pub(super) fn anywhere<'b>(
+    pub(super) fn floating_candidates<'b>(
         &'b self,
         block: &'b [u8],
     ) -> Option<impl Iterator<Item = usize> + 'b> {
-        let search = self.known.anywhere.as_ref()?;
+        let search = self.known.floating_search.as_ref()?;
         Some(search.find_iter(block).map(|hit| hit.start()))
     }
 
@@ -382,19 +383,19 @@ impl Table {
     }
 
     /// Returns the first of the user's notes that matches a message.
-    pub(super) fn note(&self, message: &[u8]) -> Option<usize> {
+    pub(super) fn find_note(&self, message: &[u8]) -> Option<usize> {
         let notes = self.notes.as_ref()?;
         let floating = notes.may_match_anywhere(message);
         Some(notes.find(&self.patterns, message, floating)?.0)
     }
 }
 
-impl Index {
-    fn of(patterns: &[(usize, &Pattern)]) -> Self {
+impl PatternIndex {
+    fn new(patterns: &[(usize, &LinePattern)]) -> Self {
         let mut index = Self::default();
         let (mut literals, mut long_starts) = (Vec::new(), Vec::new());
         for &(at, pattern) in patterns {
-            let Some(start) = pattern.start() else {
+            let Some(start) = pattern.fixed_prefix() else {
                 index.floating.push(at);
                 literals.extend(pattern.parts.first().map(|(_, literal)| literal.needle()));
                 continue;
@@ -404,35 +405,35 @@ impl Index {
                     .starts
                     .entry(*key)
                     .or_default()
-                    .push((at, Next::of(start))),
+                    .push((at, SecondKey::from_prefix(start))),
                 None => index.short.extend(start.first().map(|byte| (*byte, at))),
             }
-            if start.len() >= OWN_BYTES {
+            if start.len() >= DISTINCTIVE_BYTES {
                 long_starts.push(start);
             }
         }
         let mut builder = AhoCorasick::builder();
         builder.match_kind(MatchKind::LeftmostFirst);
         // If it is too large to build, every line is checked.
-        index.anywhere = builder.build(literals).ok();
-        index.within = builder.build(long_starts).ok();
+        index.floating_search = builder.build(literals).ok();
+        index.embedded_search = builder.build(long_starts).ok();
         index
     }
 
     fn may_match_anywhere(&self, text: &[u8]) -> bool {
-        self.anywhere
+        self.floating_search
             .as_ref()
             .is_none_or(|search| search.find(text).is_some())
     }
 
-    fn find(&self, patterns: &[Pattern], message: &[u8], floating: bool) -> Option<Match> {
+    fn find(&self, patterns: &[LinePattern], message: &[u8], floating: bool) -> Option<Match> {
         let bucket = message
-            .first_chunk::<KEY>()
+            .first_chunk::<KEY_BYTES>()
             .and_then(|key| self.starts.get(key));
         let mut best = bucket.and_then(|list| {
-            let next = next(message);
+            let next = second_key(message);
             list.iter()
-                .filter(|(_, own)| own.fits(next))
+                .filter(|(_, own)| own.matches(next))
                 .find_map(|(index, _)| patterns.get(*index)?.matches(*index, message))
         });
         let short = self
@@ -456,19 +457,19 @@ pub(super) enum EmbeddedMessage {
     /// A message begins at this byte, and goes to the line's end.
     At(usize),
     /// A text like a message, which cannot be read.
-    Perhaps,
+    Unreadable,
     Nothing,
 }
 
-impl Table {
+impl PatternTable {
     /// Returns whether a pattern that matches anywhere could match this line. Trying each of them is slow.
     pub(super) fn may_match_anywhere(&self, line: &[u8]) -> bool {
         self.known.may_match_anywhere(line)
     }
 
     /// Searches for a message after other text, such as the prefix of another logback pattern.
-    pub(super) fn within(&self, line: &[u8]) -> EmbeddedMessage {
-        let Some(search) = &self.known.within else {
+    pub(super) fn find_embedded(&self, line: &[u8]) -> EmbeddedMessage {
+        let Some(search) = &self.known.embedded_search else {
             return EmbeddedMessage::Nothing;
         };
         let (mut result, mut floating) = (EmbeddedMessage::Nothing, None);
@@ -476,9 +477,9 @@ impl Table {
             .find_iter(line)
             .map(|hit| hit.start())
             .filter(|at| *at > 0)
-            .take(PLACES)
+            .take(EMBEDDED_TRIES_MAX)
         {
-            result = EmbeddedMessage::Perhaps;
+            result = EmbeddedMessage::Unreadable;
             let floating = *floating.get_or_insert_with(|| self.may_match_anywhere(line));
             if line
                 .get(start..)
@@ -491,7 +492,7 @@ impl Table {
     }
 }
 
-const EMBEDDED: &str = include_str!("../../../assets/log-patterns.tsv");
+const BUILT_IN_TSV: &str = include_str!("../../../assets/log-patterns.tsv");
 
 /// Returns the rows with their numbers, without comments.
 fn rows(text: &str) -> impl Iterator<Item = (usize, &str)> {
@@ -510,8 +511,9 @@ mod tests {
 
     #[test]
     fn every_row_is_well_formed() {
-        for (line, row) in rows(EMBEDDED) {
-            let pattern = Pattern::read(row).unwrap_or_else(|why| panic!("line {line}: {why}"));
+        for (line, row) in rows(BUILT_IN_TSV) {
+            let pattern =
+                LinePattern::parse(row).unwrap_or_else(|why| panic!("line {line}: {why}"));
             assert!(!pattern.meaning.is_empty(), "line {line}");
             let plain = |kind: &str| kind.chars().all(|c| c.is_ascii_lowercase() || c == '-');
             assert!(
@@ -519,18 +521,24 @@ mod tests {
                 "line {line}"
             );
         }
-        assert!(rows(EMBEDDED).count() > 230);
+        assert!(rows(BUILT_IN_TSV).count() > 230);
     }
 
     #[test]
     fn own_rows_add_and_bad_ones_are_named() {
         let own = "# mine\nmine\town\tbad\t-\tReplica is in {}\tmine\ndead\town\tgood\t-\t{}THE END\tended\n";
-        let (table, built_in) = (Table::with_own(own).unwrap(), Table::embedded());
+        let (table, built_in) = (
+            PatternTable::with_user_patterns(own).unwrap(),
+            PatternTable::built_in(),
+        );
         let voting = b"Replica is in VOTING status".as_slice();
         assert_eq!(table.find(voting, false), built_in.find(voting, false));
         let kind = |at: Option<usize>| at.map(|at| table.patterns()[at].kind.as_str());
         assert_eq!(
-            (kind(table.note(voting)), kind(built_in.note(voting))),
+            (
+                kind(table.find_note(voting)),
+                kind(built_in.find_note(voting))
+            ),
             (Some("mine"), None)
         );
         // Another wording of a built-in kind.
@@ -538,7 +546,7 @@ mod tests {
         assert_eq!(
             (
                 kind(table.find(end, true).map(|(at, _)| at)),
-                table.note(end)
+                table.find_note(end)
             ),
             (Some("dead"), None)
         );
@@ -550,7 +558,9 @@ mod tests {
             "\tb\tbad\t-\tx\tf",
         ] {
             assert_eq!(
-                Table::with_own(&format!("#\n{bad}")).unwrap_err().line,
+                PatternTable::with_user_patterns(&format!("#\n{bad}"))
+                    .unwrap_err()
+                    .line,
                 2,
                 "{bad}"
             );
@@ -560,21 +570,21 @@ mod tests {
     #[test]
     fn a_spreadsheet_may_have_saved_the_file() {
         let own = "\"# mine, all\"\t\t\t\t\t\r\nmine\town\tBad\t\t\"No \"\"room\"\", at all\"\tmine\t\t\r\n\t\t\t\t\t\r\n";
-        let table = Table::with_own(own).unwrap();
+        let table = PatternTable::with_user_patterns(own).unwrap();
         let own = table
-            .note(b"No \"room\", at all")
+            .find_note(b"No \"room\", at all")
             .map(|at| &table.patterns()[at]);
         assert_eq!(
             own.map(|own| (own.health, &own.releases)),
-            Some((Health::Bad, &None))
+            Some((LineHealth::Bad, &None))
         );
     }
 
     #[test]
     fn a_message_is_found_behind_what_nobody_knows() {
-        let table = Table::embedded();
+        let table = PatternTable::built_in();
         let check = |line: &str, expected: EmbeddedMessage| {
-            assert_eq!(table.within(line.as_bytes()), expected, "{line}");
+            assert_eq!(table.find_embedded(line.as_bytes()), expected, "{line}");
         };
         check(
             "2026-11-22 15:35:34,175 ERROR [main] L - Lost leadership, committing suicide.",
@@ -586,7 +596,7 @@ mod tests {
         );
         check(
             "who wrote Lost leadership, committing suicide. and why",
-            EmbeddedMessage::Perhaps,
+            EmbeddedMessage::Unreadable,
         );
         check(
             "Lost leadership, committing suicide. and why",
@@ -597,7 +607,7 @@ mod tests {
 
     #[test]
     fn first_match_and_status() {
-        let table = Table::embedded();
+        let table = PatternTable::built_in();
         let check = |message: &str, expected: Option<(&str, Option<&str>)>| {
             let found = table.find(message.as_bytes(), true);
             assert_eq!(

@@ -2,16 +2,16 @@
 
 use memchr::{memchr, memmem, memrchr, memrchr_iter};
 
-use super::{file_format::Lines, line::line_starts};
+use super::{file_format::LineSink, line::line_starts};
 
 /// If at least this many lines begin within one line, it consists of several.
-const HEADS_MIN: usize = 4;
+const LINE_STARTS_MIN: usize = 4;
 /// If at least this many lines end in the same way, a tool did it.
-const ALIKE_MIN: usize = 3;
+const SAME_ENDINGS_MIN: usize = 3;
 /// The longest line of an encoded mail.
 const MAIL_WIDTH: usize = 77;
 /// A text without the start of a line is ignored after this many bytes.
-const WAITING_BYTES: usize = 1 << 20;
+const PENDING_BYTES_MAX: usize = 1 << 20;
 
 /// A change that a tool made to the text.
 enum Reformatting {
@@ -25,10 +25,10 @@ enum Reformatting {
 
 /// Reads such a text in portions of any size.
 pub(super) struct Reformatted {
-    by: Reformatting,
+    reformatting: Reformatting,
     /// True if the one line is a quoted string of a program, with `\n` for each line end.
-    is_text: bool,
-    waiting: Vec<u8>,
+    is_quoted_string: bool,
+    pending: Vec<u8>,
 }
 
 impl Reformatted {
@@ -37,54 +37,55 @@ impl Reformatted {
         let heads = line_starts(begin).count();
         let lines: Vec<&[u8]> = begin
             .split_inclusive(|byte| *byte == b'\n')
-            .map(without_end)
+            .map(strip_line_end)
             .filter(|line| !line.is_empty())
             .collect();
         let [mail_ends, shown_ends] =
             [b'=', b'$'].map(|sign| lines.iter().filter(|line| line.ends_with(&[sign])).count());
-        let reformatting = if heads >= HEADS_MIN && heads > 2 * lines.len() {
+        let reformatting = if heads >= LINE_STARTS_MIN && heads > 2 * lines.len() {
             Reformatting::OneLine
-        } else if mail_ends >= ALIKE_MIN && lines.iter().all(|line| line.len() <= MAIL_WIDTH) {
+        } else if mail_ends >= SAME_ENDINGS_MIN && lines.iter().all(|line| line.len() <= MAIL_WIDTH)
+        {
             Reformatting::Mail
-        } else if shown_ends >= ALIKE_MIN && shown_ends + 1 >= lines.len() {
+        } else if shown_ends >= SAME_ENDINGS_MIN && shown_ends + 1 >= lines.len() {
             Reformatting::ShownEnds
         } else {
             return None;
         };
         Some(Self {
-            by: reformatting,
-            is_text: memmem::find(begin, b"\\n").is_some(),
-            waiting: Vec::new(),
+            reformatting,
+            is_quoted_string: memmem::find(begin, b"\\n").is_some(),
+            pending: Vec::new(),
         })
     }
 
-    pub fn feed(&mut self, text: &[u8], lines: &mut Lines<'_>) {
-        self.waiting.extend_from_slice(text);
+    pub fn feed(&mut self, text: &[u8], lines: &mut LineSink<'_>) {
+        self.pending.extend_from_slice(text);
         // The end of the last complete line.
-        let end = match self.by {
-            Reformatting::OneLine => line_starts(&self.waiting).last().filter(|at| *at > 0),
-            Reformatting::Mail => memrchr_iter(b'\n', &self.waiting)
+        let end = match self.reformatting {
+            Reformatting::OneLine => line_starts(&self.pending).last().filter(|at| *at > 0),
+            Reformatting::Mail => memrchr_iter(b'\n', &self.pending)
                 .map(|at| at + 1)
-                .find(|end| !without_end(self.waiting.split_at(*end).0).ends_with(b"=")),
-            Reformatting::ShownEnds => memrchr(b'\n', &self.waiting).map(|at| at + 1),
+                .find(|end| !strip_line_end(self.pending.split_at(*end).0).ends_with(b"=")),
+            Reformatting::ShownEnds => memrchr(b'\n', &self.pending).map(|at| at + 1),
         };
         let end =
-            end.or_else(|| (self.waiting.len() > WAITING_BYTES).then_some(self.waiting.len()));
+            end.or_else(|| (self.pending.len() > PENDING_BYTES_MAX).then_some(self.pending.len()));
         if let Some(end) = end {
-            let rest = self.waiting.split_off(end);
-            let complete = std::mem::replace(&mut self.waiting, rest);
+            let rest = self.pending.split_off(end);
+            let complete = std::mem::replace(&mut self.pending, rest);
             self.restore_lines(&complete, lines);
         }
     }
 
     /// Ends the text.
-    pub fn finish(&mut self, lines: &mut Lines<'_>) {
-        let rest = std::mem::take(&mut self.waiting);
+    pub fn finish(&mut self, lines: &mut LineSink<'_>) {
+        let rest = std::mem::take(&mut self.pending);
         self.restore_lines(&rest, lines);
     }
 
-    fn restore_lines(&self, text: &[u8], lines: &mut Lines<'_>) {
-        match self.by {
+    fn restore_lines(&self, text: &[u8], lines: &mut LineSink<'_>) {
+        match self.reformatting {
             Reformatting::OneLine => {
                 let starts = std::iter::once(0)
                     .chain(line_starts(text))
@@ -92,12 +93,12 @@ impl Reformatted {
                     .collect::<Vec<_>>();
                 for &[from, to] in starts.array_windows() {
                     let part = text.get(from..to).unwrap_or_default().trim_ascii();
-                    let result = self.is_text.then(|| {
+                    let result = self.is_quoted_string.then(|| {
                         let part = part
                             .strip_suffix(b"\"")
                             .filter(|part| !part.ends_with(b"\\"))
                             .unwrap_or(part);
-                        replaced(&replaced(part, b"\\n", b"\n"), b"\\\"", b"\"")
+                        replace_bytes(&replace_bytes(part, b"\\n", b"\n"), b"\\\"", b"\"")
                     });
                     let part = result.as_deref().unwrap_or(part).trim_ascii();
                     if !part.is_empty() {
@@ -107,22 +108,26 @@ impl Reformatted {
                 }
             }
             Reformatting::Mail => {
-                let complete = replaced(&replaced(text, b"=\r\n", b""), b"=\n", b"");
-                lines(&decoded(&complete));
+                let complete = replace_bytes(&replace_bytes(text, b"=\r\n", b""), b"=\n", b"");
+                lines(&decode_quoted_printable(&complete));
             }
             Reformatting::ShownEnds => {
-                lines(&replaced(&replaced(text, b"$\n", b"\n"), b"^I", b"\t"));
+                lines(&replace_bytes(
+                    &replace_bytes(text, b"$\n", b"\n"),
+                    b"^I",
+                    b"\t",
+                ));
             }
         }
     }
 }
 
-fn without_end(line: &[u8]) -> &[u8] {
+fn strip_line_end(line: &[u8]) -> &[u8] {
     let line = line.strip_suffix(b"\n").unwrap_or(line);
     line.strip_suffix(b"\r").unwrap_or(line)
 }
 
-fn replaced(text: &[u8], from: &[u8], to: &[u8]) -> Vec<u8> {
+fn replace_bytes(text: &[u8], from: &[u8], to: &[u8]) -> Vec<u8> {
     let mut result = Vec::with_capacity(text.len());
     let mut rest = text;
     while let Some(at) = memmem::find(rest, from) {
@@ -136,7 +141,7 @@ fn replaced(text: &[u8], from: &[u8], to: &[u8]) -> Vec<u8> {
 }
 
 /// Decodes `=3D` and similar codes to one byte each.
-fn decoded(text: &[u8]) -> Vec<u8> {
+fn decode_quoted_printable(text: &[u8]) -> Vec<u8> {
     let mut result = Vec::with_capacity(text.len());
     let mut rest = text;
     while let Some(at) = memchr(b'=', rest) {

@@ -6,8 +6,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{
-    clock_differences::SharedMessages, loopback::ReplicaRequests, open_errors::obstacles,
-    patterns::Health, rules::RULES,
+    clock_differences::SharedMessages, loopback::ReplicaRequests,
+    open_errors::diagnose_open_errors, patterns::LineHealth, rules::RULES,
 };
 use ::text::words::duration;
 use text::units::zone_word;
@@ -27,7 +27,8 @@ pub(super) fn plural(number: u64, noun: &str) -> String {
 
 /// A line kept as evidence.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct Sample {
+#[schemars(rename = "Sample")]
+pub struct SampleLine {
     /// The file, if it is known.
     #[serde(skip_serializing_if = "String::is_empty", default)]
     pub file: String,
@@ -45,7 +46,7 @@ pub struct KindCount {
     /// How many.
     pub count: u64,
     /// The meaning of the kind for health.
-    pub health: Health,
+    pub health: LineHealth,
     /// Whether only the user's own patterns have this kind.
     #[serde(skip_serializing_if = "std::ops::Not::not", default)]
     pub own: bool,
@@ -70,13 +71,13 @@ pub struct KindCount {
     /// Time of the last.
     pub last_ms: Option<i64>,
     /// The first lines and the last lines.
-    pub samples: Vec<Sample>,
+    pub samples: Vec<SampleLine>,
 }
 
 impl KindCount {
     /// Returns the first line, which shows when it began, and the last line, which shows whether it continues. For a
     /// status, only the last one is returned.
-    fn first_and_last(&self) -> impl Iterator<Item = &Sample> {
+    fn first_and_last(&self) -> impl Iterator<Item = &SampleLine> {
         let first = self
             .samples
             .first()
@@ -88,7 +89,8 @@ impl KindCount {
 /// The reason why a leader ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
-pub enum End {
+#[schemars(rename = "End")]
+pub enum LeaderEnd {
     /// A staged backup was committed.
     Commit,
     /// Asked to quit over HTTP.
@@ -119,14 +121,15 @@ pub enum End {
 
 /// One scheduler's time as leader.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct Election {
+#[schemars(rename = "Election")]
+pub struct LeaderTerm {
     /// The file, if it is known.
     #[serde(skip_serializing_if = "String::is_empty", default)]
     pub file: String,
     /// Line of the election in that file, counted from 1.
     pub line: u64,
     /// The line with the reason for its end, or the line of its end.
-    pub ended_at: Option<Sample>,
+    pub ended_at: Option<SampleLine>,
     /// When it was elected.
     pub started_ms: Option<i64>,
     /// Whether it registered with Mesos.
@@ -134,7 +137,7 @@ pub struct Election {
     /// When it ended; `None` while it leads.
     pub ended_ms: Option<i64>,
     /// The reason for its end; `None` while it leads.
-    pub end: Option<End>,
+    pub end: Option<LeaderEnd>,
     /// The date of the snapshot that it applied, as printed.
     pub snapshot: Option<String>,
     /// It found no framework id: the state was empty.
@@ -147,13 +150,13 @@ pub struct Election {
 /// A leader that ends sooner than this after it read the snapshot did not get to the end of the log.
 const REPLAY_MS: i64 = 60_000;
 /// A leader that waited longer than this and read nothing waited for the log.
-const WAITED_MS: i64 = 2 * 60_000;
+const LOG_WAIT_MS: i64 = 2 * 60_000;
 
 /// The cause that the end of a leader points to.
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum EndCause {
     /// No problem: someone stopped it.
-    Nothing,
+    Normal,
     /// The replicas: it could not read or write the log.
     Quorum,
     /// The log's content. `true` if a line says so, `false` if only the way it ended suggests it.
@@ -164,7 +167,7 @@ pub(super) enum EndCause {
     Other,
 }
 
-impl Election {
+impl LeaderTerm {
     /// Returns how long it led, in milliseconds, if it has ended and both times are known.
     pub fn lasted_ms(&self) -> Option<i64> {
         Some(self.ended_ms? - self.started_ms?)
@@ -173,16 +176,16 @@ impl Election {
     /// Returns the cause that its end points to; `None` while it leads. Without a logged reason, its progress decides.
     pub(super) fn cause(&self) -> Option<EndCause> {
         Some(match self.end? {
-            End::Commit | End::Quit | End::Shutdown => EndCause::Nothing,
-            End::RegistrationTimeout | End::MesosError => EndCause::Mesos,
-            End::ContentCorrupt => EndCause::Content(true),
-            End::LogFailed => EndCause::Quorum,
-            End::Exception | End::Died | End::Unexplained
+            LeaderEnd::Commit | LeaderEnd::Quit | LeaderEnd::Shutdown => EndCause::Normal,
+            LeaderEnd::RegistrationTimeout | LeaderEnd::MesosError => EndCause::Mesos,
+            LeaderEnd::ContentCorrupt => EndCause::Content(true),
+            LeaderEnd::LogFailed => EndCause::Quorum,
+            LeaderEnd::Exception | LeaderEnd::Died | LeaderEnd::Unexplained
                 if !self.registered && !self.empty_state =>
             {
                 match (&self.snapshot, self.lasted_ms()) {
                     (Some(_), Some(..REPLAY_MS)) => EndCause::Content(false),
-                    (None, Some(WAITED_MS..)) => EndCause::Quorum,
+                    (None, Some(LOG_WAIT_MS..)) => EndCause::Quorum,
                     _ => EndCause::Other,
                 }
             }
@@ -212,7 +215,7 @@ pub struct Diagnosis {
     /// Kinds of lines whose samples show it.
     pub kinds: Vec<String>,
     /// Some of those lines.
-    pub evidence: Vec<Sample>,
+    pub evidence: Vec<SampleLine>,
 }
 
 impl Diagnosis {
@@ -227,10 +230,10 @@ impl Diagnosis {
     }
 
     /// Adds kinds of lines, and lines as evidence.
-    pub(super) fn with<'s>(
+    pub(super) fn with_samples<'s>(
         mut self,
         kinds: &[&str],
-        lines: impl IntoIterator<Item = &'s Sample>,
+        lines: impl IntoIterator<Item = &'s SampleLine>,
     ) -> Self {
         self.kinds.extend(kinds.iter().map(ToString::to_string));
         self.evidence.extend(lines.into_iter().cloned());
@@ -238,10 +241,10 @@ impl Diagnosis {
     }
 
     /// Adds those of these kinds that a log has, with their first and last lines.
-    pub(super) fn with_kinds_of(mut self, scan: &Scan, kinds: &[&str]) -> Self {
+    pub(super) fn with_kinds_of(mut self, scan: &LogScan, kinds: &[&str]) -> Self {
         for kind in kinds {
             if let Some(count) = scan.counts.get(*kind) {
-                self = self.with(&[kind], count.first_and_last());
+                self = self.with_samples(&[kind], count.first_and_last());
             }
         }
         self
@@ -249,11 +252,12 @@ impl Diagnosis {
 }
 
 /// The scan of each host, by its name.
-pub(super) type Scans = BTreeMap<String, Scan>;
+pub(super) type HostScans = BTreeMap<String, LogScan>;
 
 /// A sequence of zeros in a file.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, JsonSchema)]
-pub struct Zeros {
+#[schemars(rename = "Zeros")]
+pub struct ZeroRange {
     /// The file, if it is known.
     #[serde(skip_serializing_if = "String::is_empty", default)]
     pub file: String,
@@ -265,7 +269,8 @@ pub struct Zeros {
 
 /// An abbreviation of a time zone with several meanings: `CST` is used in Chicago and in Shanghai.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, JsonSchema)]
-pub struct ZoneWord {
+#[schemars(rename = "ZoneWord")]
+pub struct AmbiguousZone {
     /// The abbreviation.
     pub word: String,
     /// Whether the given zone, or this machine's, is one of them. If not, the times were still read in that zone.
@@ -278,7 +283,7 @@ pub struct ZoneWord {
     clippy::struct_excessive_bools,
     reason = "each is a separate fact about one log"
 )]
-pub struct Scan {
+pub struct LogScan {
     /// Lines read.
     pub lines: u64,
     /// Lines outside of the requested time, which were not counted.
@@ -292,7 +297,7 @@ pub struct Scan {
     pub unread: u64,
     /// The first of them.
     #[serde(skip_serializing_if = "Option::is_none", default)]
-    pub unread_first: Option<Sample>,
+    pub unread_first: Option<SampleLine>,
     /// Lines longer than 64 KiB, whose end was not read.
     #[serde(skip_serializing_if = "is_zero", default)]
     pub cut: u64,
@@ -301,7 +306,7 @@ pub struct Scan {
     /// By kind.
     pub counts: BTreeMap<String, KindCount>,
     /// Leaderships of this host, ascending; at most 2000.
-    pub elections: Vec<Election>,
+    pub elections: Vec<LeaderTerm>,
     /// Leaderships that were dropped for that limit.
     pub elections_dropped: u64,
     /// The last status that the replica logged.
@@ -312,10 +317,10 @@ pub struct Scan {
     pub last_positions: Option<LastPositions>,
     /// The line where the process crashed or was killed, if it did not start again.
     #[serde(skip_serializing_if = "Option::is_none", default)]
-    pub died: Option<Sample>,
+    pub died: Option<SampleLine>,
     /// A line that proves that the logs of several schedulers are mixed. The leader is then unknown.
     #[serde(skip_serializing_if = "Option::is_none", default)]
-    pub mixed: Option<Sample>,
+    pub mixed: Option<SampleLine>,
     /// The log has only warnings and errors. The missing lines would show who led, and which replica votes.
     #[serde(skip_serializing_if = "std::ops::Not::not", default)]
     pub warnings_only: bool,
@@ -324,13 +329,13 @@ pub struct Scan {
     pub ordinary_only: bool,
     /// The line where the replica's directory did not open, if it has not opened since.
     #[serde(skip_serializing_if = "Option::is_none", default)]
-    pub unopened: Option<Sample>,
+    pub unopened: Option<SampleLine>,
     /// Bytes that are zeros, as after a crash or a truncation.
     #[serde(skip_serializing_if = "is_zero", default)]
     pub zeros: u64,
     /// The longest stretch of them.
     #[serde(skip_serializing_if = "Option::is_none", default)]
-    pub zeros_most: Option<Zeros>,
+    pub zeros_most: Option<ZeroRange>,
     /// Time of the oldest line that has one.
     pub first_ms: Option<i64>,
     /// Time of the newest line that has one.
@@ -340,7 +345,7 @@ pub struct Scan {
     pub clock_ahead_ms: Option<i64>,
     /// The time zone of the lines, if its abbreviation has several meanings.
     #[serde(skip_serializing_if = "Option::is_none", default)]
-    pub zone_word: Option<ZoneWord>,
+    pub zone_word: Option<AmbiguousZone>,
     /// The log shows who led, but not when the processes started and ended.
     #[serde(skip)]
     pub(super) one_thread: bool,
@@ -353,16 +358,16 @@ pub struct Scan {
     /// The line where the log did not open for a reason that has nothing to do with its data, if it has not opened
     /// since.
     #[serde(skip)]
-    pub(super) blocked: Option<Sample>,
+    pub(super) blocked: Option<SampleLine>,
     /// Only the user's own patterns match lines of this host, while other hosts have known lines.
     #[serde(skip)]
     pub only_notes: bool,
 }
 
 /// Kinds of lines of other programs; the first has a replicated log.
-const OTHERS: [&str; 2] = ["mesos-master", "mesos-agent"];
+const MESOS_KINDS: [&str; 2] = ["mesos-master", "mesos-agent"];
 /// Kinds of lines about the start and end of a process.
-pub(super) const LIVES: [&str; 5] = [
+pub(super) const PROCESS_KINDS: [&str; 5] = [
     "process-start",
     "storage-prepared",
     "dead",
@@ -370,20 +375,20 @@ pub(super) const LIVES: [&str; 5] = [
     "shutdown",
 ];
 /// If one in this many lines looks like a scheduler's but cannot be read, the last event may be missing.
-const EXTRACT_SHARE: u64 = 20;
-const EXTRACT_MIN: u64 = 10;
+const UNREAD_ONE_IN: u64 = 20;
+const UNREAD_MIN: u64 = 10;
 /// A status repeated so often is stuck; a member retries every half to one second.
 const STUCK_REPEATS: u64 = 5;
 /// A replica that does not vote asks every few seconds, in milliseconds.
-const TO_THE_END_MS: i64 = 5_000;
+const REQUEST_INTERVAL_MS: i64 = 5_000;
 /// The last answers that are searched for one of a voting replica: more than a round has.
-const ANSWERS: usize = 5;
+const RECENT_ANSWERS: usize = 5;
 /// A writer that is refused this often is in trouble. A normal change of leaders causes fewer refusals.
-pub(super) const REFUSED: u64 = 3;
+pub(super) const WRITER_RETRIES_MIN: u64 = 3;
 /// If the last line of a kind is older than this at the end of the log, its age is reported.
-const OVER_MS: i64 = 10 * 60_000;
+const REPORT_AGE_MS: i64 = 10 * 60_000;
 /// Kinds of lines with a replica's own status. Only a voting replica promises.
-pub(super) const OWN_STATUS: [&str; 7] = [
+pub(super) const STATUS_KINDS: [&str; 7] = [
     "replica-status",
     "status-update",
     "status-persisted",
@@ -393,11 +398,11 @@ pub(super) const OWN_STATUS: [&str; 7] = [
     "promised",
 ];
 
-impl Scan {
+impl LogScan {
     /// Ignores the lines of a Mesos master or agent, which are not about Aurora's log. If a scheduler's lines are among
     /// them, it is unknown whose replica they are about.
     pub(super) fn ignore_other_program(&mut self) {
-        let Some((kind, lines)) = OTHERS
+        let Some((kind, lines)) = MESOS_KINDS
             .iter()
             .find_map(|kind| self.counts.get_key_value(*kind))
         else {
@@ -406,20 +411,20 @@ impl Scan {
         let sample = lines.samples.first().cloned();
         if ["process-start", "elected", "storage-prepared"]
             .iter()
-            .any(|kind| self.has(kind))
+            .any(|kind| self.has_kind(kind))
         {
-            if kind == OTHERS[0] && self.mixed.is_none() {
+            if kind == MESOS_KINDS[0] && self.mixed.is_none() {
                 self.mixed = sample;
             }
             return;
         }
         self.counts
-            .retain(|kind, count| OTHERS.contains(&kind.as_str()) || count.own);
+            .retain(|kind, count| MESOS_KINDS.contains(&kind.as_str()) || count.own);
         (self.matched, self.last_status, self.last_positions) = (0, None, None);
     }
 
     /// Clears everything that ordinary lines could have corrected, because they are missing.
-    pub(super) fn forget_uncertain(&mut self) {
+    pub(super) fn mark_warnings_only(&mut self) {
         self.warnings_only = true;
         self.elections.clear();
         (self.last_status, self.last_positions) = (None, None);
@@ -430,8 +435,8 @@ impl Scan {
     /// without those lines each leader seems to have crashed.
     pub(super) fn check_one_thread(&mut self) {
         // Both lines are written by each leader.
-        let lacks_elected = self.has("awaiting-registration") && !self.has("elected");
-        let has_lives = LIVES.iter().any(|kind| self.has(kind));
+        let lacks_elected = self.has_kind("awaiting-registration") && !self.has_kind("elected");
+        let has_lives = PROCESS_KINDS.iter().any(|kind| self.has_kind(kind));
         if self.elections.len() > 1 && !has_lives || lacks_elected {
             self.elections.clear();
             (self.died, self.one_thread) = (None, true);
@@ -439,10 +444,10 @@ impl Scan {
     }
 
     /// Returns whether too much of a log is missing or unreadable to know what happened last.
-    pub(super) fn is_extract(&self) -> bool {
+    pub(super) fn is_incomplete(&self) -> bool {
         self.warnings_only
             || self.one_thread
-            || self.unread >= EXTRACT_MIN && self.unread * EXTRACT_SHARE > self.lines
+            || self.unread >= UNREAD_MIN && self.unread * UNREAD_ONE_IN > self.lines
     }
 
     /// Counts the lines of a kind.
@@ -460,10 +465,10 @@ impl Scan {
     }
 
     /// Counts the bad lines.
-    pub fn bad_lines(&self) -> u64 {
+    pub fn count_bad_lines(&self) -> u64 {
         self.counts
             .values()
-            .filter(|kind| kind.health == Health::Bad)
+            .filter(|kind| kind.health == LineHealth::Bad)
             .map(|kind| kind.count)
             .sum()
     }
@@ -480,20 +485,20 @@ impl Scan {
     }
 
     /// Returns whether the log has a line of this kind.
-    pub(super) fn has(&self, kind: &str) -> bool {
+    pub(super) fn has_kind(&self, kind: &str) -> bool {
         self.counts.contains_key(kind)
     }
 
     /// The line in which the replica gave its last status.
-    pub(super) fn last_status_at(&self) -> Option<&Sample> {
-        OWN_STATUS
+    pub(super) fn last_status_line(&self) -> Option<&SampleLine> {
+        STATUS_KINDS
             .iter()
-            .filter_map(|kind| self.last_of(kind))
+            .filter_map(|kind| self.last_line_of(kind))
             .max_by_key(|sample| (sample.time_ms, sample.line))
     }
 
     /// The last line of a kind.
-    pub(super) fn last_of(&self, kind: &str) -> Option<&Sample> {
+    pub(super) fn last_line_of(&self, kind: &str) -> Option<&SampleLine> {
         self.counts.get(kind)?.samples.last()
     }
 
@@ -506,7 +511,7 @@ impl Scan {
     }
 
     /// Returns whether the last status of the replica is VOTING.
-    pub(super) fn status_is_voting(&self) -> bool {
+    pub(super) fn is_voting(&self) -> bool {
         self.last_status.as_deref() == Some("VOTING")
     }
 
@@ -518,56 +523,57 @@ impl Scan {
     }
 
     /// Returns whether one of the replicas that answered last votes.
-    pub(super) fn voter_answers(&self) -> bool {
+    pub(super) fn has_answer_from_voter(&self) -> bool {
         self.counts.get("recover-response").is_some_and(|answers| {
-            let mut last = answers.samples.iter().rev().take(ANSWERS);
+            let mut last = answers.samples.iter().rev().take(RECENT_ANSWERS);
             last.any(|answer| answer.text.contains("VOTING"))
         })
     }
 
     /// Returns whether the writer was refused until the end of the log, or of its leader. Once or twice is normal,
     /// because another leader may just have ended.
-    pub(super) fn writer_refused(&self) -> bool {
+    pub(super) fn is_writer_refused(&self) -> bool {
         let [retried, started] = ["writer-retry", "writer-started"].map(|kind| {
-            self.last_of(kind)
+            self.last_line_of(kind)
                 .map(|sample| (sample.time_ms, sample.line))
         });
         let ended = self
             .elections
             .last()
-            .is_some_and(|election| election.end == Some(End::LogFailed));
-        retried > started && (ended || self.count("writer-retry") >= REFUSED)
+            .is_some_and(|election| election.end == Some(LeaderEnd::LogFailed));
+        retried > started && (ended || self.count("writer-retry") >= WRITER_RETRIES_MIN)
     }
 
     /// Returns whether this replica repeats a status other than VOTING.
-    pub fn stuck(&self) -> bool {
+    pub fn is_stuck(&self) -> bool {
         self.status_if_not_voting().is_some() && self.last_status_repeats >= STUCK_REPEATS
     }
 
     /// Returns whether a replica that does not vote keeps asking this one until the log ends.
-    fn others_ask_to_the_end(&self) -> bool {
+    fn has_recover_requests_until_end(&self) -> bool {
         let last_request = self
-            .last_of("recover-request")
+            .last_line_of("recover-request")
             .and_then(|sample| sample.time_ms)
             .zip(self.last_ms);
         // A crash or a lost quorum is the better message.
-        let has_better_diagnosis = self.died.is_some() || self.has("quorum-ignored");
+        let has_better_diagnosis = self.died.is_some() || self.has_kind("quorum-ignored");
         !has_better_diagnosis
             && self.status_if_not_voting().is_none()
             && self.count("recover-request") >= STUCK_REPEATS
-            && last_request.is_some_and(|(last_request, end)| end - last_request <= TO_THE_END_MS)
+            && last_request
+                .is_some_and(|(last_request, end)| end - last_request <= REQUEST_INTERVAL_MS)
     }
 
     /// Reports that it is unknown whose lines these are, or that they are not a scheduler's.
-    fn unclear_owner(&self) -> Option<Diagnosis> {
+    fn diagnose_origin(&self) -> Option<Diagnosis> {
         if let Some(line) = &self.mixed {
             let message = "this file contains the logs of several hosts, and does not say which line is whose. It is therefore unknown who led, why it ended, and which replica votes. Scan the log of each host separately";
-            return Some(Diagnosis::new("mixed", true, message).with(&[], [line]));
+            return Some(Diagnosis::new("mixed", true, message).with_samples(&[], [line]));
         }
-        let (kind, program) = OTHERS
+        let (kind, program) = MESOS_KINDS
             .into_iter()
             .zip(["master", "agent"])
-            .find(|(kind, _)| self.matched == 0 && self.has(kind))?;
+            .find(|(kind, _)| self.matched == 0 && self.has_kind(kind))?;
         let message = format!(
             "this is the log of a Mesos {program}: it does not mention Aurora's replicated log"
         );
@@ -588,15 +594,15 @@ impl Scan {
             let word = &zone.word;
             let message = format!(
                 "the times are in the zone {word}, which has several meanings: {}. Choose one, as in `--zone {}`. Until then the zone of --zone or of this machine is used, and the times may be wrong by hours",
-                zone_word::several(word).unwrap_or_default(),
-                zone_word::places(word).next().unwrap_or_default()
+                zone_word::describe_meanings(word).unwrap_or_default(),
+                zone_word::zone_names(word).next().unwrap_or_default()
             );
             diagnoses.push(Diagnosis::new("zone-unclear", false, &message));
         }
     }
 
     /// Returns the diagnosis of a replica that does not vote.
-    fn not_voting(&self) -> Option<Diagnosis> {
+    fn diagnose_not_voting(&self) -> Option<Diagnosis> {
         let status = self.status_if_not_voting()?;
         let voting = self.count_status("recover-response", "VOTING") > 0;
         let also = if voting {
@@ -604,7 +610,7 @@ impl Scan {
         } else {
             ""
         };
-        let (code, message) = if self.stuck() {
+        let (code, message) = if self.is_stuck() {
             (
                 "replica-stuck",
                 format!(
@@ -619,9 +625,9 @@ impl Scan {
             )
         };
         let mut diagnosis = self
-            .diagnosis(code, true, &OWN_STATUS, &(message + also))
+            .diagnosis(code, true, &STATUS_KINDS, &(message + also))
             .with_kinds_of(self, &["recover-response", "recover-unfinished"]);
-        let own = self.last_status_at().cloned();
+        let own = self.last_status_line().cloned();
         diagnosis.evidence.retain(|line| Some(line) != own.as_ref());
         diagnosis.evidence.splice(0..0, own);
         Some(diagnosis)
@@ -630,7 +636,7 @@ impl Scan {
     /// Returns the diagnoses of this host. Every kind of bad line is in one of them.
     pub fn diagnoses(&self) -> Vec<Diagnosis> {
         let mut diagnoses = Vec::new();
-        diagnoses.extend(self.unclear_owner());
+        diagnoses.extend(self.diagnose_origin());
         self.report_missing_parts(&mut diagnoses);
         if let Some(died) = &self.died {
             let message = "the process crashed or was killed, and this log does not show that it started again";
@@ -646,8 +652,8 @@ impl Scan {
             diagnosis.evidence.insert(0, died.clone());
             diagnoses.push(diagnosis);
         }
-        diagnoses.extend(self.not_voting());
-        if self.others_ask_to_the_end() {
+        diagnoses.extend(self.diagnose_not_voting());
+        if self.has_recover_requests_until_end() {
             let message =
                 "another replica does not vote: it still sends requests when this log ends";
             diagnoses.push(self.diagnosis(
@@ -661,7 +667,7 @@ impl Scan {
             .elections
             .iter()
             .rev()
-            .find(|election| election.end == Some(End::Commit));
+            .find(|election| election.end == Some(LeaderEnd::Commit));
         if committed.is_some_and(|election| election.committed_nothing) {
             let message = "a backup without any task was committed: all tasks that ran before are killed, or keep running without a scheduler";
             let kinds = ["recovery-commit", "snapshot-empty"];
@@ -670,17 +676,17 @@ impl Scan {
         diagnoses.extend(
             RULES
                 .iter()
-                .filter_map(|(code, kinds, message)| self.by_rule(code, kinds, message)),
+                .filter_map(|(code, kinds, message)| self.diagnose_by_rule(code, kinds, message)),
         );
-        diagnoses.extend(obstacles(self));
-        diagnoses.extend(self.other_bad_lines(&diagnoses));
+        diagnoses.extend(diagnose_open_errors(self));
+        diagnoses.extend(self.diagnose_other_bad_lines(&diagnoses));
         diagnoses
     }
 
     /// Returns the diagnosis of a rule if there are lines of its kinds.
-    fn by_rule(&self, code: &str, kinds: &[&str], message: &str) -> Option<Diagnosis> {
+    fn diagnose_by_rule(&self, code: &str, kinds: &[&str], message: &str) -> Option<Diagnosis> {
         let counting = kinds.iter().filter(|kind| match **kind {
-            "writer-retry" => self.writer_refused(),
+            "writer-retry" => self.is_writer_refused(),
             // This line only counts together with the others.
             "connecting-master" => false,
             _ => true,
@@ -691,11 +697,11 @@ impl Scan {
         }
         // A problem that has been fixed since is reported, but is no longer bad.
         let (bad, more) = match code {
-            "not-initialized" if self.status_is_voting() => (false, "; this replica votes now"),
+            "not-initialized" if self.is_voting() => (false, "; this replica votes now"),
             "directory-damaged" if self.unopened.is_none() && !self.warnings_only => {
                 (false, "; it was opened later")
             }
-            "not-registering" if self.registered_since(kinds) => {
+            "not-registering" if self.has_registered_since(kinds) => {
                 (false, "; a leader registered later")
             }
             "state-empty"
@@ -712,7 +718,7 @@ impl Scan {
     }
 
     /// Whether the newest leader registered after the last line of these kinds.
-    fn registered_since(&self, kinds: &[&str]) -> bool {
+    fn has_registered_since(&self, kinds: &[&str]) -> bool {
         let last = self.last_time_of(kinds);
         self.elections
             .last()
@@ -728,7 +734,7 @@ impl Scan {
             .zip(self.last_time_of(kinds))
             .map(|(end, last)| end - last)
         {
-            Some(ago @ OVER_MS..) => {
+            Some(ago @ REPORT_AGE_MS..) => {
                 format!(
                     "{times}, the last {} before the log ends",
                     duration(ago.unsigned_abs())
@@ -739,9 +745,9 @@ impl Scan {
     }
 
     /// Reports bad lines that no other diagnosis has.
-    fn other_bad_lines(&self, diagnoses: &[Diagnosis]) -> Option<Diagnosis> {
+    fn diagnose_other_bad_lines(&self, diagnoses: &[Diagnosis]) -> Option<Diagnosis> {
         let remaining = self.counts.iter().filter(|(kind, count)| {
-            count.health == Health::Bad
+            count.health == LineHealth::Bad
                 && !diagnoses
                     .iter()
                     .any(|diagnosis| diagnosis.kinds.contains(kind))

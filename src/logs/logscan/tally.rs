@@ -6,12 +6,12 @@ use std::{
 };
 
 use super::{
-    patterns::Table,
-    summary::{KindCount, Sample},
+    patterns::PatternTable,
+    summary::{KindCount, SampleLine},
 };
 
 /// The longest sample, in bytes.
-const SAMPLE_BYTES: usize = 400;
+const SAMPLE_BYTES_MAX: usize = 400;
 /// The number of samples for each kind: the first ones and the last ones.
 const SAMPLES_FIRST: usize = 3;
 const SAMPLES_LAST: usize = 5;
@@ -23,7 +23,7 @@ const MINUTE_MS: i64 = 60_000;
 
 /// The counts of one kind while reading.
 #[derive(Default)]
-pub(super) struct Tally {
+pub(super) struct KindTally {
     /// The index of the kind's first pattern.
     pattern: usize,
     count: u64,
@@ -54,14 +54,14 @@ impl RawSample {
         self.time_ms = time_ms;
         self.bytes.clear();
         self.bytes
-            .extend_from_slice(bytes.get(..SAMPLE_BYTES).unwrap_or(bytes));
+            .extend_from_slice(bytes.get(..SAMPLE_BYTES_MAX).unwrap_or(bytes));
     }
 
     /// Returns the sample in readable form.
-    pub fn to_sample(&self, files: &[String]) -> Sample {
-        let text = text_of(&self.bytes);
+    pub fn to_sample(&self, files: &[String]) -> SampleLine {
+        let text = lossy_text(&self.bytes);
         let is_plain = text.bytes().all(|byte| matches!(byte, b' '..=b'~'));
-        Sample {
+        SampleLine {
             file: files.get(self.file).cloned().unwrap_or_default(),
             line: self.line,
             time_ms: self.time_ms,
@@ -74,8 +74,8 @@ impl RawSample {
     }
 }
 
-impl Tally {
-    pub fn of(pattern: usize) -> Self {
+impl KindTally {
+    pub fn new(pattern: usize) -> Self {
         Self {
             pattern,
             ..Self::default()
@@ -83,7 +83,7 @@ impl Tally {
     }
 
     /// Returns the kind and its counts; `None` if it has no lines.
-    pub fn finish(mut self, table: &Table, files: &[String]) -> Option<(String, KindCount)> {
+    pub fn finish(mut self, table: &PatternTable, files: &[String]) -> Option<(String, KindCount)> {
         let pattern = table
             .patterns()
             .get(self.pattern)
@@ -170,6 +170,6 @@ impl Tally {
 }
 
 /// Converts bytes to text. Nearly all are valid UTF-8, and checking that first is much faster.
-pub(super) fn text_of(bytes: &[u8]) -> Cow<'_, str> {
+pub(super) fn lossy_text(bytes: &[u8]) -> Cow<'_, str> {
     std::str::from_utf8(bytes).map_or_else(|_| String::from_utf8_lossy(bytes), Cow::Borrowed)
 }

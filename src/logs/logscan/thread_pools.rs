@@ -2,7 +2,7 @@
 //! numbers. If two pools write in turns, the lines of several hosts are mixed.
 
 /// The files of Mesos whose lines those threads write.
-const FILES: [&[u8]; 5] = [
+const SOURCE_FILES: [&[u8]; 5] = [
     b"replica.cpp:",
     b"network.hpp:",
     b"group.cpp:",
@@ -12,55 +12,55 @@ const FILES: [&[u8]; 5] = [
 /// The end of glog's date and time, without and with a year.
 const AFTER_TIME: [usize; 2] = [21, 25];
 /// Threads whose numbers are closer than this may belong together.
-const APART: u32 = 256;
+const POOL_SPREAD: u32 = 256;
 /// A process that was silent for longer has ended, in milliseconds, and its numbers are used again some day.
 const SILENT_MS: i64 = 10_000;
 /// This many changes between pools prove it. A process that ends may still write a line after the next one has started.
-const TURNS: u32 = 2;
+const SWITCHES_MIN: u32 = 2;
 
 /// The pools that wrote, with the latest one at the end: the first thread of each, and the time of its last line.
 #[derive(Default)]
 pub(super) struct ThreadPools {
-    wrote: Vec<(u32, i64)>,
-    turns: u32,
+    pools: Vec<(u32, i64)>,
+    switches: u32,
 }
 
 impl ThreadPools {
     /// Reads a line. Returns false as soon as two pools have written in turns.
     pub fn is_one_process(&mut self, line: &[u8], now: i64) -> bool {
-        if let Some((thread, origin)) = thread(line) {
+        if let Some((thread, origin)) = parse_thread_id(line) {
             // Nearly every line comes from the process that wrote the last one.
             if let Some((_, at)) = self
-                .wrote
+                .pools
                 .last_mut()
-                .filter(|(last, _)| last.abs_diff(thread) < APART)
+                .filter(|(last, _)| last.abs_diff(thread) < POOL_SPREAD)
             {
                 *at = now;
-            } else if FILES.iter().any(|file| origin.starts_with(file)) {
+            } else if SOURCE_FILES.iter().any(|file| origin.starts_with(file)) {
                 self.note_pool(thread, now);
             }
         }
-        self.turns < TURNS
+        self.switches < SWITCHES_MIN
     }
 
     fn note_pool(&mut self, thread: u32, now: i64) {
-        self.wrote
+        self.pools
             .retain(|(_, last)| (now - last).abs() <= SILENT_MS);
         let same_pool = self
-            .wrote
+            .pools
             .iter()
-            .position(|(first, _)| first.abs_diff(thread) < APART);
+            .position(|(first, _)| first.abs_diff(thread) < POOL_SPREAD);
         if let Some(at) = same_pool {
-            self.turns += u32::from(at + 1 < self.wrote.len());
-            self.wrote.remove(at);
+            self.switches += u32::from(at + 1 < self.pools.len());
+            self.pools.remove(at);
         }
-        self.wrote.push((thread, now));
+        self.pools.push((thread, now));
     }
 }
 
 /// Returns the number of the thread that wrote a line of glog, and the text after it.
 #[inline]
-fn thread(line: &[u8]) -> Option<(u32, &[u8])> {
+fn parse_thread_id(line: &[u8]) -> Option<(u32, &[u8])> {
     let rest = AFTER_TIME
         .iter()
         .find_map(|at| line.get(*at..)?.strip_prefix(b" "))?

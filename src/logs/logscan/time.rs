@@ -22,29 +22,29 @@ pub(super) const OFFSET_MS_MAX: i64 = 14 * HOUR_MS;
 
 /// The caller's time and zone, because most lines have no year and no zone.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Clock {
+pub struct LogClock {
     /// Now, in milliseconds since the epoch. No line can be more than a day newer.
     pub now_ms: i64,
     /// The zone of the logging host.
     pub zone: TimeZone,
 }
 
-impl Default for Clock {
+impl Default for LogClock {
     fn default() -> Self {
         Self::fixed(0, 0)
     }
 }
 
 /// Returns the local time that is this many milliseconds after the start of a day.
-pub(super) fn on_day(date: Date, ms: i64) -> Option<DateTime> {
+pub(super) fn datetime_at(date: Date, ms: i64) -> Option<DateTime> {
     DateTime::from(date)
         .checked_add(SignedDuration::from_millis(ms))
         .ok()
 }
 
-impl Clock {
+impl LogClock {
     /// Converts a time in the host's zone to milliseconds since the epoch.
-    pub(super) fn ms_of(&self, wall: DateTime) -> Option<i64> {
+    pub(super) fn to_epoch_ms(&self, wall: DateTime) -> Option<i64> {
         Some(self.zone.to_timestamp(wall).ok()?.as_millisecond())
     }
 
@@ -56,19 +56,19 @@ impl Clock {
 }
 
 /// Parses the time of syslog, which has no year: `Nov 22 15:35:34 `.
-pub(super) fn syslog_time<'a>(text: &'a str, clock: &Clock) -> Option<(i64, &'a str)> {
+pub(super) fn syslog_time<'a>(text: &'a str, clock: &LogClock) -> Option<(i64, &'a str)> {
     let (name, rest) = text.split_once(' ')?;
     let month = i64::from(month_number(name)?);
     let (day, rest) = rest.trim_start().split_once(' ')?;
     let (time, rest) = rest.split_once(' ')?;
     Some((
-        complete(None, month, number(day)?, time_of_day(time)?, clock)?,
+        resolve_local_time(None, month, parse_number(day)?, time_of_day(time)?, clock)?,
         rest,
     ))
 }
 
 /// Parses `2026-11-22T15:35:34.175Z `, also with an offset from UTC or without a zone.
-pub(super) fn iso_time<'a>(text: &'a str, clock: &Clock) -> Option<(i64, &'a str)> {
+pub(super) fn iso_time<'a>(text: &'a str, clock: &LogClock) -> Option<(i64, &'a str)> {
     let (stamp, rest) = text.split_once(' ')?;
     let (date, time) = stamp.split_once('T')?;
     let ([year, month, day], _) = three_numbers(date, '-')?;
@@ -83,14 +83,14 @@ pub(super) fn iso_time<'a>(text: &'a str, clock: &Clock) -> Option<(i64, &'a str
                 .all(|byte| byte.is_ascii_digit() || *byte == b':') =>
         {
             let digits: String = zone.chars().filter(char::is_ascii_digit).collect();
-            let seconds =
-                number(digits.get(..2)?)? * 3600 + digits.get(2..4).map_or(Some(0), number)? * 60;
+            let seconds = parse_number(digits.get(..2)?)? * 3600
+                + digits.get(2..4).map_or(Some(0), parse_number)? * 60;
             if *sign == b'-' { -seconds } else { seconds }
         }
         _ => return None,
     };
     Some((
-        days(year, month, day)? * DAY_MS + time - offset_s * 1000,
+        days_since_epoch(year, month, day)? * DAY_MS + time - offset_s * 1000,
         rest,
     ))
 }
@@ -107,7 +107,7 @@ pub(super) fn is_number(text: &str) -> bool {
 }
 
 /// Parses a number of at most nine digits.
-pub(super) fn number(text: &str) -> Option<i64> {
+pub(super) fn parse_number(text: &str) -> Option<i64> {
     if text.len() <= 9 && is_number(text) {
         text.parse().ok()
     } else {
@@ -117,7 +117,7 @@ pub(super) fn number(text: &str) -> Option<i64> {
 
 /// Parses the first three parts of a date or a time. Also returns whether more parts follow.
 fn three_numbers(text: &str, separator: char) -> Option<([i64; 3], bool)> {
-    let mut parts = text.split(separator).map(number);
+    let mut parts = text.split(separator).map(parse_number);
     Some((
         [parts.next()??, parts.next()??, parts.next()??],
         parts.next().is_some(),
@@ -138,7 +138,7 @@ pub(super) fn time_of_day(text: &str) -> Option<i64> {
 }
 
 /// Returns the number of days since the epoch for a date.
-fn days(year: i64, month: i64, day: i64) -> Option<i64> {
+fn days_since_epoch(year: i64, month: i64, day: i64) -> Option<i64> {
     if !(1970..=9999).contains(&year) || !(1..=12).contains(&month) || !(1..=31).contains(&day) {
         return None;
     }
@@ -153,12 +153,12 @@ fn days(year: i64, month: i64, day: i64) -> Option<i64> {
 /// Completes a local time. Without a year, it is the latest one that is at most a day after now. If the clock is set
 /// back and a time occurs twice, the first one counts. If it is set forward and a time does not exist, it is counted
 /// from the start of the gap.
-pub(super) fn complete(
+pub(super) fn resolve_local_time(
     year: Option<i64>,
     month: i64,
     day: i64,
     time_of_day: i64,
-    clock: &Clock,
+    clock: &LogClock,
 ) -> Option<i64> {
     if let Some(year) = year {
         return local_time_ms(year, month, day, time_of_day, clock);
@@ -171,13 +171,19 @@ pub(super) fn complete(
 }
 
 /// Converts a time in the host's zone to milliseconds since the epoch.
-fn local_time_ms(year: i64, month: i64, day: i64, time_of_day: i64, clock: &Clock) -> Option<i64> {
+fn local_time_ms(
+    year: i64,
+    month: i64,
+    day: i64,
+    time_of_day: i64,
+    clock: &LogClock,
+) -> Option<i64> {
     let date = Date::new(
         year.try_into().ok()?,
         month.try_into().ok()?,
         day.try_into().ok()?,
     );
-    clock.ms_of(on_day(date.ok()?, time_of_day)?)
+    clock.to_epoch_ms(datetime_at(date.ok()?, time_of_day)?)
 }
 
 /// The minute that was read last. Lines of the same minute differ only in their seconds.
@@ -189,7 +195,7 @@ pub(super) struct MinuteCache {
 
 impl MinuteCache {
     /// Returns the time of a line with a level and without a year.
-    pub fn time_ms(&mut self, line: &[u8], clock: &Clock) -> Option<i64> {
+    pub fn time_ms(&mut self, line: &[u8], clock: &LogClock) -> Option<i64> {
         let text: &[u8; 10] = line.get(1..11)?.try_into().ok()?;
         let second = match line.get(11..14)? {
             [b':', tens @ b'0'..=b'5', ones @ b'0'..=b'9'] => {
@@ -207,13 +213,14 @@ impl MinuteCache {
             let (date, time) = std::str::from_utf8(text)
                 .ok()?
                 .split_once([' ', '\t', ';'])?;
-            let (month, day) = (number(date.get(..2)?)?, number(date.get(2..)?)?);
+            let (month, day) = (parse_number(date.get(..2)?)?, parse_number(date.get(2..)?)?);
             let (hour, minute) = time.split_once(':')?;
-            let (hour, minute) = (number(hour)?, number(minute)?);
+            let (hour, minute) = (parse_number(hour)?, parse_number(minute)?);
             if hour > 23 || minute > 59 {
                 return None;
             }
-            self.start_ms = complete(None, month, day, (hour * 60 + minute) * 60_000, clock);
+            self.start_ms =
+                resolve_local_time(None, month, day, (hour * 60 + minute) * 60_000, clock);
             self.text = *text;
         }
         Some(self.start_ms? + second * 1000 + thousandths)

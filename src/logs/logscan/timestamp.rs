@@ -4,10 +4,10 @@ use jiff::{civil::DateTime, tz::TimeZone};
 
 use super::{
     log_store::parse_spreadsheet_time,
-    summary::ZoneWord,
-    time::{Clock, iso_time, month_number, on_day, time_of_day},
+    summary::AmbiguousZone,
+    time::{LogClock, datetime_at, iso_time, month_number, time_of_day},
 };
-use text::units::zone_word::{self, Said};
+use text::units::zone_word::{self, AbbreviationOffset};
 
 const HALF_DAY_MS: i64 = 12 * 3_600_000;
 
@@ -19,20 +19,25 @@ pub(super) struct ZonedTime<'a> {
     /// Milliseconds since the epoch.
     pub ms: i64,
     /// Its time zone, if the abbreviation has several meanings.
-    pub zone: Option<SharedZone<'a>>,
+    pub zone: Option<AmbiguousZoneRef<'a>>,
 }
 
 /// The short name of several zones: `CST`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct SharedZone<'a> {
+pub struct AmbiguousZoneRef<'a> {
     /// As it was written.
-    pub word: &'a str,
+    pub abbreviation: &'a str,
     /// True if the host's own zone is one of them. Otherwise the time was still read in the host's zone.
-    pub settled: bool,
+    pub is_resolved: bool,
 }
 
-impl From<SharedZone<'_>> for ZoneWord {
-    fn from(SharedZone { word, settled }: SharedZone<'_>) -> Self {
+impl From<AmbiguousZoneRef<'_>> for AmbiguousZone {
+    fn from(
+        AmbiguousZoneRef {
+            abbreviation: word,
+            is_resolved: settled,
+        }: AmbiguousZoneRef<'_>,
+    ) -> Self {
         Self {
             word: word.to_owned(),
             settled,
@@ -42,51 +47,61 @@ impl From<SharedZone<'_>> for ZoneWord {
 
 impl ZonedTime<'_> {
     /// Returns whether the moment is uncertain.
-    pub fn is_unclear(&self) -> bool {
-        self.zone.is_some_and(|zone| !zone.settled)
+    pub fn is_ambiguous(&self) -> bool {
+        self.zone.is_some_and(|zone| !zone.is_resolved)
     }
 }
 
 /// Combines a local time with the word after it, which may be a time zone.
-pub(super) fn zoned<'a>(wall: DateTime, word: &'a str, clock: &Clock) -> Option<ZonedTime<'a>> {
-    let (zone, settled) = match zone_word::read(word, &clock.zone) {
-        Some(Said::One(offset)) => (&TimeZone::fixed(offset), None),
-        Some(Said::Own(offset)) => (&TimeZone::fixed(offset), Some(true)),
-        Some(Said::Unclear) => (&clock.zone, Some(false)),
+pub(super) fn with_zone<'a>(
+    wall: DateTime,
+    word: &'a str,
+    clock: &LogClock,
+) -> Option<ZonedTime<'a>> {
+    let (zone, settled) = match zone_word::parse(word, &clock.zone) {
+        Some(AbbreviationOffset::Unique(offset)) => (&TimeZone::fixed(offset), None),
+        Some(AbbreviationOffset::FromHostZone(offset)) => (&TimeZone::fixed(offset), Some(true)),
+        Some(AbbreviationOffset::Ambiguous) => (&clock.zone, Some(false)),
         None => (&clock.zone, None),
     };
     Some(ZonedTime {
         ms: zone.to_timestamp(wall).ok()?.as_millisecond(),
-        zone: settled.map(|settled| SharedZone { word, settled }),
+        zone: settled.map(|settled| AmbiguousZoneRef {
+            abbreviation: word,
+            is_resolved: settled,
+        }),
     })
 }
 
 /// Parses the time at the beginning of a line of an unknown format, with or without a zone: `2026-11-22 15:35:34,175`,
 /// `22.11.2026 15:35:34`, `Sun 2026-11-22 15:35:34 CET` from journald, `[Sun Nov 22 15:35:34 CST 2026]` from `date`.
-pub(super) fn stamp<'a>(text: &'a str, clock: &Clock) -> Option<ZonedTime<'a>> {
+pub(super) fn parse_leading_time<'a>(text: &'a str, clock: &LogClock) -> Option<ZonedTime<'a>> {
     let text = text.trim_start_matches(['[', '(', '"']);
     let text = match text.split_once(' ') {
         Some((day, rest)) if WEEKDAYS.contains(&day.trim_end_matches([',', '.'])) => rest,
         _ => text,
     };
-    parse_numbers(text, clock)
+    parse_numeric_date(text, clock)
         .or_else(|| parse_iso(text, clock))
-        .or_else(|| parse_month_name(text).and_then(|(wall, zone)| zoned(wall, zone, clock)))
+        .or_else(|| parse_month_name(text).and_then(|(wall, zone)| with_zone(wall, zone, clock)))
 }
 
 /// Reads the time in the format of `journalctl --output=short-full`: a weekday, a date, a time and a zone.
-pub(super) fn full<'a>(text: &'a str, clock: &Clock) -> Option<(ZonedTime<'a>, &'a str)> {
+pub(super) fn parse_short_full<'a>(
+    text: &'a str,
+    clock: &LogClock,
+) -> Option<(ZonedTime<'a>, &'a str)> {
     let mut words = text.splitn(5, ' ');
     let (day, date) = (words.next()?, words.next()?);
     let is_full = WEEKDAYS.contains(&day) && date.len() == 10 && date.split('-').count() == 3;
     if !is_full {
         return None;
     }
-    Some((stamp(text, clock)?, words.nth(2)?))
+    Some((parse_leading_time(text, clock)?, words.nth(2)?))
 }
 
 /// 20.12.2026 14:30:38, 12/20/26 14:30:38
-fn parse_numbers<'a>(text: &'a str, clock: &Clock) -> Option<ZonedTime<'a>> {
+fn parse_numeric_date<'a>(text: &'a str, clock: &LogClock) -> Option<ZonedTime<'a>> {
     let (date, rest) = text
         .split_once(' ')
         .filter(|(date, _)| date.starts_with(|first: char| first.is_ascii_digit()))?;
@@ -94,7 +109,7 @@ fn parse_numbers<'a>(text: &'a str, clock: &Clock) -> Option<ZonedTime<'a>> {
     if date.split(['.', '/']).count() != 3 || !time.contains(':') {
         return None;
     }
-    let (meridiem, rest) = am_or_pm(rest);
+    let (meridiem, rest) = split_meridiem(rest);
     let meridiem = meridiem
         .map(|meridiem| format!(" {meridiem}"))
         .unwrap_or_default();
@@ -102,11 +117,11 @@ fn parse_numbers<'a>(text: &'a str, clock: &Clock) -> Option<ZonedTime<'a>> {
         &format!("{date} {}{meridiem}", time.replace(',', ".")),
         clock,
     )?;
-    zoned(wall, first_word(rest).0, clock)
+    with_zone(wall, first_word(rest).0, clock)
 }
 
 /// 2026-11-22 15:35:34,175, with a `T` or a space, or with an offset from UTC.
-fn parse_iso<'a>(text: &'a str, clock: &Clock) -> Option<ZonedTime<'a>> {
+fn parse_iso<'a>(text: &'a str, clock: &LogClock) -> Option<ZonedTime<'a>> {
     let (date, rest) = text
         .split_at_checked(10)
         .filter(|(date, _)| date.split('-').count() == 3)?;
@@ -122,8 +137,8 @@ fn parse_iso<'a>(text: &'a str, clock: &Clock) -> Option<ZonedTime<'a>> {
         rest.find(' ').filter(|_| is_offset).unwrap_or(0)
     };
     let (offset, rest) = rest.split_at_checked(offset)?;
-    let (meridiem, rest) = am_or_pm(rest);
-    let shift_ms = half_day_ms(meridiem, time.get(..2))?;
+    let (meridiem, rest) = split_meridiem(rest);
+    let shift_ms = meridiem_shift_ms(meridiem, time.get(..2))?;
     if !offset.is_empty() {
         let (ms, _) = iso_time(&format!("{date}T{time}{fraction}{offset} "), clock)?;
         return Some(ZonedTime {
@@ -131,11 +146,11 @@ fn parse_iso<'a>(text: &'a str, clock: &Clock) -> Option<ZonedTime<'a>> {
             zone: None,
         });
     }
-    let wall = on_day(
+    let wall = datetime_at(
         date.parse().ok()?,
         time_of_day(&format!("{time}{fraction}"))?,
     )?;
-    let mut stamp = zoned(wall, first_word(rest).0, clock)?;
+    let mut stamp = with_zone(wall, first_word(rest).0, clock)?;
     stamp.ms += shift_ms;
     Some(stamp)
 }
@@ -145,7 +160,7 @@ fn leading_digits(text: &str) -> usize {
 }
 
 /// Parses a time in a cell with the name of the month: `22-Nov-2026 15:35`.
-pub(super) fn parse_named_month(text: &str) -> Option<DateTime> {
+pub(super) fn parse_month_name_cell(text: &str) -> Option<DateTime> {
     parse_month_name(&text.replace('-', " ")).map(|(wall, _)| wall)
 }
 
@@ -161,28 +176,31 @@ fn parse_month_name(text: &str) -> Option<(DateTime, &str)> {
     let (before, rest) = if before.contains(':') {
         (None, rest)
     } else {
-        (Some(year(before).or_else(|| short_year(before))?), after)
+        (
+            Some(parse_year(before).or_else(|| parse_short_year(before))?),
+            after,
+        )
     };
     let (time, rest) = first_word(rest);
-    let (meridiem, rest) = am_or_pm(rest);
+    let (meridiem, rest) = split_meridiem(rest);
     let (zone, after) = first_word(rest);
     // Without a zone, the year is at this place.
     let is_zone = zone.contains('/') || !zone.contains(char::is_lowercase);
     let year = before
-        .or_else(|| year(zone))
-        .or_else(|| year(first_word(after).0).filter(|_| is_zone))?;
+        .or_else(|| parse_year(zone))
+        .or_else(|| parse_year(first_word(after).0).filter(|_| is_zone))?;
     let date = jiff::civil::Date::new(year, month, day.parse().ok()?).ok()?;
     let time = if time.matches(':').count() == 1 {
         format!("{time}:00")
     } else {
         time.to_owned()
     };
-    let shift_ms = half_day_ms(meridiem, time.split(':').next())?;
-    Some((on_day(date, time_of_day(&time)? + shift_ms)?, zone))
+    let shift_ms = meridiem_shift_ms(meridiem, time.split(':').next())?;
+    Some((datetime_at(date, time_of_day(&time)? + shift_ms)?, zone))
 }
 
 /// Parses a year at the beginning of a text.
-fn year(text: &str) -> Option<i16> {
+fn parse_year(text: &str) -> Option<i16> {
     text.get(..4)?
         .parse::<i16>()
         .ok()
@@ -190,7 +208,7 @@ fn year(text: &str) -> Option<i16> {
 }
 
 /// Parses a year of two digits.
-fn short_year(text: &str) -> Option<i16> {
+fn parse_short_year(text: &str) -> Option<i16> {
     Some(2000 + text.parse::<i16>().ok().filter(|_| text.len() == 2)?)
 }
 
@@ -202,7 +220,7 @@ fn first_word(text: &str) -> (&str, &str) {
 }
 
 /// Returns AM or PM, if that comes next.
-fn am_or_pm(text: &str) -> (Option<&str>, &str) {
+fn split_meridiem(text: &str) -> (Option<&str>, &str) {
     let (first, rest) = first_word(text);
     if first.eq_ignore_ascii_case("a.m.") || first.eq_ignore_ascii_case("p.m.") {
         return (Some(first), rest);
@@ -223,7 +241,7 @@ fn am_or_pm(text: &str) -> (Option<&str>, &str) {
 }
 
 /// Returns the milliseconds that AM or PM adds to an hour; `None` if they follow an invalid hour.
-fn half_day_ms(meridiem: Option<&str>, hour: Option<&str>) -> Option<i64> {
+fn meridiem_shift_ms(meridiem: Option<&str>, hour: Option<&str>) -> Option<i64> {
     let Some(meridiem) = meridiem else {
         return Some(0);
     };
@@ -237,23 +255,23 @@ fn half_day_ms(meridiem: Option<&str>, hour: Option<&str>) -> Option<i64> {
 }
 
 /// Splits a cell that ends with the name of a zone. Offsets, AM and PM are not zones.
-pub(super) fn split_zone<'a>(text: &'a str, clock: &Clock) -> Option<(&'a str, &'a str)> {
+pub(super) fn split_zone<'a>(text: &'a str, clock: &LogClock) -> Option<(&'a str, &'a str)> {
     let (time, word) = text.trim().rsplit_once(' ')?;
-    zone_word::read(word, &clock.zone).map(|_| (time, word))
+    zone_word::parse(word, &clock.zone).map(|_| (time, word))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn told(ms: i64) -> String {
+    fn format_ms(ms: i64) -> String {
         jiff::Timestamp::from_millisecond(ms).unwrap().to_string()
     }
 
     /// `syslog` writes no year, and the text after the time belongs to the line.
     #[test]
     fn a_port_is_no_year() {
-        let clock = Clock {
+        let clock = LogClock {
             now_ms: 1_795_374_000_000,
             zone: TimeZone::UTC,
         };
@@ -262,21 +280,23 @@ mod tests {
             "Nov 22 15:35:34 port 2030",
             "Nov 22 15:35:34 CST 5050 x",
         ] {
-            assert!(stamp(text, &clock).is_none(), "{text}");
+            assert!(parse_leading_time(text, &clock).is_none(), "{text}");
         }
     }
 
     #[test]
     fn a_zone_beside_a_time_counts() {
         let check = |text: &str, zone: &str, at: &str, shared: Option<(&str, bool)>| {
-            let clock = Clock {
+            let clock = LogClock {
                 now_ms: 1_795_374_000_000,
                 zone: TimeZone::get(zone).unwrap(),
             };
-            let parsed = stamp(text, &clock).unwrap_or_else(|| panic!("{text}"));
-            let zone = parsed.zone.map(|zone| (zone.word, zone.settled));
+            let parsed = parse_leading_time(text, &clock).unwrap_or_else(|| panic!("{text}"));
+            let zone = parsed
+                .zone
+                .map(|zone| (zone.abbreviation, zone.is_resolved));
             assert_eq!(
-                (told(parsed.ms).as_str(), zone),
+                (format_ms(parsed.ms).as_str(), zone),
                 (at, shared),
                 "{text} in {zone:?}"
             );
@@ -320,7 +340,11 @@ mod tests {
             "2026-11-22",
             "a b c d e f g",
         ] {
-            assert_eq!(stamp(text, &Clock::fixed(0, 0)), None, "{text}");
+            assert_eq!(
+                parse_leading_time(text, &LogClock::fixed(0, 0)),
+                None,
+                "{text}"
+            );
         }
     }
 }

@@ -5,7 +5,7 @@ use std::io::Write as _;
 
 use flate2::write::MultiGzDecoder;
 
-use ::text::Packed;
+use ::text::ArchiveFormat;
 
 /// The number of bytes that is enough to recognise every format.
 const MAGIC_BYTES: usize = 6;
@@ -14,69 +14,75 @@ const RATIO_MAX: u64 = 250;
 /// The size in bytes that is always allowed, even for a very small file.
 const RATIO_FLOOR: u64 = 64 << 20;
 /// The number of compressed bytes to unpack at once. They can become some thousand times as many.
-const PIECE: usize = 4 * 1024;
+const CHUNK_BYTES: usize = 4 * 1024;
 
 /// Reads the bytes of a file, and passes on those of the log.
 #[derive(Default)]
-pub struct Unpack {
-    form: FileFormat,
-    read: u64,
-    given: u64,
+pub struct LogUnpacker {
+    state: UnpackState,
+    compressed_bytes: u64,
+    unpacked_bytes: u64,
 }
 
-enum FileFormat {
+enum UnpackState {
     /// There are too few bytes to recognise the format.
-    Beginning(Vec<u8>),
+    Undetected(Vec<u8>),
     Plain,
     Gzip(Box<MultiGzDecoder<Vec<u8>>>),
     /// This program unpacks the file.
-    Other(&'static str),
+    External(&'static str),
     /// Reading has stopped, for this reason.
-    Over(String),
+    Stopped(String),
 }
 
-impl Default for FileFormat {
+impl Default for UnpackState {
     fn default() -> Self {
-        Self::Beginning(Vec::new())
+        Self::Undetected(Vec::new())
     }
 }
 
-impl Unpack {
+impl LogUnpacker {
     /// Reads the next bytes of the file. Returns false if it needs no more.
     pub fn feed(&mut self, bytes: &[u8], sink: &mut dyn FnMut(&[u8])) -> bool {
-        if let FileFormat::Beginning(begin) = &mut self.form {
+        if let UnpackState::Undetected(begin) = &mut self.state {
             begin.extend_from_slice(bytes);
             if begin.len() < MAGIC_BYTES {
                 return true;
             }
             let begin = std::mem::take(begin);
-            self.form = match Packed::told(&begin) {
-                Some(Packed::By(program)) => FileFormat::Other(program),
-                Some(Packed::Gzip) => FileFormat::Gzip(Box::new(MultiGzDecoder::new(Vec::new()))),
+            self.state = match ArchiveFormat::detect(&begin) {
+                Some(ArchiveFormat::OtherCompressor(program)) => UnpackState::External(program),
+                Some(ArchiveFormat::Gzip) => {
+                    UnpackState::Gzip(Box::new(MultiGzDecoder::new(Vec::new())))
+                }
                 // The scanner reports archives, because their files may belong to several hosts.
-                Some(Packed::Tar | Packed::Zip) | None => FileFormat::Plain,
+                Some(ArchiveFormat::Tar | ArchiveFormat::Zip) | None => UnpackState::Plain,
             };
             return self.feed(&begin, sink);
         }
-        let decoder = match &mut self.form {
-            FileFormat::Gzip(decoder) => decoder,
-            FileFormat::Over(_) | FileFormat::Other(_) => return false,
-            FileFormat::Plain | FileFormat::Beginning(_) => {
+        let decoder = match &mut self.state {
+            UnpackState::Gzip(decoder) => decoder,
+            UnpackState::Stopped(_) | UnpackState::External(_) => return false,
+            UnpackState::Plain | UnpackState::Undetected(_) => {
                 sink(bytes);
                 return true;
             }
         };
-        for piece in bytes.chunks(PIECE) {
+        for piece in bytes.chunks(CHUNK_BYTES) {
             let result = decoder.write_all(piece);
-            self.read = self.read.saturating_add(piece.len() as u64);
+            self.compressed_bytes = self.compressed_bytes.saturating_add(piece.len() as u64);
             // Pass on the text before the damage.
-            self.given = self.given.saturating_add(drain(decoder.get_mut(), sink));
+            self.unpacked_bytes = self
+                .unpacked_bytes
+                .saturating_add(drain(decoder.get_mut(), sink));
             let why = match result {
-                Err(error) => damaged(&error),
-                Ok(()) if self.given > size_limit(self.read) => too_large(self.given),
+                Err(error) => damaged_message(&error),
+                Ok(()) if self.unpacked_bytes > size_limit(self.compressed_bytes) => {
+                    too_large_message(self.unpacked_bytes)
+                }
                 Ok(()) => continue,
             };
-            self.form = FileFormat::Over(why);
+            self.state = UnpackState::Stopped(why);
             return false;
         }
         true
@@ -84,50 +90,57 @@ impl Unpack {
 
     /// Ends the file. Returns a description of the part that was not read.
     pub fn finish(self, sink: &mut dyn FnMut(&[u8])) -> Option<String> {
-        match self.form {
-            FileFormat::Beginning(begin) => {
+        match self.state {
+            UnpackState::Undetected(begin) => {
                 sink(&begin);
                 None
             }
-            FileFormat::Plain => None,
-            FileFormat::Gzip(mut decoder) => {
+            UnpackState::Plain => None,
+            UnpackState::Gzip(mut decoder) => {
                 let result = decoder.try_finish();
                 drain(decoder.get_mut(), sink);
-                result.err().map(|error| damaged(&error))
+                result.err().map(|error| damaged_message(&error))
             }
-            FileFormat::Over(why) => Some(why),
-            FileFormat::Other(program) => Some(format!(
+            UnpackState::Stopped(why) => Some(why),
+            UnpackState::External(program) => Some(format!(
                 "not read, because it is compressed with {program}: unpack it with `{program} -dc`, and pipe the output in"
             )),
         }
     }
 
     /// Returns the program that unpacks the file, if this code cannot do it. `len` is the size of the file.
-    pub fn program(&self, len: u64) -> Option<Program> {
-        let FileFormat::Other(name) = self.form else {
+    pub fn external_unpacker(&self, len: u64) -> Option<ExternalUnpacker> {
+        let UnpackState::External(name) = self.state else {
             return None;
         };
-        Some(Program {
+        Some(ExternalUnpacker {
             name,
-            most: size_limit(len),
+            bytes_max: size_limit(len),
         })
     }
 }
 
 /// A program of the host that unpacks a log.
-pub struct Program {
+pub struct ExternalUnpacker {
     name: &'static str,
     /// The largest output in bytes.
-    most: u64,
+    bytes_max: u64,
 }
 
-impl Program {
+impl ExternalUnpacker {
     /// Returns the command that prints the log at this path, up to the limit.
     pub fn argv(&self, path: &str) -> Vec<String> {
         let script = r#""$0" -dc -- "$1" | head -c "$2""#;
-        ["sh", "-c", script, self.name, path, &self.most.to_string()]
-            .map(str::to_owned)
-            .to_vec()
+        [
+            "sh",
+            "-c",
+            script,
+            self.name,
+            path,
+            &self.bytes_max.to_string(),
+        ]
+        .map(str::to_owned)
+        .to_vec()
     }
 
     /// Describes a part that was not read, by the number of bytes and the program's error output.
@@ -135,7 +148,9 @@ impl Program {
         let stderr = String::from_utf8_lossy(stderr);
         let stderr = stderr.lines().find(|line| !line.trim().is_empty());
         let why = stderr.map(|line| format!("not read to its end; {} says: {line}", self.name));
-        why.or_else(|| (unpacked_bytes >= self.most).then(|| too_large(unpacked_bytes)))
+        why.or_else(|| {
+            (unpacked_bytes >= self.bytes_max).then(|| too_large_message(unpacked_bytes))
+        })
     }
 }
 
@@ -144,7 +159,7 @@ fn size_limit(read: u64) -> u64 {
     read.saturating_mul(RATIO_MAX).max(RATIO_FLOOR)
 }
 
-fn too_large(unpacked_bytes: u64) -> String {
+fn too_large_message(unpacked_bytes: u64) -> String {
     format!("only the first {unpacked_bytes} bytes were read: no log is compressed so well")
 }
 
@@ -157,7 +172,7 @@ fn drain(bytes: &mut Vec<u8>, sink: &mut dyn FnMut(&[u8])) -> u64 {
     unpacked_bytes
 }
 
-fn damaged(error: &std::io::Error) -> String {
+fn damaged_message(error: &std::io::Error) -> String {
     format!("the compressed file is damaged, and was read up to there: {error}")
 }
 
@@ -173,7 +188,7 @@ mod tests {
 
     /// Returns the whole result for these bytes, which are read in portions of this size.
     fn unpacked(bytes: &[u8], portion: usize) -> (Vec<u8>, Option<String>) {
-        let (mut unpack, mut all) = (Unpack::default(), Vec::new());
+        let (mut unpack, mut all) = (LogUnpacker::default(), Vec::new());
         for piece in bytes.chunks(portion) {
             if !unpack.feed(piece, &mut |bytes| all.extend_from_slice(bytes)) {
                 break;
@@ -223,7 +238,7 @@ mod tests {
         assert!(why.unwrap().contains("damaged"));
         let bomb = gzip(&vec![0; 100 << 20]);
         let mut unpacked_bytes = 0;
-        let mut unpack = Unpack::default();
+        let mut unpack = LogUnpacker::default();
         assert!(!unpack.feed(&bomb, &mut |bytes| unpacked_bytes += bytes.len() as u64));
         assert!(
             (RATIO_FLOOR..RATIO_FLOOR * 2).contains(&unpacked_bytes),

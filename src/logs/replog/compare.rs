@@ -9,13 +9,15 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::finding::{Finding, Severity, listed};
+use super::finding::{FindingSeverity, LogFinding, limit_spans};
 use super::group_size;
-use super::inspect::{Inspection, MesosView};
-use super::loader::{ActionAt, spans_of_actions};
-use super::positions::{Span, count, positions, spans_of, subtract_from_all, union};
-use super::record::{Action, ActionKind, Status};
-use super::stale::{Older, older};
+use super::inspect::{MesosView, ReplicaInspection};
+use super::loader::{StoredAction, spans_of_actions};
+use super::positions::{
+    PositionSpan, count_positions, describe_with_count, spans_of, subtract_from_all, union,
+};
+use super::record::{ActionKind, LogAction, VotingStatus};
+use super::stale::{Staleness, staleness};
 
 /// Maximum number of differences that are listed one by one.
 const DIFFERENCES_MAX: usize = 64;
@@ -26,7 +28,7 @@ pub struct ComparedReplica<'a> {
     /// Its host, or its directory.
     pub name: &'a str,
     /// The contents; `None` if they could not be read.
-    pub inspection: Option<&'a Inspection>,
+    pub inspection: Option<&'a ReplicaInspection>,
 }
 
 /// The settings of the group, which are not in its directories.
@@ -40,7 +42,8 @@ pub struct ReplicaGroup {
 
 /// One replica in the comparison.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct Member {
+#[schemars(rename = "Member")]
+pub struct ComparisonMember {
     /// Its host, or its directory.
     pub name: String,
     /// True if everything necessary could be read.
@@ -48,7 +51,7 @@ pub struct Member {
     /// True if it would start.
     pub opens: bool,
     /// Its status.
-    pub status: Option<Status>,
+    pub status: Option<VotingStatus>,
     /// First position after truncation.
     pub begin: Option<u64>,
     /// Highest position.
@@ -59,17 +62,18 @@ pub struct Member {
     #[serde(default)]
     pub begun_at: Option<u64>,
     /// Positions, above every truncation, that this replica has learned and no other replica has.
-    pub only_here: Vec<Span>,
+    pub only_here: Vec<PositionSpan>,
     /// The number of these positions.
     pub only_here_count: u64,
     /// The effect of a restart of the whole group on it.
-    pub restart: Restart,
+    pub restart: RestartOutcome,
 }
 
 /// The effect of a restart of the whole group on one replica.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
-pub enum Restart {
+#[schemars(rename = "Restart")]
+pub enum RestartOutcome {
     /// It votes.
     Votes,
     /// It first copies the positions of a quorum, and then votes.
@@ -89,7 +93,8 @@ pub enum Restart {
 
 /// A position with more than one learned value.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct Difference {
+#[schemars(rename = "Difference")]
+pub struct ValueDifference {
     /// The position.
     pub position: u64,
     /// One value per replica, in their order: a word and a digest, or `None` if it is not learned.
@@ -98,9 +103,10 @@ pub struct Difference {
 
 /// The result.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct Comparison {
+#[schemars(rename = "Comparison")]
+pub struct ReplicaComparison {
     /// The replicas in the order given.
-    pub members: Vec<Member>,
+    pub members: Vec<ComparisonMember>,
     /// The quorum size of this comparison.
     pub quorum: u32,
     /// Replicas that are VOTING and would start.
@@ -108,14 +114,14 @@ pub struct Comparison {
     /// Replicas that could not be read.
     pub unknown: u32,
     /// The first positions with different learned values.
-    pub differences: Vec<Difference>,
+    pub differences: Vec<ValueDifference>,
     /// All positions with different values, in at most 64 spans.
-    pub different: Vec<Span>,
+    pub different: Vec<PositionSpan>,
     /// The number of these positions.
     pub different_count: u64,
     /// Learned positions, above every truncation, that fewer replicas than a quorum have, even if every unknown
     /// replica has them.
-    pub below_quorum: Vec<Span>,
+    pub below_quorum: Vec<PositionSpan>,
     /// The number of these positions.
     pub below_quorum_count: u64,
     /// The highest end minus the lowest end of the replicas that would start.
@@ -123,37 +129,39 @@ pub struct Comparison {
     /// Replicas whose directory must be backed up before any other step, and must not be initialized.
     pub do_not_touch: Vec<String>,
     /// Remarkable facts.
-    pub findings: Vec<Finding>,
+    pub findings: Vec<LogFinding>,
 }
 
 /// The contents of one replica.
 struct ReplicaContent<'a> {
-    actions: &'a [ActionAt],
-    spans: Vec<Span>,
-    learned: Vec<Span>,
+    actions: &'a [StoredAction],
+    spans: Vec<PositionSpan>,
+    learned: Vec<PositionSpan>,
 }
 
 /// Compares replicas of one log.
-pub fn compare(replicas: &[ComparedReplica<'_>], group: ReplicaGroup) -> Comparison {
-    let majority = number(replicas.len() / 2 + 1);
-    let mut comparison = Comparison {
+pub fn compare(replicas: &[ComparedReplica<'_>], group: ReplicaGroup) -> ReplicaComparison {
+    let majority = saturating_u32(replicas.len() / 2 + 1);
+    let mut comparison = ReplicaComparison {
         quorum: group.quorum.unwrap_or(majority).max(1),
-        ..Comparison::default()
+        ..ReplicaComparison::default()
     };
-    let ages = ages(replicas, comparison.quorum);
-    comparison.members = replicas.iter().map(member).collect();
+    let ages = staleness_of_each(replicas, comparison.quorum);
+    comparison.members = replicas.iter().map(new_member).collect();
     let (mut contents, mut current) = (Vec::new(), Vec::new());
     for ((replica, member), age) in replicas.iter().zip(&comparison.members).zip(&ages) {
         // An old replica has another log, so its values are not compared.
         let inspection = replica
             .inspection
-            .filter(|_| matches!(age, None | Some(Older::Unclear)));
+            .filter(|_| matches!(age, None | Some(Staleness::Unclear)));
         current.extend(inspection.map(|_| member));
-        let actions = inspection.map(Inspection::actions).unwrap_or_default();
+        let actions = inspection
+            .map(ReplicaInspection::actions)
+            .unwrap_or_default();
         contents.push(ReplicaContent {
             actions,
             spans: spans_of_actions(actions, |_| true),
-            learned: spans_of_actions(actions, Action::is_learned),
+            learned: spans_of_actions(actions, LogAction::is_learned),
         });
     }
     comparison.voting = count_members(&comparison, votes);
@@ -162,7 +170,7 @@ pub fn compare(replicas: &[ComparedReplica<'_>], group: ReplicaGroup) -> Compari
     // A replica with a new log has not truncated anything.
     let begin = current
         .iter()
-        .filter(|member| filled(member))
+        .filter(|member| has_entries(member))
         .filter_map(|member| member.begin)
         .max()
         .unwrap_or(0);
@@ -172,29 +180,32 @@ pub fn compare(replicas: &[ComparedReplica<'_>], group: ReplicaGroup) -> Compari
         .filter_map(|member| member.end)
         .collect();
     comparison.ends_apart = ends.iter().max().unwrap_or(&0) - ends.iter().min().unwrap_or(&0);
-    only_here(&mut comparison, &contents, begin);
-    below_quorum(&mut comparison, &contents, begin);
-    differences(&mut comparison, &contents, begin);
-    restarts(&mut comparison, group.auto_initialize);
-    survivors(&mut comparison);
+    find_unique_positions(&mut comparison, &contents, begin);
+    find_below_quorum(&mut comparison, &contents, begin);
+    find_differences(&mut comparison, &contents, begin);
+    predict_restarts(&mut comparison, group.auto_initialize);
+    find_survivors(&mut comparison);
     add_findings(&mut comparison, &ages);
     comparison
 }
 
-fn number(count: usize) -> u32 {
+fn saturating_u32(count: usize) -> u32 {
     u32::try_from(count).unwrap_or(u32::MAX)
 }
 
-fn starts_as(member: &Member, status: Status) -> bool {
+fn starts_as(member: &ComparisonMember, status: VotingStatus) -> bool {
     member.known && member.opens && member.status == Some(status)
 }
 
-fn votes(member: &Member) -> bool {
-    starts_as(member, Status::Voting)
+fn votes(member: &ComparisonMember) -> bool {
+    starts_as(member, VotingStatus::Voting)
 }
 
-fn count_members(comparison: &Comparison, predicate: impl Fn(&Member) -> bool) -> u32 {
-    number(
+fn count_members(
+    comparison: &ReplicaComparison,
+    predicate: impl Fn(&ComparisonMember) -> bool,
+) -> u32 {
+    saturating_u32(
         comparison
             .members
             .iter()
@@ -204,12 +215,12 @@ fn count_members(comparison: &Comparison, predicate: impl Fn(&Member) -> bool) -
 }
 
 /// Returns whether a leader ever wrote to this replica.
-fn filled(member: &Member) -> bool {
+fn has_entries(member: &ComparisonMember) -> bool {
     member.actions > u64::from(member.begun_at.is_some())
 }
 
 /// Finds replicas that were down when the others were restored, with the danger of each.
-fn ages(replicas: &[ComparedReplica<'_>], quorum: u32) -> Vec<Option<Older>> {
+fn staleness_of_each(replicas: &[ComparedReplica<'_>], quorum: u32) -> Vec<Option<Staleness>> {
     replicas
         .iter()
         .enumerate()
@@ -222,17 +233,17 @@ fn ages(replicas: &[ComparedReplica<'_>], quorum: u32) -> Vec<Option<Older>> {
                 .filter_map(|(_, other)| other.inspection)
                 .map(|inspection| &inspection.summary)
                 .collect();
-            older(&replica.inspection?.summary, &others, quorum as usize)
+            staleness(&replica.inspection?.summary, &others, quorum as usize)
         })
         .collect()
 }
 
-fn member(replica: &ComparedReplica<'_>) -> Member {
+fn new_member(replica: &ComparedReplica<'_>) -> ComparisonMember {
     let unread = MesosView::default();
     let view = replica
         .inspection
         .map_or(&unread, |inspection| &inspection.mesos_view);
-    Member {
+    ComparisonMember {
         name: replica.name.to_owned(),
         known: view.certain,
         opens: view.opens,
@@ -241,20 +252,24 @@ fn member(replica: &ComparedReplica<'_>) -> Member {
         end: view.end,
         actions: view.actions,
         begun_at: view.begun_at,
-        ..Member::default()
+        ..ComparisonMember::default()
     }
 }
 
 /// Returns the part of ascending spans from `begin` on.
-fn since(spans: &[Span], begin: u64) -> Vec<Span> {
+fn spans_from(spans: &[PositionSpan], begin: u64) -> Vec<PositionSpan> {
     spans
         .iter()
         .filter(|span| span.last >= begin)
-        .map(|span| Span::new(span.first.max(begin), span.last))
+        .map(|span| PositionSpan::new(span.first.max(begin), span.last))
         .collect()
 }
 
-fn only_here(comparison: &mut Comparison, contents: &[ReplicaContent<'_>], begin: u64) {
+fn find_unique_positions(
+    comparison: &mut ReplicaComparison,
+    contents: &[ReplicaContent<'_>],
+    begin: u64,
+) {
     for (index, (member, own)) in comparison.members.iter_mut().zip(contents).enumerate() {
         let others = contents
             .iter()
@@ -262,13 +277,17 @@ fn only_here(comparison: &mut Comparison, contents: &[ReplicaContent<'_>], begin
             .filter(|(other, _)| *other != index)
             .flat_map(|(_, other)| &other.spans);
         let others = union(others.copied().collect());
-        let unique = subtract_from_all(&since(&own.learned, begin), &others);
-        member.only_here_count = count(&unique);
-        member.only_here = listed(unique);
+        let unique = subtract_from_all(&spans_from(&own.learned, begin), &others);
+        member.only_here_count = count_positions(&unique);
+        member.only_here = limit_spans(unique);
     }
 }
 
-fn below_quorum(comparison: &mut Comparison, contents: &[ReplicaContent<'_>], begin: u64) {
+fn find_below_quorum(
+    comparison: &mut ReplicaComparison,
+    contents: &[ReplicaContent<'_>],
+    begin: u64,
+) {
     let learned = union(
         contents
             .iter()
@@ -280,7 +299,7 @@ fn below_quorum(comparison: &mut Comparison, contents: &[ReplicaContent<'_>], be
     let mut edges: Vec<(u64, i64)> = Vec::new();
     for span in contents
         .iter()
-        .flat_map(|content| since(&content.spans, begin))
+        .flat_map(|content| spans_from(&content.spans, begin))
     {
         edges.push((span.first, 1));
         if let Some(after) = span.last.checked_add(1) {
@@ -292,18 +311,22 @@ fn below_quorum(comparison: &mut Comparison, contents: &[ReplicaContent<'_>], be
     for &[(position, change), (next, _)] in edges.array_windows() {
         replicas += change;
         if next > position && replicas >= i64::from(comparison.quorum) {
-            enough.push(Span::new(position, next - 1));
+            enough.push(PositionSpan::new(position, next - 1));
         }
     }
     let enough = union(enough);
-    let lacking = subtract_from_all(&since(&learned, begin), &enough);
-    comparison.below_quorum_count = count(&lacking);
-    comparison.below_quorum = listed(lacking);
+    let lacking = subtract_from_all(&spans_from(&learned, begin), &enough);
+    comparison.below_quorum_count = count_positions(&lacking);
+    comparison.below_quorum = limit_spans(lacking);
 }
 
 /// Finds positions with different values. Truncated positions may differ, because a replica returns a blank for them.
-fn differences(comparison: &mut Comparison, contents: &[ReplicaContent<'_>], begin: u64) {
-    let mut rest: Vec<&[ActionAt]> = contents
+fn find_differences(
+    comparison: &mut ReplicaComparison,
+    contents: &[ReplicaContent<'_>],
+    begin: u64,
+) {
+    let mut rest: Vec<&[StoredAction]> = contents
         .iter()
         .map(|replica| {
             let truncated = replica
@@ -316,10 +339,10 @@ fn differences(comparison: &mut Comparison, contents: &[ReplicaContent<'_>], beg
     while let Some(position) = rest
         .iter()
         .filter_map(|replica| replica.first())
-        .map(ActionAt::position)
+        .map(StoredAction::position)
         .min()
     {
-        let values: Vec<Option<&ActionAt>> = rest
+        let values: Vec<Option<&StoredAction>> = rest
             .iter_mut()
             .map(|replica| {
                 replica
@@ -340,17 +363,22 @@ fn differences(comparison: &mut Comparison, contents: &[ReplicaContent<'_>], beg
             continue;
         }
         if comparison.differences.len() < DIFFERENCES_MAX {
-            let values = values.iter().map(|stored| stored.map(value_word)).collect();
-            comparison.differences.push(Difference { position, values });
+            let values = values
+                .iter()
+                .map(|stored| stored.map(describe_value))
+                .collect();
+            comparison
+                .differences
+                .push(ValueDifference { position, values });
         }
         different.push(position);
     }
     let spans = spans_of(different);
-    comparison.different_count = count(&spans);
-    comparison.different = listed(spans);
+    comparison.different_count = count_positions(&spans);
+    comparison.different = limit_spans(spans);
 }
 
-fn value_word(stored: &ActionAt) -> String {
+fn describe_value(stored: &StoredAction) -> String {
     match stored.action.kind {
         Some(ActionKind::Append { len }) => {
             format!("append of {len} bytes, {:016x}", stored.digest)
@@ -363,70 +391,73 @@ fn value_word(stored: &ActionAt) -> String {
 }
 
 /// Predicts each replica's restart by the rules of the recovery protocol.
-fn restarts(comparison: &mut Comparison, auto_initialize: bool) {
+fn predict_restarts(comparison: &mut ReplicaComparison, auto_initialize: bool) {
     let quorum = comparison.quorum;
-    let group = number(group_size(quorum as usize));
-    let [empty, starting] = [Status::Empty, Status::Starting]
+    let group = saturating_u32(group_size(quorum as usize));
+    let [empty, starting] = [VotingStatus::Empty, VotingStatus::Starting]
         .map(|status| count_members(comparison, |member| starts_as(member, status)));
     let (voting, unknown) = (comparison.voting, comparison.unknown);
     for member in &mut comparison.members {
         member.restart = match member.status {
-            _ if !member.known => Restart::Unknown,
-            _ if !member.opens => Restart::DoesNotStart,
-            Some(Status::Voting) => Restart::Votes,
-            _ if voting >= quorum => Restart::CatchesUp,
+            _ if !member.known => RestartOutcome::Unknown,
+            _ if !member.opens => RestartOutcome::DoesNotStart,
+            Some(VotingStatus::Voting) => RestartOutcome::Votes,
+            _ if voting >= quorum => RestartOutcome::CatchesUp,
             // An unknown replica may vote, or may be as empty as the others.
-            _ if voting + unknown >= quorum && unknown > 0 => Restart::Unknown,
-            Some(Status::Empty) if auto_initialize && empty + starting >= group => {
-                Restart::InitializesItself
+            _ if voting + unknown >= quorum && unknown > 0 => RestartOutcome::Unknown,
+            Some(VotingStatus::Empty) if auto_initialize && empty + starting >= group => {
+                RestartOutcome::InitializesItself
             }
-            Some(Status::Starting) if auto_initialize && starting + voting >= group => {
-                Restart::Votes
+            Some(VotingStatus::Starting) if auto_initialize && starting + voting >= group => {
+                RestartOutcome::Votes
             }
-            Some(Status::Empty) if !auto_initialize && empty >= group => {
-                Restart::WaitsForInitialize
+            Some(VotingStatus::Empty) if !auto_initialize && empty >= group => {
+                RestartOutcome::WaitsForInitialize
             }
-            _ => Restart::StuckForEver,
+            _ => RestartOutcome::StuckForEver,
         };
     }
 }
 
 /// Finds replicas with entries that no other replica can restore.
-fn survivors(comparison: &mut Comparison) {
+fn find_survivors(comparison: &mut ReplicaComparison) {
     let lacks_quorum = comparison.voting < comparison.quorum;
     let survivors = comparison.members.iter().filter(|member| {
-        lacks_quorum && votes(member) && filled(member) || member.only_here_count > 0
+        lacks_quorum && votes(member) && has_entries(member) || member.only_here_count > 0
     });
     comparison.do_not_touch = survivors.map(|member| member.name.clone()).collect();
 }
 
-fn add_findings(comparison: &mut Comparison, ages: &[Option<Older>]) {
-    let mut findings: Vec<Finding> = comparison
+fn add_findings(comparison: &mut ReplicaComparison, ages: &[Option<Staleness>]) {
+    let mut findings: Vec<LogFinding> = comparison
         .members
         .iter()
         .zip(ages)
-        .filter_map(|(member, age)| older_finding(member, *age))
+        .filter_map(|(member, age)| stale_finding(member, *age))
         .collect();
     if comparison.different_count > 0 {
         let text = format!(
             "{} with different learned values on different replicas: the log has split, or a value was damaged and given a new checksum",
-            positions(comparison.different_count, &comparison.different)
+            describe_with_count(comparison.different_count, &comparison.different)
         );
-        findings.push(Finding::damage("values-differ", text).over(&comparison.different));
+        findings
+            .push(LogFinding::damage("values-differ", text).with_positions(&comparison.different));
     }
     if comparison.below_quorum_count > 0 && comparison.members.len() > 1 {
         let text = format!(
             "{} learned and held by fewer than {} replicas, although a quorum accepted each: disks were lost, replaced or initialized",
-            positions(comparison.below_quorum_count, &comparison.below_quorum),
+            describe_with_count(comparison.below_quorum_count, &comparison.below_quorum),
             comparison.quorum
         );
-        findings.push(Finding::damage("below-quorum", text).over(&comparison.below_quorum));
+        findings.push(
+            LogFinding::damage("below-quorum", text).with_positions(&comparison.below_quorum),
+        );
     }
-    findings.extend(blank_quorum(comparison));
+    findings.extend(blank_quorum_finding(comparison));
     if comparison
         .members
         .iter()
-        .any(|member| member.restart == Restart::StuckForEver)
+        .any(|member| member.restart == RestartOutcome::StuckForEver)
     {
         let text = format!(
             "{} of {} replicas vote, but {} are needed: if you start the group now, it never elects a leader",
@@ -434,14 +465,14 @@ fn add_findings(comparison: &mut Comparison, ages: &[Option<Older>]) {
             comparison.members.len(),
             comparison.quorum
         );
-        findings.push(Finding::damage("restart-stuck", text));
+        findings.push(LogFinding::damage("restart-stuck", text));
     }
     if comparison.ends_apart > 0 {
         let text = format!(
             "the ends are {} positions apart: normal if a replica was down for a while, otherwise entries are lost",
             comparison.ends_apart
         );
-        findings.push(Finding::info("ends-apart", text));
+        findings.push(LogFinding::info("ends-apart", text));
     }
     let group = group_size(comparison.quorum as usize);
     if comparison.members.len() != group {
@@ -450,18 +481,20 @@ fn add_findings(comparison: &mut Comparison, ages: &[Option<Older>]) {
             comparison.members.len(),
             comparison.quorum,
         );
-        findings.push(Finding::warning("group-size", text));
+        findings.push(LogFinding::warning("group-size", text));
     }
-    Finding::sort(&mut findings);
+    LogFinding::sort(&mut findings);
     comparison.findings = findings;
 }
 
 /// Reports a quorum of replicas without entries, if others have some.
-fn blank_quorum(comparison: &Comparison) -> Option<Finding> {
-    let (filled, others): (Vec<&Member>, Vec<&Member>) =
-        comparison.members.iter().partition(|member| filled(member));
-    let blank: Vec<&Member> = others.into_iter().filter(|member| votes(member)).collect();
-    if number(blank.len()) < comparison.quorum || filled.is_empty() {
+fn blank_quorum_finding(comparison: &ReplicaComparison) -> Option<LogFinding> {
+    let (filled, others): (Vec<&ComparisonMember>, Vec<&ComparisonMember>) = comparison
+        .members
+        .iter()
+        .partition(|member| has_entries(member));
+    let blank: Vec<&ComparisonMember> = others.into_iter().filter(|member| votes(member)).collect();
+    if saturating_u32(blank.len()) < comparison.quorum || filled.is_empty() {
         return None;
     }
     let names: Vec<&str> = filled.iter().map(|member| member.name.as_str()).collect();
@@ -476,36 +509,36 @@ fn blank_quorum(comparison: &Comparison) -> Option<Finding> {
         let text = format!(
             "{count} replicas begin at position {first_position}, beyond the end of {names}: a restore has begun, but no backup is committed yet. The old entries cannot return through an election. Do not copy them to the others"
         );
-        return Some(Finding::warning("begun-anew", text));
+        return Some(LogFinding::warning("begun-anew", text));
     }
     let text = format!(
         "{count} initialized replicas without entries are a quorum: they can elect a leader that starts at position {}, and the entries of {names} are then lost without a warning",
         begun.max().flatten().unwrap_or(0)
     );
-    Some(Finding::damage("quorum-of-blanks", text))
+    Some(LogFinding::damage("quorum-of-blanks", text))
 }
 
 /// Reports a replica that is older than the restore.
-fn older_finding(member: &Member, age: Option<Older>) -> Option<Finding> {
+fn stale_finding(member: &ComparisonMember, age: Option<Staleness>) -> Option<LogFinding> {
     let (severity, danger) = match age? {
-        Older::Dangerous => (
-            Severity::Damage,
+        Staleness::Dangerous => (
+            FindingSeverity::Damage,
             "at the next election, its old state can replace the restored one",
         ),
-        Older::Behind => (
-            Severity::Warning,
+        Staleness::Behind => (
+            FindingSeverity::Warning,
             "it ends long before the others begin: if it is elected, it fills the positions between them one by one",
         ),
-        Older::Harmless => (
-            Severity::Warning,
+        Staleness::Harmless => (
+            FindingSeverity::Warning,
             "it ends before the others begin, and cannot bring its state back",
         ),
         // The logs do not show whether it is older.
-        Older::Unclear => return None,
+        Staleness::Unclear => return None,
     };
     let text = format!(
         "{} is older than the restore: {danger}. Rename its log directory, and start it without a log: it copies the log from the others",
         member.name
     );
-    Some(Finding::new("older-than-restore", severity, text))
+    Some(LogFinding::new("older-than-restore", severity, text))
 }

@@ -12,26 +12,27 @@ use md5::{Digest as _, Md5};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::entry::{Chunks, Decoded, ReadEntry, Refusal, Snapshot, decode};
-use super::finding::{Finding, Findings, MAX_SPANS, Severity};
-use super::leveldb::Recall;
-use super::loader::ActionAt;
-use super::positions::Span;
+use super::entry::{ChunkReader, DecodeResult, DecodedSnapshot, EntryBody, EntryError, decode};
+use super::finding::{FindingSeverity, Findings, LogFinding, MAX_SPANS};
+use super::leveldb::ValueReader;
+use super::loader::StoredAction;
+use super::positions::PositionSpan;
 use super::record::ActionKind;
-use super::scheduler_state::{BadOp, Held, State};
-use super::task_index::HeldTasks;
-use aurora::log_entry::{EntryClass, Frame, LogEntry, LogEntryError, Op, Transaction, classify};
+use super::scheduler_state::{BadOp, ReplayedState, StateSummary};
+use super::task_index::TaskIndex;
+use aurora::log_entry::{EntryClass, LogEntry, LogEntryError, LogFrame, Op, Transaction, classify};
 use aurora::snapshot::brief_operations;
-use text::directory::Source;
+use text::directory::DirSource;
 
 /// Maximum number of listed snapshots. A log normally has one.
 const SNAPSHOTS_MAX: usize = 64;
 
 /// A complete snapshot in the log.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct SnapshotAt {
+#[schemars(rename = "SnapshotAt")]
+pub struct LogSnapshot {
     /// Its positions, the frame header included.
-    pub positions: Span,
+    pub positions: PositionSpan,
     /// Milliseconds since the epoch, from the state itself: a restored backup keeps the backup's time.
     pub timestamp_ms: Option<i64>,
     /// Tasks in it, ended ones too.
@@ -45,7 +46,8 @@ pub struct SnapshotAt {
 /// The state of a scheduler after it replayed this log.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
-pub enum Replay {
+#[schemars(rename = "Replay")]
+pub enum ReplayOutcome {
     /// No entry of Aurora.
     #[default]
     Blank,
@@ -61,7 +63,7 @@ pub enum Replay {
     Fatal,
 }
 
-impl Replay {
+impl ReplayOutcome {
     /// Returns whether a scheduler gets a state from the replay.
     pub(crate) fn has_state(self) -> bool {
         matches!(self, Self::FromSnapshot | Self::TransactionsOnly)
@@ -70,9 +72,10 @@ impl Replay {
 
 /// The log's content as Aurora sees it.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct Content {
+#[schemars(rename = "Content")]
+pub struct LogContent {
     /// Result of a replay.
-    pub replay: Replay,
+    pub replay: ReplayOutcome,
     /// APPENDs read.
     pub entries: u64,
     /// Their bytes.
@@ -84,7 +87,7 @@ pub struct Content {
     /// Transactions after the newest complete snapshot.
     pub transactions_since_snapshot: u64,
     /// Complete snapshots, ascending; at most 64.
-    pub snapshots: Vec<SnapshotAt>,
+    pub snapshots: Vec<LogSnapshot>,
     /// Frames with too few chunks.
     pub frames_aborted: u64,
     /// Chunks without a header.
@@ -100,23 +103,23 @@ pub struct Content {
     /// Mesos's own NOPs and TRUNCATEs, which a replay skips.
     pub native_skipped: u64,
     /// State of a scheduler after the replay; if the replay crashes, the state before that.
-    pub held: Held,
+    pub held: StateSummary,
     /// First position that crashes a scheduler.
     pub fatal_at: Option<u64>,
     /// Entries that were not read: their file could not be read again, or they exceed a limit.
     pub unread: u64,
 }
 
-impl Content {
+impl LogContent {
     /// Returns the newest complete snapshot.
-    pub fn newest_snapshot(&self) -> Option<&SnapshotAt> {
+    pub fn newest_snapshot(&self) -> Option<&LogSnapshot> {
         self.snapshots.last()
     }
 }
 
 /// The description of one position, for `log dump`.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Line {
+pub struct PositionInfo {
     /// The position.
     pub position: u64,
     /// Proposal that was promised.
@@ -139,70 +142,70 @@ pub struct Line {
 
 /// A frame that is being joined.
 struct OpenFrame {
-    required: usize,
+    chunk_count: usize,
     checksum: Vec<u8>,
     digest: Md5,
-    chunks: Vec<ActionAt>,
-    positions: Span,
+    chunks: Vec<StoredAction>,
+    positions: PositionSpan,
 }
 
 /// Reads actions in the order of their positions.
-pub(crate) struct Reader<'s> {
-    content: Content,
-    state: State,
-    payloads: Recall<'s>,
-    open: Option<OpenFrame>,
+pub(crate) struct ContentReader<'s> {
+    content: LogContent,
+    state: ReplayedState,
+    value_reader: ValueReader<'s>,
+    open_frame: Option<OpenFrame>,
     /// There was a state in the log, but it is incomplete.
-    lost: bool,
+    has_lost_state: bool,
     /// Entries that are not from Aurora.
-    unknown: Vec<Span>,
+    foreign_spans: Vec<PositionSpan>,
 
     findings: Findings,
     /// Description of the current payload, if `is_describing`.
     class: Option<&'static str>,
     timestamp_ms: Option<i64>,
     note: String,
-    noting: bool,
+    is_describing: bool,
 }
 
 /// Reads the actions of a log again, in the order of positions, and passes a description of each to `each`.
 pub(crate) fn read<'a>(
-    actions: impl Iterator<Item = &'a ActionAt>,
-    source: &dyn Source,
-    mut each: Option<&mut dyn FnMut(Line)>,
-) -> (Content, HeldTasks, Findings) {
-    let mut reader = Reader::new(source);
-    reader.noting = each.is_some();
+    actions: impl Iterator<Item = &'a StoredAction>,
+    source: &dyn DirSource,
+    mut each: Option<&mut dyn FnMut(PositionInfo)>,
+) -> (LogContent, TaskIndex, Findings) {
+    let mut reader = ContentReader::new(source);
+    reader.is_describing = each.is_some();
     for stored in actions {
-        reader.take(stored, None);
+        reader.read_action(stored, None);
         if let Some(each) = &mut each {
-            each(reader.line(stored));
+            each(reader.describe_position(stored));
         }
     }
     reader.finish()
 }
 
-impl<'s> Reader<'s> {
+impl<'s> ContentReader<'s> {
     /// Starts without actions. Payloads that are needed again are read from `source`.
-    pub fn new(source: &'s dyn Source) -> Self {
+    pub fn new(source: &'s dyn DirSource) -> Self {
         Self {
-            content: Content::default(),
-            state: State::default(),
-            payloads: Recall::new(source),
-            open: None,
-            lost: false,
-            unknown: Vec::new(),
+            content: LogContent::default(),
+            state: ReplayedState::default(),
+            value_reader: ValueReader::new(source),
+            open_frame: None,
+            has_lost_state: false,
+            foreign_spans: Vec::new(),
 
             findings: Findings::default(),
             class: None,
             timestamp_ms: None,
             note: String::new(),
-            noting: false,
+            is_describing: false,
         }
     }
 
     /// Describes the action that was read last.
-    fn line(&mut self, stored: &ActionAt) -> Line {
+    fn describe_position(&mut self, stored: &StoredAction) -> PositionInfo {
         let action = &stored.action;
         let (kind, bytes) = match action.kind {
             Some(ActionKind::Nop { .. }) => (Some("NOP"), None),
@@ -210,7 +213,7 @@ impl<'s> Reader<'s> {
             Some(ActionKind::Truncate { .. }) => (Some("TRUNCATE"), None),
             None => (None, None),
         };
-        Line {
+        PositionInfo {
             position: action.position,
             promised: action.promised,
             performed: action.performed,
@@ -224,33 +227,34 @@ impl<'s> Reader<'s> {
     }
 
     /// Reads the next action. `value` is its value, if the caller has it.
-    pub fn take(&mut self, stored: &ActionAt, value: Option<&[u8]>) {
+    pub fn read_action(&mut self, stored: &StoredAction, value: Option<&[u8]>) {
         (self.class, self.timestamp_ms, self.note) = (None, None, String::new());
         match stored.action.kind {
-            Some(ActionKind::Append { .. }) => match value.and_then(|value| stored.bytes_in(value))
-            {
-                Some(bytes) => self.append(stored, bytes),
-                None => match stored.payload(&mut self.payloads) {
-                    Some(bytes) => self.append(stored, &bytes),
-                    None => self.unread(),
-                },
-            },
+            Some(ActionKind::Append { .. }) => {
+                match value.and_then(|value| stored.payload_in(value)) {
+                    Some(bytes) => self.read_append(stored, bytes),
+                    None => match stored.payload(&mut self.value_reader) {
+                        Some(bytes) => self.read_append(stored, &bytes),
+                        None => self.count_unread(),
+                    },
+                }
+            }
             Some(ActionKind::Truncate { to }) => {
                 self.content.native_skipped += 1;
-                self.note(|| format!("to {to}"));
+                self.add_note(|| format!("to {to}"));
             }
             Some(ActionKind::Nop { tombstone }) => {
                 self.content.native_skipped += 1;
                 if tombstone {
-                    self.note(|| "tombstone".to_owned());
+                    self.add_note(|| "tombstone".to_owned());
                 }
             }
             None => {}
         }
     }
 
-    fn note(&mut self, describe: impl FnOnce() -> String) {
-        if self.noting {
+    fn add_note(&mut self, describe: impl FnOnce() -> String) {
+        if self.is_describing {
             let text = describe();
             if !self.note.is_empty() && !text.is_empty() {
                 self.note.push_str("; ");
@@ -259,54 +263,56 @@ impl<'s> Reader<'s> {
         }
     }
 
-    fn unread(&mut self) {
+    fn count_unread(&mut self) {
         self.content.unread += 1;
-        self.abort();
-        self.note(|| "could not be read again".to_owned());
+        self.abort_frame();
+        self.add_note(|| "could not be read again".to_owned());
     }
 
-    fn append(&mut self, stored: &ActionAt, bytes: &[u8]) {
-        let positions = Span::at(stored.position());
+    fn read_append(&mut self, stored: &StoredAction, bytes: &[u8]) {
+        let positions = PositionSpan::single(stored.position());
         self.content.entries += 1;
         self.content.bytes += bytes.len() as u64;
         match classify(bytes) {
             EntryClass::FrameHeader { .. } | EntryClass::FrameChunk { .. } => {
                 match LogEntry::decode(bytes) {
-                    Ok(LogEntry::Frame(Frame::Header {
+                    Ok(LogEntry::Frame(LogFrame::Header {
                         chunk_count,
                         checksum,
                     })) => {
-                        self.header(positions, chunk_count, checksum);
+                        self.begin_frame(positions, chunk_count, checksum);
                     }
-                    Ok(LogEntry::Frame(Frame::Chunk(data))) => self.chunk(stored, &data),
-                    Ok(_) => self.refused(positions, &LogEntryError::WrongType("frame").into()),
-                    Err(error) => self.refused(positions, &error.into()),
+                    Ok(LogEntry::Frame(LogFrame::Chunk(data))) => self.add_chunk(stored, &data),
+                    Ok(_) => {
+                        self.report_bad_entry(positions, &LogEntryError::WrongType("frame").into())
+                    }
+                    Err(error) => self.report_bad_entry(positions, &error.into()),
                 }
             }
-            EntryClass::Transaction { .. } if self.transaction_in_brief(positions, bytes) => {}
+            EntryClass::Transaction { .. } if self.try_brief_transaction(positions, bytes) => {}
             class => {
-                self.abort();
+                self.abort_frame();
                 let decoded = decode(&mut &*bytes);
                 if class == EntryClass::Unknown && decoded.entry.is_err() {
-                    self.foreign(positions);
+                    self.count_foreign(positions);
                 } else {
-                    self.whole(positions, decoded);
+                    self.apply_entry(positions, decoded);
                 }
             }
         }
     }
 
-    fn header(&mut self, positions: Span, required: i32, checksum: Vec<u8>) {
-        self.abort();
+    fn begin_frame(&mut self, positions: PositionSpan, required: i32, checksum: Vec<u8>) {
+        self.abort_frame();
         self.class = Some("frame header");
-        self.note(|| format!("{required} chunks, md5 {}", text::digest::hex(&checksum)));
+        self.add_note(|| format!("{required} chunks, md5 {}", text::digest::hex(&checksum)));
         if required <= 0 {
             // A scheduler would join no chunks, and crash.
-            self.refused(positions, &LogEntryError::WrongType("chunk count").into());
+            self.report_bad_entry(positions, &LogEntryError::WrongType("chunk count").into());
             return;
         }
-        self.open = Some(OpenFrame {
-            required: required as usize,
+        self.open_frame = Some(OpenFrame {
+            chunk_count: required as usize,
             checksum,
             digest: Md5::new(),
             chunks: Vec::new(),
@@ -314,94 +320,104 @@ impl<'s> Reader<'s> {
         });
     }
 
-    fn chunk(&mut self, stored: &ActionAt, data: &[u8]) {
+    fn add_chunk(&mut self, stored: &StoredAction, data: &[u8]) {
         self.class = Some("frame chunk");
-        self.note(|| format!("{} bytes", data.len()));
+        self.add_note(|| format!("{} bytes", data.len()));
         let position = stored.position();
-        let Some(mut open) = self.open.take() else {
+        let Some(mut open) = self.open_frame.take() else {
             self.content.chunks_orphaned += 1;
-            self.lost = true;
+            self.has_lost_state = true;
             let text = "a chunk without a header; a scheduler ignores it";
-            let finding = Finding::warning("chunk-orphaned", text);
-            self.findings.push(finding.over(&[Span::at(position)]));
+            let finding = LogFinding::warning("chunk-orphaned", text);
+            self.findings
+                .push(finding.with_positions(&[PositionSpan::single(position)]));
             return;
         };
         open.digest.update(data);
         open.chunks.push(stored.clone());
         open.positions.last = position;
-        if open.chunks.len() < open.required {
-            self.open = Some(open);
+        if open.chunks.len() < open.chunk_count {
+            self.open_frame = Some(open);
             return;
         }
         if open.digest.finalize().as_slice() != open.checksum.as_slice() {
-            self.note(|| "frame complete, wrong MD5".to_owned());
-            self.refused(open.positions, &LogEntryError::Checksum.into());
+            self.add_note(|| "frame complete, wrong MD5".to_owned());
+            self.report_bad_entry(open.positions, &LogEntryError::Checksum.into());
             return;
         }
-        self.note(|| "frame complete, MD5 correct".to_owned());
-        let mut joined = Chunks::new(&mut self.payloads, &open.chunks);
+        self.add_note(|| "frame complete, MD5 correct".to_owned());
+        let mut joined = ChunkReader::new(&mut self.value_reader, &open.chunks);
         let decoded = decode(&mut joined);
-        if joined.unread {
+        if joined.has_failed {
             self.content.unread += 1;
             return;
         }
-        self.whole(open.positions, decoded);
+        self.apply_entry(open.positions, decoded);
     }
 
     /// Drops a frame that is still incomplete.
-    fn abort(&mut self) {
-        let Some(open) = self.open.take() else { return };
+    fn abort_frame(&mut self) {
+        let Some(open) = self.open_frame.take() else {
+            return;
+        };
         self.content.frames_aborted += 1;
-        self.lost = true;
-        let (count, required) = (open.chunks.len(), open.required);
-        self.note(|| format!("the previous frame is incomplete: {count} of {required} chunks"));
+        self.has_lost_state = true;
+        let (count, required) = (open.chunks.len(), open.chunk_count);
+        self.add_note(|| format!("the previous frame is incomplete: {count} of {required} chunks"));
         let text = format!(
             "a frame has only {count} of {required} chunks; a scheduler ignores it and continues"
         );
         self.findings
-            .push(Finding::warning("frame-aborted", text).over(&[open.positions]));
+            .push(LogFinding::warning("frame-aborted", text).with_positions(&[open.positions]));
     }
 
-    fn whole(&mut self, positions: Span, ReadEntry { entry, deflated }: ReadEntry) {
+    fn apply_entry(
+        &mut self,
+        positions: PositionSpan,
+        DecodeResult {
+            entry,
+            is_deflated: deflated,
+        }: DecodeResult,
+    ) {
         self.content.deflated += u64::from(deflated);
         let framed = positions.first != positions.last;
         if deflated && !framed {
             self.class = Some("deflated entry");
         }
         match entry {
-            Ok(Decoded::Noop) => {
+            Ok(EntryBody::Noop) => {
                 self.class.get_or_insert("noop");
                 self.content.noops += 1;
             }
-            Ok(Decoded::Transaction(transaction)) => {
+            Ok(EntryBody::Transaction(transaction)) => {
                 self.class.get_or_insert("transaction");
-                self.note(|| operations(&transaction));
+                self.add_note(|| describe_operations(&transaction));
                 let applied = self.state.apply(transaction);
-                self.transaction(positions, applied);
+                self.count_transaction(positions, applied);
             }
-            Ok(Decoded::Snapshot(snapshot)) => self.snapshot(positions, *snapshot),
-            Err(refusal) => return self.refused(positions, &refusal),
+            Ok(EntryBody::Snapshot(snapshot)) => self.apply_snapshot(positions, *snapshot),
+            Err(refusal) => return self.report_bad_entry(positions, &refusal),
         }
         self.content.whole_entries += 1;
     }
 
     /// Reads an entry that contains only a transaction, if no description is needed. Returns false for all
     /// other entries.
-    fn transaction_in_brief(&mut self, positions: Span, bytes: &[u8]) -> bool {
-        if self.noting {
+    fn try_brief_transaction(&mut self, positions: PositionSpan, bytes: &[u8]) -> bool {
+        if self.is_describing {
             return false;
         }
         let Some(operations) = brief_operations(bytes) else {
             return false;
         };
-        self.abort();
+        self.abort_frame();
         let applied = self.state.apply_briefs(operations);
-        self.transaction(positions, applied);
+        self.count_transaction(positions, applied);
         self.content.whole_entries += 1;
         true
     }
 
-    fn transaction(&mut self, positions: Span, applied: Result<(), BadOp>) {
+    fn count_transaction(&mut self, positions: PositionSpan, applied: Result<(), BadOp>) {
         self.content.transactions += 1;
         self.content.transactions_since_snapshot += 1;
         let (code, text) = match applied {
@@ -417,14 +433,14 @@ impl<'s> Reader<'s> {
                 ),
             ),
         };
-        self.state.partial = true;
+        self.state.is_partial = true;
         self.content.fatal_at.get_or_insert(positions.first);
         self.findings
-            .push(Finding::damage(code, text).over(&[positions]));
+            .push(LogFinding::damage(code, text).with_positions(&[positions]));
     }
 
-    fn snapshot(&mut self, positions: Span, snapshot: Snapshot) {
-        let walked = &snapshot.entry.walked;
+    fn apply_snapshot(&mut self, positions: PositionSpan, snapshot: DecodedSnapshot) {
+        let walked = &snapshot.entry.info;
         let form = if snapshot.entry.member == 6 {
             "deduplicated snapshot"
         } else {
@@ -432,7 +448,7 @@ impl<'s> Reader<'s> {
         };
         self.class.get_or_insert(form);
         let metadata = walked.metadata.as_ref();
-        let info = SnapshotAt {
+        let info = LogSnapshot {
             positions,
             timestamp_ms: walked.timestamp_ms,
             tasks: snapshot.state.tasks_read,
@@ -440,7 +456,7 @@ impl<'s> Reader<'s> {
             restored: metadata.is_some_and(aurora::types::SchedulerMetadata::is_restored),
         };
         self.timestamp_ms = info.timestamp_ms;
-        self.note(|| format!("{form} of {} bytes, {} tasks", info.bytes, info.tasks));
+        self.add_note(|| format!("{form} of {} bytes, {} tasks", info.bytes, info.tasks));
         self.state = snapshot.state;
         self.content.transactions_since_snapshot = 0;
         if self.content.snapshots.len() >= SNAPSHOTS_MAX {
@@ -450,18 +466,18 @@ impl<'s> Reader<'s> {
     }
 
     /// Records an entry that a scheduler cannot read, or that exceeds our limits.
-    fn refused(&mut self, positions: Span, refusal: &Refusal) {
+    fn report_bad_entry(&mut self, positions: PositionSpan, refusal: &EntryError) {
         let (code, message) = match refusal {
-            Refusal::Limit(what) => {
+            EntryError::Limit(what) => {
                 self.content.unread += 1;
-                self.state.partial = true;
+                self.state.is_partial = true;
                 let text =
                     format!("{what}; the rest of it was not read, and its content is unknown");
                 self.findings
-                    .push(Finding::warning("limit-entry", text).over(&[positions]));
+                    .push(LogFinding::warning("limit-entry", text).with_positions(&[positions]));
                 return;
             }
-            Refusal::Entry(LogEntryError::Checksum) => {
+            EntryError::Invalid(LogEntryError::Checksum) => {
                 self.content.md5_mismatches += 1;
                 (
                     "frame-md5",
@@ -470,7 +486,7 @@ impl<'s> Reader<'s> {
                         .to_owned(),
                 )
             }
-            Refusal::Entry(other) => {
+            EntryError::Invalid(other) => {
                 self.content.undecodable += 1;
                 (
                     "entry-undecodable",
@@ -478,32 +494,32 @@ impl<'s> Reader<'s> {
                 )
             }
         };
-        self.note(|| message.clone());
+        self.add_note(|| message.clone());
         self.content.fatal_at.get_or_insert(positions.first);
         self.findings
-            .push(Finding::damage(code, message).over(&[positions]));
+            .push(LogFinding::damage(code, message).with_positions(&[positions]));
     }
 
     /// Records bytes that are not an Aurora entry.
-    fn foreign(&mut self, positions: Span) {
+    fn count_foreign(&mut self, positions: PositionSpan) {
         self.class = Some("unknown");
         self.content.undecodable += 1;
 
-        if let Some(span) = self.unknown.last_mut()
+        if let Some(span) = self.foreign_spans.last_mut()
             && span.last.checked_add(1) == Some(positions.first)
         {
             span.last = positions.last;
-        } else if self.unknown.len() < MAX_SPANS {
-            self.unknown.push(positions);
+        } else if self.foreign_spans.len() < MAX_SPANS {
+            self.foreign_spans.push(positions);
         }
     }
 
     /// Returns the totals, the tasks of the resulting state, and the findings.
-    pub fn finish(mut self) -> (Content, HeldTasks, Findings) {
-        self.abort();
-        self.content.held = self.state.held();
+    pub fn finish(mut self) -> (LogContent, TaskIndex, Findings) {
+        self.abort_frame();
+        self.content.held = self.state.summary();
         let content = &mut self.content;
-        if let Some(&Span { first, .. }) = self.unknown.first() {
+        if let Some(&PositionSpan { first, .. }) = self.foreign_spans.first() {
             // Between Aurora's entries, foreign bytes are damage. If there is nothing else, the log belongs to
             // another program.
             let is_aurora_log =
@@ -512,43 +528,47 @@ impl<'s> Reader<'s> {
             let (severity, text) = if is_aurora_log {
                 content.fatal_at = Some(content.fatal_at.unwrap_or(first).min(first));
                 (
-                    Severity::Damage,
+                    FindingSeverity::Damage,
                     format!("{text}: every new leader crashes on the first one"),
                 )
             } else {
-                (Severity::Warning, text)
+                (FindingSeverity::Warning, text)
             };
-            self.findings
-                .push(Finding::new("entry-unknown", severity, text).over(&self.unknown));
+            self.findings.push(
+                LogFinding::new("entry-unknown", severity, text)
+                    .with_positions(&self.foreign_spans),
+            );
         }
         content.replay = if content.fatal_at.is_some() {
-            Replay::Fatal
+            ReplayOutcome::Fatal
         } else if !content.snapshots.is_empty() {
-            Replay::FromSnapshot
-        } else if self.lost {
-            Replay::EmptyByLoss
+            ReplayOutcome::FromSnapshot
+        } else if self.has_lost_state {
+            ReplayOutcome::EmptyByLoss
         } else if content.transactions > 0 {
-            Replay::TransactionsOnly
+            ReplayOutcome::TransactionsOnly
         } else if content.noops > 0 {
-            Replay::NoopsOnly
+            ReplayOutcome::NoopsOnly
         } else {
-            Replay::Blank
+            ReplayOutcome::Blank
         };
-        if content.replay == Replay::EmptyByLoss {
+        if content.replay == ReplayOutcome::EmptyByLoss {
             let text = "the only snapshot is incomplete: a scheduler starts as an empty cluster, and reports no error";
             self.findings
-                .push(Finding::damage("snapshot-incomplete", text));
+                .push(LogFinding::damage("snapshot-incomplete", text));
         }
-        (self.content, self.state.held_tasks(), self.findings)
+        (self.content, self.state.task_index(), self.findings)
     }
 }
 
 /// Lists the names of a transaction's operations, with their counts.
-fn operations(transaction: &Transaction) -> String {
+fn describe_operations(transaction: &Transaction) -> String {
     let mut counts: BTreeMap<String, u64> = BTreeMap::new();
     for op in transaction.operations() {
         let name = match op.map(|op| op.id()) {
-            Some(id) => Op::name_of(id).map_or_else(|| format!("operation {id}"), str::to_owned),
+            Some(id) => {
+                Op::name_for_id(id).map_or_else(|| format!("operation {id}"), str::to_owned)
+            }
             None => "unreadable".to_owned(),
         };
         *counts.entry(name).or_default() += 1;

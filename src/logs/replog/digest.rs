@@ -18,7 +18,7 @@ fn mix(a: u64, b: u64) -> u64 {
     product as u64 ^ (product >> 64) as u64
 }
 
-fn word(bytes: &[u8]) -> u64 {
+fn padded_word(bytes: &[u8]) -> u64 {
     let mut word = [0; 8];
     for (to, from) in word.iter_mut().zip(bytes) {
         *to = *from;
@@ -46,7 +46,7 @@ pub(crate) fn digest(bytes: &[u8]) -> u64 {
         .iter()
         .fold(0, |sum: u64, lane| sum.rotate_left(23) ^ lane);
     for piece in rest.chunks(8) {
-        state = mix(state ^ word(piece), c);
+        state = mix(state ^ padded_word(piece), c);
     }
     mix(state ^ bytes.len() as u64, d)
 }

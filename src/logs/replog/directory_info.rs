@@ -6,12 +6,13 @@
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::finding::{Finding, Severity};
+use super::finding::{FindingSeverity, LogFinding};
 
 /// Type of a directory entry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
-pub enum FileSort {
+#[schemars(rename = "FileSort")]
+pub enum DirEntryKind {
     /// A regular file.
     File,
     /// A directory.
@@ -28,14 +29,15 @@ pub enum FileSort {
 
 /// Facts about one directory entry.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
-pub struct FileFacts {
+#[schemars(rename = "FileFacts")]
+pub struct DirEntryInfo {
     /// Its name; `.` is the directory itself.
     pub name: String,
     /// Its type.
-    pub sort: FileSort,
+    pub sort: DirEntryKind,
     /// Target type of a link; the other facts are then those of the target. Absent for other types, and for a
     /// link without a target.
-    pub leads_to: Option<FileSort>,
+    pub leads_to: Option<DirEntryKind>,
     /// Length in bytes.
     pub len: u64,
     /// Bytes on disk; less than `len` for a sparse file.
@@ -52,10 +54,10 @@ pub struct FileFacts {
     pub modified_ms: i64,
 }
 
-impl FileFacts {
+impl DirEntryInfo {
     /// Returns whether a replica reads it as a file. Links count.
-    fn readable(&self) -> bool {
-        self.leads_to.unwrap_or(self.sort) == FileSort::File
+    fn is_file(&self) -> bool {
+        self.leads_to.unwrap_or(self.sort) == DirEntryKind::File
     }
 }
 
@@ -70,7 +72,7 @@ pub struct Account {
 impl Account {
     /// Returns whether the user has all of these permission bits. The system uses only the first matching class:
     /// owner, group or others.
-    fn has(&self, bits: u32, file: &FileFacts) -> bool {
+    fn has_permission(&self, bits: u32, file: &DirEntryInfo) -> bool {
         let allowed = if file.uid == self.uid {
             file.mode >> 6
         } else if self.groups.contains(&file.gid) {
@@ -85,7 +87,8 @@ impl Account {
 /// Whether a replica has the directory open.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "snake_case", tag = "state")]
-pub enum Lock {
+#[schemars(rename = "Lock")]
+pub enum LockStatus {
     /// A process holds the lock: a replica is using this directory.
     Held {
         /// Its process id, if visible.
@@ -109,17 +112,18 @@ pub enum Lock {
 
 /// Surroundings of one directory.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, JsonSchema)]
-pub struct Surroundings {
+#[schemars(rename = "Surroundings")]
+pub struct DirectoryInfo {
     /// The directory.
     pub path: String,
     /// Why it could not be read.
     pub problem: Option<String>,
     /// Facts about the directory itself; absent if it does not exist.
-    pub directory: Option<FileFacts>,
+    pub directory: Option<DirEntryInfo>,
     /// Facts about its entries, by name.
-    pub files: Vec<FileFacts>,
+    pub files: Vec<DirEntryInfo>,
     /// The owner of the lock.
-    pub lock: Lock,
+    pub lock: LockStatus,
     /// The user that the scheduler runs as, if given.
     pub expected_user: Option<String>,
     /// Bytes in all files.
@@ -131,18 +135,18 @@ pub struct Surroundings {
     /// The file that was written last, and when, in milliseconds since the epoch.
     pub newest_write: Option<(String, i64)>,
     /// Notable facts.
-    pub findings: Vec<Finding>,
+    pub findings: Vec<LogFinding>,
 }
 
 /// Below this, a replica will soon fail to write: space for a few tables and write-ahead logs.
-const ROOM_BYTES: u64 = 64 << 20;
+const FREE_BYTES_MIN: u64 = 64 << 20;
 
 /// Above this size, a file is sparse or damaged: a replica's files have a few megabytes.
-const STRANGE_BYTES: u64 = 1 << 30;
+const FILE_BYTES_MAX: u64 = 1 << 30;
 
-impl Surroundings {
+impl DirectoryInfo {
     /// Calculates totals and findings. `account` is the expected user, if it exists on the machine.
-    pub fn judge(&mut self, account: Option<&Account>) {
+    pub fn check(&mut self, account: Option<&Account>) {
         self.size_bytes = self
             .files
             .iter()
@@ -150,55 +154,55 @@ impl Surroundings {
         let newest = self
             .files
             .iter()
-            .filter(|file| file.readable() && file.name != "LOCK")
+            .filter(|file| file.is_file() && file.name != "LOCK")
             .max_by_key(|file| file.modified_ms);
         self.newest_write = newest.map(|file| (file.name.clone(), file.modified_ms));
         if let Some(problem) = &self.problem {
             let text = format!("{}: {problem}", self.path);
             self.findings
-                .push(Finding::warning("directory-problem", text));
+                .push(LogFinding::warning("directory-problem", text));
         }
-        self.judge_lock();
-        self.judge_room();
-        self.judge_owners(account);
+        self.check_lock();
+        self.check_disk();
+        self.check_owners(account);
         for file in &self.files {
-            if !file.readable() {
+            if !file.is_file() {
                 let target = match (file.sort, file.leads_to) {
-                    (FileSort::Link, Some(sort)) => format!(" to a {}", sort.word()),
-                    (FileSort::Link, None) => " that points nowhere".to_owned(),
+                    (DirEntryKind::Link, Some(sort)) => format!(" to a {}", sort.name()),
+                    (DirEntryKind::Link, None) => " that points nowhere".to_owned(),
                     _ => String::new(),
                 };
-                let sort = file.sort.word();
+                let sort = file.sort.name();
                 let text = format!(
                     "{} is not a regular file but a {sort}{target}; it was not read",
                     file.name
                 );
                 self.findings
-                    .push(Finding::warning("file-sort", text).in_file(&file.name));
+                    .push(LogFinding::warning("file-sort", text).in_file(&file.name));
                 continue;
             }
-            if file.sort == FileSort::Link {
+            if file.sort == DirEntryKind::Link {
                 let text = format!(
                     "{} is a symbolic link; its target is read, as a replica does",
                     file.name
                 );
                 self.findings
-                    .push(Finding::info("file-link", text).in_file(&file.name));
+                    .push(LogFinding::info("file-link", text).in_file(&file.name));
             }
-            if file.len > STRANGE_BYTES {
+            if file.len > FILE_BYTES_MAX {
                 let text = format!(
                     "{} has {} bytes and takes {} on disk: a replica never writes such a long file",
                     file.name, file.len, file.disk_bytes
                 );
                 self.findings
-                    .push(Finding::warning("file-strange-length", text).in_file(&file.name));
+                    .push(LogFinding::warning("file-strange-length", text).in_file(&file.name));
             }
         }
     }
 
-    fn judge_lock(&mut self) {
+    fn check_lock(&mut self) {
         let finding = match &self.lock {
-            Lock::Held { pid, program } => {
+            LockStatus::Held { pid, program } => {
                 let holder = match (pid, program) {
                     (Some(pid), Some(program)) => format!("process {pid} ({program})"),
                     (Some(pid), None) => format!("process {pid}"),
@@ -208,9 +212,9 @@ impl Surroundings {
                     "{holder} holds the lock: a replica is using this directory, and its files may change while you \
                      read this"
                 );
-                Finding::info("lock-held", text)
+                LogFinding::info("lock-held", text)
             }
-            Lock::Unknown { why } => Finding::info(
+            LockStatus::Unknown { why } => LogFinding::info(
                 "lock-unknown",
                 format!("it is unknown whether the lock is held: {why}"),
             ),
@@ -219,56 +223,58 @@ impl Surroundings {
         self.findings.push(finding.in_file("LOCK"));
     }
 
-    fn judge_room(&mut self) {
+    fn check_disk(&mut self) {
         if self.read_only_fs {
             let text = format!(
                 "the file system is read-only: a replica fails with `IO error: {}/LOCK: Read-only file system`",
                 self.path
             );
-            self.findings.push(Finding::damage("read-only-fs", text));
+            self.findings.push(LogFinding::damage("read-only-fs", text));
         }
-        if let Some(free) = self.free_bytes.filter(|free| *free < ROOM_BYTES) {
+        if let Some(free) = self.free_bytes.filter(|free| *free < FREE_BYTES_MIN) {
             let text = format!(
                 "only {free} bytes are free on this file system: writes fail with `No space left on device`"
             );
-            self.findings.push(Finding::damage("disk-full", text));
+            self.findings.push(LogFinding::damage("disk-full", text));
         }
     }
 
     /// Checks permissions: unless it runs as root, a replica must be able to write and enter the directory, and
     /// to read and write every file.
-    fn judge_owners(&mut self, expected: Option<&Account>) {
+    fn check_owners(&mut self, expected: Option<&Account>) {
         let Some(user) = &self.expected_user else {
             return;
         };
         let Some(account) = expected else {
             let text = format!("the user {user} does not exist on this machine");
-            self.findings.push(Finding::warning("user-unknown", text));
+            self.findings
+                .push(LogFinding::warning("user-unknown", text));
             return;
         };
         if let Some(directory) = &self.directory
-            && !account.has(0o3, directory)
+            && !account.has_permission(0o3, directory)
         {
             let text = format!(
                 "the directory belongs to {} with mode {:o}: {user} may fail with `IO error: {}/LOCK: Permission denied`",
                 directory.owner, directory.mode, self.path
             );
-            self.findings.push(Finding::damage("owner-directory", text));
+            self.findings
+                .push(LogFinding::damage("owner-directory", text));
         }
-        let (usable, unusable): (Vec<&FileFacts>, Vec<&FileFacts>) = self
+        let (usable, unusable): (Vec<&DirEntryInfo>, Vec<&DirEntryInfo>) = self
             .files
             .iter()
-            .filter(|file| file.readable() && !is_text(&file.name))
-            .partition(|file| account.has(0o6, file));
-        let foreign: Vec<&FileFacts> = usable
+            .filter(|file| file.is_file() && !is_text_log(&file.name))
+            .partition(|file| account.has_permission(0o6, file));
+        let foreign: Vec<&DirEntryInfo> = usable
             .into_iter()
             .filter(|file| file.uid != account.uid)
             .collect();
         let cannot = "cannot be read and written by";
         let belong = "belong to another user than";
         for (files, code, severity, what) in [
-            (unusable, "owner-files", Severity::Damage, cannot),
-            (foreign, "owner-other", Severity::Warning, belong),
+            (unusable, "owner-files", FindingSeverity::Damage, cannot),
+            (foreign, "owner-other", FindingSeverity::Warning, belong),
         ] {
             let Some(first) = files.first() else { continue };
             let text = format!(
@@ -279,18 +285,18 @@ impl Surroundings {
                 first.mode
             );
             self.findings
-                .push(Finding::new(code, severity, text).in_file(&first.name));
+                .push(LogFinding::new(code, severity, text).in_file(&first.name));
         }
     }
 }
 
 /// Returns whether this is LevelDB's text log, which a replica does not need.
-fn is_text(name: &str) -> bool {
+fn is_text_log(name: &str) -> bool {
     matches!(name, "LOG" | "LOG.old")
 }
 
-impl FileSort {
-    fn word(self) -> &'static str {
+impl DirEntryKind {
+    fn name(self) -> &'static str {
         match self {
             Self::File => "file",
             Self::Directory => "directory",

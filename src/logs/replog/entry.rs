@@ -7,67 +7,67 @@ use std::io::{self, BufRead as _, Read};
 
 use flate2::read::ZlibDecoder;
 
-use super::leveldb::Recall;
-use super::loader::ActionAt;
-use super::scheduler_state::State;
-use aurora::log_entry::{Frame, INFLATED_BYTES_MAX, LogEntry, LogEntryError, Transaction};
-use aurora::snapshot::{WalkError, WalkedEntry, walk_entry_from};
+use super::leveldb::ValueReader;
+use super::loader::StoredAction;
+use super::scheduler_state::ReplayedState;
+use aurora::log_entry::{INFLATED_BYTES_MAX, LogEntry, LogEntryError, LogFrame, Transaction};
+use aurora::snapshot::{SnapshotEntryInfo, WalkError, walk_entry_from};
 
 /// Maximum size of an entry that is decoded as a whole: a transaction. Aurora splits entries of more than 512
 /// KB.
-const WHOLE_BYTES_MAX: u64 = 64 << 20;
+const BUFFERED_BYTES_MAX: u64 = 64 << 20;
 
 /// The contents of an entry.
-pub(super) enum Decoded {
+pub(super) enum EntryBody {
     Noop,
     Transaction(Transaction),
-    Snapshot(Box<Snapshot>),
+    Snapshot(Box<DecodedSnapshot>),
 }
 
 /// A snapshot entry, and the scheduler state that it contains.
-pub(super) struct Snapshot {
-    pub entry: WalkedEntry,
+pub(super) struct DecodedSnapshot {
+    pub entry: SnapshotEntryInfo,
 
-    pub state: State,
+    pub state: ReplayedState,
 }
 
 /// Why an entry is not used.
-pub(super) enum Refusal {
+pub(super) enum EntryError {
     /// A scheduler rejects it too.
-    Entry(LogEntryError),
+    Invalid(LogEntryError),
     /// It exceeds our limits.
     Limit(String),
 }
 
-impl From<LogEntryError> for Refusal {
+impl From<LogEntryError> for EntryError {
     fn from(error: LogEntryError) -> Self {
-        Self::Entry(error)
+        Self::Invalid(error)
     }
 }
 
 /// An entry, and whether it was deflated.
-pub(super) struct ReadEntry {
-    pub entry: Result<Decoded, Refusal>,
-    pub deflated: bool,
+pub(super) struct DecodeResult {
+    pub entry: Result<EntryBody, EntryError>,
+    pub is_deflated: bool,
 }
 
 /// The first bytes of a deflated entry, before its length.
-const DEFLATED: [u8; 3] = [0x0b, 0, 5];
+const DEFLATED_PREFIX: [u8; 3] = [0x0b, 0, 5];
 /// The first bytes of a snapshot and of a deduplicated snapshot.
-const STATES: [[u8; 3]; 2] = [[0x0c, 0, 1], [0x0c, 0, 6]];
+const SNAPSHOT_PREFIXES: [[u8; 3]; 2] = [[0x0c, 0, 1], [0x0c, 0, 6]];
 
 /// Decodes one entry from a stream.
-pub(super) fn decode(reader: &mut dyn Read) -> ReadEntry {
+pub(super) fn decode(reader: &mut dyn Read) -> DecodeResult {
     let mut head = [0; 3];
     let head = fill(reader, &mut head);
-    let is_deflated = head == DEFLATED;
-    ReadEntry {
+    let is_deflated = head == DEFLATED_PREFIX;
+    DecodeResult {
         entry: if is_deflated {
-            deflated(reader)
+            decode_deflated(reader)
         } else {
-            plain(head, reader, false)
+            decode_plain(head, reader, false)
         },
-        deflated: is_deflated,
+        is_deflated,
     }
 }
 
@@ -83,55 +83,61 @@ fn fill<'b>(reader: &mut dyn Read, buffer: &'b mut [u8]) -> &'b [u8] {
     buffer.split_at(filled).0
 }
 
-fn deflated(reader: &mut dyn Read) -> Result<Decoded, Refusal> {
+fn decode_deflated(reader: &mut dyn Read) -> Result<EntryBody, EntryError> {
     let mut len = [0; 4];
     if fill(reader, &mut len).len() < 4 {
-        return Err(incomplete());
+        return Err(incomplete_error());
     }
     let len = u64::try_from(i32::from_be_bytes(len))
         .map_err(|_| LogEntryError::WrongType("compressed data"))?;
     let mut data = (&mut *reader).take(len);
-    let mut inflating = Limited {
-        read: ZlibDecoder::new(&mut data),
-        left: INFLATED_BYTES_MAX,
-        over: false,
+    let mut inflating = LimitedReader {
+        inner: ZlibDecoder::new(&mut data),
+        remaining: INFLATED_BYTES_MAX,
+        is_exceeded: false,
     };
-    let decoded = plain(fill(&mut inflating, &mut [0; 3]), &mut inflating, true);
-    if inflating.over {
-        return Err(Refusal::Limit(LogEntryError::InflatedTooLarge.to_string()));
+    let decoded = decode_plain(fill(&mut inflating, &mut [0; 3]), &mut inflating, true);
+    if inflating.is_exceeded {
+        return Err(EntryError::Limit(
+            LogEntryError::InflatedTooLarge.to_string(),
+        ));
     }
     let decoded = decoded?;
     // All of the data and the closing byte must be there, because a scheduler decodes the outer entry first.
-    io::copy(&mut data, &mut io::sink()).map_err(|_| incomplete())?;
+    io::copy(&mut data, &mut io::sink()).map_err(|_| incomplete_error())?;
     if data.limit() > 0 || fill(reader, &mut [0xff]) != [0] {
-        return Err(incomplete());
+        return Err(incomplete_error());
     }
     Ok(decoded)
 }
 
-fn incomplete() -> Refusal {
+fn incomplete_error() -> EntryError {
     LogEntryError::Inflate("the entry is incomplete".to_owned()).into()
 }
 
-fn plain(head: &[u8], reader: &mut dyn Read, inflated: bool) -> Result<Decoded, Refusal> {
+fn decode_plain(
+    head: &[u8],
+    reader: &mut dyn Read,
+    inflated: bool,
+) -> Result<EntryBody, EntryError> {
     let mut stream = head.chain(reader);
-    if STATES.iter().any(|state| state == head) {
-        return state(&mut stream);
+    if SNAPSHOT_PREFIXES.iter().any(|state| state == head) {
+        return decode_snapshot(&mut stream);
     }
     let mut bytes = Vec::new();
 
     stream
-        .take(WHOLE_BYTES_MAX + 1)
+        .take(BUFFERED_BYTES_MAX + 1)
         .read_to_end(&mut bytes)
         .map_err(|error| LogEntryError::Inflate(error.to_string()))?;
-    if bytes.len() as u64 > WHOLE_BYTES_MAX {
-        return Err(Refusal::Limit(format!(
-            "an entry that is not a snapshot has more than {WHOLE_BYTES_MAX} bytes"
+    if bytes.len() as u64 > BUFFERED_BYTES_MAX {
+        return Err(EntryError::Limit(format!(
+            "an entry that is not a snapshot has more than {BUFFERED_BYTES_MAX} bytes"
         )));
     }
     match LogEntry::decode(&bytes)? {
-        LogEntry::Noop => Ok(Decoded::Noop),
-        LogEntry::Transaction(transaction) => Ok(Decoded::Transaction(transaction)),
+        LogEntry::Noop => Ok(EntryBody::Noop),
+        LogEntry::Transaction(transaction) => Ok(EntryBody::Transaction(transaction)),
         LogEntry::Deflated(_) if inflated => Err(LogEntryError::NestedDeflate.into()),
         LogEntry::Frame(_) => Err(LogEntryError::WrongType("frame").into()),
         // The others begin with bytes that were checked above.
@@ -139,86 +145,89 @@ fn plain(head: &[u8], reader: &mut dyn Read, inflated: bool) -> Result<Decoded, 
     }
 }
 
-fn state(reader: &mut dyn Read) -> Result<Decoded, Refusal> {
-    let mut state = State::default();
+fn decode_snapshot(reader: &mut dyn Read) -> Result<EntryBody, EntryError> {
+    let mut state = ReplayedState::default();
     let entry = walk_entry_from(reader, &mut state);
-    match &entry.walked.error {
+    match &entry.info.error {
         None => {}
         Some(WalkError::Bytes(error)) => return Err(LogEntryError::Encoding(error.clone()).into()),
         Some(WalkError::Read { message, .. }) => {
             return Err(LogEntryError::Inflate(message.clone()).into());
         }
-        Some(limit) => return Err(Refusal::Limit(limit.to_string())),
+        Some(limit) => return Err(EntryError::Limit(limit.to_string())),
     }
     if let Some(id) = entry.missing_config() {
         return Err(LogEntryError::NoSuchConfig(id).into());
     }
     // Releases 0.13 to 0.18 store part of the state as SQL statements, which only a scheduler can run.
-    state.partial |= entry.walked.db_statements > 0;
+    state.is_partial |= entry.info.db_statements > 0;
     state.framework_id = entry
-        .walked
+        .info
         .metadata
         .as_ref()
         .and_then(|metadata| metadata.framework_id.clone());
-    Ok(Decoded::Snapshot(Box::new(Snapshot { entry, state })))
+    Ok(EntryBody::Snapshot(Box::new(DecodedSnapshot {
+        entry,
+        state,
+    })))
 }
 
 /// Stops after a number of bytes, and remembers that it did.
-struct Limited<R> {
-    read: R,
-    left: u64,
-    over: bool,
+struct LimitedReader<R> {
+    inner: R,
+    remaining: u64,
+    is_exceeded: bool,
 }
 
-impl<R: Read> Read for Limited<R> {
+impl<R: Read> Read for LimitedReader<R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        let space = usize::try_from(self.left)
+        let space = usize::try_from(self.remaining)
             .unwrap_or(usize::MAX)
             .min(buffer.len());
         if space == 0 && !buffer.is_empty() {
-            self.over = self.over || self.read.read(&mut [0])? > 0;
+            self.is_exceeded = self.is_exceeded || self.inner.read(&mut [0])? > 0;
             return Ok(0);
         }
         let count = self
-            .read
+            .inner
             .read(buffer.get_mut(..space).unwrap_or_default())?;
-        self.left -= count as u64;
+        self.remaining -= count as u64;
         Ok(count)
     }
 }
 
 /// The data of a frame's chunks, one chunk at a time.
-pub(super) struct Chunks<'a, 's> {
-    payloads: &'a mut Recall<'s>,
-    rest: std::slice::Iter<'a, ActionAt>,
+pub(super) struct ChunkReader<'a, 's> {
+    value_reader: &'a mut ValueReader<'s>,
+    rest: std::slice::Iter<'a, StoredAction>,
     data: io::Cursor<Vec<u8>>,
     /// A chunk could not be read again.
-    pub unread: bool,
+    pub has_failed: bool,
 }
 
-impl<'a, 's> Chunks<'a, 's> {
-    pub fn new(payloads: &'a mut Recall<'s>, chunks: &'a [ActionAt]) -> Self {
+impl<'a, 's> ChunkReader<'a, 's> {
+    pub fn new(payloads: &'a mut ValueReader<'s>, chunks: &'a [StoredAction]) -> Self {
         Self {
-            payloads,
+            value_reader: payloads,
             rest: chunks.iter(),
             data: io::Cursor::default(),
-            unread: false,
+            has_failed: false,
         }
     }
 }
 
-impl Read for Chunks<'_, '_> {
+impl Read for ChunkReader<'_, '_> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         while self.data.fill_buf()?.is_empty() {
             let Some(stored) = self.rest.next() else {
                 return Ok(0);
             };
-            let Some(Ok(LogEntry::Frame(Frame::Chunk(data)))) = stored
-                .payload(self.payloads)
+            let Some(Ok(LogEntry::Frame(LogFrame::Chunk(data)))) = stored
+                .payload(self.value_reader)
                 .as_deref()
                 .map(LogEntry::decode)
             else {
-                self.unread = true;
+                self.has_failed = true;
                 return Ok(0);
             };
             self.data = io::Cursor::new(data);

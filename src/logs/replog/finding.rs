@@ -3,14 +3,15 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::positions::{Span, describe};
+use super::positions::{PositionSpan, describe_spans};
 
 /// How serious a finding is.
 #[derive(
     Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
 )]
 #[serde(rename_all = "snake_case")]
-pub enum Severity {
+#[schemars(rename = "Severity")]
+pub enum FindingSeverity {
     /// Normal, but worth knowing.
     Info,
     /// Not damage itself, but unusual, or it can lead to damage.
@@ -21,17 +22,18 @@ pub enum Severity {
 
 /// One finding. The serialized form is a contract: `code` is stable, `message` is for people.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct Finding {
+#[schemars(rename = "Finding")]
+pub struct LogFinding {
     /// Stable code: lower case, words joined with dashes.
     pub code: String,
     /// Severity.
-    pub severity: Severity,
+    pub severity: FindingSeverity,
     /// File name in the directory, if the finding is about one file.
     pub file: Option<String>,
     /// Byte offset in that file, if known.
     pub offset: Option<u64>,
     /// Affected positions; at most [`MAX_SPANS`] spans.
-    pub positions: Vec<Span>,
+    pub positions: Vec<PositionSpan>,
     /// One sentence.
     pub message: String,
 }
@@ -40,17 +42,17 @@ pub struct Finding {
 pub const MAX_SPANS: usize = 64;
 
 /// Keeps the first [`MAX_SPANS`] spans.
-pub(crate) fn listed(mut spans: Vec<Span>) -> Vec<Span> {
+pub(crate) fn limit_spans(mut spans: Vec<PositionSpan>) -> Vec<PositionSpan> {
     spans.truncate(MAX_SPANS);
     spans
 }
 
 /// Maximum number of findings per directory: enough for a badly damaged table.
-pub const MAX_FINDINGS: usize = 1000;
+pub const FINDINGS_MAX: usize = 1000;
 
-impl Finding {
+impl LogFinding {
     /// Creates a finding without a place.
-    pub fn new(code: &str, severity: Severity, message: impl Into<String>) -> Self {
+    pub fn new(code: &str, severity: FindingSeverity, message: impl Into<String>) -> Self {
         Self {
             code: code.to_owned(),
             severity,
@@ -62,19 +64,19 @@ impl Finding {
     }
 
     pub(crate) fn damage(code: &str, message: impl Into<String>) -> Self {
-        Self::new(code, Severity::Damage, message)
+        Self::new(code, FindingSeverity::Damage, message)
     }
 
     pub(crate) fn warning(code: &str, message: impl Into<String>) -> Self {
-        Self::new(code, Severity::Warning, message)
+        Self::new(code, FindingSeverity::Warning, message)
     }
 
     pub(crate) fn info(code: &str, message: impl Into<String>) -> Self {
-        Self::new(code, Severity::Info, message)
+        Self::new(code, FindingSeverity::Info, message)
     }
 
     pub fn is_damage(&self) -> bool {
-        self.severity == Severity::Damage
+        self.severity == FindingSeverity::Damage
     }
 
     /// Sorts findings, the most serious first.
@@ -91,21 +93,21 @@ impl Finding {
 
     /// Adds the byte offset.
     #[must_use]
-    pub fn at(mut self, offset: u64) -> Self {
+    pub fn at_offset(mut self, offset: u64) -> Self {
         self.offset = Some(offset);
         self
     }
 
     /// Returns code, place and sentence in one line. Adds the positions if the sentence does not contain them.
-    pub fn in_words(&self) -> String {
+    pub fn describe(&self) -> String {
         let place = match (&self.file, self.offset) {
             (Some(file), Some(offset)) => format!(" in {file} at {offset}"),
             (Some(file), None) => format!(" in {file}"),
             (None, _) => String::new(),
         };
-        let spans = describe(&self.positions);
+        let spans = describe_spans(&self.positions);
         let positions = match self.positions.as_slice() {
-            all if all.is_empty() || self.names(&spans) => String::new(),
+            all if all.is_empty() || self.mentions(&spans) => String::new(),
             [only] if only.first == only.last => format!(" (position {spans})"),
             _ => format!(" (positions {spans})"),
         };
@@ -113,7 +115,7 @@ impl Finding {
     }
 
     /// Returns whether the sentence contains these spans as separate words.
-    fn names(&self, spans: &str) -> bool {
+    fn mentions(&self, spans: &str) -> bool {
         self.message.match_indices(spans).any(|(start, matched)| {
             let (before, _) = self.message.split_at(start);
             let (_, after) = self.message.split_at(start + matched.len());
@@ -126,7 +128,7 @@ impl Finding {
 
     /// Adds the affected positions.
     #[must_use]
-    pub fn over(mut self, spans: &[Span]) -> Self {
+    pub fn with_positions(mut self, spans: &[PositionSpan]) -> Self {
         self.positions = spans.iter().copied().take(MAX_SPANS).collect();
         self
     }
@@ -135,13 +137,13 @@ impl Finding {
 /// A list of at most [`FINDINGS_MAX`] findings.
 #[derive(Default)]
 pub(crate) struct Findings {
-    list: Vec<Finding>,
+    list: Vec<LogFinding>,
     dropped: u64,
 }
 
 impl Findings {
-    pub fn push(&mut self, finding: Finding) {
-        if self.list.len() >= MAX_FINDINGS {
+    pub fn push(&mut self, finding: LogFinding) {
+        if self.list.len() >= FINDINGS_MAX {
             self.dropped += 1;
             // Damage replaces a less serious finding if the list is full.
             let less_serious = self.list.iter().rposition(|other| !other.is_damage());
@@ -155,7 +157,7 @@ impl Findings {
 
     /// Adds the hidden positions to findings about files that list the other files: damage there can hide
     /// anything.
-    pub fn directory_costs(&mut self, hidden: &[Span]) {
+    pub fn add_hidden_positions(&mut self, hidden: &[PositionSpan]) {
         for finding in &mut self.list {
             let file = finding.file.as_deref().unwrap_or_default();
             if finding.is_damage()
@@ -175,14 +177,14 @@ impl Findings {
     }
 
     /// Returns all findings, the most serious first.
-    pub fn finish(mut self) -> Vec<Finding> {
+    pub fn finish(mut self) -> Vec<LogFinding> {
         if self.dropped > 0 {
-            self.list.push(Finding::warning(
+            self.list.push(LogFinding::warning(
                 "limit-findings",
                 format!("{} more findings are not listed", self.dropped),
             ));
         }
-        Finding::sort(&mut self.list);
+        LogFinding::sort(&mut self.list);
         self.list
     }
 }
@@ -193,14 +195,14 @@ mod tests {
 
     #[test]
     fn positions_are_said_once() {
-        let found = |message: &str, spans: &[Span]| {
-            Finding::new("c", Severity::Damage, message)
+        let found = |message: &str, spans: &[PositionSpan]| {
+            LogFinding::new("c", FindingSeverity::Damage, message)
                 .in_file("f")
-                .at(7)
-                .over(spans)
-                .in_words()
+                .at_offset(7)
+                .with_positions(spans)
+                .describe()
         };
-        let span = |first, last| Span { first, last };
+        let span = |first, last| PositionSpan { first, last };
         for (message, spans, expected) in [
             ("is bad", vec![], "c in f at 7: is bad"),
             (

@@ -8,7 +8,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::inspect::{NOT_A_LOG, Summary};
+use super::inspect::{NOT_A_LOG, ReplicaSummary};
 
 /// Distance between the highest known end and the new log: a leader may have written more since it was read. An
 /// old replica that becomes leader fills the gap position by position.
@@ -19,11 +19,11 @@ const MARGIN_UNREAD: u64 = 1_000_000;
 const BEGIN_MAX: u64 = 2_000_000_000;
 /// Promised proposals per position before the beginning. Every attempt to become leader uses one, even if it
 /// fails, and a replica with a higher promise than the new ones would reject their leader.
-const PROMISES: u64 = 1_000;
+const PROMISES_PER_POSITION: u64 = 1_000;
 
 /// First position of a log that begins after older ones.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
-pub struct Begin(u64);
+pub struct FirstPosition(u64);
 
 /// The position is outside the possible range.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
@@ -31,15 +31,15 @@ pub struct Begin(u64);
     "a log cannot begin at position {0}: the limit is 1 to {BEGIN_MAX}, since Mesos up to 1.11 counts no further \
      than 2147483647"
 )]
-pub struct BeginError(u64);
+pub struct FirstPositionError(u64);
 
-impl Begin {
+impl FirstPosition {
     /// Checks that a log can begin at this position.
-    pub fn at(position: u64) -> Result<Self, BeginError> {
+    pub fn new(position: u64) -> Result<Self, FirstPositionError> {
         if (1..=BEGIN_MAX).contains(&position) {
             Ok(Self(position))
         } else {
-            Err(BeginError(position))
+            Err(FirstPositionError(position))
         }
     }
 
@@ -50,7 +50,7 @@ impl Begin {
     /// Returns the promise of new replicas: higher than any old one. It depends only on the position, so it is
     /// the same on every host.
     pub fn promised(self) -> u64 {
-        self.0.saturating_mul(PROMISES)
+        self.0.saturating_mul(PROMISES_PER_POSITION)
     }
 }
 
@@ -67,15 +67,17 @@ pub struct OldEnds {
 
 impl OldEnds {
     /// Collects the ends of these replicas, by name. `None` stands for a replica that could not be read.
-    pub fn of<'a>(replicas: impl IntoIterator<Item = (&'a str, Option<&'a Summary>)>) -> Self {
+    pub fn from_replicas<'a>(
+        replicas: impl IntoIterator<Item = (&'a str, Option<&'a ReplicaSummary>)>,
+    ) -> Self {
         let mut ends = Self::default();
         for (name, summary) in replicas {
-            let Some(summary) = summary.filter(|summary| is_known(summary)) else {
+            let Some(summary) = summary.filter(|summary| has_reliable_end(summary)) else {
                 ends.unread.push(name.to_owned());
                 continue;
             };
             let (view, salvage) = (&summary.mesos_view, &summary.salvage);
-            ends.highest = ends.highest.max(last(summary));
+            ends.highest = ends.highest.max(last_position(summary));
             ends.promised = ends
                 .promised
                 .max(view.promised.unwrap_or(0))
@@ -85,17 +87,17 @@ impl OldEnds {
     }
 
     /// Returns whether a log that begins at `begin` is ahead of all replicas that were read.
-    pub fn is_behind(&self, begin: Begin) -> bool {
+    pub fn is_behind(&self, begin: FirstPosition) -> bool {
         self.highest.is_none_or(|end| end < begin.position()) && self.promised < begin.promised()
     }
 
     /// Returns where a new log must begin to be ahead of all replicas.
-    pub fn begin(&self) -> Result<Begin, BeginError> {
-        Begin::at(self.beyond())
+    pub fn safe_first_position(&self) -> Result<FirstPosition, FirstPositionError> {
+        FirstPosition::new(self.safe_position())
     }
 
     /// Returns the first safe position as a number, even if it is outside the possible range.
-    pub fn beyond(&self) -> u64 {
+    pub fn safe_position(&self) -> u64 {
         let after = self.highest.unwrap_or(0).saturating_add(1);
         let margin = if self.unread.is_empty() {
             MARGIN
@@ -104,13 +106,13 @@ impl OldEnds {
         };
         // A damaged number must not move the new log too far.
         let above_promises =
-            (self.promised / PROMISES + 1).min(after.saturating_add(MARGIN_UNREAD));
+            (self.promised / PROMISES_PER_POSITION + 1).min(after.saturating_add(MARGIN_UNREAD));
         after.saturating_add(margin).max(above_promises)
     }
 }
 
 /// Returns the last position in a directory.
-fn last(summary: &Summary) -> Option<u64> {
+fn last_position(summary: &ReplicaSummary) -> Option<u64> {
     // Without an action, the end is 0 and means nothing.
     summary
         .mesos_view
@@ -121,7 +123,7 @@ fn last(summary: &Summary) -> Option<u64> {
 
 /// Findings that make the end uncertain: wrong or impossible positions, and files that are lost, ignored or not
 /// part of a log.
-const ODD: [&str; 7] = [
+const UNRELIABLE_END_CODES: [&str; 7] = [
     "key-mismatch",
     "key-overflow",
     "wal-missing",
@@ -132,9 +134,13 @@ const ODD: [&str; 7] = [
 ];
 
 /// Returns whether the end of this replica is reliable.
-fn is_known(summary: &Summary) -> bool {
-    let has_anomaly = ODD.iter().any(|code| summary.has(code));
-    summary.mesos_view.certain && !has_anomaly && last(summary).is_none_or(|end| end <= BEGIN_MAX)
+fn has_reliable_end(summary: &ReplicaSummary) -> bool {
+    let has_anomaly = UNRELIABLE_END_CODES
+        .iter()
+        .any(|code| summary.has_finding(code));
+    summary.mesos_view.certain
+        && !has_anomaly
+        && last_position(summary).is_none_or(|end| end <= BEGIN_MAX)
 }
 
 #[cfg(test)]
@@ -155,12 +161,12 @@ mod tests {
             // Failed elections count promises up and write nothing.
             (old(Some(200), 7_000_000, &[]), 7_001),
         ] {
-            let begun = old.begin().unwrap();
+            let begun = old.safe_first_position().unwrap();
             assert_eq!(begun.position(), begin, "{old:?}");
             assert!(old.is_behind(begun), "{old:?}");
         }
-        assert_eq!(old(Some(200), u64::MAX, &[]).beyond(), 1_000_201);
-        assert!(old(Some(BEGIN_MAX), 0, &[]).begin().is_err());
-        assert!(Begin::at(0).is_err() && Begin::at(BEGIN_MAX).is_ok());
+        assert_eq!(old(Some(200), u64::MAX, &[]).safe_position(), 1_000_201);
+        assert!(old(Some(BEGIN_MAX), 0, &[]).safe_first_position().is_err());
+        assert!(FirstPosition::new(0).is_err() && FirstPosition::new(BEGIN_MAX).is_ok());
     }
 }

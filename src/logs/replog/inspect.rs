@@ -7,15 +7,15 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::content::{self, Content, Replay, SnapshotAt};
-use super::finding::{Finding, Findings, Severity};
-use super::leveldb::{self, Db, FileKind, Profile, Recall, is_kind, open};
-use super::loader::{ActionAt, ReplicaRestore};
-use super::positions::{Span, positions};
+use super::content::{self, LogContent, LogSnapshot, ReplayOutcome};
+use super::finding::{FindingSeverity, Findings, LogFinding};
+use super::leveldb::{self, DbFileKind, LevelDbVersion, OpenedDb, ValueReader, is_kind, open};
+use super::loader::{ReplicaLoader, StoredAction};
+use super::positions::{PositionSpan, describe_with_count};
 use super::rebuild;
-use super::record::Status;
-use super::task_index::HeldTasks;
-use text::directory::{FileEntry, Source, SourceError};
+use super::record::VotingStatus;
+use super::task_index::TaskIndex;
+use text::directory::{DirError, DirSource, FileEntry};
 
 /// The view of a real replica after it opened the directory.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -27,7 +27,7 @@ pub struct MesosView {
     /// False if we could not read something that the replica's user may be able to read.
     pub certain: bool,
     /// Its status; `None` when it does not open.
-    pub status: Option<Status>,
+    pub status: Option<VotingStatus>,
     /// Highest promised proposal.
     pub promised: Option<u64>,
     /// First position after truncation.
@@ -42,9 +42,9 @@ pub struct MesosView {
     /// Positions that are written or promised but not learned.
     pub unlearned: Option<u64>,
     /// The holes; at most 64.
-    pub hole_spans: Vec<Span>,
+    pub hole_spans: Vec<PositionSpan>,
     /// The unlearned positions; at most 64 spans.
-    pub unlearned_spans: Vec<Span>,
+    pub unlearned_spans: Vec<PositionSpan>,
     /// Actions that it would hold, learned or not.
     pub actions: u64,
 }
@@ -52,7 +52,7 @@ pub struct MesosView {
 impl MesosView {
     /// Counts the actions that a leader wrote. The first action of a log that begins after an older one does
     /// not count.
-    pub fn written(&self) -> u64 {
+    pub fn written_actions(&self) -> u64 {
         self.actions
             .saturating_sub(u64::from(self.begun_at.is_some()))
     }
@@ -62,17 +62,17 @@ impl MesosView {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Salvage {
     /// Status in the newest metadata record.
-    pub status: Option<Status>,
+    pub status: Option<VotingStatus>,
     /// Its promise.
     pub promised: Option<u64>,
     /// Positions with a learned action, in at most 64 spans.
-    pub learned_spans: Vec<Span>,
+    pub learned_spans: Vec<PositionSpan>,
     /// How many positions are learned.
     pub learned: u64,
     /// Highest position found.
     pub end: Option<u64>,
     /// Positions in the files that the replica would ignore.
-    pub hidden_spans: Vec<Span>,
+    pub hidden_spans: Vec<PositionSpan>,
     /// How many those are.
     pub hidden: u64,
     /// First position after truncation, according to all files.
@@ -81,20 +81,20 @@ pub struct Salvage {
     /// The state that a scheduler would get from a new log that is built from these files; absent if a replica sees
     /// all entries anyway.
     #[serde(default)]
-    pub replay: Option<Replay>,
+    pub replay: Option<ReplayOutcome>,
 }
 
 impl Salvage {
     /// Returns whether a new log built from these files has a state, although a replica would not see all of
     /// it.
-    pub fn holds_state(&self) -> bool {
-        self.replay.is_some_and(Replay::has_state)
+    pub fn has_state(&self) -> bool {
+        self.replay.is_some_and(ReplayOutcome::has_state)
     }
 }
 
 /// The serializable result, for journals, reports and other machines.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct Summary {
+pub struct ReplicaSummary {
     /// The directory.
     pub path: String,
     /// Whether the directory exists.
@@ -108,45 +108,47 @@ pub struct Summary {
     /// The contents of the files, even if a replica ignores them.
     pub salvage: Salvage,
     /// Aurora's entries, as the replica sees them.
-    pub content: Content,
+    pub content: LogContent,
     /// Findings, the most serious first.
-    pub findings: Vec<Finding>,
+    pub findings: Vec<LogFinding>,
 }
 
-impl Summary {
+impl ReplicaSummary {
     /// Returns the highest severity of all findings.
-    pub fn worst(&self) -> Option<Severity> {
+    pub fn worst_severity(&self) -> Option<FindingSeverity> {
         self.findings.iter().map(|finding| finding.severity).max()
     }
 
     /// Returns whether a scheduler can start with this state.
-    pub fn is_fit(&self) -> bool {
-        self.content.replay.has_state() && self.mesos_view.opens && !self.has("snapshot-missing")
+    pub fn is_usable(&self) -> bool {
+        self.content.replay.has_state()
+            && self.mesos_view.opens
+            && !self.has_finding("snapshot-missing")
     }
 
     /// Returns whether a replica that starts here would delete, ignore or fail to read data that can still be
     /// read.
-    pub fn start_loses(&self) -> bool {
+    pub fn start_loses_data(&self) -> bool {
         self.salvage.hidden > 0
     }
 
     /// Returns the first finding with this code.
-    pub fn finding(&self, code: &str) -> Option<&Finding> {
+    pub fn finding(&self, code: &str) -> Option<&LogFinding> {
         self.findings.iter().find(|finding| finding.code == code)
     }
 
     /// Returns whether there is a finding with this code.
-    pub fn has(&self, code: &str) -> bool {
+    pub fn has_finding(&self, code: &str) -> bool {
         self.finding(code).is_some()
     }
 
     /// Returns the first finding that is damage.
-    pub fn damage(&self) -> Option<&Finding> {
+    pub fn first_damage(&self) -> Option<&LogFinding> {
         self.findings.iter().find(|finding| finding.is_damage())
     }
 
     /// Returns whether the replica has this snapshot, or a gap in its place.
-    pub(crate) fn may_have_had(&self, snapshot: &SnapshotAt) -> bool {
+    pub(crate) fn may_have_had_snapshot(&self, snapshot: &LogSnapshot) -> bool {
         let mut holes = self.mesos_view.hole_spans.iter();
         holes.any(|span| span.contains(snapshot.positions.first))
             || self.content.snapshots.contains(snapshot)
@@ -155,84 +157,87 @@ impl Summary {
 
 /// The result for one directory.
 #[derive(Debug, Default)]
-pub struct Inspection {
+pub struct ReplicaInspection {
     /// The serializable part.
-    pub summary: Summary,
-    tasks: HeldTasks,
-    actions: Vec<ActionAt>,
-    hidden: Vec<ActionAt>,
+    pub summary: ReplicaSummary,
+    tasks: TaskIndex,
+    actions: Vec<StoredAction>,
+    hidden: Vec<StoredAction>,
 }
 
-impl std::ops::Deref for Inspection {
-    type Target = Summary;
+impl std::ops::Deref for ReplicaInspection {
+    type Target = ReplicaSummary;
 
-    fn deref(&self) -> &Summary {
+    fn deref(&self) -> &ReplicaSummary {
         &self.summary
     }
 }
 
-impl Inspection {
+impl ReplicaInspection {
     /// The tasks of a scheduler that replayed this log.
-    pub fn tasks(&self) -> &HeldTasks {
+    pub fn tasks(&self) -> &TaskIndex {
         &self.tasks
     }
 
     /// The actions that a real replica would have, ascending by position.
-    pub fn actions(&self) -> &[ActionAt] {
+    pub fn actions(&self) -> &[StoredAction] {
         &self.actions
     }
 
     /// Actions in the files that a real replica would ignore, ascending by position; all of them if it cannot
     /// open the log.
-    pub fn hidden(&self) -> &[ActionAt] {
+    pub fn hidden_actions(&self) -> &[StoredAction] {
         &self.hidden
     }
 
     /// Passes a description of every position in `range` to `each`, ascending, and returns the totals. Reads the source
     /// again.
-    pub fn lines(
+    pub fn describe_positions(
         &self,
-        source: &dyn Source,
-        range: Span,
-        each: &mut dyn FnMut(content::Line),
-    ) -> Content {
-        content::read(inside(&self.actions, range), source, Some(each)).0
+        source: &dyn DirSource,
+        range: PositionSpan,
+        each: &mut dyn FnMut(content::PositionInfo),
+    ) -> LogContent {
+        content::read(actions_in(&self.actions, range), source, Some(each)).0
     }
 
     /// Does the same for positions that the replica ignores.
-    pub fn hidden_lines(
+    pub fn describe_hidden_positions(
         &self,
-        source: &dyn Source,
-        range: Span,
-        each: &mut dyn FnMut(content::Line),
+        source: &dyn DirSource,
+        range: PositionSpan,
+        each: &mut dyn FnMut(content::PositionInfo),
     ) {
-        content::read(inside(&self.hidden, range), source, Some(each));
+        content::read(actions_in(&self.hidden, range), source, Some(each));
     }
 
     /// Reads the bytes of an APPEND again; `None` for other actions, or if the file has changed.
-    pub fn payload(&self, source: &dyn Source, stored: &ActionAt) -> Option<Vec<u8>> {
-        stored.payload(&mut Recall::new(source))
+    pub fn payload(&self, source: &dyn DirSource, stored: &StoredAction) -> Option<Vec<u8>> {
+        stored.payload(&mut ValueReader::new(source))
     }
 }
 
-fn inside(actions: &[ActionAt], range: Span) -> impl Iterator<Item = &ActionAt> {
+fn actions_in(
+    actions: &[StoredAction],
+    range: PositionSpan,
+) -> impl Iterator<Item = &StoredAction> {
     actions
         .iter()
         .filter(move |stored| range.contains(stored.position()))
 }
 
 /// Inspects a directory as the LevelDB of Mesos 1.3 and later would open it.
-pub fn inspect(source: &dyn Source) -> Inspection {
-    inspect_as(source, Profile::Leveldb119)
+pub fn inspect(source: &dyn DirSource) -> ReplicaInspection {
+    inspect_as(source, LevelDbVersion::Leveldb119)
 }
 
 /// How often a changing directory is read. A running replica turns a write-ahead log into a table only from
 /// time to time.
-const READINGS_MAX: u32 = 6;
+const ATTEMPTS_MAX: u32 = 6;
 
 /// Inspects a directory as a given library would open it. If files appear or disappear meanwhile, it reads
 /// everything again.
-pub fn inspect_as(source: &dyn Source, profile: Profile) -> Inspection {
+pub fn inspect_as(source: &dyn DirSource, profile: LevelDbVersion) -> ReplicaInspection {
     let mut changed_earlier: Vec<String> = Vec::new();
     let mut attempts = 0;
     loop {
@@ -245,7 +250,7 @@ pub fn inspect_as(source: &dyn Source, profile: Profile) -> Inspection {
         } else {
             Vec::new()
         };
-        if !changed.is_empty() && attempts < READINGS_MAX {
+        if !changed.is_empty() && attempts < ATTEMPTS_MAX {
             changed_earlier = changed;
             continue;
         }
@@ -255,15 +260,15 @@ pub fn inspect_as(source: &dyn Source, profile: Profile) -> Inspection {
             findings.retain(|finding| {
                 listing.iter().any(|file| {
                     finding.file.as_deref() == Some(&file.name)
-                        && is_kind(&file.name, FileKind::Table)
+                        && is_kind(&file.name, DbFileKind::Table)
                         && new_listing.contains(file)
                 })
             });
             let text = format!(
-                "files kept changing while they were read ({READINGS_MAX} attempts): {}",
+                "files kept changing while they were read ({ATTEMPTS_MAX} attempts): {}",
                 changed.join(", ")
             );
-            findings.push(Finding::warning("directory-changing", text));
+            findings.push(LogFinding::warning("directory-changing", text));
             summary.mesos_view.error = None;
             summary.mesos_view.opens = true;
             mark_uncertain(summary);
@@ -272,9 +277,9 @@ pub fn inspect_as(source: &dyn Source, profile: Profile) -> Inspection {
                 "files changed while they were read ({}), so everything was read again",
                 changed_earlier.join(", ")
             );
-            findings.push(Finding::info("read-again", text));
+            findings.push(LogFinding::info("read-again", text));
         }
-        if let Some(log) = growing_log(&listing, &new_listing).filter(|_| changed.is_empty()) {
+        if let Some(log) = growing_wal(&listing, &new_listing).filter(|_| changed.is_empty()) {
             // The replica was writing at its end.
             summary.findings.retain(|finding| {
                 finding.code != "wal-torn" || finding.file.as_deref() != Some(&log)
@@ -284,15 +289,15 @@ pub fn inspect_as(source: &dyn Source, profile: Profile) -> Inspection {
             );
             summary
                 .findings
-                .push(Finding::info("log-grew", text).in_file(&log));
+                .push(LogFinding::info("log-grew", text).in_file(&log));
         }
-        Finding::sort(&mut summary.findings);
+        LogFinding::sort(&mut summary.findings);
         return inspection;
     }
 }
 
 /// Findings that something is missing: they are only valid if the whole directory was read.
-const OF_ABSENCE: [&str; 12] = [
+const ABSENCE_CODES: [&str; 12] = [
     "positions-lost",
     "positions-locked-in",
     "status-lost",
@@ -308,20 +313,20 @@ const OF_ABSENCE: [&str; 12] = [
 ];
 
 /// Marks everything as unknown that was not read, or not read at the same moment.
-fn mark_uncertain(summary: &mut Summary) {
+fn mark_uncertain(summary: &mut ReplicaSummary) {
     let view = &mut summary.mesos_view;
     view.certain = false;
     (view.holes, view.unlearned) = (None, None);
     view.hole_spans.clear();
     view.unlearned_spans.clear();
-    if view.status == Some(Status::Empty) {
+    if view.status == Some(VotingStatus::Empty) {
         (view.status, view.promised) = (None, None);
     }
     summary.salvage.hidden = 0;
     summary.salvage.hidden_spans.clear();
     summary
         .findings
-        .retain(|finding| !OF_ABSENCE.contains(&finding.code.as_str()));
+        .retain(|finding| !ABSENCE_CODES.contains(&finding.code.as_str()));
 }
 
 /// Returns the names of log files that changed since they were listed. A write-ahead log may grow, but a
@@ -344,16 +349,16 @@ fn changed_files(before: &[FileEntry], now: &[FileEntry]) -> Vec<String> {
 
 /// Returns whether a replica needs this file. It does not read its text log, and only locks `LOCK`.
 fn is_part_of_log(name: &str) -> bool {
-    !matches!(name, "LOG" | "LOG.old" | "LOCK") && leveldb::parse_name(name).is_some()
+    !matches!(name, "LOG" | "LOG.old" | "LOCK") && leveldb::parse_file_name(name).is_some()
 }
 
 /// Returns whether this write-ahead log has become longer.
 fn has_grown(before: &FileEntry, now: &FileEntry) -> bool {
-    now.name == before.name && now.len > before.len && is_kind(&now.name, FileKind::Wal)
+    now.name == before.name && now.len > before.len && is_kind(&now.name, DbFileKind::Wal)
 }
 
 /// Returns the name of a write-ahead log that has become longer.
-fn growing_log(before: &[FileEntry], now: &[FileEntry]) -> Option<String> {
+fn growing_wal(before: &[FileEntry], now: &[FileEntry]) -> Option<String> {
     before
         .iter()
         .find(|file| now.iter().any(|other| has_grown(file, other)))
@@ -363,12 +368,15 @@ fn growing_log(before: &[FileEntry], now: &[FileEntry]) -> Option<String> {
 /// Code of the finding for a directory that has files, but no log.
 pub const NOT_A_LOG: &str = "not-a-log";
 /// Directory that every new ext file system contains.
-pub const LOST: &str = "lost+found";
+pub const LOST_AND_FOUND: &str = "lost+found";
 
 /// Reads the directory once. Also returns the list of files that was used.
-fn read_once(source: &dyn Source, profile: Profile) -> (Inspection, Vec<FileEntry>) {
+fn read_once(
+    source: &dyn DirSource,
+    profile: LevelDbVersion,
+) -> (ReplicaInspection, Vec<FileEntry>) {
     let mut findings = Findings::default();
-    let mut inspection = Inspection::default();
+    let mut inspection = ReplicaInspection::default();
     let summary = &mut inspection.summary;
     summary.path = source.path().to_owned();
     summary.exists = true;
@@ -376,7 +384,7 @@ fn read_once(source: &dyn Source, profile: Profile) -> (Inspection, Vec<FileEntr
     let listing = match source.list() {
         Ok(listing) => listing,
         Err(error) => {
-            read_unlisted(summary, &error, &mut findings);
+            report_unlistable(summary, &error, &mut findings);
             summary.findings = findings.finish();
             return (inspection, Vec::new());
         }
@@ -386,18 +394,18 @@ fn read_once(source: &dyn Source, profile: Profile) -> (Inspection, Vec<FileEntr
         .iter()
         .fold(0, |sum: u64, file| sum.saturating_add(file.len));
     if !listing.is_empty()
-        && listing
-            .iter()
-            .all(|file| leveldb::parse_name(&file.name).is_none() && file.name != LOST)
+        && listing.iter().all(|file| {
+            leveldb::parse_file_name(&file.name).is_none() && file.name != LOST_AND_FOUND
+        })
     {
-        findings.push(Finding::warning(
+        findings.push(LogFinding::warning(
             NOT_A_LOG,
             "no log files here: is the path right? A replica that starts here creates an empty log",
         ));
     }
-    let mut loader = ReplicaRestore::default();
+    let mut loader = ReplicaLoader::default();
     // Aurora's entries are read in the same pass. If positions are unordered, they are read again.
-    let mut reader = content::Reader::new(source);
+    let mut reader = content::ContentReader::new(source);
     let db = open(
         source,
         &listing,
@@ -405,7 +413,7 @@ fn read_once(source: &dyn Source, profile: Profile) -> (Inspection, Vec<FileEntr
         &mut findings,
         &mut |entry, is_visible, value| {
             if let Some(stored) = loader.visit(entry, is_visible) {
-                reader.take(stored, value);
+                reader.read_action(stored, value);
             }
         },
     );
@@ -413,7 +421,7 @@ fn read_once(source: &dyn Source, profile: Profile) -> (Inspection, Vec<FileEntr
     let (actions, hidden, salvage) =
         loader.finish(db.error.as_deref(), &mut summary.mesos_view, &mut findings);
     summary.salvage = salvage;
-    findings.directory_costs(&summary.salvage.hidden_spans);
+    findings.add_hidden_positions(&summary.salvage.hidden_spans);
     add_findings(&db, summary, &mut findings);
     let begin = summary.mesos_view.begin.unwrap_or(0);
     let (content, tasks, content_findings) = if is_final {
@@ -431,18 +439,21 @@ fn read_once(source: &dyn Source, profile: Profile) -> (Inspection, Vec<FileEntr
     let is_truncated = begin > 1 && summary.mesos_view.begun_at.is_none();
     let has_snapshot = !matches!(
         content.replay,
-        Replay::TransactionsOnly | Replay::NoopsOnly | Replay::Blank
+        ReplayOutcome::TransactionsOnly | ReplayOutcome::NoopsOnly | ReplayOutcome::Blank
     );
     if is_truncated && !has_snapshot && content.undecodable == 0 && content.unread == 0 {
         let text = "everything before this position was truncated, and the snapshot that belongs here is missing: a \
                     scheduler starts without that state, and reports no error";
-        findings.push(Finding::damage("snapshot-missing", text).over(&[Span::at(begin)]));
+        findings.push(
+            LogFinding::damage("snapshot-missing", text)
+                .with_positions(&[PositionSpan::single(begin)]),
+        );
     }
     summary.content = content;
     if !hidden.is_empty() {
         // A new log that is built from these files has all of them.
-        let all = rebuild::written(actions.iter().chain(&hidden));
-        let begin = rebuild::begin_of(all.values().copied());
+        let all = rebuild::best_actions(actions.iter().chain(&hidden));
+        let begin = rebuild::truncation_point(all.values().copied());
         summary.salvage.begin = Some(begin);
         let replay = content::read(all.range(begin..).map(|(_, stored)| *stored), source, None)
             .0
@@ -452,15 +463,15 @@ fn read_once(source: &dyn Source, profile: Profile) -> (Inspection, Vec<FileEntr
             .next()
             .is_some_and(|(first, _)| *first <= begin.max(1));
         // Transactions need the entries before them.
-        let lacks_beginning = replay == Replay::TransactionsOnly && !has_beginning;
+        let lacks_beginning = replay == ReplayOutcome::TransactionsOnly && !has_beginning;
         summary.salvage.replay = Some(if lacks_beginning {
-            Replay::EmptyByLoss
+            ReplayOutcome::EmptyByLoss
         } else {
             replay
         });
     }
     summary.findings = findings.finish();
-    if db.uncertain {
+    if db.is_uncertain {
         mark_uncertain(summary);
     }
     (inspection.tasks, inspection.actions, inspection.hidden) = (tasks, actions, hidden);
@@ -468,38 +479,38 @@ fn read_once(source: &dyn Source, profile: Profile) -> (Inspection, Vec<FileEntr
 }
 
 /// Handles a directory that does not exist or cannot be read.
-fn read_unlisted(summary: &mut Summary, error: &SourceError, findings: &mut Findings) {
+fn report_unlistable(summary: &mut ReplicaSummary, error: &DirError, findings: &mut Findings) {
     let view = &mut summary.mesos_view;
-    if matches!(error, SourceError::NotFound | SourceError::NoParent) {
+    if matches!(error, DirError::NotFound | DirError::NoParent) {
         summary.exists = false;
         view.opens = true;
-        view.status = Some(Status::Empty);
+        view.status = Some(VotingStatus::Empty);
         (view.promised, view.begin, view.end) = (Some(0), Some(0), Some(0));
         (view.holes, view.unlearned) = (Some(1), Some(0));
-        view.hole_spans = vec![Span::at(0)];
-        let text = if *error == SourceError::NoParent {
+        view.hole_spans = vec![PositionSpan::single(0)];
+        let text = if *error == DirError::NoParent {
             "neither this directory nor its parent exists: is the path right? A scheduler creates both and starts \
              with an EMPTY replica, without an error"
         } else {
             "this directory does not exist: a scheduler that starts here creates an EMPTY replica, without an error"
         };
-        findings.push(Finding::damage("directory-missing", text));
+        findings.push(LogFinding::damage("directory-missing", text));
         return;
     }
     view.error = Some(format!(
         "IO error: {}/LOCK: {}",
         summary.path,
-        error.reason()
+        error.os_message()
     ));
-    view.certain = *error == SourceError::NotADirectory;
-    findings.push(Finding::warning(
+    view.certain = *error == DirError::NotADirectory;
+    findings.push(LogFinding::warning(
         "directory-unreadable",
         format!("the directory cannot be listed: {error}"),
     ));
 }
 
 /// Adds findings about data that a replica would lose or ignore, and other facts about a log that opens.
-fn add_findings(db: &Db, summary: &Summary, findings: &mut Findings) {
+fn add_findings(db: &OpenedDb, summary: &ReplicaSummary, findings: &mut Findings) {
     let (view, salvage) = (&summary.mesos_view, &summary.salvage);
     if salvage.hidden > 0 {
         let (code, what) = if view.opens {
@@ -515,75 +526,81 @@ fn add_findings(db: &Db, summary: &Summary, findings: &mut Findings) {
         };
         let text = format!(
             "{} in the files: {what}",
-            positions(salvage.hidden, &salvage.hidden_spans)
+            describe_with_count(salvage.hidden, &salvage.hidden_spans)
         );
-        findings.push(Finding::damage(code, text).over(&salvage.hidden_spans));
+        findings.push(LogFinding::damage(code, text).with_positions(&salvage.hidden_spans));
     }
     if !view.opens {
         return;
     }
     match (view.status, salvage.status) {
-        (Some(Status::Empty), Some(status)) if status != Status::Empty => {
+        (Some(VotingStatus::Empty), Some(status)) if status != VotingStatus::Empty => {
             let text = format!(
                 "the files say {status}, but a replica that opens this directory becomes EMPTY"
             );
-            findings.push(Finding::damage("status-lost", text));
+            findings.push(LogFinding::damage("status-lost", text));
         }
-        (Some(Status::Empty), _) if view.actions > 0 => {
+        (Some(VotingStatus::Empty), _) if view.actions > 0 => {
             let text = "there are entries, but no metadata: the replica becomes EMPTY and does not vote, and \
                         `mesos-log initialize` would accept it";
-            findings.push(Finding::damage("metadata-lost", text));
+            findings.push(LogFinding::damage("metadata-lost", text));
         }
         _ => {}
     }
-    if db.created && summary.files == 0 {
-        findings.push(Finding::damage(
+    if db.is_new && summary.files == 0 {
+        findings.push(LogFinding::damage(
             "directory-empty",
             "the directory is empty: a replica here starts as EMPTY",
         ));
     }
-    status_findings(view, salvage, findings);
-    position_findings(view, findings);
+    add_status_findings(view, salvage, findings);
+    add_position_findings(view, findings);
 }
 
-fn status_findings(view: &MesosView, salvage: &Salvage, findings: &mut Findings) {
+fn add_status_findings(view: &MesosView, salvage: &Salvage, findings: &mut Findings) {
     let finding = match view.status {
-        Some(Status::Empty) if view.actions == 0 && salvage.hidden == 0 => Finding::warning(
-            "not-initialized",
-            "EMPTY and without entries: never initialized, or wiped",
-        ),
-        Some(Status::Starting) => Finding::warning("status-starting", "STARTING: it does not vote"),
-        Some(Status::Recovering) => Finding::warning(
+        Some(VotingStatus::Empty) if view.actions == 0 && salvage.hidden == 0 => {
+            LogFinding::warning(
+                "not-initialized",
+                "EMPTY and without entries: never initialized, or wiped",
+            )
+        }
+        Some(VotingStatus::Starting) => {
+            LogFinding::warning("status-starting", "STARTING: it does not vote")
+        }
+        Some(VotingStatus::Recovering) => LogFinding::warning(
             "status-recovering",
             "RECOVERING: it was copying from the others when it stopped. Start its scheduler next to a voting \
              quorum, and it continues",
         ),
-        Some(Status::Voting) if view.written() == 0 => {
-            Finding::info("blank", "initialized and VOTING, but without entries")
+        Some(VotingStatus::Voting) if view.written_actions() == 0 => {
+            LogFinding::info("blank", "initialized and VOTING, but without entries")
         }
         _ => return,
     };
     findings.push(finding);
 }
 
-fn position_findings(view: &MesosView, findings: &mut Findings) {
+fn add_position_findings(view: &MesosView, findings: &mut Findings) {
     if let Some(position) = view.begun_at {
         let text = format!(
             "a new log was started at position {position}: an older replica that ends before it cannot bring its old state \
              back"
         );
-        findings.push(Finding::info("begun-anew", text).over(&[Span::at(position)]));
+        findings.push(
+            LogFinding::info("begun-anew", text).with_positions(&[PositionSpan::single(position)]),
+        );
     }
     if let Some(count @ 1..) = view.unlearned {
-        let unlearned = positions(count, &view.unlearned_spans);
+        let unlearned = describe_with_count(count, &view.unlearned_spans);
         let text = format!("{unlearned} written but not learned; the next leader completes them");
-        findings.push(Finding::info("unlearned", text).over(&view.unlearned_spans));
+        findings.push(LogFinding::info("unlearned", text).with_positions(&view.unlearned_spans));
     }
     if let Some(count @ 1..) = view.holes
         && view.actions > 0
     {
-        let holes = positions(count, &view.hole_spans);
+        let holes = describe_with_count(count, &view.hole_spans);
         let text = format!("{holes} missing: normal on a replica that was down, otherwise damage");
-        findings.push(Finding::warning("holes", text).over(&view.hole_spans));
+        findings.push(LogFinding::warning("holes", text).with_positions(&view.hole_spans));
     }
 }

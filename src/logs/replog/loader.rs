@@ -6,34 +6,36 @@
 use std::{ops::Range, sync::Arc};
 
 use super::digest::digest;
-use super::finding::{Finding, Findings, listed};
+use super::finding::{Findings, LogFinding, limit_spans};
 use super::inspect::{MesosView, Salvage};
-use super::leveldb::{Recall, Stored, ValuePlace};
-use super::positions::{Positions, Span, count, spans_of, subtract, subtract_from_all};
+use super::leveldb::{DbEntry, ValuePlace, ValueReader};
+use super::positions::{
+    PositionSet, PositionSpan, count_positions, spans_of, subtract, subtract_from_all,
+};
 use super::rebuild;
-use super::record::{Action, ActionKind, Key, Record, Status, key};
+use super::record::{ActionKind, LogAction, MesosRecord, RecordKey, VotingStatus, parse_key};
 
 /// An action, and where it is stored.
 #[derive(Debug, Clone)]
-pub struct ActionAt {
+pub struct StoredAction {
     /// The action without its bytes.
-    pub action: Action,
+    pub action: LogAction,
     /// Digest of an APPEND's bytes, 0 for other actions; the same on every machine.
     pub digest: u64,
     file: Arc<str>,
     place: ValuePlace,
     /// Place of an APPEND's bytes in its value.
-    bytes: Option<(u32, u32)>,
+    payload_range: Option<(u32, u32)>,
 }
 
-impl ActionAt {
-    fn new(entry: &Stored, action: &Action, bytes: Option<&Range<usize>>) -> Self {
+impl StoredAction {
+    fn new(entry: &DbEntry, action: &LogAction, bytes: Option<&Range<usize>>) -> Self {
         Self {
             action: action.clone(),
             digest: entry.digest,
             file: Arc::clone(&entry.file),
             place: entry.place,
-            bytes: bytes.map(|range| (range.start as u32, range.end as u32)),
+            payload_range: bytes.map(|range| (range.start as u32, range.end as u32)),
         }
     }
 
@@ -47,99 +49,106 @@ impl ActionAt {
     }
 
     /// Returns the bytes of an APPEND from its value.
-    pub(super) fn bytes_in<'v>(&self, value: &'v [u8]) -> Option<&'v [u8]> {
-        let (from, to) = self.bytes?;
+    pub(super) fn payload_in<'v>(&self, value: &'v [u8]) -> Option<&'v [u8]> {
+        let (from, to) = self.payload_range?;
         value.get(from as usize..to as usize)
     }
 
     /// Reads the bytes of an APPEND again; `None` for other actions, or if the file has changed.
-    pub(super) fn payload(&self, reader: &mut Recall<'_>) -> Option<Vec<u8>> {
-        let bytes = self.bytes_in(reader.value(&self.file, self.place)?)?;
+    pub(super) fn payload(&self, reader: &mut ValueReader<'_>) -> Option<Vec<u8>> {
+        let bytes = self.payload_in(reader.value(&self.file, self.place)?)?;
         (digest(bytes) == self.digest).then(|| bytes.to_vec())
     }
 }
 
 /// Returns the ranges of these actions, which must be sorted.
-pub(super) fn spans_of_actions(actions: &[ActionAt], include: fn(&Action) -> bool) -> Vec<Span> {
+pub(super) fn spans_of_actions(
+    actions: &[StoredAction],
+    include: fn(&LogAction) -> bool,
+) -> Vec<PositionSpan> {
     spans_of(
         actions
             .iter()
             .filter(|stored| include(&stored.action))
-            .map(ActionAt::position),
+            .map(StoredAction::position),
     )
 }
 
 /// The newest entry of a key, in any file.
-struct Newest {
+struct NewestEntry {
     key: Box<[u8]>,
     sequence: u64,
-    shown: bool,
-    holds: Holds,
+    is_live: bool,
+    content: EntryContent,
     /// Its action, if a replica would ignore it.
-    hidden: Option<ActionAt>,
+    hidden: Option<StoredAction>,
 }
 
 #[derive(Clone, Copy)]
-enum Holds {
-    Metadata(Status, u64),
+enum EntryContent {
+    Metadata(VotingStatus, u64),
     Action { position: u64, learned: bool },
     Nothing,
 }
 
 /// Loads a replica entry by entry.
 #[derive(Default)]
-pub(super) struct ReplicaRestore {
+pub(super) struct ReplicaLoader {
     /// The status and the promise that a replica would load.
-    loaded: Option<(Status, u64)>,
+    loaded: Option<(VotingStatus, u64)>,
     begin: u64,
     end: u64,
-    failed: Option<String>,
-    actions: Vec<ActionAt>,
+    error: Option<String>,
+    actions: Vec<StoredAction>,
     /// Actions whose key is not in the order of their position.
-    late: Vec<ActionAt>,
+    out_of_order: Vec<StoredAction>,
     /// The newest action of each key, if a replica would ignore it.
-    hidden: Vec<ActionAt>,
+    hidden: Vec<StoredAction>,
     findings: Findings,
-    newest: Option<Newest>,
-    metadata: Option<(Status, u64)>,
-    found: Positions,
-    learned: Positions,
+    newest: Option<NewestEntry>,
+    metadata: Option<(VotingStatus, u64)>,
+    in_files: PositionSet,
+    learned: PositionSet,
 }
 
-impl ReplicaRestore {
+impl ReplicaLoader {
     /// Reads the next entry. Returns its action if a replica would use it and it is in the right order.
-    pub fn visit(&mut self, entry: &Stored, is_visible: bool) -> Option<&ActionAt> {
-        self.salvage(entry, is_visible);
+    pub fn visit(&mut self, entry: &DbEntry, is_visible: bool) -> Option<&StoredAction> {
+        self.track_newest(entry, is_visible);
         let count = self.actions.len();
         if is_visible {
-            self.restore(entry);
+            self.load(entry);
         }
         self.actions.get(count)
     }
 
     /// Returns whether all actions so far are final: in the right order, and not truncated.
     pub fn is_final(&self) -> bool {
-        self.late.is_empty()
+        self.out_of_order.is_empty()
             && self
                 .actions
                 .first()
                 .is_none_or(|first| first.position() >= self.begin)
     }
 
-    fn salvage(&mut self, entry: &Stored, is_visible: bool) {
+    fn track_newest(&mut self, entry: &DbEntry, is_visible: bool) {
         let content = match &entry.record {
-            Some(Ok(Record::Metadata { status, promised })) => Holds::Metadata(*status, *promised),
-            Some(Ok(Record::Promise { proposal })) => Holds::Metadata(Status::Voting, *proposal),
-            Some(Ok(Record::Action(action, _))) => Holds::Action {
+            Some(Ok(MesosRecord::Metadata { status, promised })) => {
+                EntryContent::Metadata(*status, *promised)
+            }
+            Some(Ok(MesosRecord::Promise { proposal })) => {
+                EntryContent::Metadata(VotingStatus::Voting, *proposal)
+            }
+            Some(Ok(MesosRecord::Action(action, _))) => EntryContent::Action {
                 position: action.position,
                 learned: action.is_learned(),
             },
-            _ => Holds::Nothing,
+            _ => EntryContent::Nothing,
         };
         let key = match &mut self.newest {
             Some(newest) if newest.key == entry.key => {
                 let is_newer = entry.sequence > newest.sequence
-                    || entry.sequence == newest.sequence && !newest.shown;
+                    || entry.sequence == newest.sequence && !newest.is_live;
                 if !is_newer {
                     return;
                 }
@@ -151,14 +160,14 @@ impl ReplicaRestore {
                 key
             }
         };
-        self.newest = Some(Newest {
+        self.newest = Some(NewestEntry {
             key,
             sequence: entry.sequence,
-            shown: entry.shown,
-            holds: content,
+            is_live: entry.is_live,
+            content,
             hidden: match &entry.record {
-                Some(Ok(Record::Action(action, bytes))) if !is_visible => {
-                    Some(ActionAt::new(entry, action, bytes.as_ref()))
+                Some(Ok(MesosRecord::Action(action, bytes))) if !is_visible => {
+                    Some(StoredAction::new(entry, action, bytes.as_ref()))
                 }
                 _ => None,
             },
@@ -171,20 +180,20 @@ impl ReplicaRestore {
             return Box::default();
         };
         self.hidden.extend(newest.hidden);
-        match newest.holds {
-            Holds::Metadata(status, promised) => self.metadata = Some((status, promised)),
-            Holds::Action { position, learned } => {
-                self.found.add(position);
+        match newest.content {
+            EntryContent::Metadata(status, promised) => self.metadata = Some((status, promised)),
+            EntryContent::Action { position, learned } => {
+                self.in_files.add(position);
                 if learned {
                     self.learned.add(position);
                 }
             }
-            Holds::Nothing => {}
+            EntryContent::Nothing => {}
         }
         newest.key
     }
 
-    fn restore(&mut self, entry: &Stored) {
+    fn load(&mut self, entry: &DbEntry) {
         let Some(record) = &entry.record else { return };
         match record {
             Err(bad) => self.fail(
@@ -193,15 +202,19 @@ impl ReplicaRestore {
                 "record-unreadable",
                 "its value is not a Mesos record",
             ),
-            Ok(Record::PartMissing(part)) => {
+            Ok(MesosRecord::PartMissing(part)) => {
                 let error = format!("Check failed: record.has_{part}() ");
                 let what = format!("its record lacks its {part}");
                 self.fail(entry, error, "record-part-missing", &what);
             }
-            Ok(Record::Metadata { status, promised }) => self.loaded = Some((*status, *promised)),
-            Ok(Record::Promise { proposal }) => self.loaded = Some((Status::Voting, *proposal)),
-            Ok(Record::Action(action, bytes)) => {
-                key_finding(entry, action, &mut self.findings);
+            Ok(MesosRecord::Metadata { status, promised }) => {
+                self.loaded = Some((*status, *promised))
+            }
+            Ok(MesosRecord::Promise { proposal }) => {
+                self.loaded = Some((VotingStatus::Voting, *proposal))
+            }
+            Ok(MesosRecord::Action(action, bytes)) => {
+                check_key(entry, action, &mut self.findings);
                 if action.is_learned() {
                     self.begin = self.begin.max(match action.kind {
                         Some(ActionKind::Truncate { to }) => to,
@@ -212,7 +225,7 @@ impl ReplicaRestore {
                     });
                 }
                 self.end = self.end.max(action.position);
-                let stored = ActionAt::new(entry, action, bytes.as_ref());
+                let stored = StoredAction::new(entry, action, bytes.as_ref());
                 if self
                     .actions
                     .last()
@@ -220,15 +233,15 @@ impl ReplicaRestore {
                 {
                     self.actions.push(stored);
                 } else {
-                    self.late.push(stored);
+                    self.out_of_order.push(stored);
                 }
             }
         }
     }
 
     /// Reports a record that makes the open fail. `error` is the message of Mesos.
-    fn fail(&mut self, entry: &Stored, error: String, code: &str, what: &str) {
-        self.failed.get_or_insert(error);
+    fn fail(&mut self, entry: &DbEntry, error: String, code: &str, what: &str) {
+        self.error.get_or_insert(error);
         self.findings.push(record_finding(entry, code, what));
     }
 
@@ -238,15 +251,15 @@ impl ReplicaRestore {
         error: Option<&str>,
         view: &mut MesosView,
         findings: &mut Findings,
-    ) -> (Vec<ActionAt>, Vec<ActionAt>, Salvage) {
+    ) -> (Vec<StoredAction>, Vec<StoredAction>, Salvage) {
         self.finish_key();
         findings.append(std::mem::take(&mut self.findings));
-        view.error = error.map(str::to_owned).or(self.failed.take());
+        view.error = error.map(str::to_owned).or(self.error.take());
         view.opens = view.error.is_none();
         let mut actions = std::mem::take(&mut self.actions);
-        actions.append(&mut self.late);
+        actions.append(&mut self.out_of_order);
         // The sort is stable, so actions with the same position keep their order.
-        actions.sort_by_key(ActionAt::position);
+        actions.sort_by_key(StoredAction::position);
         if actions
             .array_windows()
             .any(|[previous, next]| previous.position() == next.position())
@@ -257,24 +270,24 @@ impl ReplicaRestore {
             actions.reverse();
         }
         if view.opens {
-            self.fill(view, &actions);
+            self.fill_view(view, &actions);
         }
         let mut hidden = std::mem::take(&mut self.hidden);
-        hidden.sort_by_key(ActionAt::position);
+        hidden.sort_by_key(StoredAction::position);
         hidden.dedup_by_key(|stored| stored.position());
         if view.opens {
             hidden.retain(|hidden| {
                 actions
-                    .binary_search_by_key(&hidden.position(), ActionAt::position)
+                    .binary_search_by_key(&hidden.position(), StoredAction::position)
                     .is_err()
             });
         }
-        let salvage = self.salvaged(view.opens, &actions);
+        let salvage = self.into_salvage(view.opens, &actions);
         (actions, hidden, salvage)
     }
 
-    fn salvaged(self, opens: bool, actions: &[ActionAt]) -> Salvage {
-        let (in_files, learned) = (self.found.finish(), self.learned.finish());
+    fn into_salvage(self, opens: bool, actions: &[StoredAction]) -> Salvage {
+        let (in_files, learned) = (self.in_files.finish(), self.learned.finish());
         let visible = if opens {
             spans_of_actions(actions, |_| true)
         } else {
@@ -285,76 +298,77 @@ impl ReplicaRestore {
         Salvage {
             status,
             promised,
-            learned: count(&learned),
-            learned_spans: listed(learned),
+            learned: count_positions(&learned),
+            learned_spans: limit_spans(learned),
             end: in_files.last().map(|span| span.last),
-            hidden: count(&hidden),
-            hidden_spans: listed(hidden),
-            begin: Some(rebuild::begin_of(actions.iter())).filter(|_| !actions.is_empty()),
+            hidden: count_positions(&hidden),
+            hidden_spans: limit_spans(hidden),
+            begin: Some(rebuild::truncation_point(actions.iter())).filter(|_| !actions.is_empty()),
             replay: None,
         }
     }
 
     /// Describes the state of a replica that opens the log.
-    fn fill(&self, view: &mut MesosView, actions: &[ActionAt]) {
+    fn fill_view(&self, view: &mut MesosView, actions: &[StoredAction]) {
         let unlearned = spans_of_actions(actions, |action| !action.is_learned());
         let holes = subtract(
-            Span::new(self.begin, self.end),
+            PositionSpan::new(self.begin, self.end),
             &spans_of_actions(actions, |_| true),
         );
-        let (status, promised) = self.loaded.unwrap_or((Status::Empty, 0));
+        let (status, promised) = self.loaded.unwrap_or((VotingStatus::Empty, 0));
         view.status = Some(status);
         view.promised = Some(promised);
         view.begin = Some(self.begin);
         view.end = Some(self.end);
         view.begun_at = begun_at(actions, self.begin);
-        view.holes = Some(count(&holes));
-        view.unlearned = Some(count(&unlearned));
-        view.hole_spans = listed(holes);
-        view.unlearned_spans = listed(unlearned);
+        view.holes = Some(count_positions(&holes));
+        view.unlearned = Some(count_positions(&unlearned));
+        view.hole_spans = limit_spans(holes);
+        view.unlearned_spans = limit_spans(unlearned);
         view.actions = actions.len() as u64;
     }
 }
 
 /// Finds the beginning of a log that was started after an older one: a truncation to its own position, which no
 /// leader writes.
-fn begun_at(actions: &[ActionAt], begin: u64) -> Option<u64> {
+fn begun_at(actions: &[StoredAction], begin: u64) -> Option<u64> {
     let index = actions
-        .binary_search_by_key(&begin, ActionAt::position)
+        .binary_search_by_key(&begin, StoredAction::position)
         .ok()?;
     let action = &actions.get(index)?.action;
     (action.is_learned() && action.kind == Some(ActionKind::Truncate { to: begin }))
         .then_some(begin)
 }
 
-fn record_finding(entry: &Stored, code: &str, what: &str) -> Finding {
-    let (subject, spans) = match key(&entry.key) {
-        Key::Metadata => ("the metadata".to_owned(), Vec::new()),
-        Key::Position(position) | Key::Wrapped(position) => {
-            (format!("position {position}"), vec![Span::at(position)])
-        }
-        Key::Foreign => (
+fn record_finding(entry: &DbEntry, code: &str, what: &str) -> LogFinding {
+    let (subject, spans) = match parse_key(&entry.key) {
+        RecordKey::Metadata => ("the metadata".to_owned(), Vec::new()),
+        RecordKey::Position(position) | RecordKey::Wrapped(position) => (
+            format!("position {position}"),
+            vec![PositionSpan::single(position)],
+        ),
+        RecordKey::Foreign => (
             format!("the unknown key {:?}", String::from_utf8_lossy(&entry.key)),
             Vec::new(),
         ),
     };
-    Finding::damage(
+    LogFinding::damage(
         code,
         format!("{subject} cannot be read: {what}; no replica can open this log"),
     )
     .in_file(&entry.file)
-    .at(entry.offset)
-    .over(&spans)
+    .at_offset(entry.offset)
+    .with_positions(&spans)
 }
 
-fn key_finding(entry: &Stored, action: &Action, findings: &mut Findings) {
-    let finding = match key(&entry.key) {
-        Key::Position(position) if position == action.position => return,
-        Key::Wrapped(_) => Finding::damage(
+fn check_key(entry: &DbEntry, action: &LogAction, findings: &mut Findings) {
+    let finding = match parse_key(&entry.key) {
+        RecordKey::Position(position) if position == action.position => return,
+        RecordKey::Wrapped(_) => LogFinding::damage(
             "key-overflow",
             "Mesos up to 1.11 wrote this position with a negative key: a replica lists it, but cannot read it",
         ),
-        _ => Finding::damage(
+        _ => LogFinding::damage(
             "key-mismatch",
             format!(
                 "the key {:?} contains position {}",
@@ -366,7 +380,7 @@ fn key_finding(entry: &Stored, action: &Action, findings: &mut Findings) {
     findings.push(
         finding
             .in_file(&entry.file)
-            .at(entry.offset)
-            .over(&[Span::at(action.position)]),
+            .at_offset(entry.offset)
+            .with_positions(&[PositionSpan::single(action.position)]),
     );
 }

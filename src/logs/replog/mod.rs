@@ -24,21 +24,30 @@ mod task_index;
 pub mod verdict;
 mod writer;
 
-pub use compare::{ComparedReplica, Comparison, ReplicaGroup, Restart, compare};
-pub use directory_info::{Account, FileFacts, FileSort, Lock, Surroundings};
-pub use finding::{Finding, Severity};
-pub use first_position::{Begin, BeginError, OldEnds};
-pub use inspect::{Inspection, LOST, MesosView, NOT_A_LOG, Summary, inspect, inspect_as};
-pub use leveldb::{Profile, crc_masked};
-pub use positions::{Span, count, describe, positions, spans_of, subtract};
-pub use rebuild::{Part, RebuildError, RebuildReport, Rebuilt, readable_files, rebuild, recover};
-pub use record::{
-    Action, ActionKind, Key, METADATA_KEY, Record, Status, decode, encode_action, encode_metadata,
-    key, key_of,
+pub use compare::{ComparedReplica, ReplicaComparison, ReplicaGroup, RestartOutcome, compare};
+pub use directory_info::{Account, DirEntryInfo, DirEntryKind, DirectoryInfo, LockStatus};
+pub use finding::{FindingSeverity, LogFinding};
+pub use first_position::{FirstPosition, FirstPositionError, OldEnds};
+pub use inspect::{
+    LOST_AND_FOUND, MesosView, NOT_A_LOG, ReplicaInspection, ReplicaSummary, inspect, inspect_as,
 };
-pub use task_index::HeldTasks;
-pub use text::directory::{FileEntry, Files, Source, SourceError};
-pub use writer::{Changes, NewFile, Values, Writer, begun_files, files_around, initialized_files};
+pub use leveldb::{LevelDbVersion, crc_masked};
+pub use positions::{
+    PositionSpan, count_positions, describe_spans, describe_with_count, spans_of, subtract,
+};
+pub use rebuild::{
+    RebuildError, RebuildInput, RebuildOutput, RebuildReport, readable_files, rebuild,
+    rebuild_and_verify,
+};
+pub use record::{
+    ActionKind, LogAction, METADATA_KEY, MesosRecord, RecordKey, VotingStatus, decode_record,
+    encode_action, encode_key, encode_metadata, parse_key,
+};
+pub use task_index::TaskIndex;
+pub use text::directory::{DirError, DirSource, FileEntry, MemoryDir};
+pub use writer::{
+    DbValues, DbWriter, FileChanges, NewFile, files_beginning_at, files_with_wal, initialized_files,
+};
 
 /// Returns how many replicas belong to a quorum size: Mesos expects a group in which the quorum is the smallest
 /// majority.

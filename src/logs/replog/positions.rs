@@ -10,14 +10,15 @@ use serde::{Deserialize, Serialize};
 #[derive(
     Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
 )]
-pub struct Span {
+#[schemars(rename = "Span")]
+pub struct PositionSpan {
     /// First position.
     pub first: u64,
     /// Last position, inclusive.
     pub last: u64,
 }
 
-impl Span {
+impl PositionSpan {
     /// Every position.
     pub const ALL: Self = Self::new(0, u64::MAX);
 
@@ -26,7 +27,7 @@ impl Span {
     }
 
     /// Creates the range of a single position.
-    pub const fn at(position: u64) -> Self {
+    pub const fn single(position: u64) -> Self {
         Self::new(position, position)
     }
 
@@ -43,7 +44,7 @@ impl Span {
     }
 }
 
-impl std::fmt::Display for Span {
+impl std::fmt::Display for PositionSpan {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         if self.first == self.last {
             write!(f, "{}", self.first)
@@ -55,13 +56,13 @@ impl std::fmt::Display for Span {
 
 /// Returns the ranges that cover these ascending positions. Ignores a position that is not higher than the
 /// previous one.
-pub fn spans_of(ascending: impl IntoIterator<Item = u64>) -> Vec<Span> {
-    let mut spans: Vec<Span> = Vec::new();
+pub fn spans_of(ascending: impl IntoIterator<Item = u64>) -> Vec<PositionSpan> {
+    let mut spans: Vec<PositionSpan> = Vec::new();
     for position in ascending {
         match spans.last_mut() {
             Some(span) if position <= span.last => {}
             Some(span) if span.last.checked_add(1) == Some(position) => span.last = position,
-            _ => spans.push(Span::at(position)),
+            _ => spans.push(PositionSpan::single(position)),
         }
     }
     spans
@@ -69,14 +70,14 @@ pub fn spans_of(ascending: impl IntoIterator<Item = u64>) -> Vec<Span> {
 
 /// Positions in almost ascending order, stored as ranges.
 #[derive(Default)]
-pub(crate) struct Positions {
-    spans: Vec<Span>,
+pub(crate) struct PositionSet {
+    spans: Vec<PositionSpan>,
 }
 
 /// Maximum number of unjoined ranges.
 const UNJOINED_MAX: usize = 4_000_000;
 
-impl Positions {
+impl PositionSet {
     pub fn add(&mut self, position: u64) {
         match self.spans.last_mut() {
             Some(span) if span.contains(position) => {}
@@ -85,19 +86,19 @@ impl Positions {
                 if self.spans.len() >= UNJOINED_MAX {
                     self.spans = union(std::mem::take(&mut self.spans));
                 }
-                self.spans.push(Span::at(position));
+                self.spans.push(PositionSpan::single(position));
             }
         }
     }
 
     /// Returns the ranges, sorted and joined.
-    pub fn finish(self) -> Vec<Span> {
+    pub fn finish(self) -> Vec<PositionSpan> {
         union(self.spans)
     }
 }
 
 /// Returns the parts of `range` that are not in `excluded`, which must be sorted and without overlap.
-pub fn subtract(range: Span, excluded: &[Span]) -> Vec<Span> {
+pub fn subtract(range: PositionSpan, excluded: &[PositionSpan]) -> Vec<PositionSpan> {
     if range.first > range.last {
         return Vec::new();
     }
@@ -108,7 +109,7 @@ pub fn subtract(range: Span, excluded: &[Span]) -> Vec<Span> {
         .filter(|span| span.last >= range.first && span.first <= range.last)
     {
         if span.first > next {
-            remaining.push(Span::new(next, span.first - 1));
+            remaining.push(PositionSpan::new(next, span.first - 1));
         }
         match span.last.checked_add(1) {
             Some(after) => next = next.max(after),
@@ -116,13 +117,16 @@ pub fn subtract(range: Span, excluded: &[Span]) -> Vec<Span> {
         }
     }
     if next <= range.last {
-        remaining.push(Span::new(next, range.last));
+        remaining.push(PositionSpan::new(next, range.last));
     }
     remaining
 }
 
 /// Returns the parts of all these ranges that are not in `excluded`, which must be sorted and without overlap.
-pub(crate) fn subtract_from_all(spans: &[Span], excluded: &[Span]) -> Vec<Span> {
+pub(crate) fn subtract_from_all(
+    spans: &[PositionSpan],
+    excluded: &[PositionSpan],
+) -> Vec<PositionSpan> {
     spans
         .iter()
         .flat_map(|span| subtract(*span, excluded))
@@ -130,7 +134,7 @@ pub(crate) fn subtract_from_all(spans: &[Span], excluded: &[Span]) -> Vec<Span> 
 }
 
 /// Sorts and joins ranges.
-pub(crate) fn union(mut spans: Vec<Span>) -> Vec<Span> {
+pub(crate) fn union(mut spans: Vec<PositionSpan>) -> Vec<PositionSpan> {
     spans.retain(|span| span.first <= span.last);
     spans.sort_unstable();
     spans.dedup_by(|next, before| {
@@ -144,7 +148,7 @@ pub(crate) fn union(mut spans: Vec<Span>) -> Vec<Span> {
 }
 
 /// Returns the number of positions in all ranges.
-pub fn count(spans: &[Span]) -> u64 {
+pub fn count_positions(spans: &[PositionSpan]) -> u64 {
     spans
         .iter()
         .fold(0, |sum: u64, span| sum.saturating_add(span.count()))
@@ -152,18 +156,18 @@ pub fn count(spans: &[Span]) -> u64 {
 
 /// Describes positions, for example `1 position (140)`. The number is a parameter, because `spans` may be only
 /// the first ones.
-pub fn positions(number: u64, spans: &[Span]) -> String {
+pub fn describe_with_count(number: u64, spans: &[PositionSpan]) -> String {
     let word = if number == 1 { "position" } else { "positions" };
-    format!("{number} {word} ({})", describe(spans))
+    format!("{number} {word} ({})", describe_spans(spans))
 }
 
 /// Describes a complete list of ranges in the same way.
-pub(crate) fn counted(spans: &[Span]) -> String {
-    positions(count(spans), spans)
+pub(crate) fn describe_counted(spans: &[PositionSpan]) -> String {
+    describe_with_count(count_positions(spans), spans)
 }
 
 /// Describes the first ranges, and how many more there are.
-pub fn describe(spans: &[Span]) -> String {
+pub fn describe_spans(spans: &[PositionSpan]) -> String {
     const SHOWN: usize = 4;
     let mut text: Vec<String> = spans.iter().take(SHOWN).map(ToString::to_string).collect();
     if spans.len() > SHOWN {
@@ -180,11 +184,11 @@ mod tests {
     fn spans_subtract_and_count() {
         let excluded = spans_of([1, 2, 3, 7, 9]);
         assert_eq!(excluded.len(), 3);
-        let remaining = subtract(Span { first: 0, last: 10 }, &excluded);
-        assert_eq!(describe(&remaining), "0, 4..6, 8, 10");
-        assert_eq!(count(&remaining), 6);
-        assert_eq!(subtract(Span { first: 3, last: 2 }, &[]), []);
-        let all = Span {
+        let remaining = subtract(PositionSpan { first: 0, last: 10 }, &excluded);
+        assert_eq!(describe_spans(&remaining), "0, 4..6, 8, 10");
+        assert_eq!(count_positions(&remaining), 6);
+        assert_eq!(subtract(PositionSpan { first: 3, last: 2 }, &[]), []);
+        let all = PositionSpan {
             first: 0,
             last: u64::MAX,
         };

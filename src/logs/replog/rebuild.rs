@@ -12,30 +12,30 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{
-    Files, Source,
-    content::Replay,
-    finding::listed,
-    first_position::{Begin, OldEnds},
-    inspect::{Inspection, inspect},
-    leveldb::Recall,
-    loader::ActionAt,
-    positions::{Span, count, describe, spans_of, subtract},
-    record::{Action, ActionKind},
-    verdict::one_line,
-    writer::{LogFiles, NewFile},
+    DirSource, MemoryDir,
+    content::ReplayOutcome,
+    finding::limit_spans,
+    first_position::{FirstPosition, OldEnds},
+    inspect::{ReplicaInspection, inspect},
+    leveldb::ValueReader,
+    loader::StoredAction,
+    positions::{PositionSpan, count_positions, describe_spans, spans_of, subtract},
+    record::{ActionKind, LogAction},
+    verdict::describe_replica,
+    writer::{LogBuilder, NewFile},
 };
 
 /// One replica to rebuild from: its directory, and its name for messages.
-pub struct Part<'s> {
+pub struct RebuildInput<'s> {
     /// Its host, or its path.
     pub name: String,
     /// Its files.
-    pub source: &'s dyn Source,
+    pub source: &'s dyn DirSource,
 }
 
 /// The files of a new log, and where its entries come from.
 #[derive(Debug)]
-pub struct Rebuilt {
+pub struct RebuildOutput {
     /// Name and bytes of each file, in the order in which they are written.
     pub files: Vec<NewFile>,
     /// The origin of the entries.
@@ -54,7 +54,7 @@ pub struct RebuildReport {
     /// Number of Aurora entries.
     pub entries: u64,
     /// Positions in between that no replica has; at most 64 spans.
-    pub missing: Vec<Span>,
+    pub missing: Vec<PositionSpan>,
     /// How many those are.
     pub missing_count: u64,
     /// The contribution of each replica.
@@ -67,15 +67,15 @@ pub struct Contribution {
     /// The replica.
     pub name: String,
     /// Positions that it has; at most 64 spans.
-    pub holds: Vec<Span>,
+    pub holds: Vec<PositionSpan>,
     /// How many those are.
     pub count: u64,
     /// Positions that were taken from it, because no earlier replica in this list has them; at most 64 spans.
-    pub gives: Vec<Span>,
+    pub gives: Vec<PositionSpan>,
     /// Why nothing was taken from it: it has another log.
     pub refused: Option<String>,
     /// Positions with other values than on the replicas before it; at most 64 spans.
-    pub differs: Vec<Span>,
+    pub differs: Vec<PositionSpan>,
 }
 
 /// Maximum number of missing positions between two entries: each is written as a blank.
@@ -86,7 +86,7 @@ const MISSING_MAX: u64 = 1_000_000;
 pub enum RebuildError {
     /// No replica has an entry.
     #[error("none of these replicas has a log entry")]
-    Nothing,
+    NoEntries,
     /// No replica has this name.
     #[error("no replica is named {0}")]
     NoSuchReplica(String),
@@ -100,7 +100,7 @@ pub enum RebuildError {
     TooMuchMissing(u64),
     /// The remaining entries are no usable state.
     #[error("a scheduler cannot start with what these replicas have together: {0}")]
-    Unfit(String),
+    Unusable(String),
     /// An old replica could undo the new log.
     #[error(
         "a log that begins at position {at} is not safe from {name}, which ends at {end} and has promised {promised}: begin at {safe} or later"
@@ -124,35 +124,35 @@ pub enum RebuildError {
 /// Builds one log from these replicas. Replicas with another log than `base` are not used. Without `base`, the
 /// replica with a state and the highest end decides.
 pub fn rebuild(
-    inputs: &[Part<'_>],
+    inputs: &[RebuildInput<'_>],
     base: Option<&str>,
-    begin: Option<Begin>,
-) -> Result<Rebuilt, RebuildError> {
+    begin: Option<FirstPosition>,
+) -> Result<RebuildOutput, RebuildError> {
     if let Some(base) = base.filter(|base| !inputs.iter().any(|input| input.name == *base)) {
         return Err(RebuildError::NoSuchReplica(base.to_owned()));
     }
     let mut replicas = inputs
         .iter()
-        .map(Readable::of)
+        .map(SalvagedReplica::read)
         .collect::<Result<Vec<_>, _>>()?;
     if let Some(begin) = begin {
-        check_begin(begin, &replicas)?;
+        check_first_position(begin, &replicas)?;
     }
     replicas
         .sort_by_key(|readable| std::cmp::Reverse((base == Some(readable.name), readable.rank())));
-    let mut merged = Merged::default();
+    let mut merged = MergedLog::default();
     let rejections: Vec<_> = replicas
         .iter()
         .enumerate()
-        .map(|(index, readable)| merged.take(index, readable))
+        .map(|(index, readable)| merged.add_replica(index, readable))
         .collect();
-    merged.cut_before_begin();
+    merged.drop_truncated();
     let entries = merged.appends().count() as u64;
-    let last = merged.held.keys().next_back().filter(|_| entries > 0);
-    let range = Span::new(merged.begin, *last.ok_or(RebuildError::Nothing)?);
-    let missing = subtract(range, &spans_of(merged.held.keys().copied()));
-    if count(&missing) > MISSING_MAX {
-        return Err(RebuildError::TooMuchMissing(count(&missing)));
+    let last = merged.actions.keys().next_back().filter(|_| entries > 0);
+    let range = PositionSpan::new(merged.begin, *last.ok_or(RebuildError::NoEntries)?);
+    let missing = subtract(range, &spans_of(merged.actions.keys().copied()));
+    if count_positions(&missing) > MISSING_MAX {
+        return Err(RebuildError::TooMuchMissing(count_positions(&missing)));
     }
     let contributions = replicas.iter().zip(rejections).enumerate();
     let contributions = contributions
@@ -160,37 +160,39 @@ pub fn rebuild(
     let report = RebuildReport {
         begin: range.first,
         end: range.last,
-        begins_at: begin.map(Begin::position),
+        begins_at: begin.map(FirstPosition::position),
         entries,
-        missing_count: count(&missing),
-        missing: listed(missing),
+        missing_count: count_positions(&missing),
+        missing: limit_spans(missing),
         replicas: contributions.collect(),
     };
     let promised = replicas.iter().map(|readable| readable.promised).max();
     let files = match begin {
-        Some(begin) => merged.written_beyond(begin, &mut replicas)?,
-        None => merged.written_in_place(promised.unwrap_or(0), &mut replicas)?,
+        Some(begin) => merged.encode_at(begin, &mut replicas)?,
+        None => merged.encode_in_place(promised.unwrap_or(0), &mut replicas)?,
     };
-    Ok(Rebuilt { files, report })
+    Ok(RebuildOutput { files, report })
 }
 
 /// Builds one log like [`rebuild`], and checks that a scheduler can start with it. The log is first built with
 /// its old positions, because only those show whether a snapshot replaces the truncated entries.
-pub fn recover(
-    inputs: &[Part<'_>],
+pub fn rebuild_and_verify(
+    inputs: &[RebuildInput<'_>],
     base: Option<&str>,
-    begin: Option<Begin>,
-) -> Result<(Rebuilt, Inspection), RebuildError> {
+    begin: Option<FirstPosition>,
+) -> Result<(RebuildOutput, ReplicaInspection), RebuildError> {
     let in_place = rebuild(inputs, base, None)?;
     let inspection = in_place.inspect();
     let first_missing = in_place.report.missing.iter().find(|span| span.last > 0);
     let lacks_beginning =
         first_missing.is_some_and(|span| span.first <= in_place.report.begin.max(1));
-    if lacks_beginning && inspection.content.replay == Replay::TransactionsOnly {
-        return Err(RebuildError::Unfit("the beginning is missing".to_owned()));
+    if lacks_beginning && inspection.content.replay == ReplayOutcome::TransactionsOnly {
+        return Err(RebuildError::Unusable(
+            "the beginning is missing".to_owned(),
+        ));
     }
-    if !inspection.is_fit() {
-        return Err(RebuildError::Unfit(one_line(&inspection)));
+    if !inspection.is_usable() {
+        return Err(RebuildError::Unusable(describe_replica(&inspection)));
     }
     let Some(begin) = begin else {
         return Ok((in_place, inspection));
@@ -200,44 +202,47 @@ pub fn recover(
     if moved_inspection.content.held != inspection.content.held
         || moved_inspection.tasks() != inspection.tasks()
     {
-        return Err(RebuildError::Unfit(
+        return Err(RebuildError::Unusable(
             "after the move to new positions, the state is different".to_owned(),
         ));
     }
     Ok((moved_log, moved_inspection))
 }
 
-impl Rebuilt {
+impl RebuildOutput {
     /// Inspects the result as a replica would open it.
-    pub fn inspect(&self) -> Inspection {
+    pub fn inspect(&self) -> ReplicaInspection {
         let files = self
             .files
             .iter()
             .map(|(name, bytes)| ((*name).to_owned(), bytes.clone()));
-        inspect(&Files::new("the new log", files.collect()))
+        inspect(&MemoryDir::new("the new log", files.collect()))
     }
 }
 
 /// Returns the files of a log with everything that can be read from this replica, unchanged: with gaps and
 /// unlearned entries, to combine it with other replicas later. `None` if there is no entry.
-pub fn readable_files(input: &Part<'_>) -> Result<Option<Vec<NewFile>>, RebuildError> {
-    let readable = Readable::of(input)?;
-    let mut merged = Merged::default();
-    merged.take(0, &readable);
-    merged.cut_before_begin();
-    if merged.held.is_empty() {
+pub fn readable_files(input: &RebuildInput<'_>) -> Result<Option<Vec<NewFile>>, RebuildError> {
+    let readable = SalvagedReplica::read(input)?;
+    let mut merged = MergedLog::default();
+    merged.add_replica(0, &readable);
+    merged.drop_truncated();
+    if merged.actions.is_empty() {
         return Ok(None);
     }
-    let mut files = LogFiles::voting(readable.promised);
+    let mut files = LogBuilder::voting(readable.promised);
     let mut sources = [readable];
-    for chosen in merged.held.values() {
-        files.add(&chosen.at.action, &chosen.payload(&mut sources)?);
+    for chosen in merged.actions.values() {
+        files.add(&chosen.stored.action, &chosen.payload(&mut sources)?);
     }
     Ok(Some(files.finish()))
 }
 
 /// Checks that the new log begins after every replica, including those that are not used.
-fn check_begin(begin: Begin, replicas: &[Readable<'_>]) -> Result<(), RebuildError> {
+fn check_first_position(
+    begin: FirstPosition,
+    replicas: &[SalvagedReplica<'_>],
+) -> Result<(), RebuildError> {
     let ends = replicas.iter().map(|readable| {
         let old = OldEnds {
             highest: readable.end(),
@@ -248,7 +253,7 @@ fn check_begin(begin: Begin, replicas: &[Readable<'_>]) -> Result<(), RebuildErr
     });
     let Some((name, old)) = ends
         .filter(|(_, old)| !old.is_behind(begin))
-        .max_by_key(|(_, old)| old.beyond())
+        .max_by_key(|(_, old)| old.safe_position())
     else {
         return Ok(());
     };
@@ -257,27 +262,27 @@ fn check_begin(begin: Begin, replicas: &[Readable<'_>]) -> Result<(), RebuildErr
         name: name.to_owned(),
         end: old.highest.unwrap_or(0),
         promised: old.promised,
-        safe: old.beyond(),
+        safe: old.safe_position(),
     })
 }
 
 /// Everything that can be read from one replica, even if a real replica would ignore it.
-struct Readable<'s> {
+struct SalvagedReplica<'s> {
     name: &'s str,
-    payloads: Recall<'s>,
-    actions: BTreeMap<u64, ActionAt>,
+    value_reader: ValueReader<'s>,
+    actions: BTreeMap<u64, StoredAction>,
     begin: u64,
     promised: u64,
-    replay: Replay,
+    replay: ReplayOutcome,
 }
 
 /// Finding for a block with a wrong checksum, whose bytes are used anyway.
-const CHANGED_BYTES: &str = "block-checksum";
+const BLOCK_CHECKSUM: &str = "block-checksum";
 /// Finding for a write-ahead log that may come from another directory.
-const STRAY: &str = "wal-stray";
+const WAL_STRAY: &str = "wal-stray";
 
-impl<'s> Readable<'s> {
-    fn of(input: &'s Part<'_>) -> Result<Self, RebuildError> {
+impl<'s> SalvagedReplica<'s> {
+    fn read(input: &'s RebuildInput<'_>) -> Result<Self, RebuildError> {
         let inspection = inspect(input.source);
         let view = &inspection.mesos_view;
         if !view.certain && inspection.exists {
@@ -286,18 +291,21 @@ impl<'s> Readable<'s> {
         let findings = &inspection.findings;
         let stray: Vec<&str> = findings
             .iter()
-            .filter(|finding| finding.code == STRAY)
+            .filter(|finding| finding.code == WAL_STRAY)
             .filter_map(|finding| finding.file.as_deref())
             .collect();
-        let all = inspection.actions().iter().chain(inspection.hidden());
-        let mut actions: BTreeMap<u64, ActionAt> =
-            written(all.filter(|stored| !stray.contains(&stored.file())))
+        let all = inspection
+            .actions()
+            .iter()
+            .chain(inspection.hidden_actions());
+        let mut actions: BTreeMap<u64, StoredAction> =
+            best_actions(all.filter(|stored| !stray.contains(&stored.file())))
                 .into_iter()
                 .map(|(position, stored)| (position, stored.clone()))
                 .collect();
         let unreliable = findings
             .iter()
-            .filter(|finding| finding.code == CHANGED_BYTES)
+            .filter(|finding| finding.code == BLOCK_CHECKSUM)
             .flat_map(|finding| &finding.positions);
         for span in unreliable.filter(|span| span.first <= span.last) {
             // The value of another replica is preferred, and does not contradict this one.
@@ -317,8 +325,8 @@ impl<'s> Readable<'s> {
         let metadata = view.promised.max(inspection.salvage.promised);
         Ok(Self {
             name: &input.name,
-            payloads: Recall::new(input.source),
-            begin: begin_of(actions.values()),
+            value_reader: ValueReader::new(input.source),
+            begin: truncation_point(actions.values()),
             promised: promised.max(metadata).unwrap_or(0),
             replay: inspection
                 .salvage
@@ -331,8 +339,8 @@ impl<'s> Readable<'s> {
     /// Ranks replicas as a base: first those with a state, then by their end.
     fn rank(&self) -> (u8, Option<u64>) {
         let state = match self.replay {
-            Replay::FromSnapshot => 2,
-            Replay::TransactionsOnly => 1,
+            ReplayOutcome::FromSnapshot => 2,
+            ReplayOutcome::TransactionsOnly => 1,
             _ => 0,
         };
         (state, self.end())
@@ -344,10 +352,10 @@ impl<'s> Readable<'s> {
 }
 
 /// Returns the action that counts at each position. A promise alone does not count.
-pub(super) fn written<'a>(
-    actions: impl Iterator<Item = &'a ActionAt>,
-) -> BTreeMap<u64, &'a ActionAt> {
-    let mut by_position: BTreeMap<u64, &ActionAt> = BTreeMap::new();
+pub(super) fn best_actions<'a>(
+    actions: impl Iterator<Item = &'a StoredAction>,
+) -> BTreeMap<u64, &'a StoredAction> {
+    let mut by_position: BTreeMap<u64, &StoredAction> = BTreeMap::new();
     for stored in
         actions.filter(|stored| stored.action.performed.is_some() && stored.action.kind.is_some())
     {
@@ -360,7 +368,7 @@ pub(super) fn written<'a>(
 }
 
 /// Returns the position before which everything was truncated, according to the learned actions.
-pub(super) fn begin_of<'a>(actions: impl Iterator<Item = &'a ActionAt>) -> u64 {
+pub(super) fn truncation_point<'a>(actions: impl Iterator<Item = &'a StoredAction>) -> u64 {
     let learned = actions.filter(|stored| stored.action.is_learned());
     let begins = learned.map(|stored| match stored.action.kind {
         Some(ActionKind::Truncate { to }) => to,
@@ -372,7 +380,7 @@ pub(super) fn begin_of<'a>(actions: impl Iterator<Item = &'a ActionAt>) -> u64 {
 
 /// Compares two values of one position. A learned value wins, otherwise the one with the higher proposal, as a
 /// new leader would decide.
-fn is_preferred(action: &Action, other: &Action) -> bool {
+fn is_preferred(action: &LogAction, other: &LogAction) -> bool {
     match (action.learned, other.learned) {
         // Learned values are always equal.
         (_, Some(true)) => false,
@@ -382,49 +390,51 @@ fn is_preferred(action: &Action, other: &Action) -> bool {
 }
 
 /// The action at a position, and the replica that it comes from.
-struct Held {
-    part: usize,
-    at: ActionAt,
+struct MergedAction {
+    replica: usize,
+    stored: StoredAction,
 }
 
-impl Held {
+impl MergedAction {
     /// Reads the bytes of an APPEND again from its replica. Other actions have none.
-    fn payload(&self, sources: &mut [Readable<'_>]) -> Result<Vec<u8>, RebuildError> {
-        if !self.at.action.is_append() {
+    fn payload(&self, sources: &mut [SalvagedReplica<'_>]) -> Result<Vec<u8>, RebuildError> {
+        if !self.stored.action.is_append() {
             return Ok(Vec::new());
         }
-        let source = sources.get_mut(self.part).ok_or(RebuildError::Nothing)?;
-        self.at
-            .payload(&mut source.payloads)
+        let source = sources
+            .get_mut(self.replica)
+            .ok_or(RebuildError::NoEntries)?;
+        self.stored
+            .payload(&mut source.value_reader)
             .ok_or_else(|| RebuildError::Changed(source.name.to_owned()))
     }
 }
 
 #[derive(Default)]
-struct Merged {
+struct MergedLog {
     begin: u64,
-    held: BTreeMap<u64, Held>,
+    actions: BTreeMap<u64, MergedAction>,
 }
 
 /// Why a replica is not used, and the positions that show it.
-type Refused = Option<(String, Vec<Span>)>;
+type Rejection = Option<(String, Vec<PositionSpan>)>;
 
-impl Merged {
+impl MergedLog {
     /// Adds the entries of a replica, unless it has another log.
-    fn take(&mut self, index: usize, readable: &Readable<'_>) -> Refused {
-        let rejection = self.refusal(readable);
+    fn add_replica(&mut self, index: usize, readable: &SalvagedReplica<'_>) -> Rejection {
+        let rejection = self.rejection(readable);
         if rejection.is_some() {
             return rejection;
         }
         self.begin = self.begin.max(readable.begin);
         for (position, stored) in &readable.actions {
-            let current = self.held.get(position);
-            if current.is_none_or(|current| is_preferred(&stored.action, &current.at.action)) {
-                self.held.insert(
+            let current = self.actions.get(position);
+            if current.is_none_or(|current| is_preferred(&stored.action, &current.stored.action)) {
+                self.actions.insert(
                     *position,
-                    Held {
-                        part: index,
-                        at: stored.clone(),
+                    MergedAction {
+                        replica: index,
+                        stored: stored.clone(),
                     },
                 );
             }
@@ -432,23 +442,23 @@ impl Merged {
         None
     }
 
-    fn appends(&self) -> impl Iterator<Item = &Held> {
-        self.held
+    fn appends(&self) -> impl Iterator<Item = &MergedAction> {
+        self.actions
             .values()
-            .filter(|chosen| chosen.at.action.is_append())
+            .filter(|chosen| chosen.stored.action.is_append())
     }
 
-    fn refusal(&self, readable: &Readable<'_>) -> Refused {
+    fn rejection(&self, readable: &SalvagedReplica<'_>) -> Rejection {
         let begin = self.begin.max(readable.begin);
 
         let differing = readable
             .actions
             .range(begin..)
             .filter(|(position, stored)| {
-                self.held.get(position).is_some_and(|chosen| {
-                    chosen.at.action.is_learned()
+                self.actions.get(position).is_some_and(|chosen| {
+                    chosen.stored.action.is_learned()
                         && stored.action.is_learned()
-                        && (chosen.at.digest, chosen.at.action.kind)
+                        && (chosen.stored.digest, chosen.stored.action.kind)
                             != (stored.digest, stored.action.kind)
                 })
             });
@@ -456,12 +466,12 @@ impl Merged {
         if !differs.is_empty() {
             let why = format!(
                 "it has different entries at positions {}",
-                describe(&differs)
+                describe_spans(&differs)
             );
-            return Some((why, listed(differs)));
+            return Some((why, limit_spans(differs)));
         }
         let end = self
-            .held
+            .actions
             .keys()
             .next_back()
             .filter(|end| readable.begin > end.saturating_add(1))?;
@@ -473,21 +483,21 @@ impl Merged {
     }
 
     /// Removes truncated entries. A tombstone right before the beginning marks it, and is kept.
-    fn cut_before_begin(&mut self) {
+    fn drop_truncated(&mut self) {
         let begin = self.begin;
-        self.held.retain(|position, chosen| {
+        self.actions.retain(|position, chosen| {
             *position >= begin
                 || *position + 1 == begin
-                    && chosen.at.action.is_learned()
-                    && chosen.at.action.kind == Some(ActionKind::Nop { tombstone: true })
+                    && chosen.stored.action.is_learned()
+                    && chosen.stored.action.kind == Some(ActionKind::Nop { tombstone: true })
         });
     }
 
     fn contribution(
         &self,
         index: usize,
-        readable: &Readable<'_>,
-        rejection: Refused,
+        readable: &SalvagedReplica<'_>,
+        rejection: Rejection,
     ) -> Contribution {
         let holds = spans_of(
             readable
@@ -496,16 +506,16 @@ impl Merged {
                 .map(|(position, _)| *position),
         );
         let contributed = self
-            .held
+            .actions
             .iter()
-            .filter(|(_, chosen)| chosen.part == index)
+            .filter(|(_, chosen)| chosen.replica == index)
             .map(|(position, _)| *position);
         let (rejection, differs) = rejection.unzip();
         Contribution {
             name: readable.name.to_owned(),
-            count: count(&holds),
-            holds: listed(holds),
-            gives: listed(spans_of(contributed)),
+            count: count_positions(&holds),
+            holds: limit_spans(holds),
+            gives: limit_spans(spans_of(contributed)),
             refused: rejection,
             differs: differs.unwrap_or_default(),
         }
@@ -513,20 +523,20 @@ impl Merged {
 
     /// Writes the log with its old positions. A position without a value becomes a blank, as a new leader would
     /// write it.
-    fn written_in_place(
+    fn encode_in_place(
         &self,
         promised: u64,
-        sources: &mut [Readable<'_>],
+        sources: &mut [SalvagedReplica<'_>],
     ) -> Result<Vec<NewFile>, RebuildError> {
-        let mut files = LogFiles::voting(promised);
+        let mut files = LogBuilder::voting(promised);
         let mut next = self.begin;
-        for (position, chosen) in &self.held {
+        for (position, chosen) in &self.actions {
             for missing in next..*position {
-                files.add(&Action::learned(missing, promised, BLANK), &[]);
+                files.add(&LogAction::learned(missing, promised, BLANK), &[]);
             }
-            let action = Action {
+            let action = LogAction {
                 learned: Some(true),
-                ..chosen.at.action
+                ..chosen.stored.action
             };
             files.add(&action, &chosen.payload(sources)?);
             next = position.saturating_add(1).max(self.begin);
@@ -536,18 +546,21 @@ impl Merged {
 
     /// Writes the entries one after another, after a truncation to the new beginning. Skips gaps and Mesos's own
     /// entries, which a scheduler skips anyway.
-    fn written_beyond(
+    fn encode_at(
         &self,
-        begin: Begin,
-        sources: &mut [Readable<'_>],
+        begin: FirstPosition,
+        sources: &mut [SalvagedReplica<'_>],
     ) -> Result<Vec<NewFile>, RebuildError> {
-        let mut files = LogFiles::beginning_at(begin.position(), begin.promised());
+        let mut files = LogBuilder::beginning_at(begin.position(), begin.promised());
         for (position, chosen) in (begin.position() + 1..).zip(self.appends()) {
             let bytes = chosen.payload(sources)?;
             let append = ActionKind::Append {
                 len: bytes.len() as u64,
             };
-            files.add(&Action::learned(position, begin.promised(), append), &bytes);
+            files.add(
+                &LogAction::learned(position, begin.promised(), append),
+                &bytes,
+            );
         }
         Ok(files.finish())
     }

@@ -1,4 +1,4 @@
-//! Decodes Mesos's records: keys, and the protobuf message `Record` (proto2).
+//! Decodes Mesos's records: keys, and the protobuf message `MesosRecord` (proto2).
 //!
 //! This accepts and rejects the same input as protobuf's own parser: it skips unknown fields and unknown enum
 //! values, and requires the required fields. Payload bytes are not copied. The format is in
@@ -9,7 +9,7 @@ use std::ops::Range;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::leveldb::Cursor;
+use super::leveldb::ByteCursor;
 
 // The order is that of Mesos, which numbers them from 1.
 /// Status of a replica, stored in its metadata.
@@ -17,7 +17,8 @@ use super::leveldb::Cursor;
     Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema,
 )]
 #[serde(rename_all = "UPPERCASE")]
-pub enum Status {
+#[schemars(rename = "Status")]
+pub enum VotingStatus {
     /// It votes.
     Voting,
     /// It is copying positions from a quorum of voting replicas.
@@ -28,7 +29,7 @@ pub enum Status {
     Empty,
 }
 
-impl std::fmt::Display for Status {
+impl std::fmt::Display for VotingStatus {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str(match self {
             Self::Voting => "VOTING",
@@ -61,7 +62,7 @@ pub enum ActionKind {
 
 /// One action without its bytes.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Action {
+pub struct LogAction {
     /// The position, from the record and not from its key.
     pub position: u64,
     /// The proposal that was promised for the position.
@@ -74,7 +75,7 @@ pub struct Action {
     pub kind: Option<ActionKind>,
 }
 
-impl Action {
+impl LogAction {
     /// Creates an action that was written and learned under one proposal.
     pub(crate) fn learned(position: u64, proposal: u64, kind: ActionKind) -> Self {
         Self {
@@ -97,10 +98,10 @@ impl Action {
 
 /// A decoded record.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Record {
+pub enum MesosRecord {
     /// Status and promise of the whole replica.
     Metadata {
-        status: Status,
+        status: VotingStatus,
         /// Highest promised proposal.
         promised: u64,
     },
@@ -110,7 +111,7 @@ pub enum Record {
         proposal: u64,
     },
     /// An action at a position, and the range of an APPEND's bytes in the value.
-    Action(Action, Option<Range<usize>>),
+    Action(LogAction, Option<Range<usize>>),
     /// The record lacks the part that its type requires; a real replica aborts on it.
     PartMissing(&'static str),
 }
@@ -124,57 +125,60 @@ pub struct BadRecord;
 const DEPTH_MAX: u32 = 100;
 
 /// The content of a field.
-enum Field<'v> {
+enum ProtoField<'v> {
     Varint(u64),
     Bytes(&'v [u8]),
     Other,
 }
 
 /// Reads the number and the wire type of a field.
-fn tag(cursor: &mut Cursor<'_>) -> Option<(u32, u32)> {
+fn read_tag(cursor: &mut ByteCursor<'_>) -> Option<(u32, u32)> {
     let tag = u32::try_from(cursor.varint64()?).ok()?;
     Some((tag >> 3, tag & 7))
 }
 
 /// Reads the content of the field with this tag. Groups are skipped.
-fn field<'v>(
-    cursor: &mut Cursor<'v>,
+fn read_field<'v>(
+    cursor: &mut ByteCursor<'v>,
     (number, wire_type): (u32, u32),
     depth: u32,
-) -> Option<Field<'v>> {
+) -> Option<ProtoField<'v>> {
     match wire_type {
         _ if number == 0 => None,
-        0 => cursor.varint64().map(Field::Varint),
-        1 => cursor.take(8).map(|_| Field::Other),
+        0 => cursor.varint64().map(ProtoField::Varint),
+        1 => cursor.take(8).map(|_| ProtoField::Other),
         2 => {
             let len = cursor.varint64()?.try_into().ok()?;
-            cursor.take(len).map(Field::Bytes)
+            cursor.take(len).map(ProtoField::Bytes)
         }
         3 if depth < DEPTH_MAX => loop {
-            match tag(cursor)? {
-                (end, 4) => break (end == number).then_some(Field::Other),
-                inner => field(cursor, inner, depth + 1)?,
+            match read_tag(cursor)? {
+                (end, 4) => break (end == number).then_some(ProtoField::Other),
+                inner => read_field(cursor, inner, depth + 1)?,
             };
         },
-        5 => cursor.take(4).map(|_| Field::Other),
+        5 => cursor.take(4).map(|_| ProtoField::Other),
         _ => None,
     }
 }
 
 /// Calls `each` with every field of a message and its number. Returns `None` if the message is invalid.
-fn message<'v>(bytes: &'v [u8], mut each: impl FnMut(u32, Field<'v>) -> Option<()>) -> Option<()> {
-    let mut cursor = Cursor::new(bytes);
+fn for_each_field<'v>(
+    bytes: &'v [u8],
+    mut each: impl FnMut(u32, ProtoField<'v>) -> Option<()>,
+) -> Option<()> {
+    let mut cursor = ByteCursor::new(bytes);
     while !cursor.is_empty() {
-        let tag = tag(&mut cursor)?;
-        each(tag.0, field(&mut cursor, tag, 0)?)?;
+        let tag = read_tag(&mut cursor)?;
+        each(tag.0, read_field(&mut cursor, tag, 0)?)?;
     }
     Some(())
 }
 
 /// Reads a message whose only field is a number. `value` stays unchanged if the field is absent.
-fn only_number(bytes: &[u8], value: &mut Option<u64>) -> Option<()> {
-    message(bytes, |number, field| {
-        if let (1, Field::Varint(n)) = (number, field) {
+fn read_number_message(bytes: &[u8], value: &mut Option<u64>) -> Option<()> {
+    for_each_field(bytes, |number, field| {
+        if let (1, ProtoField::Varint(n)) = (number, field) {
             *value = Some(n);
         }
         Some(())
@@ -190,33 +194,33 @@ struct RawAction<'v> {
     learned: Option<bool>,
     kind: Option<u64>,
     tombstone: Option<u64>,
-    append: bool,
+    has_append: bool,
     bytes: Option<&'v [u8]>,
-    truncate: bool,
+    has_truncate: bool,
     to: Option<u64>,
 }
 
 impl<'v> RawAction<'v> {
-    fn field(&mut self, number: u32, field: Field<'v>) -> Option<()> {
+    fn set_field(&mut self, number: u32, field: ProtoField<'v>) -> Option<()> {
         match (number, field) {
-            (1, Field::Varint(n)) => self.position = Some(n),
-            (2, Field::Varint(n)) => self.promised = Some(n),
-            (3, Field::Varint(n)) => self.performed = Some(n),
-            (4, Field::Varint(n)) => self.learned = Some(n != 0),
-            (5, Field::Varint(n)) => self.kind = enumerated(n, 3).or(self.kind),
-            (6, Field::Bytes(nop)) => only_number(nop, &mut self.tombstone)?,
-            (7, Field::Bytes(append)) => {
-                self.append = true;
-                message(append, |number, field| {
-                    if let (1, Field::Bytes(bytes)) = (number, field) {
+            (1, ProtoField::Varint(n)) => self.position = Some(n),
+            (2, ProtoField::Varint(n)) => self.promised = Some(n),
+            (3, ProtoField::Varint(n)) => self.performed = Some(n),
+            (4, ProtoField::Varint(n)) => self.learned = Some(n != 0),
+            (5, ProtoField::Varint(n)) => self.kind = enum_value(n, 3).or(self.kind),
+            (6, ProtoField::Bytes(nop)) => read_number_message(nop, &mut self.tombstone)?,
+            (7, ProtoField::Bytes(append)) => {
+                self.has_append = true;
+                for_each_field(append, |number, field| {
+                    if let (1, ProtoField::Bytes(bytes)) = (number, field) {
                         self.bytes = Some(bytes);
                     }
                     Some(())
                 })?;
             }
-            (8, Field::Bytes(truncate)) => {
-                self.truncate = true;
-                only_number(truncate, &mut self.to)?;
+            (8, ProtoField::Bytes(truncate)) => {
+                self.has_truncate = true;
+                read_number_message(truncate, &mut self.to)?;
             }
             _ => {}
         }
@@ -224,8 +228,8 @@ impl<'v> RawAction<'v> {
     }
 
     /// Returns the record, if it has its required fields. `value` is the whole value that was read.
-    fn finish(self, value: &[u8]) -> Option<Record> {
-        if self.append && self.bytes.is_none() || self.truncate && self.to.is_none() {
+    fn finish(self, value: &[u8]) -> Option<MesosRecord> {
+        if self.has_append && self.bytes.is_none() || self.has_truncate && self.to.is_none() {
             return None;
         }
         let kind = self.kind.map(|kind| match kind {
@@ -239,7 +243,7 @@ impl<'v> RawAction<'v> {
                 to: self.to.unwrap_or(0),
             },
         });
-        let action = Action {
+        let action = LogAction {
             position: self.position?,
             promised: self.promised?,
             performed: self.performed,
@@ -251,43 +255,43 @@ impl<'v> RawAction<'v> {
             let start = bytes.as_ptr().addr() - value.as_ptr().addr();
             start..start + bytes.len()
         });
-        Some(Record::Action(action, range))
+        Some(MesosRecord::Action(action, range))
     }
 }
 
 /// Enums use the low 32 bits of a varint; an unknown value counts as absent.
-fn enumerated(n: u64, max: u64) -> Option<u64> {
+fn enum_value(n: u64, max: u64) -> Option<u64> {
     let n = u64::from(n as u32);
     (1..=max).contains(&n).then_some(n)
 }
 
 /// Decodes a value.
-pub fn decode(value: &[u8]) -> Result<Record, BadRecord> {
-    record(value).ok_or(BadRecord)
+pub fn decode_record(value: &[u8]) -> Result<MesosRecord, BadRecord> {
+    parse_record(value).ok_or(BadRecord)
 }
 
-fn record(value: &[u8]) -> Option<Record> {
+fn parse_record(value: &[u8]) -> Option<MesosRecord> {
     let mut kind = None;
     let (mut proposal, mut has_promise) = (None, false);
     let mut action: Option<RawAction<'_>> = None;
     let (mut status, mut promised, mut has_metadata) = (None, None, false);
-    message(value, |number, field| {
+    for_each_field(value, |number, field| {
         match (number, field) {
-            (1, Field::Varint(n)) => kind = enumerated(n, 3).or(kind),
-            (2, Field::Bytes(bytes)) => {
+            (1, ProtoField::Varint(n)) => kind = enum_value(n, 3).or(kind),
+            (2, ProtoField::Bytes(bytes)) => {
                 has_promise = true;
-                only_number(bytes, &mut proposal)?;
+                read_number_message(bytes, &mut proposal)?;
             }
-            (3, Field::Bytes(bytes)) => {
+            (3, ProtoField::Bytes(bytes)) => {
                 let action = action.get_or_insert_default();
-                message(bytes, |number, field| action.field(number, field))?;
+                for_each_field(bytes, |number, field| action.set_field(number, field))?;
             }
-            (4, Field::Bytes(bytes)) => {
+            (4, ProtoField::Bytes(bytes)) => {
                 has_metadata = true;
-                message(bytes, |number, field| {
+                for_each_field(bytes, |number, field| {
                     match (number, field) {
-                        (1, Field::Varint(n)) => status = enumerated(n, 4).or(status),
-                        (2, Field::Varint(n)) => promised = Some(n),
+                        (1, ProtoField::Varint(n)) => status = enum_value(n, 4).or(status),
+                        (2, ProtoField::Varint(n)) => promised = Some(n),
                         _ => {}
                     }
                     Some(())
@@ -299,23 +303,23 @@ fn record(value: &[u8]) -> Option<Record> {
     })?;
     // Every part that exists must have its required fields, even if the type does not need the part.
     let promise = if has_promise {
-        Record::Promise {
+        MesosRecord::Promise {
             proposal: proposal?,
         }
     } else {
-        Record::PartMissing("promise")
+        MesosRecord::PartMissing("promise")
     };
     let metadata = if has_metadata {
-        Record::Metadata {
-            status: status_of(status?),
+        MesosRecord::Metadata {
+            status: status_from_number(status?),
             promised: promised?,
         }
     } else {
-        Record::PartMissing("metadata")
+        MesosRecord::PartMissing("metadata")
     };
     let action = match action {
         Some(action) => action.finish(value)?,
-        None => Record::PartMissing("action"),
+        None => MesosRecord::PartMissing("action"),
     };
     Some(match kind? {
         1 => promise,
@@ -324,18 +328,18 @@ fn record(value: &[u8]) -> Option<Record> {
     })
 }
 
-fn status_of(n: u64) -> Status {
+fn status_from_number(n: u64) -> VotingStatus {
     match n {
-        1 => Status::Voting,
-        2 => Status::Recovering,
-        3 => Status::Starting,
-        _ => Status::Empty,
+        1 => VotingStatus::Voting,
+        2 => VotingStatus::Recovering,
+        3 => VotingStatus::Starting,
+        _ => VotingStatus::Empty,
     }
 }
 
 /// Meaning of a key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Key {
+pub enum RecordKey {
     /// `0000000000`.
     Metadata,
     /// A position in the normal form: ten digits, or `A` and twenty digits.
@@ -347,7 +351,7 @@ pub enum Key {
     Foreign,
 }
 
-impl Key {
+impl RecordKey {
     /// Returns the position that the key means, in either form.
     pub(crate) fn position(self) -> Option<u64> {
         match self {
@@ -358,22 +362,22 @@ impl Key {
 }
 
 /// Reads a key.
-pub fn key(key: &[u8]) -> Key {
+pub fn parse_key(key: &[u8]) -> RecordKey {
     match key {
         [b'A', rest @ ..] if rest.len() == 20 => match parse_digits(rest) {
-            Some(n) if n > 0 => Key::Position(n - 1),
-            _ => Key::Foreign,
+            Some(n) if n > 0 => RecordKey::Position(n - 1),
+            _ => RecordKey::Foreign,
         },
         [b'-', rest @ ..] if (1..=10).contains(&rest.len()) => match parse_digits(rest) {
-            Some(n) if (1..=1 << 31).contains(&n) => Key::Wrapped((1_u64 << 32) - n - 1),
-            _ => Key::Foreign,
+            Some(n) if (1..=1 << 31).contains(&n) => RecordKey::Wrapped((1_u64 << 32) - n - 1),
+            _ => RecordKey::Foreign,
         },
         _ if key.len() == 10 => match parse_digits(key) {
-            Some(0) => Key::Metadata,
-            Some(n) => Key::Position(n - 1),
-            None => Key::Foreign,
+            Some(0) => RecordKey::Metadata,
+            Some(n) => RecordKey::Position(n - 1),
+            None => RecordKey::Foreign,
         },
-        _ => Key::Foreign,
+        _ => RecordKey::Foreign,
     }
 }
 
@@ -390,7 +394,7 @@ pub(crate) fn parse_digits(digits: &[u8]) -> Option<u64> {
 }
 
 /// Returns the key of a position, in the form without overflow.
-pub fn key_of(position: u64) -> Vec<u8> {
+pub fn encode_key(position: u64) -> Vec<u8> {
     let n = u128::from(position) + 1;
     if n > 9_999_999_999 {
         format!("A{n:020}").into_bytes()
@@ -428,7 +432,7 @@ fn put_bytes(out: &mut Vec<u8>, tag: u8, bytes: &[u8]) {
 }
 
 /// Encodes a metadata record, byte for byte as Mesos does.
-pub fn encode_metadata(status: Status, promised: u64) -> Vec<u8> {
+pub fn encode_metadata(status: VotingStatus, promised: u64) -> Vec<u8> {
     let status = status as u64 + 1;
     let mut metadata = Vec::new();
     put_field(&mut metadata, 0x08, status);
@@ -439,7 +443,7 @@ pub fn encode_metadata(status: Status, promised: u64) -> Vec<u8> {
 }
 
 /// Encodes an action record, byte for byte as Mesos does. `bytes` are those of an APPEND.
-pub fn encode_action(action: &Action, bytes: &[u8]) -> Vec<u8> {
+pub fn encode_action(action: &LogAction, bytes: &[u8]) -> Vec<u8> {
     let mut body = Vec::new();
     put_field(&mut body, 0x08, action.position);
     put_field(&mut body, 0x10, action.promised);
@@ -487,20 +491,20 @@ mod tests {
     #[test]
     fn known_bytes() {
         for (status, text) in [
-            (Status::Voting, "0803220408011000"),
-            (Status::Starting, "0803220408031000"),
-            (Status::Recovering, "0803220408021000"),
+            (VotingStatus::Voting, "0803220408011000"),
+            (VotingStatus::Starting, "0803220408031000"),
+            (VotingStatus::Recovering, "0803220408021000"),
         ] {
             assert_eq!(encode_metadata(status, 0), hex(text));
             assert_eq!(
-                decode(&hex(text)),
-                Ok(Record::Metadata {
+                decode_record(&hex(text)),
+                Ok(MesosRecord::Metadata {
                     status,
                     promised: 0
                 })
             );
         }
-        let nop = |learned| Action {
+        let nop = |learned| LogAction {
             position: 0,
             promised: 2,
             performed: Some(2),
@@ -516,11 +520,11 @@ mod tests {
             hex("08021a0c080010021802200128013200")
         );
         assert_eq!(
-            decode(&hex("08021a0c080010021802200128013200")),
-            Ok(Record::Action(nop(Some(true)), None))
+            decode_record(&hex("08021a0c080010021802200128013200")),
+            Ok(MesosRecord::Action(nop(Some(true)), None))
         );
-        let promise = decode(&hex("08021a0408001002")).unwrap();
-        let Record::Action(promise, None) = promise else {
+        let promise = decode_record(&hex("08021a0408001002")).unwrap();
+        let MesosRecord::Action(promise, None) = promise else {
             panic!("{promise:?}")
         };
         assert_eq!(
@@ -532,7 +536,10 @@ mod tests {
             ),
             (0, 2, None, None)
         );
-        assert_eq!(decode(&hex("0802")), Ok(Record::PartMissing("action")));
+        assert_eq!(
+            decode_record(&hex("0802")),
+            Ok(MesosRecord::PartMissing("action"))
+        );
         for bad in [
             "",
             "0809",
@@ -542,27 +549,30 @@ mod tests {
             "0c",
             "00",
         ] {
-            assert_eq!(decode(&hex(bad)), Err(BadRecord), "{bad}");
+            assert_eq!(decode_record(&hex(bad)), Err(BadRecord), "{bad}");
         }
     }
 
     #[test]
     fn keys() {
         for (text, meaning) in [
-            ("0000000000", Key::Metadata),
-            ("0000000001", Key::Position(0)),
-            ("A00000000010000000000", Key::Position(9_999_999_999)),
-            ("-2147483648", Key::Wrapped(2_147_483_647)),
-            ("-1", Key::Wrapped(4_294_967_294)),
-            ("hello", Key::Foreign),
-            ("", Key::Foreign),
-            ("-", Key::Foreign),
-            ("000000000x", Key::Foreign),
+            ("0000000000", RecordKey::Metadata),
+            ("0000000001", RecordKey::Position(0)),
+            ("A00000000010000000000", RecordKey::Position(9_999_999_999)),
+            ("-2147483648", RecordKey::Wrapped(2_147_483_647)),
+            ("-1", RecordKey::Wrapped(4_294_967_294)),
+            ("hello", RecordKey::Foreign),
+            ("", RecordKey::Foreign),
+            ("-", RecordKey::Foreign),
+            ("000000000x", RecordKey::Foreign),
         ] {
-            assert_eq!(key(text.as_bytes()), meaning, "{text}");
+            assert_eq!(parse_key(text.as_bytes()), meaning, "{text}");
         }
         for position in [0, 41, 9_999_999_998, 9_999_999_999, u64::MAX - 1] {
-            assert_eq!(key(&key_of(position)), Key::Position(position));
+            assert_eq!(
+                parse_key(&encode_key(position)),
+                RecordKey::Position(position)
+            );
         }
     }
 }

@@ -10,11 +10,11 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{digest::digest, task_index::HeldTasks};
+use super::{digest::digest, task_index::TaskIndex};
 use aurora::brief::TaskBrief;
 use aurora::log_entry::{Op, Transaction};
 use aurora::schema::{SetOf, Thrift};
-use aurora::snapshot::{BriefOp, BriefSink};
+use aurora::snapshot::{BriefOp, SnapshotSink};
 use aurora::types::{
     HostAttributes, HostMaintenanceRequest, JobConfiguration, JobUpdateDetails, JobUpdateEvent,
     JobUpdateKey, QuotaConfiguration, ResourceAggregate, ScheduleStatus, StoredCronJob,
@@ -33,7 +33,8 @@ const LISTED_MAX: usize = 500;
 
 /// A role's quota.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
-pub struct HeldQuota {
+#[schemars(rename = "HeldQuota")]
+pub struct QuotaSummary {
     /// Whose.
     pub role: String,
     /// Cores.
@@ -46,7 +47,8 @@ pub struct HeldQuota {
 
 /// A job update.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct HeldUpdate {
+#[schemars(rename = "HeldUpdate")]
+pub struct JobUpdateInfo {
     /// `role/environment/name`.
     pub job: String,
     /// Its id.
@@ -57,7 +59,8 @@ pub struct HeldUpdate {
 
 /// The state of a scheduler after it replayed the log.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
-pub struct Held {
+#[schemars(rename = "Held")]
+pub struct StateSummary {
     /// Tasks, ended ones too.
     pub tasks: u64,
     /// Tasks by status.
@@ -67,11 +70,11 @@ pub struct Held {
     /// How many cron jobs.
     pub cron_count: u64,
     /// Quotas; at most 500.
-    pub quotas: Vec<HeldQuota>,
+    pub quotas: Vec<QuotaSummary>,
     /// How many quotas.
     pub quota_count: u64,
     /// Job updates; at most 500.
-    pub updates: Vec<HeldUpdate>,
+    pub updates: Vec<JobUpdateInfo>,
     /// How many job updates.
     pub update_count: u64,
     /// Hosts with attributes.
@@ -87,15 +90,15 @@ pub struct Held {
 }
 
 // `StateSummary` contains floating-point numbers, which are only compared as they are.
-impl Eq for Held {}
+impl Eq for StateSummary {}
 
 /// The state while it is replayed.
 #[derive(Default)]
-pub(super) struct State {
+pub(super) struct ReplayedState {
     /// By a digest of their ids.
     tasks: HashMap<u64, ScheduleStatus>,
     crons: BTreeSet<String>,
-    quotas: BTreeMap<String, HeldQuota>,
+    quotas: BTreeMap<String, QuotaSummary>,
     updates: BTreeMap<(String, String), String>,
     hosts: BTreeSet<String>,
     maintenance: BTreeSet<String>,
@@ -104,9 +107,9 @@ pub(super) struct State {
     /// How many tasks were read, including those with the same id.
     pub tasks_read: u64,
     /// Total bytes of all names so far.
-    bytes: usize,
+    name_bytes: usize,
     /// Something was not counted.
-    pub partial: bool,
+    pub is_partial: bool,
 }
 
 /// Why an operation cannot be applied.
@@ -117,12 +120,12 @@ pub(super) enum BadOp {
     Unknown(i16),
 }
 
-impl State {
+impl ReplayedState {
     /// Reserves space for one more entry with a name of `bytes` bytes. Returns false if a limit is reached.
-    fn room(&mut self, count: usize, max: usize, bytes: usize) -> bool {
-        self.bytes = self.bytes.saturating_add(bytes);
-        let has_space = count < max && self.bytes <= NAMED_BYTES_MAX;
-        self.partial |= !has_space;
+    fn reserve(&mut self, count: usize, max: usize, bytes: usize) -> bool {
+        self.name_bytes = self.name_bytes.saturating_add(bytes);
+        let has_space = count < max && self.name_bytes <= NAMED_BYTES_MAX;
+        self.is_partial |= !has_space;
         has_space
     }
 
@@ -131,14 +134,14 @@ impl State {
         let id = digest(id.as_bytes());
         if let Some(current) = self.tasks.get_mut(&id) {
             *current = status;
-        } else if self.room(self.tasks.len(), TASKS_MAX, 0) {
+        } else if self.reserve(self.tasks.len(), TASKS_MAX, 0) {
             self.tasks.insert(id, status);
         }
     }
 
     fn set_quota(&mut self, role: String, amounts: ResourceAggregate) {
         let resources = amounts.resources.map(|set| set.0).unwrap_or_default();
-        let quota = HeldQuota {
+        let quota = QuotaSummary {
             role: role.clone(),
             cpus: resources
                 .iter()
@@ -153,14 +156,15 @@ impl State {
                 .find_map(|resource| resource.disk_mb)
                 .or(amounts.disk_mb),
         };
-        if self.quotas.contains_key(&role) || self.room(self.quotas.len(), NAMED_MAX, role.len()) {
+        if self.quotas.contains_key(&role) || self.reserve(self.quotas.len(), NAMED_MAX, role.len())
+        {
             self.quotas.insert(role, quota);
         }
     }
 
     fn set_update(&mut self, key: (String, String), status: String) {
         if self.updates.contains_key(&key)
-            || self.room(self.updates.len(), NAMED_MAX, key.0.len() + key.1.len())
+            || self.reserve(self.updates.len(), NAMED_MAX, key.0.len() + key.1.len())
         {
             self.updates.insert(key, status);
         }
@@ -180,7 +184,7 @@ impl State {
     pub fn apply(&mut self, transaction: Transaction) -> Result<(), BadOp> {
         transaction
             .into_operations()
-            .try_for_each(|op| self.op(op.ok_or(BadOp::Unreadable)?))
+            .try_for_each(|op| self.apply_op(op.ok_or(BadOp::Unreadable)?))
     }
 
     /// Does the same for short forms of the tasks.
@@ -190,11 +194,11 @@ impl State {
                 tasks.iter().for_each(|task| self.task(task));
                 Ok(())
             }
-            BriefOp::Other(op) => self.op(op.ok_or(BadOp::Unreadable)?),
+            BriefOp::Other(op) => self.apply_op(op.ok_or(BadOp::Unreadable)?),
         })
     }
 
-    fn op(&mut self, op: Op) -> Result<(), BadOp> {
+    fn apply_op(&mut self, op: Op) -> Result<(), BadOp> {
         match op {
             Op::SaveFrameworkId(id) => self.framework_id = Some(id),
             Op::SaveCronJob(job) => self.add_cron(&job),
@@ -224,7 +228,7 @@ impl State {
             Op::RemoveHostMaintenanceRequest(host) => {
                 self.maintenance.remove(&host);
             }
-            Op::Other { id, fields } => self.other(id, &fields)?,
+            Op::Other { id, fields } => self.apply_other_op(id, &fields)?,
         }
         Ok(())
     }
@@ -235,28 +239,28 @@ impl State {
             .clone()
             .or_else(|| config.task_config.as_ref()?.job_key());
         let job = text_of(key);
-        if !self.crons.contains(&job) && self.room(self.crons.len(), NAMED_MAX, job.len()) {
+        if !self.crons.contains(&job) && self.reserve(self.crons.len(), NAMED_MAX, job.len()) {
             self.crons.insert(job);
         }
     }
 
-    fn other(&mut self, id: i16, fields: &Struct) -> Result<(), BadOp> {
+    fn apply_other_op(&mut self, id: i16, fields: &Struct) -> Result<(), BadOp> {
         match id {
             14 => {
                 let summary = fields
-                    .rec(1)
-                    .and_then(|update| update.rec(1))
+                    .get_struct(1)
+                    .and_then(|update| update.get_struct(1))
                     .cloned()
                     .unwrap_or_default();
                 let details = Struct::new().with(1, Struct::new().with(1, summary));
                 self.add_update(&JobUpdateDetails::from_struct(details));
             }
             15 => {
-                let event = fields.rec(1).ok_or(BadOp::Unreadable)?;
+                let event = fields.get_struct(1).ok_or(BadOp::Unreadable)?;
                 let event = JobUpdateEvent::from_struct(event.clone());
                 self.newest_event_ms = self.newest_event_ms.max(Some(event.timestamp_ms));
                 let key = fields
-                    .rec(3)
+                    .get_struct(3)
                     .map(|key| update_key(&JobUpdateKey::from_struct(key.clone())));
                 // Up to 0.8, the id alone identified the update.
                 let id = fields.str(2).unwrap_or_default();
@@ -266,7 +270,7 @@ impl State {
             }
             16 => {
                 let event_ms = fields
-                    .rec(1)
+                    .get_struct(1)
                     .and_then(|event| event.get(2))
                     .and_then(Value::as_i64);
                 self.newest_event_ms = self.newest_event_ms.max(event_ms);
@@ -283,26 +287,26 @@ impl State {
             // Locks, pruning and rewriting, which current releases do not apply. Operation 11 also accepted
             // cron jobs up to 0.7.
             11 | 12 | 13 | 17 => {}
-            2 => self.partial = true,
-            known if Op::name_of(known).is_some() => return Err(BadOp::Unreadable),
+            2 => self.is_partial = true,
+            known if Op::name_for_id(known).is_some() => return Err(BadOp::Unreadable),
             unknown => return Err(BadOp::Unknown(unknown)),
         }
         Ok(())
     }
 
     /// Returns the tasks, to look them up by id.
-    pub fn held_tasks(&self) -> HeldTasks {
-        HeldTasks::of(self.tasks.iter().map(|(id, status)| (*id, *status)))
+    pub fn task_index(&self) -> TaskIndex {
+        TaskIndex::new(self.tasks.iter().map(|(id, status)| (*id, *status)))
     }
 
     /// Returns the state as numbers and names.
-    pub fn held(&self) -> Held {
+    pub fn summary(&self) -> StateSummary {
         let mut by_status: BTreeMap<String, u64> = BTreeMap::new();
         for status in self.tasks.values() {
             *by_status.entry(status.to_string()).or_default() += 1;
         }
         let updates = self.updates.iter().take(LISTED_MAX);
-        Held {
+        StateSummary {
             tasks: self.tasks.len() as u64,
             by_status,
             cron_jobs: self.crons.iter().take(LISTED_MAX).cloned().collect(),
@@ -310,7 +314,7 @@ impl State {
             quotas: self.quotas.values().take(LISTED_MAX).cloned().collect(),
             quota_count: self.quotas.len() as u64,
             updates: updates
-                .map(|((job, id), status)| HeldUpdate {
+                .map(|((job, id), status)| JobUpdateInfo {
                     job: job.clone(),
                     id: id.clone(),
                     status: status.clone(),
@@ -321,7 +325,7 @@ impl State {
             maintenance: self.maintenance.len() as u64,
             framework_id: self.framework_id.clone(),
             newest_event_ms: self.newest_event_ms,
-            complete: !self.partial,
+            complete: !self.is_partial,
         }
     }
 }
@@ -335,7 +339,7 @@ fn text_of(value: Option<impl ToString>) -> String {
     value.map(|value| value.to_string()).unwrap_or_default()
 }
 
-impl BriefSink for State {
+impl SnapshotSink for ReplayedState {
     fn task(&mut self, task: &TaskBrief<'_>) {
         self.tasks_read += 1;
         self.set_task(task.id, task.status, task.newest_event_ms);
@@ -351,7 +355,7 @@ impl BriefSink for State {
 
     fn host(&mut self, host: HostAttributes) {
         if !self.hosts.contains(&host.host)
-            && self.room(self.hosts.len(), NAMED_MAX, host.host.len())
+            && self.reserve(self.hosts.len(), NAMED_MAX, host.host.len())
         {
             self.hosts.insert(host.host);
         }
@@ -372,7 +376,7 @@ impl BriefSink for State {
     fn maintenance_request(&mut self, request: HostMaintenanceRequest) {
         let host = request.host;
         if !self.maintenance.contains(&host)
-            && self.room(self.maintenance.len(), NAMED_MAX, host.len())
+            && self.reserve(self.maintenance.len(), NAMED_MAX, host.len())
         {
             self.maintenance.insert(host);
         }

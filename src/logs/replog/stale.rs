@@ -4,15 +4,15 @@
 //! newest snapshot, and this replica neither has that snapshot nor a gap in its place. The commit of a backup marks
 //! the snapshot. When a scheduler writes the next snapshot, the mark is gone, and the times of the snapshots decide.
 
-use super::content::SnapshotAt;
-use super::inspect::Summary;
+use super::content::LogSnapshot;
+use super::inspect::ReplicaSummary;
 
 /// The number of positions that an elected replica fills one by one within some seconds.
-const FAR: u64 = 500;
+const FAR_BEHIND_POSITIONS: u64 = 500;
 
 /// The danger of a replica that is, or may be, older than the restore.
 #[derive(Clone, Copy, PartialEq)]
-pub(crate) enum Older {
+pub(crate) enum Staleness {
     /// It ends before the others begin. The elected replica has newer data.
     Harmless,
     /// It ends long before the others begin, but there is no sign of a restore. It may only have been absent.
@@ -25,27 +25,31 @@ pub(crate) enum Older {
 }
 
 /// Returns how dangerous `replica` is if it is older than the state that a quorum of `others` restored.
-pub(crate) fn older(replica: &Summary, others: &[&Summary], quorum: usize) -> Option<Older> {
+pub(crate) fn staleness(
+    replica: &ReplicaSummary,
+    others: &[&ReplicaSummary],
+    quorum: usize,
+) -> Option<Staleness> {
     let own = replica.content.newest_snapshot()?;
     let end = replica.mesos_view.end?;
     let theirs = others
         .iter()
         .filter_map(|other| other.content.newest_snapshot())
-        .find(|snapshot| with_newest(others, snapshot).count() >= quorum.max(1))?;
+        .find(|snapshot| with_newest_snapshot(others, snapshot).count() >= quorum.max(1))?;
     // A replica with a restore that the others do not have is not older, even if its backup was. If both have a
     // restore, the one with the newer state may be the later one. The logs do not show the order.
     let may_be_newer = own.restored && (!theirs.restored || own.timestamp_ms > theirs.timestamp_ms);
-    if replica.may_have_had(theirs) {
+    if replica.may_have_had_snapshot(theirs) {
         return None;
     }
-    let first = with_newest(others, theirs)
+    let first = with_newest_snapshot(others, theirs)
         .filter_map(|other| other.mesos_view.begin)
         .min();
     if let Some(first) = first.filter(|first| end < *first) {
         return Some(match (may_be_newer, theirs.restored) {
-            (false, true) => Older::Harmless,
-            (false, false) if first - end > FAR => Older::Behind,
-            (true, _) | (false, false) => Older::Unclear,
+            (false, true) => Staleness::Harmless,
+            (false, false) if first - end > FAR_BEHIND_POSITIONS => Staleness::Behind,
+            (true, _) | (false, false) => Staleness::Unclear,
         });
     }
     if may_be_newer {
@@ -54,14 +58,14 @@ pub(crate) fn older(replica: &Summary, others: &[&Summary], quorum: usize) -> Op
     // Schedulers that were started with an empty log write a state without tasks. This replica may then be the last
     // good copy.
     let theirs_is_newer = theirs.timestamp_ms > own.timestamp_ms && theirs.tasks > 0;
-    (theirs.restored || theirs_is_newer).then_some(Older::Dangerous)
+    (theirs.restored || theirs_is_newer).then_some(Staleness::Dangerous)
 }
 
 /// Returns the replicas with this newest snapshot.
-fn with_newest<'a>(
-    replicas: &'a [&Summary],
-    snapshot: &'a SnapshotAt,
-) -> impl Iterator<Item = &'a Summary> {
+fn with_newest_snapshot<'a>(
+    replicas: &'a [&ReplicaSummary],
+    snapshot: &'a LogSnapshot,
+) -> impl Iterator<Item = &'a ReplicaSummary> {
     replicas
         .iter()
         .copied()

@@ -11,10 +11,10 @@ const TASK_BYTES: usize = 12;
 
 /// The status of each task, sorted by the digest of its id.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct HeldTasks(Vec<(u64, i32)>);
+pub struct TaskIndex(Vec<(u64, i32)>);
 
-impl HeldTasks {
-    pub(super) fn of(tasks: impl Iterator<Item = (u64, ScheduleStatus)>) -> Self {
+impl TaskIndex {
+    pub(super) fn new(tasks: impl Iterator<Item = (u64, ScheduleStatus)>) -> Self {
         let mut tasks: Vec<(u64, i32)> = tasks.map(|(id, status)| (id, status.code())).collect();
         tasks.sort_unstable();
         Self(tasks)
@@ -31,7 +31,7 @@ impl HeldTasks {
 
     /// Returns how many tasks of the log have a host but are not in `running`: a scheduler marks them as lost
     /// and restarts them.
-    pub fn beside<'a>(&self, running: impl Iterator<Item = &'a str>) -> u64 {
+    pub fn count_not_running<'a>(&self, running: impl Iterator<Item = &'a str>) -> u64 {
         let running: std::collections::BTreeSet<u64> =
             running.map(|id| digest(id.as_bytes())).collect();
         let missing = self.0.iter().filter(|(id, status)| {
@@ -81,8 +81,8 @@ mod tests {
             (of(ids[0]), ScheduleStatus::Running),
             (of(ids[1]), ScheduleStatus::Killed),
         ];
-        let held = HeldTasks::of(held.into_iter());
-        let decoded = HeldTasks::from_bytes(&held.to_bytes()).unwrap();
+        let held = TaskIndex::new(held.into_iter());
+        let decoded = TaskIndex::from_bytes(&held.to_bytes()).unwrap();
         assert_eq!(decoded, held);
         let found = ids.map(|id| decoded.status(id));
         assert_eq!(
@@ -93,11 +93,11 @@ mod tests {
                 None
             ]
         );
-        assert_eq!(HeldTasks::from_bytes(&[0; 13]), None);
+        assert_eq!(TaskIndex::from_bytes(&[0; 13]), None);
         assert_eq!(
             (
-                held.beside([ids[0]].into_iter()),
-                held.beside(std::iter::empty())
+                held.count_not_running([ids[0]].into_iter()),
+                held.count_not_running(std::iter::empty())
             ),
             (0, 1)
         );

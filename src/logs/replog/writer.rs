@@ -5,12 +5,12 @@
 //! stay unchanged, as after a failed compaction. This code does not write files itself.
 
 use super::finding::Findings;
-use super::first_position::Begin;
-use super::leveldb::{self, Entries, Profile, Recall, TableMeta};
+use super::first_position::FirstPosition;
+use super::leveldb::{self, LevelDbVersion, Memtable, TableMeta, ValueReader};
 use super::record::{
-    Action, ActionKind, METADATA_KEY, Status, encode_action, encode_metadata, key_of,
+    ActionKind, LogAction, METADATA_KEY, VotingStatus, encode_action, encode_key, encode_metadata,
 };
-use text::directory::Source;
+use text::directory::DirSource;
 
 /// The name and the bytes of a file of a new log.
 pub type NewFile = (&'static str, Vec<u8>);
@@ -18,23 +18,23 @@ pub type NewFile = (&'static str, Vec<u8>);
 /// Returns the files of a log that `mesos-log initialize` has just created, without LevelDB's text log. The
 /// write-ahead log has the same 40 bytes every time.
 pub fn initialized_files() -> Vec<NewFile> {
-    LogFiles::voting(0).finish_log_last()
+    LogBuilder::voting(0).finish_wal_last()
 }
 
 /// Returns the files of a log that begins after older ones: its first position is a truncation to itself.
-pub fn begun_files(begin: Begin) -> Vec<NewFile> {
-    begun(begin.position(), begin.promised())
+pub fn files_beginning_at(begin: FirstPosition) -> Vec<NewFile> {
+    files_with_first_position(begin.position(), begin.promised())
 }
 
-fn begun(position: u64, promised: u64) -> Vec<NewFile> {
-    LogFiles::beginning_at(position, promised).finish_log_last()
+fn files_with_first_position(position: u64, promised: u64) -> Vec<NewFile> {
+    LogBuilder::beginning_at(position, promised).finish_wal_last()
 }
 
 /// The write-ahead log of a new database.
-const FIRST_LOG: &str = "000004.log";
+const FIRST_WAL: &str = "000004.log";
 /// Returns the files of a new database with this write-ahead log, which comes first.
-pub fn files_around(log: Vec<u8>) -> Vec<NewFile> {
-    let mut files = vec![(FIRST_LOG, log)];
+pub fn files_with_wal(log: Vec<u8>) -> Vec<NewFile> {
+    let mut files = vec![(FIRST_WAL, log)];
     files.extend(blank_files());
     files
 }
@@ -45,14 +45,14 @@ const BATCH_BYTES: usize = 256 << 10;
 /// Creates a database record by record. Everything is in its write-ahead log; the first replica that opens it
 /// creates the tables.
 #[derive(Default)]
-pub(super) struct LogFiles {
+pub(super) struct LogBuilder {
     wal: Vec<u8>,
     sequence: u64,
     batch: Vec<(Vec<u8>, Vec<u8>)>,
     batch_bytes: usize,
 }
 
-impl LogFiles {
+impl LogBuilder {
     /// Starts the log of a voting replica with this promise.
     pub fn voting(promised: u64) -> Self {
         let mut files = Self {
@@ -61,7 +61,7 @@ impl LogFiles {
         };
         files.put(
             METADATA_KEY.to_vec(),
-            encode_metadata(Status::Voting, promised),
+            encode_metadata(VotingStatus::Voting, promised),
         );
         files
     }
@@ -70,15 +70,15 @@ impl LogFiles {
     pub fn beginning_at(position: u64, promised: u64) -> Self {
         let mut files = Self::voting(promised);
         files.add(
-            &Action::learned(position, promised, ActionKind::Truncate { to: position }),
+            &LogAction::learned(position, promised, ActionKind::Truncate { to: position }),
             &[],
         );
         files
     }
 
     /// Adds an action. `bytes` are those of an APPEND.
-    pub fn add(&mut self, action: &Action, bytes: &[u8]) {
-        self.put(key_of(action.position), encode_action(action, bytes));
+    pub fn add(&mut self, action: &LogAction, bytes: &[u8]) {
+        self.put(encode_key(action.position), encode_action(action, bytes));
     }
 
     fn put(&mut self, key: Vec<u8>, value: Vec<u8>) {
@@ -95,25 +95,25 @@ impl LogFiles {
             .iter()
             .map(|(key, value)| (key.as_slice(), Some(value.as_slice())))
             .collect();
-        let record = leveldb::log_record(
+        let record = leveldb::encode_log_record(
             self.wal.len() as u64,
-            &leveldb::batch(self.sequence, &records),
+            &leveldb::encode_batch(self.sequence, &records),
         );
         self.wal.extend(record);
         self.sequence += records.len() as u64;
         self.batch_bytes = 0;
     }
 
-    /// Returns all files, `CURRENT` last: without it, LevelDB still reads the write-ahead log.
+    /// Returns all files, `SVLOGD_CURRENT` last: without it, LevelDB still reads the write-ahead log.
     pub fn finish(mut self) -> Vec<NewFile> {
         if !self.batch.is_empty() {
             self.end_batch();
         }
-        files_around(self.wal)
+        files_with_wal(self.wal)
     }
 
     /// Returns all files in the order in which `mesos-log initialize` completes them.
-    fn finish_log_last(self) -> Vec<NewFile> {
+    fn finish_wal_last(self) -> Vec<NewFile> {
         let mut files = self.finish();
         files.rotate_left(1);
         files
@@ -129,7 +129,7 @@ fn blank_files() -> Vec<NewFile> {
         &[2, 3, 9, 0, 3, 4, 4, 0],
         &[2, 4, 9, 0, 3, 6, 4, 0],
     ] {
-        manifest.extend(leveldb::log_record(manifest.len() as u64, edit));
+        manifest.extend(leveldb::encode_log_record(manifest.len() as u64, edit));
     }
     vec![
         ("LOCK", Vec::new()),
@@ -140,19 +140,19 @@ fn blank_files() -> Vec<NewFile> {
 
 /// A database that is open for writing: numbers, sequence, and entries that are not in a table yet.
 #[derive(Debug, Default)]
-pub struct Writer {
+pub struct DbWriter {
     wal: u64,
     wal_len: u64,
     manifest: u64,
     next_file: u64,
     sequence: u64,
     tables: Vec<TableMeta>,
-    unflushed: Entries,
+    unflushed: Memtable,
 }
 
 /// Files to write, in this order, then names to delete.
 #[derive(Debug, Default)]
-pub struct Changes {
+pub struct FileChanges {
     /// Whole files.
     pub write: Vec<(String, Vec<u8>)>,
     /// Files that are no longer listed.
@@ -160,7 +160,7 @@ pub struct Changes {
 }
 
 /// The values of an open directory by key.
-pub type Values = std::collections::BTreeMap<Vec<u8>, Vec<u8>>;
+pub type DbValues = std::collections::BTreeMap<Vec<u8>, Vec<u8>>;
 
 /// The target size of a table: LevelDB's default.
 const TABLE_BYTES: usize = 2 << 20;
@@ -172,23 +172,23 @@ fn is_table(name: &str) -> bool {
         .is_some_and(|(_, kind)| kind == "ldb" || kind == "sst")
 }
 
-impl Writer {
+impl DbWriter {
     /// Opens a database. Errors have the text of the real program.
-    pub fn open(source: &dyn Source) -> Result<(Self, Values, Changes), String> {
+    pub fn open(source: &dyn DirSource) -> Result<(Self, DbValues, FileChanges), String> {
         let listing = source
             .list()
             .map_err(|error| format!("IO error: {}/LOCK: {error}", source.path()))?;
         let mut findings = Findings::default();
-        let (mut visible, mut logged) = (Entries::new(), Entries::new());
-        let mut value_reader = Recall::new(source);
+        let (mut visible, mut logged) = (Memtable::new(), Memtable::new());
+        let mut value_reader = ValueReader::new(source);
         let mut has_changed = false;
         let db = leveldb::open(
             source,
             &listing,
-            Profile::Leveldb119,
+            LevelDbVersion::Leveldb119,
             &mut findings,
             &mut |stored, is_visible, value| {
-                let in_log = stored.shown && !is_table(&stored.file);
+                let in_log = stored.is_live && !is_table(&stored.file);
                 if !is_visible && !in_log {
                     return;
                 }
@@ -217,7 +217,7 @@ impl Writer {
             .finish()
             .iter()
             .any(|finding| finding.is_damage() && finding.file.as_deref().is_some_and(is_table));
-        let values: Values = visible
+        let values: DbValues = visible
             .iter()
             .filter_map(|(key, (_, value))| Some((key.clone(), value.clone()?)))
             .collect();
@@ -225,14 +225,14 @@ impl Writer {
         let flush = if damaged { logged } else { visible };
         let highest = listing
             .iter()
-            .filter_map(|file| leveldb::parse_name(&file.name))
+            .filter_map(|file| leveldb::parse_file_name(&file.name))
             .map(|(number, _)| number)
             .max()
             .unwrap_or(0);
         let mut writer = Self {
             next_file: highest.saturating_add(1),
             sequence: db.last_sequence,
-            tables: if damaged && !db.created {
+            tables: if damaged && !db.is_new {
                 db.version.tables.into_values().collect()
             } else {
                 Vec::new()
@@ -241,13 +241,13 @@ impl Writer {
             ..Self::default()
         };
         let mut changes = if highest == 0 {
-            writer.first()
+            writer.create_database()
         } else {
-            writer.flush_at(u32::from(!damaged))
+            writer.flush_to_level(u32::from(!damaged))
         };
         let live: Vec<&String> = changes.write.iter().map(|(name, _)| name).collect();
         let delete = listing.iter().map(|file| &file.name).filter(|name| {
-            let is_unlisted = leveldb::parse_name(name).is_some_and(|(number, _)| {
+            let is_unlisted = leveldb::parse_file_name(name).is_some_and(|(number, _)| {
                 number > 0 && writer.tables.iter().all(|table| table.number != number)
             });
             is_unlisted && !live.contains(name)
@@ -256,14 +256,14 @@ impl Writer {
         Ok((writer, values, changes))
     }
 
-    fn first(&mut self) -> Changes {
+    fn create_database(&mut self) -> FileChanges {
         (self.wal, self.manifest, self.next_file) = (4, 2, 6);
         let mut write: Vec<_> = blank_files()
             .into_iter()
             .map(|(name, bytes)| (name.to_owned(), bytes))
             .collect();
-        write.push((FIRST_LOG.to_owned(), Vec::new()));
-        Changes {
+        write.push((FIRST_WAL.to_owned(), Vec::new()));
+        FileChanges {
             write,
             delete: Vec::new(),
         }
@@ -271,9 +271,9 @@ impl Writer {
 
     /// Writes the unsaved entries to tables of this level, and starts a new write-ahead log and manifest. For a level
     /// other than 0, their keys must be higher than all existing ones.
-    pub fn flush_at(&mut self, level: u32) -> Changes {
-        let mut changes = Changes::default();
-        let mut part = Entries::new();
+    pub fn flush_to_level(&mut self, level: u32) -> FileChanges {
+        let mut changes = FileChanges::default();
+        let mut part = Memtable::new();
         let mut size = 0;
         for (key, entry) in std::mem::take(&mut self.unflushed) {
             size += key.len() + entry.1.as_ref().map_or(0, Vec::len);
@@ -285,13 +285,13 @@ impl Writer {
         }
         self.add_table(level, &part, &mut changes);
         let (old_wal, old_manifest) = (self.wal, self.manifest);
-        self.wal = self.number();
+        self.wal = self.next_file_number();
         self.wal_len = 0;
-        self.manifest = self.number();
+        self.manifest = self.next_file_number();
         let name = format!("MANIFEST-{:06}", self.manifest);
         let current = format!("{name}\n").into_bytes();
         let manifest =
-            leveldb::manifest(self.wal, self.next_file, self.sequence, self.tables.iter());
+            leveldb::encode_manifest(self.wal, self.next_file, self.sequence, self.tables.iter());
         changes.write.extend([
             (format!("{:06}.log", self.wal), Vec::new()),
             (name, manifest),
@@ -306,16 +306,16 @@ impl Writer {
         changes
     }
 
-    fn number(&mut self) -> u64 {
+    fn next_file_number(&mut self) -> u64 {
         self.next_file += 1;
         self.next_file - 1
     }
 
-    fn add_table(&mut self, level: u32, entries: &Entries, changes: &mut Changes) {
-        let Some((bytes, smallest, largest)) = leveldb::table(entries) else {
+    fn add_table(&mut self, level: u32, entries: &Memtable, changes: &mut FileChanges) {
+        let Some((bytes, smallest, largest)) = leveldb::encode_table(entries) else {
             return;
         };
-        let number = self.number();
+        let number = self.next_file_number();
         self.tables.push(TableMeta {
             level,
             number,
@@ -328,8 +328,8 @@ impl Writer {
 
     /// Returns the name of the write-ahead log and the bytes to append to it; `None` deletes a key.
     pub fn append(&mut self, ops: &[(&[u8], Option<&[u8]>)]) -> (String, Vec<u8>) {
-        let batch = leveldb::batch(self.sequence + 1, ops);
-        let bytes = leveldb::log_record(self.wal_len, &batch);
+        let batch = leveldb::encode_batch(self.sequence + 1, ops);
+        let bytes = leveldb::encode_log_record(self.wal_len, &batch);
         self.wal_len += bytes.len() as u64;
         for (key, value) in ops {
             self.sequence += 1;
@@ -345,8 +345,8 @@ impl Writer {
     }
 
     /// Turns the write-ahead log into a table.
-    pub fn flush(&mut self) -> Changes {
-        self.flush_at(0)
+    pub fn flush(&mut self) -> FileChanges {
+        self.flush_to_level(0)
     }
 }
 
@@ -361,7 +361,7 @@ mod tests {
             "cbbcea70420001010000000000000002000000010a30303030303030303030080803220408011003010a30303030",
             "3030303230321408021a1008c9011003180320012803420308c901",
         );
-        let files = begun(201, 3);
+        let files = files_with_first_position(201, 3);
         let (name, bytes) = files.last().unwrap();
         let written: String = bytes.iter().map(|byte| format!("{byte:02x}")).collect();
         assert_eq!((*name, written.as_str()), ("000004.log", accepted));

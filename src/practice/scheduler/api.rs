@@ -5,18 +5,18 @@
 
 use aurora::{
     tbinary, tjson,
-    value::{ApplicationException, Message, MessageKind, Struct, TType, Value},
+    value::{ApplicationException, MessageKind, Struct, TType, ThriftMessage, Value},
 };
 
 use super::{
-    auth::{Allowed, MANAGED, Who},
+    auth::{AccessDecision, ClientIdentity, JOB_METHODS},
     changes,
-    core::{Core, Wish},
+    core::{Core, DriverRequest},
     log_output::{log_info, log_warn},
     recovery::{self, CallError},
-    state::{State, job_key, status, task_id, without_data},
+    state::{SchedulerStore, job_key, status, task_id, without_data},
     summaries,
-    thrift::{field, i32_of, list, replaced, set, set_of, string_map, struct_of, structs},
+    thrift::{field, i32_of, list, set, set_of, string_map, struct_of, structs, with_field},
 };
 
 /// The error of a message that ends too early.
@@ -33,15 +33,15 @@ mod code {
 
 /// The encoding of a message.
 #[derive(Clone, Copy)]
-pub enum Form {
+pub enum ThriftProtocol {
     Json,
     Binary,
 }
 
 /// The reason why there is no Thrift answer.
-pub enum NoAnswer {
+pub enum ApiHttpError {
     /// The request is not a message. The text is the exception's class and its message.
-    Garbage(String),
+    Malformed(String),
     /// The client must send credentials.
     Challenge,
     /// A status without a body.
@@ -51,33 +51,35 @@ pub enum NoAnswer {
 /// Answers one request.
 pub async fn call(
     core: &Core,
-    caller: &Who,
+    caller: &ClientIdentity,
     body: &[u8],
-    request_protocol: Form,
-    response_protocol: Form,
-) -> Result<Vec<u8>, NoAnswer> {
+    request_protocol: ThriftProtocol,
+    response_protocol: ThriftProtocol,
+) -> Result<Vec<u8>, ApiHttpError> {
     let message = match request_protocol {
-        Form::Json => tjson::decode_message(body).map_err(|_| NoAnswer::Garbage(no_json(body)))?,
-        Form::Binary => tbinary::decode_message(body)
-            .map_err(|_| NoAnswer::Garbage(TRANSPORT_EXCEPTION.to_owned()))?,
+        ThriftProtocol::Json => {
+            tjson::decode_message(body).map_err(|_| ApiHttpError::Malformed(json_error(body)))?
+        }
+        ThriftProtocol::Binary => tbinary::decode_message(body)
+            .map_err(|_| ApiHttpError::Malformed(TRANSPORT_EXCEPTION.to_owned()))?,
     };
-    let reply = match caller.may(&message) {
-        Allowed::Yes => answer(core, &message).await?,
-        Allowed::Challenge => return Err(NoAnswer::Challenge),
-        Allowed::No(why) => {
+    let reply = match caller.authorize(&message) {
+        AccessDecision::Granted => reply_to(core, &message).await?,
+        AccessDecision::Challenge => return Err(ApiHttpError::Challenge),
+        AccessDecision::Denied(why) => {
             let response = field(1, code::AUTH_FAILED).with(6, list(vec![field(1, why)]));
-            Message::reply(&message.name, message.seqid, response)
+            ThriftMessage::reply(&message.name, message.seqid, response)
         }
     };
     match response_protocol {
-        Form::Binary => Ok(tbinary::encode_message(&reply)),
-        Form::Json => tjson::encode_message(&reply)
-            .map_err(|_| NoAnswer::Status(hyper::StatusCode::INTERNAL_SERVER_ERROR)),
+        ThriftProtocol::Binary => Ok(tbinary::encode_message(&reply)),
+        ThriftProtocol::Json => tjson::encode_message(&reply)
+            .map_err(|_| ApiHttpError::Status(hyper::StatusCode::INTERNAL_SERVER_ERROR)),
     }
 }
 
 /// Returns the real scheduler's error for a text that is not a message.
-fn no_json(body: &[u8]) -> String {
+fn json_error(body: &[u8]) -> String {
     match body.first() {
         None => TRANSPORT_EXCEPTION.to_owned(),
         Some(b'[') => "org.apache.thrift.protocol.TProtocolException".to_owned(),
@@ -90,22 +92,23 @@ fn no_json(body: &[u8]) -> String {
     }
 }
 
-async fn answer(core: &Core, message: &Message) -> Result<Message, NoAnswer> {
+async fn reply_to(core: &Core, message: &ThriftMessage) -> Result<ThriftMessage, ApiHttpError> {
     let name = message.name.as_str();
-    let is_known = METHODS.contains(&name) || REFUSED.contains(&name) || MANAGED.contains(&name);
+    let is_known =
+        METHODS.contains(&name) || REFUSED.contains(&name) || JOB_METHODS.contains(&name);
     if message.kind != MessageKind::Call || !is_known {
         let exception = ApplicationException {
             message: format!("Invalid method name: '{name}'"),
             code: ApplicationException::UNKNOWN_METHOD,
         };
-        return Ok(Message::exception(name, message.seqid, &exception));
+        return Ok(ThriftMessage::exception(name, message.seqid, &exception));
     }
-    let call_text = format!("{name}({})", shown_arguments(name, &message.body));
+    let call_text = format!("{name}({})", format_arguments(name, &message.body));
     log_info("qtp-api", "LoggingInterceptor", &call_text);
     let outcome = perform(core, name, &message.body).await;
     let (code, result, details) = match outcome {
         Ok(result) => (code::OK, result, Vec::new()),
-        Err(CallError::Http(status)) => return Err(NoAnswer::Status(status)),
+        Err(CallError::Http(status)) => return Err(ApiHttpError::Status(status)),
         Err(CallError::Invalid(text)) => (code::INVALID_REQUEST, None, vec![field(1, text)]),
         Err(CallError::Transient(text)) => {
             let class = "org.apache.aurora.scheduler.storage.Storage$TransientStorageException";
@@ -136,7 +139,7 @@ async fn answer(core: &Core, message: &Message) -> Result<Message, NoAnswer> {
         response = response.with(3, result);
     }
     let server = field(1, core.flags.text("cluster_name")).with(3, "");
-    Ok(Message::reply(
+    Ok(ThriftMessage::reply(
         name,
         message.seqid,
         response.with(5, server).with(6, list(details)),
@@ -205,13 +208,17 @@ async fn perform(core: &Core, name: &str, args: &Struct) -> Result<Option<Struct
         }
         "performBackup" => recovery::backup_now(core)?,
         "snapshot" => recovery::snapshot(core).await?,
-        "triggerExplicitTaskReconciliation" => core.ready().map(|()| core.wish(Wish::Explicit))?,
-        "triggerImplicitTaskReconciliation" => core.ready().map(|()| core.wish(Wish::Implicit))?,
+        "triggerExplicitTaskReconciliation" => core
+            .check_ready()
+            .map(|()| core.send_to_driver(DriverRequest::ReconcileExplicitly))?,
+        "triggerImplicitTaskReconciliation" => core
+            .check_ready()
+            .map(|()| core.send_to_driver(DriverRequest::ReconcileImplicitly))?,
         "setQuota" => changes::set_quota(core, args).await?,
         "createJob" => changes::create_job(core, args).await?,
         "getTierConfigs" => return Ok(Some(field(27, tiers()))),
         _ => {
-            core.ready()?;
+            core.check_ready()?;
             if !METHODS.contains(&name) {
                 return Err(CallError::Invalid(format!(
                     "A practice cluster has no {name}."
@@ -227,7 +234,7 @@ fn wrap_set(items: Vec<Struct>) -> Struct {
     field(1, set(items))
 }
 
-fn read(state: &State, name: &str, args: &Struct) -> Struct {
+fn read(state: &SchedulerStore, name: &str, args: &Struct) -> Struct {
     let query = struct_of(args, 1);
     let role = args.str(1).filter(|role| !role.is_empty());
     match name {
@@ -241,7 +248,7 @@ fn read(state: &State, name: &str, args: &Struct) -> Struct {
         }
         "getPendingReason" => {
             let statuses = set_of(TType::I32, vec![status::PENDING.into()]);
-            let pending = state.query(&replaced(&query, 5, statuses));
+            let pending = state.query(&with_field(&query, 5, statuses));
             let reasons = pending
                 .iter()
                 .map(|task| field(1, task_id(task)).with(2, "No matching hosts."));
@@ -260,13 +267,13 @@ fn read(state: &State, name: &str, args: &Struct) -> Struct {
             let updates = summaries::updates(
                 state,
                 query.str(2),
-                query.rec(3).map(|key| job_key(Some(key))),
+                query.get_struct(3).map(|key| job_key(Some(key))),
             );
             let updates = updates.iter().filter_map(summaries::update_summary);
             field(23, field(1, list(updates.collect())))
         }
         _ => {
-            let job = args.rec(1).map(|key| job_key(key.rec(1)));
+            let job = args.get_struct(1).map(|key| job_key(key.get_struct(1)));
             field(24, field(2, list(summaries::updates(state, None, job))))
         }
     }
@@ -296,7 +303,7 @@ fn tiers() -> Struct {
 }
 
 /// Formats arguments as the scheduler's log shows them.
-fn shown_arguments(name: &str, args: &Struct) -> String {
+fn format_arguments(name: &str, args: &Struct) -> String {
     match name {
         "stageRecovery" | "getJobSummary" | "getJobs" | "getQuota" => {
             args.str(1).unwrap_or("null").to_owned()
@@ -306,15 +313,15 @@ fn shown_arguments(name: &str, args: &Struct) -> String {
         | "getTasksStatus"
         | "getTasksWithoutConfigs"
         | "getPendingReason" => {
-            format!("TaskQuery({})", shown_query(&struct_of(args, 1)))
+            format!("TaskQuery({})", format_task_query(&struct_of(args, 1)))
         }
-        "getJobUpdateSummaries" => shown_update_query(&struct_of(args, 1)),
+        "getJobUpdateSummaries" => format_update_query(&struct_of(args, 1)),
         // The arguments of other calls do not matter in a practice cluster.
         _ => String::new(),
     }
 }
 
-fn shown_update_query(query: &Struct) -> String {
+fn format_update_query(query: &Struct) -> String {
     let [role, user] = [2, 4].map(|id| query.str(id).unwrap_or("null"));
     let [offset, limit] = [6, 7].map(|id| i32_of(query, id).unwrap_or(0));
     format!(
@@ -322,7 +329,7 @@ fn shown_update_query(query: &Struct) -> String {
     )
 }
 
-fn shown_query(query: &Struct) -> String {
+fn format_task_query(query: &Struct) -> String {
     let mut parts = Vec::new();
     for (id, label) in [(14, "role"), (9, "environment"), (2, "jobName")] {
         parts.extend(query.str(id).map(|text| format!("{label}:{text}")));

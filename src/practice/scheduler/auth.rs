@@ -1,17 +1,17 @@
 //! BASIC authentication in front of `/api`, as Shiro does it for the real scheduler: users, roles and permissions of an
 //! INI file; without credentials a client may only read.
 
-use aurora::{tjson, value::Message};
+use aurora::{tjson, value::ThriftMessage};
 
 use super::core::Core;
 use crate::web::HttpRequest;
 
 /// The domain of calls that change jobs.
-const MANAGER: &str = "thrift.AuroraSchedulerManager";
+const MANAGER_DOMAIN: &str = "thrift.AuroraSchedulerManager";
 /// The domain of the administrator's calls.
-const ADMIN: &str = "thrift.AuroraAdmin";
+const ADMIN_DOMAIN: &str = "thrift.AuroraAdmin";
 /// Calls that change jobs; the administrator's domain has the rest.
-pub const MANAGED: [&str; 14] = [
+pub const JOB_METHODS: [&str; 14] = [
     "createJob",
     "scheduleCronJob",
     "descheduleCronJob",
@@ -31,59 +31,59 @@ pub const MANAGED: [&str; 14] = [
 pub const CHALLENGE: &str = "BASIC realm=\"Apache Aurora Scheduler\"";
 
 /// The identity of a client.
-pub enum Who {
+pub enum ClientIdentity {
     /// Authentication is off.
     Unchecked,
     /// A client without credentials.
     Anonymous,
     /// Credentials that are wrong.
-    Wrong,
+    WrongCredentials,
     /// A user, with the permissions of all roles.
     User(String, Vec<String>),
 }
 
 /// Whether a client may make a call.
-pub enum Allowed {
+pub enum AccessDecision {
     /// The call is allowed.
-    Yes,
+    Granted,
     /// The call needs credentials.
     Challenge,
     /// The user may not make the call. This is the text of the answer.
-    No(String),
+    Denied(String),
 }
 
 /// Returns the user who sent this request.
-pub fn who(core: &Core, request: &HttpRequest) -> Who {
+pub fn authenticate(core: &Core, request: &HttpRequest) -> ClientIdentity {
     if core.flags.text("http_authentication_mechanism") != "BASIC" {
-        return Who::Unchecked;
+        return ClientIdentity::Unchecked;
     }
     let Some(authorization) = request.header("authorization") else {
-        return Who::Anonymous;
+        return ClientIdentity::Anonymous;
     };
     let ini = std::fs::read_to_string(core.flags.text("shiro_ini_path")).unwrap_or_default();
-    log_in(&ini, authorization).unwrap_or(Who::Wrong)
+    log_in(&ini, authorization).unwrap_or(ClientIdentity::WrongCredentials)
 }
 
 /// Returns the user of an `Authorization` header, if the password is right.
-fn log_in(ini: &str, authorization: &str) -> Option<Who> {
+fn log_in(ini: &str, authorization: &str) -> Option<ClientIdentity> {
     let (_, encoded) = authorization
         .split_once(' ')
         .filter(|(scheme, _)| scheme.eq_ignore_ascii_case("basic"))?;
     let decoded = String::from_utf8(tjson::base64_decode(encoded.trim())?).ok()?;
     let (name, password) = decoded.split_once(':')?;
-    let mut fields = entry(ini, "users", name)?.split(',').map(str::trim);
+    let mut fields = ini_value(ini, "users", name)?.split(',').map(str::trim);
     if fields.next()? != password {
         return None;
     }
     let permissions = fields
-        .filter_map(|role| entry(ini, "roles", role))
+        .filter_map(|role| ini_value(ini, "roles", role))
         .flat_map(|line| line.split(','))
         .map(|permission| permission.trim().to_owned());
-    Some(Who::User(name.to_owned(), permissions.collect()))
+    Some(ClientIdentity::User(name.to_owned(), permissions.collect()))
 }
 
 /// Returns the value of a name in a section.
-fn entry<'a>(ini: &'a str, section: &str, name: &str) -> Option<&'a str> {
+fn ini_value<'a>(ini: &'a str, section: &str, name: &str) -> Option<&'a str> {
     let mut inside = false;
     for line in ini.lines().map(str::trim) {
         if let Some(head) = line
@@ -102,30 +102,30 @@ fn entry<'a>(ini: &'a str, section: &str, name: &str) -> Option<&'a str> {
     None
 }
 
-impl Who {
+impl ClientIdentity {
     /// Decides whether the client may make this call.
-    pub fn may(&self, message: &Message) -> Allowed {
+    pub fn authorize(&self, message: &ThriftMessage) -> AccessDecision {
         let rpc = message.name.as_str();
         let reads = rpc.starts_with("get") || rpc == "populateJobConfig";
         match self {
-            Self::Unchecked => Allowed::Yes,
-            Self::Wrong => Allowed::Challenge,
-            _ if reads => Allowed::Yes,
-            Self::Anonymous => Allowed::Challenge,
+            Self::Unchecked => AccessDecision::Granted,
+            Self::WrongCredentials => AccessDecision::Challenge,
+            _ if reads => AccessDecision::Granted,
+            Self::Anonymous => AccessDecision::Challenge,
             Self::User(name, permissions) => {
-                let domain = if MANAGED.contains(&rpc) {
-                    MANAGER
+                let domain = if JOB_METHODS.contains(&rpc) {
+                    MANAGER_DOMAIN
                 } else {
-                    ADMIN
+                    ADMIN_DOMAIN
                 };
                 if permissions.iter().any(|permission| {
                     permission == "*"
                         || *permission == format!("{domain}:*")
                         || *permission == format!("{domain}:{rpc}")
                 }) {
-                    return Allowed::Yes;
+                    return AccessDecision::Granted;
                 }
-                Allowed::No(format!(
+                AccessDecision::Denied(format!(
                     "Subject {name} lacks permission UnscopedRpcPermission{{domain={domain}, rpc={rpc}}}"
                 ))
             }
@@ -133,8 +133,8 @@ impl Who {
     }
 
     /// Returns whether the request had credentials. The answer then clears the cookie that would remember them.
-    pub fn came_with_credentials(&self) -> bool {
-        matches!(self, Self::Wrong | Self::User(..))
+    pub fn has_credentials(&self) -> bool {
+        matches!(self, Self::WrongCredentials | Self::User(..))
     }
 }
 
@@ -146,10 +146,13 @@ mod tests {
     fn sections_are_kept_apart() {
         let ini =
             "[users]\n root = secret, admin\n# no = one\n[roles]\nadmin = *\nroot = nothing\n";
-        assert_eq!(entry(ini, "users", "root"), Some("secret, admin"));
-        assert_eq!(entry(ini, "roles", "root"), Some("nothing"));
+        assert_eq!(ini_value(ini, "users", "root"), Some("secret, admin"));
+        assert_eq!(ini_value(ini, "roles", "root"), Some("nothing"));
         assert_eq!(
-            (entry(ini, "users", "admin"), entry(ini, "users", "no")),
+            (
+                ini_value(ini, "users", "admin"),
+                ini_value(ini, "users", "no")
+            ),
             (None, None)
         );
     }

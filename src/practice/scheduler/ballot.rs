@@ -8,7 +8,7 @@ use serde::Serialize;
 use super::{
     log_output::mesos_info,
     native_log::{LogError, NativeLog},
-    replica::{Answered, Carried, Performed, PromiseRequest, Vote, WriteRequest},
+    replica::{ActionPayload, PerformedAction, PromiseRequest, Vote, VoteResponse, WriteRequest},
 };
 
 /// The number of bids for one position before this attempt fails.
@@ -19,7 +19,7 @@ const OUTBID_PAUSE: Duration = Duration::from_millis(20);
 /// The outcome of a round.
 pub(super) enum Ballot {
     /// A quorum accepted.
-    Accepted(Vec<Answered>),
+    Accepted(Vec<VoteResponse>),
     /// A replica has promised a higher proposal. This is the highest one that was reported.
     Outbid(u64),
     /// A quorum does not vote.
@@ -31,7 +31,7 @@ pub(super) enum Ballot {
 impl NativeLog {
     /// Sends a request to all replicas, and counts votes until the result is decided.
     async fn ballot(self: &Rc<Self>, endpoint: &'static str, request: &impl Serialize) -> Ballot {
-        let mut responses = self.broadcast::<Answered>(endpoint, request).await;
+        let mut responses = self.broadcast::<VoteResponse>(endpoint, request).await;
         let (mut votes, mut ignored, mut higher) = (Vec::new(), 0, None);
         while let Some(response) = responses.recv().await {
             if response.vote == Vote::Ignored {
@@ -73,7 +73,7 @@ impl NativeLog {
     ) -> Result<u64, LogError> {
         for _ in 0..BIDS_MAX {
             let latest = match self.promise(proposal, Some(position)).await {
-                Ballot::Accepted(responses) => best(responses),
+                Ballot::Accepted(responses) => latest_action(responses),
                 Ballot::Outbid(higher) => {
                     proposal = higher.max(proposal) + 1;
                     tokio::time::sleep(OUTBID_PAUSE).await;
@@ -83,7 +83,7 @@ impl NativeLog {
                     return Err(LogError::NoQuorum("fill a position"));
                 }
             };
-            let (learned, payload) = latest.map_or((false, Carried::Nop), |action| {
+            let (learned, payload) = latest.map_or((false, ActionPayload::Nop), |action| {
                 (action.learned, action.carried)
             });
             if !learned
@@ -99,7 +99,7 @@ impl NativeLog {
             self.learn(proposal, position, payload).await;
             return Ok(proposal);
         }
-        Err(LogError::Lost)
+        Err(LogError::PromiseLost)
     }
 
     /// Asks for a write.
@@ -107,12 +107,12 @@ impl NativeLog {
         self: &Rc<Self>,
         proposal: u64,
         position: u64,
-        payload: &Carried,
+        payload: &ActionPayload,
     ) -> Ballot {
         let kind = match payload {
-            Carried::Nop | Carried::Tombstone => "NOP",
-            Carried::Append(_) => "APPEND",
-            Carried::Truncate(_) => "TRUNCATE",
+            ActionPayload::Nop | ActionPayload::Tombstone => "NOP",
+            ActionPayload::Append(_) => "APPEND",
+            ActionPayload::Truncate(_) => "TRUNCATE",
         };
         mesos_info(
             "coordinator.cpp:348",
@@ -130,8 +130,13 @@ impl NativeLog {
     }
 
     /// Sends the decision to all replicas, and waits until all running ones have it.
-    pub(super) async fn learn(self: &Rc<Self>, proposal: u64, position: u64, payload: Carried) {
-        let action = Performed {
+    pub(super) async fn learn(
+        self: &Rc<Self>,
+        proposal: u64,
+        position: u64,
+        payload: ActionPayload,
+    ) {
+        let action = PerformedAction {
             position,
             promised: proposal,
             performed: proposal,
@@ -144,7 +149,7 @@ impl NativeLog {
 }
 
 /// Returns the decided action, or else the one that was written last.
-fn best(responses: Vec<Answered>) -> Option<Performed> {
+fn latest_action(responses: Vec<VoteResponse>) -> Option<PerformedAction> {
     responses
         .into_iter()
         .filter_map(|response| response.action)

@@ -3,14 +3,14 @@
 use aurora::value::Struct;
 
 use super::{
-    core::{Core, Wish},
-    log_output::{log_info, transition},
+    core::{Core, DriverRequest},
+    log_output::{log_info, log_state_change},
     recovery::CallError,
     state::{
         is_active, job_key, job_path, new_task, save_quota, save_tasks, status, task_id, task_job,
         with_status,
     },
-    thrift::{i32_of, replaced, struct_of, text},
+    thrift::{i32_of, struct_of, text, with_field},
 };
 use crate::plan::now_ms;
 
@@ -19,16 +19,16 @@ const INSTANCES_MAX: i32 = 5000;
 
 /// Sets a role's quota.
 pub async fn set_quota(core: &Core, args: &Struct) -> Result<(), CallError> {
-    core.ready()?;
+    core.check_ready()?;
     let op = save_quota(&text(args, 1), struct_of(args, 2));
     Ok(core.transact(vec![op]).await?)
 }
 
 /// Creates a job's tasks, which the driver then starts.
 pub async fn create_job(core: &Core, args: &Struct) -> Result<(), CallError> {
-    core.ready()?;
+    core.check_ready()?;
     let job = struct_of(args, 1);
-    let key = job_key(job.rec(9));
+    let key = job_key(job.get_struct(9));
     let path = job_path(&key);
     if job.str(4).is_some() {
         let why = "Cron jobs may only be created/updated by calling scheduleCronJob.";
@@ -51,11 +51,11 @@ pub async fn create_job(core: &Core, args: &Struct) -> Result<(), CallError> {
     if exists {
         return Err(CallError::Invalid(format!("Job already exists: {path}")));
     }
-    let config = replaced(&struct_of(&job, 6), 28, struct_of(&job, 9));
+    let config = with_field(&struct_of(&job, 6), 28, struct_of(&job, 9));
     let now = now_ms();
     let tasks = (0..instances).map(|instance| {
         let task = new_task(&key, instance, config.clone());
-        transition("qtp-api", &task_id(&task), "INIT", "PENDING");
+        log_state_change("qtp-api", &task_id(&task), "INIT", "PENDING");
         with_status(&task, status::PENDING, now, None)
     });
     core.transact(vec![save_tasks(tasks.collect())]).await?;
@@ -64,6 +64,6 @@ pub async fn create_job(core: &Core, args: &Struct) -> Result<(), CallError> {
         "SchedulerThriftInterface",
         &format!("Launched {instances} tasks for {path}"),
     );
-    core.wish(Wish::Launch);
+    core.send_to_driver(DriverRequest::LaunchPending);
     Ok(())
 }

@@ -13,24 +13,24 @@ use aurora::value::Struct;
 use tokio::sync::mpsc;
 
 use super::{
-    election::Election,
+    election::LeaderElection,
     entry,
-    flags::Flags,
-    log_output::{log_error, transition},
+    flags::CheckedFlags,
+    log_output::{log_error, log_state_change},
     native_log::{LogError, NativeLog},
-    state::State,
+    state::SchedulerStore,
 };
 use crate::{
-    layout::{Home, Layout},
-    plan::{Plan, PlannedScheduler},
+    layout::{Layout, SchedulerHome},
+    plan::{ClusterPlan, PlannedScheduler},
 };
 
 /// The states of a scheduler. Clients distinguish the same ones.
-pub use aurora::vars::Lifecycle;
+pub use aurora::vars::SchedulerLifecycle;
 
 /// The states of its storage.
 #[derive(Clone, Copy, PartialEq)]
-pub enum Storage {
+pub enum StorageState {
     /// It was created.
     Constructed,
     /// The replica is open.
@@ -41,7 +41,7 @@ pub enum Storage {
     Stopped,
 }
 
-impl Storage {
+impl StorageState {
     fn name(self) -> &'static str {
         match self {
             Self::Constructed => "CONSTRUCTED",
@@ -54,7 +54,7 @@ impl Storage {
 
 /// The reason why a scheduler ends.
 #[derive(Clone, Copy, PartialEq)]
-pub enum End {
+pub enum ExitReason {
     /// Its supervisor sent a signal.
     Signal,
     /// `/quitquitquit`.
@@ -70,10 +70,10 @@ pub enum End {
 }
 
 /// A request to the leader's driver.
-pub enum Wish {
-    Explicit,
-    Implicit,
-    Launch,
+pub enum DriverRequest {
+    ReconcileExplicitly,
+    ReconcileImplicitly,
+    LaunchPending,
 }
 
 /// The shared part of one process.
@@ -81,27 +81,27 @@ pub struct Core {
     /// The cluster's files.
     pub layout: Layout,
     /// This scheduler's files.
-    pub home: Home,
+    pub home: SchedulerHome,
     /// The cluster's settings.
-    pub plan: Plan,
+    pub plan: ClusterPlan,
     /// This scheduler's name, address and ports.
     pub own: PlannedScheduler,
-    pub flags: Flags,
+    pub flags: CheckedFlags,
     /// The class and the flags, as one line.
     pub command: String,
     /// When it began.
     pub started: Instant,
-    pub life: Cell<Lifecycle>,
-    pub storage: Cell<Storage>,
+    pub lifecycle: Cell<SchedulerLifecycle>,
+    pub storage: Cell<StorageState>,
     /// Whether the master knows it now.
     pub registered: Cell<bool>,
     /// Its state; empty until replayed.
-    pub state: RefCell<State>,
+    pub state: RefCell<SchedulerStore>,
     /// A backup that is staged.
-    pub staged: RefCell<Option<State>>,
+    pub staged: RefCell<Option<SchedulerStore>>,
     /// Its log, once opened.
     pub log: OnceCell<Rc<NativeLog>>,
-    pub election: OnceCell<Election>,
+    pub election: OnceCell<LeaderElection>,
     /// Exported numbers that only increase.
     pub counters: RefCell<BTreeMap<&'static str, i64>>,
     /// Allows one writer at a time, like the storage's write lock.
@@ -109,8 +109,8 @@ pub struct Core {
     /// The time of the last backup, or of the start.
     pub last_backup: Cell<Instant>,
     /// Sends requests to the driver.
-    pub driver: OnceCell<mpsc::Sender<Wish>>,
-    end: mpsc::Sender<End>,
+    pub driver: OnceCell<mpsc::Sender<DriverRequest>>,
+    exit_sender: mpsc::Sender<ExitReason>,
 }
 
 /// The reason why a call on the storage fails.
@@ -126,11 +126,11 @@ pub enum StorageError {
 impl Core {
     /// Creates a scheduler that has not started, and the channel that tells why it ends.
     pub fn new(
-        (layout, plan, own): (Layout, Plan, PlannedScheduler),
-        home: Home,
-        flags: Flags,
+        (layout, plan, own): (Layout, ClusterPlan, PlannedScheduler),
+        home: SchedulerHome,
+        flags: CheckedFlags,
         command: String,
-    ) -> (Rc<Self>, mpsc::Receiver<End>) {
+    ) -> (Rc<Self>, mpsc::Receiver<ExitReason>) {
         // The first reason counts.
         let (end, ends) = mpsc::channel(4);
         let core = Self {
@@ -141,8 +141,8 @@ impl Core {
             flags,
             command,
             started: Instant::now(),
-            life: Cell::new(Lifecycle::Idle),
-            storage: Cell::new(Storage::Constructed),
+            lifecycle: Cell::new(SchedulerLifecycle::Idle),
+            storage: Cell::new(StorageState::Constructed),
             registered: Cell::new(false),
             state: RefCell::default(),
             staged: RefCell::default(),
@@ -152,37 +152,37 @@ impl Core {
             write_lock: tokio::sync::Mutex::new(()),
             last_backup: Cell::new(Instant::now()),
             driver: OnceCell::new(),
-            end,
+            exit_sender: end,
         };
         (Rc::new(core), ends)
     }
 
     /// Goes to the next state of the scheduler.
-    pub fn live(&self, thread: &str, to: Lifecycle) {
-        let from = self.life.replace(to);
-        transition(thread, "SchedulerLifecycle", from.name(), to.name());
+    pub fn set_lifecycle(&self, thread: &str, to: SchedulerLifecycle) {
+        let from = self.lifecycle.replace(to);
+        log_state_change(thread, "SchedulerLifecycle", from.name(), to.name());
     }
 
     /// Goes to the next state of the storage.
-    pub fn store(&self, thread: &str, to: Storage) {
+    pub fn set_storage_state(&self, thread: &str, to: StorageState) {
         let from = self.storage.replace(to);
-        transition(thread, "storage", from.name(), to.name());
+        log_state_change(thread, "storage", from.name(), to.name());
     }
 
     /// Tells the process to end.
-    pub fn end(&self, why: End) {
+    pub fn request_exit(&self, why: ExitReason) {
         // If the queue is full, the process is already ending.
-        let _ = self.end.try_send(why);
+        let _ = self.exit_sender.try_send(why);
     }
 
     /// Tells the process to end after a failure that was logged already, and never returns.
     pub async fn fail<T>(&self) -> T {
-        self.end(End::Failed);
+        self.request_exit(ExitReason::Failed);
         std::future::pending().await
     }
 
     /// Sends a request to the driver, if there is one.
-    pub fn wish(&self, request: Wish) {
+    pub fn send_to_driver(&self, request: DriverRequest) {
         if let Some(sender) = self.driver.get() {
             // If a request is already waiting, that is enough.
             let _ = sender.try_send(request);
@@ -205,8 +205,8 @@ impl Core {
     }
 
     /// Returns an error unless the storage answers calls.
-    pub fn ready(&self) -> Result<(), StorageError> {
-        if self.storage.get() == Storage::Ready {
+    pub fn check_ready(&self) -> Result<(), StorageError> {
+        if self.storage.get() == StorageState::Ready {
             Ok(())
         } else {
             Err(StorageError::NotReady)
@@ -216,7 +216,7 @@ impl Core {
     /// Applies operations and appends them to the log as one transaction.
     pub async fn transact(&self, ops: Vec<Struct>) -> Result<(), StorageError> {
         let _writing = self.write_lock.lock().await;
-        self.ready()?;
+        self.check_ready()?;
         for bytes in entry::transaction(ops.clone(), self.frame_max()) {
             self.append(&bytes).await?;
         }
@@ -243,7 +243,7 @@ impl Core {
                     "LogManager",
                     &format!("Problem performing logappend: {error}"),
                 );
-                self.end(End::Failed);
+                self.request_exit(ExitReason::Failed);
                 Err(error.into())
             }
         }

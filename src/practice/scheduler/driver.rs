@@ -14,25 +14,25 @@ use tokio::{
 };
 
 use super::{
-    core::{Core, End, Lifecycle, Wish},
+    core::{Core, DriverRequest, ExitReason, SchedulerLifecycle},
     flags::check_master_address,
-    leader::Leader,
+    leader::RegisteredLeader,
     log_output::{log_error, log_info, log_warn, mesos_error, mesos_info},
     state::{job_path, task_config, task_id, task_job},
     thrift::{field, struct_of, structs, text},
 };
 use crate::{
     error::Result,
-    master::{MasterTask, Register, Registered},
+    master::{MasterTask, RegisterRequest, RegisterResponse},
     web, zookeeper,
 };
 
 /// The pause between attempts to find a master.
-const FIND_EVERY: Duration = Duration::from_millis(500);
+const RETRY_INTERVAL: Duration = Duration::from_millis(500);
 /// The time limit for a connection to a port on this machine.
-const CONNECT_WAIT: Duration = Duration::from_secs(2);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 /// The time limit for a call to the master.
-const CALL_WAIT: Duration = Duration::from_secs(10);
+const CALL_TIMEOUT: Duration = Duration::from_secs(10);
 
 const SERVICE: &str = "SchedulerDriverService";
 const THREAD: &str = "SchedulerDriverService STARTING";
@@ -47,12 +47,12 @@ pub struct Driver {
 impl Driver {
     /// Creates a driver without starting it.
     pub fn new(core: Rc<Core>) -> Result<Self> {
-        let client = web::client(|builder| builder.connect_timeout(CONNECT_WAIT))?;
+        let client = web::client(|builder| builder.connect_timeout(CONNECT_TIMEOUT))?;
         Ok(Self { core, client })
     }
 
     /// Logs the start. An address that libmesos does not accept ends the scheduler.
-    pub fn begin(&self) -> bool {
+    pub fn start(&self) -> bool {
         let address = self.core.flags.text("mesos_master_address");
         log_info(
             THREAD,
@@ -95,12 +95,12 @@ impl Driver {
     }
 
     /// Registers and reconciles until it is dropped.
-    pub async fn run(&self, mut requests: mpsc::Receiver<Wish>) {
+    pub async fn run(&self, mut requests: mpsc::Receiver<DriverRequest>) {
         let mut active = false;
         loop {
-            let master = self.find().await;
+            let master = self.find_master().await;
             let Some(registered) = self.register(&master).await else {
-                sleep(FIND_EVERY).await;
+                sleep(RETRY_INTERVAL).await;
                 continue;
             };
             if !active {
@@ -109,25 +109,25 @@ impl Driver {
                     return;
                 }
             }
-            let leader = Leader {
+            let leader = RegisteredLeader {
                 core: &self.core,
                 driver: self,
                 master: &master,
                 framework_id: &registered.framework_id,
             };
             tokio::select! {
-                () = self.link(&master, &registered.framework_id) => {}
+                () = self.hold_connection(&master, &registered.framework_id) => {}
                 _ = leader.serve(&mut requests) => {}
             }
             self.core.registered.set(false);
             self.core.count("scheduler_framework_disconnects", 1);
             log_warn("Thread-driver", HANDLER, "Framework disconnected.");
-            sleep(FIND_EVERY).await;
+            sleep(RETRY_INTERVAL).await;
         }
     }
 
     /// Returns the master's `host:port`, once there is one.
-    async fn find(&self) -> String {
+    async fn find_master(&self) -> String {
         let address = self.core.flags.text("mesos_master_address");
         let Some(rest) = address.strip_prefix("zk://") else {
             return address.to_owned();
@@ -139,9 +139,9 @@ impl Driver {
             for member in members.split(',') {
                 // An isolated scheduler looks for a master where nobody listens. Asking the port first keeps that
                 // cheap.
-                let listens = timeout(CONNECT_WAIT / 4, TcpStream::connect(member)).await;
+                let listens = timeout(CONNECT_TIMEOUT / 4, TcpStream::connect(member)).await;
                 if matches!(listens, Ok(Ok(_)))
-                    && let Some(master) = detect(member, &format!("/{path}")).await
+                    && let Some(master) = detect_master(member, &format!("/{path}")).await
                 {
                     mesos_info(
                         "sched.cpp:336",
@@ -150,17 +150,17 @@ impl Driver {
                     return master;
                 }
             }
-            sleep(FIND_EVERY).await;
+            sleep(RETRY_INTERVAL).await;
         }
     }
 
-    async fn register(&self, master: &str) -> Option<Registered> {
+    async fn register(&self, master: &str) -> Option<RegisterResponse> {
         let flags = &self.core.flags;
-        let request = Register {
+        let request = RegisterRequest {
             framework_id: self.core.state.borrow().framework_id.clone(),
             name: flags.text("framework_name").to_owned(),
             hostname: self.core.own.address.clone(),
-            webui_url: format!("http://{}", self.core.own.http_at()),
+            webui_url: format!("http://{}", self.core.own.http_address()),
             failover_timeout: flags.time("framework_failover_timeout").as_secs_f64(),
         };
         let response = self.post(master, "register", &request).await?;
@@ -178,9 +178,9 @@ impl Driver {
     }
 
     /// The first registration makes the leader active.
-    async fn activate(&self, registered: &Registered) -> bool {
+    async fn activate(&self, registered: &RegisterResponse) -> bool {
         let id = &registered.framework_id;
-        if self.core.life.get() != Lifecycle::LeaderAwaitingRegistration {
+        if self.core.lifecycle.get() != SchedulerLifecycle::LeaderAwaitingRegistration {
             return false;
         }
         self.core.registered.set(true);
@@ -197,7 +197,8 @@ impl Driver {
                 return false;
             }
         }
-        self.core.live("RegisteredEventSink", Lifecycle::Active);
+        self.core
+            .set_lifecycle("RegisteredEventSink", SchedulerLifecycle::Active);
         if let Some(election) = self.core.election.get()
             && election.advertise().await.is_err()
         {
@@ -206,14 +207,14 @@ impl Driver {
                 "SchedulerLifecycle",
                 "Failed to advertise leader, shutting down.",
             );
-            self.core.end(End::Failed);
+            self.core.request_exit(ExitReason::Failed);
             return false;
         }
         true
     }
 
     /// Keeps the connection by which the master knows that this scheduler is alive.
-    async fn link(&self, master: &str, id: &str) {
+    async fn hold_connection(&self, master: &str, id: &str) {
         let url = format!("http://{master}/practice/link");
         if let Ok(body) = serde_json::to_vec(id) {
             // It ends only when the connection does.
@@ -232,7 +233,7 @@ impl Driver {
         let body = serde_json::to_vec(request).ok()?;
         self.client
             .post(url)
-            .timeout(CALL_WAIT)
+            .timeout(CALL_TIMEOUT)
             .body(body)
             .send()
             .await
@@ -277,10 +278,10 @@ pub fn log_exit() {
 }
 
 /// Asks one server of ZooKeeper for the master's `host:port`.
-async fn detect(endpoint: &str, path: &str) -> Option<String> {
+async fn detect_master(endpoint: &str, path: &str) -> Option<String> {
     let client = zookeeper_client::Client::connector()
-        .with_session_timeout(zookeeper::SESSION)
-        .with_connection_timeout(CONNECT_WAIT)
+        .with_session_timeout(zookeeper::SESSION_TIMEOUT)
+        .with_connection_timeout(CONNECT_TIMEOUT)
         .with_fail_eagerly()
         .connect(endpoint)
         .await

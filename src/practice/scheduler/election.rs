@@ -16,26 +16,26 @@ use serde_json::json;
 use zookeeper_client as zk;
 
 use crate::{
-    error::{Context as _, Result},
+    error::{IoContext as _, Result},
     plan::PlannedScheduler,
     zookeeper,
 };
 
 /// The pause between two attempts of a standby to get the lock, if there is no `ZooKeeper`.
-const LOCK_EVERY: Duration = Duration::from_millis(150);
+const LOCK_RETRY_INTERVAL: Duration = Duration::from_millis(150);
 
 /// One scheduler's part in the election.
-pub struct Election {
-    source: Source,
+pub struct LeaderElection {
+    backend: ElectionBackend,
     own: PlannedScheduler,
 }
 
-enum Source {
-    Lock {
+enum ElectionBackend {
+    LockFile {
         path: PathBuf,
-        held: RefCell<Option<File>>,
+        locked_file: RefCell<Option<File>>,
     },
-    Nodes {
+    ZooKeeper {
         client: zk::Client,
         dir: String,
         /// This scheduler's ballot, then its member node.
@@ -44,7 +44,7 @@ enum Source {
 }
 
 /// The advertised leader.
-pub enum Advertised {
+pub enum CurrentLeader {
     /// None, or more than one. Schedulers treat both the same way.
     Nobody {
         /// The number of members.
@@ -56,33 +56,43 @@ pub enum Advertised {
     Other(String),
 }
 
-impl Election {
+impl LeaderElection {
     /// Creates an election that uses a lock on this file.
-    pub fn by_lock(path: PathBuf, own: PlannedScheduler) -> Self {
+    pub fn with_lock_file(path: PathBuf, own: PlannedScheduler) -> Self {
         Self {
-            source: Source::Lock {
+            backend: ElectionBackend::LockFile {
                 path,
-                held: RefCell::default(),
+                locked_file: RefCell::default(),
             },
             own,
         }
     }
 
     /// Creates an election that uses nodes below this path.
-    pub async fn by_nodes(client: zk::Client, dir: &str, own: PlannedScheduler) -> Result<Self> {
+    pub async fn with_zookeeper(
+        client: zk::Client,
+        dir: &str,
+        own: PlannedScheduler,
+    ) -> Result<Self> {
         zookeeper::make_path(&client, dir).await?;
-        let source = Source::Nodes {
+        let source = ElectionBackend::ZooKeeper {
             client,
             dir: dir.to_owned(),
             nodes: RefCell::default(),
         };
-        Ok(Self { source, own })
+        Ok(Self {
+            backend: source,
+            own,
+        })
     }
 
     /// Takes part in the election, and returns once it has won.
     pub async fn win(&self) -> Result<()> {
-        match &self.source {
-            Source::Lock { path, held } => {
+        match &self.backend {
+            ElectionBackend::LockFile {
+                path,
+                locked_file: held,
+            } => {
                 let file = File::options()
                     .create(true)
                     .truncate(false)
@@ -91,13 +101,13 @@ impl Election {
                     .open(path)
                     .context("opening", path)?;
                 while file.try_lock().is_err() {
-                    tokio::time::sleep(LOCK_EVERY).await;
+                    tokio::time::sleep(LOCK_RETRY_INTERVAL).await;
                 }
                 file.set_len(0).context("emptying", path)?;
                 *held.borrow_mut() = Some(file);
                 Ok(())
             }
-            Source::Nodes { client, dir, nodes } => {
+            ElectionBackend::ZooKeeper { client, dir, nodes } => {
                 let prefix = format!("{dir}/_c_{}-lock-", uuid());
                 let node =
                     zookeeper::announce(client, &prefix, self.own.address.as_bytes()).await?;
@@ -107,7 +117,7 @@ impl Election {
                     let (names, watcher) = client
                         .list_and_watch_children(dir)
                         .await
-                        .map_err(zookeeper::failed("watching the election"))?;
+                        .map_err(zookeeper::call_error("watching the election"))?;
                     let lowest = names
                         .iter()
                         .filter(|name| name.contains("-lock-"))
@@ -131,15 +141,18 @@ impl Election {
             "status": "ALIVE",
         })
         .to_string();
-        match &self.source {
-            Source::Lock { path, held } => {
+        match &self.backend {
+            ElectionBackend::LockFile {
+                path,
+                locked_file: held,
+            } => {
                 if let Some(file) = held.borrow_mut().as_mut() {
                     file.rewind()
                         .and_then(|()| file.write_all(data.as_bytes()))
                         .context("writing", path)?;
                 }
             }
-            Source::Nodes { client, dir, nodes } => {
+            ElectionBackend::ZooKeeper { client, dir, nodes } => {
                 let node =
                     zookeeper::announce(client, &format!("{dir}/member_"), data.as_bytes()).await?;
                 nodes.borrow_mut().push(node);
@@ -150,14 +163,16 @@ impl Election {
 
     /// Leaves the election, so that another scheduler can lead.
     pub async fn leave(&self) {
-        match &self.source {
-            Source::Lock { held, .. } => {
+        match &self.backend {
+            ElectionBackend::LockFile {
+                locked_file: held, ..
+            } => {
                 if let Some(file) = held.take() {
                     // Closing the file releases the lock anyway.
                     let _ = file.set_len(0);
                 }
             }
-            Source::Nodes { client, nodes, .. } => {
+            ElectionBackend::ZooKeeper { client, nodes, .. } => {
                 for node in nodes.take().into_iter().rev() {
                     // The node also disappears with the session.
                     let _ = client.delete(&node, None).await;
@@ -167,8 +182,8 @@ impl Election {
     }
 
     /// Returns when the session and the leadership are lost; never without `ZooKeeper`.
-    pub async fn lost(&self) {
-        let Source::Nodes { client, .. } = &self.source else {
+    pub async fn until_lost(&self) {
+        let ElectionBackend::ZooKeeper { client, .. } = &self.backend else {
             return std::future::pending().await;
         };
         let mut watcher = client.state_watcher();
@@ -176,20 +191,25 @@ impl Election {
     }
 
     /// Returns whether there is a session now.
-    pub fn connected(&self) -> bool {
-        match &self.source {
-            Source::Lock { .. } => false,
-            Source::Nodes { client, .. } => client.state() == zk::SessionState::SyncConnected,
+    pub fn is_connected(&self) -> bool {
+        match &self.backend {
+            ElectionBackend::LockFile { .. } => false,
+            ElectionBackend::ZooKeeper { client, .. } => {
+                client.state() == zk::SessionState::SyncConnected
+            }
         }
     }
 
     /// Returns the leader that is advertised now.
-    pub async fn advertised(&self) -> Advertised {
-        let entries = match &self.source {
-            Source::Lock { path, held } => read_lock(path, held.borrow().is_some())
+    pub async fn advertised(&self) -> CurrentLeader {
+        let entries = match &self.backend {
+            ElectionBackend::LockFile {
+                path,
+                locked_file: held,
+            } => read_lock(path, held.borrow().is_some())
                 .into_iter()
                 .collect(),
-            Source::Nodes { client, dir, .. } => {
+            ElectionBackend::ZooKeeper { client, dir, .. } => {
                 zookeeper::read_children(client, dir, "member_").await
             }
         };
@@ -198,9 +218,9 @@ impl Election {
             .filter_map(|data| zookeeper::address_in(data, "/additionalEndpoints/http", "host"))
             .collect();
         match members.as_slice() {
-            [member] if *member == self.own.http_at() => Advertised::Me,
-            [member] => Advertised::Other(member.clone()),
-            more => Advertised::Nobody {
+            [member] if *member == self.own.http_address() => CurrentLeader::Me,
+            [member] => CurrentLeader::Other(member.clone()),
+            more => CurrentLeader::Nobody {
                 members: more.len(),
             },
         }

@@ -2,7 +2,7 @@
 
 use aurora::{
     log_entry::{
-        LogEntry, LogEntryError, Reassembler, SCHEMA_VERSION, Skipped, Transaction,
+        LogEntry, LogEntryError, Reassembler, SCHEMA_VERSION, SkippedFrames, Transaction,
         split_into_frames,
     },
     types::Snapshot,
@@ -10,7 +10,7 @@ use aurora::{
 };
 
 /// A decoded entry.
-pub enum Entry {
+pub enum ReplayEntry {
     /// The complete state.
     Snapshot(Struct),
     /// Operations, in order.
@@ -20,9 +20,9 @@ pub enum Entry {
 }
 
 /// Problems that the real scheduler only logs while it reads its entries.
-pub enum Oddity {
+pub enum ReadNotice {
     /// Frames that were ignored.
-    Skipped(Skipped),
+    Skipped(SkippedFrames),
     /// A deflated entry, with its size.
     Inflating(usize),
 }
@@ -40,7 +40,7 @@ pub fn transaction(ops: Vec<Struct>, frame_max: usize) -> Vec<Vec<u8>> {
 /// The payloads of a snapshot.
 pub fn snapshot(snapshot: &Struct, frame_max: usize) -> Vec<Vec<u8>> {
     let snapshot = Snapshot::from_struct(snapshot.clone());
-    split_into_frames(&LogEntry::of_snapshot(&snapshot).encode(), frame_max)
+    split_into_frames(&LogEntry::from_snapshot(&snapshot).encode(), frame_max)
 }
 
 /// The payload that a leader writes before it reads.
@@ -49,34 +49,37 @@ pub fn noop() -> Vec<u8> {
 }
 
 /// Decodes payloads in order, up to one that is fatal for the real reader. The error is that reader's message.
-pub fn read(payloads: &[Vec<u8>], mut notify: impl FnMut(Oddity)) -> Result<Vec<Entry>, String> {
+pub fn read(
+    payloads: &[Vec<u8>],
+    mut notify: impl FnMut(ReadNotice),
+) -> Result<Vec<ReplayEntry>, String> {
     let mut frames = Reassembler::new();
     let mut entries = Vec::new();
     for payload in payloads {
-        let step = frames.push(payload).map_err(words)?;
+        let step = frames.push(payload).map_err(describe_error)?;
         if let Some(skipped) = step.skipped {
-            notify(Oddity::Skipped(skipped));
+            notify(ReadNotice::Skipped(skipped));
         }
         let Some(entry) = step.entry else { continue };
         if let LogEntry::Deflated(data) = &entry {
-            notify(Oddity::Inflating(data.len()));
+            notify(ReadNotice::Inflating(data.len()));
         }
-        entries.push(match entry.inflate().map_err(words)? {
-            LogEntry::Noop => Entry::Noop,
-            LogEntry::Transaction(transaction) => Entry::Transaction(transaction.ops),
-            other => match other.into_snapshot().map_err(words)? {
-                Some(snapshot) => Entry::Snapshot(snapshot.to_struct()),
+        entries.push(match entry.inflate().map_err(describe_error)? {
+            LogEntry::Noop => ReplayEntry::Noop,
+            LogEntry::Transaction(transaction) => ReplayEntry::Transaction(transaction.ops),
+            other => match other.into_snapshot().map_err(describe_error)? {
+                Some(snapshot) => ReplayEntry::Snapshot(snapshot.to_struct()),
                 None => return Err("Unknown log entry".to_owned()),
             },
         });
     }
     if let Some(skipped) = frames.finish() {
-        notify(Oddity::Skipped(skipped));
+        notify(ReadNotice::Skipped(skipped));
     }
     Ok(entries)
 }
 
-fn words(error: LogEntryError) -> String {
+fn describe_error(error: LogEntryError) -> String {
     match error {
         LogEntryError::Checksum => {
             "Read back a framed log entry that failed its checksum".to_owned()

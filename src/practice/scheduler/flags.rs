@@ -5,11 +5,11 @@
 
 use std::{collections::BTreeMap, str::FromStr, time::Duration};
 
-use Kind::{Bool, Data, Endpoints, Int, Required, Text, Time};
+use FlagKind::{Bool, Data, Endpoints, Int, Required, Text, Time};
 
 /// The form of a flag's value.
 #[derive(Clone, Copy)]
-enum Kind {
+enum FlagKind {
     Required,
     Endpoints,
     Text,
@@ -21,7 +21,7 @@ enum Kind {
 
 /// Every flag with its kind and default.
 #[rustfmt::skip]
-const TABLE: &[(&str, Kind, &str)] = &[
+const TABLE: &[(&str, FlagKind, &str)] = &[
     ("allow_container_volumes", Bool, "false"),
     ("allow_docker_parameters", Bool, "true"),
     ("allow_gpu_resource", Bool, "false"),
@@ -177,11 +177,11 @@ const DATA_UNITS: [&str; 9] = ["BITS", "Kb", "Mb", "Gb", "BYTES", "KB", "MB", "G
 
 /// Checked flags.
 #[derive(Debug)]
-pub struct Flags {
+pub struct CheckedFlags {
     values: BTreeMap<&'static str, String>,
 }
 
-impl Flags {
+impl CheckedFlags {
     /// Reads the arguments after the class name. The error is the real parser's message.
     pub fn parse(args: &[String]) -> Result<Self, String> {
         let mut values = BTreeMap::new();
@@ -194,7 +194,7 @@ impl Flags {
             };
             let bare = arg.strip_prefix('-').ok_or_else(unknown)?;
             let (name, value) = bare.split_once('=').unzip();
-            let &(name, kind, _) = row(name.unwrap_or(bare)).ok_or_else(unknown)?;
+            let &(name, kind, _) = find_flag(name.unwrap_or(bare)).ok_or_else(unknown)?;
             let value = value
                 .or_else(|| args.next().map(String::as_str))
                 .ok_or_else(|| format!("Expected a value after parameter -{name}"))?;
@@ -223,7 +223,7 @@ impl Flags {
 
     /// A flag's value as it was written, or its default; empty for one that is not set.
     pub fn text(&self, name: &str) -> &str {
-        match (self.values.get(name), row(name)) {
+        match (self.values.get(name), find_flag(name)) {
             (Some(value), _) => value,
             (None, None | Some((_, _, "null"))) => "",
             (None, Some((_, _, default))) => default,
@@ -237,7 +237,7 @@ impl Flags {
 
     /// A time amount as the scheduler prints it: `(360, mins)`.
     pub fn time_text(&self, name: &str) -> String {
-        shown_amount(self.text(name))
+        format_amount(self.text(name))
     }
 
     /// A whole number; 0 if the type cannot hold it.
@@ -263,7 +263,7 @@ impl Flags {
         let rows = TABLE.iter().map(|&(name, kind, default)| {
             let value = self.values.get(name).map_or(default, String::as_str);
             let text = match kind {
-                Time | Data => shown_amount(value),
+                Time | Data => format_amount(value),
                 Endpoints => format!(
                     "[{}]",
                     value.replace(':', "/<unresolved>:").replace(',', ", ")
@@ -276,7 +276,7 @@ impl Flags {
     }
 }
 
-fn row(name: &str) -> Option<&'static (&'static str, Kind, &'static str)> {
+fn find_flag(name: &str) -> Option<&'static (&'static str, FlagKind, &'static str)> {
     TABLE.iter().find(|row| row.0 == name)
 }
 
@@ -285,7 +285,7 @@ fn is_endpoint(text: &str) -> bool {
         .is_some_and(|(_, port)| port.parse::<u16>().is_ok())
 }
 
-fn check(name: &str, kind: Kind, value: &str) -> Result<(), String> {
+fn check(name: &str, kind: FlagKind, value: &str) -> Result<(), String> {
     let expected = match kind {
         Int if value.parse::<i32>().is_err() => "an integer",
         Bool if !matches!(value, "true" | "false") => "a boolean",
@@ -320,7 +320,7 @@ fn parse_time(value: &str) -> Option<Duration> {
     Some(Duration::from_secs_f64(f64::from(number) * seconds))
 }
 
-fn shown_amount(value: &str) -> String {
+fn format_amount(value: &str) -> String {
     split_amount(value).map_or_else(
         || value.to_owned(),
         |(number, unit)| format!("({number}, {unit})"),
@@ -342,7 +342,7 @@ pub fn check_master_address(address: &str) -> Result<(), String> {
 mod tests {
     use super::*;
 
-    fn parse(extra: &[&str]) -> Result<Flags, String> {
+    fn parse(extra: &[&str]) -> Result<CheckedFlags, String> {
         let values = [
             "-backup_dir=/b",
             "-cluster_name=practice",
@@ -355,7 +355,7 @@ mod tests {
             .chain(extra)
             .map(|arg| (*arg).to_owned())
             .collect();
-        Flags::parse(&args)
+        CheckedFlags::parse(&args)
     }
 
     #[test]
@@ -381,7 +381,7 @@ mod tests {
             let error = parse(&[flag]).unwrap_err();
             assert!(error.contains(message), "{flag}: {error}");
         }
-        let none = Flags::parse(&[]).unwrap_err();
+        let none = CheckedFlags::parse(&[]).unwrap_err();
         assert!(
             none.starts_with("The following options are required: [-backup_dir], [-cluster_name]"),
             "{none}"

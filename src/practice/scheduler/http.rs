@@ -7,10 +7,10 @@ use http_body_util::BodyExt as _;
 use hyper::{Method, StatusCode};
 
 use super::{
-    api::{self, Form, NoAnswer, TRANSPORT_EXCEPTION},
-    auth::{self, Who},
-    core::{Core, End, Lifecycle},
-    election::Advertised,
+    api::{self, ApiHttpError, TRANSPORT_EXCEPTION, ThriftProtocol},
+    auth::{self, ClientIdentity},
+    core::{Core, ExitReason, SchedulerLifecycle},
+    election::CurrentLeader,
     log_output::{log_info, log_warn},
     pages::{self, TEXT},
     vars,
@@ -18,7 +18,7 @@ use super::{
 use crate::web::{self, HttpRequest, HttpResponse, with_header};
 
 /// Pages that only the leader serves.
-const LED: [&str; 14] = [
+const LEADER_PAGES: [&str; 14] = [
     "agents",
     "api",
     "apibeta",
@@ -48,7 +48,7 @@ const BINARY: &str = "application/vnd.apache.thrift.binary";
 const SERVLET: &str = "javax.servlet.ServletException";
 
 /// Answers one request. Returns `None` for a process that ends immediately.
-pub async fn answer(core: Rc<Core>, request: HttpRequest) -> Option<HttpResponse> {
+pub async fn handle(core: Rc<Core>, request: HttpRequest) -> Option<HttpResponse> {
     let segment = request
         .path
         .trim_start_matches('/')
@@ -56,12 +56,12 @@ pub async fn answer(core: Rc<Core>, request: HttpRequest) -> Option<HttpResponse
         .next()
         .unwrap_or_default();
     let HttpRequest { method, path, .. } = &request;
-    let response = if LED.contains(&segment) {
-        led(&core, &request, segment).await
+    let response = if LEADER_PAGES.contains(&segment) {
+        leader_page(&core, &request, segment).await
     } else {
-        own(&core, &request, segment).await?
+        common_page(&core, &request, segment).await?
     };
-    let response = finished(response, &request).await;
+    let response = finish_response(response, &request).await;
     let code = response.status().as_u16();
     if *method != Method::GET || code >= 400 {
         let now = jiff::Zoned::now().strftime("%d/%b/%Y:%H:%M:%S %z");
@@ -70,7 +70,7 @@ pub async fn answer(core: Rc<Core>, request: HttpRequest) -> Option<HttpResponse
             .unwrap_or(0);
         let text = format!(
             "{} - - [{now}] \"{method} {path} HTTP/1.1\" {code} {bytes} ",
-            request.from.ip()
+            request.peer.ip()
         );
         log_info("qtp-api", "RequestLog", &text);
     }
@@ -78,7 +78,7 @@ pub async fn answer(core: Rc<Core>, request: HttpRequest) -> Option<HttpResponse
 }
 
 /// Completes the answer like Jetty: with its name, and compressed if the client accepts that.
-async fn finished(response: HttpResponse, request: &HttpRequest) -> HttpResponse {
+async fn finish_response(response: HttpResponse, request: &HttpRequest) -> HttpResponse {
     let response = with_header(response, "server", "Jetty(9.3.25.v20180904)");
     let compressible =
         response.status() == StatusCode::OK && response.headers().contains_key("content-type");
@@ -109,7 +109,7 @@ fn not_allowed(allowed: &str) -> HttpResponse {
 }
 
 /// Pages of every scheduler.
-async fn own(core: &Core, request: &HttpRequest, segment: &str) -> Option<HttpResponse> {
+async fn common_page(core: &Core, request: &HttpRequest, segment: &str) -> Option<HttpResponse> {
     let is_get = request.method == Method::GET || request.method == Method::HEAD;
     Some(match segment {
         "quitquitquit" | "abortabortabort" if request.method != Method::POST => {
@@ -121,11 +121,11 @@ async fn own(core: &Core, request: &HttpRequest, segment: &str) -> Option<HttpRe
                 "QuitHandler",
                 "Received quit HTTP signal from practice",
             );
-            core.end(End::Quit);
+            core.request_exit(ExitReason::Quit);
             web::plain(StatusCode::OK, TEXT, "Notifying quit listener.")
         }
         "abortabortabort" => {
-            core.end(End::Abort);
+            core.request_exit(ExitReason::Abort);
             return None;
         }
         "health" | "leaderhealth" | "vars" | "vars.json" | "services" | "threads"
@@ -141,31 +141,31 @@ async fn own(core: &Core, request: &HttpRequest, segment: &str) -> Option<HttpRe
         "" | "services" | "threads" | "contention" | "logconfig" | "graphdata" | "structdump"
             if is_get =>
         {
-            pages::own(core, segment)
+            pages::common(core, segment)
         }
         _ => web::empty(StatusCode::NOT_FOUND),
     })
 }
 
-async fn leads(core: &Core) -> Advertised {
+async fn current_leader(core: &Core) -> CurrentLeader {
     // A scheduler that has just committed still uses the old leader information.
-    if core.life.get() == Lifecycle::Dead && core.registered.get() {
-        return Advertised::Me;
+    if core.lifecycle.get() == SchedulerLifecycle::Dead && core.registered.get() {
+        return CurrentLeader::Me;
     }
     match core.election.get() {
         Some(election) => election.advertised().await,
-        None => Advertised::Nobody { members: 0 },
+        None => CurrentLeader::Nobody { members: 0 },
     }
 }
 
 async fn leader_health(core: &Core) -> HttpResponse {
-    let (status, message) = match leads(core).await {
-        Advertised::Me => (StatusCode::OK, "This is the leading scheduler."),
-        Advertised::Other(_) => (
+    let (status, message) = match current_leader(core).await {
+        CurrentLeader::Me => (StatusCode::OK, "This is the leading scheduler."),
+        CurrentLeader::Other(_) => (
             StatusCode::SERVICE_UNAVAILABLE,
             "Another instance is the leading scheduler.",
         ),
-        Advertised::Nobody { .. } => (
+        CurrentLeader::Nobody { .. } => (
             StatusCode::BAD_GATEWAY,
             "There is no leading scheduler or the leader is unknown.",
         ),
@@ -182,17 +182,17 @@ async fn leader_health(core: &Core) -> HttpResponse {
 }
 
 /// Pages of the leader.
-async fn led(core: &Core, request: &HttpRequest, segment: &str) -> HttpResponse {
+async fn leader_page(core: &Core, request: &HttpRequest, segment: &str) -> HttpResponse {
     if request.headers.contains_key(BYPASS) {
         let text = "Bypass-Leader-Redirect header was present on the request, bypassing leader redirection.";
         log_info("qtp-api", "LeaderRedirectFilter", text);
     } else {
-        match leads(core).await {
-            Advertised::Me => {}
-            Advertised::Other(leader) => {
+        match current_leader(core).await {
+            CurrentLeader::Me => {}
+            CurrentLeader::Other(leader) => {
                 return web::redirect(&format!("http://{leader}{}", request.path));
             }
-            Advertised::Nobody { members } => {
+            CurrentLeader::Nobody { members } => {
                 let text = match members {
                     0 => {
                         "No serviceGroupMonitor in host set, will not redirect despite not being leader."
@@ -205,7 +205,7 @@ async fn led(core: &Core, request: &HttpRequest, segment: &str) -> HttpResponse 
         }
     }
     match segment {
-        "api" if request.method == Method::POST => thrift(core, request).await,
+        "api" if request.method == Method::POST => authenticated_call(core, request).await,
         "api" if request.method == Method::OPTIONS => with_header(
             web::empty(StatusCode::OK),
             "allow",
@@ -213,27 +213,27 @@ async fn led(core: &Core, request: &HttpRequest, segment: &str) -> HttpResponse 
         ),
         "api" if request.method == Method::GET || request.method == Method::HEAD => {
             // It reads a message from a request that has none.
-            pages::failed(&format!("{SERVLET}: {TRANSPORT_EXCEPTION}"))
+            pages::server_error(&format!("{SERVLET}: {TRANSPORT_EXCEPTION}"))
         }
         "api" => web::empty(StatusCode::METHOD_NOT_ALLOWED),
         "apibeta" if request.path.trim_end_matches('/') != "/apibeta" => {
             not_allowed("POST, OPTIONS")
         }
         "apibeta" => {
-            let location = format!("http://{}/apihelp/index.html", core.own.http_at());
+            let location = format!("http://{}/apihelp/index.html", core.own.http_address());
             with_header(web::empty(StatusCode::SEE_OTHER), "location", &location)
         }
-        _ => pages::led(core, segment, &request.path),
+        _ => pages::leader_only(core, segment, &request.path),
     }
 }
 
-async fn thrift(core: &Core, request: &HttpRequest) -> HttpResponse {
-    let caller = auth::who(core, request);
+async fn authenticated_call(core: &Core, request: &HttpRequest) -> HttpResponse {
+    let caller = auth::authenticate(core, request);
     let response = match caller {
-        Who::Wrong => challenge(),
-        _ => read(core, &caller, request).await,
+        ClientIdentity::WrongCredentials => challenge(),
+        _ => thrift_call(core, &caller, request).await,
     };
-    if !caller.came_with_credentials() {
+    if !caller.has_credentials() {
         return response;
     }
     let yesterday = jiff::Timestamp::now() - jiff::SignedDuration::from_hours(24);
@@ -254,18 +254,18 @@ fn challenge() -> HttpResponse {
     )
 }
 
-async fn read(core: &Core, caller: &Who, request: &HttpRequest) -> HttpResponse {
+async fn thrift_call(core: &Core, caller: &ClientIdentity, request: &HttpRequest) -> HttpResponse {
     let protocol = match request.header("content-type") {
-        None => Form::Json,
-        Some(BINARY) => Form::Binary,
-        Some(kind) if JSON_TYPES.contains(&kind) => Form::Json,
+        None => ThriftProtocol::Json,
+        Some(BINARY) => ThriftProtocol::Binary,
+        Some(kind) if JSON_TYPES.contains(&kind) => ThriftProtocol::Json,
         Some(kind)
             if kind.to_ascii_lowercase().replace(' ', "") == format!("{JSON};charset=utf-8") =>
         {
-            Form::Json
+            ThriftProtocol::Json
         }
         Some(other) if !other.contains('/') => {
-            return pages::failed(&format!(
+            return pages::server_error(&format!(
                 "java.lang.IllegalArgumentException: Could not parse '{other}'"
             ));
         }
@@ -275,14 +275,14 @@ async fn read(core: &Core, caller: &Who, request: &HttpRequest) -> HttpResponse 
         }
     };
     let (response_protocol, content_type) = match request.header("accept") {
-        Some(BINARY) => (Form::Binary, BINARY),
-        _ => (Form::Json, JSON),
+        Some(BINARY) => (ThriftProtocol::Binary, BINARY),
+        _ => (ThriftProtocol::Json, JSON),
     };
     match api::call(core, caller, &request.body, protocol, response_protocol).await {
         Ok(bytes) => web::plain(StatusCode::OK, content_type, bytes),
-        Err(NoAnswer::Status(status)) => web::empty(status),
-        Err(NoAnswer::Challenge) => with_header(challenge(), "content-type", content_type),
-        Err(NoAnswer::Garbage(class)) => pages::failed(&format!("{SERVLET}: {class}")),
+        Err(ApiHttpError::Status(status)) => web::empty(status),
+        Err(ApiHttpError::Challenge) => with_header(challenge(), "content-type", content_type),
+        Err(ApiHttpError::Malformed(class)) => pages::server_error(&format!("{SERVLET}: {class}")),
     }
 }
 

@@ -14,18 +14,18 @@ use tokio::{
 };
 
 use super::{
-    core::{Core, Wish},
+    core::{Core, DriverRequest},
     driver::{Driver, master_task},
-    log_output::{log_error, log_info, transition},
+    log_output::{log_error, log_info, log_state_change},
     state::{
-        host_mode, job_key, mode, new_task, on_agent, place, save_host, save_tasks,
+        assign_to_agent, host_mode, is_on_agent, job_key, mode, new_task, save_host, save_tasks,
         save_update_event, status, task_config, task_id, task_instance, task_job, task_status,
         with_status,
     },
-    thrift::{field, replaced, text},
+    thrift::{field, text, with_field},
 };
 use crate::{
-    master::{Kill, Launch, Reconcile, TaskStatus},
+    master::{KillRequest, LaunchRequest, ReconcileRequest, TaskStatus},
     plan::now_ms,
     web,
 };
@@ -35,12 +35,12 @@ const ROLLING: [(i32, i32); 2] = [(0, 4), (1, 5)];
 /// The longest time of a task between two states: `-transient_task_state_timeout`.
 const TRANSIENT_TIMEOUT: Duration = Duration::from_mins(5);
 /// The time that the rest of a resumed update needs.
-const UPDATE_TAKES: Duration = Duration::from_mins(2);
+const UPDATE_DURATION: Duration = Duration::from_mins(2);
 
 const STATUS_THREAD: &str = "TaskStatusHandlerImpl";
 
 /// A leader that is registered with a master. Its methods return `None` if the master or the storage fails.
-pub struct Leader<'a> {
+pub struct RegisteredLeader<'a> {
     pub core: &'a Core,
     pub driver: &'a Driver,
     /// The master's `host:port`.
@@ -48,9 +48,9 @@ pub struct Leader<'a> {
     pub framework_id: &'a str,
 }
 
-impl Leader<'_> {
+impl RegisteredLeader<'_> {
     /// Does everything that happens while the scheduler is registered. Returns only after a failure.
-    pub async fn serve(&self, requests: &mut mpsc::Receiver<Wish>) -> Option<()> {
+    pub async fn serve(&self, requests: &mut mpsc::Receiver<DriverRequest>) -> Option<()> {
         let Core { flags, plan, .. } = self.core;
         self.core.registered.set(true);
         // The real scheduler rounds these times down to whole minutes.
@@ -60,14 +60,14 @@ impl Leader<'_> {
             "reconciliation_explicit_interval",
             "reconciliation_implicit_interval",
         ]
-        .map(|name| plan.wait(Duration::from_mins(flags.time(name).as_secs() / 60)));
+        .map(|name| plan.compress_time(Duration::from_mins(flags.time(name).as_secs() / 60)));
         let now = Instant::now();
-        let mut explicit = every(now, initial, explicit);
-        let mut implicit = every(now, initial + spread, implicit);
-        let (transient, updates) = (self.transient(), self.rolling_updates());
+        let mut explicit = ticker(now, initial, explicit);
+        let mut implicit = ticker(now, initial + spread, implicit);
+        let (transient, updates) = (self.transient_tasks(), self.rolling_updates());
         let (mut timeouts_done, mut updates_done) = (transient.is_empty(), updates.is_empty());
         for (key, _) in &updates {
-            let (role, environment, name) = job_key(key.rec(1));
+            let (role, environment, name) = job_key(key.get_struct(1));
             let text = format!(
                 "Automatically resuming update IJobUpdateKey{{job=IJobKey{{role={role}, environment={environment}, \
                  name={name}}}, id={}}}",
@@ -82,18 +82,18 @@ impl Leader<'_> {
         self.reschedule().await?;
         loop {
             tokio::select! {
-                _ = explicit.tick() => self.explicit().await,
-                _ = implicit.tick() => self.implicit().await,
+                _ = explicit.tick() => self.reconcile_explicitly().await,
+                _ = implicit.tick() => self.reconcile_implicitly().await,
                 Some(request) = requests.recv() => match request {
-                    Wish::Explicit => self.explicit().await,
-                    Wish::Implicit => self.implicit().await,
-                    Wish::Launch => self.launch_pending().await,
+                    DriverRequest::ReconcileExplicitly => self.reconcile_explicitly().await,
+                    DriverRequest::ReconcileImplicitly => self.reconcile_implicitly().await,
+                    DriverRequest::LaunchPending => self.launch_pending().await,
                 },
-                () = sleep_until(now + plan.wait(TRANSIENT_TIMEOUT)), if !timeouts_done => {
+                () = sleep_until(now + plan.compress_time(TRANSIENT_TIMEOUT)), if !timeouts_done => {
                     timeouts_done = true;
                     self.time_out(&transient).await
                 }
-                () = sleep_until(now + plan.wait(UPDATE_TAKES)), if !updates_done => {
+                () = sleep_until(now + plan.compress_time(UPDATE_DURATION)), if !updates_done => {
                     updates_done = true;
                     self.finish_updates(&updates).await
                 }
@@ -111,7 +111,7 @@ impl Leader<'_> {
     }
 
     async fn kill(&self, id: &str, reason: &str) -> Option<()> {
-        self.call("kill", &Kill::new(self.framework_id, id, reason))
+        self.call("kill", &KillRequest::new(self.framework_id, id, reason))
             .await
     }
 
@@ -138,7 +138,7 @@ impl Leader<'_> {
     }
 
     /// Returns the tasks that are between two states, each with its status.
-    fn transient(&self) -> Vec<(String, i32)> {
+    fn transient_tasks(&self) -> Vec<(String, i32)> {
         let state = self.core.state.borrow();
         state
             .tasks
@@ -198,16 +198,16 @@ impl Leader<'_> {
         for task in &running {
             let now = now_ms();
             let id = task_id(task);
-            step(&id, status::name(task_status(task)), "DRAINING");
+            log_transition(&id, status::name(task_status(task)), "DRAINING");
             self.kill(&id, "its host is drained").await?;
-            step(&id, "DRAINING", "KILLED");
+            log_transition(&id, "DRAINING", "KILLED");
             let why = "Draining machine for maintenance.";
             let draining = with_status(task, status::DRAINING, now, Some(why));
             let killed = with_status(&draining, status::KILLED, now, None);
             self.save(vec![successor(task, now), killed]).await?;
         }
         if transient.is_empty() {
-            self.transact(vec![save_host(replaced(host, 3, mode::DRAINED))])
+            self.transact(vec![save_host(with_field(host, 3, mode::DRAINED))])
                 .await?;
             log_info(
                 "MaintenanceController",
@@ -219,14 +219,14 @@ impl Leader<'_> {
     }
 
     /// Asks for every task that the storage believes to be on an agent.
-    async fn explicit(&self) -> Option<()> {
+    async fn reconcile_explicitly(&self) -> Option<()> {
         let task_ids: Vec<_> = self
             .core
             .state
             .borrow()
             .tasks
             .values()
-            .filter(|task| on_agent(task))
+            .filter(|task| is_on_agent(task))
             .map(task_id)
             .collect();
         log_info(
@@ -243,7 +243,7 @@ impl Leader<'_> {
     }
 
     /// Asks for everything that runs.
-    async fn implicit(&self) -> Option<()> {
+    async fn reconcile_implicitly(&self) -> Option<()> {
         log_info(
             "TaskReconciler",
             "TaskReconciler",
@@ -255,7 +255,7 @@ impl Leader<'_> {
     }
 
     async fn reconcile(&self, task_ids: Option<Vec<String>>) -> Option<()> {
-        let request = Reconcile {
+        let request = ReconcileRequest {
             framework_id: self.framework_id.to_owned(),
             task_ids,
         };
@@ -272,7 +272,7 @@ impl Leader<'_> {
         let now = now_ms();
         let mut running = Vec::new();
         for task in started.iter().filter_map(|id| self.task(id)) {
-            step(&task_id(&task), status::name(task_status(&task)), "RUNNING");
+            log_transition(&task_id(&task), status::name(task_status(&task)), "RUNNING");
             running.push(with_status(&task, status::RUNNING, now, None));
         }
         self.save(running).await?;
@@ -293,7 +293,7 @@ impl Leader<'_> {
             Some(_) => None,
         };
         let from = stored.map_or("DELETED", status::name);
-        step(id, from, "RUNNING (not allowed)");
+        log_transition(id, from, "RUNNING (not allowed)");
         log_error(
             STATUS_THREAD,
             "TaskStateMachine",
@@ -307,7 +307,7 @@ impl Leader<'_> {
         if stored == Some(status::KILLING)
             && let Some(task) = self.task(id)
         {
-            step(id, "KILLING", "KILLED");
+            log_transition(id, "KILLING", "KILLED");
             self.save(vec![with_status(&task, status::KILLED, now_ms(), None)])
                 .await?;
         }
@@ -320,7 +320,7 @@ impl Leader<'_> {
         let mut saved = Vec::new();
         for task in lost.iter().filter_map(|id| self.task(id)) {
             let current = task_status(&task);
-            step(&task_id(&task), status::name(current), "LOST");
+            log_transition(&task_id(&task), status::name(current), "LOST");
             if current != status::KILLING {
                 saved.push(successor(&task, now));
             }
@@ -354,7 +354,7 @@ impl Leader<'_> {
         const ROUNDS: usize = 3;
         for _ in 0..ROUNDS {
             let now = now_ms();
-            let placed = self.placed();
+            let placed = self.place_pending();
             if placed.is_empty() {
                 break;
             }
@@ -362,19 +362,19 @@ impl Leader<'_> {
                 .iter()
                 .map(|task| master_task(task, self.framework_id, now))
                 .collect();
-            let refused: Vec<TaskStatus> = self.call("launch", &Launch { tasks }).await?;
+            let refused: Vec<TaskStatus> = self.call("launch", &LaunchRequest { tasks }).await?;
             let mut saved = Vec::new();
             for task in &placed {
                 let id = task_id(task);
-                step(&id, "PENDING", "ASSIGNED");
+                log_transition(&id, "PENDING", "ASSIGNED");
                 let assigned = with_status(task, status::ASSIGNED, now, None);
                 if refused.iter().any(|refusal| refusal.task_id == id) {
-                    step(&id, "ASSIGNED", "LOST");
+                    log_transition(&id, "ASSIGNED", "LOST");
                     saved.push(successor(task, now));
                     let why = format!("Task has duplicate ID: {id}");
                     saved.push(with_status(&assigned, status::LOST, now, Some(&why)));
                 } else {
-                    step(&id, "ASSIGNED", "RUNNING");
+                    log_transition(&id, "ASSIGNED", "RUNNING");
                     saved.push(with_status(&assigned, status::RUNNING, now, None));
                 }
             }
@@ -384,7 +384,7 @@ impl Leader<'_> {
     }
 
     /// Returns every pending task, with a place on a host that accepts tasks.
-    fn placed(&self) -> Vec<Struct> {
+    fn place_pending(&self) -> Vec<Struct> {
         let state = self.core.state.borrow();
         let hosts = state
             .hosts
@@ -393,12 +393,12 @@ impl Leader<'_> {
         state
             .tasks_in(status::PENDING)
             .zip(hosts.cycle())
-            .map(|(task, (host, attributes))| place(task, host, &text(attributes, 4)))
+            .map(|(task, (host, attributes))| assign_to_agent(task, host, &text(attributes, 4)))
             .collect()
     }
 }
 
-fn every(now: Instant, delay: Duration, period: Duration) -> Interval {
+fn ticker(now: Instant, delay: Duration, period: Duration) -> Interval {
     // A year is long enough to mean never, and the clock cannot count much further.
     const FAR: Duration = Duration::from_hours(365 * 24);
     let mut ticks = interval_at(
@@ -410,8 +410,8 @@ fn every(now: Instant, delay: Duration, period: Duration) -> Interval {
 }
 
 /// Logs a task's transition, like the real state machine.
-fn step(id: &str, from: &str, to: &str) {
-    transition(STATUS_THREAD, id, from, to);
+fn log_transition(id: &str, from: &str, to: &str) {
+    log_state_change(STATUS_THREAD, id, from, to);
 }
 
 /// Creates a new task for the instance of a lost one.

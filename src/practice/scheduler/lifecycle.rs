@@ -6,7 +6,7 @@
 
 use std::{future::pending, path::PathBuf, rc::Rc, time::Duration};
 
-use aurora::log_entry::Skipped;
+use aurora::log_entry::SkippedFrames;
 use tokio::{
     net::TcpListener,
     signal::unix::{SignalKind, signal},
@@ -16,23 +16,23 @@ use tokio::{
 };
 
 use super::{
-    core::{Core, End, Lifecycle, Storage},
+    core::{Core, ExitReason, SchedulerLifecycle, StorageState},
     driver::{Driver, log_exit},
-    election::Election,
-    entry::{self, Entry, Oddity},
-    flags::Flags,
+    election::LeaderElection,
+    entry::{self, ReadNotice, ReplayEntry},
+    flags::CheckedFlags,
     http,
-    log_output::{bare, log_error, log_info, log_warn, mesos_error, mesos_info},
+    log_output::{log_error, log_info, log_raw, log_warn, mesos_error, mesos_info},
     members::Members,
     native_log::{LogError, NativeLog},
     recovery,
-    state::State,
+    state::SchedulerStore,
 };
 use crate::{
-    error::{Context as _, PracticeError, Result},
-    layout::Home,
-    plan::{OUTSIDE, Plan, PlannedScheduler},
-    web::{self, Task},
+    error::{IoContext as _, PracticeError, Result},
+    layout::SchedulerHome,
+    plan::{ClusterPlan, OUTSIDE, PlannedScheduler},
+    web::{self, AbortOnDrop},
     zookeeper,
 };
 
@@ -40,22 +40,22 @@ use crate::{
 pub const CLASS: &str = "org.apache.aurora.scheduler.app.SchedulerMain";
 const LEADER_THREAD: &str = "LeaderSelector-0";
 /// The time limit for leaving the election.
-const LEAVE_WAIT: Duration = Duration::from_millis(900);
+const LEAVE_TIMEOUT: Duration = Duration::from_millis(900);
 /// An engineer sets a limit of an hour or more to have time for the recovery, so it is not shortened.
 const UNCOMPRESSED_FROM: Duration = Duration::from_hours(1);
 /// The smallest limit. A shorter one would depend on the machine's load, and not on the master.
 const LIMIT_MIN: Duration = Duration::from_secs(3);
 /// The time limit for sending the last answers.
-const FLUSH: Duration = Duration::from_millis(150);
+const FLUSH_DELAY: Duration = Duration::from_millis(150);
 
 /// Runs one scheduler; returns its exit code.
 pub fn run(home: &str, args: &[String]) -> Result<i32> {
-    let home = Home::new(home);
-    let cluster = Plan::of_home(&home)?;
-    let flags = match Flags::parse(args) {
+    let home = SchedulerHome::new(home);
+    let cluster = ClusterPlan::for_home(&home)?;
+    let flags = match CheckedFlags::parse(args) {
         Ok(flags) => flags,
         Err(why) => {
-            bare(&format!("Usage: {CLASS} [options]"));
+            log_raw(&format!("Usage: {CLASS} [options]"));
             log_error("main", "CommandLine", &why);
             return Ok(1);
         }
@@ -63,35 +63,35 @@ pub fn run(home: &str, args: &[String]) -> Result<i32> {
     let command = format!("{CLASS} {}", args.join(" "));
     let runtime = web::runtime(home.dir())?;
     let (core, ends) = Core::new(cluster, home, flags, command);
-    let code = tokio::task::LocalSet::new().block_on(&runtime, live(core, ends));
+    let code = tokio::task::LocalSet::new().block_on(&runtime, run_until_exit(core, ends));
     // Do not wait for a disk or a peer, like a JVM that halts.
     runtime.shutdown_timeout(Duration::ZERO);
     code
 }
 
-async fn live(core: Rc<Core>, mut ends: mpsc::Receiver<End>) -> Result<i32> {
+async fn run_until_exit(core: Rc<Core>, mut ends: mpsc::Receiver<ExitReason>) -> Result<i32> {
     let mut term =
         signal(SignalKind::terminate()).context("watching signals in", core.home.dir())?;
     let ports = open_ports(&core).await?;
     let mut log_server = None;
     let end = tokio::select! {
         Some(end) = ends.recv() => end,
-        _ = term.recv() => End::Signal,
-        failed = begin(&core, &mut log_server) => {
+        _ = term.recv() => ExitReason::Signal,
+        failed = start_and_lead(&core, &mut log_server) => {
             if let Err(error) = failed {
-                fail(&error);
+                log_failure(&error);
             }
-            End::Failed
+            ExitReason::Failed
         }
     };
-    if end != End::Abort {
-        finish(&core, end, ports, term).await;
+    if end != ExitReason::Abort {
+        shut_down(&core, end, ports, term).await;
     }
     Ok(0)
 }
 
 /// Logs a failure.
-fn fail(error: &PracticeError) {
+fn log_failure(error: &PracticeError) {
     match error {
         PracticeError::Log { why, .. } => {
             mesos_error("replica.cpp:774", &format!("EXIT with status 1: {why}"));
@@ -105,7 +105,7 @@ fn fail(error: &PracticeError) {
 }
 
 /// Opens the HTTP port, for this machine and for others.
-async fn open_ports(core: &Rc<Core>) -> Result<[Task; 2]> {
+async fn open_ports(core: &Rc<Core>) -> Result<[AbortOnDrop; 2]> {
     let rule = "-".repeat(71);
     let head = vec![rule.clone(), "Parameters:".to_owned()];
     for line in [head, core.flags.printed(), vec![rule]].concat() {
@@ -156,23 +156,23 @@ async fn open_ports(core: &Rc<Core>) -> Result<[Task; 2]> {
             }
         }
     });
-    Ok([inside, Task(watch)])
+    Ok([inside, AbortOnDrop(watch)])
 }
 
-async fn listen(core: &Rc<Core>, address: &str, port: u16) -> Result<Task> {
+async fn listen(core: &Rc<Core>, address: &str, port: u16) -> Result<AbortOnDrop> {
     let listener = TcpListener::bind((address, port))
         .await
         .context("listening for", core.home.dir())?;
     let core = Rc::clone(core);
     Ok(web::serve(
         listener,
-        Rc::new(move |request| Box::pin(http::answer(Rc::clone(&core), request))),
+        Rc::new(move |request| Box::pin(http::handle(Rc::clone(&core), request))),
     ))
 }
 
 /// Runs from the first state to the end of leadership. Returns only after a failure.
-async fn begin(core: &Rc<Core>, log_server: &mut Option<Task>) -> Result<()> {
-    core.live("main", Lifecycle::PreparingStorage);
+async fn start_and_lead(core: &Rc<Core>, log_server: &mut Option<AbortOnDrop>) -> Result<()> {
+    core.set_lifecycle("main", SchedulerLifecycle::PreparingStorage);
     let backups = PathBuf::from(core.flags.text("backup_dir"));
     if !backups.exists() {
         std::fs::create_dir_all(&backups).context("Unable to create backup dir", &backups)?;
@@ -191,7 +191,7 @@ async fn begin(core: &Rc<Core>, log_server: &mut Option<Task>) -> Result<()> {
             core.plan
                 .schedulers
                 .iter()
-                .map(PlannedScheduler::libprocess_at)
+                .map(PlannedScheduler::libprocess_address)
                 .collect(),
         ),
     };
@@ -203,18 +203,20 @@ async fn begin(core: &Rc<Core>, log_server: &mut Option<Task>) -> Result<()> {
     let log = core.log.get_or_init(|| log);
     members.join(&core.own).await?;
     log.start_recovery();
-    core.store("main", Storage::Prepared);
-    core.live("main", Lifecycle::StoragePrepared);
+    core.set_storage_state("main", StorageState::Prepared);
+    core.set_lifecycle("main", SchedulerLifecycle::StoragePrepared);
     log_info("main", "Lifecycle", "Awaiting shutdown");
     let own = core.own.clone();
     let election = match client {
-        Some(client) => Election::by_nodes(client, core.flags.text("serverset_path"), own).await?,
-        None => Election::by_lock(core.layout.dir().join("election.lock"), own),
+        Some(client) => {
+            LeaderElection::with_zookeeper(client, core.flags.text("serverset_path"), own).await?
+        }
+        None => LeaderElection::with_lock_file(core.layout.dir().join("election.lock"), own),
     };
     let election = core.election.get_or_init(|| election);
     tokio::select! {
         result = async { election.win().await?; lead(core).await } => result,
-        () = election.lost() => {
+        () = election.until_lost() => {
             log_error(LEADER_THREAD, "SchedulerLifecycle", "Lost leadership, committing suicide.");
             core.fail().await
         }
@@ -223,7 +225,10 @@ async fn begin(core: &Rc<Core>, log_server: &mut Option<Task>) -> Result<()> {
 
 /// Leads until there is a reason to end.
 async fn lead(core: &Rc<Core>) -> Result<()> {
-    core.live(LEADER_THREAD, Lifecycle::LeaderAwaitingRegistration);
+    core.set_lifecycle(
+        LEADER_THREAD,
+        SchedulerLifecycle::LeaderAwaitingRegistration,
+    );
     log_info(
         LEADER_THREAD,
         "SchedulerLifecycle",
@@ -232,9 +237,9 @@ async fn lead(core: &Rc<Core>) -> Result<()> {
     if !start_storage(core).await {
         return core.fail().await;
     }
-    core.store(LEADER_THREAD, Storage::Ready);
+    core.set_storage_state(LEADER_THREAD, StorageState::Ready);
     let driver = Driver::new(Rc::clone(core))?;
-    if !driver.begin() {
+    if !driver.start() {
         log_exit();
         return core.fail().await;
     }
@@ -250,42 +255,42 @@ async fn lead(core: &Rc<Core>) -> Result<()> {
         () = driver.run(requests) => {}
         () = registration_limit(core) => {
             log_error("Lifecycle-0", "SchedulerLifecycle", "Framework has not been registered within the tolerated delay.");
-            core.end(End::NotRegistered);
+            core.request_exit(ExitReason::NotRegistered);
         }
-        () = sleep(limit(core, "max_leading_duration")) => {
+        () = sleep(scaled_timeout(core, "max_leading_duration")) => {
             log_info("Lifecycle-0", "SchedulerLifecycle", "Triggering automatic failover.");
-            core.end(End::Quit);
+            core.request_exit(ExitReason::Quit);
         }
-        () = snapshots(core) => {}
+        () = write_snapshots(core) => {}
     }
     pending().await
 }
 
-fn limit(core: &Core, flag: &str) -> Duration {
+fn scaled_timeout(core: &Core, flag: &str) -> Duration {
     let real = core.flags.time(flag);
     if real >= UNCOMPRESSED_FROM {
         real
     } else {
-        core.plan.wait(real).max(LIMIT_MIN)
+        core.plan.compress_time(real).max(LIMIT_MIN)
     }
 }
 
 async fn registration_limit(core: &Core) {
-    sleep(limit(core, "max_registration_delay")).await;
-    if core.life.get() != Lifecycle::LeaderAwaitingRegistration {
+    sleep(scaled_timeout(core, "max_registration_delay")).await;
+    if core.lifecycle.get() != SchedulerLifecycle::LeaderAwaitingRegistration {
         pending::<()>().await;
     }
 }
 
 /// Writes snapshots at their interval while the scheduler is active, as since 0.20.
-async fn snapshots(core: &Core) {
+async fn write_snapshots(core: &Core) {
     let interval = core
         .plan
-        .wait(core.flags.time("dlog_snapshot_interval"))
+        .compress_time(core.flags.time("dlog_snapshot_interval"))
         .max(Duration::from_secs(1));
     loop {
         sleep(interval).await;
-        if core.life.get() == Lifecycle::Active {
+        if core.lifecycle.get() == SchedulerLifecycle::Active {
             // If the log cannot be written, the scheduler is already ending.
             let _ = recovery::snapshot(core).await;
         }
@@ -322,11 +327,11 @@ async fn start_storage(core: &Rc<Core>) -> bool {
 async fn start_writer(core: &Core, log: &Rc<NativeLog>) -> bool {
     let timeout = core
         .plan
-        .wait(core.flags.time("native_log_election_timeout"));
+        .compress_time(core.flags.time("native_log_election_timeout"));
     for _ in 0..core.flags.int::<u32>("native_log_election_retries").max(1) {
         mesos_info("log.cpp:549", "Attempting to start the writer");
         let deadline = Instant::now() + timeout;
-        match time::timeout_at(deadline.max(Instant::now() + FLUSH), log.elect()).await {
+        match time::timeout_at(deadline.max(Instant::now() + FLUSH_DELAY), log.elect()).await {
             Ok(Ok(_)) => return true,
             outcome => {
                 mesos_info(
@@ -334,7 +339,7 @@ async fn start_writer(core: &Core, log: &Rc<NativeLog>) -> bool {
                     "Could not start the writer, but can be retried",
                 );
                 // After a higher proposal it tries again immediately. Without a quorum it waits for the whole time.
-                if !matches!(outcome, Ok(Err(LogError::Lost))) {
+                if !matches!(outcome, Ok(Err(LogError::PromiseLost))) {
                     time::sleep_until(deadline).await;
                 }
             }
@@ -352,7 +357,7 @@ fn replay(core: &Core, log: &NativeLog) -> Result<(), String> {
     core.count("scheduler_log_bytes_read", bytes as i64);
     core.count("scheduler_log_entries_read", appended.len() as i64);
     let entries = entry::read(&appended, |notice| match notice {
-        Oddity::Inflating(size) => {
+        ReadNotice::Inflating(size) => {
             core.count("scheduler_log_deflated_entries_read", 1);
             log_info(
                 LEADER_THREAD,
@@ -360,14 +365,14 @@ fn replay(core: &Core, log: &NativeLog) -> Result<(), String> {
                 &format!("Inflating deflated log entry of size {size}"),
             );
         }
-        Oddity::Skipped(Skipped::ChunkWithoutHeader) => {
+        ReadNotice::Skipped(SkippedFrames::ChunkWithoutHeader) => {
             log_warn(
                 LEADER_THREAD,
                 "StreamManagerImpl",
                 "Found a frame with no preceding header, skipping.",
             );
         }
-        Oddity::Skipped(Skipped::Aborted { required, found }) => {
+        ReadNotice::Skipped(SkippedFrames::Aborted { required, found }) => {
             core.count("scheduler_log_bad_frames_read", 1);
             let text = format!(
                 "Found an aborted transaction, required {required} frames and found {found}"
@@ -375,12 +380,12 @@ fn replay(core: &Core, log: &NativeLog) -> Result<(), String> {
             log_info(LEADER_THREAD, "StreamManagerImpl", &text);
         }
     })?;
-    let mut state = State::default();
+    let mut state = SchedulerStore::default();
     for entry in entries {
         match entry {
-            Entry::Noop => {}
-            Entry::Snapshot(snapshot) => {
-                state = State::from_snapshot(&snapshot);
+            ReplayEntry::Noop => {}
+            ReplayEntry::Snapshot(snapshot) => {
+                state = SchedulerStore::from_snapshot(&snapshot);
                 log_info(
                     LEADER_THREAD,
                     "LogPersistence",
@@ -389,7 +394,7 @@ fn replay(core: &Core, log: &NativeLog) -> Result<(), String> {
                 log_info(LEADER_THREAD, "SnapshotterImpl", "Restoring snapshot.");
                 log_info(LEADER_THREAD, "Loader", "Resetting storage");
             }
-            Entry::Transaction(ops) => ops.iter().try_for_each(|op| state.apply(op))?,
+            ReplayEntry::Transaction(ops) => ops.iter().try_for_each(|op| state.apply(op))?,
         }
     }
     *core.state.borrow_mut() = state;
@@ -405,20 +410,20 @@ fn java_date(ms: i64) -> String {
 }
 
 /// Ends in the right order, and returns when the process can exit.
-async fn finish(
+async fn shut_down(
     core: &Rc<Core>,
-    end: End,
-    ports: [Task; 2],
+    end: ExitReason,
+    ports: [AbortOnDrop; 2],
     mut term: tokio::signal::unix::Signal,
 ) {
-    let was_active =
-        core.life.get() == Lifecycle::Active || (end == End::Committed && core.registered.get());
-    if end != End::Committed {
+    let was_active = core.lifecycle.get() == SchedulerLifecycle::Active
+        || (end == ExitReason::Committed && core.registered.get());
+    if end != ExitReason::Committed {
         step_down(core).await;
         log_info("main", "SchedulerMain", "Stopping scheduler services.");
     }
     // The last answer is on its way.
-    sleep(FLUSH).await;
+    sleep(FLUSH_DELAY).await;
     log_info(
         "TearDownShutdownRegistry STOPPING",
         "ShutdownRegistry$ShutdownRegistryImpl",
@@ -436,7 +441,7 @@ async fn finish(
     );
     drop(ports);
     log_info("main", "SchedulerMain", "Application run() exited.");
-    let stays = matches!(end, End::Committed | End::NotRegistered) && !was_active;
+    let stays = matches!(end, ExitReason::Committed | ExitReason::NotRegistered) && !was_active;
     if stays {
         // A thread of the task-SLA client keeps the process alive, and its replica continues to vote.
         term.recv().await;
@@ -445,16 +450,16 @@ async fn finish(
 
 async fn step_down(core: &Core) {
     let thread = "TearDownShutdownRegistry STOPPING";
-    if core.life.get() != Lifecycle::Dead {
-        core.live(thread, Lifecycle::Dead);
+    if core.lifecycle.get() != SchedulerLifecycle::Dead {
+        core.set_lifecycle(thread, SchedulerLifecycle::Dead);
     }
     if let Some(election) = core.election.get() {
         // If ZooKeeper does not answer, the end of the session has the same effect.
-        let _ = time::timeout(LEAVE_WAIT, election.leave()).await;
+        let _ = time::timeout(LEAVE_TIMEOUT, election.leave()).await;
     }
     core.registered.set(false);
-    if core.storage.get() != Storage::Stopped {
-        core.store(thread, Storage::Stopped);
+    if core.storage.get() != StorageState::Stopped {
+        core.set_storage_state(thread, StorageState::Stopped);
     }
     log_shutdown(thread);
 }

@@ -28,7 +28,7 @@ pub fn mesos_error(location: &str, text: &str) {
 }
 
 /// Logs a state machine's step.
-pub fn transition(thread: &str, machine: &str, from: &str, to: &str) {
+pub fn log_state_change(thread: &str, machine: &str, from: &str, to: &str) {
     log_info(
         thread,
         "StateMachine",
@@ -40,18 +40,18 @@ pub fn transition(thread: &str, machine: &str, from: &str, to: &str) {
 fn logback(level: char, thread: &str, logger: &str, text: &str) {
     let now = jiff::Zoned::now().strftime("%m%d %H:%M:%S%.3f");
     // The pattern of the real scheduler ends each message with a blank.
-    bare(&format!("{level}{now} [{thread}, {logger}] {text} "));
+    log_raw(&format!("{level}{now} [{thread}, {logger}] {text} "));
 }
 
 /// Writes a line of libmesos: `I1122 16:27:23.719123 48658 replica.cpp:656] text`.
 fn glog(level: char, location: &str, text: &str) {
     let now = jiff::Zoned::now().strftime("%m%d %H:%M:%S%.6f");
     let thread = std::process::id();
-    bare(&format!("{level}{now} {thread:>5} {location}] {text}"));
+    log_raw(&format!("{level}{now} {thread:>5} {location}] {text}"));
 }
 
 /// Writes a line that has no prefix.
-pub fn bare(text: &str) {
+pub fn log_raw(text: &str) {
     // One write per line keeps lines of several processes apart. If the log's disk is full, there is nowhere to report
     // that.
     let _ = std::io::stderr().write_all(format!("{text}\n").as_bytes());

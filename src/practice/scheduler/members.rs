@@ -9,7 +9,7 @@ use super::log_output::mesos_info;
 use crate::{error::Result, plan::PlannedScheduler, zookeeper};
 
 /// The time for which an answer of `ZooKeeper` is reused. Members come and go with processes.
-const FRESH: Duration = Duration::from_millis(300);
+const CACHE_TIME: Duration = Duration::from_millis(300);
 
 /// The group.
 pub enum Members {
@@ -19,7 +19,7 @@ pub enum Members {
         client: zookeeper_client::Client,
         path: String,
         /// The last answer, with its time.
-        last: RefCell<(Option<Instant>, Vec<String>)>,
+        cache: RefCell<(Option<Instant>, Vec<String>)>,
     },
 }
 
@@ -30,7 +30,7 @@ impl Members {
         Ok(Self::Group {
             client,
             path: path.to_owned(),
-            last: RefCell::default(),
+            cache: RefCell::default(),
         })
     }
 
@@ -43,7 +43,7 @@ impl Members {
             "log.cpp:107",
             "Attempting to join replica to ZooKeeper group",
         );
-        let data = format!("log-replica(1)@{}", own.libprocess_at());
+        let data = format!("log-replica(1)@{}", own.libprocess_address());
         zookeeper::announce(client, &format!("{path}/"), data.as_bytes()).await?;
         Ok(())
     }
@@ -52,10 +52,14 @@ impl Members {
     pub async fn list(&self) -> Vec<String> {
         let (client, path, last) = match self {
             Self::Fixed(peers) => return peers.clone(),
-            Self::Group { client, path, last } => (client, path, last),
+            Self::Group {
+                client,
+                path,
+                cache: last,
+            } => (client, path, last),
         };
         if let (Some(at), peers) = &*last.borrow()
-            && at.elapsed() < FRESH
+            && at.elapsed() < CACHE_TIME
         {
             return peers.clone();
         }

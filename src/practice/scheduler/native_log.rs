@@ -13,7 +13,7 @@ use std::{
 };
 
 use hyper::StatusCode;
-use logs::replog::Status;
+use logs::replog::VotingStatus;
 use serde::{Serialize, de::DeserializeOwned};
 use tokio::{net::TcpListener, sync::mpsc, task::spawn_local};
 
@@ -21,17 +21,17 @@ use super::{
     ballot::Ballot,
     log_output::{mesos_error, mesos_info, mesos_warn},
     members::Members,
-    replica::{Carried, Recovered, Replica},
+    replica::{ActionPayload, PaxosReplica, RecoverResponse},
 };
 use crate::{
-    error::{Context as _, Result},
+    error::{IoContext as _, Result},
     plan::PlannedScheduler,
-    web::{self, HttpRequest, HttpResponse, Task},
+    web::{self, AbortOnDrop, HttpRequest, HttpResponse},
 };
 
 /// The time limit for an answer. A replica on this machine answers in milliseconds, and a dead one refuses
 /// immediately.
-const PEER_WAIT: Duration = Duration::from_secs(3);
+const PEER_TIMEOUT: Duration = Duration::from_secs(3);
 /// The pause between rounds of recovery. Mesos waits for half a second to one second. A shorter pause would only fill
 /// the log.
 const RECOVER_PAUSE: Duration = Duration::from_millis(750);
@@ -44,7 +44,7 @@ pub enum LogError {
     NoQuorum(&'static str),
     /// Another replica has a higher promise.
     #[error("Exclusive write promise lost")]
-    Lost,
+    PromiseLost,
     /// The local replica failed.
     #[error("{0}")]
     Local(String),
@@ -52,11 +52,11 @@ pub enum LogError {
 
 /// The log of one scheduler.
 pub struct NativeLog {
-    replica: RefCell<Replica>,
+    replica: RefCell<PaxosReplica>,
     members: Rc<Members>,
     client: reqwest::Client,
     pub(super) quorum: usize,
-    own: String,
+    address: String,
     proposal: Cell<u64>,
     index: Cell<u64>,
 }
@@ -68,19 +68,19 @@ impl NativeLog {
         scheduler: &PlannedScheduler,
         quorum: usize,
         members: Rc<Members>,
-    ) -> Result<(Rc<Self>, Task)> {
-        let replica = Replica::open(path)?;
-        let client = web::client(|builder| builder.timeout(PEER_WAIT))?;
+    ) -> Result<(Rc<Self>, AbortOnDrop)> {
+        let replica = PaxosReplica::open(path)?;
+        let client = web::client(|builder| builder.timeout(PEER_TIMEOUT))?;
         let log = Rc::new(Self {
             replica: RefCell::new(replica),
             members,
             client,
             quorum,
-            own: scheduler.libprocess_at(),
+            address: scheduler.libprocess_address(),
             proposal: Cell::new(0),
             index: Cell::new(0),
         });
-        let listener = TcpListener::bind(&log.own)
+        let listener = TcpListener::bind(&log.address)
             .await
             .context("listening for", path)?;
         let served = Rc::clone(&log);
@@ -89,7 +89,7 @@ impl NativeLog {
             Rc::new(move |request| {
                 let log = Rc::clone(&served);
                 Box::pin(async move {
-                    Some(log.answer(&request).unwrap_or_else(|why| {
+                    Some(log.handle(&request).unwrap_or_else(|why| {
                         web::plain(StatusCode::INTERNAL_SERVER_ERROR, "text/plain", why)
                     }))
                 })
@@ -102,13 +102,13 @@ impl NativeLog {
     pub fn start_recovery(self: &Rc<Self>) {
         mesos_info("recover.cpp:451", "Starting replica recovery");
         self.log_status();
-        if self.status() != Status::Voting {
+        if self.status() != VotingStatus::Voting {
             let log = Rc::clone(self);
             spawn_local(async move { log.recover().await });
         }
     }
 
-    pub fn status(&self) -> Status {
+    pub fn status(&self) -> VotingStatus {
         self.replica.borrow().status
     }
 
@@ -119,7 +119,7 @@ impl NativeLog {
         );
     }
 
-    fn answer(&self, request: &HttpRequest) -> Result<HttpResponse, String> {
+    fn handle(&self, request: &HttpRequest) -> Result<HttpResponse, String> {
         let from = request.header("x-from").unwrap_or("?");
         let mut replica = self.replica.borrow_mut();
         Ok(match request.path.as_str() {
@@ -149,7 +149,7 @@ impl NativeLog {
             .post(format!("http://{peer}/log-replica(1)/{endpoint}"))
             .header(
                 "x-from",
-                format!("__req_res__({})@{}", self.proposal.get(), self.own),
+                format!("__req_res__({})@{}", self.proposal.get(), self.address),
             )
             .body(body)
             .send()
@@ -207,7 +207,7 @@ impl NativeLog {
 
     /// Runs one round of the recover protocol. Returns true once the replica votes.
     async fn recover_round(self: &Rc<Self>, warned: &mut bool) -> Result<bool, LogError> {
-        let mut responses = self.broadcast::<Recovered>("recover", &()).await;
+        let mut responses = self.broadcast::<RecoverResponse>("recover", &()).await;
         let (mut voting, mut empty) = (Vec::new(), 0);
         while let Some(response) = responses.recv().await {
             mesos_info(
@@ -218,9 +218,9 @@ impl NativeLog {
                 ),
             );
             match response.status {
-                Status::Voting => voting.push(response),
-                Status::Empty => empty += 1,
-                Status::Starting | Status::Recovering => {}
+                VotingStatus::Voting => voting.push(response),
+                VotingStatus::Empty => empty += 1,
+                VotingStatus::Starting | VotingStatus::Recovering => {}
             }
             if voting.len() >= self.quorum {
                 let begin = voting
@@ -245,13 +245,13 @@ impl NativeLog {
     }
 
     async fn catch_up(self: &Rc<Self>, begin: u64, end: u64) -> Result<(), LogError> {
-        self.set_status(Status::Recovering)?;
+        self.set_status(VotingStatus::Recovering)?;
         mesos_info(
             "recover.cpp:568",
             &format!("Starting catch-up from position {begin} to {end}"),
         );
         self.learn_all(0, begin, end).await?;
-        self.set_status(Status::Voting)?;
+        self.set_status(VotingStatus::Voting)?;
         mesos_info("recover.cpp:582", "Successfully joined the Paxos group");
         Ok(())
     }
@@ -264,14 +264,14 @@ impl NativeLog {
         end: u64,
     ) -> Result<(), LogError> {
         for position in begin..=end {
-            if self.replica.borrow().misses(position) {
+            if self.replica.borrow().is_missing(position) {
                 proposal = self.fill(proposal, position).await?;
             }
         }
         Ok(())
     }
 
-    fn set_status(&self, status: Status) -> Result<(), LogError> {
+    fn set_status(&self, status: VotingStatus) -> Result<(), LogError> {
         mesos_info(
             "recover.cpp:554",
             &format!("Updating replica status to {status}"),
@@ -285,7 +285,7 @@ impl NativeLog {
     /// Becomes the coordinator: wins a promise for the whole log, and decides every position that the local replica is
     /// missing. Returns the last position.
     pub async fn elect(self: &Rc<Self>) -> Result<u64, LogError> {
-        if self.status() != Status::Voting {
+        if self.status() != VotingStatus::Voting {
             return Err(LogError::NoQuorum("get elected"));
         }
         // One more than the local replica promised. A higher number from the last attempt is not remembered.
@@ -297,7 +297,7 @@ impl NativeLog {
                 .map(|response| response.end)
                 .max()
                 .unwrap_or(0),
-            Ballot::Outbid(_) => return Err(LogError::Lost),
+            Ballot::Outbid(_) => return Err(LogError::PromiseLost),
             Ballot::Ignored(ignored) => {
                 mesos_info(
                     "consensus.cpp:358",
@@ -323,11 +323,11 @@ impl NativeLog {
         Ok(index)
     }
 
-    async fn next(self: &Rc<Self>, payload: Carried) -> Result<u64, LogError> {
+    async fn append_action(self: &Rc<Self>, payload: ActionPayload) -> Result<u64, LogError> {
         let position = self.index.get() + 1;
         match self.write(self.proposal.get(), position, &payload).await {
             Ballot::Accepted(_) => {}
-            Ballot::Outbid(_) => return Err(LogError::Lost),
+            Ballot::Outbid(_) => return Err(LogError::PromiseLost),
             Ballot::Ignored(_) | Ballot::Unanswered => return Err(LogError::NoQuorum("append")),
         }
         self.learn(self.proposal.get(), position, payload).await;
@@ -337,12 +337,15 @@ impl NativeLog {
 
     /// Appends one entry, and returns its position.
     pub async fn append(self: &Rc<Self>, bytes: &[u8]) -> Result<u64, LogError> {
-        self.next(Carried::Append(text::digest::hex(bytes))).await
+        self.append_action(ActionPayload::Append(text::digest::hex(bytes)))
+            .await
     }
 
     /// Removes everything below a position.
     pub async fn truncate(self: &Rc<Self>, to: u64) -> Result<(), LogError> {
-        self.next(Carried::Truncate(to)).await.map(|_| ())
+        self.append_action(ActionPayload::Truncate(to))
+            .await
+            .map(|_| ())
     }
 
     /// Returns the appended entries that were not truncated, in order.

@@ -13,24 +13,24 @@ use std::{
 use tempfile::TempDir;
 
 use super::{members::Members, native_log::NativeLog};
-use crate::{plan::PlannedScheduler, replica_store::Directory, web::Task};
-use logs::replog::{Status, inspect};
+use crate::{plan::PlannedScheduler, replica_store::Directory, web::AbortOnDrop};
+use logs::replog::{VotingStatus, inspect};
 
 /// Tasks in the newest snapshot of the old replica, and of the backup that was restored without it.
 const OLD: Option<u64> = Some(42);
 const RESTORED: Option<u64> = Some(38);
 
 /// Recorded directories as a group of replicas, each of which may be up or down.
-struct Group {
+struct RecordedReplicas {
     _home: TempDir,
     dirs: Vec<PathBuf>,
     ports: Vec<u16>,
 }
 
-type Up = (Rc<NativeLog>, Task);
+type RunningReplica = (Rc<NativeLog>, AbortOnDrop);
 
-impl Group {
-    fn of(names: [&str; 3]) -> Self {
+impl RecordedReplicas {
+    fn new(names: [&str; 3]) -> Self {
         let packed = format!(
             "{}/../../tests/data/replog/returning.pack.gz",
             env!("CARGO_MANIFEST_DIR")
@@ -76,7 +76,7 @@ impl Group {
     }
 
     /// Starts a replica. Hosts are numbered from 1.
-    async fn start(&self, host: usize) -> Up {
+    async fn start(&self, host: usize) -> RunningReplica {
         let at = |port: &u16| PlannedScheduler {
             name: String::new(),
             address: "127.0.0.1".to_owned(),
@@ -86,7 +86,7 @@ impl Group {
         let members = self
             .ports
             .iter()
-            .map(|port| at(port).libprocess_at())
+            .map(|port| at(port).libprocess_address())
             .collect();
         let members = Rc::new(Members::Fixed(members));
         let (log, server) =
@@ -113,7 +113,7 @@ fn tasks(dir: &Path) -> Option<u64> {
 }
 
 /// Becomes the leader within the tries that a scheduler has, and writes an entry.
-async fn lead((log, _): &Up) -> u64 {
+async fn lead((log, _): &RunningReplica) -> u64 {
     for _ in 0..20 {
         if log.elect().await.is_ok() {
             return log.append(&super::entry::noop()).await.unwrap();
@@ -137,7 +137,7 @@ const BEGUN: [&str; 3] = ["returning/begun/r1", "returning/begun/r2", "returning
 fn over_a_blank_log_the_old_state_comes_back_whoever_leads() {
     run(async {
         for leader in [1, 2, 3] {
-            let group = Group::of(BLANK);
+            let group = RecordedReplicas::new(BLANK);
             assert_eq!((group.tasks(1), group.tasks(3)), (RESTORED, OLD));
             // The other restored replica is down.
             let other = if leader == 3 { 1 } else { 3 };
@@ -152,7 +152,7 @@ fn over_a_blank_log_the_old_state_comes_back_whoever_leads() {
 fn over_a_log_that_begins_later_the_restored_state_stays_whoever_leads() {
     run(async {
         for (leader, other) in [(1, 3), (3, 2)] {
-            let group = Group::of(BEGUN);
+            let group = RecordedReplicas::new(BEGUN);
             let mut up = vec![group.start(leader).await, group.start(other).await];
             assert!(lead(&up[0]).await > 228);
             assert_eq!(
@@ -181,13 +181,13 @@ fn over_a_log_that_begins_later_the_restored_state_stays_whoever_leads() {
 #[test]
 fn a_replica_whose_log_was_moved_aside_catches_up() {
     run(async {
-        let group = Group::of([BEGUN[0], BEGUN[1], "none"]);
+        let group = RecordedReplicas::new([BEGUN[0], BEGUN[1], "none"]);
         let up = [
             group.start(1).await,
             group.start(2).await,
             group.start(3).await,
         ];
-        while up[2].0.status() != Status::Voting {
+        while up[2].0.status() != VotingStatus::Voting {
             tokio::time::sleep(std::time::Duration::from_millis(5)).await;
         }
         assert_eq!(group.tasks(3), RESTORED);

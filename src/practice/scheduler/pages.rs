@@ -7,8 +7,8 @@ use hyper::{StatusCode, header::HeaderValue};
 use serde_json::{Value as Json, json};
 
 use super::{
-    core::{Core, Lifecycle, Storage},
-    state::{State, job_path, mode, status, task_id, task_job},
+    core::{Core, SchedulerLifecycle, StorageState},
+    state::{SchedulerStore, job_path, mode, status, task_id, task_job},
     thrift::{i32_of, structs, text},
     vars,
 };
@@ -17,7 +17,7 @@ use crate::web::{self, HttpResponse};
 const HTML: &str = "text/html;charset=utf-8";
 pub const TEXT: &str = "text/plain;charset=utf-8";
 /// Services of a leader that is active.
-const LED_SERVICES: [&str; 12] = [
+const LEADER_SERVICES: [&str; 12] = [
     "SnapshotService",
     "JobUpdateHistoryPruner",
     "TaskTimeout",
@@ -40,7 +40,7 @@ const SERVICES: [&str; 4] = [
 ];
 
 /// Returns Jetty's page for an uncaught exception.
-pub fn failed(message: &str) -> HttpResponse {
+pub fn server_error(message: &str) -> HttpResponse {
     let escaped = message
         .replace('&', "&amp;")
         .replace('<', "&lt;")
@@ -63,11 +63,11 @@ pub fn failed(message: &str) -> HttpResponse {
 }
 
 /// Pages of every scheduler.
-pub fn own(core: &Core, segment: &str) -> HttpResponse {
+pub fn common(core: &Core, segment: &str) -> HttpResponse {
     match segment {
         "services" => {
-            let active = core.life.get() == Lifecycle::Active;
-            let leader_services = LED_SERVICES.iter().filter(|_| active);
+            let active = core.lifecycle.get() == SchedulerLifecycle::Active;
+            let leader_services = LEADER_SERVICES.iter().filter(|_| active);
             let all = leader_services
                 .chain(&SERVICES)
                 .map(|name| json!({ "name": name, "state": "RUNNING" }));
@@ -80,7 +80,7 @@ pub fn own(core: &Core, segment: &str) -> HttpResponse {
             "Name: main\nState: WAITING\nDaemon: false\nID: 1\n",
         ),
         "contention" => web::plain(StatusCode::OK, TEXT, "Locked threads:\n"),
-        "structdump" if core.storage.get() != Storage::Ready => failed(
+        "structdump" if core.storage.get() != StorageState::Ready => server_error(
             "org.jboss.resteasy.spi.UnhandledException: \
              org.apache.aurora.scheduler.storage.Storage$TransientStorageException: Storage is not READY",
         ),
@@ -90,7 +90,7 @@ pub fn own(core: &Core, segment: &str) -> HttpResponse {
 }
 
 /// Pages of the leader.
-pub fn led(core: &Core, segment: &str, path: &str) -> HttpResponse {
+pub fn leader_only(core: &Core, segment: &str, path: &str) -> HttpResponse {
     let state = core.state.borrow();
     match segment {
         "cron" => {
@@ -121,7 +121,7 @@ pub fn led(core: &Core, segment: &str, path: &str) -> HttpResponse {
                 "revocable": { "preemptible": true, "revocable": true },
             },
         })),
-        "mname" => named(&state, path),
+        "mname" => redirect_to_instance(&state, path),
         "agents" | "slaves" | "utilization" => html(HTML),
         _ => html("text/html"),
     }
@@ -147,7 +147,7 @@ fn amounts(quota: &Struct) -> Json {
 }
 
 /// Lists hosts by maintenance mode, and the remaining tasks of those that are draining.
-fn maintenance(state: &State) -> Json {
+fn maintenance(state: &SchedulerStore) -> Json {
     let [scheduled, draining, drained] =
         [mode::SCHEDULED, mode::DRAINING, mode::DRAINED].map(|mode| {
             state
@@ -162,7 +162,7 @@ fn maintenance(state: &State) -> Json {
     json!({ "SCHEDULED": scheduled, "DRAINING": draining, "DRAINED": drained })
 }
 
-fn pending(state: &State) -> Json {
+fn pending(state: &SchedulerStore) -> Json {
     let mut jobs: BTreeMap<String, Vec<String>> = BTreeMap::new();
     for task in state.tasks_in(status::PENDING) {
         jobs.entry(job_path(&task_job(task)))
@@ -175,7 +175,7 @@ fn pending(state: &State) -> Json {
 }
 
 /// Redirects to the port of a task's instance.
-fn named(state: &State, path: &str) -> HttpResponse {
+fn redirect_to_instance(state: &SchedulerStore, path: &str) -> HttpResponse {
     let parts: Vec<&str> = path
         .split('/')
         .filter(|part| !part.is_empty())
@@ -188,7 +188,7 @@ fn named(state: &State, path: &str) -> HttpResponse {
     };
     let key = (role.to_owned(), environment.to_owned(), job.to_owned());
     let location = state.tasks_in(status::RUNNING).find_map(|task| {
-        let assigned = task.rec(1)?;
+        let assigned = task.get_struct(1)?;
         let is_match = task_job(task) == key && i32_of(assigned, 6) == instance.parse().ok();
         let Some(Value::Map(ports)) = assigned.get(5).filter(|_| is_match) else {
             return None;

@@ -11,25 +11,25 @@ use std::{
 };
 
 use aurora::{
-    tbinary::{Reader, TBinaryError, encode_struct},
+    tbinary::{TBinaryError, ThriftReader, encode_struct},
     value::{Struct, TType},
 };
 use hyper::StatusCode;
 
 use super::{
-    core::{Core, End, Lifecycle, Storage, StorageError},
+    core::{Core, ExitReason, SchedulerLifecycle, StorageError, StorageState},
     driver::log_exit,
     lifecycle::log_shutdown,
-    log_output::{bare, log_error, log_info, log_warn},
-    state::{BuildInfo, State},
+    log_output::{log_error, log_info, log_raw, log_warn},
+    state::{BuildInfo, SchedulerStore},
     thrift::items_of,
 };
-use crate::{layout::has_space, plan::now_ms};
+use crate::{layout::check_space, plan::now_ms};
 
 /// A length that no Java array can have. The real scheduler runs out of memory because of it.
 const LENGTH_TOO_LONG: i32 = i32::MAX;
 /// The delay of the answer to a commit. Real ones took 0.05 to 5.6 seconds.
-const LINGER: Duration = Duration::from_millis(900);
+const COMMIT_RESPONSE_DELAY: Duration = Duration::from_millis(900);
 /// The class in front of a recovery's own errors, in the log.
 const CLASS: &str = "org.apache.aurora.scheduler.storage.backup.Recovery$RecoveryException";
 
@@ -60,7 +60,7 @@ impl From<StorageError> for CallError {
     }
 }
 
-fn thrown(text: impl Into<String>) -> CallError {
+fn recovery_exception(text: impl Into<String>) -> CallError {
     CallError::Thrown(CLASS, Some(text.into()))
 }
 
@@ -84,7 +84,10 @@ pub fn stage(core: &Core, name: Option<&str>) -> Result<(), CallError> {
     };
     let path = dir(core).join(name);
     if !path.exists() {
-        return Err(thrown(format!("Backup {} does not exist.", path.display())));
+        return Err(recovery_exception(format!(
+            "Backup {} does not exist.",
+            path.display()
+        )));
     }
     let shown = path.display().to_string();
     let shown = shown.trim_end_matches('/');
@@ -94,16 +97,16 @@ pub fn stage(core: &Core, name: Option<&str>) -> Result<(), CallError> {
         } else {
             error.to_string()
         };
-        thrown(format!(
+        recovery_exception(format!(
             "Failed to read backup java.io.FileNotFoundException: {shown} ({why})"
         ))
     })?;
     let snapshot = decode(&bytes)?;
     log_info("qtp-api", "SnapshotterImpl", "Restoring snapshot.");
-    let state = State::from_snapshot(&snapshot);
+    let state = SchedulerStore::from_snapshot(&snapshot);
     let mut staged = core.staged.borrow_mut();
     if staged.is_some() {
-        return Err(thrown("Another backup is already loaded."));
+        return Err(recovery_exception("Another backup is already loaded."));
     }
     *staged = Some(state);
     Ok(())
@@ -111,23 +114,23 @@ pub fn stage(core: &Core, name: Option<&str>) -> Result<(), CallError> {
 
 /// Reads a backup like the real decoder, which skips unknown fields and stops at the first end.
 fn decode(bytes: &[u8]) -> Result<Struct, CallError> {
-    match Reader::new(bytes).structure() {
+    match ThriftReader::new(bytes).read_struct() {
         Ok(snapshot) => Ok(snapshot),
         Err(TBinaryError::UnknownType { .. }) => skip_unknown(bytes),
-        Err(error) => Err(refusal(&error)),
+        Err(error) => Err(decode_error(&error)),
     }
 }
 
-fn refusal(error: &TBinaryError) -> CallError {
+fn decode_error(error: &TBinaryError) -> CallError {
     match error {
-        TBinaryError::NegativeLength { length, .. } => thrown(format!(
+        TBinaryError::NegativeLength { length, .. } => recovery_exception(format!(
             "Failed to decode backup org.apache.thrift.protocol.TProtocolException: Negative length: {length}"
         )),
         TBinaryError::LengthBeyondEnd {
             length: LENGTH_TOO_LONG,
             ..
         } => CallError::Http(StatusCode::INTERNAL_SERVER_ERROR),
-        _ => thrown(TRUNCATED),
+        _ => recovery_exception(TRUNCATED),
     }
 }
 
@@ -141,23 +144,25 @@ fn skip_unknown(bytes: &[u8]) -> Result<Struct, CallError> {
             [kind, high, low, after @ ..] => {
                 rest = after;
                 if let Some(kind) = TType::from_code(*kind) {
-                    let mut reader = Reader::new(after);
-                    let value = reader.value(kind).map_err(|error| refusal(&error))?;
+                    let mut reader = ThriftReader::new(after);
+                    let value = reader
+                        .read_value(kind)
+                        .map_err(|error| decode_error(&error))?;
                     snapshot
                         .fields
                         .push((i16::from_be_bytes([*high, *low]), value));
                     rest = after.get(reader.offset()..).unwrap_or_default();
                 }
             }
-            _ => return Err(thrown(TRUNCATED)),
+            _ => return Err(recovery_exception(TRUNCATED)),
         }
     }
 }
 
 /// Returns the staged state.
-pub fn staged(core: &Core) -> Result<RefMut<'_, State>, CallError> {
+pub fn staged(core: &Core) -> Result<RefMut<'_, SchedulerStore>, CallError> {
     RefMut::filter_map(core.staged.borrow_mut(), Option::as_mut)
-        .map_err(|_| thrown("No backup loaded."))
+        .map_err(|_| recovery_exception("No backup loaded."))
 }
 
 /// Replaces the log's content by the staged state, and ends this scheduler.
@@ -165,8 +170,8 @@ pub async fn commit(core: &Core) -> Result<(), CallError> {
     let snapshot =
         staged(core).map(|state| state.to_snapshot(state.timestamp, BuildInfo::Restored))?;
     let _writing = core.write_lock.lock().await;
-    core.ready()?;
-    deduplication(&snapshot);
+    core.check_ready()?;
+    log_deduplication(&snapshot);
     core.write_snapshot(&snapshot).await?;
     let thread = "qtp-api";
     log_shutdown(thread);
@@ -174,19 +179,19 @@ pub async fn commit(core: &Core) -> Result<(), CallError> {
         election.leave().await;
     }
     log_info(thread, "ZooKeeper", "Session: 0x1000015398f0042 closed");
-    let was_active = core.life.get() == Lifecycle::Active;
-    core.live(thread, Lifecycle::Dead);
+    let was_active = core.lifecycle.get() == SchedulerLifecycle::Active;
+    core.set_lifecycle(thread, SchedulerLifecycle::Dead);
     if was_active {
-        not_left(thread);
+        log_leave_failure(thread);
         log_exit();
-        core.live("BlockingDriverJoin", Lifecycle::Dead);
+        core.set_lifecycle("BlockingDriverJoin", SchedulerLifecycle::Dead);
         log_info(
             "BlockingDriverJoin",
             "SchedulerLifecycle",
             "Shutdown already invoked, ignoring extra call.",
         );
     }
-    core.store(thread, Storage::Stopped);
+    core.set_storage_state(thread, StorageState::Stopped);
     log_info(
         "SlaManager STOPPING",
         "SlaManager",
@@ -198,14 +203,14 @@ pub async fn commit(core: &Core) -> Result<(), CallError> {
         "Shutting down Quartz cron scheduler.",
     );
     // Another scheduler already leads, but this one still answers that it does.
-    tokio::time::sleep(LINGER).await;
+    tokio::time::sleep(COMMIT_RESPONSE_DELAY).await;
     log_info("main", "SchedulerMain", "Stopping scheduler services.");
-    core.end(End::Committed);
+    core.request_exit(ExitReason::Committed);
     Ok(())
 }
 
 /// Logs the harmless error that every leader logs after a commit.
-fn not_left(thread: &str) {
+fn log_leave_failure(thread: &str) {
     let text = "Failed to leave leadership: org.apache.aurora.common.zookeeper.SingletonService$LeaveException: \
                 Failed to abdicate leadership of group at /aurora/scheduler";
     log_warn(thread, "SchedulerLifecycle", text);
@@ -215,12 +220,12 @@ fn not_left(thread: &str) {
         "common.application.Lifecycle.shutdown(Lifecycle.java:85)",
         "scheduler.storage.backup.Recovery$RecoveryImpl$PendingRecovery.lambda$commit$0(Recovery.java:186)",
     ] {
-        bare(&format!("\tat org.apache.aurora.{frame}"));
+        log_raw(&format!("\tat org.apache.aurora.{frame}"));
     }
-    bare(
+    log_raw(
         "Caused by: java.io.IOException: java.lang.IllegalStateException: instance must be started before calling this method",
     );
-    bare("");
+    log_raw("");
     log_info(
         "main-EventThread",
         "ClientCnxn",
@@ -229,7 +234,7 @@ fn not_left(thread: &str) {
 }
 
 /// Logs the lines that the real scheduler logs about a snapshot.
-fn deduplication(snapshot: &Struct) {
+fn log_deduplication(snapshot: &Struct) {
     let tasks = items_of(snapshot, 4).len();
     let logger = "SnapshotDeduplicator$SnapshotDeduplicatorImpl";
     log_info(
@@ -248,10 +253,10 @@ fn deduplication(snapshot: &Struct) {
 /// Writes a snapshot into the log, and a backup if one is due or requested.
 pub async fn snapshot(core: &Core) -> Result<(), CallError> {
     let _writing = core.write_lock.lock().await;
-    core.ready()?;
+    core.check_ready()?;
     log_info("SnapshotService", "SnapshotService", "Creating snapshot");
     let snapshot = core.state.borrow().to_snapshot(now_ms(), BuildInfo::Own);
-    deduplication(&snapshot);
+    log_deduplication(&snapshot);
     core.write_snapshot(&snapshot).await?;
     {
         let state = core.state.borrow();
@@ -265,7 +270,7 @@ pub async fn snapshot(core: &Core) -> Result<(), CallError> {
         );
         log_info("SnapshotService", "SnapshotService", &text);
     }
-    let interval = core.plan.wait(core.flags.time("backup_interval"));
+    let interval = core.plan.compress_time(core.flags.time("backup_interval"));
     if core.last_backup.get().elapsed() >= interval {
         save(core, &snapshot);
     }
@@ -274,7 +279,7 @@ pub async fn snapshot(core: &Core) -> Result<(), CallError> {
 
 /// Makes a backup of the state at once. A failure is only logged, as in the real one.
 pub fn backup_now(core: &Core) -> Result<(), CallError> {
-    core.ready()?;
+    core.check_ready()?;
     let snapshot = core.state.borrow().to_snapshot(now_ms(), BuildInfo::Own);
     save(core, &snapshot);
     Ok(())
@@ -290,7 +295,7 @@ fn save(core: &Core, snapshot: &Struct) {
         BACKUP_LOGGER,
         &format!("Saving backup to {}", temp.display()),
     );
-    let saved = has_space(dir(core))
+    let saved = check_space(dir(core))
         .and_then(|()| fs::write(&temp, encode_struct(snapshot)))
         .and_then(|()| fs::rename(&temp, dir(core).join(&name)));
     match saved {

@@ -6,7 +6,7 @@
 
 use std::{collections::BTreeMap, path::Path};
 
-use logs::replog::{Action, ActionKind, Status};
+use logs::replog::{ActionKind, LogAction, VotingStatus};
 use serde::{Deserialize, Serialize};
 
 use super::log_output::{mesos_error, mesos_info};
@@ -18,7 +18,7 @@ use crate::{
 /// The content of an action that one replica sends to another.
 #[derive(Clone, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Carried {
+pub enum ActionPayload {
     /// Nothing.
     Nop,
     /// An empty entry. Everything before it is dropped.
@@ -31,7 +31,7 @@ pub enum Carried {
 
 /// A performed action, as it travels between replicas.
 #[derive(Serialize, Deserialize)]
-pub struct Performed {
+pub struct PerformedAction {
     pub position: u64,
     /// Under which proposal it was promised.
     pub promised: u64,
@@ -39,7 +39,7 @@ pub struct Performed {
     pub performed: u64,
     /// Whether it is decided.
     pub learned: bool,
-    pub carried: Carried,
+    pub carried: ActionPayload,
 }
 
 /// Asks for a promise; without a position, for the whole log.
@@ -54,7 +54,7 @@ pub struct PromiseRequest {
 pub struct WriteRequest {
     pub proposal: u64,
     pub position: u64,
-    pub carried: Carried,
+    pub carried: ActionPayload,
 }
 
 /// How a replica answers.
@@ -71,21 +71,21 @@ pub enum Vote {
 
 /// The answer to a promise or a write.
 #[derive(Serialize, Deserialize)]
-pub struct Answered {
+pub struct VoteResponse {
     pub vote: Vote,
     /// The proposal that counts.
     pub proposal: u64,
     /// The last position of the replica.
     pub end: u64,
     /// The action at the requested position.
-    pub action: Option<Performed>,
+    pub action: Option<PerformedAction>,
 }
 
 /// The answer to a recover request.
 #[derive(Serialize, Deserialize)]
-pub struct Recovered {
+pub struct RecoverResponse {
     /// The replica's status.
-    pub status: Status,
+    pub status: VotingStatus,
     /// Its first position.
     pub begin: u64,
     /// Its last position.
@@ -93,18 +93,18 @@ pub struct Recovered {
 }
 
 /// A replica on its store.
-pub struct Replica {
+pub struct PaxosReplica {
     store: ReplicaStore,
-    pub status: Status,
+    pub status: VotingStatus,
     /// The proposal that it promised for the whole log.
     pub promised: u64,
     /// Whether each stored position from `begin` on is learned.
-    known: BTreeMap<u64, bool>,
+    is_learned: BTreeMap<u64, bool>,
     pub begin: u64,
     end: u64,
 }
 
-impl Replica {
+impl PaxosReplica {
     /// Opens the replica, and logs the same lines as a real one.
     pub fn open(path: &Path) -> Result<Self> {
         let (store, restored) =
@@ -124,20 +124,20 @@ impl Replica {
             store,
             status: restored.status,
             promised: restored.promised,
-            known,
+            is_learned: known,
             begin: restored.begin,
             end: restored.end,
         })
     }
 
     /// Returns whether the position still has to be learned. A truncated position does not.
-    pub fn misses(&self, position: u64) -> bool {
-        position >= self.begin && self.known.get(&position) != Some(&true)
+    pub fn is_missing(&self, position: u64) -> bool {
+        position >= self.begin && self.is_learned.get(&position) != Some(&true)
     }
 
     /// Persists a status.
-    pub fn set_status(&mut self, status: Status) -> Result<(), String> {
-        self.metadata(status, self.promised)?;
+    pub fn set_status(&mut self, status: VotingStatus) -> Result<(), String> {
+        self.set_metadata(status, self.promised)?;
         mesos_info(
             "replica.cpp:323",
             &format!("Persisted replica status to {status}"),
@@ -145,25 +145,27 @@ impl Replica {
         Ok(())
     }
 
-    fn metadata(&mut self, status: Status, promised: u64) -> Result<(), String> {
-        self.store.set_metadata(status, promised).map_err(writing)?;
+    fn set_metadata(&mut self, status: VotingStatus, promised: u64) -> Result<(), String> {
+        self.store
+            .set_metadata(status, promised)
+            .map_err(log_write_error)?;
         self.status = status;
         self.promised = promised;
         Ok(())
     }
 
-    fn at(&self, position: u64) -> Option<(Action, Vec<u8>)> {
+    fn action_at(&self, position: u64) -> Option<(LogAction, Vec<u8>)> {
         self.store.read(position..=position).into_iter().next()
     }
 
     /// Answers a recover request.
-    pub fn recover(&self, from: &str) -> Recovered {
+    pub fn recover(&self, from: &str) -> RecoverResponse {
         let status = self.status;
         let text = format!(
             "Replica in {status} status received a broadcasted recover request from {from}"
         );
         mesos_info("replica.cpp:673", &text);
-        Recovered {
+        RecoverResponse {
             status,
             begin: self.begin,
             end: self.end,
@@ -171,8 +173,12 @@ impl Replica {
     }
 
     /// Answers a promise request.
-    pub fn promise(&mut self, from: &str, request: &PromiseRequest) -> Result<Answered, String> {
-        if self.status != Status::Voting {
+    pub fn promise(
+        &mut self,
+        from: &str,
+        request: &PromiseRequest,
+    ) -> Result<VoteResponse, String> {
+        if self.status != VotingStatus::Voting {
             return Ok(self.ignore("promise", from));
         }
         match request.position {
@@ -181,8 +187,8 @@ impl Replica {
         }
     }
 
-    fn answer(&self, vote: Vote, proposal: u64, action: Option<Performed>) -> Answered {
-        Answered {
+    fn answer(&self, vote: Vote, proposal: u64, action: Option<PerformedAction>) -> VoteResponse {
+        VoteResponse {
             vote,
             proposal,
             end: self.end,
@@ -190,11 +196,11 @@ impl Replica {
         }
     }
 
-    fn deny(&self, promised: u64) -> Answered {
+    fn deny(&self, promised: u64) -> VoteResponse {
         self.answer(Vote::Reject, promised, None)
     }
 
-    fn ignore(&self, kind: &str, from: &str) -> Answered {
+    fn ignore(&self, kind: &str, from: &str) -> VoteResponse {
         let status = self.status;
         mesos_info(
             "replica.cpp:355",
@@ -203,7 +209,7 @@ impl Replica {
         self.answer(Vote::Ignored, 0, None)
     }
 
-    fn promise_all(&mut self, from: &str, proposal: u64) -> Result<Answered, String> {
+    fn promise_all(&mut self, from: &str, proposal: u64) -> Result<VoteResponse, String> {
         let text = format!(
             "Replica received implicit promise request from {from} with proposal {proposal}"
         );
@@ -215,7 +221,7 @@ impl Replica {
             );
             return Ok(self.deny(self.promised));
         }
-        self.metadata(Status::Voting, proposal)?;
+        self.set_metadata(VotingStatus::Voting, proposal)?;
         mesos_info(
             "replica.cpp:345",
             &format!("Persisted promised to {proposal}"),
@@ -228,26 +234,26 @@ impl Replica {
         from: &str,
         proposal: u64,
         position: u64,
-    ) -> Result<Answered, String> {
+    ) -> Result<VoteResponse, String> {
         let text = format!(
             "Replica received explicit promise request from {from} for position {position} with proposal {proposal}"
         );
         mesos_info("replica.cpp:391", &text);
         if position < self.begin {
-            let tombstone = Performed {
+            let tombstone = PerformedAction {
                 position,
                 promised: self.promised,
                 performed: self.promised,
                 learned: true,
-                carried: Carried::Tombstone,
+                carried: ActionPayload::Tombstone,
             };
             return Ok(self.answer(Vote::Accept, proposal, Some(tombstone)));
         }
-        let Some((action, bytes)) = self.at(position) else {
+        let Some((action, bytes)) = self.action_at(position) else {
             if proposal <= self.promised {
                 return Ok(self.deny(self.promised));
             }
-            let promise = Action {
+            let promise = LogAction {
                 position,
                 promised: proposal,
                 performed: None,
@@ -260,9 +266,9 @@ impl Replica {
         if proposal <= action.promised {
             return Ok(self.deny(action.promised));
         }
-        let performed = performed(&action, &bytes);
+        let performed = to_performed(&action, &bytes);
         self.persist(
-            &Action {
+            &LogAction {
                 promised: proposal,
                 ..action
             },
@@ -272,8 +278,12 @@ impl Replica {
     }
 
     /// Answers a write request. There is no answer if the position is decided or truncated.
-    pub fn write(&mut self, from: &str, request: WriteRequest) -> Result<Option<Answered>, String> {
-        if self.status != Status::Voting {
+    pub fn write(
+        &mut self,
+        from: &str,
+        request: WriteRequest,
+    ) -> Result<Option<VoteResponse>, String> {
+        if self.status != VotingStatus::Voting {
             return Ok(Some(self.ignore("write", from)));
         }
         mesos_info(
@@ -283,16 +293,16 @@ impl Replica {
                 request.position
             ),
         );
-        if !self.misses(request.position) {
+        if !self.is_missing(request.position) {
             return Ok(None);
         }
         let promised = self
-            .at(request.position)
+            .action_at(request.position)
             .map_or(self.promised, |(action, _)| action.promised);
         if request.proposal < promised {
             return Ok(Some(self.deny(promised)));
         }
-        self.put(&Performed {
+        self.store_action(&PerformedAction {
             position: request.position,
             promised,
             performed: request.proposal,
@@ -303,7 +313,7 @@ impl Replica {
     }
 
     /// Stores a decided action in every status of this replica, and replaces an earlier value.
-    pub fn learn(&mut self, from: &str, action: &Performed) -> Result<(), String> {
+    pub fn learn(&mut self, from: &str, action: &PerformedAction) -> Result<(), String> {
         mesos_info(
             "replica.cpp:691",
             &format!(
@@ -311,33 +321,33 @@ impl Replica {
                 action.position
             ),
         );
-        self.put(action)?;
+        self.store_action(action)?;
         let begin = match action.carried {
-            Carried::Truncate(to) => to,
-            Carried::Tombstone => action.position.saturating_add(1),
-            Carried::Nop | Carried::Append(_) => return Ok(()),
+            ActionPayload::Truncate(to) => to,
+            ActionPayload::Tombstone => action.position.saturating_add(1),
+            ActionPayload::Nop | ActionPayload::Append(_) => return Ok(()),
         };
         if begin > self.begin {
             self.begin = begin;
-            self.known = self.known.split_off(&begin);
+            self.is_learned = self.is_learned.split_off(&begin);
         }
         Ok(())
     }
 
-    fn put(&mut self, action: &Performed) -> Result<(), String> {
+    fn store_action(&mut self, action: &PerformedAction) -> Result<(), String> {
         let mut bytes = Vec::new();
         let kind = match &action.carried {
-            Carried::Nop => ActionKind::Nop { tombstone: false },
-            Carried::Tombstone => ActionKind::Nop { tombstone: true },
-            Carried::Append(digits) => {
+            ActionPayload::Nop => ActionKind::Nop { tombstone: false },
+            ActionPayload::Tombstone => ActionKind::Nop { tombstone: true },
+            ActionPayload::Append(digits) => {
                 bytes = unhex(digits).ok_or("an entry that is not hexadecimal")?;
                 ActionKind::Append {
                     len: bytes.len() as u64,
                 }
             }
-            Carried::Truncate(to) => ActionKind::Truncate { to: *to },
+            ActionPayload::Truncate(to) => ActionKind::Truncate { to: *to },
         };
-        let action = Action {
+        let action = LogAction {
             position: action.position,
             promised: action.promised,
             performed: Some(action.performed),
@@ -347,11 +357,13 @@ impl Replica {
         self.persist(&action, &bytes)
     }
 
-    fn persist(&mut self, action: &Action, bytes: &[u8]) -> Result<(), String> {
-        self.store.write_action(action, bytes).map_err(writing)?;
+    fn persist(&mut self, action: &LogAction, bytes: &[u8]) -> Result<(), String> {
+        self.store
+            .write_action(action, bytes)
+            .map_err(log_write_error)?;
         self.end = self.end.max(action.position);
         if action.position >= self.begin {
-            self.known
+            self.is_learned
                 .insert(action.position, action.learned == Some(true));
         }
         let kind = match action.kind {
@@ -377,14 +389,14 @@ impl Replica {
     }
 }
 
-fn performed(action: &Action, bytes: &[u8]) -> Option<Performed> {
+fn to_performed(action: &LogAction, bytes: &[u8]) -> Option<PerformedAction> {
     let carried = match action.kind? {
-        ActionKind::Nop { tombstone: false } => Carried::Nop,
-        ActionKind::Nop { tombstone: true } => Carried::Tombstone,
-        ActionKind::Append { .. } => Carried::Append(text::digest::hex(bytes)),
-        ActionKind::Truncate { to } => Carried::Truncate(to),
+        ActionKind::Nop { tombstone: false } => ActionPayload::Nop,
+        ActionKind::Nop { tombstone: true } => ActionPayload::Tombstone,
+        ActionKind::Append { .. } => ActionPayload::Append(text::digest::hex(bytes)),
+        ActionKind::Truncate { to } => ActionPayload::Truncate(to),
     };
-    Some(Performed {
+    Some(PerformedAction {
         position: action.position,
         promised: action.promised,
         performed: action.performed?,
@@ -393,7 +405,7 @@ fn performed(action: &Action, bytes: &[u8]) -> Option<Performed> {
     })
 }
 
-fn writing(error: StoreError) -> String {
+fn log_write_error(error: StoreError) -> String {
     mesos_error("replica.cpp:318", &format!("Error writing to log: {error}"));
     error.to_string()
 }

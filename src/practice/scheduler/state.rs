@@ -9,7 +9,8 @@ use aurora::value::{Struct, Value};
 use super::{
     election::uuid,
     thrift::{
-        field, i32_of, i64_of, items_of, list, replaced, set, string_map, struct_of, structs, text,
+        field, i32_of, i64_of, items_of, list, set, string_map, struct_of, structs, text,
+        with_field,
     },
 };
 
@@ -81,7 +82,7 @@ pub enum BuildInfo {
 
 /// Everything the scheduler stores.
 #[derive(Debug, Default, PartialEq)]
-pub struct State {
+pub struct SchedulerStore {
     /// The time of the snapshot from which this state began, in milliseconds since the epoch.
     pub timestamp: i64,
     /// The framework's id, once registered.
@@ -100,7 +101,7 @@ pub struct State {
     pub maintenance: BTreeMap<String, Struct>,
 }
 
-impl State {
+impl SchedulerStore {
     /// Reads the state from a snapshot. A missing field is empty, as in the real scheduler.
     pub fn from_snapshot(snapshot: &Struct) -> Self {
         let mut state = Self {
@@ -108,7 +109,7 @@ impl State {
             ..Self::default()
         };
         state.framework_id = snapshot
-            .rec(6)
+            .get_struct(6)
             .and_then(|meta| meta.str(1))
             .map(str::to_owned);
         for host in structs(snapshot, 3) {
@@ -117,8 +118,8 @@ impl State {
         for task in structs(snapshot, 4) {
             state.save_task(task);
         }
-        for job in structs(snapshot, 5).filter_map(|stored| stored.rec(3)) {
-            state.crons.insert(job_key(job.rec(9)), job.clone());
+        for job in structs(snapshot, 5).filter_map(|stored| stored.get_struct(3)) {
+            state.crons.insert(job_key(job.get_struct(9)), job.clone());
         }
         for quota in structs(snapshot, 8) {
             state.quotas.insert(text(quota, 1), struct_of(quota, 2));
@@ -179,12 +180,12 @@ impl State {
         match id {
             1 => self.framework_id = body.str(1).map(str::to_owned),
             2 => {
-                if let Some(job) = body.rec(2) {
-                    self.crons.insert(job_key(job.rec(9)), job.clone());
+                if let Some(job) = body.get_struct(2) {
+                    self.crons.insert(job_key(job.get_struct(9)), job.clone());
                 }
             }
             5 => {
-                self.crons.remove(&job_key(body.rec(2)));
+                self.crons.remove(&job_key(body.get_struct(2)));
             }
             6 => structs(body, 1).for_each(|task| self.save_task(task)),
             7 => {
@@ -199,7 +200,7 @@ impl State {
                 self.quotas.remove(&text(body, 1));
             }
             10 => {
-                if let Some(host) = body.rec(1) {
+                if let Some(host) = body.get_struct(1) {
                     self.hosts.insert(text(host, 1), host.clone());
                 }
             }
@@ -214,7 +215,7 @@ impl State {
             // Since 0.20, locks and the pruning of updates are read, but have no effect.
             12 | 13 | 17 => {}
             19 => {
-                if let Some(request) = body.rec(1) {
+                if let Some(request) = body.get_struct(1) {
                     self.maintenance.insert(text(request, 1), request.clone());
                 }
             }
@@ -227,7 +228,9 @@ impl State {
     }
 
     fn save_update(&mut self, body: &Struct) {
-        let Some(update) = body.rec(1) else { return };
+        let Some(update) = body.get_struct(1) else {
+            return;
+        };
         let details = field(1, update.clone())
             .with(2, list(Vec::new()))
             .with(3, list(Vec::new()));
@@ -240,7 +243,7 @@ impl State {
 
     /// Adds an event to the list with this id in an update's details.
     fn add_to_update(&mut self, body: &Struct, list_id: i16) {
-        let (Some(event), Some(key)) = (body.rec(1), body.rec(3)) else {
+        let (Some(event), Some(key)) = (body.get_struct(1), body.get_struct(3)) else {
             return;
         };
         let Some(stored) = self
@@ -251,7 +254,7 @@ impl State {
             return;
         };
         let details = struct_of(stored, 1);
-        *stored = replaced(stored, 1, appended(&details, list_id, event.clone()));
+        *stored = with_field(stored, 1, appended(&details, list_id, event.clone()));
     }
 
     /// Returns the keys and states of updates that are in progress or wait.
@@ -259,7 +262,7 @@ impl State {
         /// From `ROLLING_FORWARD` to `ROLL_BACK_PAUSED`, and those that wait for a pulse.
         const ACTIVE: [i32; 6] = [0, 1, 2, 3, 9, 10];
         let updates = self.updates.iter().filter_map(|stored| {
-            let last = i32_of(structs(stored.rec(1)?, 2).last()?, 1)?;
+            let last = i32_of(structs(stored.get_struct(1)?, 2).last()?, 1)?;
             ACTIVE
                 .contains(&last)
                 .then_some((update_key(stored)?.clone(), last))
@@ -270,9 +273,9 @@ impl State {
     /// Returns the tasks that have a process on this host.
     pub fn tasks_on(&self, host: &str) -> impl Iterator<Item = &Struct> {
         self.tasks.values().filter(move |task| {
-            on_agent(task)
+            is_on_agent(task)
                 && task
-                    .rec(1)
+                    .get_struct(1)
                     .is_some_and(|assigned| text(assigned, 3) == host)
         })
     }
@@ -308,35 +311,35 @@ impl State {
 fn matches_query(task: &Struct, query: &Struct) -> bool {
     let job = task_job(task);
     let assigned = struct_of(task, 1);
-    is_wanted(query, 14, &job.0)
-        && is_wanted(&struct_of(query, 8), 1, &job.0)
-        && is_wanted(query, 9, &job.1)
-        && is_wanted(query, 2, &job.2)
-        && is_among(query, 4, |id| id.as_str() == Some(&task_id(task)))
-        && is_among(query, 5, |status| {
+    matches_text(query, 14, &job.0)
+        && matches_text(&struct_of(query, 8), 1, &job.0)
+        && matches_text(query, 9, &job.1)
+        && matches_text(query, 2, &job.2)
+        && matches_any(query, 4, |id| id.as_str() == Some(&task_id(task)))
+        && matches_any(query, 5, |status| {
             status.as_i32() == Some(task_status(task))
         })
-        && is_among(query, 7, |instance| {
+        && matches_any(query, 7, |instance| {
             instance.as_i32() == i32_of(&assigned, 6)
         })
-        && is_among(query, 10, |host| host.as_str() == assigned.str(3))
-        && is_among(query, 11, |key| job_key(key.as_struct()) == job)
+        && matches_any(query, 10, |host| host.as_str() == assigned.str(3))
+        && matches_any(query, 11, |key| job_key(key.as_struct()) == job)
 }
 
-fn is_wanted(query: &Struct, id: i16, value: &str) -> bool {
+fn matches_text(query: &Struct, id: i16, value: &str) -> bool {
     query
         .str(id)
         .is_none_or(|wanted| wanted.is_empty() || wanted == value)
 }
 
-fn is_among(query: &Struct, id: i16, matches: impl Fn(&Value) -> bool) -> bool {
+fn matches_any(query: &Struct, id: i16, matches: impl Fn(&Value) -> bool) -> bool {
     let wanted = items_of(query, id);
     wanted.is_empty() || wanted.iter().any(matches)
 }
 
 /// Returns a struct with one more item in a list of structs.
 fn appended(record: &Struct, id: i16, item: Struct) -> Struct {
-    replaced(
+    with_field(
         record,
         id,
         list(structs(record, id).cloned().chain([item]).collect()),
@@ -345,11 +348,15 @@ fn appended(record: &Struct, id: i16, item: Struct) -> Struct {
 
 /// The key of a stored update.
 pub fn update_key(stored: &Struct) -> Option<&Struct> {
-    stored.rec(1)?.rec(1)?.rec(1)?.rec(5)
+    stored
+        .get_struct(1)?
+        .get_struct(1)?
+        .get_struct(1)?
+        .get_struct(5)
 }
 
 pub fn task_id(task: &Struct) -> String {
-    task.rec(1)
+    task.get_struct(1)
         .map(|assigned| text(assigned, 1))
         .unwrap_or_default()
 }
@@ -359,11 +366,11 @@ pub fn task_status(task: &Struct) -> i32 {
 }
 
 pub fn task_config(task: &Struct) -> Option<&Struct> {
-    task.rec(1)?.rec(4)
+    task.get_struct(1)?.get_struct(4)
 }
 
 pub fn task_job(task: &Struct) -> JobKey {
-    job_key(task_config(task).and_then(|config| config.rec(28)))
+    job_key(task_config(task).and_then(|config| config.get_struct(28)))
 }
 
 /// Returns a task with another status, and with an event for it.
@@ -373,7 +380,7 @@ pub fn with_status(task: &Struct, status: i32, now: i64, message: Option<&str>) 
         event = event.with(3, message);
     }
     appended(
-        &replaced(task, 2, status),
+        &with_field(task, 2, status),
         4,
         event.with(4, super::HOSTNAME),
     )
@@ -382,22 +389,22 @@ pub fn with_status(task: &Struct, status: i32, now: i64, message: Option<&str>) 
 /// Returns a task without its executor's data, as 0.22 lists it without configuration; `None` if it has no executor.
 pub fn without_data(task: &Struct) -> Option<Struct> {
     let config = task_config(task)?;
-    let mut executor = config.rec(25)?.clone();
+    let mut executor = config.get_struct(25)?.clone();
     executor.fields.retain(|(id, _)| *id != 2);
-    let assigned = replaced(task.rec(1)?, 4, replaced(config, 25, executor));
-    Some(replaced(task, 1, assigned))
+    let assigned = with_field(task.get_struct(1)?, 4, with_field(config, 25, executor));
+    Some(with_field(task, 1, assigned))
 }
 
 pub fn is_active(task: &Struct) -> bool {
     status::ACTIVE.contains(&task_status(task))
 }
 
-pub fn on_agent(task: &Struct) -> bool {
+pub fn is_on_agent(task: &Struct) -> bool {
     status::ON_AGENT.contains(&task_status(task))
 }
 
 pub fn task_instance(task: &Struct) -> i32 {
-    task.rec(1)
+    task.get_struct(1)
         .and_then(|assigned| i32_of(assigned, 6))
         .unwrap_or(0)
 }
@@ -417,9 +424,9 @@ pub fn new_task((role, environment, name): &JobKey, instance: i32, config: Struc
 }
 
 /// Returns a task that is assigned to an agent.
-pub fn place(task: &Struct, host: &str, agent: &str) -> Struct {
-    let assigned = replaced(&struct_of(task, 1), 2, agent);
-    replaced(task, 1, replaced(&assigned, 3, host))
+pub fn assign_to_agent(task: &Struct, host: &str, agent: &str) -> Struct {
+    let assigned = with_field(&struct_of(task, 1), 2, agent);
+    with_field(task, 1, with_field(&assigned, 3, host))
 }
 
 pub fn host_mode(host: &Struct) -> i32 {
@@ -440,7 +447,7 @@ pub fn resources(cpus: f64, ram_mb: i64, disk_mb: i64) -> Value {
     ])
 }
 
-// Operations of the log, for `State::apply`.
+// Operations of the log, for `SchedulerStore::apply`.
 
 pub fn save_tasks(tasks: Vec<Struct>) -> Struct {
     field(6, field(1, set(tasks)))

@@ -6,15 +6,15 @@ use aurora::value::{Struct, Value};
 
 use super::{
     state::{
-        JobKey, State, host_mode, is_active, job_key, job_key_struct, resources, status,
+        JobKey, SchedulerStore, host_mode, is_active, job_key, job_key_struct, resources, status,
         task_config, task_instance, task_job, task_status, update_key,
     },
-    thrift::{field, i32_of, i64_of, items_of, replaced, set, struct_of, structs, text},
+    thrift::{field, i32_of, i64_of, items_of, set, struct_of, structs, text, with_field},
 };
 use crate::plan::now_ms;
 
 /// `RoleSummary` of every role.
-pub fn roles(state: &State) -> Vec<Struct> {
+pub fn roles(state: &SchedulerStore) -> Vec<Struct> {
     let mut counts: BTreeMap<String, (i32, i32)> = BTreeMap::new();
     for (key, tasks) in by_job(state, None) {
         let is_cron = state.crons.contains_key(&key);
@@ -28,7 +28,7 @@ pub fn roles(state: &State) -> Vec<Struct> {
         .collect()
 }
 
-fn by_job<'a>(state: &'a State, role: Option<&str>) -> BTreeMap<JobKey, Vec<&'a Struct>> {
+fn by_job<'a>(state: &'a SchedulerStore, role: Option<&str>) -> BTreeMap<JobKey, Vec<&'a Struct>> {
     let mut jobs: BTreeMap<_, _> = state
         .crons
         .keys()
@@ -42,7 +42,7 @@ fn by_job<'a>(state: &'a State, role: Option<&str>) -> BTreeMap<JobKey, Vec<&'a 
 }
 
 /// `JobSummary` of every job.
-pub fn jobs(state: &State, role: Option<&str>) -> Vec<Struct> {
+pub fn jobs(state: &SchedulerStore, role: Option<&str>) -> Vec<Struct> {
     by_job(state, role)
         .iter()
         .map(|(key, tasks)| {
@@ -62,7 +62,7 @@ pub fn jobs(state: &State, role: Option<&str>) -> Vec<Struct> {
 }
 
 /// `JobConfiguration` of every cron job, and of every job that has active tasks.
-pub fn configurations(state: &State, role: Option<&str>) -> Vec<Struct> {
+pub fn configurations(state: &SchedulerStore, role: Option<&str>) -> Vec<Struct> {
     by_job(state, role)
         .iter()
         .filter_map(|(key, tasks)| {
@@ -109,7 +109,7 @@ fn count(tasks: &[&Struct], statuses: &[i32]) -> i32 {
 }
 
 /// `GetQuotaResult` of a role.
-pub fn quota(state: &State, role: &str) -> Struct {
+pub fn quota(state: &SchedulerStore, role: &str) -> Struct {
     let [
         mut prod,
         mut non_prod,
@@ -125,7 +125,7 @@ pub fn quota(state: &State, role: &str) -> Struct {
         .crons
         .iter()
         .filter(|(key, _)| key.0 == role)
-        .filter_map(|(_, job)| Some((job.rec(6)?, i32_of(job, 8).unwrap_or(1))));
+        .filter_map(|(_, job)| Some((job.get_struct(6)?, i32_of(job, 8).unwrap_or(1))));
     for (config, times) in configs.chain(crons) {
         let production = matches!(config.get(18), Some(Value::Bool(true)));
         let is_dedicated = structs(config, 20).any(|constraint| text(constraint, 1) == "dedicated");
@@ -176,7 +176,7 @@ impl Sum {
 }
 
 /// `ConfigSummary` of a job.
-pub fn configs(state: &State, key: &JobKey) -> Struct {
+pub fn configs(state: &SchedulerStore, key: &JobKey) -> Struct {
     let mut groups: Vec<(&Struct, Vec<Struct>)> = Vec::new();
     for task in state.tasks.values() {
         if task_job(task) == *key
@@ -198,7 +198,7 @@ pub fn configs(state: &State, key: &JobKey) -> Struct {
 }
 
 /// Returns the `HostStatus` of the requested hosts that are known.
-pub fn maintenance(state: &State, hosts: &Struct) -> Vec<Struct> {
+pub fn maintenance(state: &SchedulerStore, hosts: &Struct) -> Vec<Struct> {
     items_of(hosts, 1)
         .iter()
         .filter_map(|name| state.hosts.get(name.as_str()?))
@@ -207,21 +207,25 @@ pub fn maintenance(state: &State, hosts: &Struct) -> Vec<Struct> {
 }
 
 /// Returns the `JobUpdateDetails` of this role and job, as far as they are given.
-pub fn updates(state: &State, role: Option<&str>, job_filter: Option<JobKey>) -> Vec<Struct> {
+pub fn updates(
+    state: &SchedulerStore,
+    role: Option<&str>,
+    job_filter: Option<JobKey>,
+) -> Vec<Struct> {
     let role = role.filter(|role| !role.is_empty());
     let matching = state.updates.iter().filter(|stored| {
-        let job = update_key(stored).map(|key| job_key(key.rec(1)));
+        let job = update_key(stored).map(|key| job_key(key.get_struct(1)));
         role.is_none_or(|role| job.as_ref().is_some_and(|job| job.0 == role))
             && (job_filter.is_none() || job == job_filter)
     });
     matching
-        .filter_map(|stored| stored.rec(1).cloned())
+        .filter_map(|stored| stored.get_struct(1).cloned())
         .collect()
 }
 
 /// Returns the `JobUpdateSummary` of a `JobUpdateDetails`, with the state from its events.
 pub fn update_summary(details: &Struct) -> Option<Struct> {
-    let summary = details.rec(1)?.rec(1)?;
+    let summary = details.get_struct(1)?.get_struct(1)?;
     let (Some(first), Some(last)) = (structs(details, 2).next(), structs(details, 2).last()) else {
         return Some(summary.clone());
     };
@@ -231,7 +235,7 @@ pub fn update_summary(details: &Struct) -> Option<Struct> {
         .max(i64_of(last, 2));
     let status = i32_of(last, 1).unwrap_or(0);
     let state = field(1, status).with(2, i64_of(first, 2)).with(3, modified);
-    Some(replaced(summary, 4, state))
+    Some(with_field(summary, 4, state))
 }
 
 /// Returns the next run of a schedule in GMT, if it is within the next days.
@@ -258,12 +262,14 @@ fn next_run(schedule: &str) -> Option<i64> {
                 (month, at.month()),
                 (weekday, at.weekday().to_sunday_zero_offset()),
             ];
-            parts.iter().all(|(field, value)| fits(field, *value))
+            parts
+                .iter()
+                .all(|(field, value)| cron_field_matches(field, *value))
         })
 }
 
 /// Returns whether a cron field with numbers, `*` or `*/N` matches this value.
-fn fits(field: &str, value: i8) -> bool {
+fn cron_field_matches(field: &str, value: i8) -> bool {
     field.split(',').any(|part| match part.split_once('/') {
         Some((_, step)) => step
             .parse::<i8>()

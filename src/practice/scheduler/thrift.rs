@@ -8,7 +8,7 @@ pub fn field(id: i16, value: impl Into<Value>) -> Struct {
 }
 
 /// Returns a struct in which a field has another value, in its old place.
-pub fn replaced(record: &Struct, id: i16, value: impl Into<Value>) -> Struct {
+pub fn with_field(record: &Struct, id: i16, value: impl Into<Value>) -> Struct {
     let mut fields = record.fields.clone();
     match fields.iter_mut().find(|(field_id, _)| *field_id == id) {
         Some(slot) => slot.1 = value.into(),
@@ -60,7 +60,7 @@ pub fn structs(record: &Struct, id: i16) -> impl Iterator<Item = &Struct> {
 
 /// Returns a copy of a struct field; empty if it is missing.
 pub fn struct_of(record: &Struct, id: i16) -> Struct {
-    record.rec(id).cloned().unwrap_or_default()
+    record.get_struct(id).cloned().unwrap_or_default()
 }
 
 /// Returns a text field; blank if it is missing.

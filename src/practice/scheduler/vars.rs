@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use serde_json::Value;
 
 use super::{
-    core::{Core, Lifecycle, Storage},
-    election::Election,
+    core::{Core, SchedulerLifecycle, StorageState},
+    election::LeaderElection,
     state::status,
 };
 use crate::plan::now_ms;
@@ -38,21 +38,24 @@ const COUNTERS: [&str; 21] = [
 
 /// Everything that is exported at this moment, sorted.
 pub fn collect(core: &Core) -> BTreeMap<String, Value> {
-    let mut vars = Vars::default();
+    let mut vars = ExportedVars::default();
     for name in COUNTERS {
         vars.set(name, 0);
     }
     for (name, value) in core.counters.borrow().iter() {
         vars.set(name, *value);
     }
-    for lifecycle in Lifecycle::ALL {
+    for lifecycle in SchedulerLifecycle::ALL {
         vars.set(
             &format!("scheduler_lifecycle_{}", lifecycle.name()),
-            i32::from(core.life.get() == lifecycle),
+            i32::from(core.lifecycle.get() == lifecycle),
         );
     }
     vars.set("framework_registered", i32::from(core.registered.get()));
-    let connected = core.election.get().is_some_and(Election::connected);
+    let connected = core
+        .election
+        .get()
+        .is_some_and(LeaderElection::is_connected);
     for state in ["CONNECTED", "SUSPENDED", "RECONNECTED", "LOST", "READ_ONLY"] {
         let gauge = i32::from(connected && state == "CONNECTED");
         vars.set(&format!("zk_connection_state_{state}"), gauge);
@@ -77,7 +80,7 @@ pub fn collect(core: &Core) -> BTreeMap<String, Value> {
     vars.set("jvm_uptime_secs", core.started.elapsed().as_secs());
     vars.set("jvm_time_ms", now_ms());
     let state = core.state.borrow();
-    if core.storage.get() == Storage::Ready {
+    if core.storage.get() == StorageState::Ready {
         vars.set("mem_storage_attribute_size", state.hosts.len());
         vars.set("mem_storage_cron_size", state.crons.len());
         vars.set("mem_storage_maintenance_size", state.maintenance.len());
@@ -85,7 +88,7 @@ pub fn collect(core: &Core) -> BTreeMap<String, Value> {
         vars.set("mem_storage_update_size", state.updates.len());
     }
     // Counts of tasks are exported by a service that runs only when ACTIVE.
-    if core.life.get() == Lifecycle::Active {
+    if core.lifecycle.get() == SchedulerLifecycle::Active {
         for (number, name) in status::NAMES {
             vars.set(
                 &format!("task_store_{name}"),
@@ -97,9 +100,9 @@ pub fn collect(core: &Core) -> BTreeMap<String, Value> {
 }
 
 #[derive(Default)]
-struct Vars(BTreeMap<String, Value>);
+struct ExportedVars(BTreeMap<String, Value>);
 
-impl Vars {
+impl ExportedVars {
     fn set(&mut self, name: &str, value: impl Into<Value>) {
         self.0.insert(name.to_owned(), value.into());
     }

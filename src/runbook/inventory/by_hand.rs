@@ -3,7 +3,7 @@
 
 use serde_json::Value;
 
-use super::{Inventory, Managed, Manager, Reach, SshReach};
+use super::{Inventory, ManagedService, Reach, ServiceManager, SshReach};
 use crate::{
     model::HostName,
     template::{self, Lookup, LookupError, quote_for_display},
@@ -14,12 +14,12 @@ pub const SERVICE_VERBS: [&str; 4] = ["start", "stop", "hold", "release"];
 
 /// The values of names in the inventory's texts, for one host.
 #[derive(Debug, Clone, Copy)]
-pub struct OnHost<'a> {
+pub struct HostVars<'a> {
     pub inventory: &'a Inventory,
     pub host: &'a HostName,
 }
 
-impl Lookup for OnHost<'_> {
+impl Lookup for HostVars<'_> {
     fn get(&self, path: &[&str]) -> Result<Value, LookupError> {
         let value = match path {
             ["cluster", name] => self.inventory.cluster_var(name),
@@ -33,14 +33,19 @@ impl Lookup for OnHost<'_> {
 impl Inventory {
     /// Returns the lines that do one of [`SERVICE_VERBS`] to a service on a host, or `None` if the inventory has no
     /// such service.
-    pub fn typed(&self, host: &HostName, service: &str, verb: &str) -> Option<String> {
-        let vars = OnHost {
+    pub fn service_command_lines(
+        &self,
+        host: &HostName,
+        service: &str,
+        verb: &str,
+    ) -> Option<String> {
+        let vars = HostVars {
             inventory: self,
             host,
         };
         let templates = self.services.get(service)?;
         let sudo = match self
-            .reach_of(&host.0)
+            .ssh_reach(&host.0)
             .and_then(|reach| reach.sudo.as_deref())
         {
             Some("root") => "sudo ".to_owned(),
@@ -58,10 +63,10 @@ impl Inventory {
             _ => return None,
         };
         if let (Some(managed), "hold" | "release") = (&templates.managed, verb)
-            && let Some(file) = managed.hold_file()
+            && let Some(file) = managed.start_block_file()
         {
             let file = template::render_known(&file, &vars);
-            return Some(hold_lines(managed, verb == "hold", &file, &sudo));
+            return Some(start_block_lines(managed, verb == "hold", &file, &sudo));
         }
         if words.is_empty() {
             // As a separate line, a shell reads this as a comment.
@@ -77,14 +82,14 @@ impl Inventory {
 
     /// Replaces the names of hosts after `ssh` and `scp` with their real destinations, and adds the options that this
     /// inventory needs. The names in an inventory are not always names that ssh knows.
-    pub fn with_destinations(&self, lines: &str) -> String {
+    pub fn resolve_ssh_destinations(&self, lines: &str) -> String {
         let lines = lines
             .split('\n')
-            .map(|line| self.line_with_destinations(line));
+            .map(|line| self.resolve_line_destinations(line));
         lines.collect::<Vec<_>>().join("\n")
     }
 
-    fn line_with_destinations(&self, line: &str) -> String {
+    fn resolve_line_destinations(&self, line: &str) -> String {
         let mut program = "";
         let words = line.split(' ').map(|word| {
             let destination = match program {
@@ -107,7 +112,7 @@ impl Inventory {
         words.collect::<Vec<_>>().join(" ")
     }
 
-    fn reach_of(&self, name: &str) -> Option<&SshReach> {
+    fn ssh_reach(&self, name: &str) -> Option<&SshReach> {
         match &self.host(&HostName::from(name))?.2.reach {
             Reach::Ssh(reach) => Some(reach),
             Reach::Local => None,
@@ -115,7 +120,7 @@ impl Inventory {
     }
 
     fn ssh_destination(&self, name: &str) -> Option<String> {
-        let reach = self.reach_of(name)?;
+        let reach = self.ssh_reach(name)?;
         let config = self.ssh.config.as_ref();
         let config = config.map_or_else(String::new, |config| {
             format!("-F {} ", quote_for_display(config))
@@ -129,7 +134,7 @@ impl Inventory {
     /// Replaces the name in `NAME:PATH`. A port needs the form of a URL.
     fn scp_destination(&self, word: &str) -> Option<String> {
         let (name, path) = word.split_once(':')?;
-        let reach = self.reach_of(name)?;
+        let reach = self.ssh_reach(name)?;
         Some(match reach.port {
             Some(port) => format!("scp://{}:{port}/{path}", reach.to),
             None => format!("{}:{path}", reach.to),
@@ -138,9 +143,9 @@ impl Inventory {
 }
 
 /// Returns the lines that block or unblock a start with a file.
-fn hold_lines(managed: &Managed, hold: bool, file: &str, sudo: &str) -> String {
+fn start_block_lines(managed: &ManagedService, hold: bool, file: &str, sudo: &str) -> String {
     let reload = managed
-        .reload()
+        .reload_command()
         .iter()
         .map(|word| quote_for_display(word.as_str()))
         .collect::<Vec<_>>()
@@ -150,12 +155,12 @@ fn hold_lines(managed: &Managed, hold: bool, file: &str, sudo: &str) -> String {
     match (managed.manager, hold) {
         // Every systemd version knows this condition, but assertions only since version 218. A runtime mask would not
         // work, because a unit in /etc is stronger.
-        (Manager::Systemd, true) => format!(
+        (ServiceManager::Systemd, true) => format!(
             "{sudo}mkdir -p {dir}\nprintf '[Unit]\\nConditionPathExists=/held\\n' | {sudo}tee {file}\n{sudo}{reload}"
         ),
-        (Manager::Systemd, false) => format!("{sudo}rm {file}\n{sudo}{reload}"),
-        (Manager::Upstart, true) => format!("echo manual | {sudo}tee -a {file}"),
-        (Manager::Upstart, false) => format!("{sudo}sed -i /^manual/d {file}"),
+        (ServiceManager::Systemd, false) => format!("{sudo}rm {file}\n{sudo}{reload}"),
+        (ServiceManager::Upstart, true) => format!("echo manual | {sudo}tee -a {file}"),
+        (ServiceManager::Upstart, false) => format!("{sudo}sed -i /^manual/d {file}"),
         (_, true) => format!("{sudo}touch {file}"),
         (_, false) => format!("{sudo}rm {file}"),
     }
@@ -182,7 +187,7 @@ mod tests {
             ),
             ("ls s1", "ls s1"),
         ] {
-            assert_eq!(inventory.with_destinations(typed), destination);
+            assert_eq!(inventory.resolve_ssh_destinations(typed), destination);
         }
     }
 }

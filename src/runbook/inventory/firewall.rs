@@ -18,7 +18,7 @@ const CHAIN_DIGITS: usize = 16;
 
 /// The firewall of the schedulers' hosts.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub struct Firewall {
+pub struct FirewallConfig {
     /// The program that manages it.
     pub manager: FirewallManager,
     /// Addresses, networks or names to allow, in addition to the schedulers and you.
@@ -55,9 +55,9 @@ pub struct FirewallTemplates {
     pub status: Vec<Text>,
 }
 
-impl Firewall {
+impl FirewallConfig {
     /// The manager's name in an inventory.
-    pub fn word(&self) -> &'static str {
+    pub fn manager_name(&self) -> &'static str {
         match self.manager {
             FirewallManager::Nftables => "nftables",
             FirewallManager::Iptables => "iptables",
@@ -68,11 +68,11 @@ impl Firewall {
 
     /// Returns the value that an author writes.
     pub fn to_value(&self) -> Value {
-        let mut map = Map::from_iter([("manager".to_owned(), json!(self.word()))]);
+        let mut map = Map::from_iter([("manager".to_owned(), json!(self.manager_name()))]);
         if let FirewallManager::Custom(templates) = &self.manager {
             map.extend(
                 templates
-                    .lists()
+                    .commands()
                     .map(|(key, list)| (key.to_owned(), json!(list))),
             );
         }
@@ -88,7 +88,7 @@ impl Firewall {
 
 impl FirewallTemplates {
     /// Returns each command with its key.
-    pub(super) fn lists(&self) -> [(&'static str, &[Text]); 3] {
+    pub(super) fn commands(&self) -> [(&'static str, &[Text]); 3] {
         [
             ("block", &self.block),
             ("unblock", &self.unblock),
@@ -99,12 +99,12 @@ impl FirewallTemplates {
 
 /// The name of a session's rules for one port. It contains the port, because several schedulers may share a machine.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct BlockName {
+pub struct FirewallRuleName {
     pub session: String,
     pub port: u16,
 }
 
-impl BlockName {
+impl FirewallRuleName {
     /// Returns the name for a port (`8081`, or an address that ends in `:8081`) and a session's id.
     ///
     /// # Errors
@@ -127,20 +127,24 @@ impl BlockName {
 
     /// The table of nftables, of family `inet`. The comment on its rule names the session.
     pub fn table(&self) -> String {
-        format!("{OWN_PREFIX}_{}_{}", self.digits(TABLE_DIGITS), self.port)
+        format!(
+            "{OWN_PREFIX}_{}_{}",
+            self.hash_prefix(TABLE_DIGITS),
+            self.port
+        )
     }
 
     /// The name of the table in a session that an earlier version of Firstlight began.
-    pub fn earlier_table(&self) -> String {
+    pub fn legacy_table(&self) -> String {
         format!("{OWN_PREFIX}_{}_{}", self.session, self.port)
     }
 
     /// The chain of iptables. The comment on its rules names the session.
     pub fn chain(&self) -> String {
-        format!("{OWN_PREFIX}-{}", self.digits(CHAIN_DIGITS))
+        format!("{OWN_PREFIX}-{}", self.hash_prefix(CHAIN_DIGITS))
     }
 
-    fn digits(&self, count: usize) -> String {
+    fn hash_prefix(&self, count: usize) -> String {
         text::digest::sha256_hex(format!("{}:{}", self.session, self.port))
             .chars()
             .take(count)

@@ -5,14 +5,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::{Map, Value, json};
 
 use super::{
-    Api, Firewall, FirewallManager, FirewallTemplates, Group, Helper, Inventory, Managed, Manager,
-    Reach, ServiceTemplates, Ssh, SshReach, UNSEEN, Via,
-    model::{CLUSTER_ALWAYS, Vars},
+    ApiConfig, ApiTransport, FirewallConfig, FirewallManager, FirewallTemplates, HelperSource,
+    HostGroup, Inventory, ManagedService, Reach, ServiceManager, ServiceTemplates, SshConfig,
+    SshReach, UNSEEN,
+    model::{BUILT_IN_CLUSTER_VARS, InventoryVars},
     raw::{RawFirewall, RawFirewallManager, RawInventory, RawService},
 };
 use crate::{
     checker::{Checker, is_made_of},
-    load::{Document, merge, read},
+    load::{Document, merge_problems, read_document},
     model::{GroupName, LOCAL},
     problem::{DocPath, Problems},
     raw,
@@ -25,14 +26,14 @@ use text::units::yes_no;
 /// The largest number of hosts that Firstlight contacts at the same time. Each needs an ssh process.
 const AT_ONCE_MAX: u8 = 64;
 /// The advice for a value that discovery could not see.
-const FILL_IN: &str = "write its value in place of UNSEEN";
+const UNSEEN_ADVICE: &str = "write its value in place of UNSEEN";
 
 /// Reads and checks an inventory. `name` is the beginning of every problem.
 ///
 /// # Errors
 /// Everything that is wrong with it.
 pub fn load_inventory(name: &str, bytes: &[u8]) -> Result<Inventory, Problems> {
-    match loaded(name, bytes)? {
+    match load_with_problems(name, bytes)? {
         (Some(inventory), problems) if problems.0.is_empty() => Ok(inventory),
         (_, problems) => Err(problems),
     }
@@ -43,10 +44,10 @@ pub fn load_inventory(name: &str, bytes: &[u8]) -> Result<Inventory, Problems> {
 /// # Errors
 /// Everything else that is wrong with it.
 pub fn load_unfinished(name: &str, bytes: &[u8]) -> Result<Inventory, Problems> {
-    let (inventory, mut problems) = loaded(name, bytes)?;
+    let (inventory, mut problems) = load_with_problems(name, bytes)?;
     problems
         .0
-        .retain(|problem| !problem.message.ends_with(FILL_IN));
+        .retain(|problem| !problem.message.ends_with(UNSEEN_ADVICE));
     let Some(mut inventory) = inventory.filter(|_| problems.0.is_empty()) else {
         return Err(problems);
     };
@@ -66,14 +67,14 @@ pub fn load_unfinished(name: &str, bytes: &[u8]) -> Result<Inventory, Problems> 
     Ok(inventory)
 }
 
-fn loaded(name: &str, bytes: &[u8]) -> Result<(Option<Inventory>, Problems), Problems> {
+fn load_with_problems(name: &str, bytes: &[u8]) -> Result<(Option<Inventory>, Problems), Problems> {
     let what = "an inventory";
-    let Document { node, value, shape } = read(name, bytes, what, inventory_schema())?;
+    let Document { node, value, shape } = read_document(name, bytes, what, inventory_schema())?;
     let mut checker = Checker::new(name, &node);
     let raw = checker.parse(&value, what, &shape);
     checker.values = value;
-    let inventory = raw.map(|raw| checker.inventory(raw));
-    Ok((inventory, merge(shape, checker.problems)))
+    let inventory = raw.map(|raw| checker.check_inventory(raw));
+    Ok((inventory, merge_problems(shape, checker.problems)))
 }
 
 /// Writes an inventory as a file that [`load_inventory`] reads.
@@ -87,14 +88,14 @@ pub fn inventory_yaml(inventory: &Inventory) -> String {
     let services: Map<_, _> = inventory
         .services
         .iter()
-        .map(|(name, service)| (name.clone(), service.written()))
+        .map(|(name, service)| (name.clone(), service.to_value()))
         .collect();
     let mut value = json!({ "format": raw::FORMAT, "cluster": cluster, "services": services, "groups": inventory.groups });
     if let Some(map) = value.as_object_mut() {
         if let Some(firewall) = &inventory.firewall {
             map.insert("firewall".to_owned(), firewall.to_value());
         }
-        if inventory.ssh != Ssh::default() {
+        if inventory.ssh != SshConfig::default() {
             map.insert("ssh".to_owned(), json!(inventory.ssh));
         }
     }
@@ -102,12 +103,12 @@ pub fn inventory_yaml(inventory: &Inventory) -> String {
 }
 
 impl Checker<'_> {
-    fn inventory(&mut self, raw: RawInventory) -> Inventory {
+    fn check_inventory(&mut self, raw: RawInventory) -> Inventory {
         let (root, cluster, mut groups) = (DocPath::root(), raw.cluster, raw.groups);
         let path = root.key("cluster");
-        self.filled(&cluster.name, &path.key("name"));
-        self.vars(&cluster.vars, &path);
-        for name in CLUSTER_ALWAYS {
+        self.require_non_empty(&cluster.name, &path.key("name"));
+        self.check_vars(&cluster.vars, &path);
+        for name in BUILT_IN_CLUSTER_VARS {
             if name != "name" && cluster.vars.contains_key(name) {
                 self.error(
                     &path.key("vars").key(name),
@@ -115,11 +116,11 @@ impl Checker<'_> {
                 );
             }
         }
-        self.api(&cluster.api, &path.key("api"));
-        self.ssh(&raw.ssh, &root.key("ssh"));
-        self.groups(&mut groups);
+        self.check_api(&cluster.api, &path.key("api"));
+        self.check_ssh(&raw.ssh, &root.key("ssh"));
+        self.check_groups(&mut groups);
         let services = raw.services.into_iter().map(|(name, service)| {
-            let service = self.service(service, &root.key("services").key(&name));
+            let service = self.check_service(service, &root.key("services").key(&name));
             (name, service)
         });
         let inventory = Inventory {
@@ -130,23 +131,23 @@ impl Checker<'_> {
             ssh: raw.ssh,
             vars: cluster.vars,
             services: services.collect(),
-            firewall: raw.firewall.map(|raw| self.firewall(raw, &groups)),
+            firewall: raw.firewall.map(|raw| self.check_firewall(raw, &groups)),
             groups,
         };
-        self.command_names(&inventory);
+        self.check_command_placeholders(&inventory);
         inventory
     }
 
     /// Checks the `vars` of the cluster, group or host at `path`.
-    fn vars(&mut self, vars: &Vars, path: &DocPath) {
+    fn check_vars(&mut self, vars: &InventoryVars, path: &DocPath) {
         for (name, value) in vars {
             let path = path.key("vars").key(name);
-            self.var_name(name, &path);
+            self.check_var_name(name, &path);
             if value == UNSEEN {
                 self.error(
                     &path,
                     format!(
-                        "`{name}` could not be seen when the cluster was discovered: {FILL_IN}"
+                        "`{name}` could not be seen when the cluster was discovered: {UNSEEN_ADVICE}"
                     ),
                 );
             }
@@ -159,14 +160,14 @@ impl Checker<'_> {
         }
     }
 
-    fn api(&mut self, api: &Api, path: &DocPath) {
+    fn check_api(&mut self, api: &ApiConfig, path: &DocPath) {
         for (key, text) in [
             ("user", &api.user),
             ("auth_mechanism", &api.auth_mechanism),
             ("ca_file", &api.ca_file),
         ] {
             if let Some(text) = text {
-                self.filled(text, &path.key(key));
+                self.require_non_empty(text, &path.key(key));
             }
         }
         match (&api.user, &api.password) {
@@ -183,8 +184,8 @@ impl Checker<'_> {
                 "a user name for HTTP Basic cannot contain a colon",
             );
         }
-        self.absolute(api.ca_file.as_deref(), &path.key("ca_file"));
-        if api.via == Via::Http && !api.command.is_empty() {
+        self.require_absolute(api.ca_file.as_deref(), &path.key("ca_file"));
+        if api.via == ApiTransport::Http && !api.command.is_empty() {
             self.error(
                 &path.key("command"),
                 "it has no effect without `via: aurora_admin`",
@@ -192,21 +193,21 @@ impl Checker<'_> {
         }
     }
 
-    fn absolute(&mut self, file: Option<&str>, path: &DocPath) {
+    fn require_absolute(&mut self, file: Option<&str>, path: &DocPath) {
         if file.is_some_and(|file| !file.starts_with('/')) {
             self.error(path, "the path must begin with /");
         }
     }
 
-    fn ssh(&mut self, ssh: &Ssh, path: &DocPath) {
-        self.absolute(ssh.config.as_deref(), &path.key("config"));
+    fn check_ssh(&mut self, ssh: &SshConfig, path: &DocPath) {
+        self.require_absolute(ssh.config.as_deref(), &path.key("config"));
         if !(1..=AT_ONCE_MAX).contains(&ssh.at_once) {
             self.error(
                 &path.key("at_once"),
                 format!("it must be between 1 and {AT_ONCE_MAX}"),
             );
         }
-        if matches!(&ssh.helper, Helper::At(file) if !file.starts_with('/')) {
+        if matches!(&ssh.helper, HelperSource::At(file) if !file.starts_with('/')) {
             self.error(
                 &path.key("helper"),
                 "it must be `bring`, `never`, or a path that begins with /",
@@ -214,17 +215,17 @@ impl Checker<'_> {
         }
     }
 
-    fn groups(&mut self, groups: &mut BTreeMap<GroupName, Group>) {
+    fn check_groups(&mut self, groups: &mut BTreeMap<GroupName, HostGroup>) {
         let (mut names, mut destinations) = (BTreeMap::new(), BTreeMap::new());
         for (group_name, group) in groups {
             let path = DocPath::root().key("groups").key(&group_name.0);
-            self.var_name(&group_name.0, &path);
-            self.vars(&group.vars, &path);
+            self.check_var_name(&group_name.0, &path);
+            self.check_vars(&group.vars, &path);
             if group.hosts.is_empty() {
                 self.error(&path.key("hosts"), "a group has at least one host");
             }
             for (path, host) in path.list("hosts", &mut group.hosts) {
-                self.vars(&host.vars, &path);
+                self.check_vars(&host.vars, &path);
                 let (name, name_path) = (host.name.as_str(), path.key("name"));
                 if !is_made_of(name, ".-_:") || name.starts_with(['.', '-', '_', ':']) {
                     self.error(&name_path, format!("`{name}` is not the name of a host"));
@@ -244,10 +245,10 @@ impl Checker<'_> {
                     continue;
                 };
                 let path = path.key("reach").key("ssh");
-                self.ssh_reach(reach, &path);
+                self.check_ssh_reach(reach, &path);
                 // With two names for one destination, Firstlight would do everything there twice.
                 let (first, intended) = *destinations
-                    .entry((one_spelling(&reach.to), reach.port))
+                    .entry((normalize_destination(&reach.to), reach.port))
                     .or_insert((name, reach.same_machine));
                 if first != name && !(intended && reach.same_machine) {
                     let message = format!(
@@ -259,23 +260,23 @@ impl Checker<'_> {
         }
     }
 
-    fn ssh_reach(&mut self, reach: &mut SshReach, path: &DocPath) {
+    fn check_ssh_reach(&mut self, reach: &mut SshReach, path: &DocPath) {
         let to = &reach.to;
-        if !is_word(to) {
+        if !is_plain_word(to) {
             self.error(
                 &path.key("to"),
                 format!("{to:?} is not a destination of ssh: `host` or `user@host`"),
             );
         }
         if let Some(user) = &reach.sudo {
-            if yes_no::read(user).is_some() {
+            if yes_no::parse(user).is_some() {
                 self.error(
                     &path.key("sudo"),
                     format!("`{user}` is not a user: write `root`, or leave it out"),
                 );
             }
             // The user's name becomes a word of a shell command.
-            if !is_word(user) || !is_made_of(user, "._-") {
+            if !is_plain_word(user) || !is_made_of(user, "._-") {
                 self.error(
                     &path.key("sudo"),
                     format!("{user:?} is not the name of a user"),
@@ -287,7 +288,7 @@ impl Checker<'_> {
         }
     }
 
-    fn runnable(&mut self, command: &[Text], path: &DocPath) {
+    fn require_program(&mut self, command: &[Text], path: &DocPath) {
         if command
             .first()
             .is_none_or(|program| program.0.trim().is_empty())
@@ -300,7 +301,7 @@ impl Checker<'_> {
     }
 
     /// Reports those of these keys that the map at `path` has.
-    fn no_effect(&mut self, keys: &[&str], path: &DocPath, when: &str) {
+    fn reject_keys(&mut self, keys: &[&str], path: &DocPath, when: &str) {
         for key in keys {
             if self.has_key(path, key) {
                 self.error(&path.key(key), format!("it has no effect {when}"));
@@ -308,7 +309,7 @@ impl Checker<'_> {
         }
     }
 
-    fn service(&mut self, raw: RawService, path: &DocPath) -> ServiceTemplates {
+    fn check_service(&mut self, raw: RawService, path: &DocPath) -> ServiceTemplates {
         const OWN_COMMANDS: [&str; 3] = ["start", "stop", "status"];
         for (key, other) in [("hold", "release"), ("release", "hold")] {
             if self.has_key(path, key) && !self.has_key(path, other) {
@@ -327,17 +328,17 @@ impl Checker<'_> {
             ("program", &raw.program),
         ] {
             if let Some(command) = command {
-                self.runnable(command, &path.key(key));
+                self.require_program(command, &path.key(key));
             }
         }
         let mut service = if let Some(manager) = raw.manager {
-            self.no_effect(
+            self.reject_keys(
                 &OWN_COMMANDS,
                 path,
                 "with `manager`, whose commands are known",
             );
-            if matches!(manager, Manager::Sysv | Manager::Supervisor) {
-                self.no_effect(&["dir"], path, "with this manager");
+            if matches!(manager, ServiceManager::Sysv | ServiceManager::Supervisor) {
+                self.reject_keys(&["dir"], path, "with this manager");
             }
             if raw.unit.is_none() {
                 self.error(
@@ -349,7 +350,7 @@ impl Checker<'_> {
             if unit == UNSEEN {
                 self.error(
                     &path.key("unit"),
-                    format!("the manager's name for it could not be seen: {FILL_IN}"),
+                    format!("the manager's name for it could not be seen: {UNSEEN_ADVICE}"),
                 );
             }
             if unit.starts_with('-') || unit.trim().is_empty() {
@@ -358,9 +359,9 @@ impl Checker<'_> {
                     format!("`{unit}` is not the name of a service"),
                 );
             }
-            let managed = Managed {
+            let managed = ManagedService {
                 manager,
-                unit: manager.own_name(&unit).into(),
+                unit: manager.unit_name(&unit).into(),
                 program: raw.program.unwrap_or_default(),
                 dir: raw.dir,
             };
@@ -377,7 +378,7 @@ impl Checker<'_> {
                     ),
                 );
             }
-            self.no_effect(&["unit", "program", "dir"], path, "without `manager`");
+            self.reject_keys(&["unit", "program", "dir"], path, "without `manager`");
             ServiceTemplates {
                 start: raw.start.unwrap_or_default(),
                 stop: raw.stop.unwrap_or_default(),
@@ -396,17 +397,21 @@ impl Checker<'_> {
         }
     }
 
-    fn firewall(&mut self, raw: RawFirewall, groups: &BTreeMap<GroupName, Group>) -> Firewall {
+    fn check_firewall(
+        &mut self,
+        raw: RawFirewall,
+        groups: &BTreeMap<GroupName, HostGroup>,
+    ) -> FirewallConfig {
         let path = DocPath::root().key("firewall");
         let is_custom = raw.manager == RawFirewallManager::Custom;
         for (path, allowed) in path.list("allow", &raw.allow) {
-            self.filled(allowed, &path);
+            self.require_non_empty(allowed, &path);
         }
         match raw.outside.as_deref() {
             Some(LOCAL) if !is_custom => {
                 let message =
                     "your own machine is always allowed, so it cannot show that the port is closed";
-                self.advise(&path.key("outside"), message, "name another host or group");
+                self.error_with_advice(&path.key("outside"), message, "name another host or group");
             }
             Some(LOCAL) | None => {}
             Some(outside) => {
@@ -415,7 +420,7 @@ impl Checker<'_> {
                     .flat_map(|group| &group.hosts)
                     .map(|host| host.name.as_str());
                 let known: Vec<&str> = groups.keys().map(GroupName::as_str).chain(hosts).collect();
-                self.known(
+                self.require_known(
                     outside,
                     &known,
                     &path.key("outside"),
@@ -428,11 +433,11 @@ impl Checker<'_> {
             unblock: raw.unblock,
             status: raw.status,
         };
-        for (key, command) in templates.lists() {
+        for (key, command) in templates.commands() {
             if is_custom {
-                self.runnable(command, &path.key(key));
+                self.require_program(command, &path.key(key));
             } else if !command.is_empty() {
-                self.no_effect(&[key], &path, "without `manager: custom`");
+                self.reject_keys(&[key], &path, "without `manager: custom`");
             }
         }
         let manager = match raw.manager {
@@ -441,7 +446,7 @@ impl Checker<'_> {
             RawFirewallManager::Firewalld => FirewallManager::Firewalld,
             RawFirewallManager::Custom => FirewallManager::Custom(templates),
         };
-        Firewall {
+        FirewallConfig {
             manager,
             allow: raw.allow,
             outside: raw.outside,
@@ -449,14 +454,14 @@ impl Checker<'_> {
     }
 
     /// Reports names in the commands of services and the firewall that are not defined.
-    fn command_names(&mut self, inventory: &Inventory) {
+    fn check_command_placeholders(&mut self, inventory: &Inventory) {
         let mut commands = Vec::new();
         for (name, service) in &inventory.services {
             let path = DocPath::root().key("services").key(name);
-            self.var_name(name, &path);
+            self.check_var_name(name, &path);
             commands.push(("a service", service.texts(&path)));
         }
-        if let Some(Firewall {
+        if let Some(FirewallConfig {
             manager: FirewallManager::Custom(templates),
             ..
         }) = &inventory.firewall
@@ -464,7 +469,7 @@ impl Checker<'_> {
             let path = DocPath::root().key("firewall");
             commands.extend(
                 templates
-                    .lists()
+                    .commands()
                     .map(|(key, list)| ("the firewall", path.list(key, list))),
             );
         }
@@ -473,7 +478,7 @@ impl Checker<'_> {
             all_vars.push(&group.vars);
             all_vars.extend(group.hosts.iter().map(|host| &host.vars));
         }
-        let cluster = sorted_names(&[&inventory.vars], &CLUSTER_ALWAYS);
+        let cluster = sorted_names(&[&inventory.vars], &BUILT_IN_CLUSTER_VARS);
         let host = sorted_names(&all_vars, &["name"]);
         for (owner, texts) in commands {
             for (path, text) in texts {
@@ -482,8 +487,8 @@ impl Checker<'_> {
                 for name in names.into_iter().flatten() {
                     let undefined = format!("`{name}` is not defined for any host");
                     match *name.parts() {
-                        ["cluster", var] => self.known(var, &cluster, &path, undefined),
-                        ["host", var] => self.known(var, &host, &path, undefined),
+                        ["cluster", var] => self.require_known(var, &cluster, &path, undefined),
+                        ["host", var] => self.require_known(var, &host, &path, undefined),
                         _ => self.error(&path, format!("`{name}` is not defined here: {owner} may use `cluster.X` and `host.X`")),
                     }
                 }
@@ -492,7 +497,7 @@ impl Checker<'_> {
     }
 }
 
-fn sorted_names<'a>(vars: &[&'a Vars], others: &[&'a str]) -> Vec<&'a str> {
+fn sorted_names<'a>(vars: &[&'a InventoryVars], others: &[&'a str]) -> Vec<&'a str> {
     let mut names: BTreeSet<&str> = vars
         .iter()
         .flat_map(|vars| vars.keys())
@@ -503,14 +508,14 @@ fn sorted_names<'a>(vars: &[&'a Vars], others: &[&'a str]) -> Vec<&'a str> {
 }
 
 /// True if ssh, sudo and a shell all read it as a plain word. With a dash first, it would be an option.
-fn is_word(text: &str) -> bool {
+fn is_plain_word(text: &str) -> bool {
     text.starts_with(|first: char| first.is_ascii_alphanumeric() || "_[".contains(first))
         && is_made_of(text, "@._-:%+[]/")
 }
 
 /// Writes a destination in one form: capitals and a final dot do not matter in a host's name. Capitals in a user's
 /// name do.
-fn one_spelling(destination: &str) -> String {
+fn normalize_destination(destination: &str) -> String {
     let (user, host) = destination.split_at(destination.rfind('@').unwrap_or(0));
     user.to_owned() + &host.trim_end_matches('.').to_ascii_lowercase()
 }

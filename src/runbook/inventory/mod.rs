@@ -11,11 +11,12 @@ mod needs;
 pub mod raw;
 mod service;
 
-pub use by_hand::{OnHost, SERVICE_VERBS};
-pub use firewall::{BlockName, Firewall, FirewallManager, FirewallTemplates};
+pub use by_hand::{HostVars, SERVICE_VERBS};
+pub use firewall::{FirewallConfig, FirewallManager, FirewallRuleName, FirewallTemplates};
 pub use load::{inventory_yaml, load_inventory, load_unfinished};
 pub use model::{
-    Api, Group, Helper, Host, Inventory, Password, Reach, Ssh, SshReach, UNSEEN, Via, scalar_text,
+    ApiConfig, ApiTransport, HelperSource, HostGroup, Inventory, InventoryHost, PasswordSource,
+    Reach, SshConfig, SshReach, UNSEEN, scalar_text,
 };
-pub use needs::check_against;
-pub use service::{FlagCommands, Managed, Manager, STALE, ServiceTemplates};
+pub use needs::check_needs;
+pub use service::{FlagCommands, ManagedService, NEEDS_RELOAD, ServiceManager, ServiceTemplates};

@@ -7,7 +7,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::{Firewall, ServiceTemplates, raw};
+use super::{FirewallConfig, ServiceTemplates, raw};
 use crate::{
     model::{GroupName, HostName, LOCAL, Runbook},
     text::Text,
@@ -16,11 +16,11 @@ use crate::{
 /// The highest factor by which a practice cluster shortens a runbook's waits.
 const PACE_MAX: u32 = 8;
 /// Variables: scalars only (string, number, bool).
-pub type Vars = BTreeMap<String, Value>;
+pub type InventoryVars = BTreeMap<String, Value>;
 
 /// Variables that every cluster has, even if its inventory does not define them: its name, its firewall's manager, and
 /// a machine outside of the firewall. The last two are `none` if there is none.
-pub(crate) const CLUSTER_ALWAYS: [&str; 3] = ["name", "firewall", "outside"];
+pub(crate) const BUILT_IN_CLUSTER_VARS: [&str; 3] = ["name", "firewall", "outside"];
 
 /// The mark for a value that discovery could not see. An inventory with such a value cannot be used.
 pub const UNSEEN: &str = "UNSEEN";
@@ -35,40 +35,41 @@ pub struct Inventory {
     pub practice: bool,
     /// How Firstlight calls the schedulers.
     #[serde(default, skip_serializing_if = "is_default")]
-    pub api: Api,
+    pub api: ApiConfig,
     /// The place of `user:password` for ZooKeeper's digest scheme, if reading needs it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub zookeeper_auth: Option<Password>,
+    pub zookeeper_auth: Option<PasswordSource>,
     /// How Firstlight uses ssh.
     #[serde(default, skip_serializing_if = "is_default")]
-    pub ssh: Ssh,
+    pub ssh: SshConfig,
     /// Variables of the cluster.
     #[serde(default)]
-    pub vars: Vars,
+    pub vars: InventoryVars,
     /// The commands that start, stop and check services.
     #[serde(default)]
     pub services: BTreeMap<String, ServiceTemplates>,
     /// The firewall of its hosts, if Firstlight may change it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub firewall: Option<Firewall>,
+    pub firewall: Option<FirewallConfig>,
     /// Groups of hosts.
-    pub groups: BTreeMap<GroupName, Group>,
+    pub groups: BTreeMap<GroupName, HostGroup>,
 }
 
 /// How to call the schedulers. Write the place of a password here, never the password.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[schemars(deny_unknown_fields)]
-pub struct Api {
+#[schemars(rename = "Api")]
+pub struct ApiConfig {
     /// `http`, or `aurora_admin` if Kerberos is needed.
     #[serde(skip_serializing_if = "is_default")]
-    pub via: Via,
+    pub via: ApiTransport,
     /// User of HTTP Basic. Without it, `~/.netrc` is used.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub user: Option<String>,
     /// The place of the user's password.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub password: Option<Password>,
+    pub password: Option<PasswordSource>,
     /// False if `~/.netrc` must not be used.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub netrc: Option<bool>,
@@ -84,13 +85,14 @@ pub struct Api {
 }
 
 /// The number of connections and commands that begin at the same time, if the inventory does not say.
-const AT_ONCE: u8 = 16;
+const AT_ONCE_DEFAULT: u8 = 16;
 
 /// How to use ssh. Keys, agents, jump hosts and known hosts come from your own ssh configuration.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[schemars(deny_unknown_fields)]
-pub struct Ssh {
+#[schemars(rename = "Ssh")]
+pub struct SshConfig {
     /// The configuration file for ssh, instead of your own.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub config: Option<String>,
@@ -102,15 +104,15 @@ pub struct Ssh {
     /// a static one on your machine, and `never` copies none. Without it, `bring`.
     #[serde(skip_serializing_if = "is_default")]
     #[schemars(with = "String")]
-    pub helper: Helper,
+    pub helper: HelperSource,
 }
 
-impl Default for Ssh {
+impl Default for SshConfig {
     fn default() -> Self {
         Self {
             config: None,
-            at_once: AT_ONCE,
-            helper: Helper::default(),
+            at_once: AT_ONCE_DEFAULT,
+            helper: HelperSource::default(),
         }
     }
 }
@@ -118,7 +120,7 @@ impl Default for Ssh {
 /// The Firstlight binary for hosts that are reached over ssh. Without it, some data has to be copied to this machine.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(from = "String", into = "String")]
-pub enum Helper {
+pub enum HelperSource {
     /// The running binary, if it is static.
     #[default]
     Bring,
@@ -128,7 +130,7 @@ pub enum Helper {
     At(String),
 }
 
-impl From<String> for Helper {
+impl From<String> for HelperSource {
     fn from(text: String) -> Self {
         match text.as_str() {
             "bring" => Self::Bring,
@@ -138,12 +140,12 @@ impl From<String> for Helper {
     }
 }
 
-impl From<Helper> for String {
-    fn from(helper: Helper) -> Self {
+impl From<HelperSource> for String {
+    fn from(helper: HelperSource) -> Self {
         match helper {
-            Helper::Bring => "bring".to_owned(),
-            Helper::Never => "never".to_owned(),
-            Helper::At(path) => path,
+            HelperSource::Bring => "bring".to_owned(),
+            HelperSource::Never => "never".to_owned(),
+            HelperSource::At(path) => path,
         }
     }
 }
@@ -151,7 +153,8 @@ impl From<Helper> for String {
 /// The program that makes the calls.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
-pub enum Via {
+#[schemars(rename = "Via")]
+pub enum ApiTransport {
     /// HTTP.
     #[default]
     Http,
@@ -162,7 +165,8 @@ pub enum Via {
 /// The place of a password.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
-pub enum Password {
+#[schemars(rename = "Password")]
+pub enum PasswordSource {
     /// In this environment variable.
     Env(String),
     /// In the first line of this file, which only its owner can read.
@@ -172,19 +176,21 @@ pub enum Password {
 /// A group of hosts.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[schemars(deny_unknown_fields)]
-pub struct Group {
+#[schemars(rename = "Group")]
+pub struct HostGroup {
     /// Variables of every host in the group.
     #[serde(default)]
     #[schemars(with = "BTreeMap<String, raw::Scalar>")]
-    pub vars: Vars,
+    pub vars: InventoryVars,
     /// The hosts, in the order in which they are shown.
-    pub hosts: Vec<Host>,
+    pub hosts: Vec<InventoryHost>,
 }
 
 /// A host.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[schemars(deny_unknown_fields)]
-pub struct Host {
+#[schemars(rename = "Host")]
+pub struct InventoryHost {
     /// Its name, unique in the inventory.
     pub name: HostName,
     /// How it is reached.
@@ -192,7 +198,7 @@ pub struct Host {
     /// Variables of this host.
     #[serde(default)]
     #[schemars(with = "BTreeMap<String, raw::Scalar>")]
-    pub vars: Vars,
+    pub vars: InventoryVars,
 }
 
 /// How a host is reached.
@@ -240,7 +246,7 @@ pub fn scalar_text(value: &Value) -> String {
 
 impl Inventory {
     /// Returns the host with this name, with its group.
-    pub fn host(&self, name: &HostName) -> Option<(&GroupName, &Group, &Host)> {
+    pub fn host(&self, name: &HostName) -> Option<(&GroupName, &HostGroup, &InventoryHost)> {
         self.groups.iter().find_map(|(group_name, group)| {
             let host = group.hosts.iter().find(|host| &host.name == name)?;
             Some((group_name, group, host))
@@ -278,7 +284,7 @@ impl Inventory {
     }
 
     /// Returns a variable of all hosts of a group, separated by commas, or `None` if one host does not have it.
-    pub fn every_host(&self, group: &str, var: &str) -> Option<Value> {
+    pub fn joined_host_var(&self, group: &str, var: &str) -> Option<Value> {
         let hosts = self.hosts_of(&group.into());
         let values: Vec<String> = hosts
             .iter()
@@ -290,7 +296,7 @@ impl Inventory {
     /// Returns how many times faster than written a runbook's waits are: 1 on a real cluster. A practice cluster
     /// shortens its own waits by its `speed`. People and processes do not become faster, so the runbook's waits are
     /// shortened less.
-    pub fn pace(&self) -> u32 {
+    pub fn speedup(&self) -> u32 {
         let speed = self
             .vars
             .get("speed")
@@ -322,7 +328,7 @@ impl Inventory {
         let firewall = self.firewall.as_ref();
         let built_in = match var {
             "name" => self.cluster.as_str(),
-            "firewall" => firewall.map_or("none", Firewall::word),
+            "firewall" => firewall.map_or("none", FirewallConfig::manager_name),
             "outside" => firewall
                 .and_then(|firewall| firewall.outside.as_deref())
                 .unwrap_or("none"),

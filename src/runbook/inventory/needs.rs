@@ -16,8 +16,8 @@ use crate::{
 ///
 /// # Errors
 /// Everything that is missing.
-pub fn check_against(file: &str, runbook: &Runbook, inventory: &Inventory) -> Result<(), Problems> {
-    let mut checker = Checker::without_places(file);
+pub fn check_needs(file: &str, runbook: &Runbook, inventory: &Inventory) -> Result<(), Problems> {
+    let mut checker = Checker::without_positions(file);
     let (root, id) = (DocPath::root(), &runbook.id);
     let missing = format!("it is missing; `{id}` needs it");
     for var in &runbook.needs.cluster {
@@ -64,14 +64,14 @@ pub fn check_against(file: &str, runbook: &Runbook, inventory: &Inventory) -> Re
     }
     let services: Vec<&str> = inventory.services.keys().map(String::as_str).collect();
     for service in &runbook.needs.services {
-        checker.known(
+        checker.require_known(
             service,
             &services,
             &root.key("services").key(service),
             &missing,
         );
     }
-    service_vars(&mut checker, runbook, inventory);
+    check_service_vars(&mut checker, runbook, inventory);
     let mut problems = checker.problems;
     problems.0.dedup();
     if problems.0.is_empty() {
@@ -82,7 +82,7 @@ pub fn check_against(file: &str, runbook: &Runbook, inventory: &Inventory) -> Re
 }
 
 /// Checks the variables in the commands of a service, on every host on which a step uses the service.
-fn service_vars(checker: &mut Checker<'_>, runbook: &Runbook, inventory: &Inventory) {
+fn check_service_vars(checker: &mut Checker<'_>, runbook: &Runbook, inventory: &Inventory) {
     let mut used = BTreeSet::new();
     for step in runbook.all_steps() {
         if let Target::Group(group) = &step.on {

@@ -6,7 +6,10 @@ use std::{borrow::Cow, collections::BTreeMap};
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::{Deserialize, Deserializer};
 
-use super::{Api, FlagCommands, Group, Manager, Password, Ssh, model::Vars};
+use super::{
+    ApiConfig, FlagCommands, HostGroup, PasswordSource, ServiceManager, SshConfig,
+    model::InventoryVars,
+};
 use crate::{model::GroupName, text::Text};
 
 /// An inventory.
@@ -19,14 +22,14 @@ pub struct RawInventory {
     pub cluster: RawCluster,
     /// How Firstlight uses ssh.
     #[serde(default)]
-    pub ssh: Ssh,
+    pub ssh: SshConfig,
     /// The commands that start, stop and check services.
     #[serde(default)]
     pub services: BTreeMap<String, RawService>,
     /// The firewall of the hosts, if Firstlight may change it during a session.
     pub firewall: Option<RawFirewall>,
     /// Groups of hosts.
-    pub groups: BTreeMap<GroupName, Group>,
+    pub groups: BTreeMap<GroupName, HostGroup>,
 }
 
 /// How to close a port to other machines during a session. The host itself, the hosts of its group and you can always
@@ -79,14 +82,14 @@ pub struct RawCluster {
     pub practice: bool,
     /// For Aurora: how to call its schedulers.
     #[serde(default)]
-    pub api: Api,
+    pub api: ApiConfig,
     /// The place of `user:password` for ZooKeeper's digest scheme. Reading needs it only if nodes are not readable for
     /// everyone.
-    pub zookeeper_auth: Option<Password>,
+    pub zookeeper_auth: Option<PasswordSource>,
     /// Variables of the cluster.
     #[serde(default)]
     #[schemars(with = "BTreeMap<String, Scalar>")]
-    pub vars: Vars,
+    pub vars: InventoryVars,
 }
 
 /// A service: its manager and unit, or its commands, each a program with its arguments. Texts can use `cluster.*` and
@@ -95,7 +98,7 @@ pub struct RawCluster {
 #[serde(deny_unknown_fields)]
 pub struct RawService {
     /// The service manager. With it, `unit` is needed, and the commands are known.
-    pub manager: Option<Manager>,
+    pub manager: Option<ServiceManager>,
     /// The manager's name for the service.
     pub unit: Option<Text>,
     /// The manager's program with its first arguments, if it is not the usual one.

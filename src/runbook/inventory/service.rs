@@ -33,7 +33,7 @@ pub struct ServiceTemplates {
     pub release: Vec<Text>,
     /// Its manager, if Firstlight knows it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub managed: Option<Managed>,
+    pub managed: Option<ManagedService>,
     /// Commands for flags that are not in a file.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub flags: Option<FlagCommands>,
@@ -58,7 +58,8 @@ pub struct FlagCommands {
 /// The service manager.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
-pub enum Manager {
+#[schemars(rename = "Manager")]
+pub enum ServiceManager {
     /// systemd: `systemctl`.
     Systemd,
     /// Upstart: `initctl`.
@@ -71,9 +72,9 @@ pub enum Manager {
     Supervisor,
 }
 
-impl Manager {
+impl ServiceManager {
     /// Returns the manager's name for a service that is given by its file name.
-    pub(super) fn own_name(self, unit: &str) -> &str {
+    pub(super) fn unit_name(self, unit: &str) -> &str {
         let below = |dir| unit.strip_prefix(dir)?.strip_prefix('/');
         match self {
             Self::Upstart => below(UPSTART_DIR).unwrap_or(unit).trim_end_matches(".conf"),
@@ -106,8 +107,8 @@ impl Manager {
 
 /// A service with a known manager.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub struct Managed {
-    pub manager: Manager,
+pub struct ManagedService {
+    pub manager: ServiceManager,
     /// Its name for the service.
     pub unit: Text,
     /// Its program and the first arguments. Empty for the usual program.
@@ -119,9 +120,9 @@ pub struct Managed {
 }
 
 /// The manager's answer if its files changed since it read them.
-pub const STALE: &str = "NeedDaemonReload=yes";
+pub const NEEDS_RELOAD: &str = "NeedDaemonReload=yes";
 
-impl Managed {
+impl ManagedService {
     fn command(&self, words: &[&str]) -> Vec<Text> {
         let mut command = self.program.clone();
         if command.is_empty() {
@@ -132,19 +133,19 @@ impl Managed {
     }
 
     /// Returns the file that blocks the start, if this manager uses a file.
-    pub fn hold_file(&self) -> Option<Text> {
+    pub fn start_block_file(&self) -> Option<Text> {
         let (unit, dir) = (self.unit.as_str(), self.dir.as_ref().map(Text::as_str));
         Some(Text(match self.manager {
-            Manager::Upstart => format!("{}/{unit}.override", dir.unwrap_or(UPSTART_DIR)),
-            Manager::Runit => format!("{}/down", self.runit_directory()),
-            Manager::Systemd => {
+            ServiceManager::Upstart => format!("{}/{unit}.override", dir.unwrap_or(UPSTART_DIR)),
+            ServiceManager::Runit => format!("{}/down", self.runit_directory()),
+            ServiceManager::Systemd => {
                 let name = unit.strip_suffix(".service").unwrap_or(unit);
                 format!(
                     "{}/{name}.service.d/zz-firstlight-hold.conf",
                     dir.unwrap_or(SYSTEMD_DIR)
                 )
             }
-            Manager::Sysv | Manager::Supervisor => return None,
+            ServiceManager::Sysv | ServiceManager::Supervisor => return None,
         }))
     }
 
@@ -159,22 +160,22 @@ impl Managed {
     }
 
     /// Returns the command that makes the manager read its files again. Empty if it notices changes without a command.
-    pub fn reload(&self) -> Vec<Text> {
+    pub fn reload_command(&self) -> Vec<Text> {
         match self.manager {
-            Manager::Systemd => self.command(&["daemon-reload"]),
-            Manager::Upstart => self.command(&["reload-configuration"]),
-            Manager::Sysv | Manager::Runit | Manager::Supervisor => Vec::new(),
+            ServiceManager::Systemd => self.command(&["daemon-reload"]),
+            ServiceManager::Upstart => self.command(&["reload-configuration"]),
+            ServiceManager::Sysv | ServiceManager::Runit | ServiceManager::Supervisor => Vec::new(),
         }
     }
 
     /// Returns the command that shows the manager's version, if the way to block a start depends on it.
-    pub fn release(&self) -> Option<Vec<Text>> {
-        (self.manager == Manager::Upstart).then(|| self.command(&["version"]))
+    pub fn version_command(&self) -> Option<Vec<Text>> {
+        (self.manager == ServiceManager::Upstart).then(|| self.command(&["version"]))
     }
 
     /// Returns the command that shows whether the manager has read its files since they changed, if it can tell. The
     /// answer is [`NEEDS_RELOAD`] if not. It also has the command that a start would run.
-    pub fn read_since(&self) -> Option<Vec<Text>> {
+    pub fn needs_reload_command(&self) -> Option<Vec<Text>> {
         let arguments = [
             "show",
             "-p",
@@ -183,20 +184,20 @@ impl Managed {
             "ExecStart",
             self.unit.as_str(),
         ];
-        (self.manager == Manager::Systemd).then(|| self.command(&arguments))
+        (self.manager == ServiceManager::Systemd).then(|| self.command(&arguments))
     }
 
     /// Returns all commands for the manager.
     pub fn templates(self) -> ServiceTemplates {
         let unit = self.unit.as_str();
         let mut templates = ServiceTemplates {
-            start: self.verb("start"),
-            stop: self.verb("stop"),
-            status: self.verb("status"),
+            start: self.control_command("start"),
+            stop: self.control_command("stop"),
+            status: self.control_command("status"),
             ..ServiceTemplates::default()
         };
         match self.manager {
-            Manager::Systemd => {
+            ServiceManager::Systemd => {
                 templates.status = self.command(&[
                     "show",
                     "-p",
@@ -212,7 +213,7 @@ impl Managed {
                     unit,
                 ]);
             }
-            Manager::Runit => templates.hold = templates.stop.clone(),
+            ServiceManager::Runit => templates.hold = templates.stop.clone(),
             _ => {}
         }
         templates.managed = Some(self);
@@ -220,12 +221,16 @@ impl Managed {
     }
 
     /// Returns the manager's command `start`, `stop` or `status` for the service.
-    fn verb(&self, verb: &str) -> Vec<Text> {
+    fn control_command(&self, verb: &str) -> Vec<Text> {
         match self.manager {
-            Manager::Sysv => self.command(&[&self.unit.0, verb]),
+            ServiceManager::Sysv => self.command(&[&self.unit.0, verb]),
             // `sv` always reads a name with a slash as a path, and ignores SVDIR for it.
-            Manager::Runit if verb == "status" => self.command(&[verb, &self.runit_directory()]),
-            Manager::Runit => self.command(&["-w", SV_WAIT_SECS, verb, &self.runit_directory()]),
+            ServiceManager::Runit if verb == "status" => {
+                self.command(&[verb, &self.runit_directory()])
+            }
+            ServiceManager::Runit => {
+                self.command(&["-w", SV_WAIT_SECS, verb, &self.runit_directory()])
+            }
             _ => self.command(&[verb, &self.unit.0]),
         }
     }
@@ -233,19 +238,19 @@ impl Managed {
 
 impl ServiceTemplates {
     /// True if `hold` and `release` come from the manager, and not from the inventory.
-    fn manager_holds(&self) -> bool {
-        let usual = self.managed.clone().map(Managed::templates);
+    fn uses_manager_start_block(&self) -> bool {
+        let usual = self.managed.clone().map(ManagedService::templates);
         usual.is_some_and(|usual| usual.hold == self.hold && usual.release == self.release)
     }
 
     /// Returns the value that an inventory has for it.
-    pub fn written(&self) -> Value {
+    pub fn to_value(&self) -> Value {
         let mut value = json!(self);
         if let (Some(map), Value::Object(managed)) = (value.as_object_mut(), json!(self.managed)) {
             for key in ["start", "stop", "status", "managed"] {
                 map.remove(key);
             }
-            if self.manager_holds() {
+            if self.uses_manager_start_block() {
                 map.remove("hold");
                 map.remove("release");
             }
@@ -272,7 +277,7 @@ impl ServiceTemplates {
             texts.extend(path.list("stop", &self.stop));
             texts.extend(path.list("status", &self.status));
         }
-        if !self.manager_holds() {
+        if !self.uses_manager_start_block() {
             texts.extend(path.list("hold", &self.hold));
             texts.extend(path.list("release", &self.release));
         }

@@ -36,7 +36,7 @@ pub struct KindType {
 }
 
 impl KindType {
-    pub const fn of<S: Spec + DeserializeOwned>(
+    pub const fn new<S: Spec + DeserializeOwned>(
         name: &'static str,
         system: Option<&'static str>,
     ) -> Self {
@@ -59,7 +59,7 @@ pub fn catalog() -> &'static Catalog {
 }
 
 impl Catalog {
-    pub fn named(&self, name: &str) -> Option<&'static KindType> {
+    pub fn by_name(&self, name: &str) -> Option<&'static KindType> {
         self.kinds.iter().find(|kind| kind.name == name)
     }
 

@@ -5,11 +5,11 @@ use std::{collections::BTreeMap, iter::once};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{Change, Field, Fields, Spec};
+use super::{ChangeSpec, Fields, KindField, Spec};
 use crate::{
     checker::Checker,
-    describe::{command_line, quoted},
-    inventory::OnHost,
+    describe::{command_line, quote_word},
+    inventory::HostVars,
     problem::DocPath,
     scripts,
     text::{ShellText, Text},
@@ -46,7 +46,7 @@ pub struct Command {
     pub reads: bool,
     /// How its standard output becomes outputs.
     #[serde(default)]
-    pub capture: Capture,
+    pub capture: CaptureMode,
     /// With `capture: json`: the members that it prints. A missing one is an error when the command runs. A later step
     /// that uses another name is an error when the runbook is read.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -60,7 +60,8 @@ pub struct Command {
 /// The part of a command's standard output that becomes outputs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
-pub enum Capture {
+#[schemars(rename = "Capture")]
+pub enum CaptureMode {
     /// Nothing.
     #[default]
     Nothing,
@@ -74,7 +75,7 @@ pub enum Capture {
 
 /// The `args` of a script are a part of `argv` once the runbook is loaded.
 impl Fields for Command {
-    fn fields(&mut self) -> Vec<(&'static str, &mut dyn Field)> {
+    fn fields(&mut self) -> Vec<(&'static str, &mut dyn KindField)> {
         vec![
             ("argv", &mut self.argv),
             ("shell", &mut self.shell),
@@ -85,19 +86,19 @@ impl Fields for Command {
 }
 
 impl Spec for Command {
-    fn change(&self) -> Option<Change> {
-        (!self.reads).then_some(Change {
+    fn change(&self) -> Option<ChangeSpec> {
+        (!self.reads).then_some(ChangeSpec {
             can_reattach: true,
             changes_files: true,
-            ..Change::new("may change something")
+            ..ChangeSpec::new("may change something")
         })
     }
 
     fn outputs(&self) -> Option<Vec<String>> {
         match self.capture {
-            Capture::Text => Some(vec!["text".to_owned()]),
-            Capture::Lines => Some(vec!["lines".to_owned()]),
-            Capture::Json if !self.prints.is_empty() => Some(self.prints.clone()),
+            CaptureMode::Text => Some(vec!["text".to_owned()]),
+            CaptureMode::Lines => Some(vec!["lines".to_owned()]),
+            CaptureMode::Json if !self.prints.is_empty() => Some(self.prints.clone()),
             _ => None,
         }
     }
@@ -107,14 +108,14 @@ impl Spec for Command {
     }
 
     fn prints_outputs(&self) -> bool {
-        self.capture == Capture::Json
+        self.capture == CaptureMode::Json
     }
 
-    fn programs(&self, _: &OnHost<'_>) -> Vec<String> {
+    fn programs(&self, _: &HostVars<'_>) -> Vec<String> {
         self.named_programs()
     }
 
-    fn may_bring(&self, program: &str) -> bool {
+    fn may_install_program(&self, program: &str) -> bool {
         !self.reads && (self.script.is_some() || self.may_install(super::file_name(program)))
     }
 
@@ -125,10 +126,14 @@ impl Spec for Command {
             .iter()
             .filter(|(_, value)| self.r#use.is_none() || !value.0.is_empty());
         let env: Vec<String> = shown
-            .map(|(name, value)| format!("{name}={}", quoted(value)))
+            .map(|(name, value)| format!("{name}={}", quote_word(value)))
             .collect();
         let env = env.join(" ");
-        let args = self.argv.iter().skip(scripts::HEAD).map(Text::as_str);
+        let args = self
+            .argv
+            .iter()
+            .skip(scripts::RUNNER_ARGS)
+            .map(Text::as_str);
         if let Some(name) = &self.r#use {
             let with = if env.is_empty() { "" } else { " with " };
             let line =
@@ -150,7 +155,7 @@ impl Spec for Command {
             format!("{env} {line}")
         };
         match &self.cwd {
-            Some(cwd) => format!("cd {} && {line}", quoted(cwd)),
+            Some(cwd) => format!("cd {} && {line}", quote_word(cwd)),
             None => line,
         }
     }
@@ -165,18 +170,20 @@ impl Spec for Command {
             (Some(_), Some(_)) => {
                 checker.error(path, "`argv` and `shell` exclude each other; keep one");
             }
-            (Some(shell), None) => checker.filled(shell.as_str(), &path.key("shell")),
-            (None, Some(program)) => checker.filled(program.as_str(), &path.key("argv").index(0)),
+            (Some(shell), None) => checker.require_non_empty(shell.as_str(), &path.key("shell")),
+            (None, Some(program)) => {
+                checker.require_non_empty(program.as_str(), &path.key("argv").index(0))
+            }
         }
         if !self.args.is_empty() {
-            checker.advise(
+            checker.error_with_advice(
                 &path.key("args"),
                 "only a script takes `args`",
                 "write them into `argv`",
             );
         }
-        if !self.prints.is_empty() && self.capture != Capture::Json {
-            checker.advise(
+        if !self.prints.is_empty() && self.capture != CaptureMode::Json {
+            checker.error_with_advice(
                 &path.key("prints"),
                 "only a JSON object has members",
                 "write `capture: json`",

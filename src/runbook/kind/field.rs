@@ -2,59 +2,59 @@
 
 use std::collections::BTreeMap;
 
-use super::{Capture, Kind};
-use crate::text::{ShellText, Slot, Text};
+use super::{CaptureMode, Kind};
+use crate::text::{ShellText, Text, TextSlot};
 
 /// Lists the fields of a kind. The macro `fields!` of the package `actions` implements it.
 pub trait Fields {
     /// Returns each field with its name, in the order of the declaration.
-    fn fields(&mut self) -> Vec<(&'static str, &mut dyn Field)>;
+    fn fields(&mut self) -> Vec<(&'static str, &mut dyn KindField)>;
 }
 
 /// A type that a field can have.
-pub trait Field {
+pub trait KindField {
     /// Passes its texts to the function. A type without texts keeps this default.
-    fn texts<'a>(&'a mut self, _: &mut dyn FnMut(Slot<'a>)) {}
+    fn visit_texts<'a>(&'a mut self, _: &mut dyn FnMut(TextSlot<'a>)) {}
 }
 
-impl Field for String {}
-impl Field for bool {}
-impl Field for u16 {}
-impl Field for u64 {}
-impl Field for Capture {}
+impl KindField for String {}
+impl KindField for bool {}
+impl KindField for u16 {}
+impl KindField for u64 {}
+impl KindField for CaptureMode {}
 
-impl Field for Text {
-    fn texts<'a>(&'a mut self, visit: &mut dyn FnMut(Slot<'a>)) {
-        visit(Slot::Plain(self));
+impl KindField for Text {
+    fn visit_texts<'a>(&'a mut self, visit: &mut dyn FnMut(TextSlot<'a>)) {
+        visit(TextSlot::Plain(self));
     }
 }
 
-impl Field for ShellText {
-    fn texts<'a>(&'a mut self, visit: &mut dyn FnMut(Slot<'a>)) {
-        visit(Slot::Shell(self));
+impl KindField for ShellText {
+    fn visit_texts<'a>(&'a mut self, visit: &mut dyn FnMut(TextSlot<'a>)) {
+        visit(TextSlot::Shell(self));
     }
 }
 
-impl Field for Kind {
-    fn texts<'a>(&'a mut self, visit: &mut dyn FnMut(Slot<'a>)) {
-        Kind::texts(self, visit);
+impl KindField for Kind {
+    fn visit_texts<'a>(&'a mut self, visit: &mut dyn FnMut(TextSlot<'a>)) {
+        Kind::visit_texts(self, visit);
     }
 }
 
-impl<F: Field> Field for Option<F> {
-    fn texts<'a>(&'a mut self, visit: &mut dyn FnMut(Slot<'a>)) {
-        self.iter_mut().for_each(|field| field.texts(visit));
+impl<F: KindField> KindField for Option<F> {
+    fn visit_texts<'a>(&'a mut self, visit: &mut dyn FnMut(TextSlot<'a>)) {
+        self.iter_mut().for_each(|field| field.visit_texts(visit));
     }
 }
 
-impl<F: Field> Field for Vec<F> {
-    fn texts<'a>(&'a mut self, visit: &mut dyn FnMut(Slot<'a>)) {
-        self.iter_mut().for_each(|field| field.texts(visit));
+impl<F: KindField> KindField for Vec<F> {
+    fn visit_texts<'a>(&'a mut self, visit: &mut dyn FnMut(TextSlot<'a>)) {
+        self.iter_mut().for_each(|field| field.visit_texts(visit));
     }
 }
 
-impl<F: Field> Field for BTreeMap<String, F> {
-    fn texts<'a>(&'a mut self, visit: &mut dyn FnMut(Slot<'a>)) {
-        self.values_mut().for_each(|field| field.texts(visit));
+impl<F: KindField> KindField for BTreeMap<String, F> {
+    fn visit_texts<'a>(&'a mut self, visit: &mut dyn FnMut(TextSlot<'a>)) {
+        self.values_mut().for_each(|field| field.visit_texts(visit));
     }
 }

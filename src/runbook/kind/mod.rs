@@ -14,12 +14,14 @@ mod spec;
 mod undo;
 
 pub use catalog::{Catalog, KindType, catalog};
-pub use command::{Capture, Command};
-pub use field::{Field, Fields};
+pub use command::{CaptureMode, Command};
+pub use field::{Fields, KindField};
 pub use inventory_registry::submit as register;
-pub use possible::{Foreknown, LaterAction, LaterCheck, MISSING_PROGRAMS, NeededProgram, Possible};
-pub use programs::{file_name, words_in};
-pub use spec::{Change, Format, Reference, Role, Spec, Told};
+pub use possible::{
+    LaterAction, LaterCheck, MISSING_PROGRAMS, NeededProgram, PlannedAction, Possible,
+};
+pub use programs::{file_name, shell_words};
+pub use spec::{ChangeSpec, Reference, ReportRole, Role, Spec, ValueFormat};
 pub use undo::Undo;
 
 use std::{any::Any, fmt, ops::Deref, sync::Arc};
@@ -29,20 +31,20 @@ use serde_json::{Map, Value};
 
 use super::{
     model::Danger,
-    text::{Slot, Text},
+    text::{Text, TextSlot},
 };
 
 /// An action or a check. It has all methods of [`Spec`].
 #[derive(Clone)]
 pub struct Kind {
-    of: &'static KindType,
+    kind_type: &'static KindType,
     spec: Arc<dyn Spec>,
 }
 
 impl<S: Spec> From<S> for Kind {
     fn from(spec: S) -> Self {
         Self {
-            of: catalog().type_of::<S>(),
+            kind_type: catalog().type_of::<S>(),
             spec: Arc::new(spec),
         }
     }
@@ -85,25 +87,22 @@ impl<'de> Deserialize<'de> for Kind {
             return Err(D::Error::custom("expected exactly one kind"));
         };
         let kind_type = catalog()
-            .named(&name)
+            .by_name(&name)
             .ok_or_else(|| D::Error::custom(format!("unknown kind `{name}`")))?;
         let spec = (kind_type.from_json)(fields).map_err(D::Error::custom)?;
-        Ok(Self {
-            of: kind_type,
-            spec,
-        })
+        Ok(Self { kind_type, spec })
     }
 }
 
 impl Kind {
     /// The word that names this kind in a runbook.
     pub fn name(&self) -> &'static str {
-        self.of.name
+        self.kind_type.name
     }
 
     /// The system that this kind is made for, or `None` for a general kind.
     pub fn system(&self) -> Option<&'static str> {
-        self.of.system
+        self.kind_type.system
     }
 
     /// Returns its fields, if it has this type.
@@ -126,28 +125,28 @@ impl Kind {
     }
 
     /// Visits every text of this kind, for checking and for rendering.
-    pub fn texts<'a>(&'a mut self, visit: &mut dyn FnMut(Slot<'a>)) {
+    pub fn visit_texts<'a>(&'a mut self, visit: &mut dyn FnMut(TextSlot<'a>)) {
         let (first, private) = (self.first_fields(), self.private_fields());
         let mut fields = self.make_mut().fields();
         fields.sort_by_key(|(name, _)| first.iter().take_while(|other| *other != name).count());
         for (name, field) in fields {
-            field.texts(&mut |slot| match slot {
-                Slot::Plain(text) if private.contains(&name) => visit(Slot::Private(text)),
+            field.visit_texts(&mut |slot| match slot {
+                TextSlot::Plain(text) if private.contains(&name) => visit(TextSlot::Private(text)),
                 slot => visit(slot),
             });
         }
     }
 
     /// True if running it changes nothing. Only such a kind can be a gate, a guard or a repeated check.
-    pub fn looks(&self) -> bool {
+    pub fn is_read_only(&self) -> bool {
         self.change().is_none()
     }
 
     /// The lowest danger of a step with this action, and the reason.
-    pub(crate) fn least_danger(&self) -> (Danger, &'static str) {
+    pub(crate) fn min_danger(&self) -> (Danger, &'static str) {
         self.change()
             .map_or((Danger::Reads, "only looks"), |change| {
-                (change.danger, change.does)
+                (change.danger, change.effect)
             })
     }
 
@@ -161,8 +160,8 @@ impl Kind {
 
     /// Returns the check that tells whether this action happened, for an attempt without a result. `None` if only a
     /// person can tell.
-    pub fn did_it_happen(&self) -> Option<Self> {
-        self.change()?.happened
+    pub fn happened_check(&self) -> Option<Self> {
+        self.change()?.happened_check
     }
 
     /// True if Firstlight can continue an interrupted attempt from the program and output that the host kept.
@@ -171,13 +170,13 @@ impl Kind {
     }
 
     /// True if the action can leave something behind although it did not happen. Its undo removes that, too.
-    pub fn may_leave_a_part(&self) -> bool {
-        self.change().is_some_and(|change| change.may_leave_a_part)
+    pub fn may_leave_partial(&self) -> bool {
+        self.change().is_some_and(|change| change.may_leave_partial)
     }
 
     /// Returns the predicted outputs with the values that a check observed instead, or `None` if none differs.
-    pub fn found(&self, observed: &Value) -> Option<Value> {
-        let predicted = self.foreseen();
+    pub fn observed_outputs(&self, observed: &Value) -> Option<Value> {
+        let predicted = self.predicted_outputs();
         let mut outputs = predicted.clone();
         for (name, value) in outputs.as_object_mut()? {
             if let Some(observed) = observed.get(name) {
@@ -189,8 +188,8 @@ impl Kind {
 
     /// Fills in the names that depend only on the attempt, such as the new path of a renamed file or the path of a
     /// saved original. The record that is written before the action then has every path that the action uses.
-    pub fn settle_names(&mut self, tag: &str) {
-        self.make_mut().settle_names(tag);
+    pub fn assign_attempt_names(&mut self, tag: &str) {
+        self.make_mut().assign_attempt_names(tag);
     }
 
     /// True if it starts a service.
@@ -207,7 +206,7 @@ impl Kind {
     }
 
     /// True if it undoes the changes of the session.
-    pub fn undoes(&self) -> bool {
+    pub fn is_undo(&self) -> bool {
         self.role() == Some(Role::Undoes)
     }
 
@@ -219,7 +218,7 @@ impl Kind {
     /// The services that it names.
     pub(crate) fn services(&self) -> Vec<String> {
         let mut services = Vec::new();
-        self.references(&mut |_, reference| {
+        self.visit_references(&mut |_, reference| {
             if let Reference::Service(service) = reference {
                 services.push(service.to_string());
             }

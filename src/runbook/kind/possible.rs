@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{Field, Fields, Kind, Reference, Spec};
+use super::{Fields, Kind, KindField, Reference, Spec};
 use crate::{
     Mode,
     checker::Checker,
@@ -50,13 +50,13 @@ pub struct LaterCheck {
 
 impl LaterCheck {
     /// Returns the guards and gates of a step whose texts can be rendered with these names.
-    pub fn of(step: &Step, mode: Mode, lookup: &dyn Lookup) -> Vec<Self> {
+    pub fn for_step(step: &Step, mode: Mode, lookup: &dyn Lookup) -> Vec<Self> {
         let gates = step
             .gates
             .iter()
             .filter(|gate| {
                 let mut when = gate.when.iter();
-                when.all(|when| template::holds(when, mode, lookup) == Ok(true))
+                when.all(|when| template::evaluate(when, mode, lookup) == Ok(true))
             })
             .map(|gate| &gate.kind);
         let checks = step.guard.iter().chain(gates).filter_map(|kind| {
@@ -99,13 +99,13 @@ pub struct LaterAction {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub unasked: bool,
     /// The values that are known now.
-    pub known: Foreknown,
+    pub known: PlannedAction,
 }
 
 /// The part of an action that is known before its turn.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Foreknown {
+pub enum PlannedAction {
     /// Everything is known. This is the action, with its texts rendered.
     Whole(Box<Kind>),
     /// It depends on this unknown value.
@@ -133,7 +133,7 @@ impl Kind {
 impl Possible {
     /// Replaces the ids of the steps with their titles, for display.
     #[must_use]
-    pub(crate) fn titled<'a>(&self, title: impl Fn(&str) -> Option<&'a str>) -> Self {
+    pub(crate) fn with_titles<'a>(&self, title: impl Fn(&str) -> Option<&'a str>) -> Self {
         let steps = self
             .steps
             .iter()
@@ -147,7 +147,7 @@ impl Possible {
 
 /// The texts of the later actions and checks are already rendered.
 impl Fields for Possible {
-    fn fields(&mut self) -> Vec<(&'static str, &mut dyn Field)> {
+    fn fields(&mut self) -> Vec<(&'static str, &mut dyn KindField)> {
         Vec::new()
     }
 }
@@ -156,7 +156,7 @@ impl LaterAction {
     /// Returns the action if all of its values are known.
     pub fn kind(&self) -> Option<&Kind> {
         match &self.known {
-            Foreknown::Whole(kind) => Some(kind),
+            PlannedAction::Whole(kind) => Some(kind),
             _ => None,
         }
     }
@@ -182,20 +182,20 @@ impl Spec for Possible {
                 "there is no step: add its id to `steps`",
             );
         }
-        checker.unique(
+        checker.require_unique(
             "step",
             path.list("steps", self.steps.iter().map(String::as_str)),
         );
     }
 
-    fn references<'a>(&'a self, visit: &mut dyn FnMut(&[&str], Reference<'a>)) {
+    fn visit_references<'a>(&'a self, visit: &mut dyn FnMut(&[&str], Reference<'a>)) {
         self.steps
             .iter()
             .for_each(|step| visit(&["steps"], Reference::LaterStep(step)));
     }
 
-    fn registers(&self) -> Vec<&str> {
+    fn needed_registers(&self) -> Vec<&str> {
         let known = self.actions.iter().filter_map(LaterAction::kind);
-        known.flat_map(|kind| kind.registers()).collect()
+        known.flat_map(|kind| kind.needed_registers()).collect()
     }
 }

@@ -10,13 +10,13 @@ use crate::{
 };
 
 /// Parts of a shell line that may handle a missing program, or that give a word another meaning.
-const COPES: [&str; 7] = ["||", "<<", "()", "command -v", "which ", "case ", "type "];
+const FALLBACK_MARKERS: [&str; 7] = ["||", "<<", "()", "command -v", "which ", "case ", "type "];
 /// Programs that run the program named after them.
 const WRAPPERS: [&str; 8] = [
     "sudo", "env", "nice", "timeout", "nohup", "setsid", "time", "chroot",
 ];
 /// Words of commands that install programs of any name.
-const INSTALLS: [&str; 18] = [
+const INSTALLERS: [&str; 18] = [
     "install",
     "apt",
     "apt-get",
@@ -46,7 +46,7 @@ impl Command {
             .map(|cwd| cwd.as_str().trim_end_matches('/'))
             .filter(|cwd| cwd.starts_with('/'));
         let programs = match (&self.shell, self.argv.first()) {
-            (Some(line), _) => programs_of(line.as_str()),
+            (Some(line), _) => shell_programs(line.as_str()),
             (None, Some(program)) => vec![program.as_str()],
             (None, None) => Vec::new(),
         };
@@ -68,17 +68,17 @@ impl Command {
         let wraps = programs
             .first()
             .is_some_and(|program| WRAPPERS.contains(&file_name(program)));
-        self.inputs().flat_map(words_in).any(|word| {
+        self.all_texts().flat_map(shell_words).any(|word| {
             let runs = programs
                 .iter()
                 .any(|program| file_name(program) == file_name(word));
-            INSTALLS.contains(&file_name(word))
+            INSTALLERS.contains(&file_name(word))
                 || !runs && (word.contains("/bin") || file_name(word) == name && !wraps)
         })
     }
 
     /// Returns the program and its arguments, the shell line, and the values of the variables.
-    pub fn inputs(&self) -> impl Iterator<Item = &str> {
+    pub fn all_texts(&self) -> impl Iterator<Item = &str> {
         let argv = self.argv.iter().map(Text::as_str);
         argv.chain(self.shell.iter().map(ShellText::as_str))
             .chain(self.env.values().map(Text::as_str))
@@ -86,7 +86,7 @@ impl Command {
 }
 
 /// Splits a text at spaces and at the signs of a shell.
-pub fn words_in(text: &str) -> impl Iterator<Item = &str> {
+pub fn shell_words(text: &str) -> impl Iterator<Item = &str> {
     text.split(|char: char| char.is_whitespace() || "'\"=;|&<>(){}".contains(char))
         .filter(|word| !word.is_empty())
 }
@@ -97,9 +97,9 @@ pub fn file_name(path: &str) -> &str {
 }
 
 /// Returns the first word of each command in a shell line, if it is written out.
-fn programs_of(line: &str) -> Vec<&str> {
+fn shell_programs(line: &str) -> Vec<&str> {
     let mut programs = Vec::new();
-    if COPES.iter().any(|marker| line.contains(marker)) {
+    if FALLBACK_MARKERS.iter().any(|marker| line.contains(marker)) {
         return programs;
     }
     let (mut quote, mut start, mut at_command_start) = (None, 0, true);
@@ -146,7 +146,7 @@ fn command_word<'a>(word: &'a str, at_command_start: &mut bool) -> Option<&'a st
 
 #[cfg(test)]
 mod tests {
-    use super::{Command, programs_of};
+    use super::{Command, shell_programs};
     use crate::{
         kind::Spec as _,
         text::{ShellText, Text},
@@ -169,7 +169,7 @@ mod tests {
             ("f() { b; }; f", &[]),
             ("$TOOL x; {{ host.tool }} y", &[]),
         ] {
-            assert_eq!(programs_of(line), programs, "{line}");
+            assert_eq!(shell_programs(line), programs, "{line}");
         }
     }
 
@@ -192,7 +192,7 @@ mod tests {
                 argv: texts(argv),
                 ..Command::default()
             };
-            assert_eq!(kind.may_bring("index-tool"), brings, "{argv:?}");
+            assert_eq!(kind.may_install_program("index-tool"), brings, "{argv:?}");
         }
         let shell = Some(ShellText("yum -y update".to_owned()));
         assert!(
@@ -200,7 +200,7 @@ mod tests {
                 shell,
                 ..Command::default()
             }
-            .may_bring("index-tool")
+            .may_install_program("index-tool")
         );
     }
 }

@@ -9,16 +9,16 @@ use super::{Fields, Kind};
 use crate::{
     checker::Checker,
     describe::HostLookup,
-    inventory::{Inventory, OnHost},
+    inventory::{HostVars, Inventory},
     model::Danger,
     problem::DocPath,
     text::Text,
 };
 
 /// Describes a kind.
-pub trait Spec: Fields + Erased {
+pub trait Spec: Fields + ErasedSpec {
     /// Returns what it changes, or `None` if it only checks. Without a change, a kind is never run as an action.
-    fn change(&self) -> Option<Change> {
+    fn change(&self) -> Option<ChangeSpec> {
         None
     }
 
@@ -53,13 +53,13 @@ pub trait Spec: Fields + Erased {
 
     /// Returns each text that needs a certain format. Wrong values in the inventory are then found before a session
     /// starts.
-    fn formats(&self) -> Vec<(&Text, Format<'_>)> {
+    fn formats(&self) -> Vec<(&Text, ValueFormat<'_>)> {
         Vec::new()
     }
 
     /// Passes each service, group, variable or step that it names outside of its texts to the function, with the keys
     /// that lead to it.
-    fn references<'a>(&'a self, _: &mut dyn FnMut(&[&str], Reference<'a>)) {}
+    fn visit_references<'a>(&'a self, _: &mut dyn FnMut(&[&str], Reference<'a>)) {}
 
     /// Returns what it does or expects, if the session keeps track of that.
     fn role(&self) -> Option<Role<'_>> {
@@ -67,17 +67,17 @@ pub trait Spec: Fields + Erased {
     }
 
     /// Returns the action that does the same by force, for a service that ignores its stop command.
-    fn forced(&self) -> Option<Kind> {
+    fn forced_variant(&self) -> Option<Kind> {
         None
     }
 
     /// Returns the programs that it needs on a host, by name or absolute path.
-    fn programs(&self, _: &OnHost<'_>) -> Vec<String> {
+    fn programs(&self, _: &HostVars<'_>) -> Vec<String> {
         Vec::new()
     }
 
     /// True if it may install this program.
-    fn may_bring(&self, _program: &str) -> bool {
+    fn may_install_program(&self, _program: &str) -> bool {
         false
     }
 
@@ -93,17 +93,17 @@ pub trait Spec: Fields + Erased {
 
     /// Returns the path whose contents this action knows. It can tell files that the session left there from data that
     /// someone else restored.
-    fn keeps(&self) -> Option<&Text> {
+    fn owned_path(&self) -> Option<&Text> {
         None
     }
 
     /// Returns the registers of which it needs the outputs of all hosts.
-    fn registers(&self) -> Vec<&str> {
+    fn needed_registers(&self) -> Vec<&str> {
         Vec::new()
     }
 
     /// Returns the role of its outputs in the report.
-    fn told(&self) -> Option<Told> {
+    fn report_role(&self) -> Option<ReportRole> {
         None
     }
 
@@ -128,7 +128,7 @@ pub trait Spec: Fields + Erased {
     }
 
     /// Fills in the names that depend only on the attempt.
-    fn settle_names(&mut self, _tag: &str) {}
+    fn assign_attempt_names(&mut self, _tag: &str) {}
 
     /// True if these outputs say that there was nothing to change.
     fn changed_nothing(&self, _outputs: &Value) -> bool {
@@ -136,7 +136,7 @@ pub trait Spec: Fields + Erased {
     }
 
     /// Returns the outputs that are known before it runs.
-    fn foreseen(&self) -> Value {
+    fn predicted_outputs(&self) -> Value {
         Value::Null
     }
 
@@ -147,13 +147,13 @@ pub trait Spec: Fields + Erased {
 }
 
 /// Lets [`Kind`] compare, copy and write a kind without knowing its type. The usual derives implement it.
-pub trait Erased: Any + Debug + Send + Sync {
+pub trait ErasedSpec: Any + Debug + Send + Sync {
     fn equals(&self, other: &dyn Spec) -> bool;
     fn duplicate(&self) -> Arc<dyn Spec>;
     fn to_json(&self) -> serde_json::Result<Value>;
 }
 
-impl<S: Spec + Clone + PartialEq + Serialize + Debug + Send + Sync> Erased for S {
+impl<S: Spec + Clone + PartialEq + Serialize + Debug + Send + Sync> ErasedSpec for S {
     fn equals(&self, other: &dyn Spec) -> bool {
         (other as &dyn Any).downcast_ref() == Some(self)
     }
@@ -178,7 +178,7 @@ pub enum Role<'a> {
     /// Blocks or unblocks the start of a service.
     Blocks {
         service: &'a Text,
-        stays: bool,
+        outlasts_session: bool,
     },
     /// Passes only if a process of the service runs.
     ExpectsRunning(&'a Text),
@@ -208,7 +208,7 @@ pub enum Role<'a> {
 
 /// The role of the outputs of an action or a check in a report.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Told {
+pub enum ReportRole {
     /// They predict what is lost.
     LossPredicted,
     /// They say what was lost.
@@ -216,12 +216,12 @@ pub enum Told {
     /// They say when more is lost (`at_ms`).
     LossAt,
     /// They describe what runs on the cluster.
-    Running,
+    RunningTasks,
 }
 
 /// The format that a value must have.
 #[derive(Debug, Clone, Copy)]
-pub enum Format<'a> {
+pub enum ValueFormat<'a> {
     /// A web address.
     Url,
     /// The web addresses of Mesos masters, with commas.
@@ -247,36 +247,36 @@ pub enum Format<'a> {
 }
 
 /// Describes an action that changes something.
-pub struct Change {
+pub struct ChangeSpec {
     /// The lowest danger of a step with this action.
     pub danger: Danger,
     /// The effect, to complete "an action which …".
-    pub does: &'static str,
+    pub effect: &'static str,
     /// The action that undoes it. It accepts that there is nothing to undo.
     pub inverse: Option<Kind>,
     /// The check that tells whether it happened; `None` if only a person can tell.
-    pub happened: Option<Kind>,
+    pub happened_check: Option<Kind>,
     /// True if Firstlight can continue an interrupted attempt from the program and output that the host kept. This is
     /// only possible for an action that does nothing but run programs and checks. One that writes files or sends
     /// requests in between cannot be continued.
     pub can_reattach: bool,
     /// True if it can leave something behind although it did not happen, such as the original that it saves before an
     /// edit.
-    pub may_leave_a_part: bool,
+    pub may_leave_partial: bool,
     /// True if it can change what later actions on files find.
     pub changes_files: bool,
 }
 
-impl Change {
+impl ChangeSpec {
     /// Describes a change without an inverse and without a check that tells whether it happened.
     pub fn new(does: &'static str) -> Self {
         Self {
             danger: Danger::Changes,
-            does,
+            effect: does,
             inverse: None,
-            happened: None,
+            happened_check: None,
             can_reattach: false,
-            may_leave_a_part: false,
+            may_leave_partial: false,
             changes_files: false,
         }
     }

@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{Change, Field, Fields, Kind, Role, Spec};
+use super::{ChangeSpec, Fields, Kind, KindField, Role, Spec};
 
 /// Undoes changes of this session.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -22,7 +22,7 @@ impl Kind {
 }
 
 impl Fields for Undo {
-    fn fields(&mut self) -> Vec<(&'static str, &mut dyn Field)> {
+    fn fields(&mut self) -> Vec<(&'static str, &mut dyn KindField)> {
         Vec::new()
     }
 }
@@ -32,8 +32,8 @@ impl Spec for Undo {
         Some(Role::Undoes)
     }
 
-    fn change(&self) -> Option<Change> {
-        Some(Change::new("undoes changes"))
+    fn change(&self) -> Option<ChangeSpec> {
+        Some(ChangeSpec::new("undoes changes"))
     }
 
     fn describe(&self) -> String {

@@ -4,15 +4,15 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use super::{Applied, ApplyError};
+use super::{ApplyError, ApplyResult};
 use crate::{
-    AttemptId, BY_WORD, Event, Finding, Outcome, Report, Stamp, Switched,
+    AttemptId, Event, Finding, OPERATOR_SAYS_PREFIX, Outcome, Report, ServiceChange, Stamp,
     state::{Attempt, RowStatus, State, UndoStatus},
 };
 use runbook::model::{HostName, Register, StepId};
 
 impl State {
-    pub(super) fn attempt_started(&mut self, event: &Event, at: Stamp) -> Applied {
+    pub(super) fn attempt_started(&mut self, event: &Event, at: Stamp) -> ApplyResult {
         let Event::AttemptStarted {
             attempt,
             step,
@@ -31,7 +31,7 @@ impl State {
             return Err(ApplyError::Attempt(*attempt));
         }
         let row_host = match undoes {
-            Some(_) => self.single_row(step)?,
+            Some(_) => self.first_row_host(step)?,
             None => host.clone(),
         };
         let row = self.row_mut(step, &row_host)?;
@@ -47,28 +47,28 @@ impl State {
         };
         self.next_attempt += 1;
         if let Some(entry) = undoes {
-            self.undo_mut(*entry)?.begun = true;
+            self.undo_mut(*entry)?.undo_started = true;
         }
         self.attempts.insert(
             *attempt,
             Attempt {
                 step: step.clone(),
-                row: row_host,
+                row_host,
                 host: host.clone(),
                 action: *action,
                 undoes: *undoes,
                 kind: kind.clone(),
                 inverse: inverse.clone(),
                 register: register.clone(),
-                since: at,
+                started_at: at,
                 doubt: None,
-                asked: false,
+                host_was_asked: false,
             },
         );
         Ok(())
     }
 
-    fn single_row(&self, step: &StepId) -> Result<HostName, ApplyError> {
+    fn first_row_host(&self, step: &StepId) -> Result<HostName, ApplyError> {
         let row = self.step(step).and_then(|step| step.rows.first());
         let row = row.ok_or_else(|| ApplyError::step(step, "it has no row"))?;
         Ok(row.host.clone())
@@ -79,7 +79,7 @@ impl State {
         id: AttemptId,
         outcome: &Outcome,
         at: Stamp,
-    ) -> Applied {
+    ) -> ApplyResult {
         if let Outcome::InDoubt { why } = outcome {
             return self.attempt_doubted(id, why, false);
         }
@@ -105,13 +105,13 @@ impl State {
         Ok(())
     }
 
-    fn mark_acted(&mut self, attempt: &Attempt, outputs: &Value) -> Applied {
-        let acted = !attempt.kind.looks() && !attempt.kind.changed_nothing(outputs);
-        self.row_mut(&attempt.step, &attempt.row)?.has_acted |= acted;
+    fn mark_acted(&mut self, attempt: &Attempt, outputs: &Value) -> ApplyResult {
+        let acted = !attempt.kind.is_read_only() && !attempt.kind.changed_nothing(outputs);
+        self.row_mut(&attempt.step, &attempt.row_host)?.has_acted |= acted;
         Ok(())
     }
 
-    fn attempt_done(&mut self, mut attempt: Attempt, report: &Report, at: Stamp) -> Applied {
+    fn attempt_done(&mut self, mut attempt: Attempt, report: &Report, at: Stamp) -> ApplyResult {
         self.mark_acted(&attempt, &report.outputs)?;
         if report.finding != Finding::Holds && attempt.undoes.is_none() {
             let label = if report.finding == Finding::Fails {
@@ -124,23 +124,25 @@ impl State {
         if let Some(register) = &attempt.register {
             self.set_outputs(register, &attempt.host, &report.outputs);
         }
-        let service_change = Switched::by(
+        let service_change = ServiceChange::from_action(
             &attempt.kind,
             &attempt.step,
             &attempt.host,
-            attempt.since,
+            attempt.started_at,
             at,
         );
         let changed_nothing = attempt.kind.changed_nothing(&report.outputs);
-        Arc::make_mut(&mut self.switched).extend(service_change.map(|service_change| Switched {
-            idle: changed_nothing,
-            ..service_change
+        Arc::make_mut(&mut self.service_changes).extend(service_change.map(|service_change| {
+            ServiceChange {
+                changed_nothing,
+                ..service_change
+            }
         }));
         if let Some(entry) = attempt.undoes {
             let seen = report.seen.clone();
             self.undo_mut(entry)?.status = match report.finding {
-                Finding::Holds => UndoStatus::Undone { at, seen },
-                Finding::Fails | Finding::Unknown => UndoStatus::Left { at, seen },
+                Finding::Holds => UndoStatus::Undone { at, message: seen },
+                Finding::Fails | Finding::Unknown => UndoStatus::LeftAsFound { at, message: seen },
             };
         } else if !changed_nothing {
             attempt.inverse = attempt
@@ -149,11 +151,11 @@ impl State {
                 .or(attempt.inverse);
             self.register_undo(&attempt, false);
         }
-        let row = self.row_mut(&attempt.step, &attempt.row)?;
+        let row = self.row_mut(&attempt.step, &attempt.row_host)?;
         row.status = RowStatus::Waiting;
         row.report = Some(report.seen.clone());
         if attempt.undoes.is_none() {
-            row.next = attempt.action + 1;
+            row.next_action = attempt.action + 1;
         }
         Ok(())
     }
@@ -165,13 +167,10 @@ impl State {
         Arc::make_mut(by_host).insert(host.clone(), outputs.clone());
     }
 
-    fn stop_row(&mut self, attempt: &Attempt, why: String, auto_retry: bool) -> Applied {
-        let row = self.row_mut(&attempt.step, &attempt.row)?;
+    fn stop_row(&mut self, attempt: &Attempt, why: String, auto_retry: bool) -> ApplyResult {
+        let row = self.row_mut(&attempt.step, &attempt.row_host)?;
         row.report = Some(why.clone());
-        row.status = RowStatus::Stopped {
-            why,
-            again: auto_retry,
-        };
+        row.status = RowStatus::Stopped { why, auto_retry };
         Ok(())
     }
 
@@ -180,14 +179,14 @@ impl State {
         id: AttemptId,
         why: &str,
         host_was_asked: bool,
-    ) -> Applied {
+    ) -> ApplyResult {
         let attempt = self.attempts.get_mut(&id).ok_or(ApplyError::Attempt(id))?;
         let is_new = attempt.doubt.is_none();
         attempt.doubt = Some(why.to_owned());
-        attempt.asked = host_was_asked;
+        attempt.host_was_asked = host_was_asked;
         let attempt = attempt.clone();
-        let row = self.row_mut(&attempt.step, &attempt.row)?;
-        row.doubts = row.doubts.saturating_add(u8::from(is_new));
+        let row = self.row_mut(&attempt.step, &attempt.row_host)?;
+        row.doubt_count = row.doubt_count.saturating_add(u8::from(is_new));
         row.status = RowStatus::InDoubt {
             attempt: id,
             why: why.to_owned(),
@@ -202,29 +201,30 @@ impl State {
         explanation: &str,
         outputs: &Value,
         at: Stamp,
-    ) -> Applied {
+    ) -> ApplyResult {
         let attempt = self.attempts.remove(&id).ok_or(ApplyError::Attempt(id))?;
         if happened {
-            self.keep_found_out(&attempt, explanation);
+            self.record_recovered_result(&attempt, explanation);
             let outputs = if outputs.is_null() {
-                attempt.kind.foreseen()
+                attempt.kind.predicted_outputs()
             } else {
                 outputs.clone()
             };
             let report =
-                Report::holds(format!("it had happened: {explanation}")).with_outputs(outputs);
+                Report::passes(format!("it had happened: {explanation}")).with_outputs(outputs);
             return self.attempt_done(attempt, &report, at);
         }
         // If nobody could check, it may still have happened.
         let has_in_doubt_check = self
-            .model(&attempt.step)
+            .runbook_step(&attempt.step)
             .is_some_and(|step| step.in_doubt.is_some());
-        let was_checked = attempt.kind.did_it_happen().is_some()
-            || has_in_doubt_check && !explanation.starts_with(BY_WORD);
-        let may_have_happened = !attempt.kind.looks() && attempt.undoes.is_none() && !was_checked;
-        if attempt.kind.may_leave_a_part() || may_have_happened {
+        let was_checked = attempt.kind.happened_check().is_some()
+            || has_in_doubt_check && !explanation.starts_with(OPERATOR_SAYS_PREFIX);
+        let may_have_happened =
+            !attempt.kind.is_read_only() && attempt.undoes.is_none() && !was_checked;
+        if attempt.kind.may_leave_partial() || may_have_happened {
             self.register_undo(&attempt, true);
-            self.row_mut(&attempt.step, &attempt.row)?.has_acted |= may_have_happened;
+            self.row_mut(&attempt.step, &attempt.row_host)?.has_acted |= may_have_happened;
         }
         let auto_retry = self.may_repeat(&attempt);
         self.stop_row(
@@ -234,23 +234,23 @@ impl State {
         )
     }
 
-    pub(super) fn row_by_hand(
+    pub(super) fn row_done_by_hand(
         &mut self,
         step: &StepId,
         host: &HostName,
         reason: &str,
         at: Stamp,
-    ) -> Applied {
+    ) -> ApplyResult {
         let actions = self
-            .model(step)
+            .runbook_step(step)
             .map(|actions| actions.actions.as_slice())
             .unwrap_or_default();
         let action_count = actions.len();
         let service_changes = actions
             .iter()
-            .filter_map(|action| Switched::by(&action.kind, step, host, at, at));
-        let service_changes: Vec<Switched> = service_changes.collect();
-        Arc::make_mut(&mut self.switched).extend(service_changes);
+            .filter_map(|action| ServiceChange::from_action(&action.kind, step, host, at, at));
+        let service_changes: Vec<ServiceChange> = service_changes.collect();
+        Arc::make_mut(&mut self.service_changes).extend(service_changes);
         let row = self.row_mut(step, host)?;
         let in_doubt = match &row.status {
             RowStatus::InDoubt { attempt, .. } => Some(*attempt),
@@ -258,7 +258,7 @@ impl State {
         };
         row.by_hand = Some(reason.to_owned());
         row.has_acted = true;
-        row.next = action_count;
+        row.next_action = action_count;
         row.status = RowStatus::Waiting;
         if let Some(attempt) = in_doubt.and_then(|id| self.attempts.remove(&id)) {
             self.register_undo(&attempt, false);

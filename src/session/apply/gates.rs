@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 
-use super::Applied;
+use super::ApplyResult;
 use crate::{
-    Event, Finding, GateOrder, Stamp,
-    state::{Drift, GateState, Override, RowStatus, Seen, State},
+    Event, Finding, RenderedGate, Stamp,
+    state::{DriftedGate, GateObservation, GateOverride, GateState, RowStatus, State},
 };
 use runbook::{
     kind::Kind,
@@ -17,30 +17,30 @@ impl State {
         &mut self,
         step: &StepId,
         host: &HostName,
-        gates: &[GateOrder],
+        gates: &[RenderedGate],
         undo: &[Kind],
         at: Stamp,
-    ) -> Applied {
+    ) -> ApplyResult {
         for kind in undo {
             self.push_undo(step, host, kind.clone(), false);
         }
         let epoch = self.new_epoch();
         let row = self.row_mut(step, host)?;
         row.epoch = epoch;
-        row.looked_back = None;
+        row.rechecked_at = None;
         row.gates = gates
             .iter()
             .map(|rendered| GateState {
-                order: Arc::new(rendered.clone()),
-                seen: None,
-                overridden: None,
+                rendered: Arc::new(rendered.clone()),
+                observation: None,
+                override_reason: None,
             })
             .collect();
         row.status = RowStatus::Verifying { since: at };
         Ok(())
     }
 
-    pub(super) fn observed(&mut self, event: &Event, at: Stamp) -> Applied {
+    pub(super) fn gate_observed(&mut self, event: &Event, at: Stamp) -> ApplyResult {
         let Event::Observed {
             step,
             host,
@@ -59,21 +59,21 @@ impl State {
             self.set_outputs(&register, host, outputs);
         }
         let gate_state = self.gate_mut(step, host, *gate)?;
-        let since = match &gate_state.seen {
+        let since = match &gate_state.observation {
             Some(previous) if previous.finding == *finding => previous.since,
             _ => at,
         };
-        gate_state.seen = Some(Seen {
+        gate_state.observation = Some(GateObservation {
             finding: *finding,
-            text: seen.clone(),
+            message: seen.clone(),
             details: details.clone(),
             since,
-            last: at,
+            checked_at: at,
         });
         Ok(())
     }
 
-    pub(super) fn overridden(
+    pub(super) fn gate_overridden(
         &mut self,
         step: &StepId,
         host: &HostName,
@@ -81,43 +81,43 @@ impl State {
         reason: &str,
         seen: &str,
         at: Stamp,
-    ) -> Applied {
+    ) -> ApplyResult {
         let gate_state = self.gate_mut(step, host, gate)?;
-        gate_state.overridden = Some(reason.to_owned());
-        let description = gate_state.order.say.clone();
-        self.overrides.push(Override {
+        gate_state.override_reason = Some(reason.to_owned());
+        let description = gate_state.rendered.say.clone();
+        self.overrides.push(GateOverride {
             at,
             step: step.clone(),
             host: host.clone(),
-            gate: description,
-            seen: seen.to_owned(),
+            description,
+            message: seen.to_owned(),
             reason: reason.to_owned(),
         });
         Ok(())
     }
 
-    pub(super) fn looked_back(
+    pub(super) fn gate_rechecked(
         &mut self,
         step: &StepId,
         host: &HostName,
         gate: usize,
         finding: Finding,
         seen: &str,
-    ) -> Applied {
+    ) -> ApplyResult {
         self.rechecking.remove(&(step.clone(), host.clone(), gate));
         self.drift
             .retain(|drift| &drift.step != step || &drift.host != host || drift.gate != gate);
         if finding == Finding::Holds {
             return Ok(());
         }
-        let description = self.gate_mut(step, host, gate)?.order.say.clone();
-        let drift = Drift {
+        let description = self.gate_mut(step, host, gate)?.rendered.say.clone();
+        let drift = DriftedGate {
             step: step.clone(),
             host: host.clone(),
             gate,
-            say: description,
+            description,
             finding,
-            seen: seen.to_owned(),
+            message: seen.to_owned(),
         };
         self.drift.push(drift);
         Ok(())
@@ -129,7 +129,7 @@ impl State {
     }
 
     /// Old findings do not count after a gap: all running checks start again, with their full time.
-    pub(super) fn verify_anew(&mut self, at: Stamp) {
+    pub(super) fn restart_gates(&mut self, at: Stamp) {
         let epoch = self.new_epoch();
         for step in &mut self.steps {
             if !step.rows.iter().any(|row| row.status.is_verifying()) {
@@ -138,9 +138,11 @@ impl State {
             for row in &mut Arc::make_mut(step).rows {
                 if row.status.is_verifying() {
                     row.epoch = epoch;
-                    row.looked_back = None;
+                    row.rechecked_at = None;
                     row.status = RowStatus::Verifying { since: at };
-                    row.gates.iter_mut().for_each(|gate| gate.seen = None);
+                    row.gates
+                        .iter_mut()
+                        .for_each(|gate| gate.observation = None);
                 }
             }
         }

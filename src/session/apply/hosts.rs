@@ -2,18 +2,23 @@
 
 use std::sync::Arc;
 
-use super::{Applied, ApplyError};
+use super::{ApplyError, ApplyResult};
 use crate::{
-    Finding, LeftOut, Stamp,
-    excluded_hosts::REPAIR_IT,
-    state::{Life, Row, RowStatus, State, UndoStatus},
+    Exclusion, Finding, Stamp,
+    excluded_hosts::REPAIR_NOTICE,
+    state::{RowStatus, SessionLifecycle, State, StepRow, UndoStatus},
 };
 use runbook::model::{HostName, StepId, Target};
 
 impl State {
     /// Excludes a host, so that no step waits for it any more. Its running actions are remembered for its return.
-    pub(super) fn host_left_out(&mut self, host: &HostName, reason: &str, at: Stamp) -> Applied {
-        if self.is_left_out(host).is_some() {
+    pub(super) fn host_excluded(
+        &mut self,
+        host: &HostName,
+        reason: &str,
+        at: Stamp,
+    ) -> ApplyResult {
+        if self.exclusion(host).is_some() {
             return Err(ApplyError::Host {
                 host: host.clone(),
                 what: "it is left out a second time",
@@ -26,21 +31,22 @@ impl State {
         for attempt in &in_doubt {
             if attempt.undoes.is_some() {
                 // An undo may run on another host than its step. The step then continues with the next change.
-                self.row_mut(&attempt.step, &attempt.row)?.status = RowStatus::Waiting;
+                self.row_mut(&attempt.step, &attempt.row_host)?.status = RowStatus::Waiting;
             } else {
                 self.register_undo(attempt, true);
-                self.row_mut(&attempt.step, &attempt.row)?.has_acted |= !attempt.kind.looks();
+                self.row_mut(&attempt.step, &attempt.row_host)?.has_acted |=
+                    !attempt.kind.is_read_only();
             }
         }
         self.rechecking.retain(|(_, row, _)| row != host);
         self.drift.retain(|drift| &drift.host != host);
-        self.left_out.push(LeftOut {
+        self.excluded_hosts.push(Exclusion {
             host: host.clone(),
             reason: reason.to_owned(),
             at,
             in_doubt,
-            back: None,
-            seen_to: None,
+            last_check: None,
+            repair_note: None,
         });
         let open_steps: Vec<StepId> = self
             .all_steps()
@@ -49,17 +55,17 @@ impl State {
             .collect();
         open_steps
             .iter()
-            .try_for_each(|step| self.leave_rows_out(step))
+            .try_for_each(|step| self.mark_excluded_rows(step))
     }
 
     /// Marks the rows of excluded hosts in a started step.
-    pub(super) fn leave_rows_out(&mut self, id: &StepId) -> Applied {
-        let Some(Target::Group(group)) = self.model(id).map(|model| &model.on) else {
+    pub(super) fn mark_excluded_rows(&mut self, id: &StepId) -> ApplyResult {
+        let Some(Target::Group(group)) = self.runbook_step(id).map(|model| &model.on) else {
             return Ok(());
         };
         let group_hosts = self.inventory().hosts_of(group);
         let exclusions: Vec<(HostName, String)> = self
-            .left_out
+            .excluded_hosts
             .iter()
             .filter(|excluded| group_hosts.contains(&excluded.host))
             .map(|excluded| (excluded.host.clone(), excluded.reason.clone()))
@@ -70,15 +76,15 @@ impl State {
         let step = self.step_mut(id)?;
         for (host, reason) in exclusions {
             let report = Some(format!("excluded: {reason}"));
-            let status = RowStatus::LeftOut { reason };
+            let status = RowStatus::Excluded { reason };
             match step.rows.iter_mut().find(|row| row.host == host) {
                 // Completed rows stay completed.
                 Some(row) if row.status.is_done() => {}
                 Some(row) => (row.status, row.report) = (status, report),
-                None => step.rows.push(Row {
+                None => step.rows.push(StepRow {
                     status,
                     report,
-                    ..Row::new(host)
+                    ..StepRow::new(host)
                 }),
             }
         }
@@ -87,8 +93,8 @@ impl State {
         Ok(())
     }
 
-    fn left_out_mut(&mut self, host: &HostName) -> Result<&mut LeftOut, ApplyError> {
-        let mut exclusions = self.left_out.iter_mut();
+    fn exclusion_mut(&mut self, host: &HostName) -> Result<&mut Exclusion, ApplyError> {
+        let mut exclusions = self.excluded_hosts.iter_mut();
         exclusions
             .find(|excluded| &excluded.host == host)
             .ok_or_else(|| ApplyError::Host {
@@ -98,28 +104,34 @@ impl State {
     }
 
     /// Includes a host again, from the current step on.
-    pub(super) fn host_taken_in(&mut self, host: &HostName) -> Applied {
-        self.left_out_mut(host)?;
-        self.left_out.retain(|excluded| &excluded.host != host);
+    pub(super) fn host_included(&mut self, host: &HostName) -> ApplyResult {
+        self.exclusion_mut(host)?;
+        self.excluded_hosts
+            .retain(|excluded| &excluded.host != host);
         for step in &mut self.steps {
-            if !step.is_closed() && step.is_without(host) {
+            if !step.is_closed() && step.excludes_host(host) {
                 let rows = &mut Arc::make_mut(step).rows;
                 rows.iter_mut()
                     .filter(|row| &row.host == host)
-                    .for_each(Row::reset);
+                    .for_each(StepRow::reset);
             }
         }
         Ok(())
     }
 
-    pub(super) fn host_back(&mut self, host: &HostName, finding: Finding, seen: &str) -> Applied {
-        self.left_out_mut(host)?.back = Some((finding, seen.to_owned()));
+    pub(super) fn host_returned(
+        &mut self,
+        host: &HostName,
+        finding: Finding,
+        seen: &str,
+    ) -> ApplyResult {
+        self.exclusion_mut(host)?.last_check = Some((finding, seen.to_owned()));
         Ok(())
     }
 
     /// Marks an excluded host as repaired, and its open changes as undone by hand.
-    pub(super) fn host_seen_to(&mut self, host: &HostName, how: &str) -> Applied {
-        self.left_out_mut(host)?.seen_to = Some(how.to_owned());
+    pub(super) fn host_repaired(&mut self, host: &HostName, how: &str) -> ApplyResult {
+        self.exclusion_mut(host)?.repair_note = Some(how.to_owned());
         let open_entries = Arc::make_mut(&mut self.undo)
             .iter_mut()
             .filter(|entry| &entry.host == host && entry.status == UndoStatus::Open);
@@ -129,10 +141,10 @@ impl State {
             }
         });
         // The outcome ends with the note that this repair is missing.
-        let all_repaired = self.open_ends().is_empty();
-        if let Life::Ended { outcome, .. } = &mut self.life
+        let all_repaired = self.follow_ups().is_empty();
+        if let SessionLifecycle::Ended { outcome, .. } = &mut self.lifecycle
             && all_repaired
-            && outcome.ends_with(REPAIR_IT)
+            && outcome.ends_with(REPAIR_NOTICE)
         {
             outcome.truncate(outcome.rfind("; ").unwrap_or(outcome.len()));
         }

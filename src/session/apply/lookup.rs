@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::ApplyError;
-use crate::state::{GateState, Row, RowStatus, State, StepState};
+use crate::state::{GateState, RowStatus, State, StepRow, StepState};
 use runbook::model::{HostName, StepId};
 
 impl State {
@@ -16,7 +16,7 @@ impl State {
         &mut self,
         step: &StepId,
         host: &HostName,
-    ) -> Result<&mut Row, ApplyError> {
+    ) -> Result<&mut StepRow, ApplyError> {
         let missing = ApplyError::Row {
             step: step.clone(),
             host: host.clone(),
@@ -43,19 +43,19 @@ pub(super) fn unknown_step(id: &StepId) -> ApplyError {
     ApplyError::step(id, "it is not in the runbook")
 }
 
-impl Row {
+impl StepRow {
     pub(super) fn new(host: HostName) -> Self {
         Self {
             host,
             status: RowStatus::Waiting,
-            next: 0,
+            next_action: 0,
             report: None,
             gates: Vec::new(),
             epoch: 0,
-            looked_back: None,
+            rechecked_at: None,
             by_hand: None,
             has_acted: false,
-            doubts: 0,
+            doubt_count: 0,
         }
     }
 

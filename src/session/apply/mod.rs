@@ -14,9 +14,9 @@ use std::sync::Arc;
 use thiserror::Error;
 
 use super::{
-    Answer, AttemptId, Event, SEE_TO_IT, Stamp, UndoId,
-    excluded_hosts::REPAIR_IT,
-    state::{Closing, Ending, Life, Note, RowStatus, State, UndoStatus},
+    AttemptId, Event, REPAIR_MARKER, RecordedAnswer, Stamp, UndoId,
+    excluded_hosts::REPAIR_NOTICE,
+    state::{CloseReason, EndReason, OperatorNote, RowStatus, SessionLifecycle, State, UndoStatus},
 };
 use runbook::model::{HostName, InputId, StepId};
 
@@ -69,11 +69,13 @@ impl ApplyError {
     }
 }
 
-type Applied = Result<(), ApplyError>;
+type ApplyResult = Result<(), ApplyError>;
 
 impl State {
     /// Builds the state from a complete record.
-    pub fn fold(events: impl IntoIterator<Item = (Stamp, Event)>) -> Result<Self, ApplyError> {
+    pub fn from_events(
+        events: impl IntoIterator<Item = (Stamp, Event)>,
+    ) -> Result<Self, ApplyError> {
         let mut events = events.into_iter();
         let Some((at, Event::Opened(opened))) = events.next() else {
             return Err(ApplyError::NotOpened);
@@ -86,27 +88,27 @@ impl State {
     }
 
     /// Applies one event.
-    pub fn apply(&mut self, at: Stamp, event: &Event) -> Applied {
-        if self.is_over() && !event.may_follow_the_end() {
+    pub fn apply(&mut self, at: Stamp, event: &Event) -> ApplyResult {
+        if self.is_over() && !event.is_allowed_after_end() {
             return Err(ApplyError::Over);
         }
         self.dispatch(at, event)?;
         if event.is_durable() {
             self.seq += 1;
         }
-        self.at = at;
+        self.last_event_at = at;
         Ok(())
     }
 
     #[expect(clippy::too_many_lines, reason = "a table: one arm for each event")]
-    fn dispatch(&mut self, at: Stamp, event: &Event) -> Applied {
+    fn dispatch(&mut self, at: Stamp, event: &Event) -> ApplyResult {
         match event {
             Event::Opened(_) => return Err(ApplyError::OpenedTwice),
             Event::Acknowledged { item, shown: _ } => {
                 Arc::make_mut(&mut self.acknowledged).insert(item.clone());
             }
-            Event::Answered { input, answer } => self.answered(input, answer.as_ref()),
-            Event::Began => self.life = Life::Walking,
+            Event::Answered { input, answer } => self.apply_answer(input, answer.as_ref()),
+            Event::Began => self.lifecycle = SessionLifecycle::Running,
             Event::Ticked { step, item, on } => {
                 let step = self.step_mut(step)?;
                 if *on {
@@ -117,17 +119,17 @@ impl State {
             }
             Event::StepReady { step } => self.step_ready(step, at)?,
             Event::StepNotNeeded { step, why } => {
-                self.close(step, at, Closing::NotNeeded { why: why.clone() })?;
+                self.close_step(step, at, CloseReason::NotNeeded { why: why.clone() })?;
             }
             Event::Confirmed { step, .. } => {
-                self.found_out_is_read(step);
+                self.clear_recovered_results(step);
                 let step = self.step_mut(step)?;
-                (step.confirmed, step.phrase_is_old) = (true, false);
+                (step.confirmed, step.phrase_predates_resume) = (true, false);
             }
             Event::StepStarted { step, hosts } => self.step_started(step, hosts, at)?,
             Event::AttemptStarted { .. } => self.attempt_started(event, at)?,
             Event::ActionNotNeeded { step, host, action } => {
-                self.row_mut(step, host)?.next = action + 1;
+                self.row_mut(step, host)?.next_action = action + 1;
             }
             Event::AttemptFinished {
                 attempt,
@@ -153,16 +155,16 @@ impl State {
                 gates,
                 undo,
             } => self.row_verifying(step, host, gates, undo, at)?,
-            Event::Observed { .. } => self.observed(event, at)?,
+            Event::Observed { .. } => self.gate_observed(event, at)?,
             Event::Refreshed {
                 step,
                 host,
                 gate,
                 seen,
             } => {
-                if let Some(observation) = self.gate_mut(step, host, *gate)?.seen.as_mut() {
-                    observation.last = at;
-                    observation.text.clone_from(seen);
+                if let Some(observation) = self.gate_mut(step, host, *gate)?.observation.as_mut() {
+                    observation.checked_at = at;
+                    observation.message.clone_from(seen);
                 }
             }
             Event::Overridden {
@@ -172,23 +174,25 @@ impl State {
                 reason,
                 seen,
             } => {
-                self.overridden(step, host, *gate, reason, seen, at)?;
+                self.gate_overridden(step, host, *gate, reason, seen, at)?;
             }
-            Event::RowByHand { step, host, reason } => self.row_by_hand(step, host, reason, at)?,
+            Event::RowByHand { step, host, reason } => {
+                self.row_done_by_hand(step, host, reason, at)?
+            }
             Event::RowStopped { step, host, why } => {
                 self.row_mut(step, host)?.status = RowStatus::Stopped {
                     why: why.clone(),
-                    again: false,
+                    auto_retry: false,
                 };
             }
             Event::RowRestarted { step, host } => {
                 let epoch = self.new_epoch();
                 let row = self.row_mut(step, host)?;
-                row.next = 0;
+                row.next_action = 0;
                 row.epoch = epoch;
                 row.by_hand = None;
                 row.status = RowStatus::Waiting;
-                self.switch_again(step, std::slice::from_ref(host));
+                self.mark_service_changes_for_repeat(step, std::slice::from_ref(host));
                 self.begin_recheck();
             }
             Event::RowDone {
@@ -197,17 +201,20 @@ impl State {
                 evidence: _,
             } => self.row_mut(step, host)?.status = RowStatus::Done { at },
             Event::StepDone { step } => {
-                self.close(step, at, Closing::Done)?;
+                self.close_step(step, at, CloseReason::Done)?;
                 // Findings from before the step ran again are outdated.
-                if self.step(step).is_some_and(|step| step.reopened.is_some()) {
-                    self.verify_anew(at);
+                if self
+                    .step(step)
+                    .is_some_and(|step| step.reopen_reason.is_some())
+                {
+                    self.restart_gates(at);
                 }
             }
             Event::StepSkipped { step, reason } => {
-                self.close(
+                self.close_step(
                     step,
                     at,
-                    Closing::Skipped {
+                    CloseReason::Skipped {
                         reason: reason.clone(),
                     },
                 )?;
@@ -215,7 +222,7 @@ impl State {
             Event::StepReopened { step, why, hosts } => self.step_reopened(step, why, hosts)?,
             Event::WentBack { step, reason: _ } => self.went_back(step)?,
             Event::LooksBack { step, host } => {
-                self.row_mut(step, host)?.looked_back = Some(at);
+                self.row_mut(step, host)?.rechecked_at = Some(at);
                 self.begin_recheck();
             }
             Event::LookedBack {
@@ -225,11 +232,11 @@ impl State {
                 finding,
                 seen,
             } => {
-                self.looked_back(step, host, *gate, *finding, seen)?;
+                self.gate_rechecked(step, host, *gate, *finding, seen)?;
             }
             Event::Noted { text } => {
-                let step = self.current().map(|step| step.id.clone());
-                self.notes.push(Note {
+                let step = self.current_step().map(|step| step.id.clone());
+                self.notes.push(OperatorNote {
                     at,
                     step,
                     text: text.clone(),
@@ -244,53 +251,54 @@ impl State {
                 };
             }
             Event::Abandoned { reason } => {
-                self.life = Life::Ending {
-                    why: Ending::Abandoned {
+                self.lifecycle = SessionLifecycle::Ending {
+                    why: EndReason::Abandoned {
                         reason: reason.clone(),
                     },
                 };
             }
             Event::EndedEarly { step: _, outcome } => {
-                self.life = Life::Ending {
-                    why: Ending::Early {
+                self.lifecycle = SessionLifecycle::Ending {
+                    why: EndReason::Early {
                         outcome: outcome.clone(),
                     },
                 };
             }
             Event::Ended { outcome } => {
-                let outcome = outcome.replace(SEE_TO_IT, REPAIR_IT);
-                self.life = Life::Ended {
+                let outcome = outcome.replace(REPAIR_MARKER, REPAIR_NOTICE);
+                self.lifecycle = SessionLifecycle::Ended {
                     outcome,
-                    why: self.ending().cloned(),
+                    why: self.end_reason().cloned(),
                     at,
                 };
             }
-            Event::HostLeftOut { host, reason } => self.host_left_out(host, reason, at)?,
-            Event::HostTakenIn { host, reason: _ } => self.host_taken_in(host)?,
+            Event::HostLeftOut { host, reason } => self.host_excluded(host, reason, at)?,
+            Event::HostTakenIn { host, reason: _ } => self.host_included(host)?,
             Event::HostBack {
                 host,
                 finding,
                 seen,
-            } => self.host_back(host, *finding, seen)?,
-            Event::HostSeenTo { host, how } => self.host_seen_to(host, how)?,
-            Event::Held => self.held = true,
-            Event::Released => self.held = false,
+            } => self.host_returned(host, *finding, seen)?,
+            Event::HostSeenTo { host, how } => self.host_repaired(host, how)?,
+            Event::Held => self.is_paused = true,
+            Event::Released => self.is_paused = false,
             Event::Left { why: _ } => {}
             Event::Resumed {
                 operator, machine, ..
             } => {
                 self.driver = format!("{operator} on {machine}");
-                self.held = false;
-                self.resumed = Some(at);
+                self.is_paused = false;
+                self.resumed_at = Some(at);
                 self.attempts
                     .values_mut()
-                    .for_each(|attempt| attempt.asked = false);
-                Arc::make_mut(&mut self.answers).retain(|_, answer| *answer != Answer::Secret);
+                    .for_each(|attempt| attempt.host_was_asked = false);
+                Arc::make_mut(&mut self.answers)
+                    .retain(|_, answer| *answer != RecordedAnswer::Secret);
                 self.drift.clear();
                 self.begin_recheck();
-                self.verify_anew(at);
-                self.forget_phrases();
-                self.forget_doubts();
+                self.restart_gates(at);
+                self.expire_phrases();
+                self.reset_doubt_counts();
             }
             Event::InventoryTaken {
                 name, inventory, ..
@@ -298,14 +306,14 @@ impl State {
                 let opened = &mut Arc::make_mut(&mut self.session).opened;
                 (opened.inventory_name, opened.inventory) = (name.clone(), (**inventory).clone());
             }
-            Event::ClockJumped { by_ms: _ } => self.verify_anew(at),
+            Event::ClockJumped { by_ms: _ } => self.restart_gates(at),
         }
         Ok(())
     }
 
-    fn answered(&mut self, input: &InputId, answer: Option<&Answer>) {
-        let entered_secrets = Arc::make_mut(&mut self.told_secrets);
-        if answer == Some(&Answer::Secret) {
+    fn apply_answer(&mut self, input: &InputId, answer: Option<&RecordedAnswer>) {
+        let entered_secrets = Arc::make_mut(&mut self.entered_secrets);
+        if answer == Some(&RecordedAnswer::Secret) {
             entered_secrets.insert(input.clone())
         } else {
             entered_secrets.remove(input)
@@ -321,7 +329,7 @@ impl State {
             .and_then(|(step, _)| step)
             .map(|step| step.id.clone());
         if let Some(step) = step.and_then(|id| self.step_mut(&id).ok()) {
-            step.asked_seq = seq;
+            step.prompt_seq = seq;
         }
     }
 }

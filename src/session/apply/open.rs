@@ -7,29 +7,29 @@ use std::{
 
 use super::ApplyError;
 use crate::{
-    Opened, Stamp,
-    state::{Life, Session, State, StepState},
+    SessionStart, Stamp,
+    state::{SessionDefinition, SessionLifecycle, State, StepState},
     undo,
 };
 
 /// Practice clusters run checks more often, but not more often than this.
-const LOOK_EVERY_MS_MIN: u64 = 250;
+const CHECK_INTERVAL_MS_MIN: u64 = 250;
 
 /// The last session of this process. Reports build their state from the first event, and parsing the runbook again
 /// would be slow.
-static LAST: Mutex<Option<Arc<Session>>> = Mutex::new(None);
+static LAST_SESSION: Mutex<Option<Arc<SessionDefinition>>> = Mutex::new(None);
 
 impl State {
     /// The state after the first event.
-    pub fn open(opened: Opened, at: Stamp) -> Result<Self, ApplyError> {
-        let last = || LAST.lock().unwrap_or_else(PoisonError::into_inner);
+    pub fn open(opened: SessionStart, at: Stamp) -> Result<Self, ApplyError> {
+        let last = || LAST_SESSION.lock().unwrap_or_else(PoisonError::into_inner);
         let cached = last()
             .clone()
-            .filter(|last| last.at == at && last.opened == opened);
+            .filter(|last| last.opened_at == at && last.opened == opened);
         let session = match cached {
             Some(session) => session,
             None => {
-                let created = Arc::new(Session::begin(opened, at)?);
+                let created = Arc::new(SessionDefinition::new(opened, at)?);
                 *last() = Some(created.clone());
                 created
             }
@@ -43,10 +43,10 @@ impl State {
             driver: format!("{} on {}", session.opened.operator, session.opened.machine),
             steps,
             session,
-            life: Life::Opening,
+            lifecycle: SessionLifecycle::Opening,
             acknowledged: Arc::default(),
             answers: Arc::default(),
-            told_secrets: Arc::default(),
+            entered_secrets: Arc::default(),
             outputs: Arc::default(),
             attempts: BTreeMap::new(),
             undo: Arc::default(),
@@ -54,26 +54,26 @@ impl State {
             overrides: Vec::new(),
             drift: Vec::new(),
             rechecking: BTreeSet::new(),
-            switched: Arc::default(),
-            left_out: Vec::new(),
-            found_out: Vec::new(),
-            held: false,
-            resumed: None,
+            service_changes: Arc::default(),
+            excluded_hosts: Vec::new(),
+            recovered_results: Vec::new(),
+            is_paused: false,
+            resumed_at: None,
             // Numbers are those of the journal.
             seq: 1,
-            at,
+            last_event_at: at,
             next_attempt: 1,
             next_epoch: 1,
         })
     }
 }
 
-impl Session {
-    fn begin(opened: Opened, at: Stamp) -> Result<Self, ApplyError> {
+impl SessionDefinition {
+    fn new(opened: SessionStart, at: Stamp) -> Result<Self, ApplyError> {
         let runbook = runbook::load_runbook(&opened.runbook_name, opened.runbook.as_bytes())
             .map_err(|problems| ApplyError::Runbook(problems.to_string()))?;
         let mut runbook = undo::with_undo_phase(runbook);
-        let pace = u64::from(opened.inventory.pace());
+        let pace = u64::from(opened.inventory.speedup());
         for gate in runbook
             .phases
             .iter_mut()
@@ -83,7 +83,7 @@ impl Session {
             gate.stable_for_ms /= pace;
             gate.every_ms = gate
                 .every_ms
-                .min(LOOK_EVERY_MS_MIN.max(gate.every_ms / pace));
+                .min(CHECK_INTERVAL_MS_MIN.max(gate.every_ms / pace));
         }
         let mut phase_positions = Vec::new();
         let mut index = HashMap::default();
@@ -95,10 +95,10 @@ impl Session {
         }
         Ok(Self {
             opened,
-            at,
+            opened_at: at,
             runbook: Arc::new(runbook),
-            index,
-            places: phase_positions,
+            step_positions: index,
+            phase_positions,
         })
     }
 }

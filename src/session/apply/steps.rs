@@ -2,44 +2,49 @@
 
 use std::sync::Arc;
 
-use super::{Applied, ApplyError, lookup::unknown_step};
+use super::{ApplyError, ApplyResult, lookup::unknown_step};
 use crate::{
     Stamp,
-    state::{Closing, Row, State, StepState, StepStatus},
+    state::{CloseReason, State, StepRow, StepState, StepStatus},
 };
 use runbook::model::{Confirm, Danger, HostName, Register, Step, StepId, Target};
 
 impl State {
-    pub(super) fn step_ready(&mut self, id: &StepId, at: Stamp) -> Applied {
+    pub(super) fn step_ready(&mut self, id: &StepId, at: Stamp) -> ApplyResult {
         let seq = self.seq + 1;
         let step = self.step_mut(id)?;
         if step.status != StepStatus::Locked {
             return Err(ApplyError::step(id, "its turn comes a second time"));
         }
         step.status = StepStatus::Ready;
-        step.ready = Some(at);
-        step.asked_seq = seq;
+        step.ready_at = Some(at);
+        step.prompt_seq = seq;
         Ok(())
     }
 
-    pub(super) fn step_started(&mut self, id: &StepId, hosts: &[HostName], at: Stamp) -> Applied {
+    pub(super) fn step_started(
+        &mut self,
+        id: &StepId,
+        hosts: &[HostName],
+        at: Stamp,
+    ) -> ApplyResult {
         let step = self.step_mut(id)?;
         if step.status != StepStatus::Ready {
             return Err(ApplyError::step(id, "it is started without being ready"));
         }
         step.status = StepStatus::Active;
-        step.started = Some(at);
+        step.started_at = Some(at);
         // If only some hosts have to run it again, the others keep their state.
         for host in hosts {
             match step.rows.iter_mut().find(|row| &row.host == host) {
-                Some(row) => *row = Row::new(host.clone()),
-                None => step.rows.push(Row::new(host.clone())),
+                Some(row) => *row = StepRow::new(host.clone()),
+                None => step.rows.push(StepRow::new(host.clone())),
             }
         }
-        self.leave_rows_out(id)?;
+        self.mark_excluded_rows(id)?;
         // Findings on the old host no longer count.
         let model = self
-            .model(id)
+            .runbook_step(id)
             .filter(|model| matches!(model.on, Target::Host(_)));
         let registers: Vec<Register> = model
             .into_iter()
@@ -54,7 +59,12 @@ impl State {
         Ok(())
     }
 
-    pub(super) fn step_reopened(&mut self, id: &StepId, why: &str, hosts: &[HostName]) -> Applied {
+    pub(super) fn step_reopened(
+        &mut self,
+        id: &StepId,
+        why: &str,
+        hosts: &[HostName],
+    ) -> ApplyResult {
         let reopened = self.position(id).ok_or_else(|| unknown_step(id))?;
         let seq = self.seq + 1;
         for (position, step) in self.steps.iter_mut().enumerate() {
@@ -67,26 +77,26 @@ impl State {
                         .rows
                         .iter_mut()
                         .filter(|row| only_hosts.contains(&row.host))
-                        .for_each(Row::reset),
+                        .for_each(StepRow::reset),
                 }
-                step.closed = None;
-                (step.confirmed, step.phrase_is_old) = (false, false);
-                step.reopened = Some(why.to_owned());
-                step.asked_seq = seq;
+                step.closed_at = None;
+                (step.confirmed, step.phrase_predates_resume) = (false, false);
+                step.reopen_reason = Some(why.to_owned());
+                step.prompt_seq = seq;
             } else if position > reopened && matches!(step.status, StepStatus::Ready) {
                 Arc::make_mut(step).status = StepStatus::Locked;
             }
         }
         self.drift.retain(|drift| &drift.step != id);
         self.rechecking.retain(|(step, _, _)| step != id);
-        self.switch_again(id, hosts);
-        self.settle_again(id, hosts);
+        self.mark_service_changes_for_repeat(id, hosts);
+        self.reset_settling_rows(id, hosts);
         Ok(())
     }
 
     /// Resets the finished rows of active steps that settle a reopened step, so that they run again after it. A point
     /// of no return never runs twice.
-    fn settle_again(&mut self, id: &StepId, hosts: &[HostName]) {
+    fn reset_settling_rows(&mut self, id: &StepId, hosts: &[HostName]) {
         let runbook = self.session.runbook.clone();
         for (model, step) in runbook.all_steps().zip(&mut self.steps) {
             if step.status != StepStatus::Active
@@ -105,7 +115,7 @@ impl State {
     }
 
     /// Forgets the answers and findings of later steps. They stay in the record, but may not fit the new answers.
-    pub(super) fn went_back(&mut self, id: &StepId) -> Applied {
+    pub(super) fn went_back(&mut self, id: &StepId) -> ApplyResult {
         let position = self.position(id).ok_or_else(|| unknown_step(id))?;
         let runbook = self.session.runbook.clone();
         // An earlier step may have an output of the same name, which counts again.
@@ -119,7 +129,7 @@ impl State {
                 .iter()
                 .for_each(|input| drop(Arc::make_mut(&mut self.answers).remove(&input.id)));
             // A step that was not started has no outputs.
-            if state.started.is_some() {
+            if state.started_at.is_some() {
                 let registers = step
                     .registers()
                     .filter(|register| !earlier_registers.contains(register));
@@ -133,40 +143,45 @@ impl State {
         Ok(())
     }
 
-    pub(super) fn close(&mut self, id: &StepId, at: Stamp, reason: Closing) -> Applied {
+    pub(super) fn close_step(
+        &mut self,
+        id: &StepId,
+        at: Stamp,
+        reason: CloseReason,
+    ) -> ApplyResult {
         let step = self.step_mut(id)?;
         if step.is_closed() {
             return Err(ApplyError::step(id, "it is closed a second time"));
         }
         step.status = StepStatus::Closed(reason);
-        step.closed = Some(at);
+        step.closed_at = Some(at);
         Ok(())
     }
 
     /// After a resume, another person may drive the session, so phrases are typed again.
-    pub(super) fn forget_phrases(&mut self) {
+    pub(super) fn expire_phrases(&mut self) {
         let runbook = self.session.runbook.clone();
         for (model, step) in runbook.all_steps().zip(&mut self.steps) {
             if step.status == StepStatus::Active
                 && step.confirmed
                 && matches!(model.confirm, Confirm::Phrase(_))
             {
-                Arc::make_mut(step).phrase_is_old = true;
+                Arc::make_mut(step).phrase_predates_resume = true;
             }
         }
     }
 
     /// Unknown results after a crash say nothing about how long an action takes.
-    pub(super) fn forget_doubts(&mut self) {
+    pub(super) fn reset_doubt_counts(&mut self) {
         for step in self
             .steps
             .iter_mut()
-            .filter(|step| step.rows.iter().any(|row| row.doubts > 0))
+            .filter(|step| step.rows.iter().any(|row| row.doubt_count > 0))
         {
             Arc::make_mut(step)
                 .rows
                 .iter_mut()
-                .for_each(|row| row.doubts = 0);
+                .for_each(|row| row.doubt_count = 0);
         }
     }
 }

@@ -1,60 +1,66 @@
 //! Starts the actions of a step on a host, and those that undo changes.
 
-use super::{Decided, Draft, Refusal, cannot_render, not_yet, operator::BY_HAND_ONLY};
+use super::{
+    DecideResult, DecisionDraft, Refusal, cannot_render, not_yet, operator::NOT_CONFIRMED,
+};
 use crate::{
-    ActionRequest, AttemptId, Context, EarlierOutputs, Effect, Event, Outcome, RowStatus,
-    UndoEntry, UndoId, questions::is_lost,
+    ActionRequest, AttemptId, EarlierOutputs, Effect, Event, Outcome, RenderContext, RowStatus,
+    UndoEntry, UndoId, questions::lost_secret_message,
 };
 use runbook::{
     kind::Kind,
     model::{Action, Danger, HostName, Register, Step, StepId},
 };
 
-impl Draft<'_> {
+impl DecisionDraft<'_> {
     /// Starts the next action of a host, or its checks.
-    pub(super) fn next_action(&mut self, id: &StepId, host: &HostName) -> Decided {
-        if self.state.held {
+    pub(super) fn start_next_action(&mut self, id: &StepId, host: &HostName) -> DecideResult {
+        if self.state.is_paused {
             return Ok(());
         }
-        let model = self.model(id)?;
-        let lost_secret = self.state.lost_secrets(model).next().map(is_lost);
+        let model = self.runbook_step(id)?;
+        let lost_secret = self
+            .state
+            .lost_secrets(model)
+            .next()
+            .map(lost_secret_message);
         if let Some(why) = lost_secret {
             return self.stop_row(id, host, why);
         }
-        let next = self.state.row(id, host).map_or(0, |row| row.next);
+        let next = self.state.row(id, host).map_or(0, |row| row.next_action);
         let Some(action) = model.actions.get(next) else {
             return self.begin_gates(id, model, host);
         };
         if let Some(when) = &action.when {
-            let applies = Context::new(&self.state, host)
-                .applies(when)
+            let applies = RenderContext::new(&self.state, host)
+                .evaluate(when)
                 .map_err(cannot_render("whether an action is needed"))?;
             if !applies {
                 return self.skip_action(id, host, next);
             }
         }
         let step = self.step(id)?;
-        if step.is_only_claimed(model) && !action.kind.looks() {
-            return self.stop_row(id, host, BY_HAND_ONLY);
+        if step.is_unconfirmed(model) && !action.kind.is_read_only() {
+            return self.stop_row(id, host, NOT_CONFIRMED);
         }
         // The step continues when that service is stopped.
-        if !action.kind.looks() && self.state.waits_for_returned_host(id) {
+        if !action.kind.is_read_only() && self.state.waits_for_returned_host(id) {
             return Ok(());
         }
-        if action.kind.undoes() {
-            let newest = self.state.still_changed().next().cloned();
+        if action.kind.is_undo() {
+            let newest = self.state.open_changes().next().cloned();
             return match newest {
-                Some(entry) => self.undo_entry(model, next, entry),
+                Some(entry) => self.start_undo(model, next, entry),
                 None => self.skip_action(id, host, next),
             };
         }
-        self.attempt(model, host, next, action)
+        self.start_attempt(model, host, next, action)
     }
 
     /// Runs all actions of a host again, or its checks if there are none.
-    pub(super) fn start_over(&mut self, id: &StepId, host: &HostName) -> Decided {
-        let model = self.model(id)?;
-        if model.action_kinds().next().is_some_and(Kind::undoes) {
+    pub(super) fn restart_row(&mut self, id: &StepId, host: &HostName) -> DecideResult {
+        let model = self.runbook_step(id)?;
+        if model.action_kinds().next().is_some_and(Kind::is_undo) {
             return not_yet(
                 "an undone change is not undone twice; Firstlight still runs the checks",
             );
@@ -67,7 +73,7 @@ impl Draft<'_> {
         self.restart_rows(id, vec![host.clone()])
     }
 
-    fn skip_action(&mut self, id: &StepId, host: &HostName, action: usize) -> Decided {
+    fn skip_action(&mut self, id: &StepId, host: &HostName, action: usize) -> DecideResult {
         self.emit(Event::ActionNotNeeded {
             step: id.clone(),
             host: host.clone(),
@@ -76,18 +82,18 @@ impl Draft<'_> {
     }
 
     /// Starts an action of a step on a host.
-    pub(crate) fn attempt(
+    pub(crate) fn start_attempt(
         &mut self,
         model: &Step,
         host: &HostName,
         action_index: usize,
         action: &Action,
-    ) -> Decided {
-        let request = match self.render_order(model, host, &action.kind) {
+    ) -> DecideResult {
+        let request = match self.guarded_request(model, host, &action.kind) {
             Ok(request) => request,
             Err(refusal) => {
                 return self.refuse_attempt(
-                    self.order(model, host, action.kind.clone()),
+                    self.new_request(model, host, action.kind.clone()),
                     action_index,
                     &refusal,
                 );
@@ -100,47 +106,47 @@ impl Draft<'_> {
             request.kind.inverse(),
             action.register.clone(),
         )?;
-        self.effect(Effect::Attempt(request));
+        self.push_effect(Effect::Attempt(request));
         Ok(())
     }
 
     /// Creates the next attempt, without safety checks.
-    fn order(&self, model: &Step, host: &HostName, kind: Kind) -> ActionRequest {
+    fn new_request(&self, model: &Step, host: &HostName, kind: Kind) -> ActionRequest {
         ActionRequest {
             attempt: AttemptId(self.state.next_attempt),
             step: model.id.clone(),
             host: host.clone(),
             kind,
             guards: Vec::new(),
-            known: EarlierOutputs::new(),
+            earlier_outputs: EarlierOutputs::new(),
             timeout_ms: model.timeout_ms,
         }
     }
 
     /// Creates the next attempt with its values filled in, its safety checks, and the outputs that they need.
-    fn render_order(
+    fn guarded_request(
         &self,
         model: &Step,
         host: &HostName,
         kind: &Kind,
     ) -> Result<ActionRequest, Refusal> {
         let step = &model.id;
-        let mut request = self.order(model, host, self.rendered(step, host, kind)?);
+        let mut request = self.new_request(model, host, self.render_kind(step, host, kind)?);
         let session = &self.state.session.opened.session;
         request
             .kind
-            .settle_names(&format!("{session}-{}", request.attempt));
-        if !request.kind.looks() {
+            .assign_attempt_names(&format!("{session}-{}", request.attempt));
+        if !request.kind.is_read_only() {
             request.guards.extend(self.programs_guard(step, host));
             for guard in &model.guard {
-                if self.state.guard_counts(model, host, guard, &request.kind) {
-                    request.guards.push(self.rendered(step, host, guard)?);
+                if self.state.guard_applies(model, host, guard, &request.kind) {
+                    request.guards.push(self.render_kind(step, host, guard)?);
                 }
             }
         }
-        request.known = self.known_on(host, &request.kind);
+        request.earlier_outputs = self.earlier_outputs_on(host, &request.kind);
         for guard in &request.guards {
-            request.known.extend(self.known_for(guard));
+            request.earlier_outputs.extend(self.earlier_outputs(guard));
         }
         Ok(request)
     }
@@ -151,10 +157,10 @@ impl Draft<'_> {
         mut request: ActionRequest,
         action_index: usize,
         refusal: &Refusal,
-    ) -> Decided {
+    ) -> DecideResult {
         request.timeout_ms = 0;
         self.record_start(&request, action_index, None, None, None)?;
-        self.finished(
+        self.attempt_finished(
             request.attempt,
             &Outcome::Refused {
                 why: refusal.to_string(),
@@ -163,24 +169,24 @@ impl Draft<'_> {
     }
 
     /// Undoes one change. The safety checks of the step run before it, on the host of the change.
-    pub(crate) fn undo_entry(
+    pub(crate) fn start_undo(
         &mut self,
         model: &Step,
         action_index: usize,
         entry: UndoEntry,
-    ) -> Decided {
-        let mut request = self.order(model, &entry.host, entry.kind);
+    ) -> DecideResult {
+        let mut request = self.new_request(model, &entry.host, entry.kind);
         for guard in &model.guard {
             request
                 .guards
-                .push(self.rendered(&model.id, &entry.host, guard)?);
+                .push(self.render_kind(&model.id, &entry.host, guard)?);
         }
         self.record_start(&request, action_index, Some(entry.id), None, None)?;
-        request.known = self.known_on(&request.host, &request.kind);
+        request.earlier_outputs = self.earlier_outputs_on(&request.host, &request.kind);
         for guard in &request.guards {
-            request.known.extend(self.known_for(guard));
+            request.earlier_outputs.extend(self.earlier_outputs(guard));
         }
-        self.effect(Effect::Attempt(request));
+        self.push_effect(Effect::Attempt(request));
         Ok(())
     }
 
@@ -191,7 +197,7 @@ impl Draft<'_> {
         undoes: Option<UndoId>,
         inverse: Option<Kind>,
         register: Option<Register>,
-    ) -> Decided {
+    ) -> DecideResult {
         self.emit(Event::AttemptStarted {
             attempt: request.attempt,
             step: request.step.clone(),
@@ -207,7 +213,7 @@ impl Draft<'_> {
     }
 
     /// Renders the runbook's own actions that undo a step on a host.
-    pub(super) fn own_undo(
+    pub(super) fn render_undo_actions(
         &self,
         id: &StepId,
         model: &Step,
@@ -219,24 +225,24 @@ impl Draft<'_> {
         if !acted && model.has_changes() {
             return Ok(undo);
         }
-        let context = Context::new(&self.state, host);
+        let context = RenderContext::new(&self.state, host);
         for action in model.undo.actions() {
             let applies = action
                 .when
                 .as_ref()
-                .map_or(Ok(true), |when| context.applies(when));
+                .map_or(Ok(true), |when| context.evaluate(when));
             if applies.map_err(cannot_render("whether it can be undone"))? {
-                undo.push(self.rendered(id, host, &action.kind)?);
+                undo.push(self.render_kind(id, host, &action.kind)?);
             }
         }
         Ok(undo)
     }
 
     /// Adds the undo of steps that failed halfway to the list of changes.
-    pub(super) fn register_half_done(&mut self) -> Decided {
+    pub(super) fn register_half_done_undo(&mut self) -> DecideResult {
         let half_done = self
             .state
-            .half_done()
+            .half_done_rows()
             .filter_map(|(model, row)| match &row.status {
                 RowStatus::Stopped { why, .. } => {
                     Some((model.id.clone(), row.host.clone(), why.clone()))
@@ -244,7 +250,7 @@ impl Draft<'_> {
                 _ => None,
             });
         for (step, host, why) in half_done.collect::<Vec<_>>() {
-            let undo = self.own_undo(&step, self.model(&step)?, &host)?;
+            let undo = self.render_undo_actions(&step, self.runbook_step(&step)?, &host)?;
             self.emit(Event::RowVerifying {
                 step: step.clone(),
                 host: host.clone(),
@@ -257,13 +263,13 @@ impl Draft<'_> {
     }
 
     /// Renders an action or a check for a host. A missing value is a refusal that names the step.
-    pub(super) fn rendered(
+    pub(super) fn render_kind(
         &self,
         step: &StepId,
         host: &HostName,
         kind: &Kind,
     ) -> Result<Kind, Refusal> {
-        let rendered = Context::new(&self.state, host).kind(kind);
+        let rendered = RenderContext::new(&self.state, host).render_kind(kind);
         rendered.map_err(cannot_render(format!("{} in step {step}", kind.name())))
     }
 }

@@ -2,23 +2,29 @@
 
 use serde_json::Value;
 
-use super::{Decided, Draft, Refusal, cannot_render};
+use super::{DecideResult, DecisionDraft, Refusal, cannot_render};
 use crate::{
-    Context, Effect, Event, Evidence, Finding, GateOrder, Purpose, Report, RowStatus, gate_view,
+    CheckPurpose, Effect, Event, Finding, GateEvidence, RenderContext, RenderedGate, Report,
+    RowStatus, gate_view,
 };
 use runbook::model::{Gate, HostName, Step, StepId};
 
 /// The longest description of a check without a text in the runbook.
-const SAY_MAX: usize = 120;
+const DESCRIPTION_CHARS_MAX: usize = 120;
 
-impl Draft<'_> {
-    pub(super) fn begin_gates(&mut self, id: &StepId, model: &Step, host: &HostName) -> Decided {
+impl DecisionDraft<'_> {
+    pub(super) fn begin_gates(
+        &mut self,
+        id: &StepId,
+        model: &Step,
+        host: &HostName,
+    ) -> DecideResult {
         let gates = model
             .gates
             .iter()
-            .map(|gate| self.gate_order(id, host, gate));
+            .map(|gate| self.render_gate(id, host, gate));
         let gates = gates.collect::<Result<_, _>>()?;
-        let undo = self.own_undo(id, model, host)?;
+        let undo = self.render_undo_actions(id, model, host)?;
         self.emit(Event::RowVerifying {
             step: id.clone(),
             host: host.clone(),
@@ -31,16 +37,21 @@ impl Draft<'_> {
         Ok(())
     }
 
-    fn gate_order(&self, id: &StepId, host: &HostName, gate: &Gate) -> Result<GateOrder, Refusal> {
-        let context = Context::new(&self.state, host);
+    fn render_gate(
+        &self,
+        id: &StepId,
+        host: &HostName,
+        gate: &Gate,
+    ) -> Result<RenderedGate, Refusal> {
+        let context = RenderContext::new(&self.state, host);
         let mut not_needed = None;
         if let Some(when) = &gate.when {
-            match context.applies(when) {
+            match context.evaluate(when) {
                 Ok(true) => {}
-                Err(error) if error.never() => {
+                Err(error) if error.is_never_known() => {
                     return Err(cannot_render("whether a check is needed")(error));
                 }
-                Ok(false) | Err(_) => not_needed = Some(context.why_not(when)),
+                Ok(false) | Err(_) => not_needed = Some(context.why_false(when)),
             }
         }
         let by_hand = self
@@ -49,7 +60,7 @@ impl Draft<'_> {
             .is_some_and(|row| row.by_hand.is_some());
         let mut kind = gate.kind.clone();
         if not_needed.is_none() {
-            match self.rendered(id, host, &kind) {
+            match self.render_kind(id, host, &kind) {
                 Ok(rendered) => kind = rendered,
                 // The step was done by hand, so the output of its action will never be known.
                 Err(Refusal::Render { why, .. }) if by_hand => {
@@ -61,10 +72,14 @@ impl Draft<'_> {
             }
         }
         let description = match &gate.say {
-            Some(description) => context.show(description),
-            None => kind.describe().chars().take(SAY_MAX).collect(),
+            Some(description) => context.display(description),
+            None => kind
+                .describe()
+                .chars()
+                .take(DESCRIPTION_CHARS_MAX)
+                .collect(),
         };
-        Ok(GateOrder {
+        Ok(RenderedGate {
             kind,
             say: description,
             not_needed,
@@ -76,27 +91,28 @@ impl Draft<'_> {
         let Some((row, gate_state)) = self.state.gate(id, host, gate) else {
             return;
         };
-        if !gate_state.counts() || !row.status.is_verifying() {
+        if !gate_state.is_required() || !row.status.is_verifying() {
             return;
         }
-        let purpose = Purpose::Gate {
+        let purpose = CheckPurpose::Gate {
             step: id.clone(),
             host: host.clone(),
             gate,
             epoch: row.epoch,
         };
-        let mut check = self.check(purpose, host, gate_state.order.kind.clone(), after_ms);
+        let mut check =
+            self.check_request(purpose, host, gate_state.rendered.kind.clone(), after_ms);
         // Some checks take long, such as the digest of a large file, so the runbook can allow more time.
-        if let Some(gate) = self.state.gate_model(id, gate) {
+        if let Some(gate) = self.state.runbook_gate(id, gate) {
             check.timeout_ms = check.timeout_ms.max(gate.within_ms);
         }
-        self.effect(Effect::Check(check));
+        self.push_effect(Effect::Check(check));
     }
 
     /// Completes a row if all its gates have passed. A step that only reports the state of the cluster is also complete
     /// if a check has failed for its full time, or if waiting is pointless.
-    pub(super) fn finish_row_if_open(&mut self, id: &StepId, host: &HostName) -> Decided {
-        let (phase, model) = self.step_model(id)?;
+    pub(super) fn complete_row_if_passed(&mut self, id: &StepId, host: &HostName) -> DecideResult {
+        let (phase, model) = self.phase_and_step(id)?;
         let Some(step) = self.state.step(id) else {
             return Ok(());
         };
@@ -113,25 +129,28 @@ impl Draft<'_> {
         let was_rechecked = is_waiting_useless
             || phase.serves
                 && self.state.rechecking.is_empty()
-                && self.state.drifted().is_none()
-                && (row.looked_back.is_some() || !self.state.relies_on_any_gate());
+                && self.state.first_invalidated_step().is_none()
+                && (row.rechecked_at.is_some() || !self.state.relies_on_any_gate());
         let mut evidence = Vec::new();
         for (gate, gate_state) in model.gates.iter().zip(&row.gates) {
             let view = gate_view(gate, gate_state, since, self.now);
             // A passed check may have to stay stable for some time.
             let fails = gate_state
-                .seen
+                .observation
                 .as_ref()
                 .is_some_and(|seen| seen.finding != Finding::Holds);
             let is_final_result = phase.serves
-                && gate_state.seen.is_some()
+                && gate_state.observation.is_some()
                 && (view.overdue || is_waiting_useless && fails)
                 && was_rechecked;
-            if !view.open && !is_final_result {
+            if !view.has_passed && !is_final_result {
                 return Ok(());
             }
-            let at_utc_ms = gate_state.seen.as_ref().map_or(0, |seen| seen.last.utc_ms);
-            evidence.push(Evidence {
+            let at_utc_ms = gate_state
+                .observation
+                .as_ref()
+                .map_or(0, |seen| seen.checked_at.utc_ms);
+            evidence.push(GateEvidence {
                 seen: view.reason,
                 at_utc_ms,
             });
@@ -166,7 +185,7 @@ impl Draft<'_> {
         gate: usize,
         epoch: u32,
         report: &Report,
-    ) -> Decided {
+    ) -> DecideResult {
         let Some((row, gate_state)) = self.state.gate(step, host, gate) else {
             return Ok(());
         };
@@ -182,7 +201,7 @@ impl Draft<'_> {
         let stored_outputs =
             register.and_then(|register| self.state.outputs.get(register)?.get(host));
         let unchanged = gate_state
-            .seen
+            .observation
             .as_ref()
             .is_some_and(|seen| seen.finding == report.finding);
         if unchanged && (outputs.is_null() || stored_outputs == Some(&outputs)) {
@@ -206,11 +225,11 @@ impl Draft<'_> {
         }
         let interval_ms = self
             .state
-            .gate_model(step, gate)
+            .runbook_gate(step, gate)
             .map_or(1_000, |gate| gate.every_ms);
-        if self.state.has_its_turn(step) {
+        if self.state.is_current(step) {
             self.recheck_if_overdue(step, host, gate)?;
-            self.finish_row_if_open(step, host)?;
+            self.complete_row_if_passed(step, host)?;
         }
         self.check_gate(step, host, gate, interval_ms);
         Ok(())

@@ -1,29 +1,33 @@
 //! Commands about dead hosts: exclude them, include them again, mark them as repaired.
 
-use super::{Decided, Draft, Refusal, not_yet, require_reason};
-use crate::{Answer, Event, outdated::Cause};
+use super::{DecideResult, DecisionDraft, Refusal, not_yet, require_reason};
+use crate::{Event, RecordedAnswer, outdated::OutdatedCause};
 use runbook::model::{Danger, HostName, InputKind, Step};
 
-impl Draft<'_> {
-    pub(super) fn exclude_host(&mut self, host: &HostName, reason: &str) -> Decided {
-        self.state.keeps_in(host).map_or(Ok(()), not_yet)?;
+impl DecisionDraft<'_> {
+    pub(super) fn exclude_host(&mut self, host: &HostName, reason: &str) -> DecideResult {
+        self.state
+            .why_cannot_exclude(host)
+            .map_or(Ok(()), not_yet)?;
         require_reason(reason)?;
         self.emit(Event::HostLeftOut {
             host: host.clone(),
             reason: reason.to_owned(),
         })?;
-        self.redo_outdated(Cause::Excluded(host))?;
+        self.redo_outdated(OutdatedCause::Excluded(host))?;
         // Checks of a whole group may have other results without this host.
         self.check_all_gates();
         self.recheck();
-        self.check_if_back(host, 0, 0);
+        self.poll_excluded_host(host, 0, 0);
         Ok(())
     }
 
-    pub(super) fn include_host(&mut self, host: &HostName, reason: &str) -> Decided {
-        self.state.keeps_out(host).map_or(Ok(()), not_yet)?;
+    pub(super) fn include_host(&mut self, host: &HostName, reason: &str) -> DecideResult {
+        self.state
+            .why_cannot_include(host)
+            .map_or(Ok(()), not_yet)?;
         require_reason(reason)?;
-        self.redo_outdated(Cause::Included(host, reason))?;
+        self.redo_outdated(OutdatedCause::Included(host, reason))?;
         self.emit(Event::HostTakenIn {
             host: host.clone(),
             reason: reason.to_owned(),
@@ -31,10 +35,10 @@ impl Draft<'_> {
     }
 
     /// Includes hosts that are back, if the answer to a question asks for that.
-    pub(super) fn include_if_chosen(&mut self, model: &Step) -> Decided {
+    pub(super) fn include_if_chosen(&mut self, model: &Step) -> DecideResult {
         let is_chosen = model.inputs.iter().any(|input| {
             let answer = self.state.answers.get(&input.id);
-            matches!((&input.kind, answer), (InputKind::Choice(choices), Some(Answer::Text(text)))
+            matches!((&input.kind, answer), (InputKind::Choice(choices), Some(RecordedAnswer::Text(text)))
                 if choices.iter().any(|choice| choice.takes_in && &choice.value == text))
         });
         if !is_chosen {
@@ -42,19 +46,19 @@ impl Draft<'_> {
         }
         let returned = self
             .state
-            .left_out
+            .excluded_hosts
             .iter()
-            .filter(|excluded| excluded.answers_again());
+            .filter(|excluded| excluded.has_returned());
         let returned: Vec<HostName> = returned.map(|excluded| excluded.host.clone()).collect();
         returned
             .iter()
             .try_for_each(|host| self.include_host(host, "it answers again"))
     }
 
-    pub(super) fn mark_repaired(&mut self, host: &HostName, how: &str) -> Decided {
-        match self.state.is_left_out(host) {
+    pub(super) fn mark_repaired(&mut self, host: &HostName, how: &str) -> DecideResult {
+        match self.state.exclusion(host) {
             None => return Err(Refusal::NoSuch(format!("excluded host {host}"))),
-            Some(excluded) if excluded.seen_to.is_some() => {
+            Some(excluded) if excluded.repair_note.is_some() => {
                 return not_yet(format!("{host} is already repaired"));
             }
             Some(_) => {}
@@ -62,12 +66,12 @@ impl Draft<'_> {
         require_reason(how)?;
         let service_runs = self
             .state
-            .runs_again()
+            .running_excluded_host()
             .is_some_and(|excluded| &excluded.host == host);
         // Before the first destructive step, the host does not need any repair.
         let has_destroyed = self
             .state
-            .changed_hosts()
+            .changing_steps_by_host()
             .iter()
             .any(|(model, _)| model.danger >= Danger::Destroys);
         if service_runs && !self.state.is_over() && !has_destroyed {

@@ -15,7 +15,7 @@ mod resume;
 
 use thiserror::Error;
 
-use super::{ApplyError, Command, Effect, Event, Purpose, Stamp, State, StepState};
+use super::{ApplyError, CheckPurpose, Command, Effect, Event, Stamp, State, StepState};
 use runbook::{
     model::{HostName, Phase, Step, StepId},
     template::RenderError,
@@ -82,7 +82,7 @@ pub enum Refusal {
 
 /// Decides on a command.
 pub fn decide(state: &State, now: Stamp, command: &Command) -> Result<Decision, Refusal> {
-    let mut draft = Draft {
+    let mut draft = DecisionDraft {
         before: state,
         state: state.clone(),
         now,
@@ -96,19 +96,19 @@ pub fn decide(state: &State, now: Stamp, command: &Command) -> Result<Decision, 
             | Command::Resume { .. }
             | Command::MarkRepaired { .. } => {}
             // Still useful after the end: an excluded host may be back.
-            Command::Looked {
-                purpose: Purpose::Back { .. },
+            Command::Checked {
+                purpose: CheckPurpose::HostReturned { .. },
                 ..
             } => {}
             // These checks started before the end, and their results are no longer needed.
-            Command::Looked { .. } | Command::ClockJumped { .. } => {
+            Command::Checked { .. } | Command::ClockJumped { .. } => {
                 return Ok(draft.into_decision());
             }
             _ => return Err(Refusal::Over),
         }
     }
-    draft.carry_out(command)?;
-    if matches!(command, Command::TakeInventory { .. }) {
+    draft.execute(command)?;
+    if matches!(command, Command::ReplaceInventory { .. }) {
         // Effects are left to the process that resumes the session.
         draft.effects.clear();
     } else {
@@ -117,10 +117,10 @@ pub fn decide(state: &State, now: Stamp, command: &Command) -> Result<Decision, 
     Ok(draft.into_decision())
 }
 
-pub(super) type Decided = Result<(), Refusal>;
+pub(super) type DecideResult = Result<(), Refusal>;
 
 /// The future state, and the events and effects that lead to it.
-pub(super) struct Draft<'a> {
+pub(super) struct DecisionDraft<'a> {
     /// The state before the command. Only its runbook is used, which never changes.
     before: &'a State,
     pub(super) state: State,
@@ -129,7 +129,7 @@ pub(super) struct Draft<'a> {
     effects: Vec<Effect>,
 }
 
-impl<'a> Draft<'a> {
+impl<'a> DecisionDraft<'a> {
     fn into_decision(self) -> Decision {
         Decision {
             events: self.events,
@@ -138,7 +138,7 @@ impl<'a> Draft<'a> {
         }
     }
 
-    pub(super) fn emit(&mut self, event: Event) -> Decided {
+    pub(super) fn emit(&mut self, event: Event) -> DecideResult {
         if self.events.len() >= EVENTS_MAX {
             return Err(Refusal::Defect(
                 "one command leads to an endless series of events".to_owned(),
@@ -149,23 +149,25 @@ impl<'a> Draft<'a> {
         Ok(())
     }
 
-    pub(super) fn effect(&mut self, effect: Effect) {
+    pub(super) fn push_effect(&mut self, effect: Effect) {
         self.effects.push(effect);
     }
 
     fn step(&self, id: &StepId) -> Result<&StepState, Refusal> {
-        self.state.step(id).ok_or_else(|| no_step(id))
+        self.state.step(id).ok_or_else(|| no_such_step(id))
     }
 
-    fn step_model(&self, id: &StepId) -> Result<(&'a Phase, &'a Step), Refusal> {
-        self.before.step_model(id).ok_or_else(|| no_step(id))
+    fn phase_and_step(&self, id: &StepId) -> Result<(&'a Phase, &'a Step), Refusal> {
+        self.before
+            .phase_and_step(id)
+            .ok_or_else(|| no_such_step(id))
     }
 
-    pub(super) fn model(&self, id: &StepId) -> Result<&'a Step, Refusal> {
-        Ok(self.step_model(id)?.1)
+    pub(super) fn runbook_step(&self, id: &StepId) -> Result<&'a Step, Refusal> {
+        Ok(self.phase_and_step(id)?.1)
     }
 
-    fn stop_row(&mut self, step: &StepId, host: &HostName, why: impl Into<String>) -> Decided {
+    fn stop_row(&mut self, step: &StepId, host: &HostName, why: impl Into<String>) -> DecideResult {
         self.emit(Event::RowStopped {
             step: step.clone(),
             host: host.clone(),
@@ -173,8 +175,8 @@ impl<'a> Draft<'a> {
         })
     }
 
-    fn carry_out(&mut self, command: &Command) -> Decided {
-        if let Some(why) = self.has_to_wait(command) {
+    fn execute(&mut self, command: &Command) -> DecideResult {
+        if let Some(why) = self.why_command_must_wait(command) {
             return not_yet(why);
         }
         match command {
@@ -192,7 +194,9 @@ impl<'a> Draft<'a> {
             Command::Kill { step, host, reason } => self.kill(step, host, reason),
             Command::Skip { step, reason } => self.skip(step, reason),
             Command::GoBack { step, reason } => self.go_back(step, reason),
-            Command::ByHand { step, host, reason } => self.by_hand(step, host.as_ref(), reason),
+            Command::ByHand { step, host, reason } => {
+                self.mark_done_by_hand(step, host.as_ref(), reason)
+            }
             Command::Override {
                 step,
                 host,
@@ -208,20 +212,20 @@ impl<'a> Draft<'a> {
                 happened,
                 reason,
             } => self.resolve_doubt(*attempt, *happened, reason),
-            Command::LookAgain { attempt } => self.check_if_it_happened(*attempt),
+            Command::CheckAgain { attempt } => self.check_if_it_happened(*attempt),
             Command::UndoByHand { entry, reason } => self.undo_by_hand(*entry, reason),
             Command::Abandon { reason } => self.abandon(reason),
-            Command::Pause => self.emit_unless(self.state.held, Event::Held),
-            Command::Continue => self.emit_unless(!self.state.held, Event::Released),
+            Command::Pause => self.emit_unless(self.state.is_paused, Event::Held),
+            Command::Continue => self.emit_unless(!self.state.is_paused, Event::Released),
             Command::Leave { why } => self.emit(Event::Left { why: why.clone() }),
             Command::ExcludeHost { host, reason } => self.exclude_host(host, reason),
             Command::IncludeHost { host, reason } => self.include_host(host, reason),
             Command::MarkRepaired { host, how } => self.mark_repaired(host, how),
-            Command::TakeInventory {
+            Command::ReplaceInventory {
                 operator,
                 name,
                 inventory,
-            } => self.take_inventory(operator, name, inventory),
+            } => self.replace_inventory(operator, name, inventory),
             Command::Resume {
                 operator,
                 machine,
@@ -229,8 +233,8 @@ impl<'a> Draft<'a> {
                 pid,
             } => self.resume(operator, machine, version, *pid),
             Command::ClockJumped { by_ms } => self.clock_jumped(*by_ms),
-            Command::Finished { attempt, outcome } => self.finished(*attempt, outcome),
-            Command::Looked { purpose, report } => self.looked(purpose, report),
+            Command::Finished { attempt, outcome } => self.attempt_finished(*attempt, outcome),
+            Command::Checked { purpose, report } => self.check_finished(purpose, report),
         }
     }
 }
@@ -247,7 +251,7 @@ pub(super) fn not_yet<T>(why: impl Into<String>) -> Result<T, Refusal> {
 }
 
 /// Refuses a command whose reason has fewer than three characters.
-pub(super) fn require_reason(reason: &str) -> Decided {
+pub(super) fn require_reason(reason: &str) -> DecideResult {
     if reason.trim().chars().count() < 3 {
         return Err(Refusal::NoReason);
     }
@@ -262,11 +266,11 @@ fn cannot_render(what: impl Into<String>) -> impl FnOnce(RenderError) -> Refusal
     }
 }
 
-fn no_step(id: &StepId) -> Refusal {
+fn no_such_step(id: &StepId) -> Refusal {
     Refusal::NoSuch(format!("step {id}"))
 }
 
-fn no_row(step: &StepId, host: &HostName) -> Refusal {
+fn no_such_row(step: &StepId, host: &HostName) -> Refusal {
     Refusal::NoSuch(format!("host {host} in step {step}"))
 }
 

@@ -2,15 +2,21 @@
 
 use serde_json::Value;
 
-use super::{Decided, Draft, Refusal, cannot_render, changes_are, no_row, not_yet, require_reason};
+use super::{
+    DecideResult, DecisionDraft, Refusal, cannot_render, changes_are, no_such_row, not_yet,
+    require_reason,
+};
 use crate::{
-    Answer, AttemptId, BY_WORD, Command, Context, Event, Given, UndoId,
-    context::{is_fit, member, why_unfit},
-    kept_answer,
-    outdated::Cause,
-    questions::is_lost,
-    state::{Life, RowStatus, StepStatus, UndoStatus},
-    step_status::{blocks, no_way_back, not_ready, out_of_turn, row_gates},
+    AttemptId, Command, Event, GivenAnswer, OPERATOR_SAYS_PREFIX, RecordedAnswer, RenderContext,
+    UndoId,
+    context::{is_usable, member_text, why_unusable},
+    normalize_answer,
+    outdated::OutdatedCause,
+    questions::lost_secret_message,
+    state::{RowStatus, SessionLifecycle, StepStatus, UndoStatus},
+    step_status::{
+        block_reasons, not_ready_reasons, row_gates, why_cannot_go_back, why_not_current,
+    },
 };
 use runbook::model::{
     Confirm, HostName, Input, InputId, InputKind, ItemId, LOCAL, Step, StepId, Target,
@@ -18,15 +24,15 @@ use runbook::model::{
 use text::words::count;
 
 /// The engineer marked the step as done by hand, and never confirmed that Firstlight runs it.
-pub(super) const BY_HAND_ONLY: &str = "you said that it was done by hand, so nobody has confirmed that Firstlight runs it: r asks for that";
+pub(super) const NOT_CONFIRMED: &str = "you said that it was done by hand, so nobody has confirmed that Firstlight runs it: r asks for that";
 /// The phrase is from before the last resume.
-const PHRASE_IS_OLD: &str =
+const PHRASE_BEFORE_RESUME: &str =
     "its phrase was typed before this session was resumed: r asks for it again";
 /// Longest answer in bytes. A list of a few thousand task ids fits.
 const ANSWER_BYTES_MAX: usize = 1 << 20;
 
-impl Draft<'_> {
-    pub(super) fn emit_unless(&mut self, is_redundant: bool, event: Event) -> Decided {
+impl DecisionDraft<'_> {
+    pub(super) fn emit_unless(&mut self, is_redundant: bool, event: Event) -> DecideResult {
         if is_redundant {
             Ok(())
         } else {
@@ -34,7 +40,7 @@ impl Draft<'_> {
         }
     }
 
-    pub(super) fn acknowledge(&mut self, item: &ItemId, shown: &str) -> Decided {
+    pub(super) fn acknowledge(&mut self, item: &ItemId, shown: &str) -> DecideResult {
         if !self
             .state
             .runbook()
@@ -53,8 +59,8 @@ impl Draft<'_> {
         })
     }
 
-    pub(super) fn begin(&mut self) -> Decided {
-        if self.state.life != Life::Opening {
+    pub(super) fn begin(&mut self) -> DecideResult {
+        if self.state.lifecycle != SessionLifecycle::Opening {
             return not_yet("the session has already started");
         }
         let runbook = self.state.runbook();
@@ -69,7 +75,7 @@ impl Draft<'_> {
                 count(unaccepted as u64, "consequence")
             ));
         }
-        let context = Context::here(&self.state);
+        let context = RenderContext::local(&self.state);
         let missing = runbook
             .inputs
             .iter()
@@ -80,18 +86,22 @@ impl Draft<'_> {
         self.emit(Event::Began)
     }
 
-    pub(super) fn answer(&mut self, id: &InputId, given: &Given) -> Decided {
+    pub(super) fn answer(&mut self, id: &InputId, given: &GivenAnswer) -> DecideResult {
         let question = self.before.runbook().input(id);
         let (step, input) = question.ok_or_else(|| Refusal::NoSuch(format!("question {id}")))?;
-        self.state.answer_stands(id).map_or(Ok(()), not_yet)?;
-        let context = Context::here(&self.state);
+        self.state.why_answer_is_final(id).map_or(Ok(()), not_yet)?;
+        let context = RenderContext::local(&self.state);
         if let Some(when) = &input.when
             && !context.is_true(when)
         {
-            let why = format!("“{}” is not asked: {}", input.title, context.why_not(when));
+            let why = format!(
+                "“{}” is not asked: {}",
+                input.title,
+                context.why_false(when)
+            );
             return not_yet(why);
         }
-        let answer = self.check_answer(input, given);
+        let answer = self.validate_answer(input, given);
         let answer = answer.map_err(|why| Refusal::BadAnswer {
             input: input.title.clone(),
             why,
@@ -107,17 +117,18 @@ impl Draft<'_> {
             answer,
         })?;
         if is_secret {
-            return self.continue_with_secret(id, &is_lost(input));
+            return self.continue_with_secret(id, &lost_secret_message(input));
         }
-        self.redo_outdated(Cause::NewAnswer(input)).map(drop)
+        self.redo_outdated(OutdatedCause::NewAnswer(input))
+            .map(drop)
     }
 
     /// Continues what was waiting for a secret: stopped hosts, and checks whether an action has happened.
-    fn continue_with_secret(&mut self, secret: &InputId, stop_reason: &str) -> Decided {
-        let current = self.state.current();
+    fn continue_with_secret(&mut self, secret: &InputId, stop_reason: &str) -> DecideResult {
+        let current = self.state.current_step();
         let Some(step) = current.filter(|step| {
-            let model = self.state.model(&step.id);
-            model.is_some_and(|model| self.state.needs(model, secret))
+            let model = self.state.runbook_step(&step.id);
+            model.is_some_and(|model| self.state.uses_secret(model, secret))
         }) else {
             return Ok(());
         };
@@ -137,24 +148,30 @@ impl Draft<'_> {
         Ok(())
     }
 
-    fn check_answer(&self, input: &Input, given: &Given) -> Result<Option<Answer>, String> {
+    fn validate_answer(
+        &self,
+        input: &Input,
+        given: &GivenAnswer,
+    ) -> Result<Option<RecordedAnswer>, String> {
         let text = match given {
-            Given::Nothing => return Ok(None),
-            Given::Secret if input.kind == InputKind::Secret => return Ok(Some(Answer::Secret)),
-            Given::Secret => return Err("this question does not ask for a secret".to_owned()),
-            Given::Text(_) if input.kind == InputKind::Secret => {
+            GivenAnswer::Withdrawn => return Ok(None),
+            GivenAnswer::Secret if input.kind == InputKind::Secret => {
+                return Ok(Some(RecordedAnswer::Secret));
+            }
+            GivenAnswer::Secret => return Err("this question does not ask for a secret".to_owned()),
+            GivenAnswer::Text(_) if input.kind == InputKind::Secret => {
                 return Err(
                     "this question asks for a secret, which is never written down".to_owned(),
                 );
             }
-            Given::Text(text) | Given::Pick(text) => text.trim(),
+            GivenAnswer::Text(text) | GivenAnswer::Pick(text) => text.trim(),
         };
         if text.len() > ANSWER_BYTES_MAX {
             return Err(format!(
                 "the answer is longer than {ANSWER_BYTES_MAX} bytes"
             ));
         }
-        let text = kept_answer(&input.kind, text)?;
+        let text = normalize_answer(&input.kind, text)?;
         match &input.kind {
             InputKind::Host(group)
                 if !self
@@ -169,10 +186,10 @@ impl Draft<'_> {
             InputKind::Pick {
                 value, only_fit, ..
             } => {
-                let entries = Context::here(&self.state).choices(input);
+                let entries = RenderContext::local(&self.state).pick_entries(input);
                 let named_entries: Vec<(String, &Value)> = entries
                     .iter()
-                    .filter_map(|entry| Some((member(entry, value)?, entry)))
+                    .filter_map(|entry| Some((member_text(entry, value)?, entry)))
                     .collect();
                 let picked = named_entries
                     .iter()
@@ -187,20 +204,20 @@ impl Draft<'_> {
                     (None, Some(first)) if text == "first" => (text, first.clone()),
                     (None, _) => return Err(format!("there is no entry {text} in the list")),
                 };
-                if *only_fit && !is_fit(&entry) {
-                    return Err(format!("{text} cannot be chosen: {}", why_unfit(&entry)));
+                if *only_fit && !is_usable(&entry) {
+                    return Err(format!("{text} cannot be chosen: {}", why_unusable(&entry)));
                 }
-                return Ok(Some(Answer::Picked { value: text, entry }));
+                return Ok(Some(RecordedAnswer::Picked { value: text, entry }));
             }
             InputKind::Choice(choices) => {
                 let choice = choices.iter().find(|choice| choice.value == text);
-                let context = Context::here(&self.state);
+                let context = RenderContext::local(&self.state);
                 if let Some(when) = choice.and_then(|choice| choice.when.as_ref())
                     && !context.is_true(when)
                 {
                     return Err(format!(
                         "“{text}” is not offered: {}",
-                        context.why_not(when)
+                        context.why_false(when)
                     ));
                 }
             }
@@ -212,11 +229,11 @@ impl Draft<'_> {
             | InputKind::Secret
             | InputKind::YesNoUnsure => {}
         }
-        Ok(Some(Answer::Text(text)))
+        Ok(Some(RecordedAnswer::Text(text)))
     }
 
-    pub(super) fn tick(&mut self, step: &StepId, item: &ItemId, on: bool) -> Decided {
-        let model = self.model(step)?;
+    pub(super) fn tick(&mut self, step: &StepId, item: &ItemId, on: bool) -> DecideResult {
+        let model = self.runbook_step(step)?;
         if !model.checklist.iter().any(|entry| &entry.id == item) {
             return Err(Refusal::NoSuch(format!("checklist item {item}")));
         }
@@ -237,38 +254,41 @@ impl Draft<'_> {
         typed: Option<&str>,
         shown: &str,
         seen_seq: u64,
-    ) -> Decided {
-        let model = self.model(id)?;
+    ) -> DecideResult {
+        let model = self.runbook_step(id)?;
         let step = self.step(id)?;
         // A step that was only marked as done by hand runs like a new one.
-        let is_unconfirmed = step.is_only_claimed(model);
+        let is_unconfirmed = step.is_unconfirmed(model);
         // So does a step whose phrase was typed before the last resume.
-        let needs_phrase_again = step.asks_again();
+        let needs_phrase_again = step.needs_phrase_again();
         if step.status != StepStatus::Ready && !is_unconfirmed && !needs_phrase_again {
-            let why = blocks(&self.state, id, self.now)
+            let why = block_reasons(&self.state, id, self.now)
                 .into_iter()
                 .next()
                 .map(|(_, why)| why);
             return not_yet(why.unwrap_or_else(|| "it is already running or done".to_owned()));
         }
-        if self.state.held {
+        if self.state.is_paused {
             return not_yet("the session is paused: nothing new is started until you continue (p)");
         }
-        if let Some(why) = not_ready(&self.state, step, model).into_iter().next() {
+        if let Some(why) = not_ready_reasons(&self.state, step, model)
+            .into_iter()
+            .next()
+        {
             return not_yet(why);
         }
-        if seen_seq < step.asked_seq {
+        if seen_seq < step.prompt_seq {
             return Err(Refusal::StaleScreen);
         }
         if let Confirm::Phrase(phrase) = &model.confirm {
-            let phrase = Context::here(&self.state)
-                .text(phrase)
+            let phrase = RenderContext::local(&self.state)
+                .render(phrase)
                 .map_err(cannot_render("the phrase"))?;
             if !typed.is_some_and(|typed| text::phrase::is_same(typed, &phrase)) {
                 return Err(Refusal::WrongPhrase { phrase });
             }
         }
-        let hosts = self.hosts_to_do(model)?;
+        let hosts = self.pending_hosts(model)?;
         if model.confirm != Confirm::None {
             let typed = typed.map(str::to_owned);
             self.emit(Event::Confirmed {
@@ -294,28 +314,28 @@ impl Draft<'_> {
     }
 
     /// Continues on stopped hosts. If there are none, hosts with failed checks start again.
-    fn continue_with_phrase(&mut self, id: &StepId) -> Decided {
-        let (step, model) = (self.step(id)?, self.model(id)?);
+    fn continue_with_phrase(&mut self, id: &StepId) -> DecideResult {
+        let (step, model) = (self.step(id)?, self.runbook_step(id)?);
         let stopped = step.hosts_where(|row| row.status.is_stopped());
         if !stopped.is_empty() {
             return stopped
                 .iter()
-                .try_for_each(|host| self.next_action(id, host));
+                .try_for_each(|host| self.start_next_action(id, host));
         }
         let not_passed = step.hosts_where(|row| {
             row.status.is_verifying()
                 && row_gates(model, row, self.now)
                     .iter()
-                    .any(|gate| !gate.open)
+                    .any(|gate| !gate.has_passed)
         });
         not_passed
             .iter()
-            .try_for_each(|host| self.start_over(id, host))
+            .try_for_each(|host| self.restart_row(id, host))
     }
 
     /// The hosts on which a step has to run.
-    pub(super) fn hosts_to_do(&self, model: &Step) -> Result<Vec<HostName>, Refusal> {
-        let mut hosts = self.hosts_of(model)?;
+    pub(super) fn pending_hosts(&self, model: &Step) -> Result<Vec<HostName>, Refusal> {
+        let mut hosts = self.target_hosts(model)?;
         hosts.retain(|host| {
             let row = self.state.row(&model.id, host);
             !row.is_some_and(|row| row.status.is_done())
@@ -323,20 +343,20 @@ impl Draft<'_> {
         Ok(hosts)
     }
 
-    fn hosts_of(&self, step: &Step) -> Result<Vec<HostName>, Refusal> {
+    fn target_hosts(&self, step: &Step) -> Result<Vec<HostName>, Refusal> {
         Ok(match &step.on {
             Target::Local => vec![HostName::from(LOCAL)],
-            Target::Group(group) => self.state.hosts_of(group),
+            Target::Group(group) => self.state.included_hosts(group),
             Target::Host(text) => {
-                let name = Context::here(&self.state)
-                    .text(text)
+                let name = RenderContext::local(&self.state)
+                    .render(text)
                     .map_err(cannot_render("the host of this step"))?;
                 let host = HostName(name);
                 if self.state.inventory().host(&host).is_none() {
                     return Err(Refusal::NoSuch(format!("host {host} in the inventory")));
                 }
-                if let Some(excluded) = self.state.is_left_out(&host) {
-                    return not_yet(excluded.words());
+                if let Some(excluded) = self.state.exclusion(&host) {
+                    return not_yet(excluded.describe());
                 }
                 vec![host]
             }
@@ -345,7 +365,7 @@ impl Draft<'_> {
 
     /// Why a started step cannot continue: an earlier step has to run again first. Unknown results can still be
     /// settled.
-    pub(super) fn has_to_wait(&self, command: &Command) -> Option<String> {
+    pub(super) fn why_command_must_wait(&self, command: &Command) -> Option<String> {
         let (Command::Run { step: id, .. }
         | Command::Retry { step: id, .. }
         | Command::Kill { step: id, .. }
@@ -370,33 +390,35 @@ impl Draft<'_> {
             };
             is_target && row.status.is_in_doubt()
         });
-        out_of_turn(&self.state, id).filter(|_| !settles_doubt)
+        why_not_current(&self.state, id).filter(|_| !settles_doubt)
     }
 
-    pub(super) fn retry(&mut self, id: &StepId, host: &HostName) -> Decided {
+    pub(super) fn retry(&mut self, id: &StepId, host: &HostName) -> DecideResult {
         let step = self.step(id)?;
-        let row = step.row(host).ok_or_else(|| no_row(id, host))?;
-        let is_unconfirmed = step.is_only_claimed(self.model(id)?);
+        let row = step.row(host).ok_or_else(|| no_such_row(id, host))?;
+        let is_unconfirmed = step.is_unconfirmed(self.runbook_step(id)?);
         match &row.status {
             RowStatus::Stopped { .. } | RowStatus::Verifying { .. } if is_unconfirmed => {
-                not_yet(BY_HAND_ONLY)
+                not_yet(NOT_CONFIRMED)
             }
-            RowStatus::Stopped { .. } | RowStatus::Verifying { .. } if step.asks_again() => {
-                not_yet(PHRASE_IS_OLD)
+            RowStatus::Stopped { .. } | RowStatus::Verifying { .. }
+                if step.needs_phrase_again() =>
+            {
+                not_yet(PHRASE_BEFORE_RESUME)
             }
-            RowStatus::Stopped { .. } => self.next_action(id, host),
+            RowStatus::Stopped { .. } => self.start_next_action(id, host),
             // The checks fail, so run all actions again.
-            RowStatus::Verifying { .. } => self.start_over(id, host),
+            RowStatus::Verifying { .. } => self.restart_row(id, host),
             RowStatus::InDoubt { attempt, .. } => self.check_if_it_happened(*attempt),
             RowStatus::Waiting
             | RowStatus::Running { .. }
-            | RowStatus::LeftOut { .. }
+            | RowStatus::Excluded { .. }
             | RowStatus::Done { .. } => not_yet(format!("there is nothing to run again on {host}")),
         }
     }
 
-    pub(super) fn skip(&mut self, id: &StepId, reason: &str) -> Decided {
-        let model = self.model(id)?;
+    pub(super) fn skip(&mut self, id: &StepId, reason: &str) -> DecideResult {
+        let model = self.runbook_step(id)?;
         if !model.may_skip {
             let why = "this step cannot be skipped; do it by hand (h), or override a check (o)";
             return not_yet(why);
@@ -415,9 +437,9 @@ impl Draft<'_> {
         })
     }
 
-    pub(super) fn go_back(&mut self, id: &StepId, reason: &str) -> Decided {
+    pub(super) fn go_back(&mut self, id: &StepId, reason: &str) -> DecideResult {
         self.step(id)?;
-        no_way_back(&self.state, id).map_or(Ok(()), not_yet)?;
+        why_cannot_go_back(&self.state, id).map_or(Ok(()), not_yet)?;
         require_reason(reason)?;
         self.emit(Event::WentBack {
             step: id.clone(),
@@ -425,15 +447,15 @@ impl Draft<'_> {
         })
     }
 
-    pub(super) fn by_hand(
+    pub(super) fn mark_done_by_hand(
         &mut self,
         id: &StepId,
         host: Option<&HostName>,
         reason: &str,
-    ) -> Decided {
+    ) -> DecideResult {
         require_reason(reason)?;
-        let model = self.model(id)?;
-        let change_count = self.state.changes();
+        let model = self.runbook_step(id)?;
+        let change_count = self.state.open_change_count();
         if change_count > 0 && model.runs_undo() {
             return not_yet(format!(
                 "{} still on the list (u): undo each by hand and confirm it there, then run this step",
@@ -443,10 +465,13 @@ impl Draft<'_> {
         let step = self.step(id)?;
         match step.status {
             StepStatus::Ready => {
-                if let Some(why) = not_ready(&self.state, step, model).into_iter().next() {
+                if let Some(why) = not_ready_reasons(&self.state, step, model)
+                    .into_iter()
+                    .next()
+                {
                     return not_yet(why);
                 }
-                let hosts = self.hosts_to_do(model)?;
+                let hosts = self.pending_hosts(model)?;
                 // A new step runs on all hosts, and nobody has confirmed the others.
                 if let Some(host) = host.filter(|_| hosts.len() > 1) {
                     return not_yet(format!(
@@ -490,9 +515,12 @@ impl Draft<'_> {
         host: &HostName,
         gate: usize,
         reason: &str,
-    ) -> Decided {
-        let model = self.model(id)?;
-        let row = self.step(id)?.row(host).ok_or_else(|| no_row(id, host))?;
+    ) -> DecideResult {
+        let model = self.runbook_step(id)?;
+        let row = self
+            .step(id)?
+            .row(host)
+            .ok_or_else(|| no_such_row(id, host))?;
         if !row.status.is_verifying() {
             return not_yet(format!("the checks of {host} have not started yet"));
         }
@@ -500,7 +528,7 @@ impl Draft<'_> {
         let view = views
             .get(gate)
             .ok_or_else(|| Refusal::NoSuch(format!("check {gate} in step {id}")))?;
-        if view.open {
+        if view.has_passed {
             return not_yet("that check has passed");
         }
         require_reason(reason)?;
@@ -519,7 +547,7 @@ impl Draft<'_> {
         attempt: AttemptId,
         happened: bool,
         reason: &str,
-    ) -> Decided {
+    ) -> DecideResult {
         let in_doubt = self
             .state
             .attempts
@@ -535,12 +563,12 @@ impl Draft<'_> {
         self.emit(Event::DoubtSettled {
             attempt,
             happened,
-            how: format!("{BY_WORD}{reason}"),
+            how: format!("{OPERATOR_SAYS_PREFIX}{reason}"),
             outputs,
         })
     }
 
-    pub(super) fn undo_by_hand(&mut self, entry: UndoId, reason: &str) -> Decided {
+    pub(super) fn undo_by_hand(&mut self, entry: UndoId, reason: &str) -> DecideResult {
         let is_open = self
             .state
             .undo
@@ -561,8 +589,8 @@ impl Draft<'_> {
         })
     }
 
-    pub(super) fn abandon(&mut self, reason: &str) -> Decided {
-        if matches!(self.state.life, Life::Ending { .. }) {
+    pub(super) fn abandon(&mut self, reason: &str) -> DecideResult {
+        if matches!(self.state.lifecycle, SessionLifecycle::Ending { .. }) {
             return not_yet("the session is already ending");
         }
         // A stop command that never ends must not block the abort: the cleanup stops the service again.
@@ -597,16 +625,16 @@ impl Draft<'_> {
             .iter()
             .filter(|entry| entry.status == UndoStatus::Open);
         let replaced: Vec<_> = replaced
-            .filter_map(|entry| Some((entry.id, self.state.replaced(entry)?.id.clone())))
+            .filter_map(|entry| Some((entry.id, self.state.replacing_step(entry)?.id.clone())))
             .collect();
         for (entry, by) in replaced {
             self.emit(Event::UndoSettled { entry, by })?;
         }
-        self.register_half_done()?;
+        self.register_half_done_undo()?;
         self.emit(Event::Abandoned {
             reason: reason.to_owned(),
         })?;
         // Without this, nothing could be undone.
-        self.emit_unless(!self.state.held, Event::Released)
+        self.emit_unless(!self.state.is_paused, Event::Released)
     }
 }

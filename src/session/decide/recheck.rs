@@ -1,26 +1,26 @@
 //! Repeats the checks of earlier steps, and runs the steps again whose results are outdated.
 
-use super::{Decided, Draft, Refusal, result::HOST_AGAIN_MS};
+use super::{DecideResult, DecisionDraft, Refusal, result::HOST_POLL_MS};
 use crate::{
-    Effect, Event, Finding, Purpose, Report, RowStatus,
-    outdated::{Cause, Outdated, Redo},
+    CheckPurpose, Effect, Event, Finding, Report, RowStatus,
+    outdated::{OutdatedCause, OutdatedStep, RedoScope},
     row_gates,
 };
 use runbook::model::{HostName, StepId};
 
-impl Draft<'_> {
+impl DecisionDraft<'_> {
     /// Runs everything again that this cause has made invalid. Returns false if there is nothing.
-    pub(super) fn redo_outdated(&mut self, cause: Cause<'_>) -> Result<bool, Refusal> {
+    pub(super) fn redo_outdated(&mut self, cause: OutdatedCause<'_>) -> Result<bool, Refusal> {
         let outdated = self.state.outdated(cause);
         let has_any = !outdated.is_empty();
-        for Outdated { step, why, redo } in outdated {
+        for OutdatedStep { step, why, redo } in outdated {
             match redo {
-                Redo::Step(hosts) => self.reopen(&step, why, hosts)?,
-                Redo::StepAndFindings(hosts) => {
+                RedoScope::Step(hosts) => self.reopen(&step, why, hosts)?,
+                RedoScope::StepAndFindings(hosts) => {
                     self.reopen(&step, why, hosts)?;
-                    self.redo_outdated(Cause::Repeated(&step))?;
+                    self.redo_outdated(OutdatedCause::Repeated(&step))?;
                 }
-                Redo::Questions(inputs) => {
+                RedoScope::Questions(inputs) => {
                     for input in inputs {
                         self.emit(Event::Answered {
                             input,
@@ -29,21 +29,21 @@ impl Draft<'_> {
                     }
                     self.reopen(&step, why, Vec::new())?;
                 }
-                Redo::Rows(hosts) => self.restart_rows(&step, hosts)?,
-                Redo::AllFromHere => self.emit(Event::WentBack { step, reason: why })?,
+                RedoScope::Rows(hosts) => self.restart_rows(&step, hosts)?,
+                RedoScope::AllFromHere => self.emit(Event::WentBack { step, reason: why })?,
             }
         }
         Ok(has_any)
     }
 
-    fn reopen(&mut self, step: &StepId, why: String, hosts: Vec<HostName>) -> Decided {
+    fn reopen(&mut self, step: &StepId, why: String, hosts: Vec<HostName>) -> DecideResult {
         let step = step.clone();
         self.emit(Event::StepReopened { step, why, hosts })
     }
 
     /// Runs the actions of these hosts again, and rechecks earlier results, which may be the reason why they had no
     /// effect.
-    pub(super) fn restart_rows(&mut self, id: &StepId, hosts: Vec<HostName>) -> Decided {
+    pub(super) fn restart_rows(&mut self, id: &StepId, hosts: Vec<HostName>) -> DecideResult {
         for host in hosts {
             self.emit(Event::RowRestarted {
                 step: id.clone(),
@@ -61,17 +61,17 @@ impl Draft<'_> {
         id: &StepId,
         host: &HostName,
         gate: usize,
-    ) -> Decided {
+    ) -> DecideResult {
         let Some(row) = self.state.row(id, host) else {
             return Ok(());
         };
         let RowStatus::Verifying { since } = row.status else {
             return Ok(());
         };
-        let views = row_gates(self.model(id)?, row, self.now);
+        let views = row_gates(self.runbook_step(id)?, row, self.now);
         let is_due = views.get(gate).is_some_and(|view| view.overdue)
             && row
-                .looked_back
+                .rechecked_at
                 .is_none_or(|at| self.now.since(since) > 2 * at.since(since))
             && self.state.rechecking.is_empty()
             && self.state.relies_on_any_gate();
@@ -86,18 +86,18 @@ impl Draft<'_> {
         Ok(())
     }
 
-    pub(super) fn looked_back(
+    pub(super) fn gate_rechecked(
         &mut self,
         step: &StepId,
         host: &HostName,
         gate: usize,
         report: &Report,
-    ) -> Decided {
+    ) -> DecideResult {
         let was_requested = self
             .state
             .rechecking
             .contains(&(step.clone(), host.clone(), gate));
-        let was_unknown = self.state.drift_that_counts().any(|drift| {
+        let was_unknown = self.state.relevant_drift().any(|drift| {
             (&drift.step, &drift.host, drift.gate, drift.finding)
                 == (step, host, gate, Finding::Unknown)
         });
@@ -107,14 +107,14 @@ impl Draft<'_> {
         }
         // Repeat the check until its result is known. Only one such series runs at a time.
         if report.finding == Finding::Unknown && !(was_requested && was_unknown) {
-            self.recheck_step(step, host, gate, HOST_AGAIN_MS);
+            self.recheck_gate(step, host, gate, HOST_POLL_MS);
         }
         if report.finding == Finding::Unknown && !was_requested {
             return Ok(());
         }
         let (mut finding, mut seen) = (report.finding, report.seen.clone());
         if finding == Finding::Holds
-            && let Some((moved, from, to)) = self.would_move(step, host, gate, report)
+            && let Some((moved, from, to)) = self.step_that_would_move(step, host, gate, report)
         {
             finding = Finding::Fails;
             seen = format!("{seen}; {moved} ran on {from}, but belongs on {to} now");
@@ -132,12 +132,12 @@ impl Draft<'_> {
     pub(super) fn recheck(&mut self) {
         let gates: Vec<_> = self.state.gates_to_recheck().collect();
         for (step, host, gate) in gates {
-            self.recheck_step(&step, &host, gate, 0);
+            self.recheck_gate(&step, &host, gate, 0);
         }
     }
 
     /// The first step that would now belong on another host than the one on which it ran.
-    fn would_move(
+    fn step_that_would_move(
         &self,
         step: &StepId,
         host: &HostName,
@@ -147,20 +147,20 @@ impl Draft<'_> {
         let register = self.state.gate_register(step, gate)?;
         let mut updated = self.state.clone();
         updated.set_outputs(register, host, &report.outputs);
-        updated.moved().into_iter().next()
+        updated.steps_on_wrong_host().into_iter().next()
     }
 
-    fn recheck_step(&mut self, step: &StepId, host: &HostName, gate: usize, after_ms: u64) {
+    fn recheck_gate(&mut self, step: &StepId, host: &HostName, gate: usize, after_ms: u64) {
         if let Some((_, gate_state)) = self.state.gate(step, host, gate) {
-            let purpose = Purpose::StillSo {
+            let purpose = CheckPurpose::Recheck {
                 step: step.clone(),
                 host: host.clone(),
                 gate,
             };
-            self.effect(Effect::Check(self.check(
+            self.push_effect(Effect::Check(self.check_request(
                 purpose,
                 host,
-                gate_state.order.kind.clone(),
+                gate_state.rendered.kind.clone(),
                 after_ms,
             )));
         }

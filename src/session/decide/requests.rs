@@ -4,12 +4,13 @@ use std::sync::Arc;
 
 use serde_json::json;
 
-use super::Draft;
+use super::DecisionDraft;
 use crate::{
-    CheckRequest, Context, EarlierOutputs, KEEPER, LEFT_OUT, OWN_STOPS, Purpose,
-    gate::LOOK_TIMEOUT_MS,
+    CheckPurpose, CheckRequest, EXCLUDED_HOSTS_REGISTER, EarlierOutputs, OWN_STOPS_REGISTER,
+    PATH_CREATOR_REGISTER, RenderContext,
+    gate::CHECK_TIMEOUT_MS,
     later_actions::needed_programs,
-    state::{Life, RowStatus},
+    state::{RowStatus, SessionLifecycle},
 };
 use runbook::{
     kind::{Kind, MISSING_PROGRAMS, Role},
@@ -18,13 +19,13 @@ use runbook::{
 };
 
 /// With more hosts than this, each host checks only its own programs.
-const LOOKED_AT_MAX: usize = 12;
+const PREFLIGHT_HOSTS_MAX: usize = 12;
 
-impl Draft<'_> {
+impl DecisionDraft<'_> {
     /// Creates a check with the usual time limit.
-    pub(super) fn check(
+    pub(super) fn check_request(
         &self,
-        purpose: Purpose,
+        purpose: CheckPurpose,
         host: &HostName,
         kind: Kind,
         after_ms: u64,
@@ -32,17 +33,17 @@ impl Draft<'_> {
         CheckRequest {
             purpose,
             host: host.clone(),
-            known: self.known_for(&kind),
+            earlier_outputs: self.earlier_outputs(&kind),
             kind,
-            after_ms,
-            timeout_ms: LOOK_TIMEOUT_MS,
+            delay_ms: after_ms,
+            timeout_ms: CHECK_TIMEOUT_MS,
         }
     }
 
     /// The complete outputs of earlier steps that an action or a check needs.
-    pub(super) fn known_for(&self, kind: &Kind) -> EarlierOutputs {
+    pub(super) fn earlier_outputs(&self, kind: &Kind) -> EarlierOutputs {
         let mut outputs = EarlierOutputs::new();
-        for name in kind.registers() {
+        for name in kind.needed_registers() {
             let register = Register::from(name);
             let by_host = self
                 .state
@@ -53,28 +54,28 @@ impl Draft<'_> {
             outputs.insert(register, Arc::unwrap_or_clone(by_host));
         }
         if kind.needs_own_stops() {
-            outputs.insert(Register::from(OWN_STOPS), self.state.own_stops());
+            outputs.insert(Register::from(OWN_STOPS_REGISTER), self.state.own_stops());
         }
-        if !self.state.left_out.is_empty() {
+        if !self.state.excluded_hosts.is_empty() {
             let reasons = self
                 .state
-                .left_out
+                .excluded_hosts
                 .iter()
                 .map(|excluded| (excluded.host.clone(), excluded.reason.clone().into()));
-            outputs.insert(Register::from(LEFT_OUT), reasons.collect());
+            outputs.insert(Register::from(EXCLUDED_HOSTS_REGISTER), reasons.collect());
         }
         outputs
     }
 
     /// As [`Self::earlier_outputs`], for an action on a host. An undo also gets the action that made the files in its
     /// way.
-    pub(super) fn known_on(&self, host: &HostName, kind: &Kind) -> EarlierOutputs {
-        let mut outputs = self.known_for(kind);
+    pub(super) fn earlier_outputs_on(&self, host: &HostName, kind: &Kind) -> EarlierOutputs {
+        let mut outputs = self.earlier_outputs(kind);
         if let Some(Role::Restores { to, .. }) = kind.role()
-            && let Some(creator) = self.keeper(host, to.as_str())
+            && let Some(creator) = self.path_creator(host, to.as_str())
         {
             outputs.insert(
-                Register::from(KEEPER),
+                Register::from(PATH_CREATOR_REGISTER),
                 [(host.clone(), json!(creator))].into(),
             );
         }
@@ -87,17 +88,20 @@ impl Draft<'_> {
         let row = self.state.row(id, host);
         let was_reported = row
             .is_some_and(|row| matches!(&row.status, RowStatus::Stopped { why, .. } if why.contains(MISSING_PROGRAMS)));
-        if was_reported || self.state.has_run_a_change() || self.state.life != Life::Walking {
+        if was_reported
+            || self.state.has_run_a_change()
+            || self.state.lifecycle != SessionLifecycle::Running
+        {
             return None;
         }
         let steps = self.state.runbook().all_steps();
         let steps: Vec<_> = steps.skip_while(|step| &step.id != id).collect();
         let groups = self.state.inventory().groups.keys();
         let mut hosts: Vec<HostName> = groups
-            .flat_map(|group| self.state.hosts_of(group))
+            .flat_map(|group| self.state.included_hosts(group))
             .collect();
         // All hosts check before one of them starts.
-        if hosts.len() > LOOKED_AT_MAX {
+        if hosts.len() > PREFLIGHT_HOSTS_MAX {
             hosts = vec![host.clone()];
         }
         hosts.push(HostName::from(LOCAL));
@@ -110,8 +114,8 @@ impl Draft<'_> {
         (!programs.is_empty()).then(|| Kind::programs_exist(programs))
     }
 
-    fn keeper(&self, host: &HostName, path: &str) -> Option<Kind> {
-        let context = Context::new(&self.state, host);
+    fn path_creator(&self, host: &HostName, path: &str) -> Option<Kind> {
+        let context = RenderContext::new(&self.state, host);
         let mut actions = self
             .state
             .runbook()
@@ -120,8 +124,8 @@ impl Draft<'_> {
         let creator = actions.find(|action| {
             let owned = action
                 .kind
-                .keeps()
-                .and_then(|owned| context.text(owned).ok());
+                .owned_path()
+                .and_then(|owned| context.render(owned).ok());
             owned.is_some_and(|owned| owned.trim_end_matches('/') == path.trim_end_matches('/'))
         });
         let mut creator = creator?.kind.clone();

@@ -2,29 +2,30 @@
 
 use serde_json::Value;
 
-use super::{Decided, Draft, Refusal, not_yet, resume::OLD_PHRASE};
+use super::{DecideResult, DecisionDraft, Refusal, not_yet, resume::PHRASE_EXPIRED};
 use crate::{
-    ActionRequest, Attempt, AttemptId, CheckRequest, EarlierOutputs, Effect, Event, Finding,
-    Outcome, Purpose, Report, gate::LOOK_TIMEOUT_MS,
+    ActionRequest, Attempt, AttemptId, CheckPurpose, CheckRequest, EarlierOutputs, Effect, Event,
+    Finding, Outcome, Report, gate::CHECK_TIMEOUT_MS,
 };
 use runbook::{
     kind::{Kind, catalog},
-    model::{InDoubt, StepId},
+    model::{InDoubtRule, StepId},
 };
 
 /// Time between two checks whether a host answers again, in milliseconds.
-pub(super) const HOST_AGAIN_MS: u64 = 10_000;
+pub(super) const HOST_POLL_MS: u64 = 10_000;
 
 /// Delay before the check whether an action has happened, in milliseconds.
-const LOOK_AGAIN_MS: u64 = 2_000;
+const DOUBT_CHECK_DELAY_MS: u64 = 2_000;
 
-impl Draft<'_> {
-    pub(super) fn finished(&mut self, id: AttemptId, outcome: &Outcome) -> Decided {
+impl DecisionDraft<'_> {
+    pub(super) fn attempt_finished(&mut self, id: AttemptId, outcome: &Outcome) -> DecideResult {
         let Some(attempt) = self.state.attempts.get(&id) else {
             // Only the first result of an attempt counts.
             return Ok(());
         };
-        let (took_ms, host_was_asked) = (self.now.since(attempt.since), attempt.asked);
+        let (took_ms, host_was_asked) =
+            (self.now.since(attempt.started_at), attempt.host_was_asked);
         self.emit(Event::AttemptFinished {
             attempt: id,
             outcome: outcome.clone(),
@@ -32,7 +33,7 @@ impl Draft<'_> {
         })?;
         match outcome {
             Outcome::InDoubt { .. } if host_was_asked => self.run_again_if_allowed(id),
-            Outcome::InDoubt { .. } => self.find_out_result(id),
+            Outcome::InDoubt { .. } => self.recover_result(id),
             // The cause may be a changed result of an earlier step.
             Outcome::Refused { .. } | Outcome::Failed { .. } => {
                 self.recheck();
@@ -42,23 +43,32 @@ impl Draft<'_> {
         }
     }
 
-    pub(super) fn looked(&mut self, purpose: &Purpose, report: &Report) -> Decided {
+    pub(super) fn check_finished(
+        &mut self,
+        purpose: &CheckPurpose,
+        report: &Report,
+    ) -> DecideResult {
         match purpose {
-            Purpose::Gate {
+            CheckPurpose::Gate {
                 step,
                 host,
                 gate,
                 epoch,
             } => self.gate_checked(step, host, *gate, *epoch, report),
-            Purpose::Happened { attempt } => self.happened_checked(*attempt, report),
-            Purpose::DidNot { attempt } => self.did_not_happen_checked(*attempt, report),
-            Purpose::Answers { attempt } => self.answers_checked(*attempt, report),
-            Purpose::Back { host, missed } => self.back_checked(host, *missed, report),
-            Purpose::StillSo { step, host, gate } => self.looked_back(step, host, *gate, report),
+            CheckPurpose::Happened { attempt } => self.happened_checked(*attempt, report),
+            CheckPurpose::DidNotHappen { attempt } => self.did_not_happen_checked(*attempt, report),
+            CheckPurpose::HostReachable { attempt } => self.reachability_checked(*attempt, report),
+            CheckPurpose::HostReturned {
+                host,
+                absent_count: missed,
+            } => self.excluded_host_checked(host, *missed, report),
+            CheckPurpose::Recheck { step, host, gate } => {
+                self.gate_rechecked(step, host, *gate, report)
+            }
         }
     }
 
-    fn happened_checked(&mut self, id: AttemptId, report: &Report) -> Decided {
+    fn happened_checked(&mut self, id: AttemptId, report: &Report) -> DecideResult {
         let Some(attempt) = self.state.attempts.get(&id) else {
             return Ok(());
         };
@@ -68,7 +78,7 @@ impl Draft<'_> {
             Finding::Holds => {
                 let outputs = attempt
                     .kind
-                    .found(&report.outputs)
+                    .observed_outputs(&report.outputs)
                     .filter(|_| rule.is_none())
                     .unwrap_or_default();
                 self.emit(Event::DoubtSettled {
@@ -78,30 +88,37 @@ impl Draft<'_> {
                     outputs,
                 })
             }
-            Finding::Fails if !has_did_not_check => self.had_not_happened(id, report.seen.clone()),
+            Finding::Fails if !has_did_not_check => {
+                self.settle_as_not_happened(id, report.seen.clone())
+            }
             Finding::Fails | Finding::Unknown => {
                 if let Some(kind) = rule.and_then(|rule| rule.did_not) {
-                    return self.check_unknown_result(id, Purpose::DidNot { attempt: id }, kind, 0);
+                    return self.check_unknown_result(
+                        id,
+                        CheckPurpose::DidNotHappen { attempt: id },
+                        kind,
+                        0,
+                    );
                 }
-                self.doubt(id, format!("checked, but could not tell: {}", report.seen))
+                self.mark_in_doubt(id, format!("checked, but could not tell: {}", report.seen))
             }
         }
     }
 
-    fn did_not_happen_checked(&mut self, id: AttemptId, report: &Report) -> Decided {
+    fn did_not_happen_checked(&mut self, id: AttemptId, report: &Report) -> DecideResult {
         if !self.state.attempts.contains_key(&id) {
             return Ok(());
         }
         if report.finding == Finding::Holds {
-            return self.had_not_happened(id, report.seen.clone());
+            return self.settle_as_not_happened(id, report.seen.clone());
         }
-        self.doubt(
+        self.mark_in_doubt(
             id,
             format!("checked both ways, but could not tell: {}", report.seen),
         )
     }
 
-    pub(super) fn doubt(&mut self, attempt: AttemptId, why: String) -> Decided {
+    pub(super) fn mark_in_doubt(&mut self, attempt: AttemptId, why: String) -> DecideResult {
         self.emit(Event::AttemptDoubted {
             attempt,
             why,
@@ -110,13 +127,13 @@ impl Draft<'_> {
     }
 
     /// Asks a host that answers again for the result of an action; otherwise checks again later.
-    fn answers_checked(&mut self, id: AttemptId, report: &Report) -> Decided {
+    fn reachability_checked(&mut self, id: AttemptId, report: &Report) -> DecideResult {
         let attempt = self.state.attempts.get(&id);
-        if !attempt.is_some_and(|attempt| attempt.doubt.is_some() && !attempt.asked) {
+        if !attempt.is_some_and(|attempt| attempt.doubt.is_some() && !attempt.host_was_asked) {
             return Ok(());
         }
         if report.finding == Finding::Unknown {
-            self.check_if_host_answers(id, HOST_AGAIN_MS);
+            self.check_reachability(id, HOST_POLL_MS);
             return Ok(());
         }
         let why = "its host answers again, and Firstlight is asking it for the result".to_owned();
@@ -129,28 +146,29 @@ impl Draft<'_> {
         Ok(())
     }
 
-    fn check_if_host_answers(&mut self, id: AttemptId, after_ms: u64) {
+    fn check_reachability(&mut self, id: AttemptId, after_ms: u64) {
         let Some(attempt) = self.state.attempts.get(&id) else {
             return;
         };
-        self.effect(Effect::Check(CheckRequest {
-            purpose: Purpose::Answers { attempt: id },
+        self.push_effect(Effect::Check(CheckRequest {
+            purpose: CheckPurpose::HostReachable { attempt: id },
             host: attempt.host.clone(),
             kind: (catalog().host_answers)(),
-            known: EarlierOutputs::new(),
-            after_ms,
-            timeout_ms: LOOK_TIMEOUT_MS,
+            earlier_outputs: EarlierOutputs::new(),
+            delay_ms: after_ms,
+            timeout_ms: CHECK_TIMEOUT_MS,
         }));
     }
 
     /// Records that an action in doubt has not happened. It only runs again automatically while its phrase is fresh.
-    fn had_not_happened(&mut self, id: AttemptId, explanation: String) -> Decided {
+    fn settle_as_not_happened(&mut self, id: AttemptId, explanation: String) -> DecideResult {
         let attempt = self
             .state
             .attempts
             .get(&id)
             .filter(|attempt| attempt.undoes.is_none());
-        let expired = attempt.filter(|attempt| self.is_old_phrase(&attempt.step, attempt.since));
+        let expired =
+            attempt.filter(|attempt| self.is_phrase_expired(&attempt.step, attempt.started_at));
         let row = expired.map(|attempt| (attempt.step.clone(), attempt.host.clone()));
         let outputs = Value::Null;
         self.emit(Event::DoubtSettled {
@@ -163,7 +181,7 @@ impl Draft<'_> {
             Some((step, host)) => self.stop_row(
                 &step,
                 &host,
-                format!("counts as not done: {explanation}; {OLD_PHRASE}"),
+                format!("counts as not done: {explanation}; {PHRASE_EXPIRED}"),
             ),
             None => Ok(()),
         }
@@ -176,33 +194,33 @@ impl Draft<'_> {
         };
         let timeout_ms = self
             .state
-            .model(&attempt.step)
-            .map_or(LOOK_TIMEOUT_MS, |step| step.timeout_ms);
+            .runbook_step(&attempt.step)
+            .map_or(CHECK_TIMEOUT_MS, |step| step.timeout_ms);
         let request = ActionRequest {
             attempt: id,
             step: attempt.step.clone(),
             host: attempt.host.clone(),
             kind: attempt.kind.clone(),
             guards: Vec::new(),
-            known: self.known_on(&attempt.host, &attempt.kind),
+            earlier_outputs: self.earlier_outputs_on(&attempt.host, &attempt.kind),
             timeout_ms,
         };
-        self.effect(Effect::Reattach(request));
+        self.push_effect(Effect::Reattach(request));
     }
 
     /// Finds out whether an action has happened. If its host may have a saved result, that is asked first, before
     /// anything else is sent there. An action that the runbook calls idempotent runs again; any other waits for the
     /// engineer.
-    pub(super) fn find_out_result(&mut self, id: AttemptId) -> Decided {
+    pub(super) fn recover_result(&mut self, id: AttemptId) -> DecideResult {
         let Some(attempt) = self.state.attempts.get(&id) else {
             return Ok(());
         };
         let rule = self.in_doubt_rule(attempt);
-        if rule.is_some() || attempt.kind.did_it_happen().is_some() {
+        if rule.is_some() || attempt.kind.happened_check().is_some() {
             return self.check_if_it_happened(id);
         }
-        if self.may_run_again(attempt) && self.state.is_kept(attempt) {
-            self.check_if_host_answers(id, 0);
+        if self.may_run_again(attempt) && self.state.host_saves_result(attempt) {
+            self.check_reachability(id, 0);
             return Ok(());
         }
         self.run_again_if_allowed(id)
@@ -212,19 +230,19 @@ impl Draft<'_> {
         attempt.undoes.is_some() || self.state.may_repeat(attempt)
     }
 
-    fn run_again_if_allowed(&mut self, id: AttemptId) -> Decided {
+    fn run_again_if_allowed(&mut self, id: AttemptId) -> DecideResult {
         let Some(attempt) = self.state.attempts.get(&id) else {
             return Ok(());
         };
         if self.may_run_again(attempt) {
             let explanation =
                 "its result is unknown, and the runbook allows another run".to_owned();
-            return self.had_not_happened(id, explanation);
+            return self.settle_as_not_happened(id, explanation);
         }
         Ok(())
     }
 
-    pub(super) fn check_if_it_happened(&mut self, id: AttemptId) -> Decided {
+    pub(super) fn check_if_it_happened(&mut self, id: AttemptId) -> DecideResult {
         let Some(attempt) = self.state.attempts.get(&id) else {
             return Err(Refusal::NoSuch(format!(
                 "action {id} with an unknown result"
@@ -234,45 +252,52 @@ impl Draft<'_> {
             return not_yet("it is still running");
         }
         let runbook_check = self.in_doubt_rule(attempt).map(|rule| rule.happened);
-        let Some(kind) = runbook_check.or_else(|| attempt.kind.did_it_happen()) else {
-            if attempt.asked {
+        let Some(kind) = runbook_check.or_else(|| attempt.kind.happened_check()) else {
+            if attempt.host_was_asked {
                 return Ok(());
             }
-            if self.state.is_kept(attempt) {
-                self.check_if_host_answers(id, 0);
-                return self.doubt(
+            if self.state.host_saves_result(attempt) {
+                self.check_reachability(id, 0);
+                return self.mark_in_doubt(
                     id,
                     "Firstlight is asking its host for the result".to_owned(),
                 );
             }
             return not_yet("only you can say whether it happened, with a reason");
         };
-        self.check_unknown_result(id, Purpose::Happened { attempt: id }, kind, LOOK_AGAIN_MS)
+        self.check_unknown_result(
+            id,
+            CheckPurpose::Happened { attempt: id },
+            kind,
+            DOUBT_CHECK_DELAY_MS,
+        )
     }
 
     fn check_unknown_result(
         &mut self,
         id: AttemptId,
-        purpose: Purpose,
+        purpose: CheckPurpose,
         kind: Kind,
         after_ms: u64,
-    ) -> Decided {
+    ) -> DecideResult {
         let Some(attempt) = self.state.attempts.get(&id) else {
             return Ok(());
         };
         let (host, step) = (attempt.host.clone(), attempt.step.clone());
-        match self.rendered(&step, &host, &kind) {
+        match self.render_kind(&step, &host, &kind) {
             Ok(kind) => {
-                self.effect(Effect::Check(self.check(purpose, &host, kind, after_ms)));
+                self.push_effect(Effect::Check(
+                    self.check_request(purpose, &host, kind, after_ms),
+                ));
                 Ok(())
             }
-            Err(refusal) => self.doubt(id, format!("cannot check: {refusal}")),
+            Err(refusal) => self.mark_in_doubt(id, format!("cannot check: {refusal}")),
         }
     }
 
     /// Returns the runbook's rule for an unknown result. It describes the step's own actions, not an undo.
-    fn in_doubt_rule(&self, attempt: &Attempt) -> Option<InDoubt> {
-        let model = self.state.model(&attempt.step)?;
+    fn in_doubt_rule(&self, attempt: &Attempt) -> Option<InDoubtRule> {
+        let model = self.state.runbook_step(&attempt.step)?;
         model.in_doubt.clone().filter(|_| attempt.undoes.is_none())
     }
 }

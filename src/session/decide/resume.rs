@@ -1,10 +1,10 @@
 //! Interruptions of the normal course: a resume, a corrected inventory, and a jump of the clock.
 
-use super::{Decided, Draft, not_yet};
+use super::{DecideResult, DecisionDraft, not_yet};
 use crate::{
     AttemptId, Event, Outcome, RowStatus, Stamp, StepStatus,
-    inventory_change::{inventory_differences, why_not_inventory},
-    outdated::Cause,
+    inventory_change::{inventory_differences, why_cannot_replace_inventory},
+    outdated::OutdatedCause,
 };
 use runbook::{
     inventory::Inventory,
@@ -12,17 +12,17 @@ use runbook::{
 };
 
 /// After this time, a typed phrase no longer starts anything, in milliseconds.
-const PHRASE_MS_MAX: u64 = 10 * 60 * 1_000;
-pub(super) const OLD_PHRASE: &str = "its phrase was typed more than 10 minutes ago, so Firstlight does not start it: check, then run it again";
+const PHRASE_AGE_MS_MAX: u64 = 10 * 60 * 1_000;
+pub(super) const PHRASE_EXPIRED: &str = "its phrase was typed more than 10 minutes ago, so Firstlight does not start it: check, then run it again";
 
-impl Draft<'_> {
+impl DecisionDraft<'_> {
     pub(super) fn resume(
         &mut self,
         operator: &str,
         machine: &str,
         version: &str,
         pid: u32,
-    ) -> Decided {
+    ) -> DecideResult {
         self.emit(Event::Resumed {
             operator: operator.to_owned(),
             machine: machine.to_owned(),
@@ -30,27 +30,27 @@ impl Draft<'_> {
             pid,
         })?;
         if self.state.is_over() {
-            self.watch_excluded_hosts();
+            self.poll_excluded_hosts();
             return Ok(());
         }
         let open_attempts: Vec<AttemptId> = self.state.attempts.keys().copied().collect();
         for id in open_attempts {
             self.continue_attempt(id)?;
         }
-        self.ask_again_for_old_phrases()?;
-        self.redo_outdated(Cause::NewTargets)?;
+        self.stop_rows_with_expired_phrase()?;
+        self.redo_outdated(OutdatedCause::NewTargets)?;
         self.check_all_gates();
         self.recheck();
-        self.watch_excluded_hosts();
+        self.poll_excluded_hosts();
         Ok(())
     }
 
-    fn continue_attempt(&mut self, id: AttemptId) -> Decided {
+    fn continue_attempt(&mut self, id: AttemptId) -> DecideResult {
         let Some(attempt) = self.state.attempts.get(&id) else {
             return Ok(());
         };
         let why = "the process that ran it has ended without a result".to_owned();
-        if attempt.kind.looks() {
+        if attempt.kind.is_read_only() {
             let outcome = Outcome::Cancelled {
                 why: format!("{why}; it changes nothing"),
             };
@@ -60,59 +60,63 @@ impl Draft<'_> {
                 took_ms: 0,
             });
         }
-        if self.state.is_kept(attempt) {
+        if self.state.host_saves_result(attempt) {
             self.ask_host_for_result(id);
             return Ok(());
         }
         if attempt.doubt.is_none() {
-            self.doubt(id, why)?;
+            self.mark_in_doubt(id, why)?;
         }
-        self.find_out_result(id)
+        self.recover_result(id)
     }
 
     /// Stops hosts that have not started yet, if the phrase of their step is old: after a resume, the engineer decides
     /// again.
-    fn ask_again_for_old_phrases(&mut self) -> Decided {
+    fn stop_rows_with_expired_phrase(&mut self) -> DecideResult {
         let rows: Vec<(StepId, HostName)> = self
             .state
             .steps
             .iter()
             .filter(|step| {
-                step.started
-                    .is_some_and(|started| self.is_old_phrase(&step.id, started))
+                step.started_at
+                    .is_some_and(|started| self.is_phrase_expired(&step.id, started))
             })
             .flat_map(|step| step.rows.iter().map(|row| (step.id.clone(), row)))
             .filter(|(_, row)| {
                 matches!(
                     row.status,
-                    RowStatus::Waiting | RowStatus::Stopped { again: true, .. }
+                    RowStatus::Waiting
+                        | RowStatus::Stopped {
+                            auto_retry: true,
+                            ..
+                        }
                 )
             })
             .map(|(step, row)| (step, row.host.clone()))
             .collect();
         for (step, host) in rows {
-            self.stop_row(&step, &host, OLD_PHRASE)?;
+            self.stop_row(&step, &host, PHRASE_EXPIRED)?;
         }
         Ok(())
     }
 
     /// True if the phrase of a step is too old to start anything.
-    pub(super) fn is_old_phrase(&self, step: &StepId, typed_at: Stamp) -> bool {
+    pub(super) fn is_phrase_expired(&self, step: &StepId, typed_at: Stamp) -> bool {
         let has_phrase = self
             .state
-            .model(step)
+            .runbook_step(step)
             .is_some_and(|model| matches!(model.confirm, Confirm::Phrase(_)));
-        has_phrase && self.now.since(typed_at) > PHRASE_MS_MAX
+        has_phrase && self.now.since(typed_at) > PHRASE_AGE_MS_MAX
     }
 
     /// Switches to a corrected inventory. Checks that used old values run again.
-    pub(super) fn take_inventory(
+    pub(super) fn replace_inventory(
         &mut self,
         operator: &str,
         name: &str,
         new: &Inventory,
-    ) -> Decided {
-        if let Some(why) = why_not_inventory(&self.state, new) {
+    ) -> DecideResult {
+        if let Some(why) = why_cannot_replace_inventory(&self.state, new) {
             return not_yet(why);
         }
         let differences = inventory_differences(self.state.inventory(), new);
@@ -126,7 +130,7 @@ impl Draft<'_> {
             inventory: Box::new(new.clone()),
             differs: differences,
         })?;
-        if self.redo_outdated(Cause::NewInventory(&old))? {
+        if self.redo_outdated(OutdatedCause::NewInventory(&old))? {
             return Ok(());
         }
         let active = self
@@ -139,12 +143,12 @@ impl Draft<'_> {
             hosts.into_iter().map(|host| (step.id.clone(), host))
         });
         for (step, host) in rows.collect::<Vec<_>>() {
-            self.begin_gates(&step, self.model(&step)?, &host)?;
+            self.begin_gates(&step, self.runbook_step(&step)?, &host)?;
         }
         Ok(())
     }
 
-    pub(super) fn clock_jumped(&mut self, by_ms: i64) -> Decided {
+    pub(super) fn clock_jumped(&mut self, by_ms: i64) -> DecideResult {
         self.emit(Event::ClockJumped { by_ms })?;
         self.check_all_gates();
         Ok(())

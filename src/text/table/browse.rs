@@ -1,10 +1,10 @@
 //! The state of a person's view of a table: filter, order, groups, marks, and the row under the cursor.
 
-use super::{Column, Filter, Index, Table, index::Rows};
+use super::{Column, Filter, Table, TableIndex, index::RowSet};
 
 /// Rows with the same value in a column.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Group {
+pub struct RowGroup {
     /// One of these rows.
     pub row: usize,
     /// The number of rows that the filter shows.
@@ -24,28 +24,28 @@ pub enum ListEntry {
 
 /// A view of a table. Always pass the table and index for which it was made.
 #[derive(Debug, Clone, Default)]
-pub struct Browse {
-    typed: String,
+pub struct TableBrowser {
+    filter_text: String,
     filter: Filter,
-    hits: Rows,
+    hits: RowSet,
     order: Vec<u32>,
     shown: Vec<u32>,
     sort: Option<(usize, bool)>,
-    group: Option<usize>,
-    groups: Vec<Group>,
-    marks: Rows,
+    group_column: Option<usize>,
+    groups: Vec<RowGroup>,
+    marks: RowSet,
     cursor: usize,
     last_marked: Option<usize>,
 }
 
-impl Browse {
+impl TableBrowser {
     /// Shows every row in the table's own order, without marks.
-    pub fn of(table: &Table) -> Self {
+    pub fn new(table: &Table) -> Self {
         let rows = table.len();
         let order: Vec<u32> = (0..rows as u32).collect();
         Self {
-            hits: Rows::all(rows),
-            marks: Rows::none(rows),
+            hits: RowSet::all(rows),
+            marks: RowSet::empty(rows),
             shown: order.clone(),
             order,
             ..Self::default()
@@ -53,8 +53,8 @@ impl Browse {
     }
 
     /// Returns the filter as it was typed.
-    pub fn typed(&self) -> &str {
-        &self.typed
+    pub fn filter_text(&self) -> &str {
+        &self.filter_text
     }
 
     pub fn filter(&self) -> &Filter {
@@ -67,12 +67,12 @@ impl Browse {
     }
 
     /// Returns the column by which rows are grouped.
-    pub fn group(&self) -> Option<usize> {
-        self.group
+    pub fn group_column(&self) -> Option<usize> {
+        self.group_column
     }
 
     /// The groups, if rows are grouped.
-    pub fn groups(&self) -> &[Group] {
+    pub fn groups(&self) -> &[RowGroup] {
         &self.groups
     }
 
@@ -82,8 +82,8 @@ impl Browse {
     }
 
     /// Returns the number of entries in the list: rows, or groups.
-    pub fn places(&self) -> usize {
-        if self.group.is_some() {
+    pub fn entry_count(&self) -> usize {
+        if self.group_column.is_some() {
             self.groups.len()
         } else {
             self.shown.len()
@@ -91,8 +91,8 @@ impl Browse {
     }
 
     /// Returns the entry at a position.
-    pub fn place(&self, position: usize) -> Option<ListEntry> {
-        if self.group.is_some() {
+    pub fn entry(&self, position: usize) -> Option<ListEntry> {
+        if self.group_column.is_some() {
             return (position < self.groups.len()).then_some(ListEntry::Group(position));
         }
         self.shown
@@ -107,22 +107,22 @@ impl Browse {
 
     /// Moves the cursor to a position, or to the last one.
     pub fn move_to(&mut self, position: usize) {
-        self.cursor = position.min(self.places().saturating_sub(1));
+        self.cursor = position.min(self.entry_count().saturating_sub(1));
     }
 
     /// Returns whether a row is marked.
     pub fn is_marked(&self, row: usize) -> bool {
-        self.marks.has(row)
+        self.marks.contains(row)
     }
 
     /// Returns the number of marked rows, visible or not.
-    pub fn marked(&self) -> usize {
+    pub fn marked_count(&self) -> usize {
         self.marks.count()
     }
 
     /// Returns the number of marked rows that are visible.
-    pub fn marked_shown(&self) -> usize {
-        self.marks.common(&self.hits)
+    pub fn marked_shown_count(&self) -> usize {
+        self.marks.count_common(&self.hits)
     }
 
     /// The marked rows, in the table's order.
@@ -131,24 +131,24 @@ impl Browse {
     }
 
     /// Applies a filter while it is typed. The cursor stays on its row if that row is still visible.
-    pub fn type_filter(&mut self, table: &Table, index: &Index, typed: &str) {
+    pub fn set_filter(&mut self, table: &Table, index: &TableIndex, typed: &str) {
         let filter = Filter::parse(typed, table);
-        typed.clone_into(&mut self.typed);
+        typed.clone_into(&mut self.filter_text);
         if filter == self.filter {
             return;
         }
         let candidates = if filter.narrows(&self.filter) {
             std::mem::take(&mut self.hits)
         } else {
-            Rows::all(table.len())
+            RowSet::all(table.len())
         };
         self.hits = index.matching(&filter, candidates);
         self.filter = filter;
-        self.list(index);
+        self.refresh(index);
     }
 
     /// Sorts by a column, with the largest first if `descending`. Without a column, the table's own order is used.
-    pub fn sort_by(&mut self, table: &Table, index: &Index, by: Option<(usize, bool)>) {
+    pub fn sort_by(&mut self, table: &Table, index: &TableIndex, by: Option<(usize, bool)>) {
         self.sort = by;
         self.order = (0..table.len() as u32).collect();
         if let Some((column, descending)) = by {
@@ -157,32 +157,32 @@ impl Browse {
                 if descending { u32::MAX - rank } else { rank }
             });
         }
-        self.list(index);
+        self.refresh(index);
     }
 
     /// Groups by a column. Without a column, rows are not grouped.
-    pub fn group_by(&mut self, index: &Index, column: Option<usize>) {
-        self.group = column;
+    pub fn group_by(&mut self, index: &TableIndex, column: Option<usize>) {
+        self.group_column = column;
         self.cursor = 0;
-        self.list(index);
+        self.refresh(index);
     }
 
     /// Shows only one group: its value is added to the filter.
-    pub fn enter_group(&mut self, table: &Table, index: &Index, group: usize) {
-        let (Some(column), Some(group)) = (self.group, self.groups.get(group)) else {
+    pub fn enter_group(&mut self, table: &Table, index: &TableIndex, group: usize) {
+        let (Some(column), Some(group)) = (self.group_column, self.groups.get(group)) else {
             return;
         };
         let Some(Column { id, .. }) = table.columns().get(column) else {
             return;
         };
-        let value = table.shown(group.row, column).replace('"', "\"\"");
+        let value = table.formatted_cell(group.row, column).replace('"', "\"\"");
         let is_plain =
             !value.is_empty() && !value.contains(|c: char| c == '"' || c.is_whitespace());
         let quote = if is_plain { "" } else { "\"" };
-        let before = self.typed.trim_end().to_owned();
+        let before = self.filter_text.trim_end().to_owned();
         let blank = if before.is_empty() { "" } else { " " };
         self.group_by(index, None);
-        self.type_filter(
+        self.set_filter(
             table,
             index,
             &format!("{before}{blank}{id}={quote}{value}{quote}"),
@@ -191,14 +191,15 @@ impl Browse {
     }
 
     /// Marks the row or the whole group under the cursor, or removes the mark.
-    pub fn mark(&mut self, index: &Index) {
-        match self.place(self.cursor) {
+    pub fn toggle_mark(&mut self, index: &TableIndex) {
+        match self.entry(self.cursor) {
             Some(ListEntry::Row(row)) => {
-                self.marks.set(row, !self.marks.has(row));
+                self.marks.set(row, !self.marks.contains(row));
                 self.last_marked = Some(row);
             }
             Some(ListEntry::Group(number)) => {
-                let (Some(column), Some(group)) = (self.group, self.groups.get(number)) else {
+                let (Some(column), Some(group)) = (self.group_column, self.groups.get(number))
+                else {
                     return;
                 };
                 let (is_marked, rank) =
@@ -208,7 +209,7 @@ impl Browse {
                         self.marks.set(row, is_marked);
                     }
                 }
-                self.count(index);
+                self.count_groups(index);
             }
             None => {}
         }
@@ -216,14 +217,14 @@ impl Browse {
 
     /// Gives all rows between the last marked row and the cursor the same mark.
     pub fn mark_range(&mut self) {
-        if self.group.is_some() {
+        if self.group_column.is_some() {
             return;
         }
         let from = self
             .last_marked
             .and_then(|row| self.shown.iter().position(|shown| *shown as usize == row));
         let from = from.unwrap_or(self.cursor);
-        let is_marked = self.last_marked.is_none_or(|row| self.marks.has(row));
+        let is_marked = self.last_marked.is_none_or(|row| self.marks.contains(row));
         let (low, high) = (from.min(self.cursor), from.max(self.cursor));
         for row in self.shown.get(low..=high).unwrap_or_default() {
             self.marks.set(*row as usize, is_marked);
@@ -232,60 +233,64 @@ impl Browse {
     }
 
     /// Marks all visible rows. If all of them are marked, removes their marks.
-    pub fn mark_shown(&mut self, index: &Index) {
-        if self.marked_shown() == self.hits.count() {
-            self.marks.keep(&self.hits, false);
+    pub fn toggle_shown(&mut self, index: &TableIndex) {
+        if self.marked_shown_count() == self.hits.count() {
+            self.marks.retain(&self.hits, false);
         } else {
-            self.marks.join(&self.hits);
+            self.marks.union_with(&self.hits);
         }
-        self.count(index);
+        self.count_groups(index);
     }
 
     /// Inverts the marks of the rows that are shown.
-    pub fn invert_shown(&mut self, index: &Index) {
+    pub fn invert_shown(&mut self, index: &TableIndex) {
         for row in self.hits.iter() {
-            self.marks.set(row, !self.marks.has(row));
+            self.marks.set(row, !self.marks.contains(row));
         }
-        self.count(index);
+        self.count_groups(index);
     }
 
     /// Removes all marks, also from rows that are not visible.
-    pub fn clear_marks(&mut self, index: &Index) {
-        self.marks = Rows::none(index.row_count());
+    pub fn clear_marks(&mut self, index: &TableIndex) {
+        self.marks = RowSet::empty(index.row_count());
         self.last_marked = None;
-        self.count(index);
+        self.count_groups(index);
     }
 
     /// Marks the rows with these keys, and returns how many there are. Unknown keys are ignored.
-    pub fn mark_keys(&mut self, table: &Table, index: &Index, keys: &[&str]) -> usize {
+    pub fn mark_keys(&mut self, table: &Table, index: &TableIndex, keys: &[&str]) -> usize {
         let keys: std::collections::HashSet<&str> = keys.iter().copied().collect();
         let mut count = 0;
         for row in (0..table.len()).filter(|row| keys.contains(table.key(*row))) {
             self.marks.set(row, true);
             count += 1;
         }
-        self.count(index);
+        self.count_groups(index);
         count
     }
 
     /// Returns the smallest set of columns whose values all marked rows share, and no other row has; with a row that
     /// has them. Returns `None` if there is no such set.
-    pub fn common_terms(&self, index: &Index, columns: &[usize]) -> Option<(usize, Vec<usize>)> {
+    pub fn identifying_columns(
+        &self,
+        index: &TableIndex,
+        columns: &[usize],
+    ) -> Option<(usize, Vec<usize>)> {
         let marked = self.marks.count();
         let row = self.marks.iter().next()?;
         let mut terms = columns.to_vec();
         terms.retain(|column| {
             self.marks
                 .iter()
-                .all(|other| is_like(index, other, row, &[*column]))
+                .all(|other| has_equal_cells(index, other, row, &[*column]))
         });
-        if terms.is_empty() || rows_like(index, row, &terms) != marked {
+        if terms.is_empty() || count_equal_rows(index, row, &terms) != marked {
             return None;
         }
         let mut position = 0;
         while let Some(removed) = terms.get(position).copied() {
             terms.remove(position);
-            if terms.is_empty() || rows_like(index, row, &terms) != marked {
+            if terms.is_empty() || count_equal_rows(index, row, &terms) != marked {
                 terms.insert(position, removed);
                 position += 1;
             }
@@ -293,19 +298,22 @@ impl Browse {
         Some((row, terms))
     }
 
-    fn list(&mut self, index: &Index) {
-        let cursor_row = match self.place(self.cursor) {
+    fn refresh(&mut self, index: &TableIndex) {
+        let cursor_row = match self.entry(self.cursor) {
             Some(ListEntry::Row(row)) => Some(row as u32),
             Some(ListEntry::Group(_)) | None => None,
         };
         let hits = &self.hits;
         self.shown.clear();
-        self.shown
-            .extend(self.order.iter().filter(|row| hits.has(**row as usize)));
-        self.count(index);
+        self.shown.extend(
+            self.order
+                .iter()
+                .filter(|row| hits.contains(**row as usize)),
+        );
+        self.count_groups(index);
         let new_position =
             cursor_row.and_then(|cursor_row| self.shown.iter().position(|row| *row == cursor_row));
-        self.cursor = match (self.group, new_position) {
+        self.cursor = match (self.group_column, new_position) {
             (None, Some(position)) => position,
             (None, None) => 0,
             (Some(_), _) => self.cursor.min(self.groups.len().saturating_sub(1)),
@@ -313,11 +321,13 @@ impl Browse {
     }
 
     /// Counts the groups again. The largest comes first; equal ones keep the order of the column.
-    fn count(&mut self, index: &Index) {
+    fn count_groups(&mut self, index: &TableIndex) {
         self.groups.clear();
-        let Some(column) = self.group else { return };
+        let Some(column) = self.group_column else {
+            return;
+        };
         self.groups
-            .extend(index.values(column).iter().map(|row| Group {
+            .extend(index.row_per_value(column).iter().map(|row| RowGroup {
                 row: *row as usize,
                 shown: 0,
                 marked: 0,
@@ -325,7 +335,7 @@ impl Browse {
         for row in self.shown.iter().map(|row| *row as usize) {
             if let Some(group) = self.groups.get_mut(index.rank_of(row, column) as usize) {
                 group.shown += 1;
-                group.marked += usize::from(self.marks.has(row));
+                group.marked += usize::from(self.marks.contains(row));
             }
         }
         self.groups.retain(|group| group.shown > 0);
@@ -335,13 +345,13 @@ impl Browse {
 }
 
 /// Returns the number of rows with the same values as this row in these columns.
-fn rows_like(index: &Index, row: usize, columns: &[usize]) -> usize {
+fn count_equal_rows(index: &TableIndex, row: usize, columns: &[usize]) -> usize {
     (0..index.row_count())
-        .filter(|other| is_like(index, *other, row, columns))
+        .filter(|other| has_equal_cells(index, *other, row, columns))
         .count()
 }
 
-fn is_like(index: &Index, row: usize, other: usize, columns: &[usize]) -> bool {
+fn has_equal_cells(index: &TableIndex, row: usize, other: usize, columns: &[usize]) -> bool {
     columns
         .iter()
         .all(|column| index.rank_of(row, *column) == index.rank_of(other, *column))

@@ -4,7 +4,7 @@ use super::Table;
 
 /// One condition for a row.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Term {
+pub struct FilterTerm {
     /// The column to search; `None` for every column and the key.
     pub column: Option<usize>,
     /// The text to search for, in lower case, without line ends.
@@ -12,13 +12,13 @@ pub struct Term {
     /// True if the cell must be equal to the text, not only contain it. Only with a column.
     pub exact: bool,
     /// True if the text must not be found.
-    pub not: bool,
+    pub negated: bool,
 }
 
 /// The terms, which must all match.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Filter {
-    terms: Vec<Term>,
+    terms: Vec<FilterTerm>,
 }
 
 impl Filter {
@@ -28,14 +28,14 @@ impl Filter {
     /// name, it is an ordinary word.
     pub fn parse(text: &str, table: &Table) -> Self {
         Self {
-            terms: words(text)
+            terms: split_words(text)
                 .iter()
-                .filter_map(|word| term(word, table))
+                .filter_map(|word| parse_term(word, table))
                 .collect(),
         }
     }
 
-    pub fn terms(&self) -> &[Term] {
+    pub fn terms(&self) -> &[FilterTerm] {
         &self.terms
     }
 
@@ -48,17 +48,17 @@ impl Filter {
     }
 }
 
-fn implies(new: &Term, old: &Term) -> bool {
-    if old.not || old.exact || new.not {
+fn implies(new: &FilterTerm, old: &FilterTerm) -> bool {
+    if old.negated || old.exact || new.negated {
         return new == old;
     }
     (old.column.is_none() || old.column == new.column) && new.text.contains(&old.text)
 }
 
 /// Stands for `""` in a word. The text of a filter contains no control characters.
-const EMPTY: char = '\0';
+const EMPTY_QUOTES: char = '\0';
 
-fn words(text: &str) -> Vec<String> {
+fn split_words(text: &str) -> Vec<String> {
     let mut words = Vec::new();
     let mut word = String::new();
     let mut quoted_from = None;
@@ -69,7 +69,7 @@ fn words(text: &str) -> Vec<String> {
             '"' if quoted_from.is_some() && chars.next_if_eq(&'"').is_some() => word.push('"'),
             '"' => match quoted_from.take() {
                 None => quoted_from = Some(word.len()),
-                Some(from) if from == word.len() => word.push(EMPTY),
+                Some(from) if from == word.len() => word.push(EMPTY_QUOTES),
                 Some(_) => {}
             },
             blank if blank.is_whitespace() && quoted_from.is_none() => {
@@ -83,25 +83,25 @@ fn words(text: &str) -> Vec<String> {
     words
 }
 
-fn term(word: &str, table: &Table) -> Option<Term> {
+fn parse_term(word: &str, table: &Table) -> Option<FilterTerm> {
     let (not, word) = match word.strip_prefix('!') {
         Some(rest) => (true, rest),
         None => (false, word),
     };
     let in_column = word.find([':', '=']).and_then(|at| {
-        let column = table.column(word.get(..at)?)?;
+        let column = table.column_index(word.get(..at)?)?;
         Some((Some(column), word.get(at..=at)? == "=", word.get(at + 1..)?))
     });
     let (column, exact, text) = in_column.unwrap_or((None, false, word));
     // `column=""` finds empty cells. An incomplete term hides no rows.
-    let text = text.replace(EMPTY, "");
-    if text.is_empty() && !(exact && word.ends_with(EMPTY)) {
+    let text = text.replace(EMPTY_QUOTES, "");
+    if text.is_empty() && !(exact && word.ends_with(EMPTY_QUOTES)) {
         return None;
     }
-    Some(Term {
+    Some(FilterTerm {
         column,
         text: text.to_lowercase(),
         exact,
-        not,
+        negated: not,
     })
 }

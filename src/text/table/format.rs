@@ -17,7 +17,7 @@ pub const LINE_BYTES_MAX: usize = 1 << 20;
 const VERSION: u32 = 1;
 
 #[derive(Serialize, Deserialize)]
-struct Head {
+struct TableHeader {
     table: u32,
     #[serde(default)]
     title: String,
@@ -38,16 +38,16 @@ struct RowIn<'a> {
     #[serde(borrow)]
     key: Cow<'a, str>,
     #[serde(borrow)]
-    cells: Vec<Piece<'a>>,
+    cells: Vec<BorrowedStr<'a>>,
     #[serde(borrow, default)]
-    detail: Vec<Piece<'a>>,
+    detail: Vec<BorrowedStr<'a>>,
 }
 
 /// A text that is borrowed if it has no escapes.
 #[derive(Deserialize)]
-struct Piece<'a>(#[serde(borrow)] Cow<'a, str>);
+struct BorrowedStr<'a>(#[serde(borrow)] Cow<'a, str>);
 
-impl AsRef<str> for Piece<'_> {
+impl AsRef<str> for BorrowedStr<'_> {
     fn as_ref(&self) -> &str {
         &self.0
     }
@@ -55,15 +55,15 @@ impl AsRef<str> for Piece<'_> {
 
 /// Writes a table.
 pub fn write(table: &Table, out: &mut impl Write) -> Result<(), TableError> {
-    let head = Head {
+    let head = TableHeader {
         table: VERSION,
         title: table.title().to_owned(),
         columns: table.columns().to_vec(),
         rows: table.len(),
     };
-    line(&head, out)?;
+    write_line(&head, out)?;
     for row in 0..table.len() {
-        line(
+        write_line(
             &RowOut {
                 key: table.key(row),
                 cells: table.cells(row),
@@ -75,7 +75,7 @@ pub fn write(table: &Table, out: &mut impl Write) -> Result<(), TableError> {
     Ok(())
 }
 
-fn line(value: &impl Serialize, out: &mut impl Write) -> Result<(), TableError> {
+fn write_line(value: &impl Serialize, out: &mut impl Write) -> Result<(), TableError> {
     serde_json::to_writer(&mut *out, value).map_err(std::io::Error::from)?;
     Ok(out.write_all(b"\n")?)
 }
@@ -83,10 +83,10 @@ fn line(value: &impl Serialize, out: &mut impl Write) -> Result<(), TableError> 
 /// Reads a table. If it is longer than the limits, cut off or not a table, the error names the line.
 pub fn read(reader: &mut impl BufRead) -> Result<Table, TableError> {
     let mut buffer = Vec::new();
-    if !next_line(reader, &mut buffer, 1)? {
+    if !read_line(reader, &mut buffer, 1)? {
         return Err(TableError::NotATable("the file is empty".to_owned()));
     }
-    let head: Head = serde_json::from_slice(&buffer)
+    let head: TableHeader = serde_json::from_slice(&buffer)
         .map_err(|error| TableError::NotATable(error.to_string()))?;
     if head.table != VERSION {
         return Err(TableError::NotATable(format!(
@@ -99,7 +99,7 @@ pub fn read(reader: &mut impl BufRead) -> Result<Table, TableError> {
         return Err(TableError::Rows);
     }
     let mut line = 2;
-    while next_line(reader, &mut buffer, line)? {
+    while read_line(reader, &mut buffer, line)? {
         push_row(&mut table, &buffer, head.rows)
             .map_err(|why| TableError::Malformed { line, why })?;
         line += 1;
@@ -127,7 +127,7 @@ fn push_row(table: &mut Table, json: &[u8], announced: usize) -> Result<(), Stri
 }
 
 /// Reads a line without its end; false at the end of the file.
-fn next_line(
+fn read_line(
     reader: &mut impl BufRead,
     buffer: &mut Vec<u8>,
     number: usize,

@@ -5,16 +5,16 @@ use std::{collections::HashMap, ops::Range};
 
 use memchr::memmem::Finder;
 
-use super::{ColumnKind, Filter, Table, Term, model::piece_range};
+use super::{ColumnKind, Filter, FilterTerm, Table, model::piece_range};
 
 /// A set of rows, with one bit for each.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(super) struct Rows {
+pub(super) struct RowSet {
     words: Vec<u64>,
 }
 
-impl Rows {
-    pub(super) fn none(rows: usize) -> Self {
+impl RowSet {
+    pub(super) fn empty(rows: usize) -> Self {
         Self {
             words: vec![0; rows.div_ceil(64)],
         }
@@ -32,7 +32,7 @@ impl Rows {
         set
     }
 
-    pub(super) fn has(&self, row: usize) -> bool {
+    pub(super) fn contains(&self, row: usize) -> bool {
         self.words
             .get(row / 64)
             .is_some_and(|word| word >> (row % 64) & 1 == 1)
@@ -57,7 +57,7 @@ impl Rows {
     }
 
     /// Returns the number of rows that are in both.
-    pub(super) fn common(&self, other: &Self) -> usize {
+    pub(super) fn count_common(&self, other: &Self) -> usize {
         self.words
             .iter()
             .zip(&other.words)
@@ -66,13 +66,13 @@ impl Rows {
     }
 
     /// Keeps only the rows that are `inside` the other set, or else those outside it.
-    pub(super) fn keep(&mut self, other: &Self, inside: bool) {
+    pub(super) fn retain(&mut self, other: &Self, inside: bool) {
         for (word, other) in self.words.iter_mut().zip(&other.words) {
             *word &= if inside { *other } else { !other };
         }
     }
 
-    pub(super) fn join(&mut self, other: &Self) {
+    pub(super) fn union_with(&mut self, other: &Self) {
         for (word, other) in self.words.iter_mut().zip(&other.words) {
             *word |= other;
         }
@@ -93,24 +93,24 @@ impl Rows {
 #[derive(Debug, Clone, Default)]
 struct Ranks {
     /// For each row, the rank of its cell among the values of the column. Rows with the same value have the same rank.
-    of: Vec<u32>,
+    by_row: Vec<u32>,
     /// For each rank, a row that has it.
-    first: Vec<u32>,
+    first_row: Vec<u32>,
 }
 
 /// The index of a table.
 #[derive(Debug, Clone, Default)]
-pub struct Index {
+pub struct TableIndex {
     /// For each row, its visible cells and then its key, in lower case, each followed by a line end.
-    lower: String,
+    lowercase: String,
     ends: Vec<u32>,
     /// The number of pieces of a row: its cells, and the key if no column contains it.
     width: usize,
     ranks: Vec<Ranks>,
 }
 
-impl Index {
-    pub fn of(table: &Table) -> Self {
+impl TableIndex {
+    pub fn new(table: &Table) -> Self {
         let columns = table.columns().len();
         let key_is_cell = (0..columns)
             .any(|column| (0..table.len()).all(|row| table.cell(row, column) == table.key(row)));
@@ -125,38 +125,38 @@ impl Index {
             for column in 0..width {
                 piece.clear();
                 if column < columns {
-                    table.show_into(row, column, &mut piece);
+                    table.format_cell_into(row, column, &mut piece);
                 } else {
                     piece.push_str(table.key(row));
                 }
-                index.put(&piece);
+                index.push_piece(&piece);
             }
         }
         index.ranks = (0..columns)
-            .map(|column| index.rank(table, column))
+            .map(|column| index.rank_column(table, column))
             .collect();
         index
     }
 
-    fn put(&mut self, piece: &str) {
+    fn push_piece(&mut self, piece: &str) {
         if piece.is_ascii() {
-            self.lower.extend(piece.bytes().map(|byte| match byte {
+            self.lowercase.extend(piece.bytes().map(|byte| match byte {
                 b'\n' => ' ',
                 other => char::from(other.to_ascii_lowercase()),
             }));
         } else {
-            self.lower
+            self.lowercase
                 .extend(piece.chars().flat_map(char::to_lowercase).map(|c| match c {
                     '\n' => ' ',
                     other => other,
                 }));
         }
-        self.lower.push('\n');
+        self.lowercase.push('\n');
         self.ends
-            .push(u32::try_from(self.lower.len()).unwrap_or(u32::MAX));
+            .push(u32::try_from(self.lowercase.len()).unwrap_or(u32::MAX));
     }
 
-    fn rank(&self, table: &Table, column: usize) -> Ranks {
+    fn rank_column(&self, table: &Table, column: usize) -> Ranks {
         let kind = table.kind(column);
         let mut numbers: HashMap<&str, u32> = HashMap::new();
         let mut values: Vec<(&str, u32)> = Vec::new();
@@ -176,7 +176,7 @@ impl Index {
         let mut by_value: Vec<(u32, &str, Option<f64>)> = values
             .iter()
             .enumerate()
-            .map(|(id, (value, _))| (id as u32, *value, number(kind, value)))
+            .map(|(id, (value, _))| (id as u32, *value, sort_number(kind, value)))
             .collect();
         by_value.sort_unstable_by(|(_, value_a, first), (_, value_b, second)| {
             let numbers = match (first, second) {
@@ -198,27 +198,30 @@ impl Index {
         for number in &mut by_row {
             *number = ranks.get(*number as usize).copied().unwrap_or(0);
         }
-        Ranks { of: by_row, first }
+        Ranks {
+            by_row,
+            first_row: first,
+        }
     }
 
     /// Returns the rank of a row's cell among the values of its column.
     pub(super) fn rank_of(&self, row: usize, column: usize) -> u32 {
         self.ranks
             .get(column)
-            .and_then(|ranks| ranks.of.get(row))
+            .and_then(|ranks| ranks.by_row.get(row))
             .copied()
             .unwrap_or(0)
     }
 
     /// Returns, for each value of a column in their order, a row that has it.
-    pub(super) fn values(&self, column: usize) -> &[u32] {
-        self.ranks.get(column).map_or(&[], |ranks| &ranks.first)
+    pub(super) fn row_per_value(&self, column: usize) -> &[u32] {
+        self.ranks.get(column).map_or(&[], |ranks| &ranks.first_row)
     }
 
     /// Returns a piece of a row in lower case, without its line end.
     pub(super) fn piece(&self, row: usize, column: usize) -> &str {
         let Range { start, end } = self.piece_range(row, column);
-        self.lower
+        self.lowercase
             .get(start..end.saturating_sub(1).max(start))
             .unwrap_or_default()
     }
@@ -237,27 +240,27 @@ impl Index {
     }
 
     /// Returns the candidates that match a filter.
-    pub(super) fn matching(&self, filter: &Filter, mut candidates: Rows) -> Rows {
+    pub(super) fn matching(&self, filter: &Filter, mut candidates: RowSet) -> RowSet {
         for term in filter.terms() {
-            let hits = self.hits(term, &candidates);
-            candidates.keep(&hits, !term.not);
+            let hits = self.term_hits(term, &candidates);
+            candidates.retain(&hits, !term.negated);
         }
         candidates
     }
 
-    fn hits(&self, term: &Term, candidates: &Rows) -> Rows {
+    fn term_hits(&self, term: &FilterTerm, candidates: &RowSet) -> RowSet {
         let finder = Finder::new(term.text.as_bytes());
         // Searching all rows at once is faster than many short searches, unless few rows are left.
         if !term.exact && candidates.count() > self.row_count() / 8 {
             return self.scan(term, &finder);
         }
-        let mut hits = Rows::none(self.row_count());
+        let mut hits = RowSet::empty(self.row_count());
         for row in candidates.iter() {
             let is_match = match term.column {
                 Some(column) if term.exact => self.piece(row, column) == term.text,
                 Some(column) => finder.find(self.piece(row, column).as_bytes()).is_some(),
                 None => {
-                    let bytes = self.lower.as_bytes().get(self.row_range(row));
+                    let bytes = self.lowercase.as_bytes().get(self.row_range(row));
                     finder.find(bytes.unwrap_or_default()).is_some()
                 }
             };
@@ -269,9 +272,9 @@ impl Index {
     }
 
     /// Searches all rows at once. After a hit, it continues with the next row.
-    fn scan(&self, term: &Term, finder: &Finder<'_>) -> Rows {
-        let mut hits = Rows::none(self.row_count());
-        let bytes = self.lower.as_bytes();
+    fn scan(&self, term: &FilterTerm, finder: &Finder<'_>) -> RowSet {
+        let mut hits = RowSet::empty(self.row_count());
+        let bytes = self.lowercase.as_bytes();
         let (mut offset, mut row) = (0, 0);
         let mut end = self.row_range(row).end;
         while let Some(hit) = bytes.get(offset..).and_then(|rest| finder.find(rest)) {
@@ -297,7 +300,7 @@ impl Index {
 }
 
 /// Returns the number by which a cell is sorted. Other texts come after all numbers.
-fn number(kind: ColumnKind, value: &str) -> Option<f64> {
+fn sort_number(kind: ColumnKind, value: &str) -> Option<f64> {
     match kind {
         ColumnKind::Text => None,
         _ => value.trim().parse().ok(),

@@ -19,11 +19,11 @@ mod model;
 mod tests;
 
 /// The ending of the names of table files.
-pub const FILE_ENDS: &str = ".table.jsonl";
+pub const FILE_SUFFIX: &str = ".table.jsonl";
 
-pub use browse::{Browse, Group, ListEntry};
+pub use browse::{ListEntry, RowGroup, TableBrowser};
 pub use error::TableError;
-pub use filter::{Filter, Term};
+pub use filter::{Filter, FilterTerm};
 pub use format::{LINE_BYTES_MAX, read, write};
-pub use index::Index;
-pub use model::{COLUMNS_MAX, Column, ColumnKind, ROWS_MAX, TEXT_BYTES_MAX, Table, shown_as};
+pub use index::TableIndex;
+pub use model::{COLUMNS_MAX, Column, ColumnKind, ROWS_MAX, TEXT_BYTES_MAX, Table, format_cell};

@@ -58,14 +58,14 @@ impl Column {
     }
 
     /// A column of text by which rows can be grouped.
-    pub fn grouping(id: &str, title: &str) -> Self {
+    pub fn groupable(id: &str, title: &str) -> Self {
         Self {
             group: true,
             ..Self::text(id, title)
         }
     }
 
-    pub fn of(id: &str, title: &str, kind: ColumnKind) -> Self {
+    pub fn with_kind(id: &str, title: &str, kind: ColumnKind) -> Self {
         Self {
             kind,
             ..Self::text(id, title)
@@ -111,7 +111,7 @@ impl Table {
             return Err(TableError::Rows);
         }
         let old_lengths = (self.text.len(), self.ends.len(), self.detail.len());
-        let result = self.add(key, cells, detail);
+        let result = self.try_push(key, cells, detail);
         if result.is_err() {
             self.text.truncate(old_lengths.0);
             self.ends.truncate(old_lengths.1);
@@ -120,21 +120,21 @@ impl Table {
         result
     }
 
-    fn add<C: AsRef<str>, D: AsRef<str>>(
+    fn try_push<C: AsRef<str>, D: AsRef<str>>(
         &mut self,
         key: &str,
         cells: impl IntoIterator<Item = C>,
         detail: impl IntoIterator<Item = D>,
     ) -> Result<(), TableError> {
         let row = self.len() + 1;
-        self.put(key)?;
+        self.push_piece(key)?;
         let mut found = 0;
         for cell in cells {
             found += 1;
             if found > COLUMNS_MAX {
                 break;
             }
-            self.put(cell.as_ref())?;
+            self.push_piece(cell.as_ref())?;
         }
         if found != self.columns.len() {
             return Err(TableError::Cells {
@@ -155,7 +155,7 @@ impl Table {
         Ok(())
     }
 
-    fn put(&mut self, text: &str) -> Result<(), TableError> {
+    fn push_piece(&mut self, text: &str) -> Result<(), TableError> {
         if self.text.len() + text.len() > TEXT_BYTES_MAX {
             return Err(TableError::Text);
         }
@@ -174,7 +174,7 @@ impl Table {
     }
 
     /// The number of a column by its id.
-    pub fn column(&self, id: &str) -> Option<usize> {
+    pub fn column_index(&self, id: &str) -> Option<usize> {
         self.columns
             .iter()
             .position(|column| column.id.eq_ignore_ascii_case(id))
@@ -219,19 +219,19 @@ impl Table {
     }
 
     /// Returns a cell, formatted for the kind of its column.
-    pub fn shown(&self, row: usize, column: usize) -> String {
+    pub fn formatted_cell(&self, row: usize, column: usize) -> String {
         let mut text = String::new();
-        self.show_into(row, column, &mut text);
+        self.format_cell_into(row, column, &mut text);
         text
     }
 
     /// Appends a formatted cell to a text.
-    pub(super) fn show_into(&self, row: usize, column: usize, text: &mut String) {
+    pub(super) fn format_cell_into(&self, row: usize, column: usize, text: &mut String) {
         let cell = self.cell(row, column);
         let kind = self.kind(column);
         match kind {
             ColumnKind::Text | ColumnKind::Number => text.push_str(cell),
-            _ => text.push_str(&shown_as(kind, cell)),
+            _ => text.push_str(&format_cell(kind, cell)),
         }
     }
 
@@ -262,7 +262,7 @@ pub(super) fn piece_range(ends: &[u32], index: usize) -> Range<usize> {
 }
 
 /// Formats a cell for a kind of column. A cell that does not fit the kind stays unchanged.
-pub fn shown_as(kind: ColumnKind, cell: &str) -> String {
+pub fn format_cell(kind: ColumnKind, cell: &str) -> String {
     match (kind, cell.parse::<i64>()) {
         (ColumnKind::Bytes, Ok(bytes)) => signed(bytes, words::bytes),
         (ColumnKind::Time, Ok(ms)) => time_text(ms),

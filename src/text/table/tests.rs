@@ -5,15 +5,15 @@ use std::io::BufReader;
 use proptest::prelude::*;
 
 use super::{
-    Browse, Column, ColumnKind, Filter, Index, LINE_BYTES_MAX, ListEntry, Table, TableError, read,
-    write,
+    Column, ColumnKind, Filter, LINE_BYTES_MAX, ListEntry, Table, TableBrowser, TableError,
+    TableIndex, read, write,
 };
 
 fn staged() -> Table {
     let columns = vec![
-        Column::grouping("role", "role"),
-        Column::grouping("env", "env"),
-        Column::of("ram", "ram", ColumnKind::Bytes),
+        Column::groupable("role", "role"),
+        Column::groupable("env", "env"),
+        Column::with_kind("ram", "ram", ColumnKind::Bytes),
         Column::text("host", "host"),
     ];
     let mut table = Table::new("staged tasks", columns).unwrap();
@@ -32,9 +32,9 @@ fn staged() -> Table {
 }
 
 fn shown(table: &Table, filter: &str) -> Vec<String> {
-    let index = Index::of(table);
-    let mut browse = Browse::of(table);
-    browse.type_filter(table, &index, filter);
+    let index = TableIndex::new(table);
+    let mut browse = TableBrowser::new(table);
+    browse.set_filter(table, &index, filter);
     browse
         .shown()
         .iter()
@@ -68,8 +68,8 @@ fn filters_select_matching_rows() {
 #[test]
 fn numbers_sort_numerically_and_other_cells_last() {
     let table = staged();
-    let index = Index::of(&table);
-    let mut browse = Browse::of(&table);
+    let index = TableIndex::new(&table);
+    let mut browse = TableBrowser::new(&table);
     browse.sort_by(&table, &index, Some((2, false)));
     assert_eq!(browse.shown(), [0, 2, 1, 3]);
     browse.sort_by(&table, &index, Some((2, true)));
@@ -81,8 +81,8 @@ fn numbers_sort_numerically_and_other_cells_last() {
 #[test]
 fn groups_are_counted_marked_and_entered() {
     let table = staged();
-    let index = Index::of(&table);
-    let mut browse = Browse::of(&table);
+    let index = TableIndex::new(&table);
+    let mut browse = TableBrowser::new(&table);
     browse.group_by(&index, Some(0));
     let counts: Vec<_> = browse
         .groups()
@@ -90,12 +90,16 @@ fn groups_are_counted_marked_and_entered() {
         .map(|group| (table.cell(group.row, 0), group.shown))
         .collect();
     assert_eq!(counts, [("ads", 2), ("www-data", 2)]);
-    browse.mark(&index);
-    assert_eq!((browse.marked(), browse.groups()[0].marked), (2, 2));
+    browse.toggle_mark(&index);
+    assert_eq!((browse.marked_count(), browse.groups()[0].marked), (2, 2));
     browse.enter_group(&table, &index, 1);
-    assert_eq!(browse.typed(), "role=www-data");
+    assert_eq!(browse.filter_text(), "role=www-data");
     assert_eq!(
-        (browse.place(0), browse.marked(), browse.marked_shown()),
+        (
+            browse.entry(0),
+            browse.marked_count(),
+            browse.marked_shown_count()
+        ),
         (Some(ListEntry::Row(0)), 2, 0)
     );
 }
@@ -103,7 +107,7 @@ fn groups_are_counted_marked_and_entered() {
 /// This includes empty values and values with quotes. Otherwise "mark all" would mark other rows.
 #[test]
 fn a_group_shows_exactly_its_rows() {
-    let columns = vec![Column::grouping("host", "host")];
+    let columns = vec![Column::groupable("host", "host")];
     let mut table = Table::new("tasks", columns).unwrap();
     let cells = ["", "rack1", "the \"old\" rack", "", "old"];
     for (at, cell) in cells.iter().enumerate() {
@@ -111,9 +115,9 @@ fn a_group_shows_exactly_its_rows() {
             .push(&format!("t-{at}"), [*cell], [String::new(), String::new()])
             .unwrap();
     }
-    let index = Index::of(&table);
+    let index = TableIndex::new(&table);
     for group in 0..4 {
-        let mut browse = Browse::of(&table);
+        let mut browse = TableBrowser::new(&table);
         browse.group_by(&index, Some(0));
         let first = browse.groups()[group].row;
         browse.enter_group(&table, &index, group);
@@ -123,27 +127,35 @@ fn a_group_shows_exactly_its_rows() {
             .map(|row| cells[*row as usize])
             .collect();
         let expected = cells.iter().filter(|cell| **cell == cells[first]).count();
-        assert_eq!(shown, vec![cells[first]; expected], "{}", browse.typed());
+        assert_eq!(
+            shown,
+            vec![cells[first]; expected],
+            "{}",
+            browse.filter_text()
+        );
     }
 }
 
 #[test]
 fn marks_stay_when_the_filter_changes() {
     let table = staged();
-    let index = Index::of(&table);
-    let mut browse = Browse::of(&table);
-    browse.type_filter(&table, &index, "env:prod");
-    browse.mark_shown(&index);
-    browse.type_filter(&table, &index, "");
+    let index = TableIndex::new(&table);
+    let mut browse = TableBrowser::new(&table);
+    browse.set_filter(&table, &index, "env:prod");
+    browse.toggle_shown(&index);
+    browse.set_filter(&table, &index, "");
     assert_eq!(browse.marked_rows().collect::<Vec<_>>(), [0, 1, 3]);
-    assert_eq!(browse.common_terms(&index, &[0, 1]), Some((0, vec![1])));
+    assert_eq!(
+        browse.identifying_columns(&index, &[0, 1]),
+        Some((0, vec![1]))
+    );
     browse.move_to(2);
-    browse.mark(&index);
-    assert_eq!(browse.common_terms(&index, &[0, 1]), None);
+    browse.toggle_mark(&index);
+    assert_eq!(browse.identifying_columns(&index, &[0, 1]), None);
     browse.invert_shown(&index);
-    assert_eq!(browse.marked(), 0);
+    assert_eq!(browse.marked_count(), 0);
     browse.move_to(1);
-    browse.mark(&index);
+    browse.toggle_mark(&index);
     browse.move_to(3);
     browse.mark_range();
     assert_eq!(browse.marked_rows().collect::<Vec<_>>(), [1, 2, 3]);
@@ -155,18 +167,18 @@ fn marks_stay_when_the_filter_changes() {
 #[test]
 fn the_cursor_stays_on_its_row() {
     let table = staged();
-    let index = Index::of(&table);
-    let mut browse = Browse::of(&table);
+    let index = TableIndex::new(&table);
+    let mut browse = TableBrowser::new(&table);
     browse.move_to(3);
-    browse.type_filter(&table, &index, "prod");
-    assert_eq!(browse.place(browse.cursor()), Some(ListEntry::Row(3)));
+    browse.set_filter(&table, &index, "prod");
+    assert_eq!(browse.entry(browse.cursor()), Some(ListEntry::Row(3)));
     browse.sort_by(&table, &index, Some((3, true)));
-    assert_eq!(browse.place(browse.cursor()), Some(ListEntry::Row(3)));
-    browse.type_filter(&table, &index, "nothing of the kind");
-    assert_eq!((browse.cursor(), browse.place(0)), (0, None));
-    browse.mark(&index);
+    assert_eq!(browse.entry(browse.cursor()), Some(ListEntry::Row(3)));
+    browse.set_filter(&table, &index, "nothing of the kind");
+    assert_eq!((browse.cursor(), browse.entry(0)), (0, None));
+    browse.toggle_mark(&index);
     browse.mark_range();
-    assert_eq!(browse.marked(), 0);
+    assert_eq!(browse.marked_count(), 0);
 }
 
 #[test]
@@ -230,9 +242,9 @@ fn a_row_that_does_not_fit_leaves_nothing_behind() {
 #[test]
 fn units_are_shown() {
     let columns = vec![
-        Column::of("size", "size", ColumnKind::Bytes),
-        Column::of("at", "at", ColumnKind::Time),
-        Column::of("age", "age", ColumnKind::Duration),
+        Column::with_kind("size", "size", ColumnKind::Bytes),
+        Column::with_kind("at", "at", ColumnKind::Time),
+        Column::with_kind("age", "age", ColumnKind::Duration),
     ];
     let mut table = Table::new("", columns).unwrap();
     for cells in [
@@ -246,7 +258,7 @@ fn units_are_shown() {
     let lines: Vec<_> = (0..4)
         .map(|row| {
             (0..3)
-                .map(|column| table.shown(row, column))
+                .map(|column| table.formatted_cell(row, column))
                 .collect::<Vec<_>>()
                 .join(" | ")
         })
@@ -266,7 +278,12 @@ fn units_are_shown() {
 fn naive(table: &Table, filter: &Filter) -> Vec<u32> {
     let holds = |row: usize| {
         filter.terms().iter().all(|term| {
-            let cell = |column: usize| table.shown(row, column).to_lowercase().replace('\n', " ");
+            let cell = |column: usize| {
+                table
+                    .formatted_cell(row, column)
+                    .to_lowercase()
+                    .replace('\n', " ")
+            };
             let is_match = match term.column {
                 Some(column) if term.exact => cell(column) == term.text,
                 Some(column) => cell(column).contains(&term.text),
@@ -275,7 +292,7 @@ fn naive(table: &Table, filter: &Filter) -> Vec<u32> {
                         || table.key(row).to_lowercase().contains(&term.text)
                 }
             };
-            is_match != term.not
+            is_match != term.negated
         })
     };
     (0..table.len())
@@ -297,13 +314,13 @@ proptest! {
         for (a, b, key) in &rows {
             table.push(key, [a, b], [""; 0]).unwrap();
         }
-        let index = Index::of(&table);
-        let mut browse = Browse::of(&table);
+        let index = TableIndex::new(&table);
+        let mut browse = TableBrowser::new(&table);
         // Type it letter by letter, to test both filters that narrow the last one and filters that do not.
         let typed = typed.join(" ");
         let steps = typed.char_indices().map(|(at, letter)| &typed[..at + letter.len_utf8()]);
         for so_far in steps.chain(["", typed.as_str()]) {
-            browse.type_filter(&table, &index, so_far);
+            browse.set_filter(&table, &index, so_far);
             prop_assert_eq!(browse.shown(), naive(&table, browse.filter()), "{:?}", so_far);
         }
     }

@@ -8,7 +8,7 @@ use humantime::{DurationError, parse_duration};
 ///
 /// # Errors
 /// Describes what is wrong, and how to write it. A number without a unit is an error.
-pub fn read(text: &str) -> Result<Duration, String> {
+pub fn parse(text: &str) -> Result<Duration, String> {
     let text = text.trim();
     parse_duration(&text.to_lowercase()).map_err(|error| match error {
         DurationError::UnknownUnit { unit, .. }
@@ -41,9 +41,9 @@ mod tests {
             ("2 weeks", 1_209_600),
             ("0", 0),
         ] {
-            assert_eq!(read(text), Ok(Duration::from_secs(seconds)), "{text}");
+            assert_eq!(parse(text), Ok(Duration::from_secs(seconds)), "{text}");
         }
-        assert_eq!(read("250MS"), Ok(Duration::from_millis(250)));
+        assert_eq!(parse("250MS"), Ok(Duration::from_millis(250)));
     }
 
     #[test]
@@ -58,7 +58,7 @@ mod tests {
             ("3 fortnights", "`90s`"),
             ("99999999999999999999h", "too long"),
         ] {
-            let error = read(text).unwrap_err();
+            let error = parse(text).unwrap_err();
             assert!(error.contains(expected), "{text}: {error}");
         }
     }

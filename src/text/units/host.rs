@@ -21,7 +21,7 @@ impl fmt::Display for HostPort {
 }
 
 /// Parses `host:port`, with an IPv6 address in brackets. The port must not be 0.
-pub fn read(text: &str) -> Option<HostPort> {
+pub fn parse(text: &str) -> Option<HostPort> {
     let (host, port) = split(text.trim());
     let port = port?.parse().ok().filter(|port| *port != 0)?;
     (!host.is_empty() && host.chars().all(is_host_char)).then(|| HostPort {
@@ -90,7 +90,7 @@ mod tests {
             ("", None),
         ] {
             assert_eq!(
-                read(text).map(|at| at.to_string()).as_deref(),
+                parse(text).map(|at| at.to_string()).as_deref(),
                 expected,
                 "{text}"
             );

@@ -9,10 +9,10 @@ pub fn is_same(actual: &str, expected: &str) -> bool {
         return true;
     }
     // This needs a plain release: someone who asks for one package means only that one.
-    let release = release::read(expected).filter(|release| release.to_string() == expected);
-    match (release, yes_no::read(expected)) {
-        (Some(release), _) => release::read(actual) == Some(release),
-        (None, Some(expected)) => yes_no::read(actual) == Some(expected),
+    let release = release::parse(expected).filter(|release| release.to_string() == expected);
+    match (release, yes_no::parse(expected)) {
+        (Some(release), _) => release::parse(actual) == Some(release),
+        (None, Some(expected)) => yes_no::parse(actual) == Some(expected),
         (None, None) => false,
     }
 }

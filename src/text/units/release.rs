@@ -21,7 +21,7 @@ impl fmt::Display for Release {
 
 /// Parses `0.22.0` and its other forms: `v0.22.0` (tag), `1:0.22.0-1~focal` (package), `0.22`, and
 /// `0.22.0-SNAPSHOT`.
-pub fn read(text: &str) -> Option<Release> {
+pub fn parse(text: &str) -> Option<Release> {
     let text = text.trim();
     if text.contains(char::is_whitespace) {
         return None;
@@ -77,7 +77,7 @@ mod tests {
             "0.20.0rc1",
         ] {
             assert_eq!(
-                read(text).map(|release| release.to_string()).as_deref(),
+                parse(text).map(|release| release.to_string()).as_deref(),
                 Some("0.20.0"),
                 "{text}"
             );
@@ -96,7 +96,7 @@ mod tests {
             "0.22.O",
             "0.22.x",
         ] {
-            assert_eq!(read(text), None, "{text}");
+            assert_eq!(parse(text), None, "{text}");
         }
     }
 }

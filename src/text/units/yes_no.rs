@@ -4,7 +4,7 @@
 const WORDS: [(&str, &str); 3] = [("yes", "no"), ("true", "false"), ("on", "off")];
 
 /// Parses `yes`, `no`, `true`, `false`, `on` and `off` in upper or lower case; `None` for everything else.
-pub fn read(text: &str) -> Option<bool> {
+pub fn parse(text: &str) -> Option<bool> {
     let text = text.trim();
     WORDS.iter().find_map(|(yes, no)| {
         let is_yes = text.eq_ignore_ascii_case(yes);
@@ -19,13 +19,13 @@ mod tests {
     #[test]
     fn words_are_known_in_any_case() {
         for yes in ["yes", "Yes", "TRUE", "on", " true "] {
-            assert_eq!(read(yes), Some(true), "{yes}");
+            assert_eq!(parse(yes), Some(true), "{yes}");
         }
         for no in ["no", "No", "FALSE", "Off"] {
-            assert_eq!(read(no), Some(false), "{no}");
+            assert_eq!(parse(no), Some(false), "{no}");
         }
         for neither in ["", "1", "y", "none", "unsure", "yes please"] {
-            assert_eq!(read(neither), None, "{neither}");
+            assert_eq!(parse(neither), None, "{neither}");
         }
     }
 }

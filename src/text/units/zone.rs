@@ -11,10 +11,10 @@ use jiff::{
 use super::zone_word;
 
 /// For these names, people and `TZ` variables use opposite signs.
-const UTC: [&str; 3] = ["UTC", "GMT", "UT"];
+const UTC_NAMES: [&str; 3] = ["UTC", "GMT", "UT"];
 /// Zones without a common name in the database, and their hours ahead of UTC. If people write them with a sign,
 /// a `TZ` variable would mean the opposite.
-const AHEAD: [(&str, i32); 10] = [
+const HOURS_AHEAD: [(&str, i32); 10] = [
     ("EST", -5),
     ("CST", -6),
     ("MST", -7),
@@ -26,34 +26,34 @@ const AHEAD: [(&str, i32); 10] = [
     ("JST", 9),
     ("KST", 9),
 ];
-const HOUR: i32 = 3_600;
+const HOUR_SECS: i32 = 3_600;
 
 /// Parses `Europe/Berlin`, `+02:00`, `UTC`, or `JST-9` as in a `TZ` variable.
 ///
 /// # Errors
 /// Describes what is wrong, and what to write.
-pub fn read(text: &str) -> Result<TimeZone, String> {
+pub fn parse(text: &str) -> Result<TimeZone, String> {
     let text = text.trim();
     if text.starts_with(['+', '-']) {
-        let offset = offset(text)
+        let offset = parse_offset(text)
             .ok_or_else(|| format!("{text} is not an offset from UTC such as +02:00"))?;
         return Ok(TimeZone::fixed(offset));
     }
     if text.eq_ignore_ascii_case("Z") {
         return Ok(TimeZone::UTC);
     }
-    if let Some(zone) = named(text) {
+    if let Some(zone) = find_by_name(text) {
         return Ok(zone);
     }
-    let zone = TimeZone::posix(text).map_err(|_| unknown_zone(text))?;
+    let zone = TimeZone::posix(text).map_err(|_| unknown_zone_message(text))?;
     let (name, hours) = text.split_at(
         text.find(|char: char| !char.is_ascii_alphabetic())
             .unwrap_or(text.len()),
     );
     let ahead = fixed_offset(&zone).map(Offset::seconds);
-    let is_utc = UTC.iter().any(|utc| utc.eq_ignore_ascii_case(name));
-    let has_opposite_sign = AHEAD.iter().any(|(abbreviation, hours)| {
-        abbreviation.eq_ignore_ascii_case(name) && ahead == Some(-hours * HOUR)
+    let is_utc = UTC_NAMES.iter().any(|utc| utc.eq_ignore_ascii_case(name));
+    let has_opposite_sign = HOURS_AHEAD.iter().any(|(abbreviation, hours)| {
+        abbreviation.eq_ignore_ascii_case(name) && ahead == Some(-hours * HOUR_SECS)
     });
     if is_utc && ahead != Some(0) || has_opposite_sign {
         let hours = hours.trim_start_matches(['+', '-']);
@@ -65,8 +65,8 @@ pub fn read(text: &str) -> Result<TimeZone, String> {
     Ok(zone)
 }
 
-fn unknown_zone(text: &str) -> String {
-    match zone_word::several(&text.to_ascii_uppercase()) {
+fn unknown_zone_message(text: &str) -> String {
+    match zone_word::describe_meanings(&text.to_ascii_uppercase()) {
         Some(zones) => {
             format!("{text} can mean several time zones: {zones}. Enter one of them")
         }
@@ -78,7 +78,7 @@ fn unknown_zone(text: &str) -> String {
 
 /// Returns a time zone by its name: from this machine's database, which may be newer, otherwise from the
 /// built-in one. Small container images have none, or only a part.
-fn named(name: &str) -> Option<TimeZone> {
+fn find_by_name(name: &str) -> Option<TimeZone> {
     TimeZone::get(name)
         .or_else(|_| TimeZoneDatabase::bundled().get(name))
         .ok()
@@ -86,19 +86,19 @@ fn named(name: &str) -> Option<TimeZone> {
 
 /// Returns the time zone that a JVM uses with this `TZ` variable, in a form that [`parse`] accepts; `None` if
 /// unknown.
-pub fn of_jvm(variable: &str) -> Option<String> {
+pub fn from_jvm_tz(variable: &str) -> Option<String> {
     let text = variable.trim().trim_start_matches(':');
     let text = text.strip_prefix("posix/").unwrap_or(text);
-    if named(text).is_some() {
+    if find_by_name(text).is_some() {
         return Some(text.to_owned());
     }
     // In Java's own form, positive hours are ahead of UTC.
     if let Some(hours) = text.strip_prefix("GMT") {
-        return offset(hours).map(|offset| offset_text(offset.seconds()));
+        return parse_offset(hours).map(|offset| format_offset(offset.seconds()));
     }
     // Everything else has the form of the C library. With daylight saving time, Java keeps the offset from the
     // day when it starts.
-    fixed_offset(&TimeZone::posix(text).ok()?).map(|offset| offset_text(offset.seconds()))
+    fixed_offset(&TimeZone::posix(text).ok()?).map(|offset| format_offset(offset.seconds()))
 }
 
 /// Returns the offset from UTC, if the time zone has no daylight saving time.
@@ -114,25 +114,25 @@ fn offset_on(zone: &TimeZone, day: i64) -> Option<Offset> {
 }
 
 /// Parses `+02:00`, `+0200`, `+02` and `-3:30`.
-fn offset(text: &str) -> Option<Offset> {
+fn parse_offset(text: &str) -> Option<Offset> {
     let (sign, rest) = text.split_at_checked(1)?;
     let (hours, minutes) = match rest.split_once(':') {
         Some(parts) => parts,
         None if rest.len() == 4 => rest.split_at_checked(2)?,
         None => (rest, "0"),
     };
-    let minutes = digits(minutes).filter(|minutes| *minutes < 60)?;
-    let seconds = digits(hours).filter(|hours| *hours < 24)? * HOUR + minutes * 60;
+    let minutes = parse_digits(minutes).filter(|minutes| *minutes < 60)?;
+    let seconds = parse_digits(hours).filter(|hours| *hours < 24)? * HOUR_SECS + minutes * 60;
     Offset::from_seconds(if sign == "-" { -seconds } else { seconds }).ok()
 }
 
-fn digits(text: &str) -> Option<i32> {
+fn parse_digits(text: &str) -> Option<i32> {
     let is_number = text.bytes().all(|byte| byte.is_ascii_digit());
     text.parse().ok().filter(|_| is_number)
 }
 
 /// Formats an offset from UTC as `+02:00`.
-pub(super) fn offset_text(seconds: i32) -> String {
+pub(super) fn format_offset(seconds: i32) -> String {
     let sign = if seconds < 0 { '-' } else { '+' };
     let minutes = seconds.abs() / 60;
     format!("{sign}{:02}:{:02}", minutes / 60, minutes % 60)
@@ -144,7 +144,9 @@ mod tests {
 
     fn seconds_ahead(text: &str) -> Option<i32> {
         let winter: Timestamp = "2026-01-10T12:00:00Z".parse().unwrap();
-        read(text).ok().map(|zone| zone.to_offset(winter).seconds())
+        parse(text)
+            .ok()
+            .map(|zone| zone.to_offset(winter).seconds())
     }
 
     #[test]
@@ -177,7 +179,7 @@ mod tests {
     #[test]
     fn ambiguous_zones_are_refused() {
         for text in ["UTC+1", "GMT-2", "utc+5:30", "JST+9", "CET+1", "EST-5"] {
-            let error = read(text).unwrap_err();
+            let error = parse(text).unwrap_err();
             let hours = text.trim_start_matches(|char: char| !char.is_ascii_digit());
             assert!(
                 error.contains(&format!("+{hours} if the zone is ahead")) && error.contains(text),
@@ -185,7 +187,7 @@ mod tests {
             );
         }
         assert!(
-            read("CST")
+            parse("CST")
                 .unwrap_err()
                 .contains("America/Chicago (-06:00), Asia/Shanghai (+08:00)")
         );
@@ -199,7 +201,7 @@ mod tests {
             "a/../b",
             "local time",
         ] {
-            assert!(read(text).is_err(), "{text}");
+            assert!(parse(text).is_err(), "{text}");
         }
     }
 
@@ -219,9 +221,9 @@ mod tests {
             ("$(reboot)", None),
             ("", None),
         ] {
-            let parsed = of_jvm(text);
+            let parsed = from_jvm_tz(text);
             assert_eq!(parsed.as_deref(), zone, "{text}");
-            assert!(parsed.is_none_or(|parsed| read(&parsed).is_ok()), "{text}");
+            assert!(parsed.is_none_or(|parsed| parse(&parsed).is_ok()), "{text}");
         }
     }
 }

@@ -6,13 +6,13 @@ use jiff::{
     tz::{Offset, TimeZone},
 };
 
-use super::zone::offset_text;
+use super::zone::format_offset;
 
 /// A place that uses an abbreviation, and its minutes ahead of UTC.
 type Meaning = (&'static str, i32);
 
 /// Known abbreviations, in capital letters.
-const WORDS: &[(&[&str], &[Meaning])] = &[
+const ABBREVIATIONS: &[(&[&str], &[Meaning])] = &[
     (&["UTC", "GMT", "UCT", "Z", "WET"], &[("", 0)]),
     (&["CET", "MEZ", "WEST"], &[("", 60)]),
     (&["CEST", "MESZ", "EET", "SAST", "CAT"], &[("", 120)]),
@@ -84,49 +84,49 @@ const WORDS: &[(&[&str], &[Meaning])] = &[
     (&["AMT"], &[("America/Manaus", -240), ("Asia/Yerevan", 240)]),
 ];
 /// Abbreviations that almost always mean their first zone.
-const USUAL: [&str; 4] = ["EDT", "EST", "MST", "PST"];
+const USUALLY_FIRST: [&str; 4] = ["EDT", "EST", "MST", "PST"];
 
 /// The offset from UTC that an abbreviation means.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Said {
+pub enum AbbreviationOffset {
     /// It has one meaning.
-    One(Offset),
+    Unique(Offset),
     /// It has several meanings, and this is the one of the host's own time zone.
-    Own(Offset),
+    FromHostZone(Offset),
     /// It has several meanings, and none fits the host's own time zone.
-    Unclear,
+    Ambiguous,
 }
 
 /// Parses an abbreviation; the host's time zone decides if there are several meanings. `None` if it is unknown.
-pub fn read(word: &str, host_zone: &TimeZone) -> Option<Said> {
+pub fn parse(word: &str, host_zone: &TimeZone) -> Option<AbbreviationOffset> {
     let meanings = meanings(word)?;
     let mut offsets = meanings
         .iter()
         .filter_map(|(_, minutes)| Offset::from_seconds(minutes * 60).ok());
     if meanings.len() == 1 {
-        return offsets.next().map(Said::One);
+        return offsets.next().map(AbbreviationOffset::Unique);
     }
     if let Some(offset) = offsets
         .clone()
-        .find(|offset| calls(host_zone, word, *offset))
+        .find(|offset| uses_abbreviation(host_zone, word, *offset))
     {
-        return Some(Said::Own(offset));
+        return Some(AbbreviationOffset::FromHostZone(offset));
     }
-    let usual = offsets.next().filter(|_| USUAL.contains(&word));
-    Some(usual.map_or(Said::Unclear, Said::One))
+    let usual = offsets.next().filter(|_| USUALLY_FIRST.contains(&word));
+    Some(usual.map_or(AbbreviationOffset::Ambiguous, AbbreviationOffset::Unique))
 }
 
 /// Lists all meanings, for example `America/Chicago (-06:00), Asia/Shanghai (+08:00)`.
-pub fn several(word: &str) -> Option<String> {
+pub fn describe_meanings(word: &str) -> Option<String> {
     let meanings = meanings(word).filter(|meanings| meanings.len() > 1)?;
     let zones = meanings
         .iter()
-        .map(|(zone_name, minutes)| format!("{zone_name} ({})", offset_text(minutes * 60)));
+        .map(|(zone_name, minutes)| format!("{zone_name} ({})", format_offset(minutes * 60)));
     Some(zones.collect::<Vec<_>>().join(", "))
 }
 
 /// Returns the time zones that use an abbreviation, the most common first.
-pub fn places(word: &str) -> impl Iterator<Item = &'static str> {
+pub fn zone_names(word: &str) -> impl Iterator<Item = &'static str> {
     meanings(word)
         .unwrap_or_default()
         .iter()
@@ -134,14 +134,14 @@ pub fn places(word: &str) -> impl Iterator<Item = &'static str> {
 }
 
 fn meanings(word: &str) -> Option<&'static [Meaning]> {
-    WORDS
+    ABBREVIATIONS
         .iter()
         .find(|(words, _)| words.contains(&word))
         .map(|(_, meanings)| *meanings)
 }
 
 /// Returns whether a time zone has this offset in winter or summer, and no other name for it.
-fn calls(zone: &TimeZone, word: &str, offset: Offset) -> bool {
+fn uses_abbreviation(zone: &TimeZone, word: &str, offset: Offset) -> bool {
     // Days in January and July; the year does not matter.
     let days: [i64; 2] = [20_470, 20_650];
     days.into_iter()
@@ -165,42 +165,64 @@ mod tests {
     fn the_host_zone_decides_ambiguous_abbreviations() {
         let hours = |hours: i8| jiff::tz::offset(hours);
         for (word, zone, expected) in [
-            ("UTC", "Asia/Tokyo", Some(Said::One(hours(0)))),
-            ("CET", "UTC", Some(Said::One(hours(1)))),
-            ("CST", "America/Chicago", Some(Said::Own(hours(-6)))),
-            ("CST", "Asia/Shanghai", Some(Said::Own(hours(8)))),
-            ("CST", "UTC", Some(Said::Unclear)),
+            (
+                "UTC",
+                "Asia/Tokyo",
+                Some(AbbreviationOffset::Unique(hours(0))),
+            ),
+            ("CET", "UTC", Some(AbbreviationOffset::Unique(hours(1)))),
+            (
+                "CST",
+                "America/Chicago",
+                Some(AbbreviationOffset::FromHostZone(hours(-6))),
+            ),
+            (
+                "CST",
+                "Asia/Shanghai",
+                Some(AbbreviationOffset::FromHostZone(hours(8))),
+            ),
+            ("CST", "UTC", Some(AbbreviationOffset::Ambiguous)),
             // Berlin has the offset of Dublin's summer, but another abbreviation.
-            ("IST", "Europe/Berlin", Some(Said::Unclear)),
-            ("CST", "Asia/Manila", Some(Said::Unclear)),
+            ("IST", "Europe/Berlin", Some(AbbreviationOffset::Ambiguous)),
+            ("CST", "Asia/Manila", Some(AbbreviationOffset::Ambiguous)),
             (
                 "IST",
                 "Asia/Kolkata",
-                Some(Said::Own(Offset::from_seconds(19_800).unwrap())),
+                Some(AbbreviationOffset::FromHostZone(
+                    Offset::from_seconds(19_800).unwrap(),
+                )),
             ),
-            ("EST", "America/New_York", Some(Said::Own(hours(-5)))),
-            ("EST", "UTC", Some(Said::One(hours(-5)))),
-            ("EST", "Australia/Sydney", Some(Said::Own(hours(10)))),
+            (
+                "EST",
+                "America/New_York",
+                Some(AbbreviationOffset::FromHostZone(hours(-5))),
+            ),
+            ("EST", "UTC", Some(AbbreviationOffset::Unique(hours(-5)))),
+            (
+                "EST",
+                "Australia/Sydney",
+                Some(AbbreviationOffset::FromHostZone(hours(10))),
+            ),
             ("INFO", "UTC", None),
             ("cst", "UTC", None),
             ("", "UTC", None),
         ] {
             assert_eq!(
-                read(word, &TimeZone::get(zone).unwrap()),
+                parse(word, &TimeZone::get(zone).unwrap()),
                 expected,
                 "{word} {zone}"
             );
         }
         assert_eq!(
-            read("CST", &TimeZone::fixed(hours(8))),
-            Some(Said::Own(hours(8)))
+            parse("CST", &TimeZone::fixed(hours(8))),
+            Some(AbbreviationOffset::FromHostZone(hours(8)))
         );
         assert_eq!(
-            several("CST").as_deref(),
+            describe_meanings("CST").as_deref(),
             Some("America/Chicago (-06:00), Asia/Shanghai (+08:00), America/Havana (-05:00)")
         );
-        assert_eq!(several("CET"), None);
-        let places = WORDS
+        assert_eq!(describe_meanings("CET"), None);
+        let places = ABBREVIATIONS
             .iter()
             .flat_map(|(_, meanings)| *meanings)
             .filter(|(zone_name, _)| !zone_name.is_empty());

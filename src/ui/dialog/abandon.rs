@@ -3,21 +3,21 @@
 
 use std::collections::BTreeSet;
 
-use super::{Content, Foot, Form};
+use super::{DialogContent, DialogFooter, DialogOptions};
 use crate::{
-    compose::{Joined, only_if, unique},
+    compose::{JoinDisplay, only_if, unique},
     doc::Doc,
     editor::Editor,
     handlers::Situation,
     model,
     report::{self, status::Losses},
-    theme::Role,
+    theme::TextRole,
     ui_state::UiState,
     view::Scene,
 };
 use text::phrase;
 
-use session::{Command, Context, State, kept_aside};
+use session::{Command, RenderContext, State, remaining_aside_paths};
 
 /// The words to type for an abort. The second one is from released versions.
 const ABORT_WORDS: [&str; 2] = ["abort", "abandon"];
@@ -28,15 +28,19 @@ pub struct Abandon {
     word: Editor,
     reason: Editor,
     /// True while the reason is typed, not the word.
-    on_reason: bool,
+    is_typing_reason: bool,
 }
 
-impl Content for Abandon {
-    fn form(&self) -> Form {
-        Form {
+impl DialogContent for Abandon {
+    fn options(&self) -> DialogOptions {
+        DialogOptions {
             has_fields: true,
-            refuses_paste: !self.on_reason,
-            ..Form::typing(if self.on_reason { "abort" } else { "next" })
+            refuses_paste: !self.is_typing_reason,
+            ..DialogOptions::typing(if self.is_typing_reason {
+                "abort"
+            } else {
+                "next"
+            })
         }
     }
 
@@ -45,22 +49,22 @@ impl Content for Abandon {
         show_consequences(state, doc);
         doc.gap();
         doc.text(
-            Role::Plain,
+            TextRole::Plain,
             &format!(
                 "Type \u{201c}abort\u{201d} and a reason. {}",
-                what_follows(state)
+                describe_next_steps(state)
             ),
         );
         "Abort the session?".to_owned()
     }
 
-    fn show_fields(&self, _: Scene<'_>, footer: &mut Foot) {
-        footer.field("word   > ", &self.word, !self.on_reason);
-        footer.field("reason > ", &self.reason, self.on_reason);
+    fn show_fields(&self, _: Scene<'_>, footer: &mut DialogFooter) {
+        footer.field("word   > ", &self.word, !self.is_typing_reason);
+        footer.field("reason > ", &self.reason, self.is_typing_reason);
     }
 
     fn editor(&mut self) -> Option<&mut Editor> {
-        Some(if self.on_reason {
+        Some(if self.is_typing_reason {
             &mut self.reason
         } else {
             &mut self.word
@@ -68,21 +72,21 @@ impl Content for Abandon {
     }
 
     fn next_field(&mut self) {
-        self.on_reason = !self.on_reason;
+        self.is_typing_reason = !self.is_typing_reason;
     }
 
     fn submit(&self, _: Situation<'_>, ui: &mut UiState) {
         let typed = self.word.text();
         let is_confirmed = ABORT_WORDS.iter().any(|word| phrase::is_same(&typed, word));
-        if is_confirmed && self.on_reason {
+        if is_confirmed && self.is_typing_reason {
             let reason = self.reason.text();
-            return ui.ask_and_wait(Command::Abandon { reason });
+            return ui.send_and_wait(Command::Abandon { reason });
         }
         if let Some(dialog) = &mut ui.dialog {
             dialog.revision += 1;
             dialog.refusal = (!is_confirmed).then(|| "type \u{201c}abort\u{201d} first".to_owned());
             dialog.kind = Self {
-                on_reason: is_confirmed,
+                is_typing_reason: is_confirmed,
                 ..self.clone()
             }
             .into();
@@ -90,13 +94,13 @@ impl Content for Abandon {
     }
 }
 
-fn what_follows(state: &State) -> &'static str {
-    match state.changes() {
+fn describe_next_steps(state: &State) -> &'static str {
+    match state.open_change_count() {
         _ if !state.has_changed_anything() => "The session then ends. There is nothing to undo.",
         0 => {
             "There is nothing to undo. Firstlight then only checks the cluster. It starts no service without asking."
         }
-        _ if state.past_return().is_some() => {
+        _ if state.passed_point_of_no_return().is_some() => {
             "Firstlight then undoes only the changes listed after \u{201c}undo\u{201d}. It starts no service without asking."
         }
         _ => "Firstlight then undoes its changes. It starts no service without asking.",
@@ -107,40 +111,40 @@ fn show_consequences(state: &State, doc: &mut Doc) {
     let cluster = &state.inventory().cluster;
     if !state.has_changed_anything() {
         let text = format!("Nothing was changed. {cluster} stays as it is.");
-        return doc.text(Role::Strong, &text);
+        return doc.text(TextRole::Strong, &text);
     }
-    if let Some(model) = state.past_return() {
+    if let Some(model) = state.passed_point_of_no_return() {
         let text = format!(
             "\u{201c}{}\u{201d} CANNOT BE UNDONE. An abort only ends the session early.",
             model.title
         );
-        doc.text(Role::Bad, &text);
+        doc.text(TextRole::Bad, &text);
     }
-    if let Some((model, host)) = state.undecided() {
+    if let Some((model, host)) = state.pending_point_of_no_return() {
         let text = format!(
             "\u{201c}{}\u{201d} on {host} has no result yet: what can be undone depends on it",
             model.title
         );
-        doc.labelled("first     ", Role::Bad, &text);
+        doc.labelled("first     ", TextRole::Bad, &text);
     }
-    doc.fact("undo      ", &put_back(state));
-    for (model, row) in state.half_done() {
+    doc.fact("undo      ", &describe_undo(state));
+    for (model, row) in state.half_done_rows() {
         let text = format!(
             "\u{201c}{}\u{201d} on {}, which failed halfway",
             model.title, row.host
         );
-        doc.labelled("and undo  ", Role::Warn, &text);
+        doc.labelled("and undo  ", TextRole::Warn, &text);
     }
-    for stays in stays(state) {
-        doc.labelled("stays     ", Role::Warn, &stays);
+    for stays in permanent_changes(state) {
+        doc.labelled("stays     ", TextRole::Warn, &stays);
     }
-    doc.labelled("then      ", Role::Strong, &afterwards(state));
+    doc.labelled("then      ", TextRole::Strong, &describe_final_state(state));
     // These tasks are killed even after an abort: undoing changes does not bring them back into the restored state.
-    let owners = report::by_owner(&Losses::of(state).to_tell);
+    let owners = report::describe_by_owner(&Losses::new(state).to_tell);
     if !owners.is_empty() {
         doc.labelled(
             "killed    ",
-            Role::Bad,
+            TextRole::Bad,
             &format!("in any case: tasks of {owners}"),
         );
     }
@@ -148,14 +152,14 @@ fn show_consequences(state: &State, doc: &mut Doc) {
 
 /// The consequences of an abort, as text of this width.
 pub fn abandon_text(state: &State, width: u16) -> String {
-    Doc::record(width, |doc| show_consequences(state, doc))
+    Doc::render_text(width, |doc| show_consequences(state, doc))
 }
 
 /// Changes by the steps that made them, newest first.
-fn put_back(state: &State) -> String {
+fn describe_undo(state: &State) -> String {
     let changed: Vec<_> = state
-        .still_changed()
-        .filter(|entry| !entry.is_part)
+        .open_changes()
+        .filter(|entry| !entry.is_partial)
         .collect();
     if changed.is_empty() {
         return "nothing: no change is left on the cluster".to_owned();
@@ -166,25 +170,29 @@ fn put_back(state: &State) -> String {
             .map(|entry| report::title(state, &entry.step)),
     );
     let hosts: BTreeSet<_> = changed.iter().map(|entry| &entry.host).collect();
-    let count = state.changes();
+    let count = state.open_change_count();
     format!(
         "{count} change{} on {}, newest first: \u{201c}{}\u{201d}",
         only_if(count != 1, "s"),
-        model::names(&Vec::from_iter(hosts)),
+        model::host_list(&Vec::from_iter(hosts)),
         titles.joined("\u{201d}, \u{201c}")
     )
 }
 
 /// Lists the changes that Firstlight cannot undo.
-fn stays(state: &State) -> Vec<String> {
-    let mut changes: Vec<String> = state.stays().iter().map(ToString::to_string).collect();
-    if let Some((model, _)) = state.undecided() {
+fn permanent_changes(state: &State) -> Vec<String> {
+    let mut changes: Vec<String> = state
+        .irreversible_changes()
+        .iter()
+        .map(ToString::to_string)
+        .collect();
+    if let Some((model, _)) = state.pending_point_of_no_return() {
         changes.push(format!(
             "the changes by \u{201c}{}\u{201d}, if it has happened",
             model.title
         ));
     }
-    let renamed = kept_aside(state).len();
+    let renamed = remaining_aside_paths(state).len();
     if renamed > 0 {
         changes.push(format!(
             "{renamed} director{} that Firstlight renamed and keeps",
@@ -194,14 +202,12 @@ fn stays(state: &State) -> Vec<String> {
     changes
 }
 
-fn afterwards(state: &State) -> String {
+fn describe_final_state(state: &State) -> String {
     // The runbook's text describes the cluster as it was before the point of no return.
-    let description = state
-        .runbook()
-        .abandon
-        .as_ref()
-        .filter(|_| state.past_return().is_none() && state.undecided().is_none());
-    let description = description.and_then(|text| Context::here(state).text(text).ok());
+    let description = state.runbook().abandon.as_ref().filter(|_| {
+        state.passed_point_of_no_return().is_none() && state.pending_point_of_no_return().is_none()
+    });
+    let description = description.and_then(|text| RenderContext::local(state).render(text).ok());
     description.unwrap_or_else(|| {
         "Firstlight checks the cluster, and starts nothing without asking".to_owned()
     })

@@ -1,12 +1,12 @@
 //! Asks a question that is answered with a text or a secret.
 
-use super::{Content, Foot, Form};
+use super::{DialogContent, DialogFooter, DialogOptions};
 use crate::{
-    doc::Doc, editor::Editor, handlers::Situation, model, secret, theme::Role, ui_state::UiState,
-    view::Scene,
+    doc::Doc, editor::Editor, handlers::Situation, model, secret, theme::TextRole,
+    ui_state::UiState, view::Scene,
 };
 use runbook::model::InputId;
-use session::{Command, Context, Given};
+use session::{Command, GivenAnswer, RenderContext};
 
 #[derive(Clone)]
 pub struct Answer {
@@ -15,11 +15,11 @@ pub struct Answer {
     pub is_secret: bool,
 }
 
-impl Content for Answer {
-    fn form(&self) -> Form {
-        Form {
-            takes_fast_typing: true,
-            ..Form::typing("answer")
+impl DialogContent for Answer {
+    fn options(&self) -> DialogOptions {
+        DialogOptions {
+            allows_fast_typing: true,
+            ..DialogOptions::typing("answer")
         }
     }
 
@@ -29,12 +29,12 @@ impl Content for Answer {
             return String::new();
         };
         if let Some(help) = &input.help {
-            doc.text(Role::Plain, &Context::here(state).show(help));
+            doc.text(TextRole::Plain, &RenderContext::local(state).display(help));
         }
         input.title.clone()
     }
 
-    fn show_fields(&self, scene: Scene<'_>, footer: &mut Foot) {
+    fn show_fields(&self, scene: Scene<'_>, footer: &mut DialogFooter) {
         if !self.is_secret {
             return footer.field("> ", &self.editor, true);
         }
@@ -43,9 +43,14 @@ impl Content for Answer {
         } else {
             "What you type is not shown, and never written down."
         };
-        footer.doc.text(Role::Dim, hint);
+        footer.doc.text(TextRole::Dim, hint);
         let stars = "*".repeat(self.editor.text().chars().count());
-        footer.line("> ", &stars, self.editor.before().chars().count(), true);
+        footer.field_with_text(
+            "> ",
+            &stars,
+            self.editor.before_cursor().chars().count(),
+            true,
+        );
     }
 
     fn editor(&mut self) -> Option<&mut Editor> {
@@ -58,16 +63,16 @@ impl Content for Answer {
             return secret::submit(situation, ui, input, typed);
         }
         let given = if typed.trim().is_empty() {
-            Given::Nothing
+            GivenAnswer::Withdrawn
         } else {
-            Given::Text(typed)
+            GivenAnswer::Text(typed)
         };
-        ui.ask_and_wait(Command::Answer { input, given });
+        ui.send_and_wait(Command::Answer { input, given });
     }
 
-    fn cancelled(&self, ui: &mut UiState) {
+    fn on_cancelled(&self, ui: &mut UiState) {
         if self.is_secret {
-            secret::pass(ui, self.input.clone());
+            secret::postpone(ui, self.input.clone());
         }
     }
 }

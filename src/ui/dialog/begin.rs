@@ -1,34 +1,36 @@
 //! Asks whether to start the session.
 
-use super::{Content, Form};
-use crate::{doc::Doc, handlers::Situation, messages, theme::Role, ui_state::UiState, view::Scene};
+use super::{DialogContent, DialogOptions};
+use crate::{
+    doc::Doc, handlers::Situation, messages, theme::TextRole, ui_state::UiState, view::Scene,
+};
 use session::Command;
 
 #[derive(Clone)]
 pub struct Begin;
 
-impl Content for Begin {
-    fn form(&self) -> Form {
-        Form::confirm("start")
+impl DialogContent for Begin {
+    fn options(&self) -> DialogOptions {
+        DialogOptions::confirm("start")
     }
 
     fn show(&self, scene: Scene<'_>, doc: &mut Doc) -> String {
         let state = scene.state();
         let opened = &state.session.opened;
         let mode = messages::mode_sentence(opened.mode, opened.inventory.practice);
-        doc.text(Role::Strong, &state.runbook().title);
-        doc.labelled("cluster  ", Role::Strong, &state.inventory().cluster);
-        doc.labelled("mode     ", Role::Strong, mode);
+        doc.text(TextRole::Strong, &state.runbook().title);
+        doc.labelled("cluster  ", TextRole::Strong, &state.inventory().cluster);
+        doc.labelled("mode     ", TextRole::Strong, mode);
         "Start the session?".to_owned()
     }
 
     /// Records the proposed answers and starts the session.
     fn submit(&self, situation: Situation<'_>, ui: &mut UiState) {
-        for command in session::begin(situation.state) {
+        for command in session::begin_commands(situation.state) {
             if command != Command::Begin {
-                ui.ask(command);
+                ui.send(command);
             }
         }
-        ui.ask_and_wait(Command::Begin);
+        ui.send_and_wait(Command::Begin);
     }
 }

@@ -1,23 +1,23 @@
 //! Shows the status of the session, to paste into a chat.
 
-use super::{Content, Form};
+use super::{DialogContent, DialogOptions};
 use crate::{doc::Doc, handlers::Situation, report, view::Scene};
 
 #[derive(Clone)]
 pub struct Brief(pub String);
 
-impl Content for Brief {
-    fn form(&self) -> Form {
-        Form {
+impl DialogContent for Brief {
+    fn options(&self) -> DialogOptions {
+        DialogOptions {
             delays_steps: false,
-            ..Form::READ
+            ..DialogOptions::READ_ONLY
         }
     }
 
     fn show(&self, _: Scene<'_>, doc: &mut Doc) -> String {
         for line in self.0.lines() {
             let (label, text) = line
-                .split_at_checked(report::BRIEF_LABEL)
+                .split_at_checked(report::BRIEF_LABEL_WIDTH)
                 .unwrap_or(("", line));
             doc.fact(label, text);
         }

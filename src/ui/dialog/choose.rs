@@ -1,34 +1,34 @@
 //! Lets the engineer choose from a list.
 
-use super::{Content, Form, Height, Reason, ask_reason};
+use super::{DialogContent, DialogHeight, DialogOptions, ReasonFor, ask_reason};
 use crate::{
-    compose::{Joined, non_empty, only_if, prefixed},
+    compose::{JoinDisplay, non_empty, only_if, prefixed},
     correction,
     doc::Doc,
     evidence_files::{self, SavedFile},
     handlers::Situation,
     keymap::KeyContext,
     messages,
-    model::{self, Item},
+    model::{self, PageItem},
     pending_decision, pick_list, secret, step_keys, table_viewer,
-    theme::Role,
+    theme::TextRole,
     ui_state::UiState,
     view::Scene,
 };
 use runbook::{
-    model::{Danger, HostName, InputId, InputKind, Order, StepId},
+    model::{Danger, HostName, InputId, InputKind, RowOrder, StepId},
     plan,
 };
 use session::{AttemptId, Command, State, UndoEntry, UndoStatus};
 
 /// Shorter dialogs do not show details of the selected entry.
-const DETAILS_FROM_HEIGHT: u16 = 12;
+const DETAILS_HEIGHT_MIN: u16 = 12;
 /// Most lines of these details.
 pub const DETAILS_MAX: u16 = 8;
 
 #[derive(Clone)]
 pub struct Choose {
-    of: Choices,
+    choices: Choices,
     pub selected: usize,
 }
 
@@ -55,14 +55,14 @@ pub enum Choices {
 impl Choices {
     /// Opens the list, at its first entry if none is selected.
     pub fn open(self, ui: &mut UiState, selected: Option<usize>) {
-        ui.open(Choose {
-            of: self,
+        ui.open_dialog(Choose {
+            choices: self,
             selected: selected.unwrap_or(0),
         });
     }
 
     /// The entries of the list: the line of each, and what Enter does with it.
-    fn list(&self, situation: Situation<'_>) -> Vec<(String, Effect)> {
+    fn entries(&self, situation: Situation<'_>) -> Vec<(String, EntryAction)> {
         let state = situation.state;
         match self {
             Self::FailedChecks(step) => step_keys::failed_checks(situation, step)
@@ -70,7 +70,11 @@ impl Choices {
                 .map(|check| {
                     (
                         check.line,
-                        Effect::AskReason(Reason::Override(step.clone(), check.host, check.gate)),
+                        EntryAction::AskReason(ReasonFor::Override(
+                            step.clone(),
+                            check.host,
+                            check.gate,
+                        )),
                     )
                 })
                 .collect(),
@@ -80,25 +84,25 @@ impl Choices {
                 .rev()
                 .map(|entry| {
                     let effect = if entry.status.is_open() {
-                        Effect::AskReason(Reason::UndoByHand(entry.id))
+                        EntryAction::AskReason(ReasonFor::UndoByHand(entry.id))
                     } else {
-                        Effect::Refuse("nothing is left to do about this change".to_owned())
+                        EntryAction::Refuse("nothing is left to do about this change".to_owned())
                     };
-                    (change(state, entry), effect)
+                    (describe_change(state, entry), effect)
                 })
                 .collect(),
             &Self::UnknownResult(attempt) => vec![
                 (
                     "check again".to_owned(),
-                    Effect::Send(Command::LookAgain { attempt }),
+                    EntryAction::Send(Command::CheckAgain { attempt }),
                 ),
                 (
                     "it has happened, and I say how I know".to_owned(),
-                    Effect::AskReason(Reason::ResolveDoubt(attempt, true)),
+                    EntryAction::AskReason(ReasonFor::ResolveDoubt(attempt, true)),
                 ),
                 (
                     "it has not happened, and I say how I know".to_owned(),
-                    Effect::AskReason(Reason::ResolveDoubt(attempt, false)),
+                    EntryAction::AskReason(ReasonFor::ResolveDoubt(attempt, false)),
                 ),
             ],
             Self::Retry(step) => hosts_to_retry(state, step),
@@ -111,25 +115,25 @@ impl Choices {
                     .map(|offer| {
                         let effect = match self {
                             Self::NewAnswer(step, _) => {
-                                Effect::Correct(step.clone(), id.clone(), offer.value)
+                                EntryAction::Correct(step.clone(), id.clone(), offer.value)
                             }
-                            _ => Effect::Send(Command::Answer {
+                            _ => EntryAction::Send(Command::Answer {
                                 input: id.clone(),
-                                given: pending_decision::chosen(input, offer.value),
+                                given: pending_decision::given_for_offer(input, offer.value),
                             }),
                         };
-                        (offer.shown + &prefixed(": ", offer.means), effect)
+                        (offer.label + &prefixed(": ", offer.meaning), effect)
                     })
                     .collect()
             }
             Self::Correct(step) => state
-                .model(step)
+                .runbook_step(step)
                 .into_iter()
-                .flat_map(|model| correction::questions(state, model))
+                .flat_map(|model| correction::correctable_questions(state, model))
                 .map(|(input, current_answer)| {
                     (
                         format!("{}  {current_answer}", input.title),
-                        Effect::Open(Self::NewAnswer(step.clone(), input.id.clone())),
+                        EntryAction::Open(Self::NewAnswer(step.clone(), input.id.clone())),
                     )
                 })
                 .collect(),
@@ -139,7 +143,7 @@ impl Choices {
                     let remark = only_if(!file.is_table(), "  (not a table)");
                     (
                         format!("{}{remark}: {}", file.name, file.path),
-                        Effect::OpenFile(file),
+                        EntryAction::OpenFile(file),
                     )
                 })
                 .collect(),
@@ -153,14 +157,17 @@ impl Choices {
         let InputKind::Pick { show, .. } = &input.kind else {
             return None;
         };
-        Some((session::Context::here(state).choices(input), show))
+        Some((
+            session::RenderContext::local(state).pick_entries(input),
+            show,
+        ))
     }
 }
 
 /// What Enter does with an entry.
-enum Effect {
+enum EntryAction {
     Send(Command),
-    AskReason(Reason),
+    AskReason(ReasonFor),
     Refuse(String),
     Open(Choices),
     OpenFile(SavedFile),
@@ -171,33 +178,44 @@ enum Effect {
 
 /// The changes of the session as text, one per line, with their status.
 pub fn undo_text(state: &State) -> String {
-    let others = Some(messages::not_listed(state)).filter(|others| !others.is_empty());
-    let listed = state.undo.iter().rev().map(|entry| change(state, entry));
+    let others = Some(messages::unlisted_changes(state)).filter(|others| !others.is_empty());
+    let listed = state
+        .undo
+        .iter()
+        .rev()
+        .map(|entry| describe_change(state, entry));
     non_empty(&others.into_iter().chain(listed).joined("\n"))
         .unwrap_or(messages::NOTHING_CHANGED)
         .to_owned()
 }
 
-fn change(state: &State, entry: &UndoEntry) -> String {
-    let (host, step) = (&entry.host, model::number(state, &entry.step));
+fn describe_change(state: &State, entry: &UndoEntry) -> String {
+    let (host, step) = (&entry.host, model::step_number(state, &entry.step));
     let undo = plan::describe(&entry.kind);
     match &entry.status {
-        UndoStatus::Open if entry.is_part => {
+        UndoStatus::Open if entry.is_partial => {
             format!(
                 "may be left on {host} by step {step}, which was not completed; to remove it: {undo}"
             )
         }
         UndoStatus::Open => format!("STILL CHANGED on {host} by step {step}; to undo it: {undo}"),
-        UndoStatus::Undone { seen, .. } => format!("undone on {host}, step {step}: {seen}"),
-        UndoStatus::Left { seen, .. } => format!("NOT UNDONE on {host}, step {step}: {seen}"),
+        UndoStatus::Undone { message: seen, .. } => {
+            format!("undone on {host}, step {step}: {seen}")
+        }
+        UndoStatus::LeftAsFound { message: seen, .. } => {
+            format!("NOT UNDONE on {host}, step {step}: {seen}")
+        }
         UndoStatus::ByHand { reason } => {
             format!("undone or left by hand on {host}, step {step}: {reason}")
         }
         UndoStatus::Settled { by } => {
             let is_permanent = state
-                .model(by)
+                .runbook_step(by)
                 .is_some_and(|by| by.danger > Danger::Changes);
-            let (by, step) = (numbered(state, by), numbered(state, &entry.step));
+            let (by, step) = (
+                numbered_title(state, by),
+                numbered_title(state, &entry.step),
+            );
             if is_permanent {
                 format!("PERMANENT on {host} since {by}: the change by {step} cannot be undone")
             } else {
@@ -208,38 +226,41 @@ fn change(state: &State, entry: &UndoEntry) -> String {
 }
 
 /// The number and title of a step.
-fn numbered(state: &State, id: &StepId) -> String {
+fn numbered_title(state: &State, id: &StepId) -> String {
     format!(
         "step {} \u{201c}{}\u{201d}",
-        model::number(state, id),
+        model::step_number(state, id),
         model::title(state, id)
     )
 }
 
-fn hosts_to_retry(state: &State, step: &StepId) -> Vec<(String, Effect)> {
-    let hosts = step_keys::stopped(state, step);
+fn hosts_to_retry(state: &State, step: &StepId) -> Vec<(String, EntryAction)> {
+    let hosts = step_keys::stopped_hosts(state, step);
     let mut entries = Vec::new();
     // Steps that run on one host after the other cannot run again on all at once.
     if hosts.len() > 1
         && state
-            .model(step)
-            .is_some_and(|model| model.order != Order::OneAtATime)
+            .runbook_step(step)
+            .is_some_and(|model| model.order != RowOrder::OneAtATime)
     {
-        let line = format!("all {} hosts: {}", hosts.len(), model::names(&hosts));
-        entries.push((line, Effect::Retry(step.clone(), hosts.clone())));
+        let line = format!("all {} hosts: {}", hosts.len(), model::host_list(&hosts));
+        entries.push((line, EntryAction::Retry(step.clone(), hosts.clone())));
     }
     for host in &hosts {
         entries.push((
             format!("only {host}"),
-            Effect::Retry(step.clone(), vec![host.clone()]),
+            EntryAction::Retry(step.clone(), vec![host.clone()]),
         ));
     }
     for host in hosts {
-        if state.ignores_stop(step, &host).is_some() {
+        if state.force_stop_action(step, &host).is_some() {
             let line = format!(
                 "{host}: end the process with SIGKILL, because it ignores its stop command"
             );
-            entries.push((line, Effect::AskReason(Reason::Kill(step.clone(), host))));
+            entries.push((
+                line,
+                EntryAction::AskReason(ReasonFor::Kill(step.clone(), host)),
+            ));
         }
     }
     entries
@@ -248,11 +269,11 @@ fn hosts_to_retry(state: &State, step: &StepId) -> Vec<(String, Effect)> {
 impl Choose {
     /// Writes what comes above the list, and returns the title.
     fn show_question(&self, state: &State, doc: &mut Doc) -> String {
-        let title = match &self.of {
+        let title = match &self.choices {
             Choices::FailedChecks(_) => "Which check should count as passed?",
             Choices::Changes => {
-                for line in messages::not_listed(state).lines() {
-                    doc.text(Role::Warn, line);
+                for line in messages::unlisted_changes(state).lines() {
+                    doc.text(TextRole::Warn, line);
                 }
                 "Changes by this session, newest first"
             }
@@ -260,8 +281,8 @@ impl Choose {
                 if let Some(record) = state.attempts.get(attempt) {
                     let action = format!("{}: {}", record.host, plan::describe(&record.kind));
                     let doubt = record.doubt.as_deref().unwrap_or("it is still running");
-                    doc.text(Role::Plain, &action);
-                    doc.text(Role::Warn, doubt);
+                    doc.text(TextRole::Plain, &action);
+                    doc.text(TextRole::Warn, doubt);
                     doc.gap();
                 }
                 "Has it happened?"
@@ -274,7 +295,10 @@ impl Choose {
                     return String::new();
                 };
                 if let Some(help) = &input.help {
-                    doc.text(Role::Dim, &session::Context::here(state).show(help));
+                    doc.text(
+                        TextRole::Dim,
+                        &session::RenderContext::local(state).display(help),
+                    );
                     doc.gap();
                 }
                 &input.title
@@ -284,44 +308,54 @@ impl Choose {
     }
 }
 
-impl Content for Choose {
-    fn form(&self) -> Form {
-        Form {
+impl DialogContent for Choose {
+    fn options(&self) -> DialogOptions {
+        DialogOptions {
             context: KeyContext::Choose,
-            height: if let Choices::Answer(_) = self.of {
-                Height::WithDetails
+            height: if let Choices::Answer(_) = self.choices {
+                DialogHeight::WithDetails
             } else {
-                Height::Text
+                DialogHeight::Text
             },
-            submit_label: if self.of == Choices::Changes {
+            submit_label: if self.choices == Choices::Changes {
                 "say that you undid it"
             } else {
                 "choose"
             },
-            ..Form::READ
+            ..DialogOptions::READ_ONLY
         }
     }
 
     fn show(&self, scene: Scene<'_>, doc: &mut Doc) -> String {
-        *doc = Doc::selecting(doc.theme, doc.width, Some(Item::Entry(self.selected)));
+        *doc = Doc::with_selection(
+            doc.theme,
+            doc.width,
+            Some(PageItem::ListEntry(self.selected)),
+        );
         let title = self.show_question(scene.state(), doc);
-        let list = self.of.list(scene.situation);
-        if let Some((entries, show)) = self.of.table(scene.state()) {
-            let layout = pick_list::lay_out(doc.theme, &entries, show, doc.room(2));
+        let list = self.choices.entries(scene.situation);
+        if let Some((entries, show)) = self.choices.table(scene.state()) {
+            let layout = pick_list::lay_out(doc.theme, &entries, show, doc.remaining_width(2));
             doc.fact(&layout.heading, "");
             for (index, (line, is_usable)) in layout.lines.iter().enumerate() {
                 let role = pick_list::role(*is_usable);
-                doc.item(Item::Entry(index), role, line, role, "");
+                doc.item(PageItem::ListEntry(index), role, line, role, "");
             }
         } else {
             for (index, (line, _)) in list.iter().enumerate() {
-                doc.item(Item::Entry(index), Role::Plain, "", Role::Plain, line);
+                doc.item(
+                    PageItem::ListEntry(index),
+                    TextRole::Plain,
+                    "",
+                    TextRole::Plain,
+                    line,
+                );
             }
         }
         if list.is_empty() {
             doc.text(
-                Role::Warn,
-                match self.of {
+                TextRole::Warn,
+                match self.choices {
                     Choices::Changes => "no other change has to be undone",
                     _ => "the list of answers is not known yet",
                 },
@@ -331,41 +365,48 @@ impl Content for Choose {
     }
 
     fn show_details(&self, scene: Scene<'_>, doc: &mut Doc, height: u16) {
-        let Some((entries, show)) = self.of.table(scene.state()) else {
+        let Some((entries, show)) = self.choices.table(scene.state()) else {
             return;
         };
         let Some(entry) = entries.get(self.selected) else {
             return;
         };
-        let short = pick_list::lay_out(doc.theme, &entries, show, doc.room(2)).short;
+        let short = pick_list::lay_out(doc.theme, &entries, show, doc.remaining_width(2)).shortened;
         let mut details = Doc::new(doc.theme, doc.width);
         for (text, role) in pick_list::details(entry, show, &short) {
             details.text(role, &text);
         }
-        if height >= DETAILS_FROM_HEIGHT && !details.is_empty() {
-            doc.text(Role::Dim, "more about the selected one:");
-            doc.take(details, DETAILS_MAX.min(height / 3).into());
+        if height >= DETAILS_HEIGHT_MIN && !details.is_empty() {
+            doc.text(TextRole::Dim, "more about the selected one:");
+            doc.append(details, DETAILS_MAX.min(height / 3).into());
         }
     }
 
-    fn list(&mut self, situation: Situation<'_>) -> Option<(&mut usize, usize)> {
-        Some((&mut self.selected, self.of.list(situation).len()))
+    fn list_selection(&mut self, situation: Situation<'_>) -> Option<(&mut usize, usize)> {
+        Some((&mut self.selected, self.choices.entries(situation).len()))
     }
 
     fn submit(&self, situation: Situation<'_>, ui: &mut UiState) {
-        let Some((_, effect)) = self.of.list(situation).into_iter().nth(self.selected) else {
+        let Some((_, effect)) = self
+            .choices
+            .entries(situation)
+            .into_iter()
+            .nth(self.selected)
+        else {
             return;
         };
         match effect {
-            Effect::Send(command) => ui.ask_and_wait(command),
-            Effect::AskReason(reason) => ask_reason(situation, ui, reason),
-            Effect::Refuse(why) => ui.refuse(&why),
-            Effect::Open(choices) => choices.open(ui, None),
-            Effect::OpenFile(file) if file.is_table() => table_viewer::open(ui, file, None),
-            Effect::OpenFile(file) => ui.refuse(&format!("not a table; the file is {}", file.path)),
-            Effect::Retry(step, hosts) => secret::retry(situation, ui, &step, hosts),
-            Effect::Correct(step, input, value) => {
-                correction::take(situation.state, ui, &step, &input, &value);
+            EntryAction::Send(command) => ui.send_and_wait(command),
+            EntryAction::AskReason(reason) => ask_reason(situation, ui, reason),
+            EntryAction::Refuse(why) => ui.refuse(&why),
+            EntryAction::Open(choices) => choices.open(ui, None),
+            EntryAction::OpenFile(file) if file.is_table() => table_viewer::open(ui, file, None),
+            EntryAction::OpenFile(file) => {
+                ui.refuse(&format!("not a table; the file is {}", file.path))
+            }
+            EntryAction::Retry(step, hosts) => secret::retry(situation, ui, &step, hosts),
+            EntryAction::Correct(step, input, value) => {
+                correction::apply(situation.state, ui, &step, &input, &value);
             }
         }
     }

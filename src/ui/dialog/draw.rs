@@ -6,93 +6,95 @@ use ratatui::{
 };
 use unicode_width::UnicodeWidthStr;
 
-use super::{Dialog, Height, choose::DETAILS_MAX};
+use super::{Dialog, DialogHeight, choose::DETAILS_MAX};
 use crate::{
-    canvas::{Canvas, beside_marks, split_bottom},
+    canvas::{Canvas, split_bottom, text_width},
     doc::{Doc, scroll_to},
     editor::Editor,
-    theme::Role,
+    theme::TextRole,
     view::Scene,
 };
 
 /// In a smaller area nobody can read a dialog, so it cannot be confirmed.
-const READ_FROM: (u16, u16) = (20, 5);
+const READABLE_SIZE_MIN: (u16, u16) = (20, 5);
 /// Height of the smallest dialog, such as one that only asks for the phrase of a decision.
-const HEIGHT_LEAST: u16 = 6;
+const HEIGHT_MIN: u16 = 6;
 
 /// Draws the open dialog.
 pub fn draw(scene: Scene<'_>, dialog: &Dialog, mut area: Rect, canvas: &mut Canvas<'_>) {
     // Put the field for a phrase right below the decision, which stays visible, on screens of any height.
-    let is_decided = scene.ui.asks_to_run() && scene.decision().is_some();
-    let (left, row) = canvas.facts.page_end;
+    let is_decided = scene.ui.is_confirming_run() && scene.decision().is_some();
+    let (left, row) = canvas.layout.page_end;
     if is_decided
         && row > area.y
-        && row + HEIGHT_LEAST < area.bottom()
+        && row + HEIGHT_MIN < area.bottom()
         && (area.x..area.right()).contains(&left)
     {
-        area = Rect::new(left, row + 1, area.right() - left, HEIGHT_LEAST);
+        area = Rect::new(left, row + 1, area.right() - left, HEIGHT_MIN);
     }
     if area.is_empty() {
         return;
     }
-    let mut doc = Doc::new(scene.theme, beside_marks(area));
+    let mut doc = Doc::new(scene.theme, text_width(area));
     let title = dialog.kind.content().show(scene, &mut doc);
-    let footer = Foot::new(scene, dialog, area);
+    let footer = DialogFooter::new(scene, dialog, area);
     // Keep a line free for a refusal, so that nothing moves when it appears.
     let refused = dialog.refusal.is_some() || scene.ui.message.is_some();
     let text_height =
         u16::try_from(doc.len() + footer.doc.len() + 1 + usize::from(!refused)).unwrap_or(u16::MAX);
-    let height = match dialog.form().height {
-        _ if is_decided => HEIGHT_LEAST,
-        Height::Text => text_height,
-        Height::WithDetails => text_height
+    let height = match dialog.options().height {
+        _ if is_decided => HEIGHT_MIN,
+        DialogHeight::Text => text_height,
+        DialogHeight::WithDetails => text_height
             .max(area.height * 2 / 3)
             .min(text_height + DETAILS_MAX),
-        Height::Lines(lines) => lines,
-        Height::Screen => area.height,
+        DialogHeight::Lines(lines) => lines,
+        DialogHeight::Screen => area.height,
     };
     // Short dialogs are at the bottom of the screen, so that the page above stays visible.
-    let (_, area) = split_bottom(area, height.max(HEIGHT_LEAST));
+    let (_, area) = split_bottom(area, height.max(HEIGHT_MIN));
     Clear.render(area, canvas.buf);
-    let inner = canvas.rule(area, &format!(" {} ", scene.theme.clean(&title)));
+    let inner = canvas.draw_rule(area, &format!(" {} ", scene.theme.clean(&title)));
     let (upper, lower) = split_bottom(inner, footer.doc.len() as u16);
     let height = usize::from(upper.height);
     let scroll = match doc.selected_lines {
         Some(range) if height > 0 => scroll_to(dialog.scroll, height, range),
         _ => dialog.scroll,
     };
-    let scroll = canvas.scrolled(&doc, upper, scroll);
+    let scroll = canvas.draw_scrolled(&doc, upper, scroll);
     footer.doc.draw(lower, canvas.buf, usize::MAX);
     let footer_fits = usize::from(lower.height) >= footer.doc.len();
-    let layout = &mut canvas.facts;
+    let layout = &mut canvas.layout;
     layout.dialog_height = height;
     layout.dialog_scroll = scroll;
-    layout.dialog_read =
-        area.width >= READ_FROM.0 && area.height >= READ_FROM.1 && footer_fits && height > 0;
+    layout.is_dialog_readable = area.width >= READABLE_SIZE_MIN.0
+        && area.height >= READABLE_SIZE_MIN.1
+        && footer_fits
+        && height > 0;
     if footer_fits && let Some((column, line)) = footer.cursor {
         layout.cursor = Some(((area.x + column).min(area.right() - 1), lower.y + line));
     }
 }
 
 /// The last lines of a dialog: a refusal and the text fields. If they do not fit, nothing can be confirmed.
-pub struct Foot {
+pub struct DialogFooter {
     pub doc: Doc,
     /// Column and line of the text cursor.
     cursor: Option<(u16, u16)>,
 }
 
-impl Foot {
+impl DialogFooter {
     fn new(scene: Scene<'_>, dialog: &Dialog, area: Rect) -> Self {
         let mut doc = Doc::new(scene.theme, area.width);
         let content = dialog.kind.content();
         content.show_details(scene, &mut doc, area.height);
         if let Some(refusal) = &dialog.refusal {
-            doc.marked(Role::Warn, "! ", Role::Bad, refusal);
+            doc.marked(TextRole::Warn, "! ", TextRole::Bad, refusal);
         } else if let Some(message) = &scene.ui.message {
             doc.message(message);
         }
-        if dialog.waiting.is_some() {
-            doc.text(Role::Busy, "saving…");
+        if dialog.pending_request.is_some() {
+            doc.text(TextRole::Busy, "saving…");
         }
         let mut footer = Self { doc, cursor: None };
         content.show_fields(scene, &mut footer);
@@ -103,17 +105,18 @@ impl Foot {
     pub fn field(&mut self, label: &str, editor: &Editor, is_active: bool) {
         let theme = self.doc.theme;
         let shown = theme.clean_line(&editor.text());
-        let before = theme.clean(editor.before()).chars().count();
-        self.line(label, &shown, before, is_active);
+        let before = theme.clean(editor.before_cursor()).chars().count();
+        self.field_with_text(label, &shown, before, is_active);
     }
 
     /// Adds a text field that shows this text. `before` is the number of characters before the cursor.
-    pub fn line(&mut self, label: &str, shown: &str, before: usize, is_active: bool) {
-        let space = self.doc.room(label.width() + 1).max(1);
+    pub fn field_with_text(&mut self, label: &str, shown: &str, before: usize, is_active: bool) {
+        let space = self.doc.remaining_width(label.width() + 1).max(1);
         // Show the end of a long text, where the cursor is.
         let skip = before.saturating_sub(space);
         let tail: String = shown.chars().skip(skip).take(space).collect();
-        self.doc.marked(Role::Strong, label, Role::Plain, &tail);
+        self.doc
+            .marked(TextRole::Strong, label, TextRole::Plain, &tail);
         if is_active {
             let column = (label.width() + before - skip) as u16;
             self.cursor = Some((column, self.doc.len() as u16 - 1));

@@ -1,11 +1,11 @@
 //! Shows what was found on one host, for one check, or for a decision.
 
-use super::{Content, Form};
+use super::{DialogContent, DialogOptions};
 use crate::{
     doc::Doc,
-    model::{self, Item, ago},
-    theme::Role,
-    view::{Scene, decision_table, row_text},
+    model::{self, PageItem, ago},
+    theme::TextRole,
+    view::{Scene, row_text, write_decision_table},
 };
 use runbook::{model::StepId, plan};
 use serde_json::Value;
@@ -16,22 +16,22 @@ use text::words::duration;
 pub struct Evidence {
     pub step: StepId,
     /// Without an item, it shows the findings behind the decision of the step.
-    pub item: Option<Item>,
+    pub item: Option<PageItem>,
 }
 
-impl Content for Evidence {
-    fn form(&self) -> Form {
-        Form {
+impl DialogContent for Evidence {
+    fn options(&self) -> DialogOptions {
+        DialogOptions {
             delays_steps: false,
-            ..Form::FULL_SCREEN
+            ..DialogOptions::FULL_SCREEN
         }
     }
 
     fn show(&self, scene: Scene<'_>, doc: &mut Doc) -> String {
         match &self.item {
-            Some(item) => found_on(scene, doc, &self.step, item),
+            Some(item) => show_item_findings(scene, doc, &self.step, item),
             None => {
-                findings(scene, doc, &self.step);
+                show_findings(scene, doc, &self.step);
                 "Evidence".to_owned()
             }
         }
@@ -39,23 +39,27 @@ impl Content for Evidence {
 }
 
 /// Adds the findings behind a decision.
-pub fn findings(scene: Scene<'_>, doc: &mut Doc, step: &StepId) {
+pub fn show_findings(scene: Scene<'_>, doc: &mut Doc, step: &StepId) {
     let state = scene.state();
-    let Some(decision) = state.model(step).and_then(|model| model.decision.as_ref()) else {
+    let Some(decision) = state
+        .runbook_step(step)
+        .and_then(|model| model.decision.as_ref())
+    else {
         return;
     };
-    decision_table(state, decision, usize::MAX, doc);
+    write_decision_table(state, decision, usize::MAX, doc);
     let source = decision
         .table
         .as_ref()
-        .and_then(|table| model::source_of(state, &table.from));
+        .and_then(|table| model::step_with_register(state, &table.from));
     let listed = decision.evidence.iter().map(|(_, id)| id);
     for id in source.map(|step| &step.id).into_iter().chain(listed) {
         for row in model::rows(state, id) {
             let mut section = Doc::new(scene.theme, doc.width);
-            let title = found_on(scene, &mut section, id, &Item::Row(row.host.clone()));
-            doc.text(Role::Strong, &title);
-            doc.take(section, usize::MAX);
+            let title =
+                show_item_findings(scene, &mut section, id, &PageItem::Row(row.host.clone()));
+            doc.text(TextRole::Strong, &title);
+            doc.append(section, usize::MAX);
             doc.gap();
         }
     }
@@ -68,7 +72,7 @@ fn show_outputs(doc: &mut Doc, outputs: &Value) {
         .is_some_and(|page| show_lines(doc, page));
     if !has_page && let Some(Value::Object(samples)) = outputs.get("samples") {
         for (kind, lines) in samples {
-            doc.text(Role::Strong, kind);
+            doc.text(TextRole::Strong, kind);
             show_lines(doc, lines);
         }
     }
@@ -84,23 +88,23 @@ fn show_lines(doc: &mut Doc, lines: &Value) -> bool {
         .flatten()
         .filter_map(Value::as_str)
     {
-        doc.marked(Role::Plain, "  ", Role::Plain, text);
+        doc.marked(TextRole::Plain, "  ", TextRole::Plain, text);
     }
     doc.len() > before
 }
 
 /// Adds what was found on one host or for one check, and returns a title.
-pub fn found_on(scene: Scene<'_>, doc: &mut Doc, id: &StepId, item: &Item) -> String {
+pub fn show_item_findings(scene: Scene<'_>, doc: &mut Doc, id: &StepId, item: &PageItem) -> String {
     let (state, now) = (scene.state(), scene.situation.now);
     let Some(((step, model), host)) = model::step(state, id).zip(item.host()) else {
         return String::new();
     };
     let title = format!("{}{}", model.title, model::on_host(host));
     let Some(row) = step.row(host) else {
-        doc.text(Role::Dim, "not started");
+        doc.text(TextRole::Dim, "not started");
         return title;
     };
-    if let Item::Row(_) = item {
+    if let PageItem::Row(_) = item {
         let (line, role) = row_text(scene, step, model, row);
         doc.text(role, &line);
         if let RowStatus::Running { attempt, .. } | RowStatus::InDoubt { attempt, .. } = &row.status
@@ -120,49 +124,49 @@ pub fn found_on(scene: Scene<'_>, doc: &mut Doc, id: &StepId, item: &Item) -> St
             show_outputs(doc, outputs);
         }
     }
-    let since = model::checks_since(row).unwrap_or(now);
+    let since = model::checks_started(row).unwrap_or(now);
     for (index, (gate, result)) in model.gates.iter().zip(&row.gates).enumerate() {
-        if matches!(item, Item::Gate(_, only) if *only != index) {
+        if matches!(item, PageItem::Gate(_, only) if *only != index) {
             continue;
         }
         let view = session::gate_view(gate, result, since, now);
         doc.text(
-            Role::Strong,
-            &format!("{}. {}", index + 1, result.order.say),
+            TextRole::Strong,
+            &format!("{}. {}", index + 1, result.rendered.say),
         );
-        if result.order.not_needed.is_none() {
+        if result.rendered.not_needed.is_none() {
             doc.labelled(
                 "  checks   ",
-                Role::Dim,
-                &plan::describe(&result.order.kind),
+                TextRole::Dim,
+                &plan::describe(&result.rendered.kind),
             );
         }
-        doc.fact("  passed   ", if view.open { "yes" } else { "no" });
+        doc.fact("  passed   ", if view.has_passed { "yes" } else { "no" });
         if result
-            .seen
+            .observation
             .as_ref()
-            .is_none_or(|observation| observation.text != view.reason)
+            .is_none_or(|observation| observation.message != view.reason)
         {
             doc.fact("  reason   ", &view.reason);
         }
-        if let Some(observation) = &result.seen {
+        if let Some(observation) = &result.observation {
             let (checked, unchanged) = (
-                ago(now, observation.last),
-                duration(observation.last.since(observation.since)),
+                ago(now, observation.checked_at),
+                duration(observation.checked_at.since(observation.since)),
             );
             doc.finding(
                 "  ",
                 observation.finding,
                 &format!(
                     "{} (checked {checked}, unchanged for {unchanged})",
-                    observation.text
+                    observation.message
                 ),
             );
             // Skip details that the line above already has.
             for detail in observation
                 .details
                 .iter()
-                .filter(|detail| !observation.text.contains(*detail))
+                .filter(|detail| !observation.message.contains(*detail))
             {
                 doc.fact("      ", detail);
             }

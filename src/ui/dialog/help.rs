@@ -1,10 +1,10 @@
 //! Shows all keys of the keymap by topic. Keys of tables, output and dialogs come last.
 
-use super::{Content, Form};
+use super::{DialogContent, DialogOptions};
 use crate::{
     doc::Doc,
     keymap::{self, Binding, HelpSection},
-    theme::Role,
+    theme::TextRole,
     view::Scene,
 };
 
@@ -14,11 +14,11 @@ const KEYS_WIDTH: usize = 12;
 #[derive(Clone)]
 pub struct Help;
 
-impl Content for Help {
-    fn form(&self) -> Form {
-        Form {
+impl DialogContent for Help {
+    fn options(&self) -> DialogOptions {
+        DialogOptions {
             delays_steps: false,
-            ..Form::FULL_SCREEN
+            ..DialogOptions::FULL_SCREEN
         }
     }
 
@@ -28,7 +28,7 @@ impl Content for Help {
             .partition(|binding| binding.contexts.iter().any(|context| context.is_page()));
         for section in HelpSection::ALL {
             doc.gap();
-            doc.text(Role::Strong, section.title());
+            doc.text(TextRole::Strong, section.title());
             for binding in &on_pages {
                 if binding.intent.section() == *section {
                     show_keys(doc, binding);
@@ -36,7 +36,7 @@ impl Content for Help {
             }
         }
         doc.gap();
-        doc.text(Role::Strong, "In tables, output and dialogs");
+        doc.text(TextRole::Strong, "In tables, output and dialogs");
         for binding in elsewhere {
             show_keys(doc, binding);
         }
@@ -51,5 +51,5 @@ fn show_keys(doc: &mut Doc, binding: &Binding) {
         keys = vec![format!("{first} to {last}")];
     }
     let keys = format!("  {:<KEYS_WIDTH$}", keys.join(" "));
-    doc.marked(Role::Strong, &keys, Role::Plain, binding.help);
+    doc.marked(TextRole::Strong, &keys, TextRole::Plain, binding.help);
 }

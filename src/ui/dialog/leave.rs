@@ -1,11 +1,11 @@
 //! Asks whether to end the wizard.
 
-use super::{Content, Form};
+use super::{DialogContent, DialogOptions};
 use crate::{
     doc::Doc,
     handlers::{self, Situation},
     messages,
-    theme::Role,
+    theme::TextRole,
     ui_state::UiState,
     view::Scene,
 };
@@ -17,11 +17,11 @@ use session::State;
 #[derive(Clone)]
 pub struct Leave;
 
-impl Content for Leave {
-    fn form(&self) -> Form {
-        Form {
+impl DialogContent for Leave {
+    fn options(&self) -> DialogOptions {
+        DialogOptions {
             delays_steps: false,
-            ..Form::confirm("leave")
+            ..DialogOptions::confirm("leave")
         }
     }
 
@@ -32,7 +32,7 @@ impl Content for Leave {
             "You are only watching: the session continues without you."
         };
         for line in wrap(text, usize::from(u16::MAX)) {
-            doc.text(Role::Plain, &line);
+            doc.text(TextRole::Plain, &line);
         }
         "Leave?".to_owned()
     }
@@ -44,7 +44,7 @@ impl Content for Leave {
 
 /// Describes what happens to the running actions and to the cluster if you leave now.
 fn consequences(state: &State) -> String {
-    let down = state.says_down();
+    let down = state.describe_downtime();
     let mut lines = Vec::from_iter(
         down.as_ref()
             .map(|down| format!("{down}. It stays down until you resume this session.")),
@@ -61,7 +61,7 @@ fn consequences(state: &State) -> String {
     } else {
         format!("Running now:\n{running}Enter or Ctrl-C: wait until this has ended, start nothing new, then leave.")
     });
-    match state.changes() {
+    match state.open_change_count() {
         0 => {}
         1 => lines.push("1 change of this session is still on the cluster.".to_owned()),
         count => lines.push(format!(

@@ -1,14 +1,14 @@
 //! Shows how to do a step by hand: the commands for each host. Hosts with the same commands share one list.
 
-use super::{Content, Form, Reason, ask_reason};
+use super::{DialogContent, DialogOptions, ReasonFor, ask_reason};
 use crate::{
-    compose::Joined,
+    compose::JoinDisplay,
     doc::Doc,
     handlers::Situation,
     model,
-    theme::Role,
+    theme::TextRole,
     ui_state::UiState,
-    view::{Scene, by_hand_commands},
+    view::{Scene, write_manual_commands},
 };
 use runbook::model::{HostName, Step, StepId};
 use session::State;
@@ -26,43 +26,45 @@ impl Manual {
         // If the step only asks a question, the answer is what the engineer did.
         if situation
             .state
-            .model(&self.step)
-            .is_some_and(Step::only_asks)
+            .runbook_step(&self.step)
+            .is_some_and(Step::is_question_only)
         {
             ui.dialog = None;
-            return ui.say("there is nothing to do by hand here: choose an answer");
+            return ui.show_message("there is nothing to do by hand here: choose an answer");
         }
-        ask_reason(situation, ui, Reason::ByHand(self.step, self.host));
+        ask_reason(situation, ui, ReasonFor::ByHand(self.step, self.host));
     }
 }
 
 /// The commands to do a step by hand on all hosts, as text of this width.
 pub fn by_hand_text(state: &State, id: &StepId, width: u16) -> String {
-    Doc::record(width, |doc| {
+    Doc::render_text(width, |doc| {
         doc.text(
-            Role::Plain,
+            TextRole::Plain,
             &format!("To do \u{201c}{}\u{201d} by hand:", model::title(state, id)),
         );
         doc.gap();
-        by_hand_commands(doc, "", &model::typed_by_hand(state, id, None));
+        write_manual_commands(doc, "", &model::manual_commands(state, id, None));
     })
 }
 
-impl Content for Manual {
-    fn form(&self) -> Form {
-        Form::READ
+impl DialogContent for Manual {
+    fn options(&self) -> DialogOptions {
+        DialogOptions::READ_ONLY
     }
 
     fn show(&self, scene: Scene<'_>, doc: &mut Doc) -> String {
         let state = scene.state();
-        let groups = model::typed_by_hand(state, &self.step, self.host.as_ref());
-        by_hand_commands(doc, "", &groups);
+        let groups = model::manual_commands(state, &self.step, self.host.as_ref());
+        write_manual_commands(doc, "", &groups);
         doc.gap();
         let hosts = self
             .host
             .as_ref()
             .map_or("all hosts where it is not done yet", HostName::as_str);
-        let only_asks = state.model(&self.step).is_some_and(Step::only_asks);
+        let only_asks = state
+            .runbook_step(&self.step)
+            .is_some_and(Step::is_question_only);
         let text = match (groups.is_empty(), only_asks) {
             (true, true) => "There is nothing to do by hand. Answer the question.",
             (true, false) => "Nothing: it is already done or not needed on every host.",
@@ -71,15 +73,15 @@ impl Content for Manual {
                 "Afterwards press h again to mark it as done by hand on {hosts}. Firstlight still runs the checks."
             ),
         };
-        doc.text(Role::Plain, text);
+        doc.text(TextRole::Plain, text);
         format!("By hand: {}", model::title(state, &self.step))
     }
 
     fn text_to_copy(&self, situation: Situation<'_>) -> Option<String> {
-        let mut groups = model::typed_by_hand(situation.state, &self.step, self.host.as_ref());
+        let mut groups = model::manual_commands(situation.state, &self.step, self.host.as_ref());
         if groups.len() > 1 {
             for (lines, hosts) in &mut groups {
-                let names = model::names(hosts);
+                let names = model::host_list(hosts);
                 lines.insert_str(0, &format!("# on {names}\n"));
             }
         }

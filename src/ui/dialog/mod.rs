@@ -27,12 +27,12 @@ use std::time::Duration;
 use super::{
     doc::Doc,
     editor::Editor,
-    handlers::{Pressed, Situation},
-    key::Key,
+    handlers::{KeyPress, Situation},
+    key::KeyCombo,
     keymap::{Intent, KeyContext},
     messages,
-    model::Item,
-    mouse::Touched,
+    model::PageItem,
+    mouse::ClickTarget,
     ui_state::UiState,
     view::Scene,
 };
@@ -43,16 +43,16 @@ pub use answer::Answer;
 pub use begin::Begin;
 pub use brief::Brief;
 pub use choose::{Choices, Choose, undo_text};
-pub use draw::{Foot, draw};
+pub use draw::{DialogFooter, draw};
 pub use drift::Drift;
-pub use evidence::{Evidence, findings, found_on};
+pub use evidence::{Evidence, show_findings, show_item_findings};
 pub use help::Help;
 pub use leave::Leave;
 pub use manual::{Manual, by_hand_text};
 pub use new_inventory::NewInventory;
 pub use palette::Palette;
 pub use preview::Preview;
-pub use reason::{Reason, TypeReason, ask_reason};
+pub use reason::{ReasonFor, TypeReason, ask_reason};
 pub use run::Run;
 pub use search::Search;
 pub use take_rows::TakeRows;
@@ -67,13 +67,13 @@ macro_rules! dialogs {
         }
 
         impl DialogKind {
-            pub fn content(&self) -> &dyn Content {
+            pub fn content(&self) -> &dyn DialogContent {
                 match self {
                     $(Self::$name(content) => content),*
                 }
             }
 
-            pub fn content_mut(&mut self) -> &mut dyn Content {
+            pub fn content_mut(&mut self) -> &mut dyn DialogContent {
                 match self {
                     $(Self::$name(content) => content),*
                 }
@@ -98,10 +98,10 @@ dialogs! {
     clippy::struct_excessive_bools,
     reason = "the properties are independent"
 )]
-pub struct Form {
+pub struct DialogOptions {
     /// The keys to which it reacts.
     pub context: KeyContext,
-    pub height: Height,
+    pub height: DialogHeight,
     /// True if steps that were already confirmed do not start while it is open.
     pub delays_steps: bool,
     /// What Enter does, for the bottom line.
@@ -113,10 +113,10 @@ pub struct Form {
     /// True if a paste does not confirm it.
     pub refuses_paste: bool,
     /// True if Enter counts although the last letters are not on the screen yet.
-    pub takes_fast_typing: bool,
+    pub allows_fast_typing: bool,
 }
 
-pub enum Height {
+pub enum DialogHeight {
     /// As high as its text.
     Text,
     /// As high as its text, with space for details of different lengths.
@@ -125,23 +125,23 @@ pub enum Height {
     Screen,
 }
 
-impl Form {
+impl DialogOptions {
     /// A dialog that only shows a text.
-    pub const READ: Self = Self {
+    pub const READ_ONLY: Self = Self {
         context: KeyContext::Read,
-        height: Height::Text,
+        height: DialogHeight::Text,
         delays_steps: true,
         submit_label: "do it",
         can_submit: true,
         has_fields: false,
         refuses_paste: false,
-        takes_fast_typing: false,
+        allows_fast_typing: false,
     };
 
     /// A dialog that shows a text on the whole screen.
     const FULL_SCREEN: Self = Self {
-        height: Height::Screen,
-        ..Self::READ
+        height: DialogHeight::Screen,
+        ..Self::READ_ONLY
     };
 
     /// A dialog that asks for Enter.
@@ -150,7 +150,7 @@ impl Form {
             context: KeyContext::Confirm,
             submit_label,
             refuses_paste: true,
-            ..Self::READ
+            ..Self::READ_ONLY
         }
     }
 
@@ -159,14 +159,14 @@ impl Form {
         Self {
             context: KeyContext::Type,
             submit_label,
-            ..Self::READ
+            ..Self::READ_ONLY
         }
     }
 }
 
 /// What a dialog shows, and what its keys do. The defaults fit a dialog that only shows a text.
-pub trait Content {
-    fn form(&self) -> Form;
+pub trait DialogContent {
+    fn options(&self) -> DialogOptions;
 
     /// Writes the text, and returns the title.
     fn show(&self, scene: Scene<'_>, doc: &mut Doc) -> String;
@@ -175,7 +175,7 @@ pub trait Content {
     fn show_details(&self, _: Scene<'_>, _: &mut Doc, _height: u16) {}
 
     /// Adds the text fields below the text.
-    fn show_fields(&self, _: Scene<'_>, _: &mut Foot) {}
+    fn show_fields(&self, _: Scene<'_>, _: &mut DialogFooter) {}
 
     /// The text field that has the focus.
     fn editor(&mut self) -> Option<&mut Editor> {
@@ -186,7 +186,7 @@ pub trait Content {
     fn next_field(&mut self) {}
 
     /// The selected entry of its list, and the number of entries.
-    fn list(&mut self, _: Situation<'_>) -> Option<(&mut usize, usize)> {
+    fn list_selection(&mut self, _: Situation<'_>) -> Option<(&mut usize, usize)> {
         None
     }
 
@@ -194,10 +194,10 @@ pub trait Content {
     fn submit(&self, _: Situation<'_>, _: &mut UiState) {}
 
     /// Called after the engine has accepted its command.
-    fn accepted(&self, _: &mut UiState) {}
+    fn on_accepted(&self, _: &mut UiState) {}
 
     /// Called after Esc has closed it.
-    fn cancelled(&self, _: &mut UiState) {}
+    fn on_cancelled(&self, _: &mut UiState) {}
 
     /// The text that `y` copies to the clipboard.
     fn text_to_copy(&self, _: Situation<'_>) -> Option<String> {
@@ -217,13 +217,13 @@ pub struct Dialog {
     /// Why the engine refused the last command.
     pub refusal: Option<String>,
     /// The id of the request that has no reply yet.
-    pub waiting: Option<u64>,
+    pub pending_request: Option<u64>,
     /// First visible line.
     pub scroll: usize,
 }
 
 /// Letters that may be newer than the last frame when Enter confirms them.
-const TYPED_AHEAD: u64 = 2;
+const TYPED_AHEAD_MAX: u64 = 2;
 
 impl Dialog {
     pub fn new(kind: DialogKind) -> Self {
@@ -233,20 +233,20 @@ impl Dialog {
             drawn: None,
             first_drawn: None,
             refusal: None,
-            waiting: None,
+            pending_request: None,
             scroll: 0,
         }
     }
 
-    pub fn form(&self) -> Form {
-        self.kind.content().form()
+    pub fn options(&self) -> DialogOptions {
+        self.kind.content().options()
     }
 
     /// True if a key that was pressed at this time was meant for what the screen shows now.
-    pub fn answers_frame(&self, read_at: Duration) -> bool {
+    pub fn matches_frame(&self, read_at: Duration) -> bool {
         // Someone who types fast presses Enter before the last letters are drawn. A pasted text has more letters.
-        let undrawn = if self.form().takes_fast_typing {
-            TYPED_AHEAD
+        let undrawn = if self.options().allows_fast_typing {
+            TYPED_AHEAD_MAX
         } else {
             0
         };
@@ -256,19 +256,26 @@ impl Dialog {
 }
 
 /// Handles a key while a dialog is open.
-pub fn key(situation: Situation<'_>, ui: &mut UiState, pressed: Pressed, intent: Option<Intent>) {
+pub fn handle_key(
+    situation: Situation<'_>,
+    ui: &mut UiState,
+    pressed: KeyPress,
+    intent: Option<Intent>,
+) {
     let Some(dialog) = &mut ui.dialog else { return };
     match intent {
         Some(Intent::Close) => {
             let closed = dialog.kind.clone();
             ui.dialog = None;
-            closed.content().cancelled(ui);
+            closed.content().on_cancelled(ui);
         }
-        Some(Intent::Submit) if dialog.waiting.is_some() => {}
-        Some(Intent::Submit) => match dialog.why_not_confirmed(pressed, ui.facts.dialog_read) {
-            Some(why) => ui.refuse(why),
-            None => dialog.kind.clone().content().submit(situation, ui),
-        },
+        Some(Intent::Submit) if dialog.pending_request.is_some() => {}
+        Some(Intent::Submit) => {
+            match dialog.why_not_confirmed(pressed, ui.layout.is_dialog_readable) {
+                Some(why) => ui.refuse(why),
+                None => dialog.kind.clone().content().submit(situation, ui),
+            }
+        }
         Some(Intent::NextField) => {
             dialog.revision += 1;
             dialog.kind.content_mut().next_field();
@@ -285,23 +292,23 @@ pub fn key(situation: Situation<'_>, ui: &mut UiState, pressed: Pressed, intent:
         }
         // Moves the selection of a list, or scrolls the text.
         Some(intent)
-            if let Some(line) = intent.moved(
-                ui.facts.dialog_scroll,
-                ui.facts.dialog_height.saturating_sub(1),
+            if let Some(line) = intent.move_position(
+                ui.layout.dialog_scroll,
+                ui.layout.dialog_height.saturating_sub(1),
             ) =>
         {
-            let Some((selected, count)) = dialog.kind.content_mut().list(situation) else {
+            let Some((selected, count)) = dialog.kind.content_mut().list_selection(situation)
+            else {
                 dialog.scroll = line;
                 return;
             };
             // An entry may take several lines, so a page is as many entries as are visible.
-            let visible = ui
-                .facts
-                .spots
-                .iter()
-                .filter(|(_, target)| matches!(target, Touched::Item(Item::Entry(_))));
+            let visible =
+                ui.layout.click_targets.iter().filter(|(_, target)| {
+                    matches!(target, ClickTarget::Item(PageItem::ListEntry(_)))
+                });
             *selected = intent
-                .moved(*selected, visible.count())
+                .move_position(*selected, visible.count())
                 .unwrap_or(0)
                 .min(count.saturating_sub(1));
             dialog.revision += 1;
@@ -311,13 +318,13 @@ pub fn key(situation: Situation<'_>, ui: &mut UiState, pressed: Pressed, intent:
 }
 
 impl Dialog {
-    fn type_key(&mut self, situation: Situation<'_>, pressed: Pressed) {
-        let is_early = self.form().refuses_paste && !self.was_drawn_before(pressed);
+    fn type_key(&mut self, situation: Situation<'_>, pressed: KeyPress) {
+        let is_early = self.options().refuses_paste && !self.was_drawn_before(pressed);
         let content = self.kind.content_mut();
         let (Some(key), Some(editor), None) = (
-            Key::from_event(pressed.event),
+            KeyCombo::from_event(pressed.event),
             content.editor(),
-            self.waiting,
+            self.pending_request,
         ) else {
             return;
         };
@@ -325,27 +332,28 @@ impl Dialog {
             self.refusal = Some(messages::NOT_DRAWN.to_owned());
             return;
         }
-        if editor.key(key) {
+        if editor.handle_key(key) {
             self.revision += 1;
             self.refusal = None;
         }
-        if let Some((selected, _)) = content.list(situation) {
+        if let Some((selected, _)) = content.list_selection(situation) {
             *selected = 0;
         }
     }
 
-    fn was_drawn_before(&self, pressed: Pressed) -> bool {
-        self.first_drawn.is_some_and(|at| at <= pressed.read)
+    fn was_drawn_before(&self, pressed: KeyPress) -> bool {
+        self.first_drawn.is_some_and(|at| at <= pressed.read_at)
     }
 
     /// Why Enter does not count; `None` if it does.
-    fn why_not_confirmed(&self, pressed: Pressed, is_readable: bool) -> Option<&'static str> {
+    fn why_not_confirmed(&self, pressed: KeyPress, is_readable: bool) -> Option<&'static str> {
         // A search changes nothing.
-        Some(if pressed.held {
-            messages::HELD_DOWN
-        } else if self.answers_frame(pressed.read) || matches!(self.kind, DialogKind::Search(_)) {
+        Some(if pressed.is_held {
+            messages::KEY_HELD
+        } else if self.matches_frame(pressed.read_at) || matches!(self.kind, DialogKind::Search(_))
+        {
             return None;
-        } else if self.form().takes_fast_typing && self.was_drawn_before(pressed) {
+        } else if self.options().allows_fast_typing && self.was_drawn_before(pressed) {
             "that key came before your text was shown; read it, then press it again"
         } else if is_readable {
             messages::NOT_DRAWN
@@ -356,7 +364,7 @@ impl Dialog {
 }
 
 /// True if the session would accept this now; otherwise a message says why not.
-pub fn is_accepted(situation: Situation<'_>, ui: &mut UiState, command: &Command) -> bool {
+pub fn check_command(situation: Situation<'_>, ui: &mut UiState, command: &Command) -> bool {
     decide(situation.state, situation.now, command)
         .inspect_err(|refusal| ui.refuse(&refusal.to_string()))
         .is_ok()

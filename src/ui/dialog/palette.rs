@@ -1,16 +1,16 @@
 //! Finds a command by its name.
 
-use super::{Content, Foot, Form, Height};
+use super::{DialogContent, DialogFooter, DialogHeight, DialogOptions};
 use crate::{
-    available_keys::is_useful,
+    available_keys::is_available,
     doc::Doc,
     editor::Editor,
     handlers::{self, Situation},
     keymap::{self, Binding},
     messages,
-    model::Item,
+    model::PageItem,
     selection,
-    theme::Role,
+    theme::TextRole,
     ui_state::{UiState, page_context},
     view::Scene,
 };
@@ -29,11 +29,11 @@ pub struct Palette {
 impl Palette {
     /// Lists the commands that are useful now.
     pub fn new(situation: Situation<'_>, ui: &UiState) -> Self {
-        let selected = selection::selected(situation, ui);
+        let selected = selection::selected_item(situation, ui);
         let all = keymap::bindings(page_context(situation.state));
         Self {
             offered: all
-                .filter(|binding| is_useful(situation, ui, selected.as_ref(), binding.intent))
+                .filter(|binding| is_available(situation, ui, selected.as_ref(), binding.intent))
                 .collect(),
             editor: Editor::default(),
             selected: 0,
@@ -41,17 +41,17 @@ impl Palette {
     }
 
     /// The commands whose names contain the typed letters in this order.
-    fn found(&self) -> Vec<&'static Binding> {
+    fn matches(&self) -> Vec<&'static Binding> {
         let typed = self.editor.text();
         let mut matches = self.offered.clone();
-        matches.retain(|binding| in_order(&typed, binding.label));
+        matches.retain(|binding| is_subsequence(&typed, binding.label));
         matches.sort_by_key(|binding| !binding.label.starts_with(&typed));
         matches
     }
 }
 
 /// True if `text` contains the letters of `wanted` in this order.
-fn in_order(query: &str, text: &str) -> bool {
+fn is_subsequence(query: &str, text: &str) -> bool {
     let mut letters = text.chars().flat_map(char::to_lowercase);
     query
         .chars()
@@ -60,37 +60,37 @@ fn in_order(query: &str, text: &str) -> bool {
         .all(|letter| letters.any(|candidate| candidate == letter))
 }
 
-impl Content for Palette {
-    fn form(&self) -> Form {
-        Form {
-            height: Height::Lines(HEIGHT),
+impl DialogContent for Palette {
+    fn options(&self) -> DialogOptions {
+        DialogOptions {
+            height: DialogHeight::Lines(HEIGHT),
             delays_steps: false,
             has_fields: true,
-            ..Form::typing("do it")
+            ..DialogOptions::typing("do it")
         }
     }
 
     fn show(&self, _: Scene<'_>, doc: &mut Doc) -> String {
-        let matches = self.found();
+        let matches = self.matches();
         let selected = self.selected.min(matches.len().saturating_sub(1));
-        *doc = Doc::selecting(doc.theme, doc.width, Some(Item::Entry(selected)));
+        *doc = Doc::with_selection(doc.theme, doc.width, Some(PageItem::ListEntry(selected)));
         for (index, binding) in matches.iter().enumerate() {
             let label = format!("{:<16}{:<10}", binding.label, binding.key_name());
             doc.item(
-                Item::Entry(index),
-                Role::Strong,
+                PageItem::ListEntry(index),
+                TextRole::Strong,
                 &label,
-                Role::Dim,
+                TextRole::Dim,
                 binding.help,
             );
         }
         if matches.is_empty() {
-            doc.text(Role::Warn, "no such command at this moment");
+            doc.text(TextRole::Warn, "no such command at this moment");
         }
         "Commands".to_owned()
     }
 
-    fn show_fields(&self, _: Scene<'_>, footer: &mut Foot) {
+    fn show_fields(&self, _: Scene<'_>, footer: &mut DialogFooter) {
         footer.field("> ", &self.editor, true);
     }
 
@@ -99,27 +99,27 @@ impl Content for Palette {
     }
 
     fn next_field(&mut self) {
-        let last = self.found().len().saturating_sub(1);
+        let last = self.matches().len().saturating_sub(1);
         self.selected = (self.selected + 1).min(last);
     }
 
-    fn list(&mut self, _: Situation<'_>) -> Option<(&mut usize, usize)> {
-        let count = self.found().len();
+    fn list_selection(&mut self, _: Situation<'_>) -> Option<(&mut usize, usize)> {
+        let count = self.matches().len();
         Some((&mut self.selected, count))
     }
 
     /// Executes the selected command.
     fn submit(&self, situation: Situation<'_>, ui: &mut UiState) {
         ui.dialog = None;
-        let matches = self.found();
+        let matches = self.matches();
         let Some(binding) = matches.get(self.selected).or(matches.last()) else {
             return;
         };
-        let selected = selection::selected(situation, ui);
-        if !is_useful(situation, ui, selected.as_ref(), binding.intent) {
+        let selected = selection::selected_item(situation, ui);
+        if !is_available(situation, ui, selected.as_ref(), binding.intent) {
             // The situation has changed since the list was opened.
-            return ui.say(&messages::not_here(binding.label));
+            return ui.show_message(&messages::not_available(binding.label));
         }
-        handlers::intent(situation, ui, binding.intent);
+        handlers::handle_intent(situation, ui, binding.intent);
     }
 }

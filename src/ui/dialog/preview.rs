@@ -1,7 +1,9 @@
 //! Shows the preview of a step: what it would change on the hosts.
 
-use super::{Content, DialogKind, Form};
-use crate::{doc::Doc, handlers::Request, model, theme::Role, ui_state::UiState, view::Scene};
+use super::{DialogContent, DialogKind, DialogOptions};
+use crate::{
+    doc::Doc, handlers::UiRequest, model, theme::TextRole, ui_state::UiState, view::Scene,
+};
 use runbook::model::StepId;
 use session::State;
 
@@ -9,35 +11,35 @@ use session::State;
 pub struct Preview {
     step: StepId,
     /// The id of the request for the preview.
-    number: u64,
+    request_id: u64,
     /// The preview, once it has arrived.
     lines: Option<Vec<String>>,
 }
 
 impl Preview {
     /// Asks for the preview of the step on the screen.
-    pub fn ask(state: &State, ui: &mut UiState) {
+    pub fn open(state: &State, ui: &mut UiState) {
         let Some((step, model)) = ui.shown_step(state) else {
             return;
         };
-        if model::only_looks(model) {
-            return ui.say("this step changes nothing");
+        if model::is_read_only(model) {
+            return ui.show_message("this step changes nothing");
         }
-        let request_id = ui.number();
-        ui.open(Self {
+        let request_id = ui.new_request_id();
+        ui.open_dialog(Self {
             step: step.id.clone(),
-            number: request_id,
+            request_id,
             lines: None,
         });
         ui.requests
-            .push(Request::Preview(request_id, step.id.clone()));
+            .push(UiRequest::Preview(request_id, step.id.clone()));
     }
 
     /// Shows the preview, unless its dialog was closed meanwhile.
-    pub fn arrived(ui: &mut UiState, request_id: u64, lines: Vec<String>) {
+    pub fn handle_result(ui: &mut UiState, request_id: u64, lines: Vec<String>) {
         if let Some(dialog) = &mut ui.dialog
             && let DialogKind::Preview(preview) = &mut dialog.kind
-            && preview.number == request_id
+            && preview.request_id == request_id
         {
             preview.lines = Some(lines);
             dialog.revision += 1;
@@ -45,14 +47,14 @@ impl Preview {
     }
 }
 
-impl Content for Preview {
-    fn form(&self) -> Form {
-        Form::FULL_SCREEN
+impl DialogContent for Preview {
+    fn options(&self) -> DialogOptions {
+        DialogOptions::FULL_SCREEN
     }
 
     fn show(&self, scene: Scene<'_>, doc: &mut Doc) -> String {
         if self.lines.is_none() {
-            doc.text(Role::Busy, "checking the hosts…");
+            doc.text(TextRole::Busy, "checking the hosts…");
         }
         for line in self.lines.iter().flatten() {
             // Indent the rest of a long line of a diff, so that it does not look like a mark.
@@ -60,14 +62,14 @@ impl Content for Preview {
             let marked = usize::from(line.trim_start().starts_with(['+', '-']));
             let (indent, line) = line.split_at(spaces + marked);
             let role = match indent.trim_start() {
-                "+" => Role::Good,
-                "-" => Role::Bad,
-                _ => Role::Plain,
+                "+" => TextRole::Good,
+                "-" => TextRole::Bad,
+                _ => TextRole::Plain,
             };
             let gap = " ".repeat(marked);
             doc.marked(role, &format!("{indent}{gap}"), role, line);
         }
-        let number = model::number(scene.state(), &self.step);
+        let number = model::step_number(scene.state(), &self.step);
         format!("Preview of step {number}")
     }
 }

@@ -1,8 +1,8 @@
 //! Asks for a reason or a note.
 
-use super::{Content, Foot, Form, is_accepted};
+use super::{DialogContent, DialogFooter, DialogOptions, check_command};
 use crate::{
-    doc::Doc, editor::Editor, handlers::Situation, model, step_keys, theme::Role,
+    doc::Doc, editor::Editor, handlers::Situation, model, step_keys, theme::TextRole,
     ui_state::UiState, view::Scene,
 };
 use runbook::{
@@ -13,7 +13,7 @@ use session::{AttemptId, Command, UndoId};
 
 /// What the engineer types the text for.
 #[derive(Debug, Clone, PartialEq)]
-pub enum Reason {
+pub enum ReasonFor {
     Note,
     /// Why a step is skipped.
     Skip(StepId),
@@ -37,9 +37,9 @@ pub enum Reason {
     MarkRepaired(HostName),
 }
 
-impl Reason {
+impl ReasonFor {
     /// The command for the typed text.
-    fn command(self, reason: String) -> Command {
+    fn into_command(self, reason: String) -> Command {
         match self {
             Self::Note => Command::Note { text: reason },
             Self::Skip(step) => Command::Skip { step, reason },
@@ -121,82 +121,86 @@ impl Reason {
 
 #[derive(Clone)]
 pub struct TypeReason {
-    about: Reason,
+    purpose: ReasonFor,
     editor: Editor,
 }
 
 /// Opens the dialog for a reason, unless the session would refuse the command anyway.
-pub fn ask_reason(situation: Situation<'_>, ui: &mut UiState, reason: Reason) {
-    let command = reason.clone().command("any reason".to_owned());
-    if is_accepted(situation, ui, &command) {
-        ui.open(TypeReason {
-            about: reason,
+pub fn ask_reason(situation: Situation<'_>, ui: &mut UiState, reason: ReasonFor) {
+    let command = reason.clone().into_command("any reason".to_owned());
+    if check_command(situation, ui, &command) {
+        ui.open_dialog(TypeReason {
+            purpose: reason,
             editor: Editor::default(),
         });
     }
 }
 
-impl Content for TypeReason {
-    fn form(&self) -> Form {
-        Form {
-            delays_steps: self.about != Reason::Note,
-            takes_fast_typing: true,
-            ..Form::typing("save")
+impl DialogContent for TypeReason {
+    fn options(&self) -> DialogOptions {
+        DialogOptions {
+            delays_steps: self.purpose != ReasonFor::Note,
+            allows_fast_typing: true,
+            ..DialogOptions::typing("save")
         }
     }
 
     fn show(&self, scene: Scene<'_>, doc: &mut Doc) -> String {
         let state = scene.state();
-        let (title, question) = self.about.title_and_question();
-        match &self.about {
-            Reason::Override(step, host, gate) => {
+        let (title, question) = self.purpose.title_and_question();
+        match &self.purpose {
+            ReasonFor::Override(step, host, gate) => {
                 for check in step_keys::failed_checks(scene.situation, step) {
                     if check.host == *host && check.gate == *gate {
-                        doc.labelled("check  ", Role::Warn, &check.line);
+                        doc.labelled("check  ", TextRole::Warn, &check.line);
                     }
                 }
             }
-            Reason::ResolveDoubt(attempt, _) => {
+            ReasonFor::ResolveDoubt(attempt, _) => {
                 if let Some(record) = state.attempts.get(attempt) {
                     let action = format!("{}: {}", record.host, plan::describe(&record.kind));
-                    doc.labelled("action ", Role::Warn, &action);
+                    doc.labelled("action ", TextRole::Warn, &action);
                 }
             }
-            Reason::UndoByHand(entry) => {
+            ReasonFor::UndoByHand(entry) => {
                 if let Some(record) = state.undo.iter().find(|record| &record.id == entry) {
                     let change = format!("{}: {}", record.host, plan::describe(&record.kind));
-                    doc.labelled("change ", Role::Warn, &change);
+                    doc.labelled("change ", TextRole::Warn, &change);
                 }
             }
-            Reason::ByHand(_, None) => {
-                doc.labelled("hosts  ", Role::Strong, "all on which it is not done yet");
+            ReasonFor::ByHand(_, None) => {
+                doc.labelled(
+                    "hosts  ",
+                    TextRole::Strong,
+                    "all on which it is not done yet",
+                );
             }
-            Reason::GoBack(step) => {
-                doc.labelled("step   ", Role::Strong, model::title(state, step));
+            ReasonFor::GoBack(step) => {
+                doc.labelled("step   ", TextRole::Strong, model::title(state, step));
             }
-            Reason::ByHand(_, Some(host))
-            | Reason::ExcludeHost(host)
-            | Reason::IncludeHost(host)
-            | Reason::Kill(_, host) => doc.labelled("host   ", Role::Strong, host.as_str()),
-            Reason::MarkRepaired(host) => {
-                doc.labelled("host   ", Role::Strong, host.as_str());
+            ReasonFor::ByHand(_, Some(host))
+            | ReasonFor::ExcludeHost(host)
+            | ReasonFor::IncludeHost(host)
+            | ReasonFor::Kill(_, host) => doc.labelled("host   ", TextRole::Strong, host.as_str()),
+            ReasonFor::MarkRepaired(host) => {
+                doc.labelled("host   ", TextRole::Strong, host.as_str());
                 for follow_up in state
-                    .open_ends()
+                    .follow_ups()
                     .iter()
                     .filter(|follow_up| &follow_up.host == host)
                 {
-                    for todo in &follow_up.todo {
+                    for todo in &follow_up.tasks {
                         doc.fact("  - ", todo);
                     }
                 }
             }
-            Reason::Note | Reason::Skip(_) => {}
+            ReasonFor::Note | ReasonFor::Skip(_) => {}
         }
-        doc.text(Role::Plain, question);
+        doc.text(TextRole::Plain, question);
         title.to_owned()
     }
 
-    fn show_fields(&self, _: Scene<'_>, footer: &mut Foot) {
+    fn show_fields(&self, _: Scene<'_>, footer: &mut DialogFooter) {
         footer.field("> ", &self.editor, true);
     }
 
@@ -205,9 +209,9 @@ impl Content for TypeReason {
     }
 
     fn submit(&self, _: Situation<'_>, ui: &mut UiState) {
-        if matches!(self.about, Reason::GoBack(_)) {
+        if matches!(self.purpose, ReasonFor::GoBack(_)) {
             ui.viewing = None;
         }
-        ui.ask_and_wait(self.about.clone().command(self.editor.text()));
+        ui.send_and_wait(self.purpose.clone().into_command(self.editor.text()));
     }
 }

@@ -1,15 +1,15 @@
 //! Asks for the confirmation of a step, with Enter or a typed phrase.
 
-use super::{Content, Foot, Form, Height};
+use super::{DialogContent, DialogFooter, DialogHeight, DialogOptions};
 use crate::{
     doc::Doc,
     editor::Editor,
     handlers::Situation,
     keymap::KeyContext,
     model, step_keys,
-    theme::Role,
+    theme::TextRole,
     ui_state::UiState,
-    view::{Scene, confirm_body},
+    view::{Scene, write_confirmation},
 };
 use runbook::model::StepId;
 use session::Command;
@@ -25,18 +25,18 @@ pub struct Run {
     pub phrase: Option<(String, Editor)>,
 }
 
-impl Content for Run {
-    fn form(&self) -> Form {
+impl DialogContent for Run {
+    fn options(&self) -> DialogOptions {
         let has_phrase = self.phrase.is_some();
-        Form {
+        DialogOptions {
             context: if has_phrase {
                 KeyContext::Type
             } else {
                 KeyContext::Confirm
             },
-            height: Height::Screen,
-            takes_fast_typing: has_phrase,
-            ..Form::confirm("run it")
+            height: DialogHeight::Screen,
+            allows_fast_typing: has_phrase,
+            ..DialogOptions::confirm("run it")
         }
     }
 
@@ -46,13 +46,15 @@ impl Content for Run {
             // The decision above says what will run.
             return model::title(state, &self.step).to_owned();
         }
-        confirm_body(state, &self.step, doc);
+        write_confirmation(state, &self.step, doc);
         "Run this step?".to_owned()
     }
 
-    fn show_fields(&self, _: Scene<'_>, footer: &mut Foot) {
+    fn show_fields(&self, _: Scene<'_>, footer: &mut DialogFooter) {
         if let Some((phrase, editor)) = &self.phrase {
-            footer.doc.labelled("type to confirm: ", Role::Bad, phrase);
+            footer
+                .doc
+                .labelled("type to confirm: ", TextRole::Bad, phrase);
             footer.field("> ", editor, true);
         }
     }
@@ -63,12 +65,12 @@ impl Content for Run {
 
     /// Runs the step. The proposed answers are recorded first.
     fn submit(&self, situation: Situation<'_>, ui: &mut UiState) {
-        let model = situation.state.model(&self.step);
-        if model.is_some_and(|model| step_keys::answer_proposed(situation.state, ui, model)) {
+        let model = situation.state.runbook_step(&self.step);
+        if model.is_some_and(|model| step_keys::send_proposed_answers(situation.state, ui, model)) {
             ui.dialog = None;
             return;
         }
-        ui.ask_and_wait(Command::Run {
+        ui.send_and_wait(Command::Run {
             step: self.step.clone(),
             typed: self.phrase.as_ref().map(|(_, editor)| editor.text()),
             shown: self.shown.clone(),

@@ -1,8 +1,8 @@
 //! Asks for a text to search for in the output.
 
-use super::{Content, Foot, Form};
+use super::{DialogContent, DialogFooter, DialogOptions};
 use crate::{
-    doc::Doc, editor::Editor, handlers::Situation, keymap::Intent, output_search, theme::Role,
+    doc::Doc, editor::Editor, handlers::Situation, keymap::Intent, output_search, theme::TextRole,
     ui_state::UiState, view::Scene,
 };
 
@@ -11,23 +11,23 @@ pub struct Search {
     editor: Editor,
 }
 
-impl Content for Search {
-    fn form(&self) -> Form {
-        Form {
+impl DialogContent for Search {
+    fn options(&self) -> DialogOptions {
+        DialogOptions {
             delays_steps: false,
-            ..Form::typing("search")
+            ..DialogOptions::typing("search")
         }
     }
 
     fn show(&self, _: Scene<'_>, doc: &mut Doc) -> String {
         doc.text(
-            Role::Dim,
+            TextRole::Dim,
             "The search goes up from the newest line; N goes further up, n down again.",
         );
         "Search the output".to_owned()
     }
 
-    fn show_fields(&self, _: Scene<'_>, footer: &mut Foot) {
+    fn show_fields(&self, _: Scene<'_>, footer: &mut DialogFooter) {
         footer.field("> ", &self.editor, true);
     }
 
@@ -38,10 +38,10 @@ impl Content for Search {
     fn submit(&self, situation: Situation<'_>, ui: &mut UiState) {
         ui.dialog = None;
         ui.query = self.editor.text();
-        output_search::find(situation, ui, Intent::PreviousMatch);
+        output_search::find_match(situation, ui, Intent::PreviousMatch);
     }
 
-    fn cancelled(&self, ui: &mut UiState) {
+    fn on_cancelled(&self, ui: &mut UiState) {
         ui.query.clear();
     }
 }

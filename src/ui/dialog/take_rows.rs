@@ -2,10 +2,12 @@
 
 use std::{cmp::Reverse, collections::BTreeMap};
 
-use super::{Content, Form};
-use crate::{doc::Doc, handlers::Situation, model, theme::Role, ui_state::UiState, view::Scene};
+use super::{DialogContent, DialogOptions};
+use crate::{
+    doc::Doc, handlers::Situation, model, theme::TextRole, ui_state::UiState, view::Scene,
+};
 use runbook::model::InputId;
-use session::{Command, Context, Given};
+use session::{Command, GivenAnswer, RenderContext};
 
 /// Most groups that are listed.
 const GROUPS_SHOWN: usize = 6;
@@ -43,28 +45,28 @@ fn marked_groups(scene: Scene<'_>) -> Option<String> {
     Some(groups.join(", "))
 }
 
-impl Content for TakeRows {
-    fn form(&self) -> Form {
-        Form::confirm("answer")
+impl DialogContent for TakeRows {
+    fn options(&self) -> DialogOptions {
+        DialogOptions::confirm("answer")
     }
 
     /// Shows the question, the answer, and how many rows it selects.
     fn show(&self, scene: Scene<'_>, doc: &mut Doc) -> String {
         let state = scene.state();
         if let Some(input) = model::input(state, &self.input) {
-            doc.text(Role::Strong, &input.title);
+            doc.text(TextRole::Strong, &input.title);
             if let Some(help) = &input.help {
-                doc.text(Role::Warn, &Context::here(state).show(help));
+                doc.text(TextRole::Warn, &RenderContext::local(state).display(help));
             }
         }
         doc.gap();
         if self.rows == 0 {
             let text = "No row is marked: this withdraws the earlier answer.";
-            doc.text(Role::Plain, text);
+            doc.text(TextRole::Plain, text);
         } else {
             let groups = marked_groups(scene).unwrap_or_default();
-            doc.labelled("rows    ", Role::Strong, &self.rows.to_string());
-            doc.labelled("groups  ", Role::Strong, &groups);
+            doc.labelled("rows    ", TextRole::Strong, &self.rows.to_string());
+            doc.labelled("groups  ", TextRole::Strong, &groups);
             doc.fact("answer  ", &self.answer);
         }
         "Answer with these rows?".to_owned()
@@ -72,17 +74,17 @@ impl Content for TakeRows {
 
     fn submit(&self, _: Situation<'_>, ui: &mut UiState) {
         let given = if self.answer.is_empty() {
-            Given::Nothing
+            GivenAnswer::Withdrawn
         } else {
-            Given::Text(self.answer.clone())
+            GivenAnswer::Text(self.answer.clone())
         };
-        ui.ask_and_wait(Command::Answer {
+        ui.send_and_wait(Command::Answer {
             input: self.input.clone(),
             given,
         });
     }
 
-    fn accepted(&self, ui: &mut UiState) {
+    fn on_accepted(&self, ui: &mut UiState) {
         ui.table = None;
     }
 }

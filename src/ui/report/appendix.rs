@@ -1,10 +1,10 @@
 //! The pages after the first: each step with its commands, their results and its checks.
 
 use super::{
-    Story,
-    entries::{Command, Evidence, StepTime},
+    SessionReport,
+    entries::{CheckEntry, CommandEntry, StepTime},
     impact,
-    page::{Block, Entry, Line, Page, Tone, plain, strong},
+    page::{ReportBlock, ReportLine, ReportPage, TimelineItem, Tone, plain, strong},
     sentence::{finding_word, status_word},
 };
 use crate::compose::{grouped, non_empty, only_if, prefixed};
@@ -12,19 +12,19 @@ use session::Finding;
 use text::words::duration;
 
 /// Replaces the host name in texts, to find those that are the same on several hosts.
-const HOST: &str = "HOST";
+const HOST_PLACEHOLDER: &str = "HOST";
 
 /// Adds the appendix.
-pub fn write(report: &Story, page: &mut Page) {
+pub fn write(report: &SessionReport, page: &mut ReportPage) {
     impact::write(&report.losses.radius, page);
     page.heading("Step by step");
-    steps(report, page);
-    not_done(report, page);
+    write_steps(report, page);
+    write_not_done(report, page);
     page.heading("The record");
-    record(report, page);
+    write_record(report, page);
 }
 
-fn steps(report: &Story, page: &mut Page) {
+fn write_steps(report: &SessionReport, page: &mut ReportPage) {
     let mut commands: Vec<_> = report.commands.iter().collect();
     let mut evidence: Vec<_> = report.evidence.iter().collect();
     let reached: Vec<_> = report
@@ -37,7 +37,7 @@ fn steps(report: &Story, page: &mut Page) {
     }
     for steps in reached.chunk_by(|entry, next| entry.phase == next.phase) {
         if let Some(phase) = steps.first().and_then(|step| non_empty(&step.phase)) {
-            page.push(Block::Subheading(phase.to_owned()));
+            page.push(ReportBlock::Subheading(phase.to_owned()));
         }
         let entries = steps.iter().map(|step| {
             // If two steps have the same title, the text of both is below the first.
@@ -47,18 +47,18 @@ fn steps(report: &Story, page: &mut Page) {
             let step_evidence: Vec<_> = evidence
                 .extract_if(.., |entry| entry.step == step.step)
                 .collect();
-            one_step(report, step, &step_commands, &step_evidence)
+            step_entry(report, step, &step_commands, &step_evidence)
         });
-        page.push(Block::Timeline(entries.collect()));
+        page.push(ReportBlock::Timeline(entries.collect()));
     }
 }
 
-fn one_step(
-    report: &Story,
+fn step_entry(
+    report: &SessionReport,
     step: &StepTime,
-    commands: &[&Command],
-    evidence: &[&Evidence],
-) -> Entry {
+    commands: &[&CommandEntry],
+    evidence: &[&CheckEntry],
+) -> TimelineItem {
     let mut lines = Vec::new();
     for rerun in &report.reopened {
         if rerun.step.as_ref() == Some(&step.step) {
@@ -68,7 +68,7 @@ fn one_step(
     }
     add_commands(report, commands, &mut lines);
     add_checks(evidence, &mut lines);
-    let mut below = Page::default();
+    let mut below = ReportPage::default();
     below.list(lines);
     for confirmation in report
         .confirmations
@@ -87,18 +87,18 @@ fn one_step(
             confirmation.by,
             report.clock(&confirmation.at)
         );
-        below.push(Block::More(
+        below.push(ReportBlock::Details(
             title,
             confirmation.shown.lines().map(str::to_owned).collect(),
         ));
     }
-    below.more(
+    below.details(
         "every command and check, with its output",
         details(report, commands, evidence),
     );
     let when = step.started.as_ref().or(step.ready.as_ref());
     let took = prefixed(" in ", step.worked_ms.map(duration));
-    Entry {
+    TimelineItem {
         when: when.map(|at| report.clock(at)).unwrap_or_default(),
         tone: match step.status {
             "done" => Tone::Good,
@@ -107,13 +107,13 @@ fn one_step(
             _ => Tone::Plain,
         },
         what: strong(&step.step).plain(format!(": {}{took}", status_word(step.status))),
-        below,
-        open: false,
+        details: below,
+        is_unfolded: false,
     }
 }
 
 /// Adds the commands and their results. Hosts with the same command and result share a line.
-fn add_commands(report: &Story, commands: &[&Command], lines: &mut Vec<Line>) {
+fn add_commands(report: &SessionReport, commands: &[&CommandEntry], lines: &mut Vec<ReportLine>) {
     let general = commands.iter().map(|command| {
         (
             without_host(
@@ -137,7 +137,7 @@ fn add_commands(report: &Story, commands: &[&Command], lines: &mut Vec<Line>) {
         });
         for ((outcome, mut message), hosts) in grouped(results) {
             if let [host] = hosts.as_slice() {
-                message = message.replace(HOST, host);
+                message = message.replace(HOST_PLACEHOLDER, host);
             }
             let word = status_word(outcome);
             let mut line = on_hosts(hosts);
@@ -150,7 +150,7 @@ fn add_commands(report: &Story, commands: &[&Command], lines: &mut Vec<Line>) {
 }
 
 /// Adds the results of the checks. Passed checks take one line each.
-fn add_checks(evidence: &[&Evidence], lines: &mut Vec<Line>) {
+fn add_checks(evidence: &[&CheckEntry], lines: &mut Vec<ReportLine>) {
     let needed = evidence.iter().filter(|check| check.not_needed.is_none());
     for (gate, group) in grouped(needed.map(|check| (&check.gate, *check))) {
         let (passed, others): (Vec<_>, Vec<_>) = group
@@ -181,7 +181,7 @@ fn add_checks(evidence: &[&Evidence], lines: &mut Vec<Line>) {
 }
 
 /// Begins a line with the hosts and a colon; with nothing for the operator's own machine.
-fn on_hosts(mut hosts: Vec<&str>) -> Line {
+fn on_hosts(mut hosts: Vec<&str>) -> ReportLine {
     hosts.sort_unstable();
     hosts.dedup();
     plain(only_if(
@@ -214,7 +214,7 @@ fn without_host(text: &str, host: &str) -> String {
         if !text[..at].ends_with(char::is_alphanumeric)
             && !text[end..].starts_with(char::is_alphanumeric)
         {
-            out.extend([&text[from..at], HOST]);
+            out.extend([&text[from..at], HOST_PLACEHOLDER]);
             from = end;
         }
     }
@@ -222,7 +222,11 @@ fn without_host(text: &str, host: &str) -> String {
 }
 
 /// Every command and check with all details.
-fn details(report: &Story, commands: &[&Command], evidence: &[&Evidence]) -> Vec<String> {
+fn details(
+    report: &SessionReport,
+    commands: &[&CommandEntry],
+    evidence: &[&CheckEntry],
+) -> Vec<String> {
     let mut lines = Vec::new();
     for command in commands {
         let took = command.took_ms.map_or("time unknown".to_owned(), duration);
@@ -260,7 +264,7 @@ fn details(report: &Story, commands: &[&Command], evidence: &[&Evidence]) -> Vec
 }
 
 /// Adds the steps that did not run, with the reasons.
-fn not_done(report: &Story, page: &mut Page) {
+fn write_not_done(report: &SessionReport, page: &mut ReportPage) {
     if report.not_done.is_empty() {
         return;
     }
@@ -276,21 +280,24 @@ fn not_done(report: &Story, page: &mut Page) {
             let on = prefixed(" on ", non_empty(&hosts.join(", ")));
             strong(how).plain(format!(": {step}{on}{}", prefixed(": ", non_empty(why))))
         });
-    let mut entry = Entry {
+    let mut entry = TimelineItem {
         what: plain("Steps and actions that did not run, with the reasons"),
-        ..Entry::default()
+        ..TimelineItem::default()
     };
-    entry.below.list(lines.collect());
+    entry.details.list(lines.collect());
     page.heading("Not done");
-    page.push(Block::Timeline(vec![entry]));
+    page.push(ReportBlock::Timeline(vec![entry]));
 }
 
 /// Adds the sources of the report.
-fn record(report: &Story, page: &mut Page) {
+fn write_record(report: &SessionReport, page: &mut ReportPage) {
     let runbook = plain(format!("{}, SHA-256 ", report.runbook)).code(&report.runbook_sha256);
     let journal = plain(format!("{} records, head ", report.records)).code(&report.head);
     let mut rows = vec![
-        vec![plain("Session"), Line::default().code(&report.session)],
+        vec![
+            plain("Session"),
+            ReportLine::default().code(&report.session),
+        ],
         vec![plain("Runbook"), runbook],
         vec![plain("Inventory"), plain(&report.inventory)],
         vec![plain("Journal"), journal],
@@ -317,12 +324,12 @@ fn record(report: &Story, page: &mut Page) {
             strong(&presence.operator).plain(what),
         ]);
     }
-    page.push(Block::Table(vec!["", ""], rows));
+    page.push(ReportBlock::Table(vec!["", ""], rows));
     let accepted = report
         .acknowledged
         .iter()
         .flat_map(|remark| remark.text.lines());
-    page.more(
+    page.details(
         "consequences that were accepted before the first step",
         accepted.map(str::to_owned).collect(),
     );

@@ -6,44 +6,44 @@
 use std::collections::BTreeMap;
 
 use super::{
-    decisions::as_shown,
+    decisions::choice_label,
     impact,
-    status::{Losses, Status, Summary, diagnosis},
-    unknowns::not_known,
+    status::{Losses, SessionSummary, StatusReport, diagnosis},
+    unknowns::list_unknowns,
 };
 use crate::{
-    compose::{Joined, only_if, prefixed},
-    model::{self, DONE, ms_between, steps, whole_seconds},
+    compose::{JoinDisplay, only_if, prefixed},
+    model::{self, DONE, duration_in_seconds, ms_between, steps},
 };
 use runbook::{
     Mode,
     inventory::Reach,
-    kind::Told,
+    kind::ReportRole,
     model::{Confirm, Danger, Step},
 };
 use session::{
-    Answer, Context, Ending, Finding, Life, Row, State, StepStatus, UndoStatus, blocks, clocks,
-    to_come,
+    EndReason, Finding, RecordedAnswer, RenderContext, SessionLifecycle, State, StepRow,
+    StepStatus, UndoStatus, active_countdowns, block_reasons, countdowns_after_end,
 };
 use text::{
     clean,
     units::Stamp,
-    words::{duration, moment},
+    words::{duration, utc_time},
 };
 
 /// Most decisions and steps that are listed, the newest last.
-const NEWEST: usize = 4;
+const RECENT_MAX: usize = 4;
 /// Most blocks and unknown facts that are listed.
-const NAMED: usize = 3;
+const LISTED_MAX: usize = 3;
 /// Columns of the label that each line begins with.
-pub const BRIEF_LABEL: usize = 11;
+pub const BRIEF_LABEL_WIDTH: usize = 11;
 /// Longest line, in characters.
 const LINE_MAX: usize = 300;
 
 /// The status as text. `driven` is false if nobody drives the session, although it is not over.
 pub fn brief(state: &State, now: Stamp, driven: bool) -> String {
-    let status = Status::of(state, now);
-    let Status {
+    let status = StatusReport::new(state, now);
+    let StatusReport {
         summary, losses, ..
     } = &status;
     let opened = &state.session.opened;
@@ -57,14 +57,14 @@ pub fn brief(state: &State, now: Stamp, driven: bool) -> String {
     let what = format!(
         "{}; {mode}; {}{}, driven{} by {}",
         state.runbook().title,
-        whole_seconds(summary.took_ms),
+        duration_in_seconds(summary.took_ms),
         only_if(!summary.over, " so far"),
         only_if(has_no_driver, " by nobody now, last"),
         state.driver
     );
     let mut out = line(&format!("{}:", opened.inventory.cluster), what);
-    out += &ending(state, summary);
-    if let Some(down) = state.says_down() {
+    out += &ending_line(state, summary);
+    if let Some(down) = state.describe_downtime() {
         out += &line(
             "now",
             down + ", until this session continues; what is already running keeps running",
@@ -77,25 +77,25 @@ pub fn brief(state: &State, now: Stamp, driven: bool) -> String {
     };
     out.extend([
         line("found", diagnosed.to_owned()),
-        line("decided", decided(state)),
-        line("done", done(state)),
-        line("runs", runs(state, summary, now)),
-        line("lost", lost(state, &status, now)),
-        line("to tell", to_tell(losses)),
+        line("decided", describe_decisions(state)),
+        line("done", describe_completed(state)),
+        line("runs", describe_services(state, summary, now)),
+        line("lost", describe_losses(state, &status, now)),
+        line("to tell", describe_owners(losses)),
         line("to create", losses.to_create.clone()),
-        line("unknown", first_few(not_known(state, driven))),
-        coming(state, now, has_no_driver),
+        line("unknown", join_first_few(list_unknowns(state, driven))),
+        upcoming_lines(state, now, has_no_driver),
     ]);
     if let Some(next) = &summary.next {
         out += &line(
             "next",
-            format!("{}: {}", next.say, next.commands.join("; ")),
+            format!("{}: {}", next.advice, next.commands.join("; ")),
         );
     }
-    out += &line("at risk", at_risk(state, &status, now));
-    for follow_up in state.open_ends() {
+    out += &line("at risk", describe_risks(state, &status, now));
+    for follow_up in state.follow_ups() {
         let host = &follow_up.host;
-        for (number, todo) in (1..).zip(&follow_up.todo) {
+        for (number, todo) in (1..).zip(&follow_up.tasks) {
             out += &line("to do", format!("when {host} returns ({number}): {todo}"));
         }
         out += &line(
@@ -104,7 +104,7 @@ pub fn brief(state: &State, now: Stamp, driven: bool) -> String {
         );
     }
     if !summary.over {
-        out += &line("take over", take_over(state, driven));
+        out += &line("take over", takeover_instructions(state, driven));
     }
     out + &line("record", format!("firstlight report {session}"))
 }
@@ -123,11 +123,11 @@ fn line(label: &str, text: String) -> String {
         return text;
     }
     // A long label still has a space after it.
-    format!("{:<BRIEF_LABEL$}{text}\n", format!("{label} "))
+    format!("{:<BRIEF_LABEL_WIDTH$}{text}\n", format!("{label} "))
 }
 
 /// The line about how the session ended, or why it is ending.
-fn ending(state: &State, summary: &Summary) -> String {
+fn ending_line(state: &State, summary: &SessionSummary) -> String {
     if summary.over {
         // The line "runs" has the reasons.
         let short = summary.service.as_ref().and_then(|service| {
@@ -139,15 +139,15 @@ fn ending(state: &State, summary: &Summary) -> String {
         });
         return line("ended", short.unwrap_or(summary.outcome.clone()));
     }
-    match state.ending() {
-        Some(Ending::Abandoned { reason }) => {
+    match state.end_reason() {
+        Some(EndReason::Abandoned { reason }) => {
             let permanent = prefixed(", but not this: ", summary.permanent.as_ref());
             line(
                 "aborted",
                 format!("{reason}; Firstlight is undoing its changes{permanent}"),
             )
         }
-        Some(Ending::Early { outcome }) => line(
+        Some(EndReason::Early { outcome }) => line(
             "ends early",
             format!("{outcome}; Firstlight is undoing its changes"),
         ),
@@ -155,48 +155,56 @@ fn ending(state: &State, summary: &Summary) -> String {
     }
 }
 
-fn newest(items: Vec<String>) -> String {
-    let earlier = items.len().saturating_sub(NEWEST);
+fn join_newest(items: Vec<String>) -> String {
+    let earlier = items.len().saturating_sub(RECENT_MAX);
     items.iter().skip(earlier).joined("; ")
         + &only_if(earlier > 0, format!("; and {earlier} earlier ones"))
 }
 
-fn first_few(items: Vec<String>) -> String {
-    let more = items.len().saturating_sub(NAMED);
-    items.iter().take(NAMED).joined("; ") + &only_if(more > 0, format!("; and {more} more"))
+fn join_first_few(items: Vec<String>) -> String {
+    let more = items.len().saturating_sub(LISTED_MAX);
+    items.iter().take(LISTED_MAX).joined("; ") + &only_if(more > 0, format!("; and {more} more"))
 }
 
 /// The newest decisions, with their answers.
-fn decided(state: &State) -> String {
-    let context = Context::here(state);
-    let confirmed = steps(state)
-        .filter(|(step, model)| step.confirmed && step.started.is_some() && model.with.is_empty());
+fn describe_decisions(state: &State) -> String {
+    let context = RenderContext::local(state);
+    let confirmed = steps(state).filter(|(step, model)| {
+        step.confirmed && step.started_at.is_some() && model.with.is_empty()
+    });
     let decisions = confirmed.filter_map(|(_, model)| {
-        let answers = state
-            .asked_by(model)
-            .filter_map(|input| match context.answer(input)? {
-                Answer::Picked { value, .. } => value.rsplit('/').next().map(str::to_owned),
-                Answer::Text(text) => {
-                    Some(as_shown(state, input, text)).filter(|text| !text.is_empty())
-                }
-                Answer::Secret => None,
-            });
+        let answers =
+            state
+                .questions_of(model)
+                .filter_map(|input| match context.answer(input)? {
+                    RecordedAnswer::Picked { value, .. } => {
+                        value.rsplit('/').next().map(str::to_owned)
+                    }
+                    RecordedAnswer::Text(text) => {
+                        Some(choice_label(state, input, text)).filter(|text| !text.is_empty())
+                    }
+                    RecordedAnswer::Secret => None,
+                });
         let answers: Vec<_> = answers.collect();
         // A confirmation without an answer is in the line "done".
         (!answers.is_empty()).then(|| format!("{}: {}", model.title, answers.join(", ")))
     });
-    newest(decisions.collect())
+    join_newest(decisions.collect())
 }
 
 /// True if a step changed something on this host.
-fn has_changed(state: &State, model: &Step, row: &Row) -> bool {
-    let context = Context::new(state, &row.host);
-    let mut actions = model.actions.iter().filter(|action| !action.kind.looks());
+fn has_changed(state: &State, model: &Step, row: &StepRow) -> bool {
+    let context = RenderContext::new(state, &row.host);
+    let mut actions = model
+        .actions
+        .iter()
+        .filter(|action| !action.kind.is_read_only());
     row.by_hand.is_some()
-        || row.has_acted && actions.any(|action| context.comes(action.when.as_ref()) != Some(false))
+        || row.has_acted
+            && actions.any(|action| context.applies_if_known(action.when.as_ref()) != Some(false))
 }
 
-fn done(state: &State) -> String {
+fn describe_completed(state: &State) -> String {
     let mut titles = Vec::new();
     for (step, model) in steps(state) {
         // After an early end, undone steps do not count.
@@ -205,7 +213,7 @@ fn done(state: &State) -> String {
             .iter()
             .filter(|entry| entry.step == step.id)
             .peekable();
-        let is_undone = state.ending().is_some()
+        let is_undone = state.end_reason().is_some()
             && changes.peek().is_some()
             && changes.all(|entry| matches!(entry.status, UndoStatus::Undone { .. }));
         if step.status == DONE
@@ -219,14 +227,14 @@ fn done(state: &State) -> String {
     if titles.is_empty() && !state.has_changed_anything() {
         return "no changes yet".to_owned();
     }
-    newest(titles)
+    join_newest(titles)
 }
 
 /// Describes the services that were running at the last check, and those that this session has stopped or started.
-fn runs(state: &State, summary: &Summary, now: Stamp) -> String {
+fn describe_services(state: &State, summary: &SessionSummary, now: Stamp) -> String {
     if let Some(service) = summary.final_service() {
         let mut findings: Vec<(String, &str)> = Vec::new();
-        for seen in service.seen_overall() {
+        for seen in service.cluster_findings() {
             // If the same was checked twice, the later result counts.
             let pattern = seen.replace(|char: char| char.is_ascii_digit(), "");
             findings.retain(|(existing, _)| *existing != pattern);
@@ -235,12 +243,12 @@ fn runs(state: &State, summary: &Summary, now: Stamp) -> String {
         return findings.iter().map(|(_, seen)| seen).joined("; ");
     }
     let mut parts = Vec::new();
-    if let Some(last) = state.switched.last() {
+    if let Some(last) = state.service_changes.last() {
         // The last start or stop on each host counts.
         let mut by_host = BTreeMap::new();
-        for change in state.switched.iter() {
-            if change.service == last.service && state.is_left_out(&change.host).is_none() {
-                by_host.insert(&change.host, change.on);
+        for change in state.service_changes.iter() {
+            if change.service == last.service && state.exclusion(&change.host).is_none() {
+                by_host.insert(&change.host, change.is_start);
             }
         }
         for (on, how) in [(false, "is kept STOPPED"), (true, "was started")] {
@@ -254,7 +262,10 @@ fn runs(state: &State, summary: &Summary, now: Stamp) -> String {
         }
     }
     if let Some((at, seen)) = last_count(state) {
-        parts.push(format!("{seen} ({} ago)", whole_seconds(now.since(at))));
+        parts.push(format!(
+            "{seen} ({} ago)",
+            duration_in_seconds(now.since(at))
+        ));
     }
     parts.join("; ")
 }
@@ -266,16 +277,16 @@ fn last_count(state: &State) -> Option<(Stamp, &str)> {
         let is_count = model
             .actions
             .iter()
-            .any(|action| action.kind.told() == Some(Told::Running));
-        let at = step.closed.or(step.started).filter(|_| is_count);
+            .any(|action| action.kind.report_role() == Some(ReportRole::RunningTasks));
+        let at = step.closed_at.or(step.started_at).filter(|_| is_count);
         for row in &step.rows {
             results.extend(at.zip(row.report.as_deref()));
             for (gate, result) in model.gates.iter().zip(&row.gates) {
-                if gate.kind.told() == Some(Told::Running)
-                    && let Some(observation) = &result.seen
+                if gate.kind.report_role() == Some(ReportRole::RunningTasks)
+                    && let Some(observation) = &result.observation
                     && observation.finding != Finding::Unknown
                 {
-                    results.push((observation.last, &observation.text));
+                    results.push((observation.checked_at, &observation.message));
                 }
             }
         }
@@ -284,15 +295,15 @@ fn last_count(state: &State) -> Option<(Stamp, &str)> {
 }
 
 /// Describes the tasks that the commit has killed, or will kill.
-fn lost(
+fn describe_losses(
     state: &State,
-    Status {
+    StatusReport {
         summary, losses, ..
-    }: &Status,
+    }: &StatusReport,
     now: Stamp,
 ) -> String {
     if let Some(happened) = losses.happened() {
-        return impact::gone_and_back(&happened.found);
+        return impact::describe_losses(&happened.found);
     }
     if !summary.over {
         return String::new();
@@ -301,23 +312,23 @@ fn lost(
         let ahead = summary.coming.iter().find_map(|clock| {
             Some(format!(
                 "{}; the {} comes at {}",
-                clock.means.as_ref()?,
+                clock.consequences.as_ref()?,
                 clock.title,
-                moment(clock.at_ms)
+                utc_time(clock.at_ms)
             ))
         });
         return ahead.unwrap_or_default();
     }
-    let clocks = to_come(state, state.session.at);
+    let clocks = countdowns_after_end(state, state.session.opened_at);
     let ahead = clocks.iter().find(|clock| clock.at_ms > now.utc_ms);
     let Some(clock) = ahead.or(clocks.first()) else {
         return "unknown: nobody has checked since the commit".to_owned();
     };
     let tasks = losses
         .predicted()
-        .map(|prediction| impact::still_to_kill(&prediction.found))
+        .map(|prediction| impact::describe_pending_kills(&prediction.found))
         .unwrap_or_default();
-    let (title, at) = (&clock.title, moment(clock.at_ms));
+    let (title, at) = (&clock.title, utc_time(clock.at_ms));
     match ahead {
         Some(_) => format!("nothing yet. {tasks}; the {title} comes at {at}"),
         None => format!(
@@ -327,40 +338,44 @@ fn lost(
 }
 
 /// The owners to tell, and their jobs.
-fn to_tell(
+fn describe_owners(
     Losses {
         to_tell, spared, ..
     }: &Losses,
 ) -> String {
     if !spared.is_empty() {
-        return impact::by_owner(spared) + ": these tasks will not be killed after all";
+        return impact::describe_by_owner(spared) + ": these tasks will not be killed after all";
     }
     only_if(
         !to_tell.is_empty(),
-        format!("{}: {}", impact::by_owner(to_tell), impact::by_job(to_tell)),
+        format!(
+            "{}: {}",
+            impact::describe_by_owner(to_tell),
+            impact::describe_by_job(to_tell)
+        ),
     )
 }
 
 /// The lines about the running or blocked step, and the next decision.
-fn coming(state: &State, now: Stamp, has_no_driver: bool) -> String {
+fn upcoming_lines(state: &State, now: Stamp, has_no_driver: bool) -> String {
     let Some((step, model)) = model::current(state) else {
         return String::new();
     };
-    if state.life == Life::Opening {
+    if state.lifecycle == SessionLifecycle::Opening {
         return line(
             "to decide",
             "whether to start: someone is reading the consequences".to_owned(),
         );
     }
     if step.status == StepStatus::Ready && model.confirm != Confirm::None {
-        return line("to decide", question(state, model));
+        return line("to decide", describe_next_decision(state, model));
     }
     let title = &model.title;
-    let blocks = blocks(state, &step.id, now);
+    let blocks = block_reasons(state, &step.id, now);
     let present = if !blocks.is_empty() {
         let reasons = blocks
             .into_iter()
-            .take(NAMED)
+            .take(LISTED_MAX)
             .map(|(host, why)| match host {
                 Some(host) => format!("{host}: {why}"),
                 None => why,
@@ -379,7 +394,7 @@ fn coming(state: &State, now: Stamp, has_no_driver: bool) -> String {
         .skip(1)
     {
         if later.confirm != Confirm::None && later.with.is_empty() {
-            match Context::here(state).comes(later.when.as_ref()) {
+            match RenderContext::local(state).applies_if_known(later.when.as_ref()) {
                 Some(true) => return present + &line("then", format!("decision: {}", later.title)),
                 Some(false) => {}
                 // If it is unknown whether the next one comes, none is named.
@@ -391,8 +406,8 @@ fn coming(state: &State, now: Stamp, has_no_driver: bool) -> String {
 }
 
 /// The next decision and its consequences.
-fn question(state: &State, model: &Step) -> String {
-    let context = Context::here(state);
+fn describe_next_decision(state: &State, model: &Step) -> String {
+    let context = RenderContext::local(state);
     let typed = only_if(
         matches!(model.confirm, Confirm::Phrase(_)),
         " (asks for a phrase)",
@@ -402,11 +417,13 @@ fn question(state: &State, model: &Step) -> String {
     let is_shown = diagnosis(state).is_some_and(|(step, _)| step.id == model.id);
     let (Some(decision), false) = (&model.decision, is_shown) else {
         let mut offers = Vec::new();
-        for input in state.asked_by(model) {
-            let recommended = context.advised(input).map(|choice| &choice.value);
-            for choice in context.offered(input) {
+        for input in state.questions_of(model) {
+            let recommended = context
+                .recommended_choice(input)
+                .map(|choice| &choice.value);
+            for choice in context.offered_choices(input) {
                 offers.push(
-                    context.shown(choice)
+                    context.choice_label(choice)
                         + only_if(recommended == Some(&choice.value), " (recommended)"),
                 );
             }
@@ -417,27 +434,27 @@ fn question(state: &State, model: &Step) -> String {
             offers.join(", or ")
         );
     };
-    let mut headline = context.show(&decision.headline);
+    let mut headline = context.display(&decision.headline);
     // A headline that begins with the same verb says what the title says.
     if headline.split(' ').next() != title.split(' ').next() {
         headline = format!("{title}: {headline}");
     }
     let means = prefixed(
         ": ",
-        decision.means.as_ref().map(|means| context.show(means)),
+        decision.means.as_ref().map(|means| context.display(means)),
     );
-    let costs = prefixed(" ", context.known(decision.costs.as_ref()));
+    let costs = prefixed(" ", context.render_if_known(decision.costs.as_ref()));
     format!("{}{typed}{means}{costs}", headline.trim_end_matches('.'))
 }
 
 /// Describes what will be lost, and what stays changed, if the session continues or stops here.
-fn at_risk(
+fn describe_risks(
     state: &State,
-    Status {
+    StatusReport {
         summary,
         remains,
         losses,
-    }: &Status,
+    }: &StatusReport,
     now: Stamp,
 ) -> String {
     let mut risks = Vec::new();
@@ -448,23 +465,23 @@ fn at_risk(
             if losses.happened().is_none() && !losses.to_tell.is_empty() {
                 risks.push(format!(
                     "{}, since \u{201c}{title}\u{201d} was done",
-                    impact::still_to_kill(&predicted.found)
+                    impact::describe_pending_kills(&predicted.found)
                 ));
             }
-        } else if state.ending().is_none()
+        } else if state.end_reason().is_none()
             && let Some(headline) = predicted
                 .found
                 .get("headline")
                 .and_then(|text| text.as_str())
         {
             let headline = headline.trim_end_matches('.');
-            risks.push(match state.undecided() {
+            risks.push(match state.pending_point_of_no_return() {
                 Some((model, _)) => format!("if \u{201c}{}\u{201d} has happened, {headline}; undo nothing before this is known", model.title),
                 None => format!("with the commit {headline}"),
             });
         }
     }
-    for clock in clocks(state) {
+    for clock in active_countdowns(state) {
         if clock.at_ms > now.utc_ms {
             risks.push(format!(
                 "{} in {}",
@@ -481,7 +498,7 @@ fn at_risk(
         };
         risks.push(format!("the stopped services stay stopped{until}"));
     }
-    if state.ending().is_some() {
+    if state.end_reason().is_some() {
         risks.extend(
             remains
                 .stays
@@ -489,7 +506,7 @@ fn at_risk(
                 .map(|change| format!("still in place, not undone by Firstlight: {change}")),
         );
     }
-    match state.changes() {
+    match state.open_change_count() {
         0 => {}
         1 => risks.push("1 change stays on the cluster until this session undoes it".to_owned()),
         count => risks.push(format!(
@@ -499,7 +516,7 @@ fn at_risk(
     risks.join("; ")
 }
 
-fn take_over(state: &State, driven: bool) -> String {
+fn takeover_instructions(state: &State, driven: bool) -> String {
     let mut hosts = state
         .inventory()
         .groups

@@ -1,27 +1,27 @@
 //! The decisions of a session, each with what was known at that moment.
 
 use super::{
-    entries::{Decided, Ground},
-    sentence::{question, title},
+    entries::{DecisionEntry, DecisionFact},
+    sentence::{question_title, title},
 };
 use crate::{
-    compose::{Joined, non_empty},
+    compose::{JoinDisplay, non_empty},
     model::{self, on_host},
 };
-use engine::journal::{Record, TAKEN_OVER};
+use engine::journal::{JournalRecord, TAKEN_OVER};
 use runbook::{
     model::{Danger, Input, InputKind, LOCAL, Step, StepId},
     plan::describe_on,
 };
-use session::{Answer, BY_WORD, Context, Event, State, StepState};
+use session::{Event, OPERATOR_SAYS_PREFIX, RecordedAnswer, RenderContext, State, StepState};
 use text::{units::Stamp, words::duration};
 
 /// Lists the decisions. This rebuilds the state event by event, because a text may have had other values when the
 /// decision was made.
-pub fn gather(records: &[Record]) -> Vec<Decided> {
+pub fn gather(records: &[JournalRecord]) -> Vec<DecisionEntry> {
     let mut decisions = Vec::new();
     let [
-        Record {
+        JournalRecord {
             at,
             event: Event::Opened(opened),
             ..
@@ -36,22 +36,22 @@ pub fn gather(records: &[Record]) -> Vec<Decided> {
     };
     let mut driver = &opened.operator;
     let mut last_driven = *at;
-    for Record { at, event, .. } in rest {
+    for JournalRecord { at, event, .. } in rest {
         if let Event::Resumed { operator, .. } | Event::InventoryTaken { operator, .. } = event {
             driver = operator;
         }
-        if let Some(decision) = decided(&state, event, at.since(last_driven)) {
-            decisions.push(Decided {
+        if let Some(decision) = decision_for_event(&state, event, at.since(last_driven)) {
+            decisions.push(DecisionEntry {
                 at: (*at).into(),
                 by: driver.clone(),
                 ..decision
             });
         }
-        if !is_take_over(event) {
+        if !is_takeover(event) {
             last_driven = *at;
         }
         if let Event::StepDone { step } = event
-            && let Some(model) = state.model(step)
+            && let Some(model) = state.runbook_step(step)
             && model.danger > Danger::Reads
         {
             add_done(&mut decisions, &model.title, *at);
@@ -65,7 +65,7 @@ pub fn gather(records: &[Record]) -> Vec<Decided> {
 }
 
 /// True for the note that another person took the session over. It comes before that person drives the session.
-pub(super) fn is_take_over(event: &Event) -> bool {
+pub(super) fn is_takeover(event: &Event) -> bool {
     matches!(event, Event::Noted { text } if text.starts_with(TAKEN_OVER))
 }
 
@@ -74,7 +74,7 @@ const RESUMED: &str = "Resumed the session";
 const FOUND_OUT: &str = "Found out that";
 
 /// Adds a completed step to the last decision. If a step's own phrase was typed before a resume, it belongs to that.
-fn add_done(decisions: &mut [Decided], title: &String, at: Stamp) {
+fn add_done(decisions: &mut [DecisionEntry], title: &String, at: Stamp) {
     let before = decisions.iter_mut().rfind(|decision| {
         !decision.what.starts_with(RESUMED) && !decision.what.starts_with(FOUND_OUT)
     });
@@ -96,8 +96,8 @@ fn add_done(decisions: &mut [Decided], title: &String, at: Stamp) {
 }
 
 /// The decision behind an event, without its time and its author. Nobody drove the session for `away_ms` before it.
-fn decided(state: &State, event: &Event, away_ms: u64) -> Option<Decided> {
-    let mut decision = Decided::default();
+fn decision_for_event(state: &State, event: &Event, away_ms: u64) -> Option<DecisionEntry> {
+    let mut decision = DecisionEntry::default();
     let (what, because): (String, &str) = match event {
         Event::Began => {
             let answered = state
@@ -117,12 +117,17 @@ fn decided(state: &State, event: &Event, away_ms: u64) -> Option<Decided> {
         ),
         Event::Answered {
             input,
-            answer: Some(Answer::Secret),
-        } if state.told_secrets.contains(input) => (
-            format!("Entered \u{201c}{}\u{201d} again", question(state, input)),
+            answer: Some(RecordedAnswer::Secret),
+        } if state.entered_secrets.contains(input) => (
+            format!(
+                "Entered \u{201c}{}\u{201d} again",
+                question_title(state, input)
+            ),
             "",
         ),
-        Event::Confirmed { step, typed, .. } => return confirmed(state, step, typed.clone()),
+        Event::Confirmed { step, typed, .. } => {
+            return decision_for_confirmation(state, step, typed.clone());
+        }
         Event::Overridden {
             step,
             host,
@@ -131,15 +136,15 @@ fn decided(state: &State, event: &Event, away_ms: u64) -> Option<Decided> {
             seen,
         } => {
             let gate = state.row(step, host).and_then(|row| row.gates.get(*gate));
-            let description = gate.map_or("a gate", |gate| &gate.order.say);
-            return Some(Decided {
+            let description = gate.map_or("a gate", |gate| &gate.rendered.say);
+            return Some(DecisionEntry {
                 what: format!(
                     "Overrode the check \u{201c}{description}\u{201d}, {}{}",
                     title(state, step),
                     on_host(host)
                 ),
                 because: Some(reason.clone()),
-                on: vec![ground("found", seen.clone())],
+                on: vec![new_fact("found", seen.clone())],
                 ..decision
             });
         }
@@ -161,7 +166,7 @@ fn decided(state: &State, event: &Event, away_ms: u64) -> Option<Decided> {
             happened: true,
             how,
             ..
-        } if !how.starts_with(BY_WORD) => {
+        } if !how.starts_with(OPERATOR_SAYS_PREFIX) => {
             let attempt = state.attempts.get(attempt)?;
             (
                 format!(
@@ -198,7 +203,7 @@ fn decided(state: &State, event: &Event, away_ms: u64) -> Option<Decided> {
         Event::Noted { text } => ("Noted".to_owned(), text),
         _ => return None,
     };
-    Some(Decided {
+    Some(DecisionEntry {
         what,
         because: non_empty(because).map(str::to_owned),
         ..decision
@@ -207,9 +212,13 @@ fn decided(state: &State, event: &Event, away_ms: u64) -> Option<Decided> {
 
 /// The decision behind a confirmed step; `None` if an earlier confirmation covers it, or if there was nothing to
 /// decide.
-fn confirmed(state: &State, id: &StepId, typed: Option<String>) -> Option<Decided> {
+fn decision_for_confirmation(
+    state: &State,
+    id: &StepId,
+    typed: Option<String>,
+) -> Option<DecisionEntry> {
     let (step, model) = model::step(state, id)?;
-    let inputs: Vec<_> = state.asked_by(model).collect();
+    let inputs: Vec<_> = state.questions_of(model).collect();
     if !model.with.is_empty()
         || model.decision.is_none()
             && inputs.is_empty()
@@ -220,32 +229,36 @@ fn confirmed(state: &State, id: &StepId, typed: Option<String>) -> Option<Decide
     }
     // A single question needs no title, because the step is about it.
     let describe = if inputs.len() == 1 {
-        answer
+        describe_answer
     } else {
         titled_answer
     };
-    Some(Decided {
+    Some(DecisionEntry {
         what: model.title.clone(),
         answers: inputs
             .iter()
             .filter_map(|input| describe(state, input))
             .collect(),
         typed,
-        on: grounds(state, model, step),
-        ..Decided::default()
+        on: known_facts(state, model, step),
+        ..DecisionEntry::default()
     })
 }
 
 fn titled_answer(state: &State, input: &Input) -> Option<String> {
-    Some(format!("{} {}", input.title, answer(state, input)?))
+    Some(format!(
+        "{} {}",
+        input.title,
+        describe_answer(state, input)?
+    ))
 }
 
 /// An answer in words.
-fn answer(state: &State, input: &Input) -> Option<String> {
-    Some(match Context::here(state).answer(input)? {
-        Answer::Text(text) if text.is_empty() => return None,
-        Answer::Text(text) => as_shown(state, input, text),
-        Answer::Picked { value, entry } => {
+fn describe_answer(state: &State, input: &Input) -> Option<String> {
+    Some(match RenderContext::local(state).answer(input)? {
+        RecordedAnswer::Text(text) if text.is_empty() => return None,
+        RecordedAnswer::Text(text) => choice_label(state, input, text),
+        RecordedAnswer::Picked { value, entry } => {
             let InputKind::Pick { show, .. } = &input.kind else {
                 return Some(value);
             };
@@ -258,53 +271,60 @@ fn answer(state: &State, input: &Input) -> Option<String> {
             });
             non_empty(&members.joined(", ")).map_or(value, str::to_owned)
         }
-        Answer::Secret => "a secret, which is written down nowhere".to_owned(),
+        RecordedAnswer::Secret => "a secret, which is written down nowhere".to_owned(),
     })
 }
 
 /// The name under which an answer was offered.
-pub(super) fn as_shown(state: &State, input: &Input, text: String) -> String {
+pub(super) fn choice_label(state: &State, input: &Input, text: String) -> String {
     let InputKind::Choice(choices) = &input.kind else {
         return text;
     };
     let chosen = choices.iter().find(|choice| choice.value == text);
-    chosen.map_or(text, |choice| Context::here(state).shown(choice))
+    chosen.map_or(text, |choice| {
+        RenderContext::local(state).choice_label(choice)
+    })
 }
 
-fn ground(about: &str, seen: String) -> Ground {
-    Ground {
+fn new_fact(about: &str, seen: String) -> DecisionFact {
+    DecisionFact {
         about: about.to_owned(),
         seen,
     }
 }
 
 /// Returns the contents of the screen on which a step was confirmed.
-fn grounds(state: &State, model: &Step, step: &StepState) -> Vec<Ground> {
-    let context = Context::here(state);
+fn known_facts(state: &State, model: &Step, step: &StepState) -> Vec<DecisionFact> {
+    let context = RenderContext::local(state);
     let mut facts = Vec::new();
     if let Some(decision) = &model.decision {
         let texts = [
             // Some headlines only repeat the step's title.
-            Some(context.show(&decision.headline)).filter(|text| !text.starts_with(&model.title)),
-            decision.means.as_ref().map(|means| context.show(means)),
-            context.known(decision.costs.as_ref()),
+            Some(context.display(&decision.headline))
+                .filter(|text| !text.starts_with(&model.title)),
+            decision.means.as_ref().map(|means| context.display(means)),
+            context.render_if_known(decision.costs.as_ref()),
         ];
-        facts.extend(texts.into_iter().flatten().map(|text| ground("", text)));
+        facts.extend(texts.into_iter().flatten().map(|text| new_fact("", text)));
         for (label, id) in &decision.evidence {
-            for (report, hosts) in state.step(id).map(model::reports).unwrap_or_default() {
+            for (report, hosts) in state
+                .step(id)
+                .map(model::grouped_reports)
+                .unwrap_or_default()
+            {
                 let seen = match hosts.as_slice() {
                     [host] if host.as_str() == LOCAL => report.clone(),
                     _ => format!("{}: {report}", hosts.iter().joined(", ")),
                 };
-                facts.push(ground(label, seen));
+                facts.push(new_fact(label, seen));
             }
         }
     } else {
-        facts.push(ground("", context.show(&model.why)));
+        facts.push(new_fact("", context.display(&model.why)));
     }
     for item in &model.checklist {
         if step.ticked.contains(&item.id) {
-            facts.push(ground("ticked", context.show(&item.text)));
+            facts.push(new_fact("ticked", context.display(&item.text)));
         }
     }
     facts

@@ -2,22 +2,22 @@
 
 use serde::Serialize;
 
-use super::page::{Bar, Block};
+use super::page::{Bar, ReportBlock};
 use crate::compose::only_if;
 use text::words::duration;
 
 /// A drill that is over.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct DrillTold {
+pub struct DrillSection {
     /// The lines of the debrief.
     pub debrief: Vec<String>,
     /// This drill and others like it, oldest first.
-    pub drills: Vec<DrillDone>,
+    pub drills: Vec<ComparedDrill>,
 }
 
 /// One of the drills that are compared.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct DrillDone {
+pub struct ComparedDrill {
     pub session: String,
     /// The date and the participants.
     pub label: String,
@@ -29,13 +29,13 @@ pub struct DrillDone {
     pub lost: Option<u64>,
 }
 
-pub(super) fn write(drill: &DrillTold, session: &str, blocks: &mut Vec<Block>) {
-    blocks.push(Block::Heading("Debrief"));
-    blocks.push(Block::Lines(drill.debrief.clone()));
+pub(super) fn write(drill: &DrillSection, session: &str, blocks: &mut Vec<ReportBlock>) {
+    blocks.push(ReportBlock::Heading("Debrief"));
+    blocks.push(ReportBlock::Lines(drill.debrief.clone()));
     if drill.drills.len() < 2 {
         return;
     }
-    blocks.push(Block::Heading("Outage of each drill"));
+    blocks.push(ReportBlock::Heading("Outage of each drill"));
     // Nothing is counted in drills on a system of the user.
     let is_counted = drill.drills.iter().any(|entry| entry.lost.is_some());
     let longest = drill
@@ -65,7 +65,7 @@ pub(super) fn write(drill: &DrillTold, session: &str, blocks: &mut Vec<Block>) {
             value: format!("{outage}{lost}"),
         }
     });
-    blocks.push(Block::Chart(bars.collect()));
+    blocks.push(ReportBlock::Chart(bars.collect()));
 }
 
 #[cfg(test)]
@@ -74,14 +74,14 @@ mod tests {
 
     #[test]
     fn drills_are_compared_by_their_outage() {
-        let done = |session: &str, outage_ms, still_down| DrillDone {
+        let done = |session: &str, outage_ms, still_down| ComparedDrill {
             session: session.to_owned(),
             label: "2026-12-01, Ann".to_owned(),
             outage_ms,
             still_down,
             lost: Some(3),
         };
-        let drill = DrillTold {
+        let drill = DrillSection {
             debrief: vec!["DEBRIEF".to_owned()],
             drills: vec![
                 done("a", Some(60_000), false),
@@ -91,7 +91,7 @@ mod tests {
         };
         let mut blocks = Vec::new();
         write(&drill, "c", &mut blocks);
-        let Some(Block::Chart(bars)) = blocks.last() else {
+        let Some(ReportBlock::Chart(bars)) = blocks.last() else {
             panic!("{blocks:?}");
         };
         let shown: Vec<_> = bars

@@ -4,11 +4,11 @@ use serde::Serialize;
 use serde_json::Value;
 
 use super::{
-    DrillTold,
-    status::{Losses, Remains, Summary},
+    DrillSection,
+    status::{Leftovers, Losses, SessionSummary},
 };
-use session::{Answer, Finding};
-use text::{units::Stamp, words::moment};
+use session::{Finding, RecordedAnswer};
+use text::{units::Stamp, words::utc_time};
 
 /// A point in time.
 #[derive(Debug, Clone, Default, Serialize)]
@@ -21,7 +21,7 @@ pub struct Moment {
 
 impl Moment {
     /// From milliseconds since 1970, UTC.
-    pub(super) fn of_ms(utc_ms: i64) -> Self {
+    pub(super) fn from_ms(utc_ms: i64) -> Self {
         Self {
             at: engine::journal::utc_text(utc_ms),
             utc_ms,
@@ -31,13 +31,13 @@ impl Moment {
 
 impl From<Stamp> for Moment {
     fn from(at: Stamp) -> Self {
-        Self::of_ms(at.utc_ms)
+        Self::from_ms(at.utc_ms)
     }
 }
 
 /// The whole report.
 #[derive(Serialize)]
-pub struct Story {
+pub struct SessionReport {
     /// Version of the JSON format.
     pub format: u32,
     pub session: String,
@@ -66,43 +66,43 @@ pub struct Story {
     /// Hash of the last record. It covers the whole journal.
     pub head: String,
     #[serde(flatten)]
-    pub(super) summary: Summary,
+    pub(super) summary: SessionSummary,
     /// The end of a drill. The caller adds it.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub drill: Option<DrillTold>,
+    pub drill: Option<DrillSection>,
     /// The decisions, in order.
-    pub decisions: Vec<Decided>,
+    pub decisions: Vec<DecisionEntry>,
     /// The people who drove the session, with one entry for each process.
-    pub presences: Vec<Presence>,
+    pub presences: Vec<DriverEntry>,
     /// Accepted consequences.
     pub acknowledged: Vec<Remark>,
     /// All answers, also those that were changed later.
-    pub answers: Vec<Answered>,
+    pub answers: Vec<AnswerEntry>,
     /// Confirmed steps.
-    pub confirmations: Vec<Confirmation>,
+    pub confirmations: Vec<ConfirmationEntry>,
     /// Checklist items that were ticked or unticked.
     pub ticks: Vec<Remark>,
     /// All actions.
-    pub commands: Vec<Command>,
+    pub commands: Vec<CommandEntry>,
     /// All checks with their newest findings.
-    pub evidence: Vec<Evidence>,
+    pub evidence: Vec<CheckEntry>,
     /// Failed checks that counted as passed.
-    pub overrides: Vec<Overridden>,
+    pub overrides: Vec<OverrideEntry>,
     /// Steps that were done by hand.
     pub by_hand: Vec<Remark>,
     /// Steps that had to run again.
     pub reopened: Vec<Remark>,
     pub notes: Vec<Remark>,
     /// Actions with an unknown result.
-    pub doubts: Vec<Doubt>,
+    pub doubts: Vec<DoubtEntry>,
     /// Results of earlier steps that had changed.
-    pub drift: Vec<Drifted>,
+    pub drift: Vec<DriftEntry>,
     /// Steps and actions that did not run.
-    pub not_done: Vec<NotDone>,
+    pub not_done: Vec<NotDoneEntry>,
     #[serde(flatten)]
-    pub(super) remains: Remains,
+    pub(super) remains: Leftovers,
     /// Losses that actions and checks have reported.
-    pub lost: Vec<Loss>,
+    pub lost: Vec<LossEntry>,
     #[serde(flatten)]
     pub(super) losses: Losses,
     /// All steps with their times, in the runbook's order.
@@ -111,7 +111,7 @@ pub struct Story {
     pub timeline: Vec<TimelineEntry>,
 }
 
-impl Story {
+impl SessionReport {
     /// The time of day in UTC. The date is added if it is another day than at the beginning.
     pub(super) fn clock(&self, at: &Moment) -> String {
         self.clock_ms(at.utc_ms)
@@ -119,10 +119,10 @@ impl Story {
 
     /// Like [`Self::clock`], for milliseconds since 1970.
     pub(super) fn clock_ms(&self, at_ms: i64) -> String {
-        let at = moment(at_ms);
+        let at = utc_time(at_ms);
         let at = at.strip_suffix(" UTC").unwrap_or(&at);
         match at.split_once(' ') {
-            Some((day, time)) if moment(self.began.utc_ms).starts_with(day) => time,
+            Some((day, time)) if utc_time(self.began.utc_ms).starts_with(day) => time,
             _ => at,
         }
         .to_owned()
@@ -131,7 +131,7 @@ impl Story {
 
 /// A decision, with what was known at that moment.
 #[derive(Default, Serialize)]
-pub struct Decided {
+pub struct DecisionEntry {
     /// When it was made.
     pub at: Moment,
     /// The person who made it.
@@ -145,7 +145,7 @@ pub struct Decided {
     /// The reason, if one was needed.
     pub because: Option<String>,
     /// The facts that were known.
-    pub on: Vec<Ground>,
+    pub on: Vec<DecisionFact>,
     /// The steps that changed something because of it.
     pub done: Vec<String>,
     /// When the last of them was done.
@@ -154,7 +154,7 @@ pub struct Decided {
 
 /// A fact behind a decision.
 #[derive(Serialize)]
-pub struct Ground {
+pub struct DecisionFact {
     /// Its subject in a word; empty for a text about the decision itself.
     pub about: String,
     /// The fact.
@@ -163,7 +163,7 @@ pub struct Ground {
 
 /// A process that drove the session.
 #[derive(Serialize)]
-pub struct Presence {
+pub struct DriverEntry {
     /// The person who started it.
     pub operator: String,
     /// On which machine.
@@ -196,7 +196,7 @@ pub struct Remark {
 
 /// An answer to a question.
 #[derive(Serialize)]
-pub struct Answered {
+pub struct AnswerEntry {
     /// When it was given.
     pub at: Moment,
     /// The person who gave it.
@@ -206,22 +206,22 @@ pub struct Answered {
     /// The question.
     pub title: String,
     /// The answer.
-    pub given: Given,
+    pub given: AnswerValue,
 }
 
 /// The value of an answer.
 #[derive(Serialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Given {
+pub enum AnswerValue {
     /// The answer was withdrawn.
     TakenBack,
     #[serde(untagged)]
-    Answer(Answer),
+    Answer(RecordedAnswer),
 }
 
 /// A confirmed step.
 #[derive(Serialize)]
-pub struct Confirmation {
+pub struct ConfirmationEntry {
     /// When it was confirmed.
     pub at: Moment,
     /// The person who confirmed it.
@@ -236,7 +236,7 @@ pub struct Confirmation {
 
 /// An action.
 #[derive(Default, Serialize)]
-pub struct Command {
+pub struct CommandEntry {
     /// Its id, which is also the name of its output file.
     pub attempt: String,
     /// The step's title.
@@ -262,7 +262,7 @@ pub struct Command {
 
 /// A check.
 #[derive(Default, Serialize)]
-pub struct Evidence {
+pub struct CheckEntry {
     /// The step's title.
     pub step: String,
     pub host: String,
@@ -288,7 +288,7 @@ pub struct Evidence {
 
 /// A failed check that counted as passed.
 #[derive(Serialize)]
-pub struct Overridden {
+pub struct OverrideEntry {
     /// When that was decided.
     pub at: Moment,
     /// The person who decided it.
@@ -305,7 +305,7 @@ pub struct Overridden {
 
 /// An action with an unknown result.
 #[derive(Serialize)]
-pub struct Doubt {
+pub struct DoubtEntry {
     /// When the problem came up.
     pub at: Moment,
     /// The id of the action.
@@ -318,12 +318,12 @@ pub struct Doubt {
     /// Why the result was unknown.
     pub why: String,
     /// The answer, once there is one.
-    pub settled: Option<Settled>,
+    pub settled: Option<DoubtResolution>,
 }
 
 /// The answer to an unknown result.
 #[derive(Serialize)]
-pub struct Settled {
+pub struct DoubtResolution {
     /// When it became known.
     pub at: Moment,
     /// Whether the action had happened; `None` if the step was done by hand.
@@ -334,7 +334,7 @@ pub struct Settled {
 
 /// A result of an earlier step that had changed.
 #[derive(Serialize)]
-pub struct Drifted {
+pub struct DriftEntry {
     /// When that was found.
     pub at: Moment,
     /// The step's title.
@@ -352,7 +352,7 @@ pub struct Drifted {
 
 /// A step or an action that did not run.
 #[derive(Serialize)]
-pub struct NotDone {
+pub struct NotDoneEntry {
     /// The step's title.
     pub step: String,
     /// The host, if it is about only one.
@@ -365,7 +365,7 @@ pub struct NotDone {
 
 /// A loss.
 #[derive(Serialize)]
-pub struct Loss {
+pub struct LossEntry {
     /// The step's title.
     pub step: String,
     /// The host that reported it.

@@ -6,30 +6,30 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::Value;
 
 use super::{
-    Story, appendix, drill,
-    entries::{Decided, Doubt},
+    SessionReport, appendix, drill,
+    entries::{DecisionEntry, DoubtEntry},
     impact,
-    page::{Block, Entry, Line, Page, Tone, plain, strong},
+    page::{ReportBlock, ReportLine, ReportPage, TimelineItem, Tone, plain, strong},
     sentence::finding_word,
-    status::{Remains, STILL_CHANGED},
+    status::{Leftovers, STILL_CHANGED},
 };
 use crate::{
-    compose::{Joined, grouped, non_empty, only_if, prefixed, unique},
+    compose::{JoinDisplay, grouped, non_empty, only_if, prefixed, unique},
     model::ms_between,
 };
 use runbook::Mode;
-use session::{Finding, Serves};
-use text::words::{capitalized, duration, moment};
+use session::{Availability, Finding};
+use text::words::{capitalized, duration, utc_time};
 
 /// Most entries of one loss that are listed; the JSON report has all of them.
 const LOST_MAX: usize = 200;
 /// Longest entry, in characters.
 const ENTRY_CHARS_MAX: usize = 400;
 /// Most failed or missing checks that are listed.
-const UNSEEN_MAX: usize = 12;
+const OPEN_CHECKS_MAX: usize = 12;
 
 /// The whole report, with its title.
-pub fn whole(report: &Story) -> (String, Page) {
+pub fn build_page(report: &SessionReport) -> (String, ReportPage) {
     let (mode, meaning) = match (report.practice, report.mode) {
         (true, Mode::Recovery) => (
             "PRACTICE",
@@ -45,23 +45,23 @@ pub fn whole(report: &Story) -> (String, Page) {
         ),
         (false, Mode::Recovery) => ("RECOVERY", ""),
     };
-    let mut page = Page::default();
+    let mut page = ReportPage::default();
     if !meaning.is_empty() {
         page.notice(Tone::Plain, strong(format!("{mode}.")).plain(meaning));
     }
-    outcome(report, &mut page);
+    write_outcome(report, &mut page);
     if let Some(drill) = &report.drill {
         drill::write(drill, &report.session, &mut page.blocks);
     }
     page.heading("Decisions");
-    page.push(Block::Timeline(decisions(report)));
+    page.push(ReportBlock::Timeline(decision_entries(report)));
     page.heading("Lost, and whom to tell");
-    lost(report, &mut page);
+    write_losses(report, &mut page);
     page.heading("Still changed");
-    still_changed(report, &mut page);
-    page.list(directories(&report.remains));
+    write_remaining_changes(report, &mut page);
+    page.list(directory_lines(&report.remains));
     page.heading("Overridden, skipped, unknown");
-    unseen(report, &mut page);
+    write_exceptions(report, &mut page);
     appendix::write(report, &mut page);
     (
         format!("{mode}: {} ({})", report.title, report.cluster),
@@ -70,13 +70,13 @@ pub fn whole(report: &Story) -> (String, Page) {
 }
 
 /// Adds whether the cluster is up, how the session ended, how long it took and who drove it.
-fn outcome(report: &Story, page: &mut Page) {
+fn write_outcome(report: &SessionReport, page: &mut ReportPage) {
     let summary = &report.summary;
     if let Some(service) = summary.final_service() {
-        let tone = match service.checks.serves {
-            Serves::Yes => Tone::Good,
-            Serves::No => Tone::Bad,
-            Serves::InPart | Serves::Unknown => Tone::Warn,
+        let tone = match service.checks.availability {
+            Availability::Up => Tone::Good,
+            Availability::Down => Tone::Bad,
+            Availability::Degraded | Availability::Unknown => Tone::Warn,
         };
         let seen = only_if(
             !service.seen.is_empty(),
@@ -119,7 +119,7 @@ fn outcome(report: &Story, page: &mut Page) {
     let last = summary.ended.as_ref().unwrap_or(&report.last);
     page.text(plain(format!(
         "{} {}to {}: {}, {} of it waiting for decisions. Driven by {}.",
-        moment(report.began.utc_ms),
+        utc_time(report.began.utc_ms),
         only_if(!summary.over, "so far "),
         report.clock(last),
         duration(ms_between(report.began.utc_ms, last.utc_ms)),
@@ -129,11 +129,11 @@ fn outcome(report: &Story, page: &mut Page) {
     )));
 }
 
-fn decisions(report: &Story) -> Vec<Entry> {
+fn decision_entries(report: &SessionReport) -> Vec<TimelineItem> {
     let mut entries: Vec<_> = report
         .decisions
         .iter()
-        .map(|decided| decision(report, decided))
+        .map(|decided| decision_entry(report, decided))
         .collect();
     if let Some(ended) = &report.summary.ended {
         let index = report
@@ -141,17 +141,17 @@ fn decisions(report: &Story) -> Vec<Entry> {
             .partition_point(|decided| decided.at.utc_ms <= ended.utc_ms);
         entries.insert(
             index,
-            Entry {
+            TimelineItem {
                 when: report.clock(ended),
                 what: strong("The session ended"),
-                ..Entry::default()
+                ..TimelineItem::default()
             },
         );
     }
     entries
 }
 
-fn decision(report: &Story, decision: &Decided) -> Entry {
+fn decision_entry(report: &SessionReport, decision: &DecisionEntry) -> TimelineItem {
     let answers = only_if(
         !decision.answers.is_empty(),
         format!(": {}", decision.answers.join("; ")),
@@ -176,19 +176,19 @@ fn decision(report: &Story, decision: &Decided) -> Entry {
     } else if decision.typed.is_some() {
         lines.push(strong("not completed"));
     }
-    let mut below = Page::default();
+    let mut below = ReportPage::default();
     below.list(lines);
-    Entry {
+    TimelineItem {
         when: format!("{} {}", report.clock(&decision.at), decision.by),
         tone,
         what: what.plain(prefixed(": ", decision.because.as_ref())),
-        below,
-        open: true,
+        details: below,
+        is_unfolded: true,
     }
 }
 
 /// Adds what was lost. Without a check, this is the prediction, with a note that nobody has checked.
-fn lost(report: &Story, page: &mut Page) {
+fn write_losses(report: &SessionReport, page: &mut ReportPage) {
     let reported_step = impact::write_lost(report, page);
     for loss in report
         .lost
@@ -204,7 +204,7 @@ fn lost(report: &Story, page: &mut Page) {
         let mut lines: Vec<_> = list
             .iter()
             .take(LOST_MAX)
-            .map(|value| with_value(Line::default(), value))
+            .map(|value| with_value(ReportLine::default(), value))
             .collect();
         if list.len() > LOST_MAX {
             lines.push(plain(format!("and {} more", list.len() - LOST_MAX)));
@@ -224,7 +224,7 @@ fn lost(report: &Story, page: &mut Page) {
     }
 }
 
-fn with_value(line: Line, value: &Value) -> Line {
+fn with_value(line: ReportLine, value: &Value) -> ReportLine {
     let text = value
         .as_str()
         .map_or_else(|| value.to_string(), str::to_owned);
@@ -234,8 +234,8 @@ fn with_value(line: Line, value: &Value) -> Line {
 }
 
 /// Adds what the next person has to know: changes that are still in place, and repairs that are still to do.
-fn still_changed(report: &Story, page: &mut Page) {
-    let Story {
+fn write_remaining_changes(report: &SessionReport, page: &mut ReportPage) {
+    let SessionReport {
         summary, remains, ..
     } = report;
     let before = page.blocks.len();
@@ -297,7 +297,7 @@ fn still_changed(report: &Story, page: &mut Page) {
             what.plain(" ").code(resume).plain(by_hand)
         };
         page.notice(Tone::Bad, what);
-        page.push(Block::Ordered(to_undo));
+        page.push(ReportBlock::Ordered(to_undo));
     }
     for excluded in &remains.left_out {
         let when = strong(format!("When {} returns", excluded.host))
@@ -311,7 +311,9 @@ fn still_changed(report: &Story, page: &mut Page) {
             page.text(when.plain(": nothing has to be done there."));
         } else {
             page.notice(Tone::Bad, when.plain(", do this, in this order:"));
-            page.push(Block::Ordered(excluded.todo.iter().map(plain).collect()));
+            page.push(ReportBlock::Ordered(
+                excluded.todo.iter().map(plain).collect(),
+            ));
         }
     }
     // Only the person who did work by hand knows how to undo it.
@@ -334,7 +336,7 @@ fn still_changed(report: &Story, page: &mut Page) {
 }
 
 /// The directories that the session renamed or copied and keeps, or who has removed them since.
-fn directories(remains: &Remains) -> Vec<Line> {
+fn directory_lines(remains: &Leftovers) -> Vec<ReportLine> {
     let mut kept = remains.kept_aside.clone();
     kept.sort();
     let mut lines = Vec::new();
@@ -361,7 +363,7 @@ fn directories(remains: &Remains) -> Vec<Line> {
 }
 
 /// Adds checks that were overridden or not done, and steps that did not run as written.
-fn unseen(report: &Story, page: &mut Page) {
+fn write_exceptions(report: &SessionReport, page: &mut ReportPage) {
     let mut lines = Vec::new();
     for excluded in &report.remains.left_out {
         let what = format!(
@@ -389,7 +391,7 @@ fn unseen(report: &Story, page: &mut Page) {
     {
         lines.push(strong(skipped.how).plain(format!(": {}: {}", skipped.step, skipped.why)));
     }
-    lines.extend(report.doubts.iter().map(doubt));
+    lines.extend(report.doubts.iter().map(doubt_line));
     for drift in report.drift.iter().filter(|drift| drift.open) {
         let what = format!(
             ": {}, {} on {}: {}: {}",
@@ -408,7 +410,7 @@ fn unseen(report: &Story, page: &mut Page) {
             && check.finding != Some(Finding::Holds)
     });
     let groups = grouped(open.map(|check| ((&check.gate, &check.step, check.finding), check)));
-    for ((gate, step, finding), alike) in groups.iter().take(UNSEEN_MAX) {
+    for ((gate, step, finding), alike) in groups.iter().take(OPEN_CHECKS_MAX) {
         let Some(first) = alike.first() else { continue };
         let hosts = alike.iter().map(|check| &check.host).joined(", ");
         let host = only_if(alike.len() > 1, format!("{}: ", first.host));
@@ -418,10 +420,10 @@ fn unseen(report: &Story, page: &mut Page) {
                 .plain(format!(": {gate}, {step} on {hosts}{seen}")),
         );
     }
-    if groups.len() > UNSEEN_MAX {
+    if groups.len() > OPEN_CHECKS_MAX {
         lines.push(plain(format!(
             "and {} more, below",
-            groups.len() - UNSEEN_MAX
+            groups.len() - OPEN_CHECKS_MAX
         )));
     }
     let unreached = report
@@ -442,7 +444,7 @@ fn unseen(report: &Story, page: &mut Page) {
     page.list(lines);
 }
 
-fn doubt(doubt: &Doubt) -> Line {
+fn doubt_line(doubt: &DoubtEntry) -> ReportLine {
     let what = format!(
         ": {} on {} ({}): {}",
         doubt.what, doubt.host, doubt.step, doubt.why

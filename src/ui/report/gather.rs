@@ -5,62 +5,67 @@ use std::collections::HashMap;
 use serde_json::Value;
 
 use super::{
-    decisions::{self, is_take_over},
+    decisions::{self, is_takeover},
     entries::{
-        Answered, Command, Confirmation, Doubt, Drifted, Evidence, Given, Loss, Moment, NotDone,
-        Overridden, Presence, Remark, Settled, StepTime, Story, TimelineEntry,
+        AnswerEntry, AnswerValue, CheckEntry, CommandEntry, ConfirmationEntry, DoubtEntry,
+        DoubtResolution, DriftEntry, DriverEntry, LossEntry, Moment, NotDoneEntry, OverrideEntry,
+        Remark, SessionReport, StepTime, TimelineEntry,
     },
-    sentence::{Names, condition_word, outcome_said, outcome_word, question, sentence, title},
-    status::Status,
+    sentence::{
+        EventNames, condition_word, describe_event, outcome_message, outcome_word, question_title,
+        title,
+    },
+    status::StatusReport,
 };
 use crate::{
     compose::only_if,
     model::{ms_between, on_host},
 };
-use engine::journal::Record;
+use engine::journal::JournalRecord;
 use runbook::{
     model::{HostName, StepId},
     plan::describe_on,
 };
 use session::{
-    AttemptId, Closing, Context, Event, Finding, Outcome, State, StepStatus, step_condition,
+    AttemptId, CloseReason, Event, Finding, Outcome, RenderContext, State, StepStatus,
+    display_status,
 };
 use text::{units::Stamp, words::duration};
 
 /// Version of the JSON report. New members may appear within a version, but none changes its meaning.
 const JSON_FORMAT: u32 = 1;
 /// Members of any output that list losses.
-const LOST: [&str; 3] = ["lost", "killed", "discarded"];
+const LOSS_MEMBERS: [&str; 3] = ["lost", "killed", "discarded"];
 
 /// Gathers everything from the records of a session and the state folded from them.
-pub fn tell(records: &[Record], state: &State) -> Story {
+pub fn build_report(records: &[JournalRecord], state: &State) -> SessionReport {
     let mut gatherer = Gatherer {
         state,
-        story: begin(records, state),
-        by: String::new(),
+        report: empty_report(records, state),
+        driver: String::new(),
         at: Moment::default(),
         attempts: HashMap::new(),
         gates: HashMap::new(),
         lost: Vec::new(),
-        driven: state.session.at,
-        away: Vec::new(),
+        last_driven: state.session.opened_at,
+        undriven_periods: Vec::new(),
     };
     for record in records {
-        gatherer.take(record);
+        gatherer.add_record(record);
     }
     gatherer.join_losses();
     gatherer.add_steps();
-    gatherer.story
+    gatherer.report
 }
 
-fn begin(records: &[Record], state: &State) -> Story {
+fn empty_report(records: &[JournalRecord], state: &State) -> SessionReport {
     let opened = &state.session.opened;
-    let Status {
+    let StatusReport {
         summary,
         remains,
         losses,
-    } = Status::of(state, state.at);
-    Story {
+    } = StatusReport::new(state, state.last_event_at);
+    SessionReport {
         format: JSON_FORMAT,
         session: opened.session.clone(),
         cluster: opened.inventory.cluster.clone(),
@@ -70,9 +75,9 @@ fn begin(records: &[Record], state: &State) -> Story {
         runbook: opened.runbook_name.clone(),
         runbook_sha256: opened.runbook_sha256.clone(),
         inventory: opened.inventory_name.clone(),
-        began: state.session.at.into(),
-        last: state.at.into(),
-        took_ms: state.at.since(state.session.at),
+        began: state.session.opened_at.into(),
+        last: state.last_event_at.into(),
+        took_ms: state.last_event_at.since(state.session.opened_at),
         records: records.len() as u64,
         head: records
             .last()
@@ -105,9 +110,9 @@ fn begin(records: &[Record], state: &State) -> Story {
 
 struct Gatherer<'a> {
     state: &'a State,
-    story: Story,
+    report: SessionReport,
     /// The current driver.
-    by: String,
+    driver: String,
     /// The time of the current record.
     at: Moment,
     /// The index of each attempt in the commands.
@@ -115,41 +120,41 @@ struct Gatherer<'a> {
     /// The index of each gate in the evidence.
     gates: HashMap<(&'a StepId, &'a HostName, usize), usize>,
     /// Losses with the gate that found them; the newest check counts.
-    lost: Vec<(Option<usize>, Loss)>,
+    lost: Vec<(Option<usize>, LossEntry)>,
     /// When somebody last drove the session.
-    driven: Stamp,
+    last_driven: Stamp,
     /// Times without a driver: from, to.
-    away: Vec<(i64, i64)>,
+    undriven_periods: Vec<(i64, i64)>,
 }
 
 impl<'a> Gatherer<'a> {
-    fn take(&mut self, Record { seq, at, event, .. }: &'a Record) {
+    fn add_record(&mut self, JournalRecord { seq, at, event, .. }: &'a JournalRecord) {
         self.at = (*at).into();
-        self.take_presence(*at, event);
-        self.take_words(event);
-        self.take_attempt(event);
-        self.take_check(event);
-        let text = sentence(&Recorded(self, duration_in_json), event);
+        self.add_driver_event(*at, event);
+        self.add_operator_event(event);
+        self.add_attempt_event(event);
+        self.add_check_event(event);
+        let text = describe_event(&TimelineNames(self, duration_in_json), event);
         let words = match event {
-            Event::AttemptFinished { .. } => sentence(&Recorded(self, duration), event),
+            Event::AttemptFinished { .. } => describe_event(&TimelineNames(self, duration), event),
             _ => text.clone(),
         };
-        self.story.timeline.push(TimelineEntry {
+        self.report.timeline.push(TimelineEntry {
             seq: *seq,
             at: self.at.clone(),
-            since_ms: at.since(self.state.session.at),
+            since_ms: at.since(self.state.session.opened_at),
             text,
             words,
         });
-        if !is_take_over(event) {
-            self.driven = *at;
-            if let Some(presence) = self.story.presences.last_mut() {
+        if !is_takeover(event) {
+            self.last_driven = *at;
+            if let Some(presence) = self.report.presences.last_mut() {
                 presence.to = self.at.clone();
             }
         }
     }
 
-    fn take_presence(&mut self, at: Stamp, event: &Event) {
+    fn add_driver_event(&mut self, at: Stamp, event: &Event) {
         let (operator, machine, version) = match event {
             Event::Opened(opened) => (&opened.operator, &opened.machine, &opened.version),
             Event::Resumed {
@@ -158,94 +163,97 @@ impl<'a> Gatherer<'a> {
                 version,
                 ..
             } => (operator, machine, version),
-            Event::Left { why } if let Some(presence) = self.story.presences.last_mut() => {
+            Event::Left { why } if let Some(presence) = self.report.presences.last_mut() => {
                 presence.left = Some(why.clone());
                 return;
             }
             _ => return,
         };
-        self.by = operator.clone();
-        self.away.push((self.driven.utc_ms, at.utc_ms));
-        self.story.presences.push(Presence {
+        self.driver = operator.clone();
+        self.undriven_periods
+            .push((self.last_driven.utc_ms, at.utc_ms));
+        self.report.presences.push(DriverEntry {
             operator: operator.clone(),
             machine: machine.clone(),
             version: version.clone(),
             from: at.into(),
             to: at.into(),
             left: None,
-            away_ms: at.since(self.driven),
+            away_ms: at.since(self.last_driven),
         });
     }
 
     /// Records what people have answered, confirmed and noted.
-    fn take_words(&mut self, event: &Event) {
+    fn add_operator_event(&mut self, event: &Event) {
         let state = self.state;
         match event {
             Event::Acknowledged { shown, .. } => {
-                self.story.acknowledged.push(self.remark(None, shown));
+                self.report.acknowledged.push(self.remark(None, shown));
             }
-            Event::Answered { input, answer } => self.story.answers.push(Answered {
+            Event::Answered { input, answer } => self.report.answers.push(AnswerEntry {
                 at: self.at.clone(),
-                by: self.by.clone(),
+                by: self.driver.clone(),
                 input: input.to_string(),
-                title: question(state, input),
-                given: answer.clone().map_or(Given::TakenBack, Given::Answer),
+                title: question_title(state, input),
+                given: answer
+                    .clone()
+                    .map_or(AnswerValue::TakenBack, AnswerValue::Answer),
             }),
             Event::Ticked { step, item, on } => {
                 let found = state
-                    .model(step)
+                    .runbook_step(step)
                     .and_then(|step| step.checklist.iter().find(|entry| &entry.id == item));
                 let text = found.map_or(item.to_string(), |item| {
-                    Context::here(state).show(&item.text)
+                    RenderContext::local(state).display(&item.text)
                 });
                 let text = format!("{}{text}", only_if(!on, "unticked: "));
-                self.story.ticks.push(self.remark(Some(step), &text));
+                self.report.ticks.push(self.remark(Some(step), &text));
             }
             Event::Confirmed {
                 step, typed, shown, ..
-            } => self.story.confirmations.push(Confirmation {
+            } => self.report.confirmations.push(ConfirmationEntry {
                 at: self.at.clone(),
-                by: self.by.clone(),
+                by: self.driver.clone(),
                 step: title(state, step),
                 typed: typed.clone(),
                 shown: shown.clone(),
             }),
             Event::RowByHand { step, host, reason } => {
                 let step_title = title(state, step);
-                for doubt in &mut self.story.doubts {
+                for doubt in &mut self.report.doubts {
                     if doubt.settled.is_none() && doubt.step == step_title && doubt.host == host.0 {
-                        doubt.settled = Some(Settled {
+                        doubt.settled = Some(DoubtResolution {
                             at: self.at.clone(),
                             happened: None,
                             how: reason.clone(),
                         });
                     }
                 }
-                self.story.by_hand.push(Remark {
+                self.report.by_hand.push(Remark {
                     host: Some(host.to_string()),
                     ..self.remark(Some(step), reason)
                 });
             }
             Event::StepReopened { step, why, .. } => {
-                self.story.reopened.push(self.remark(Some(step), why));
+                self.report.reopened.push(self.remark(Some(step), why));
             }
             Event::WentBack { step, reason } => {
-                let why = format!("{} went back to it: {reason}", self.by);
-                self.story.reopened.push(self.remark(Some(step), &why));
+                let why = format!("{} went back to it: {reason}", self.driver);
+                self.report.reopened.push(self.remark(Some(step), &why));
             }
-            Event::Noted { text } => self.story.notes.push(self.remark(None, text)),
+            Event::Noted { text } => self.report.notes.push(self.remark(None, text)),
             Event::InventoryTaken {
                 operator,
                 name,
                 differs,
                 ..
             } => {
-                self.by = operator.clone();
+                self.driver = operator.clone();
                 let text = format!("switched to the inventory {name}: {}", differs.join("; "));
-                self.story.notes.push(self.remark(None, &text));
+                self.report.notes.push(self.remark(None, &text));
             }
             Event::Abandoned { reason } => {
-                self.story.summary.abandoned.get_or_insert(reason.clone());
+                self.report.summary.abandoned.get_or_insert(reason.clone());
             }
             _ => {}
         }
@@ -254,7 +262,7 @@ impl<'a> Gatherer<'a> {
     fn remark(&self, step: Option<&StepId>, text: &str) -> Remark {
         Remark {
             at: self.at.clone(),
-            by: self.by.clone(),
+            by: self.driver.clone(),
             step: step.map(|step| title(self.state, step)),
             host: None,
             text: text.to_owned(),
@@ -262,7 +270,7 @@ impl<'a> Gatherer<'a> {
     }
 
     /// Records the events of actions. Returns `None` early if something that they refer to is missing.
-    fn take_attempt(&mut self, event: &Event) -> Option<()> {
+    fn add_attempt_event(&mut self, event: &Event) -> Option<()> {
         let state = self.state;
         match event {
             Event::AttemptStarted {
@@ -274,8 +282,8 @@ impl<'a> Gatherer<'a> {
                 guards,
                 ..
             } => {
-                self.attempts.insert(*attempt, self.story.commands.len());
-                self.story.commands.push(Command {
+                self.attempts.insert(*attempt, self.report.commands.len());
+                self.report.commands.push(CommandEntry {
                     attempt: attempt.to_string(),
                     step: title(state, step),
                     host: host.to_string(),
@@ -287,7 +295,7 @@ impl<'a> Gatherer<'a> {
                         .collect(),
                     at: self.at.clone(),
                     outcome: "no result",
-                    ..Command::default()
+                    ..CommandEntry::default()
                 });
             }
             Event::AttemptFinished {
@@ -296,7 +304,7 @@ impl<'a> Gatherer<'a> {
                 took_ms,
             } => {
                 let command =
-                    self.set_result(*attempt, outcome_word(outcome), outcome_said(outcome))?;
+                    self.set_result(*attempt, outcome_word(outcome), outcome_message(outcome))?;
                 command.took_ms = Some(*took_ms);
                 match outcome {
                     Outcome::Done(report) => {
@@ -321,7 +329,7 @@ impl<'a> Gatherer<'a> {
                     "counts as not done"
                 };
                 self.set_result(*attempt, outcome, how)?;
-                let settled = Settled {
+                let settled = DoubtResolution {
                     at: self.at.clone(),
                     happened: Some(*happened),
                     how: how.clone(),
@@ -330,15 +338,20 @@ impl<'a> Gatherer<'a> {
             }
             Event::ActionNotNeeded { step, host, action } => {
                 // An undo with nothing left to do has no condition.
-                let when = state.model(step)?.actions.get(*action)?.when.as_ref()?;
-                self.story.not_done.push(NotDone {
+                let when = state
+                    .runbook_step(step)?
+                    .actions
+                    .get(*action)?
+                    .when
+                    .as_ref()?;
+                self.report.not_done.push(NotDoneEntry {
                     step: title(state, step),
                     host: Some(host.to_string()),
                     how: "not needed",
                     why: format!(
                         "action {}: {}",
                         action + 1,
-                        Context::new(state, host).why_not(when)
+                        RenderContext::new(state, host).why_false(when)
                     ),
                 });
             }
@@ -352,16 +365,19 @@ impl<'a> Gatherer<'a> {
         attempt: AttemptId,
         outcome: &'static str,
         message: &str,
-    ) -> Option<&mut Command> {
-        let command = self.story.commands.get_mut(*self.attempts.get(&attempt)?)?;
+    ) -> Option<&mut CommandEntry> {
+        let command = self
+            .report
+            .commands
+            .get_mut(*self.attempts.get(&attempt)?)?;
         command.outcome = outcome;
         command.said = message.to_owned();
         Some(command)
     }
 
-    fn open_doubt(&mut self, attempt: AttemptId) -> Option<&mut Doubt> {
+    fn open_doubt(&mut self, attempt: AttemptId) -> Option<&mut DoubtEntry> {
         let name = attempt.to_string();
-        self.story
+        self.report
             .doubts
             .iter_mut()
             .find(|doubt| doubt.attempt == name && doubt.settled.is_none())
@@ -370,7 +386,7 @@ impl<'a> Gatherer<'a> {
     fn add_doubt(&mut self, attempt: AttemptId, why: &str) -> Option<()> {
         let at = self.at.clone();
         let command = self.set_result(attempt, "in doubt", why)?;
-        let doubt = Doubt {
+        let doubt = DoubtEntry {
             at,
             attempt: command.attempt.clone(),
             step: command.step.clone(),
@@ -383,32 +399,32 @@ impl<'a> Gatherer<'a> {
         match self.open_doubt(attempt) {
             Some(open) if open.why == why => {}
             Some(open) => open.why = format!("{}; {why}", open.why),
-            None => self.story.doubts.push(doubt),
+            None => self.report.doubts.push(doubt),
         }
         Some(())
     }
 
-    fn take_check(&mut self, event: &'a Event) {
+    fn add_check_event(&mut self, event: &'a Event) {
         let (state, at) = (self.state, self.at.clone());
         match event {
             Event::RowVerifying {
                 step, host, gates, ..
             } => {
                 for (gate, order) in gates.iter().enumerate() {
-                    let entry = Evidence {
+                    let entry = CheckEntry {
                         step: title(state, step),
                         host: host.to_string(),
                         gate: order.say.clone(),
                         what: describe_on(&order.kind, state.inventory(), host),
                         not_needed: order.not_needed.clone(),
-                        ..Evidence::default()
+                        ..CheckEntry::default()
                     };
                     if let Some(existing) = self.evidence(step, host, gate) {
                         *existing = entry;
                     } else {
                         self.gates
-                            .insert((step, host, gate), self.story.evidence.len());
-                        self.story.evidence.push(entry);
+                            .insert((step, host, gate), self.report.evidence.len());
+                        self.report.evidence.push(entry);
                     }
                 }
             }
@@ -440,9 +456,9 @@ impl<'a> Gatherer<'a> {
                 if let Some(entry) = self.evidence(step, host, *gate) {
                     entry.overridden = Some(reason.clone());
                 }
-                self.story.overrides.push(Overridden {
+                self.report.overrides.push(OverrideEntry {
                     at,
-                    by: self.by.clone(),
+                    by: self.driver.clone(),
                     step: title(state, step),
                     host: host.to_string(),
                     gate: self.gate_name(step, host, *gate),
@@ -458,7 +474,7 @@ impl<'a> Gatherer<'a> {
                 seen,
             } if *finding != Finding::Holds => {
                 let mut drift = state.drift.iter();
-                self.story.drift.push(Drifted {
+                self.report.drift.push(DriftEntry {
                     at,
                     step: title(state, step),
                     host: host.to_string(),
@@ -466,8 +482,12 @@ impl<'a> Gatherer<'a> {
                     finding: *finding,
                     seen: seen.clone(),
                     open: drift.any(|current| {
-                        (&current.step, &current.host, &current.gate, &current.seen)
-                            == (step, host, gate, seen)
+                        (
+                            &current.step,
+                            &current.host,
+                            &current.gate,
+                            &current.message,
+                        ) == (step, host, gate, seen)
                     }),
                 });
             }
@@ -475,21 +495,21 @@ impl<'a> Gatherer<'a> {
         }
     }
 
-    fn evidence(&mut self, step: &StepId, host: &HostName, gate: usize) -> Option<&mut Evidence> {
+    fn evidence(&mut self, step: &StepId, host: &HostName, gate: usize) -> Option<&mut CheckEntry> {
         let index = *self.gates.get(&(step, host, gate))?;
-        self.story.evidence.get_mut(index)
+        self.report.evidence.get_mut(index)
     }
 
     fn gate_name(&self, step: &StepId, host: &HostName, gate: usize) -> String {
         let evidence = self
             .gates
             .get(&(step, host, gate))
-            .and_then(|index| self.story.evidence.get(*index));
+            .and_then(|index| self.report.evidence.get(*index));
         evidence.map_or_else(|| format!("gate {}", gate + 1), |entry| entry.gate.clone())
     }
 
     fn add_losses(&mut self, step: &str, host: &str, gate: Option<usize>, outputs: &Value) {
-        for kind in LOST {
+        for kind in LOSS_MEMBERS {
             let Some(value) = outputs.get(kind) else {
                 continue;
             };
@@ -497,7 +517,7 @@ impl<'a> Gatherer<'a> {
             if value.is_number() && outputs.get("lost").is_some_and(Value::is_array) {
                 continue;
             }
-            let loss = Loss {
+            let loss = LossEntry {
                 step: step.to_owned(),
                 host: host.to_owned(),
                 kind: kind.to_owned(),
@@ -521,12 +541,12 @@ impl<'a> Gatherer<'a> {
         self.lost.retain(|(_, loss)| is_loss(&loss.what));
         for (_, loss) in self.lost.drain(..) {
             let Some(existing) = self
-                .story
+                .report
                 .lost
                 .iter_mut()
                 .find(|existing| is_same_loss(existing, &loss))
             else {
-                self.story.lost.push(loss);
+                self.report.lost.push(loss);
                 continue;
             };
             match (&mut existing.what, loss.what) {
@@ -542,7 +562,7 @@ impl<'a> Gatherer<'a> {
     /// Milliseconds between two moments, without the times when nobody drove the session.
     fn driven_ms(&self, from: Stamp, to: Stamp) -> u64 {
         let away = self
-            .away
+            .undriven_periods
             .iter()
             .map(|(left, back)| ms_between(from.utc_ms.max(*left), to.utc_ms.min(*back)));
         to.since(from).saturating_sub(away.sum())
@@ -551,30 +571,30 @@ impl<'a> Gatherer<'a> {
     fn add_steps(&mut self) {
         let state = self.state;
         for step in &state.steps {
-            let Some((phase, model)) = state.step_model(&step.id) else {
+            let Some((phase, model)) = state.phase_and_step(&step.id) else {
                 continue;
             };
-            let status = condition_word(step_condition(state, step, state.at));
-            let end = step.closed.unwrap_or(state.at);
-            self.story.steps.push(StepTime {
+            let status = condition_word(display_status(state, step, state.last_event_at));
+            let end = step.closed_at.unwrap_or(state.last_event_at);
+            self.report.steps.push(StepTime {
                 phase: phase.title.clone(),
                 step: model.title.clone(),
                 status,
-                ready: step.ready.map(Moment::from),
-                started: step.started.map(Moment::from),
+                ready: step.ready_at.map(Moment::from),
+                started: step.started_at.map(Moment::from),
                 waited_ms: step
-                    .ready
-                    .map(|ready| self.driven_ms(ready, step.started.unwrap_or(end))),
-                worked_ms: step.started.map(|started| end.since(started)),
+                    .ready_at
+                    .map(|ready| self.driven_ms(ready, step.started_at.unwrap_or(end))),
+                worked_ms: step.started_at.map(|started| end.since(started)),
             });
             let (how, why) = match &step.status {
-                StepStatus::Closed(Closing::Done) => continue,
-                StepStatus::Closed(Closing::Skipped { reason }) => ("skipped", reason.as_str()),
-                StepStatus::Closed(Closing::NotNeeded { why }) => ("not needed", why.as_str()),
+                StepStatus::Closed(CloseReason::Done) => continue,
+                StepStatus::Closed(CloseReason::Skipped { reason }) => ("skipped", reason.as_str()),
+                StepStatus::Closed(CloseReason::NotNeeded { why }) => ("not needed", why.as_str()),
                 StepStatus::Locked => ("not reached", ""),
                 StepStatus::Ready | StepStatus::Active => ("not finished", status),
             };
-            self.story.not_done.push(NotDone {
+            self.report.not_done.push(NotDoneEntry {
                 step: model.title.clone(),
                 host: None,
                 how,
@@ -585,7 +605,7 @@ impl<'a> Gatherer<'a> {
 }
 
 /// True if two losses are of the same kind and from the same place.
-fn is_same_loss(loss: &Loss, other: &Loss) -> bool {
+fn is_same_loss(loss: &LossEntry, other: &LossEntry) -> bool {
     loss.step == other.step && loss.host == other.host && loss.kind == other.kind
 }
 
@@ -613,15 +633,15 @@ fn duration_in_json(ms: u64) -> String {
 }
 
 /// Names for the timeline, where each entry has to name its step. The function writes durations.
-struct Recorded<'a>(&'a Gatherer<'a>, fn(u64) -> String);
+struct TimelineNames<'a>(&'a Gatherer<'a>, fn(u64) -> String);
 
-impl Names for Recorded<'_> {
+impl EventNames for TimelineNames<'_> {
     fn state(&self) -> &State {
         self.0.state
     }
 
     fn operator(&self) -> &str {
-        &self.0.by
+        &self.0.driver
     }
 
     fn row(&self, step: &StepId, host: &HostName) -> String {
@@ -636,7 +656,7 @@ impl Names for Recorded<'_> {
         self.0.gate_name(step, host, gate)
     }
 
-    fn took(&self, ms: u64) -> String {
+    fn format_duration(&self, ms: u64) -> String {
         self.1(ms)
     }
 }

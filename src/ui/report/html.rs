@@ -1,12 +1,12 @@
 //! Writes the report as one HTML file, without scripts, pictures or links to other files.
 
 use super::{
-    Story,
-    first_page::whole,
+    SessionReport,
+    first_page::build_page,
     markup::escaped,
-    page::{Block, Entry, Line, Page, Span, Tone},
+    page::{ReportBlock, ReportLine, ReportPage, ReportSpan, TimelineItem, Tone},
 };
-use crate::compose::{Joined, only_if};
+use crate::compose::{JoinDisplay, only_if};
 use text::clean;
 
 /// The style for screens, phones and paper.
@@ -16,8 +16,8 @@ const STYLE: &str = include_str!("report.css");
 const LINES_MAX: usize = 400;
 
 /// The report as HTML.
-pub fn html(report: &Story) -> String {
-    let (title, page) = whole(report);
+pub fn html(report: &SessionReport) -> String {
+    let (title, page) = build_page(report);
     let (title, body) = (escaped(&title), blocks(&page));
     // The policy blocks all scripts and downloads, in case a value is not escaped correctly.
     format!(
@@ -29,39 +29,43 @@ pub fn html(report: &Story) -> String {
     )
 }
 
-fn blocks(page: &Page) -> String {
+fn blocks(page: &ReportPage) -> String {
     page.blocks.iter().map(|part| block(part) + "\n").collect()
 }
 
-fn block(block: &Block) -> String {
+fn block(block: &ReportBlock) -> String {
     match block {
-        Block::Heading(text) => element("h2", escaped(text)),
-        Block::Subheading(text) => element("h3", escaped(text)),
-        Block::Text(text) => element("p", line(text)),
-        Block::Notice(tone, text) => {
+        ReportBlock::Heading(text) => element("h2", escaped(text)),
+        ReportBlock::Subheading(text) => element("h3", escaped(text)),
+        ReportBlock::Text(text) => element("p", line(text)),
+        ReportBlock::Notice(tone, text) => {
             format!("<p class=\"said {}\">{}</p>", class(*tone), line(text))
         }
-        Block::List(items) => element("ul", each("li", items)),
-        Block::Ordered(items) => element("ol", each("li", items)),
-        Block::Table(heads, rows) => {
+        ReportBlock::List(items) => element("ul", elements("li", items)),
+        ReportBlock::Ordered(items) => element("ol", elements("li", items)),
+        ReportBlock::Table(heads, rows) => {
             let head = heads
                 .iter()
                 .map(|head| element("th", escaped(head)))
                 .joined("");
             let has_head = heads.iter().any(|head| !head.is_empty());
             let head = only_if(has_head, format!("<thead><tr>{head}</tr></thead>\n"));
-            let rows = rows.iter().map(|row| element("tr", each("td", row)) + "\n");
+            let rows = rows
+                .iter()
+                .map(|row| element("tr", elements("td", row)) + "\n");
             format!(
                 "<div class=\"wide\"><table>\n{head}{}</table></div>",
                 rows.joined("")
             )
         }
-        Block::Timeline(entries) => format!(
+        ReportBlock::Timeline(entries) => format!(
             "<ol class=\"timeline\">\n{}</ol>",
             entries.iter().map(entry).joined("")
         ),
-        Block::Lines(lines) => element("pre", lines.iter().map(|line| escaped(line)).joined("\n")),
-        Block::Chart(bars) => {
+        ReportBlock::Lines(lines) => {
+            element("pre", lines.iter().map(|line| escaped(line)).joined("\n"))
+        }
+        ReportBlock::Chart(bars) => {
             let rows = bars.iter().map(|bar| {
                 format!(
                     "<tr><th>{}</th><td><span style=\"width: {}%\"></span>{}</td></tr>\n",
@@ -72,7 +76,7 @@ fn block(block: &Block) -> String {
             });
             format!("<table class=\"chart\">\n{}</table>", rows.joined(""))
         }
-        Block::More(title, lines) => {
+        ReportBlock::Details(title, lines) => {
             let shown = lines
                 .iter()
                 .take(LINES_MAX)
@@ -93,23 +97,23 @@ fn element(tag: &str, inside: String) -> String {
 }
 
 /// An element for each line.
-fn each(tag: &str, lines: &[Line]) -> String {
+fn elements(tag: &str, lines: &[ReportLine]) -> String {
     lines.iter().map(|item| element(tag, line(item))).collect()
 }
 
-fn entry(entry: &Entry) -> String {
+fn entry(entry: &TimelineItem) -> String {
     let what = format!(
         "<time>{}</time> <span>{}</span>",
         escaped(&entry.when),
         line(&entry.what)
     );
-    let inside = if entry.below.blocks.is_empty() {
+    let inside = if entry.details.blocks.is_empty() {
         format!("<div class=\"what\">{what}</div>")
     } else {
         format!(
             "<details{}><summary class=\"what\">{what}</summary><div class=\"below\">\n{}</div></details>",
-            only_if(entry.open, " open"),
-            blocks(&entry.below)
+            only_if(entry.is_unfolded, " open"),
+            blocks(&entry.details)
         )
     };
     format!("<li class=\"{}\">{inside}</li>\n", class(entry.tone))
@@ -124,12 +128,12 @@ fn class(tone: Tone) -> &'static str {
     }
 }
 
-fn line(Line(spans): &Line) -> String {
+fn line(ReportLine(spans): &ReportLine) -> String {
     let parts = spans.iter().map(|span| match span {
-        Span::Plain(text) => escaped(text),
-        Span::Strong(text) => element("strong", escaped(text)),
-        Span::Code(text) if clean::line(text).trim().is_empty() => "(nothing)".to_owned(),
-        Span::Code(text) => element("code", escaped(text)),
+        ReportSpan::Plain(text) => escaped(text),
+        ReportSpan::Strong(text) => element("strong", escaped(text)),
+        ReportSpan::Code(text) if clean::line(text).trim().is_empty() => "(nothing)".to_owned(),
+        ReportSpan::Code(text) => element("code", escaped(text)),
     });
     parts.collect()
 }

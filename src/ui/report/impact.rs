@@ -6,13 +6,13 @@ use serde::Serialize;
 use serde_json::Value;
 
 use super::{
-    Story,
-    page::{Block, Line, Page, Tone, plain, strong},
+    SessionReport,
+    page::{ReportBlock, ReportLine, ReportPage, Tone, plain, strong},
 };
-use crate::compose::{Joined, grouped, non_empty, only_if, prefixed};
-use runbook::{kind::Told, model::HostName};
+use crate::compose::{JoinDisplay, grouped, non_empty, only_if, prefixed};
+use runbook::{kind::ReportRole, model::HostName};
 use session::State;
-use text::words::{self, moment};
+use text::words::{self, utc_time};
 
 /// Most jobs that are listed; the saved lists have all of them.
 const JOBS_MAX: usize = 50;
@@ -26,7 +26,7 @@ pub const HAPPENED: &str = "happened";
 
 /// A prediction, or the actual effect.
 #[derive(Serialize)]
-pub struct Radius {
+pub struct TaskImpact {
     /// The step's title.
     pub step: String,
     /// The host that reported it.
@@ -38,7 +38,7 @@ pub struct Radius {
 }
 
 /// All predictions and effects, in the runbook's order.
-pub fn gather(state: &State) -> Vec<Radius> {
+pub fn gather(state: &State) -> Vec<TaskImpact> {
     let mut impacts = Vec::new();
     for step in state.runbook().all_steps() {
         let actions = step
@@ -47,14 +47,14 @@ pub fn gather(state: &State) -> Vec<Radius> {
             .map(|action| (&action.kind, &action.register));
         let gates = step.gates.iter().map(|gate| (&gate.kind, &gate.register));
         for (kind, register) in actions.chain(gates) {
-            let what = match kind.told() {
-                Some(Told::LossPredicted) => PREDICTED,
-                Some(Told::LossCounted) => HAPPENED,
+            let what = match kind.report_role() {
+                Some(ReportRole::LossPredicted) => PREDICTED,
+                Some(ReportRole::LossCounted) => HAPPENED,
                 _ => continue,
             };
             let outputs = register.iter().filter_map(|name| state.outputs.get(name));
             for (HostName(host), found) in outputs.flat_map(|hosts| hosts.iter()) {
-                impacts.push(Radius {
+                impacts.push(TaskImpact {
                     step: step.title.clone(),
                     host: host.clone(),
                     what,
@@ -67,50 +67,50 @@ pub fn gather(state: &State) -> Vec<Radius> {
 }
 
 /// The last effect of this kind: [`PREDICTED`] or [`HAPPENED`].
-pub fn last<'r>(impacts: &'r [Radius], what: &str) -> Option<&'r Radius> {
+pub fn last<'r>(impacts: &'r [TaskImpact], what: &str) -> Option<&'r TaskImpact> {
     impacts.iter().rfind(|impact| impact.what == what)
 }
 
 /// Tasks of a job that are or will be killed, with the people to tell.
-pub struct ToTell {
+pub struct OwnerNotice {
     /// The job, or the id of a task whose job is unknown.
     job: String,
     /// Number of killed tasks.
     tasks: u64,
     owners: Vec<String>,
     /// What became of them, if somebody has checked.
-    fates: Option<Fates>,
+    restarts: Option<RestartCounts>,
 }
 
-impl ToTell {
+impl OwnerNotice {
     /// Reads the entry of a job. `tasks` names the member that counts them.
-    fn of(job: &Value, tasks: &str, fates: Option<Fates>) -> Self {
+    fn from_job(job: &Value, tasks: &str, fates: Option<RestartCounts>) -> Self {
         Self {
             job: text(job, "job").to_owned(),
-            tasks: known_count(job, tasks),
+            tasks: count_or_zero(job, tasks),
             owners: owners(job),
-            fates,
+            restarts: fates,
         }
     }
 }
 
 /// The fates of the killed tasks' instances: the number of each kind.
 #[derive(Clone, Copy, Default)]
-struct Fates {
+struct RestartCounts {
     /// Running again, with a new id.
-    again: u64,
+    restarted: u64,
     /// When the last of these started, in milliseconds since 1970.
-    again_ms: Option<i64>,
+    restarted_ms: Option<i64>,
     /// The cluster will restart them, but they are not running yet.
     awaited: u64,
     /// Only their owners can start them again.
-    for_good: u64,
+    gone_for_good: u64,
     unknown: u64,
 }
 
 /// Separates an outcome from its warning about updates and drains. They can still kill tasks, so the warning gets its
 /// own line.
-pub fn apart_of(impacts: &[Radius], outcome: &str) -> (String, Option<String>) {
+pub fn split_warning(impacts: &[TaskImpact], outcome: &str) -> (String, Option<String>) {
     let predictions = impacts.iter().filter(|impact| impact.what == PREDICTED);
     let warning = predictions
         .map(|impact| text(&impact.found, "goes_on").trim().trim_end_matches('.'))
@@ -123,16 +123,16 @@ pub fn apart_of(impacts: &[Radius], outcome: &str) -> (String, Option<String>) {
 }
 
 /// True if a checklist was ticked below the table of a prediction: the owners have been warned then.
-pub fn were_warned(state: &State) -> bool {
+pub fn owners_were_warned(state: &State) -> bool {
     let mut ticked = state.steps.iter().filter(|step| !step.ticked.is_empty());
     ticked.any(|step| {
         let table = state
-            .model(&step.id)
+            .runbook_step(&step.id)
             .and_then(|model| model.decision.as_ref()?.table.as_ref());
         let mut actions = state.runbook().all_steps().flat_map(|step| &step.actions);
         table.is_some_and(|table| {
             actions.any(|action| {
-                action.kind.told() == Some(Told::LossPredicted)
+                action.kind.report_role() == Some(ReportRole::LossPredicted)
                     && action.register.as_ref() == Some(&table.from)
             })
         })
@@ -140,28 +140,28 @@ pub fn were_warned(state: &State) -> bool {
 }
 
 /// The predicted time of the first implicit reconciliation, if it is past.
-pub fn swept(state: &State) -> Option<i64> {
+pub fn sweep_time(state: &State) -> Option<i64> {
     let actions = state.runbook().all_steps().flat_map(|step| &step.actions);
     actions
-        .filter(|action| action.kind.told() == Some(Told::LossAt))
+        .filter(|action| action.kind.report_role() == Some(ReportRole::LossAt))
         .filter_map(|action| state.outputs.get(action.register.as_ref()?))
         .flat_map(|hosts| hosts.values())
         .filter_map(|outputs| outputs.get("at_ms")?.as_i64())
         .max()
-        .filter(|at_ms| *at_ms <= state.at.utc_ms)
+        .filter(|at_ms| *at_ms <= state.last_event_at.utc_ms)
 }
 
 /// The owners with their numbers of tasks, in one line. Owners whose tasks do not come back are first.
-pub fn by_owner(jobs: &[ToTell]) -> String {
+pub fn describe_by_owner(jobs: &[OwnerNotice]) -> String {
     let mut owners: BTreeMap<&str, (u64, u64, u64)> = BTreeMap::new();
     for job in jobs {
-        let fates = job.fates.unwrap_or_default();
+        let fates = job.restarts.unwrap_or_default();
         let nobody = job.owners.is_empty().then_some("unknown owners");
         for owner in job.owners.iter().map(String::as_str).chain(nobody) {
             let (tasks, gone, again) = owners.entry(owner).or_default();
             *tasks += job.tasks;
-            *gone += fates.for_good;
-            *again += fates.again;
+            *gone += fates.gone_for_good;
+            *again += fates.restarted;
         }
     }
     let mut owners = Vec::from_iter(owners);
@@ -179,7 +179,7 @@ pub fn by_owner(jobs: &[ToTell]) -> String {
 
 /// The jobs with their numbers of tasks, in one line: first the tasks that are gone for good, then those that run
 /// again, then those that nobody has checked.
-pub fn by_job(losses: &[ToTell]) -> String {
+pub fn describe_by_job(losses: &[OwnerNotice]) -> String {
     let mut groups = [
         "GONE FOR GOOD: ",
         "not restarted yet: ",
@@ -189,12 +189,17 @@ pub fn by_job(losses: &[ToTell]) -> String {
     ]
     .map(|fate| (fate, Vec::new()));
     for loss in losses {
-        let Some(fates) = loss.fates else {
+        let Some(fates) = loss.restarts else {
             let [.., (_, unchecked)] = &mut groups;
             unchecked.push(format!("{} ({})", loss.job, loss.tasks));
             continue;
         };
-        let counts = [fates.for_good, fates.awaited, fates.unknown, fates.again];
+        let counts = [
+            fates.gone_for_good,
+            fates.awaited,
+            fates.unknown,
+            fates.restarted,
+        ];
         for ((_, jobs), tasks) in groups.iter_mut().zip(counts) {
             if tasks > 0 {
                 jobs.push(format!("{} ({tasks})", loss.job));
@@ -207,21 +212,21 @@ pub fn by_job(losses: &[ToTell]) -> String {
 }
 
 /// Adds what was lost and whom to tell; if nobody has checked, the prediction. Returns the step that found it.
-pub fn write_lost<'s>(report: &'s Story, page: &mut Page) -> Option<&'s String> {
-    let Story {
+pub fn write_lost<'s>(report: &'s SessionReport, page: &mut ReportPage) -> Option<&'s String> {
+    let SessionReport {
         summary, losses, ..
     } = report;
     let predicted = losses.predicted();
     let coming = summary
         .coming
         .first()
-        .map(|clock| format!(" The {} comes at {}.", clock.title, moment(clock.at_ms)));
+        .map(|clock| format!(" The {} comes at {}.", clock.title, utc_time(clock.at_ms)));
     let (source, heading) = if let Some(happened) = losses.happened() {
         write_happened(report, &happened.found, page);
         (happened, "Tasks lost")
     } else if let (Some(predicted), Some(title)) = (predicted, &summary.no_way_back) {
         if let Some(when) = coming {
-            let what = strong(still_to_kill(&predicted.found) + ".");
+            let what = strong(describe_pending_kills(&predicted.found) + ".");
             page.notice(
                 Tone::Warn,
                 what.plain(format!(
@@ -245,7 +250,7 @@ pub fn write_lost<'s>(report: &'s Story, page: &mut Page) -> Option<&'s String> 
     write_table(report, heading, page);
     // The updates, drains and the like that the backup brought back or removed, if they act without a person.
     let changes = predicted
-        .map(|impact| reverted(&impact.found, false))
+        .map(|impact| reverted_lines(&impact.found, false))
         .unwrap_or_default();
     if !changes.is_empty() {
         page.text(plain("The restore also changes these:"));
@@ -254,11 +259,11 @@ pub fn write_lost<'s>(report: &'s Story, page: &mut Page) -> Option<&'s String> 
     Some(&source.step)
 }
 
-fn write_happened(report: &Story, outputs: &Value, page: &mut Page) {
-    page.text(strong(gone(outputs) + "."));
-    if let Some(back) = back(outputs) {
+fn write_happened(report: &SessionReport, outputs: &Value, page: &mut ReportPage) {
+    page.text(strong(describe_gone(outputs) + "."));
+    if let Some(back) = describe_restarts(outputs) {
         let owners = only_if(
-            known_count(outputs, "for_good") > 0,
+            count_or_zero(outputs, "for_good") > 0,
             " Tasks that are gone for good run again only if their owners start them.",
         );
         let swept = report
@@ -279,10 +284,10 @@ fn write_happened(report: &Story, outputs: &Value, page: &mut Page) {
 }
 
 /// How many tasks will still be killed, in the words of the confirmation.
-pub fn still_to_kill(predicted: &Value) -> String {
+pub fn describe_pending_kills(predicted: &Value) -> String {
     match text(predicted, "kills_text") {
         "" => {
-            let tasks = expected(predicted).iter().map(|job| job.tasks).sum();
+            let tasks = predicted_kills(predicted).iter().map(|job| job.tasks).sum();
             words::count(tasks, "task") + " will be KILLED"
         }
         summary => summary.to_owned(),
@@ -290,16 +295,16 @@ pub fn still_to_kill(predicted: &Value) -> String {
 }
 
 /// How many tasks are gone, and how many of them run again.
-pub fn gone_and_back(happened: &Value) -> String {
-    gone(happened) + &prefixed("; ", back(happened))
+pub fn describe_losses(happened: &Value) -> String {
+    describe_gone(happened) + &prefixed("; ", describe_restarts(happened))
 }
 
 /// How many tasks are gone, in the same parts as the prediction.
-fn gone(happened: &Value) -> String {
+fn describe_gone(happened: &Value) -> String {
     let how = prefixed(": ", non_empty(text(happened, "lost_text")));
     // The list of ids may be cut; the counts are complete.
     let parts =
-        ["killed", "killed_besides", "gone_unpredicted"].map(|part| known_count(happened, part));
+        ["killed", "killed_besides", "gone_unpredicted"].map(|part| count_or_zero(happened, part));
     match u64::max(parts.iter().sum(), list(happened, "lost").len() as u64) {
         0 => "No task was lost".to_owned(),
         1 => format!("1 task{how}"),
@@ -308,13 +313,13 @@ fn gone(happened: &Value) -> String {
 }
 
 /// How many of them run again, if somebody has checked.
-fn back(happened: &Value) -> Option<String> {
+fn describe_restarts(happened: &Value) -> Option<String> {
     let jobs = list(happened, "lost_jobs");
     if jobs.is_empty() {
         return None;
     }
     let [awaited, unknown] =
-        ["awaited", "unknown"].map(|name| jobs.iter().map(|job| known_count(job, name)).sum());
+        ["awaited", "unknown"].map(|name| jobs.iter().map(|job| count_or_zero(job, name)).sum());
     let fates = [
         (
             count(happened, "again")?,
@@ -344,18 +349,18 @@ fn back(happened: &Value) -> Option<String> {
 }
 
 /// The lost tasks by job.
-pub fn killed(happened: &Value, predicted: Option<&Value>) -> Vec<ToTell> {
+pub fn killed_jobs(happened: &Value, predicted: Option<&Value>) -> Vec<OwnerNotice> {
     let by_job = list(happened, "lost_jobs");
     if !by_job.is_empty() {
         let losses = by_job.iter().map(|job| {
-            let fates = Fates {
-                again: known_count(job, "again"),
-                again_ms: job.get("since_ms").and_then(Value::as_i64),
-                awaited: known_count(job, "awaited"),
-                for_good: known_count(job, "for_good"),
-                unknown: known_count(job, "unknown"),
+            let fates = RestartCounts {
+                restarted: count_or_zero(job, "again"),
+                restarted_ms: job.get("since_ms").and_then(Value::as_i64),
+                awaited: count_or_zero(job, "awaited"),
+                gone_for_good: count_or_zero(job, "for_good"),
+                unknown: count_or_zero(job, "unknown"),
             };
-            ToTell::of(job, "tasks", Some(fates))
+            OwnerNotice::from_job(job, "tasks", Some(fates))
         });
         return losses.collect();
     }
@@ -368,7 +373,7 @@ pub fn killed(happened: &Value, predicted: Option<&Value>) -> Vec<ToTell> {
     let tasks = texts(happened, "lost").map(|task| {
         let mut matching: Vec<_> = jobs
             .clone()
-            .filter(|job| is_of(task, text(job, "job")))
+            .filter(|job| is_task_of_job(task, text(job, "job")))
             .collect();
         matching.dedup_by_key(|job| text(job, "job"));
         let name = if let [job] = matching.as_slice() {
@@ -380,26 +385,28 @@ pub fn killed(happened: &Value, predicted: Option<&Value>) -> Vec<ToTell> {
     });
     let mut tasks = grouped(tasks);
     tasks.sort_by_key(|(name, jobs)| (Reverse(jobs.len()), *name));
-    let losses = tasks.into_iter().map(|(name, jobs)| ToTell {
+    let losses = tasks.into_iter().map(|(name, jobs)| OwnerNotice {
         job: name.to_owned(),
         tasks: jobs.len() as u64,
         owners: jobs
             .first()
             .and_then(|job| job.map(owners))
             .unwrap_or_default(),
-        fates: None,
+        restarts: None,
     });
     losses.collect()
 }
 
 /// Returns the tasks that would be killed, according to a prediction.
-pub fn expected(predicted: &Value) -> Vec<ToTell> {
+pub fn predicted_kills(predicted: &Value) -> Vec<OwnerNotice> {
     let jobs = match list(predicted, "killed_jobs") {
         [] => list(predicted, "jobs"),
         named => named,
     };
     let killed = jobs.iter().filter(|job| count(job, "kills") != Some(0));
-    killed.map(|job| ToTell::of(job, "kills", None)).collect()
+    killed
+        .map(|job| OwnerNotice::from_job(job, "kills", None))
+        .collect()
 }
 
 fn owners(job: &Value) -> Vec<String> {
@@ -407,7 +414,7 @@ fn owners(job: &Value) -> Vec<String> {
 }
 
 /// True if a task's id is one of this job: role, environment, name, instance and a unique part.
-fn is_of(task: &str, job: &str) -> bool {
+fn is_task_of_job(task: &str, job: &str) -> bool {
     let rest = task.strip_prefix(&(job.replace('/', "-") + "-"));
     rest.and_then(|rest| rest.split_once('-'))
         .is_some_and(|(instance, _)| {
@@ -416,9 +423,9 @@ fn is_of(task: &str, job: &str) -> bool {
 }
 
 /// Adds the table of the jobs whose owners have to be told.
-fn write_table(report: &Story, heading: &'static str, page: &mut Page) {
+fn write_table(report: &SessionReport, heading: &'static str, page: &mut ReportPage) {
     let jobs = &report.losses.to_tell;
-    let is_checked = jobs.iter().any(|job| job.fates.is_some());
+    let is_checked = jobs.iter().any(|job| job.restarts.is_some());
     let mut head = vec!["Job", heading];
     if is_checked {
         head.extend(["Run again", "Gone for good"]);
@@ -426,15 +433,18 @@ fn write_table(report: &Story, heading: &'static str, page: &mut Page) {
     head.push("To tell");
     let mut rows = Vec::new();
     for job in jobs.iter().take(JOBS_MAX) {
-        let mut cells = vec![Line::default().code(&job.job), plain(job.tasks.to_string())];
-        if let Some(fates) = job.fates {
-            let since = prefixed(", since ", fates.again_ms.map(|ms| report.clock_ms(ms)));
+        let mut cells = vec![
+            ReportLine::default().code(&job.job),
+            plain(job.tasks.to_string()),
+        ];
+        if let Some(fates) = job.restarts {
+            let since = prefixed(", since ", fates.restarted_ms.map(|ms| report.clock_ms(ms)));
             cells.push(counts_cell(&[
-                (fates.again, &since),
+                (fates.restarted, &since),
                 (fates.awaited, " not yet"),
                 (fates.unknown, " unknown"),
             ]));
-            cells.push(counts_cell(&[(fates.for_good, "")]));
+            cells.push(counts_cell(&[(fates.gone_for_good, "")]));
         }
         cells.push(if job.owners.is_empty() {
             plain("unknown")
@@ -445,16 +455,16 @@ fn write_table(report: &Story, heading: &'static str, page: &mut Page) {
     }
     if jobs.len() > JOBS_MAX {
         let mut more = vec![plain(format!("and {} more", jobs.len() - JOBS_MAX))];
-        more.resize(head.len(), Line::default());
+        more.resize(head.len(), ReportLine::default());
         rows.push(more);
     }
     if !rows.is_empty() {
-        page.push(Block::Table(head, rows));
+        page.push(ReportBlock::Table(head, rows));
     }
 }
 
 /// The counts that are not 0, each with its remark.
-fn counts_cell(counts: &[(u64, &str)]) -> Line {
+fn counts_cell(counts: &[(u64, &str)]) -> ReportLine {
     let used = counts.iter().filter(|(count, _)| *count > 0);
     let cell = used
         .map(|(count, remark)| format!("{count}{remark}"))
@@ -463,7 +473,7 @@ fn counts_cell(counts: &[(u64, &str)]) -> Line {
 }
 
 /// Adds the section of the appendix, if anything was predicted.
-pub fn write(impacts: &[Radius], page: &mut Page) {
+pub fn write(impacts: &[TaskImpact], page: &mut ReportPage) {
     if !impacts.is_empty() {
         page.heading("Tasks");
     }
@@ -479,9 +489,9 @@ pub fn write(impacts: &[Radius], page: &mut Page) {
         } else {
             page.text(heading);
             page.list(if impact.what == PREDICTED {
-                predicted(outputs)
+                prediction_lines(outputs)
             } else {
-                happened(outputs)
+                actual_lines(outputs)
             });
         }
         written.push(essence);
@@ -490,7 +500,7 @@ pub fn write(impacts: &[Radius], page: &mut Page) {
             .into_iter()
             .filter_map(|member| outputs.get(member).filter(|file| file.is_object()))
             .map(|file| format!("{}, SHA-256 {}", text(file, "file"), text(file, "sha256")));
-        page.more("saved files", files.collect());
+        page.details("saved files", files.collect());
     }
 }
 
@@ -506,7 +516,7 @@ fn count(outputs: &Value, name: &str) -> Option<u64> {
 }
 
 /// A number, or 0 if it is unknown.
-fn known_count(outputs: &Value, name: &str) -> u64 {
+fn count_or_zero(outputs: &Value, name: &str) -> u64 {
     count(outputs, name).unwrap_or_default()
 }
 
@@ -526,10 +536,10 @@ pub fn texts<'v>(outputs: &'v Value, name: &str) -> impl Iterator<Item = &'v str
     list(outputs, name).iter().filter_map(Value::as_str)
 }
 
-fn predicted(outputs: &Value) -> Vec<Line> {
+fn prediction_lines(outputs: &Value) -> Vec<ReportLine> {
     let later = outputs
         .get("counts")
-        .map_or(0, |counts| known_count(counts, "pending-runs"));
+        .map_or(0, |counts| count_or_zero(counts, "pending-runs"));
     let counts = ["running", "kills", "kept", "starts", "unknown"].map(|name| count(outputs, name));
     let [running, kills, kept, ..] = counts;
     let others = or_unknown(running.and_then(|all| {
@@ -546,12 +556,12 @@ fn predicted(outputs: &Value) -> Vec<Line> {
         )),
     ];
     lines.extend(texts(outputs, "warnings").map(|note| plain(format!("note: {note}"))));
-    lines.extend(reverted(outputs, true));
+    lines.extend(reverted_lines(outputs, true));
     lines
 }
 
 /// The changes that are not about tasks: those that are only in the backup, or the others.
-fn reverted(outputs: &Value, in_backup: bool) -> Vec<Line> {
+fn reverted_lines(outputs: &Value, in_backup: bool) -> Vec<ReportLine> {
     let mut lines = Vec::new();
     for (section, changes) in outputs
         .get("reverted")
@@ -575,7 +585,7 @@ fn reverted(outputs: &Value, in_backup: bool) -> Vec<Line> {
                     .plain(change),
             );
         }
-        let more = known_count(changes, "more");
+        let more = count_or_zero(changes, "more");
         if more > 0 && in_backup {
             lines.push(plain(format!("{section}: {more} more")));
         }
@@ -583,19 +593,19 @@ fn reverted(outputs: &Value, in_backup: bool) -> Vec<Line> {
     lines
 }
 
-fn happened(outputs: &Value) -> Vec<Line> {
+fn actual_lines(outputs: &Value) -> Vec<ReportLine> {
     let [kept, alive, new] =
         ["kept", "still_alive", "new"].map(|name| or_unknown(count(outputs, name)));
     let mut lines = vec![plain(format!(
         "{}; {kept} kept; {alive} predicted to be killed, but still alive; {new} new, without a prediction",
-        gone(outputs)
+        describe_gone(outputs)
     ))];
     lines.extend(
         texts(outputs, "lost")
             .take(TASKS_MAX)
             .map(|task| plain("lost: ").code(task)),
     );
-    let later = known_count(outputs, "killed_later");
+    let later = count_or_zero(outputs, "killed_later");
     if later > 0 {
         lines.push(plain(format!(
             "{later} still alive, but killed at a later reconciliation: PENDING in the backup"
@@ -625,7 +635,7 @@ mod tests {
     #[test]
     fn what_resumes_is_taken_out_of_the_outcome() {
         let warning = "3 updates and drains from the backup resume, and may kill more tasks: a, b";
-        let impacts = [Radius {
+        let impacts = [TaskImpact {
             step: "Predict".to_owned(),
             host: "s1".to_owned(),
             what: "predicted",
@@ -633,22 +643,24 @@ mod tests {
         }];
         let outcome = format!("completed: restored from x, {warning}");
         assert_eq!(
-            apart_of(&impacts, &outcome),
+            split_warning(&impacts, &outcome),
             (
                 "completed: restored from x".to_owned(),
                 Some(warning.to_owned())
             )
         );
         let other = "aborted: the wrong cluster";
-        assert_eq!(apart_of(&impacts, other), (other.to_owned(), None));
+        assert_eq!(split_warning(&impacts, other), (other.to_owned(), None));
     }
 
     #[test]
     fn a_task_belongs_to_its_job() {
         let id = "search-prod-indexer-3-2681cb9e-5d6b-4064-acea-ef845ec9533a";
-        assert!(is_of(id, "search/prod/indexer"));
+        assert!(is_task_of_job(id, "search/prod/indexer"));
         assert!(
-            !is_of(id, "search/prod/index") && !is_of(id, "search/prod") && !is_of("", "a/b/c")
+            !is_task_of_job(id, "search/prod/index")
+                && !is_task_of_job(id, "search/prod")
+                && !is_task_of_job("", "a/b/c")
         );
     }
 }

@@ -24,17 +24,17 @@ mod sentence;
 pub(crate) mod status;
 mod unknowns;
 
-pub use brief::{BRIEF_LABEL, brief};
-pub use drill::{DrillDone, DrillTold};
-pub use entries::{Moment, Story};
-pub use gather::tell;
+pub use brief::{BRIEF_LABEL_WIDTH, brief};
+pub use drill::{ComparedDrill, DrillSection};
+pub use entries::{Moment, SessionReport};
+pub use gather::build_report;
 pub use html::html;
-pub(crate) use impact::by_owner;
+pub(crate) use impact::describe_by_owner;
 pub use markdown::markdown;
-pub use sentence::{Names, sentence, title};
+pub use sentence::{EventNames, describe_event, title};
 pub use status::outcome;
 
 /// The report as a JSON object.
-pub fn json(report: &Story) -> serde_json::Value {
+pub fn json(report: &SessionReport) -> serde_json::Value {
     serde_json::to_value(report).unwrap_or_default()
 }

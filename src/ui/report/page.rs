@@ -15,7 +15,7 @@ pub enum Tone {
 
 /// A part of a line. Each output format escapes it in its own way.
 #[derive(Debug, Clone)]
-pub enum Span {
+pub enum ReportSpan {
     Plain(String),
     /// Text that readers look for.
     Strong(String),
@@ -24,58 +24,58 @@ pub enum Span {
 }
 
 #[derive(Debug, Clone, Default)]
-pub struct Line(pub Vec<Span>);
+pub struct ReportLine(pub Vec<ReportSpan>);
 
 /// Begins a line with plain text.
-pub fn plain(text: impl Into<String>) -> Line {
-    Line::default().plain(text)
+pub fn plain(text: impl Into<String>) -> ReportLine {
+    ReportLine::default().plain(text)
 }
 
 /// Begins a line with text that readers look for.
-pub fn strong(text: impl Into<String>) -> Line {
-    Line::default().strong(text)
+pub fn strong(text: impl Into<String>) -> ReportLine {
+    ReportLine::default().strong(text)
 }
 
-impl Line {
+impl ReportLine {
     pub fn plain(mut self, text: impl Into<String>) -> Self {
-        self.0.push(Span::Plain(text.into()));
+        self.0.push(ReportSpan::Plain(text.into()));
         self
     }
 
     pub fn strong(mut self, text: impl Into<String>) -> Self {
-        self.0.push(Span::Strong(text.into()));
+        self.0.push(ReportSpan::Strong(text.into()));
         self
     }
 
     pub fn code(mut self, text: impl Into<String>) -> Self {
-        self.0.push(Span::Code(text.into()));
+        self.0.push(ReportSpan::Code(text.into()));
         self
     }
 }
 
 /// A part of a page.
 #[derive(Debug)]
-pub enum Block {
+pub enum ReportBlock {
     Heading(&'static str),
     Subheading(String),
     /// A short paragraph.
-    Text(Line),
+    Text(ReportLine),
     /// An important message.
-    Notice(Tone, Line),
+    Notice(Tone, ReportLine),
     /// A list without an order.
-    List(Vec<Line>),
+    List(Vec<ReportLine>),
     /// A list of steps.
-    Ordered(Vec<Line>),
+    Ordered(Vec<ReportLine>),
     /// A table with its headings.
-    Table(Vec<&'static str>, Vec<Vec<Line>>),
+    Table(Vec<&'static str>, Vec<Vec<ReportLine>>),
     /// Events in order.
-    Timeline(Vec<Entry>),
+    Timeline(Vec<TimelineItem>),
     /// Lines with fixed columns.
     Lines(Vec<String>),
     /// Values next to each other.
     Chart(Vec<Bar>),
     /// Details that few readers need, with a title. Only the HTML report has them, and it folds them.
-    More(String, Vec<String>),
+    Details(String, Vec<String>),
 }
 
 /// A value of a chart.
@@ -90,51 +90,51 @@ pub struct Bar {
 
 /// An event.
 #[derive(Debug, Default)]
-pub struct Entry {
+pub struct TimelineItem {
     /// The time; empty if it is unknown.
     pub when: String,
     pub tone: Tone,
-    pub what: Line,
+    pub what: ReportLine,
     /// Its details.
-    pub below: Page,
+    pub details: ReportPage,
     /// True if the details are unfolded.
-    pub open: bool,
+    pub is_unfolded: bool,
 }
 
 /// A whole report, or the details of an event.
 #[derive(Debug, Default)]
-pub struct Page {
-    pub blocks: Vec<Block>,
+pub struct ReportPage {
+    pub blocks: Vec<ReportBlock>,
 }
 
-impl Page {
-    pub fn push(&mut self, block: Block) {
+impl ReportPage {
+    pub fn push(&mut self, block: ReportBlock) {
         self.blocks.push(block);
     }
 
     pub fn heading(&mut self, text: &'static str) {
-        self.push(Block::Heading(text));
+        self.push(ReportBlock::Heading(text));
     }
 
-    pub fn text(&mut self, line: Line) {
-        self.push(Block::Text(line));
+    pub fn text(&mut self, line: ReportLine) {
+        self.push(ReportBlock::Text(line));
     }
 
-    pub fn notice(&mut self, tone: Tone, line: Line) {
-        self.push(Block::Notice(tone, line));
+    pub fn notice(&mut self, tone: Tone, line: ReportLine) {
+        self.push(ReportBlock::Notice(tone, line));
     }
 
     /// Adds a list, unless it is empty.
-    pub fn list(&mut self, lines: Vec<Line>) {
+    pub fn list(&mut self, lines: Vec<ReportLine>) {
         if !lines.is_empty() {
-            self.push(Block::List(lines));
+            self.push(ReportBlock::List(lines));
         }
     }
 
     /// Adds folded details, if there are any.
-    pub fn more(&mut self, title: &str, lines: Vec<String>) {
+    pub fn details(&mut self, title: &str, lines: Vec<String>) {
         if !lines.is_empty() {
-            self.push(Block::More(title.to_owned(), lines));
+            self.push(ReportBlock::Details(title.to_owned(), lines));
         }
     }
 }

@@ -11,12 +11,12 @@ use runbook::{
     shipped::RUNBOOKS,
     template::quote,
 };
-use session::{Answer, Context, Ending, Life, State};
+use session::{EndReason, RecordedAnswer, RenderContext, SessionLifecycle, State};
 
 /// The recommendation.
-pub struct Next {
+pub struct Recommendation {
     /// In words.
-    pub say: String,
+    pub advice: String,
     /// The commands, each as it is typed.
     pub commands: Vec<String>,
     /// Where to type them, for a practice cluster.
@@ -24,14 +24,14 @@ pub struct Next {
 }
 
 /// Returns the recommendation. Another session does not help if it would only recommend the same again.
-pub fn next(state: &State) -> Next {
-    let restart = start_again(state);
+pub fn recommend(state: &State) -> Recommendation {
+    let restart = restart_command(state);
     let (advice, commands) = match ended_as_recommended(state) {
         None => ("start another session".to_owned(), vec![restart.clone()]),
-        Some(model) => by_hand(state, model).unwrap_or_else(|| {
+        Some(model) => manual_repair(state, model).unwrap_or_else(|| {
             let doctor = format!(
                 "firstlight doctor {}",
-                typed(&state.session.opened.inventory_name)
+                shell_quote(&state.session.opened.inventory_name)
             );
             (
                 "a restore does not help; find out what to fix".to_owned(),
@@ -40,8 +40,8 @@ pub fn next(state: &State) -> Next {
         }),
     };
     let has_place = state.inventory().practice && commands.contains(&restart);
-    Next {
-        say: advice,
+    Recommendation {
+        advice,
         commands,
         place: has_place.then(|| practice_place(state)),
     }
@@ -49,22 +49,22 @@ pub fn next(state: &State) -> Next {
 
 /// The step that ended the session early, if that was by the recommended answer.
 fn ended_as_recommended(state: &State) -> Option<&Step> {
-    let Life::Ended {
-        why: Some(Ending::Early { .. }),
+    let SessionLifecycle::Ended {
+        why: Some(EndReason::Early { .. }),
         ..
-    } = &state.life
+    } = &state.lifecycle
     else {
         return None;
     };
-    let context = Context::here(state);
+    let context = RenderContext::local(state);
     state.runbook().all_steps().find(|model| {
         let ends = model
             .ends
             .as_ref()
-            .is_some_and(|end| context.applies(&end.when).unwrap_or(false));
+            .is_some_and(|end| context.evaluate(&end.when).unwrap_or(false));
         let recommended = model.inputs.iter().any(|input| {
-            context.advised(input).is_some_and(|choice| {
-                context.answer(input) == Some(Answer::Text(choice.value.clone()))
+            context.recommended_choice(input).is_some_and(|choice| {
+                context.answer(input) == Some(RecordedAnswer::Text(choice.value.clone()))
             })
         });
         is_done(state, &model.id) && ends && recommended
@@ -72,13 +72,14 @@ fn ended_as_recommended(state: &State) -> Option<&Step> {
 }
 
 /// The repair by hand with its commands, if the step has them for a host.
-fn by_hand(state: &State, model: &Step) -> Option<(String, Vec<String>)> {
+fn manual_repair(state: &State, model: &Step) -> Option<(String, Vec<String>)> {
     let (Target::Group(group), Some(when)) = (&model.on, &model.by_hand_when) else {
         return None;
     };
-    let mut hosts = state.hosts_of(group).into_iter();
-    let host = hosts.find(|host| Context::new(state, host).comes(Some(when)) == Some(true))?;
-    let commands = Context::new(state, &host).typed(&model.by_hand);
+    let mut hosts = state.included_hosts(group).into_iter();
+    let host = hosts
+        .find(|host| RenderContext::new(state, host).applies_if_known(Some(when)) == Some(true))?;
+    let commands = RenderContext::new(state, &host).render_commands(&model.by_hand);
     Some((
         format!("repair it by hand on {host}"),
         commands.lines().map(str::to_owned).collect(),
@@ -86,7 +87,7 @@ fn by_hand(state: &State, model: &Step) -> Option<(String, Vec<String>)> {
 }
 
 /// The command that starts another session with the same runbook and cluster.
-fn start_again(state: &State) -> String {
+fn restart_command(state: &State) -> String {
     let opened = &state.session.opened;
     // A shipped runbook has a name, another one only a path.
     let shipped = RUNBOOKS
@@ -95,10 +96,10 @@ fn start_again(state: &State) -> String {
     let name = shipped.map_or(opened.runbook_name.as_str(), |shipped| shipped.name);
     // `firstlight start` takes the first shipped runbook if none is named.
     let is_usual = RUNBOOKS.first().is_some_and(|usual| usual.name == name);
-    let runbook = only_if(!is_usual, typed(name) + " ");
+    let runbook = only_if(!is_usual, shell_quote(name) + " ");
     format!(
         "firstlight start {runbook}--cluster {}",
-        typed(&opened.inventory_name)
+        shell_quote(&opened.inventory_name)
     )
 }
 
@@ -121,6 +122,6 @@ fn practice_place(state: &State) -> String {
 }
 
 /// Quotes a word for a shell.
-fn typed(word: &str) -> String {
+fn shell_quote(word: &str) -> String {
     quote(word).unwrap_or_else(|| word.to_owned())
 }

@@ -8,10 +8,10 @@ use runbook::{
     model::{HostName, InputId, StepId},
     plan::describe,
 };
-use session::{Answer, Event, Finding, Outcome, State, StepCondition, UndoId};
+use session::{Event, Finding, Outcome, RecordedAnswer, State, StepDisplayStatus, UndoId};
 
 /// How sentences name steps, hosts and checks. That depends on the text around them.
-pub trait Names {
+pub trait EventNames {
     /// The session.
     fn state(&self) -> &State;
     /// The person who drives it.
@@ -21,18 +21,18 @@ pub trait Names {
     /// A check, by its number in the step.
     fn gate(&self, step: &StepId, host: &HostName, gate: usize) -> String;
     /// How long an action took.
-    fn took(&self, ms: u64) -> String;
+    fn format_duration(&self, ms: u64) -> String;
 }
 
 /// The sentence for an event.
-pub fn sentence(names: &impl Names, event: &Event) -> String {
-    about_step(names, event)
-        .or_else(|| about_row(names, event))
-        .unwrap_or_else(|| about_session(names, event))
+pub fn describe_event(names: &impl EventNames, event: &Event) -> String {
+    describe_step_event(names, event)
+        .or_else(|| describe_row_event(names, event))
+        .unwrap_or_else(|| describe_session_event(names, event))
 }
 
 /// The sentence for an event about a whole step.
-fn about_step(names: &dyn Names, event: &Event) -> Option<String> {
+fn describe_step_event(names: &dyn EventNames, event: &Event) -> Option<String> {
     let operator = names.operator();
     // The words before and after the title of the step.
     let (before, step, after): (&str, _, &str) = match event {
@@ -67,7 +67,7 @@ fn about_step(names: &dyn Names, event: &Event) -> Option<String> {
         Event::UndoSettled { entry, by: step } => (
             "permanent since ",
             step,
-            &format!(": {}", undo(names.state(), *entry)),
+            &format!(": {}", describe_undo(names.state(), *entry)),
         ),
         Event::EndedEarly { step, outcome } => {
             ("", step, &format!(" ended the procedure: {outcome}"))
@@ -81,7 +81,7 @@ fn about_step(names: &dyn Names, event: &Event) -> Option<String> {
 }
 
 /// The sentence for an event about a step on one host.
-fn about_row(names: &dyn Names, event: &Event) -> Option<String> {
+fn describe_row_event(names: &dyn EventNames, event: &Event) -> Option<String> {
     let operator = names.operator();
     Some(match event {
         Event::AttemptStarted {
@@ -112,8 +112,8 @@ fn about_row(names: &dyn Names, event: &Event) -> Option<String> {
             let word = status_word(outcome_word(outcome));
             format!(
                 "{attempt}: {word} after {}: {}",
-                names.took(*took_ms),
-                outcome_said(outcome)
+                names.format_duration(*took_ms),
+                outcome_message(outcome)
             )
         }
         Event::AttemptDoubted { attempt, why, .. } => {
@@ -187,7 +187,7 @@ fn about_row(names: &dyn Names, event: &Event) -> Option<String> {
 }
 
 /// The sentence for an event about the whole session.
-fn about_session(names: &dyn Names, event: &Event) -> String {
+fn describe_session_event(names: &dyn EventNames, event: &Event) -> String {
     let by = names.operator();
     match event {
         Event::Opened(opened) => format!(
@@ -196,13 +196,13 @@ fn about_session(names: &dyn Names, event: &Event) -> String {
         ),
         Event::Acknowledged { item, .. } => format!("{by} accepted a consequence ({item})"),
         Event::Answered { input, answer } => {
-            let question = question(names.state(), input);
+            let question = question_title(names.state(), input);
             match answer {
                 None => format!("{by} withdrew the answer to \u{201c}{question}\u{201d}"),
-                Some(Answer::Text(value) | Answer::Picked { value, .. }) => {
+                Some(RecordedAnswer::Text(value) | RecordedAnswer::Picked { value, .. }) => {
                     format!("{by} answered \u{201c}{question}\u{201d}: {value}")
                 }
-                Some(Answer::Secret) => {
+                Some(RecordedAnswer::Secret) => {
                     format!("{by} entered a secret for \u{201c}{question}\u{201d}")
                 }
             }
@@ -211,7 +211,7 @@ fn about_session(names: &dyn Names, event: &Event) -> String {
         Event::Noted { text } => format!("{by} noted: {text}"),
         Event::UndoByHand { entry, reason } => format!(
             "{by} undid by hand, or left as it is: {}: {reason}",
-            undo(names.state(), *entry)
+            describe_undo(names.state(), *entry)
         ),
         Event::Abandoned { reason } => format!("{by} aborted the session: {reason}"),
         Event::Ended { outcome } => format!("the session ended: {outcome}"),
@@ -249,7 +249,7 @@ fn about_session(names: &dyn Names, event: &Event) -> String {
     }
 }
 
-fn undo(state: &State, id: UndoId) -> String {
+fn describe_undo(state: &State, id: UndoId) -> String {
     match state.undo.iter().find(|entry| entry.id == id) {
         Some(entry) => format!("{} on {}", describe(&entry.kind), entry.host),
         None => format!("entry {}", id.0),
@@ -259,13 +259,13 @@ fn undo(state: &State, id: UndoId) -> String {
 /// The title of a step.
 pub fn title(state: &State, step: &StepId) -> String {
     state
-        .model(step)
+        .runbook_step(step)
         .map_or(&step.0, |model| &model.title)
         .clone()
 }
 
 /// The title of a question.
-pub fn question(state: &State, id: &InputId) -> String {
+pub fn question_title(state: &State, id: &InputId) -> String {
     model::input(state, id)
         .map_or(&id.0, |input| &input.title)
         .clone()
@@ -281,18 +281,18 @@ pub fn finding_word(finding: Finding) -> &'static str {
 }
 
 /// The condition of a step in the JSON report.
-pub(super) fn condition_word(condition: StepCondition) -> &'static str {
+pub(super) fn condition_word(condition: StepDisplayStatus) -> &'static str {
     match condition {
-        StepCondition::Locked => "not reached",
-        StepCondition::Ready => "ready, not started",
-        StepCondition::Running => "running",
-        StepCondition::Verifying => "being verified",
-        StepCondition::Blocked => "blocked",
-        StepCondition::InDoubt => "in doubt",
-        StepCondition::Failed => "failed",
-        StepCondition::Done => "done",
-        StepCondition::NotNeeded => "not needed",
-        StepCondition::Skipped => "skipped",
+        StepDisplayStatus::Locked => "not reached",
+        StepDisplayStatus::Ready => "ready, not started",
+        StepDisplayStatus::Running => "running",
+        StepDisplayStatus::Verifying => "being verified",
+        StepDisplayStatus::Blocked => "blocked",
+        StepDisplayStatus::InDoubt => "in doubt",
+        StepDisplayStatus::Failed => "failed",
+        StepDisplayStatus::Done => "done",
+        StepDisplayStatus::NotNeeded => "not needed",
+        StepDisplayStatus::Skipped => "skipped",
     }
 }
 
@@ -319,7 +319,7 @@ pub(super) fn status_word(status: &str) -> &str {
     }
 }
 
-pub fn outcome_said(outcome: &Outcome) -> &str {
+pub fn outcome_message(outcome: &Outcome) -> &str {
     match outcome {
         Outcome::Done(report) => &report.seen,
         Outcome::Refused { why }

@@ -9,39 +9,39 @@ use serde::Serialize;
 
 use super::{
     Moment,
-    impact::{self, HAPPENED, PREDICTED, Radius, ToTell},
-    recommendation::{Next, next},
+    impact::{self, HAPPENED, OwnerNotice, PREDICTED, TaskImpact},
+    recommendation::{Recommendation, recommend},
     sentence::title,
 };
 use crate::{
-    compose::{Joined, non_empty, unique},
+    compose::{JoinDisplay, non_empty, unique},
     model::{self, is_done},
 };
 use runbook::{
-    model::{Danger, Decision, HostName, Step},
+    model::{Danger, DecisionScreen, HostName, Step},
     plan::describe_on,
 };
 use session::{
-    Clock, Context, Ending, Finding, Life, Serves, Service, State, StepState, StepStatus,
-    UndoEntry, UndoStatus,
+    Availability, ClusterHealth, Countdown, EndReason, Finding, RenderContext, SessionLifecycle,
+    State, StepState, StepStatus, UndoEntry, UndoStatus,
 };
 use text::units::Stamp;
 
 /// The status of a change that is still in place.
 pub const STILL_CHANGED: &str = "still changed";
 
-pub struct Status {
-    pub summary: Summary,
-    pub remains: Remains,
+pub struct StatusReport {
+    pub summary: SessionSummary,
+    pub remains: Leftovers,
     pub losses: Losses,
 }
 
-impl Status {
-    pub fn of(state: &State, now: Stamp) -> Self {
-        let losses = Losses::of(state);
+impl StatusReport {
+    pub fn new(state: &State, now: Stamp) -> Self {
+        let losses = Losses::new(state);
         Self {
-            summary: Summary::of(state, now, &losses),
-            remains: Remains::of(state),
+            summary: SessionSummary::new(state, now, &losses),
+            remains: Leftovers::new(state),
             losses,
         }
     }
@@ -49,7 +49,7 @@ impl Status {
 
 /// How far the session is, and whether the cluster is up.
 #[derive(Serialize)]
-pub struct Summary {
+pub struct SessionSummary {
     pub over: bool,
     /// When it ended. Notes may be newer.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -81,7 +81,7 @@ pub struct Summary {
     pub outage: Option<(String, Moment, Option<Moment>)>,
     /// Events that are still to come, because nobody waited for them.
     #[serde(skip)]
-    pub coming: Vec<Clock>,
+    pub coming: Vec<Countdown>,
     /// Time from the beginning to the end, or until now.
     #[serde(skip)]
     pub took_ms: u64,
@@ -99,40 +99,43 @@ pub struct Summary {
     pub diagnosis: String,
     /// The recommendation, if the session is over and the cluster is not up.
     #[serde(skip)]
-    pub next: Option<Next>,
+    pub next: Option<Recommendation>,
 }
 
-impl Summary {
-    fn of(state: &State, now: Stamp, losses: &Losses) -> Self {
-        let ended = model::ended(state);
+impl SessionSummary {
+    fn new(state: &State, now: Stamp, losses: &Losses) -> Self {
+        let ended = model::end_time(state);
         let over = ended.is_some();
         let outcome = outcome(state);
         let diagnosis = diagnosis_text(state).unwrap_or_default();
-        let service = state.service().map(|checks| ClusterStatus {
-            serves: match checks.serves {
-                Serves::Yes => "yes",
-                Serves::InPart => "in_part",
-                Serves::No => "no",
-                Serves::Unknown => "unknown",
+        let service = state.cluster_health().map(|checks| ClusterStatus {
+            serves: match checks.availability {
+                Availability::Up => "yes",
+                Availability::Degraded => "in_part",
+                Availability::Down => "no",
+                Availability::Unknown => "unknown",
             },
             headline: checks.headline(),
             seen: findings(state, &checks, &diagnosis),
-            besides: checks.besides(&outcome).filter(|_| over).map(str::to_owned),
+            besides: checks
+                .strip_summary(&outcome)
+                .filter(|_| over)
+                .map(str::to_owned),
             checks,
         });
         let besides = service
             .as_ref()
             .and_then(|service| service.besides.as_ref());
-        let (ending, watch) = impact::apart_of(&losses.radius, besides.unwrap_or(&outcome));
+        let (ending, watch) = impact::split_warning(&losses.radius, besides.unwrap_or(&outcome));
         let is_down = service.as_ref().is_some_and(|service| !service.is_up());
-        let past_return = state.past_return();
+        let past_return = state.passed_point_of_no_return();
         let permanent = past_return
-            .filter(|_| over || state.ending().is_some())
+            .filter(|_| over || state.end_reason().is_some())
             .map(|model| match &model.outcome {
-                Some(text) => Context::here(state).show(text),
+                Some(text) => RenderContext::local(state).display(text),
                 None => format!("\u{201c}{}\u{201d} was done", model.title),
             });
-        let coming = session::to_come(state, now);
+        let coming = session::countdowns_after_end(state, now);
         Self {
             over,
             ended: ended.map(Moment::from),
@@ -141,24 +144,24 @@ impl Summary {
             service,
             no_way_back: past_return.map(|model| model.title.clone()),
             undecided: state
-                .undecided()
+                .pending_point_of_no_return()
                 .map(|(model, host)| format!("\u{201c}{}\u{201d} on {host}", model.title)),
             to_come: coming
                 .iter()
                 .map(|clock| (clock.title.clone(), clock.at_ms))
                 .collect(),
-            means: coming.first().and_then(|clock| clock.means.clone()),
-            held_down: state.stays_held().into_iter().cloned().collect(),
+            means: coming.first().and_then(|clock| clock.consequences.clone()),
+            held_down: state.hosts_left_blocked().into_iter().cloned().collect(),
             outage: state
                 .outage()
                 .map(|(name, from, to)| (name.to_owned(), from.into(), to.map(Moment::from))),
             coming,
-            took_ms: ended.unwrap_or(now).since(state.session.at),
+            took_ms: ended.unwrap_or(now).since(state.session.opened_at),
             ending,
             watch,
             permanent,
             diagnosis,
-            next: (over && is_down).then(|| next(state)),
+            next: (over && is_down).then(|| recommend(state)),
         }
     }
 
@@ -170,25 +173,25 @@ impl Summary {
 
 /// How the session ended, or its current step.
 pub fn outcome(state: &State) -> String {
-    let at = match state.current() {
+    let at = match state.current_step() {
         Some(step) => format!("at \u{201c}{}\u{201d}", title(state, &step.id)),
         None => "after the last step".to_owned(),
     };
-    match &state.life {
-        Life::Ended { outcome, .. } => outcome.clone(),
-        Life::Opening => "not started".to_owned(),
-        Life::Walking => format!("not finished, {at}"),
-        Life::Ending {
-            why: Ending::Abandoned { .. },
+    match &state.lifecycle {
+        SessionLifecycle::Ended { outcome, .. } => outcome.clone(),
+        SessionLifecycle::Opening => "not started".to_owned(),
+        SessionLifecycle::Running => format!("not finished, {at}"),
+        SessionLifecycle::Ending {
+            why: EndReason::Abandoned { .. },
         } => format!("aborted, but not finished, {at}"),
-        Life::Ending {
-            why: Ending::Early { outcome },
+        SessionLifecycle::Ending {
+            why: EndReason::Early { outcome },
         } => format!("{outcome}; not finished, {at}"),
     }
 }
 
 /// The last diagnosis: a decision that has evidence and changes nothing itself.
-pub fn diagnosis(state: &State) -> Option<(&StepState, &Decision)> {
+pub fn diagnosis(state: &State) -> Option<(&StepState, &DecisionScreen)> {
     let reached = model::steps(state).filter(|(step, model)| {
         step.status != StepStatus::Locked
             && !model::is_not_needed(step)
@@ -198,18 +201,21 @@ pub fn diagnosis(state: &State) -> Option<(&StepState, &Decision)> {
         .filter_map(|(step, model)| Some((step, model.decision.as_ref()?)))
         // A headline whose finding no longer counts cannot be rendered.
         .filter(|(_, decision)| {
-            !decision.evidence.is_empty() && Context::here(state).text(&decision.headline).is_ok()
+            !decision.evidence.is_empty()
+                && RenderContext::local(state)
+                    .render(&decision.headline)
+                    .is_ok()
         })
         .last()
 }
 
 fn diagnosis_text(state: &State) -> Option<String> {
-    let context = Context::here(state);
+    let context = RenderContext::local(state);
     let (step, decision) = diagnosis(state)?;
-    let headline = context.show(&decision.headline);
+    let headline = context.display(&decision.headline);
     // The explanation was true only until the decision.
     Some(match &decision.means {
-        Some(means) if !step.is_closed() => format!("{headline}. {}", context.show(means)),
+        Some(means) if !step.is_closed() => format!("{headline}. {}", context.display(means)),
         _ => headline,
     })
 }
@@ -225,54 +231,54 @@ pub struct ClusterStatus {
     #[serde(skip)]
     pub besides: Option<String>,
     #[serde(skip)]
-    pub checks: Service,
+    pub checks: ClusterHealth,
 }
 
 impl ClusterStatus {
     pub fn is_up(&self) -> bool {
-        self.checks.serves == Serves::Yes
+        self.checks.availability == Availability::Up
     }
 
     /// The findings about the whole cluster.
-    pub fn seen_overall(&self) -> impl Iterator<Item = &str> {
-        let overall = self.checks.looks.iter().filter(|look| look.host.is_none());
-        overall.map(|look| look.seen.as_str())
+    pub fn cluster_findings(&self) -> impl Iterator<Item = &str> {
+        let overall = self.checks.checks.iter().filter(|look| look.host.is_none());
+        overall.map(|look| look.message.as_str())
     }
 }
 
-fn findings(state: &State, checks: &Service, diagnosis: &str) -> Vec<String> {
+fn findings(state: &State, checks: &ClusterHealth, diagnosis: &str) -> Vec<String> {
     // The check of all hosts already names the excluded ones.
-    let relevant = checks.looks.iter().filter(|check| {
+    let relevant = checks.checks.iter().filter(|check| {
         check
             .host
             .as_ref()
-            .is_none_or(|host| check.finding != Finding::Holds && state.is_left_out(host).is_none())
+            .is_none_or(|host| check.finding != Finding::Holds && state.exclusion(host).is_none())
     });
     let seen = relevant.clone().map(|check| {
         // Hosts with the same result share one entry. The details of each are further down.
-        let alike = relevant
-            .clone()
-            .filter(|other| other.say == check.say && other.finding == check.finding);
+        let alike = relevant.clone().filter(|other| {
+            other.description == check.description && other.finding == check.finding
+        });
         let hosts = alike.filter_map(|other| other.host.as_ref());
         match &check.host {
-            None => check.seen.clone(),
-            Some(host) if hosts.clone().count() < 2 => format!("{host}: {}", check.seen),
+            None => check.message.clone(),
+            Some(host) if hosts.clone().count() < 2 => format!("{host}: {}", check.message),
             _ if check.finding == Finding::Unknown => {
-                format!("{}: unknown on {}", check.say, hosts.joined(", "))
+                format!("{}: unknown on {}", check.description, hosts.joined(", "))
             }
-            _ => format!("{}: NOT on {}", check.say, hosts.joined(", ")),
+            _ => format!("{}: NOT on {}", check.description, hosts.joined(", ")),
         }
     });
-    let diagnosis = non_empty(diagnosis).filter(|_| checks.serves != Serves::Yes);
+    let diagnosis = non_empty(diagnosis).filter(|_| checks.availability != Availability::Up);
     let first = diagnosis.map(|text| format!("last diagnosis: {}", text.trim_end_matches('.')));
     first.into_iter().chain(unique(seen)).collect()
 }
 
 /// The changes and files that the session leaves on the cluster.
 #[derive(Serialize)]
-pub struct Remains {
+pub struct Leftovers {
     /// The changes by this session, oldest first.
-    pub changed: Vec<Changed>,
+    pub changed: Vec<ChangeEntry>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub left_out: Vec<ExcludedHost>,
     /// The step that left services stopped, until the session continues or is aborted.
@@ -293,10 +299,10 @@ pub struct Remains {
     pub gone_aside: Vec<(HostName, String, String)>,
 }
 
-impl Remains {
-    fn of(state: &State) -> Self {
-        let open_ends = state.open_ends();
-        let left_out = state.left_out.iter().map(|excluded| {
+impl Leftovers {
+    fn new(state: &State) -> Self {
+        let open_ends = state.follow_ups();
+        let left_out = state.excluded_hosts.iter().map(|excluded| {
             let follow_up = open_ends
                 .iter()
                 .find(|follow_up| follow_up.host == excluded.host);
@@ -305,26 +311,32 @@ impl Remains {
                 at: excluded.at.into(),
                 reason: excluded.reason.clone(),
                 todo: follow_up
-                    .map(|follow_up| follow_up.todo.clone())
+                    .map(|follow_up| follow_up.tasks.clone())
                     .unwrap_or_default(),
-                seen_to: excluded.seen_to.clone(),
+                seen_to: excluded.repair_note.clone(),
             }
         });
-        let aside = session::aside(state).into_iter();
+        let aside = session::aside_paths(state).into_iter();
         Self {
             changed: state
                 .undo
                 .iter()
-                .map(|entry| Changed::of(state, entry))
+                .map(|entry| ChangeEntry::new(state, entry))
                 .collect(),
             left_out: left_out.collect(),
-            left_stopped: state.left_stopped().map(|step| step.title.clone()),
-            stays: state.stays().iter().map(ToString::to_string).collect(),
-            kept_aside: session::kept_aside(state),
-            copied: session::kept_copies(state),
-            swept: impact::swept(state).map(Moment::of_ms),
+            left_stopped: state
+                .step_that_left_stopped()
+                .map(|step| step.title.clone()),
+            stays: state
+                .irreversible_changes()
+                .iter()
+                .map(ToString::to_string)
+                .collect(),
+            kept_aside: session::remaining_aside_paths(state),
+            copied: session::backup_copies(state),
+            swept: impact::sweep_time(state).map(Moment::from_ms),
             gone_aside: aside
-                .filter_map(|entry| Some((entry.host, entry.path, entry.gone?)))
+                .filter_map(|entry| Some((entry.host, entry.path, entry.gone_reason?)))
                 .collect(),
         }
     }
@@ -343,7 +355,7 @@ pub struct ExcludedHost {
 
 /// A change by this session.
 #[derive(Serialize)]
-pub struct Changed {
+pub struct ChangeEntry {
     /// The step's title.
     pub step: String,
     pub host: HostName,
@@ -354,24 +366,24 @@ pub struct Changed {
     pub status: String,
 }
 
-impl Changed {
-    fn of(state: &State, entry: &UndoEntry) -> Self {
+impl ChangeEntry {
+    fn new(state: &State, entry: &UndoEntry) -> Self {
         let (mut open, mut status) = match &entry.status {
             UndoStatus::Open => (true, STILL_CHANGED.to_owned()),
-            UndoStatus::Left { seen, .. } => (true, format!("not undone: {seen}")),
-            UndoStatus::Undone { seen, .. } => (false, format!("undone: {seen}")),
+            UndoStatus::LeftAsFound { message: seen, .. } => (true, format!("not undone: {seen}")),
+            UndoStatus::Undone { message: seen, .. } => (false, format!("undone: {seen}")),
             UndoStatus::ByHand { reason } => (false, format!("undone or left by hand: {reason}")),
             UndoStatus::Settled { by } => (
                 false,
                 format!("permanent since \u{201c}{}\u{201d}", title(state, by)),
             ),
         };
-        if open && let Some(by) = state.replaced(entry) {
+        if open && let Some(by) = state.replacing_step(entry) {
             open = false;
             status = format!("permanent since \u{201c}{}\u{201d}", by.title);
         }
         if open
-            && let Some((model, _)) = state.undecided()
+            && let Some((model, _)) = state.pending_point_of_no_return()
             && model.settles.contains(&entry.step)
         {
             status = format!(
@@ -394,14 +406,14 @@ impl Changed {
 pub struct Losses {
     /// The predicted and the actual effect of a restore on the tasks.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub radius: Vec<Radius>,
+    pub radius: Vec<TaskImpact>,
     /// The jobs whose tasks were killed, most tasks first. Before anybody has checked, the prediction counts, if the
     /// commit has begun.
     #[serde(skip)]
-    pub to_tell: Vec<ToTell>,
+    pub to_tell: Vec<OwnerNotice>,
     /// The jobs whose owners were warned before the session was aborted: none of their tasks is killed after all.
     #[serde(skip)]
-    pub spared: Vec<ToTell>,
+    pub spared: Vec<OwnerNotice>,
     /// Jobs that were not in the restored backup: someone has to create them again.
     #[serde(skip)]
     pub to_create: String,
@@ -420,13 +432,13 @@ pub enum StepLoss {
 }
 
 impl Losses {
-    pub fn of(state: &State) -> Self {
+    pub fn new(state: &State) -> Self {
         let radius = impact::gather(state);
         let predicted = impact::last(&radius, PREDICTED).map(|impact| &impact.found);
-        let is_committed = state.past_return().is_some();
+        let is_committed = state.passed_point_of_no_return().is_some();
         let committed = predicted.filter(|_| is_committed);
-        let spared =
-            predicted.filter(|_| !is_committed && state.is_over() && impact::were_warned(state));
+        let spared = predicted
+            .filter(|_| !is_committed && state.is_over() && impact::owners_were_warned(state));
         let by_step = state.runbook().all_steps().flat_map(|step| {
             step_losses(state, step)
                 .into_iter()
@@ -434,10 +446,10 @@ impl Losses {
         });
         Self {
             to_tell: match impact::last(&radius, HAPPENED) {
-                Some(happened) => impact::killed(&happened.found, predicted),
-                None => committed.map(impact::expected).unwrap_or_default(),
+                Some(happened) => impact::killed_jobs(&happened.found, predicted),
+                None => committed.map(impact::predicted_kills).unwrap_or_default(),
             },
-            spared: spared.map(impact::expected).unwrap_or_default(),
+            spared: spared.map(impact::predicted_kills).unwrap_or_default(),
             to_create: committed
                 .iter()
                 .flat_map(|found| impact::texts(found, "gone"))
@@ -448,12 +460,12 @@ impl Losses {
     }
 
     /// The last prediction.
-    pub fn predicted(&self) -> Option<&Radius> {
+    pub fn predicted(&self) -> Option<&TaskImpact> {
         impact::last(&self.radius, PREDICTED)
     }
 
     /// The actual effect, if somebody has checked.
-    pub fn happened(&self) -> Option<&Radius> {
+    pub fn happened(&self) -> Option<&TaskImpact> {
         impact::last(&self.radius, HAPPENED)
     }
 }
@@ -481,7 +493,7 @@ fn step_losses(state: &State, step: &Step) -> Vec<StepLoss> {
             {
                 _ if !is_done(state, &step.id) => StepLoss::Unknown,
                 Some(output) if !ids.is_empty() => {
-                    StepLoss::Described(impact::gone_and_back(output))
+                    StepLoss::Described(impact::describe_losses(output))
                 }
                 _ => StepLoss::Counted(ids.len()),
             },

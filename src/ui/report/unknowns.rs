@@ -6,11 +6,14 @@ use runbook::{
     kind::Kind,
     model::{HostName, LOCAL, Step, Target},
 };
-use session::{Closing, Context, Finding, LeftOut, Override, Seen, State, StepState, StepStatus};
+use session::{
+    CloseReason, Exclusion, Finding, GateObservation, GateOverride, RenderContext, State,
+    StepState, StepStatus,
+};
 use text::units::Stamp;
 
 /// The most serious entries first. `driven` is false if nobody drives the session, although it is not over.
-pub fn not_known(state: &State, driven: bool) -> Vec<String> {
+pub fn list_unknowns(state: &State, driven: bool) -> Vec<String> {
     let mut unknowns = Vec::new();
     // Firstlight ended before the action had a result.
     let ended =
@@ -25,49 +28,60 @@ pub fn not_known(state: &State, driven: bool) -> Vec<String> {
         }
     }
     // Only results that later steps need are checked again.
-    for drift in state.drift_that_counts() {
-        unknowns.push(format!("{} on {}: {}", drift.say, drift.host, drift.seen));
+    for drift in state.relevant_drift() {
+        unknowns.push(format!(
+            "{} on {}: {}",
+            drift.description, drift.host, drift.message
+        ));
     }
     unknowns.extend(
         state
-            .left_out
+            .excluded_hosts
             .iter()
-            .filter(|excluded| excluded.seen_to.is_none())
-            .map(LeftOut::words),
+            .filter(|excluded| excluded.repair_note.is_none())
+            .map(Exclusion::describe),
     );
     unknowns.extend(
         state
             .overrides
             .iter()
             .rev()
-            .filter_map(|entry| overridden(state, entry)),
+            .filter_map(|entry| describe_override(state, entry)),
     );
-    unknowns.extend(model::steps(state).filter_map(|(step, model)| skipped(state, step, model)));
+    unknowns.extend(
+        model::steps(state).filter_map(|(step, model)| describe_skipped(state, step, model)),
+    );
     unknowns
 }
 
-fn overridden(state: &State, entry: &Override) -> Option<String> {
+fn describe_override(state: &State, entry: &GateOverride) -> Option<String> {
     let later = state.row(&entry.step, &entry.host).and_then(|row| {
-        let gate = row.gates.iter().find(|gate| gate.order.say == entry.gate)?;
-        seen_since(state, &entry.host, &gate.order.kind, entry.at)
+        let gate = row
+            .gates
+            .iter()
+            .find(|gate| gate.rendered.say == entry.description)?;
+        latest_observation(state, &entry.host, &gate.rendered.kind, entry.at)
     });
     let text = format!(
         "{} ({}, overridden: {})",
-        entry.gate, entry.host, entry.reason
+        entry.description, entry.host, entry.reason
     );
     match later {
         None => Some(text),
         Some(seen) if seen.finding == Finding::Holds => None,
-        Some(seen) => Some(format!("{text}, and a later check FAILED: {}", seen.text)),
+        Some(seen) => Some(format!(
+            "{text}, and a later check FAILED: {}",
+            seen.message
+        )),
     }
 }
 
 /// A skipped step, unless other steps have made all of its checks since.
-fn skipped(state: &State, step: &StepState, model: &Step) -> Option<String> {
-    let StepStatus::Closed(Closing::Skipped { reason }) = &step.status else {
+fn describe_skipped(state: &State, step: &StepState, model: &Step) -> Option<String> {
+    let StepStatus::Closed(CloseReason::Skipped { reason }) = &step.status else {
         return None;
     };
-    let at = step.closed.unwrap_or(state.at);
+    let at = step.closed_at.unwrap_or(state.last_event_at);
     let local = HostName::from(LOCAL);
     let mut hosts: Vec<_> = step.rows.iter().map(|row| &row.host).collect();
     if hosts.is_empty() && matches!(model.on, Target::Local) {
@@ -79,24 +93,24 @@ fn skipped(state: &State, step: &StepState, model: &Step) -> Option<String> {
         && !hosts.is_empty()
         && hosts.into_iter().all(|host| {
             model.gates.iter().all(|gate| {
-                let kind = Context::new(state, host).kind(&gate.kind);
-                kind.is_ok_and(|kind| seen_since(state, host, &kind, at).is_some())
+                let kind = RenderContext::new(state, host).render_kind(&gate.kind);
+                kind.is_ok_and(|kind| latest_observation(state, host, &kind, at).is_some())
             })
         });
     (!answered).then(|| format!("\u{201c}{}\u{201d} was skipped: {reason}", model.title))
 }
 
 /// The newest result, after this moment, of the same check on the same host.
-fn seen_since<'s>(
+fn latest_observation<'s>(
     state: &'s State,
     host: &HostName,
     kind: &Kind,
     since: Stamp,
-) -> Option<&'s Seen> {
+) -> Option<&'s GateObservation> {
     let rows = state.steps.iter().filter_map(|step| step.row(host));
     rows.flat_map(|row| &row.gates)
-        .filter(|gate| &gate.order.kind == kind)
-        .filter_map(|gate| gate.seen.as_ref())
-        .filter(|seen| seen.last.utc_ms > since.utc_ms && seen.finding != Finding::Unknown)
-        .max_by_key(|seen| seen.last.utc_ms)
+        .filter(|gate| &gate.rendered.kind == kind)
+        .filter_map(|gate| gate.observation.as_ref())
+        .filter(|seen| seen.checked_at.utc_ms > since.utc_ms && seen.finding != Finding::Unknown)
+        .max_by_key(|seen| seen.checked_at.utc_ms)
 }

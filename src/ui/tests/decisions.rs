@@ -5,10 +5,10 @@ use std::time::Duration;
 use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
 
 use super::fixture::{Fixture, opened};
-use crate::{answered_before, corrections, handlers::Request, messages};
-use engine::Health;
+use crate::{correctable_step_of_input, corrections, handlers::UiRequest, messages};
+use engine::WriteAccess;
 use runbook::Mode;
-use session::{Answer, Life, Outcome, Report, State, StepStatus};
+use session::{Outcome, RecordedAnswer, Report, SessionLifecycle, State, StepStatus};
 
 /// Before the first step.
 pub fn plan() -> Fixture {
@@ -24,7 +24,7 @@ pub fn plan() -> Fixture {
 pub fn choice() -> Fixture {
     let mut fixture = plan();
     fixture.enter();
-    assert_eq!(fixture.state.life, Life::Walking);
+    assert_eq!(fixture.state.lifecycle, SessionLifecycle::Running);
     fixture.settle();
     assert_eq!(current(&fixture), "way", "{}", fixture.screen());
     fixture
@@ -67,7 +67,7 @@ fn an_answer_leads_to_the_phrase_at_once() {
 pub fn working() -> Fixture {
     let mut fixture = stop();
     fixture.enter();
-    fixture.typed("stop west");
+    fixture.type_text("stop west");
     fixture.enter();
     fixture.wait(12_000);
     fixture
@@ -76,7 +76,7 @@ pub fn working() -> Fixture {
 fn current(fixture: &Fixture) -> String {
     fixture
         .state
-        .current()
+        .current_step()
         .map(|step| step.id.to_string())
         .unwrap_or_default()
 }
@@ -96,16 +96,16 @@ fn one_key_takes_what_is_advised() {
     fixture.enter();
     assert_eq!(
         fixture.state.answers.get(&"way".into()),
-        Some(&Answer::Text("copy".to_owned()))
+        Some(&RecordedAnswer::Text("copy".to_owned()))
     );
     assert_eq!(current(&fixture), "stop");
     // By its number another one is taken; one that is not offered is not.
     let mut fixture = choice();
-    fixture.typed("31");
+    fixture.type_text("31");
     fixture.enter();
     assert_eq!(
         fixture.state.answers.get(&"way".into()),
-        Some(&Answer::Text("restore".to_owned()))
+        Some(&RecordedAnswer::Text("restore".to_owned()))
     );
 }
 
@@ -184,7 +184,7 @@ fn what_was_seen_is_corrected_at_the_decision() {
     );
     assert_eq!(
         fixture.state.answers.get(&"lost".into()),
-        Some(&Answer::Text("no".to_owned()))
+        Some(&RecordedAnswer::Text("no".to_owned()))
     );
     fixture.char('3');
     fixture.enter();
@@ -203,8 +203,8 @@ fn what_was_seen_is_corrected_at_the_decision() {
 fn nobody_waited_before_a_resume() {
     let mut fixture = working();
     let waited = |fixture: &Fixture| {
-        let step = fixture.state.current().unwrap();
-        let since = crate::model::waits_since(&fixture.state, step).unwrap();
+        let step = fixture.state.current_step().unwrap();
+        let since = crate::model::waiting_since(&fixture.state, step).unwrap();
         fixture.now.since(since)
     };
     assert!(waited(&fixture) >= 12_000);
@@ -214,7 +214,7 @@ fn nobody_waited_before_a_resume() {
         version: "0".to_owned(),
         pid: 1,
     };
-    fixture.ask(&resume).unwrap();
+    fixture.send(&resume).unwrap();
     fixture.wait(2_000);
     assert!(waited(&fixture) < 12_000, "{}", fixture.screen());
 }
@@ -234,11 +234,11 @@ fn an_abort_that_undoes_nothing_says_so() {
 fn a_wrong_correction_is_taken_back() {
     let mut fixture = choice();
     let corrected = |fixture: &mut Fixture, value: &str| {
-        let step = answered_before(&fixture.state, &"lost".into())
+        let step = correctable_step_of_input(&fixture.state, &"lost".into())
             .unwrap()
             .clone();
         for command in corrections(&fixture.state, &step, &"lost".into(), value) {
-            fixture.ask(&command).unwrap();
+            fixture.send(&command).unwrap();
         }
     };
     corrected(&mut fixture, "no");
@@ -246,13 +246,13 @@ fn a_wrong_correction_is_taken_back() {
     fixture.settle();
     // The engineer can go back to the step that asked, although it was confirmed with the beginning.
     assert_eq!(
-        session::asked_before(&fixture.state, &"way".into()),
+        session::last_answered_step(&fixture.state, &"way".into()),
         Some("judge".into())
     );
     corrected(&mut fixture, "yes");
     assert_eq!(
         fixture.state.answers.get(&"lost".into()),
-        Some(&Answer::Text("yes".to_owned()))
+        Some(&RecordedAnswer::Text("yes".to_owned()))
     );
 }
 
@@ -265,7 +265,7 @@ fn the_page_of_a_step_proposes_the_same_answer() {
     fixture.enter();
     assert_eq!(
         fixture.state.answers.get(&"way".into()),
-        Some(&Answer::Text("copy".to_owned()))
+        Some(&RecordedAnswer::Text("copy".to_owned()))
     );
     assert_eq!(current(&fixture), "stop", "{}", fixture.screen());
 }
@@ -280,9 +280,9 @@ fn an_abort_is_one_decision() {
     for expected in ["undo ", "west stays down.", "Type \u{201c}abort\u{201d}"] {
         assert!(screen.contains(expected), "{expected}: {screen}");
     }
-    fixture.typed("abort");
+    fixture.type_text("abort");
     fixture.enter();
-    fixture.typed("the wrong cluster");
+    fixture.type_text("the wrong cluster");
     fixture.enter();
     fixture.settle();
     assert!(fixture.state.is_over(), "{}", fixture.screen());
@@ -291,16 +291,16 @@ fn an_abort_is_one_decision() {
 #[test]
 fn the_unexpected_ends_what_goes_on_by_itself() {
     let mut fixture = working();
-    fixture.attempts_end(|_| Outcome::Done(Report::holds("exit 0")));
-    fixture.looks_end(|_| Report::holds("none"));
+    fixture.finish_attempts(|_| Outcome::Done(Report::passes("exit 0")));
+    fixture.finish_checks(|_| Report::passes("none"));
     fixture.frame();
     fixture.key(KeyCode::Null);
     assert_eq!(current(&fixture), "copy");
-    fixture.attempts_end(|order| match order.host.as_str() {
+    fixture.finish_attempts(|order| match order.host.as_str() {
         "s2" => Outcome::Failed {
             why: "no space left".to_owned(),
         },
-        _ => Outcome::Done(Report::holds("exit 0")),
+        _ => Outcome::Done(Report::passes("exit 0")),
     });
     let screen = fixture.screen();
     assert!(
@@ -322,7 +322,7 @@ fn whoever_goes_back_or_takes_over_is_asked_again() {
     fixture.assert_shows("2.2 Copy the log");
     let mut fixture = stop();
     fixture.char('b');
-    fixture.typed("copy it after all");
+    fixture.type_text("copy it after all");
     fixture.enter();
     assert_eq!(
         (current(&fixture).as_str(), fixture.status("way")),
@@ -336,13 +336,13 @@ fn only_a_key_meant_for_the_decision_counts() {
     let mut fixture = choice();
     let before = fixture.clock;
     fixture.frame();
-    fixture.raw(press, before, false);
+    fixture.raw_key(press, before, false);
     fixture.assert_shows(messages::NOT_DRAWN);
-    fixture.raw(press, fixture.clock + Duration::from_secs(1), true);
-    fixture.assert_shows(messages::HELD_DOWN);
+    fixture.raw_key(press, fixture.clock + Duration::from_secs(1), true);
+    fixture.assert_shows(messages::KEY_HELD);
     let mut small = choice();
     small.size = (80, 8);
-    small.ui.read = None;
+    small.ui.visible_question = None;
     small.enter();
     small.assert_shows(messages::MORE_BELOW);
     for fixture in [&fixture, &small] {
@@ -372,13 +372,15 @@ fn a_brief_says_where_it_stands_and_is_copied() {
         assert!(screen.contains(expected), "{expected}: {screen}");
     }
     fixture.char('y');
-    assert!(matches!(fixture.done.last(), Some(Request::Copy(text)) if text.contains("to decide")));
+    assert!(
+        matches!(fixture.executed.last(), Some(UiRequest::Copy(text)) if text.contains("to decide"))
+    );
 }
 
 #[test]
 fn nothing_goes_on_by_itself_while_it_is_only_read() {
     let mut fixture = working();
-    fixture.health = Health::ReadOnly("ada drives it on ops1 (process 71)".to_owned());
+    fixture.health = WriteAccess::ReadOnly("ada drives it on ops1 (process 71)".to_owned());
     fixture.settle();
     assert_eq!(fixture.status("copy"), StepStatus::Ready);
 }

@@ -7,29 +7,29 @@ use ratatui::{buffer::Buffer, layout::Rect};
 
 use crate::{
     dialog::Preview,
-    handlers::{self, Pressed, Request, Situation},
+    handlers::{self, KeyPress, Situation, UiRequest},
     mouse,
-    table_viewer::{self, Loaded},
-    theme::{Colours, Signs, Theme},
-    ui_state::{Facts, UiState},
-    view::{Info, Scene, draw},
+    table_viewer::{self, LoadedTable},
+    theme::{Colours, SymbolSet, Theme},
+    ui_state::{FrameLayout, UiState},
+    view::{Scene, StaticInfo, draw},
 };
-use engine::{Health, LeaderSeen};
+use engine::{LeaderDisplay, WriteAccess};
 use runbook::{
     Mode,
     inventory::load_inventory,
     model::{HostName, LOCAL, StepId},
 };
 use session::{
-    ActionRequest, AttemptId, CheckRequest, Command, Context, Effect, Given, Opened, Outcome,
-    OutputLine, OutputStore, Refusal, Report, State, StepStatus, Stream, decide,
+    ActionRequest, AttemptId, CheckRequest, Command, Effect, GivenAnswer, Outcome, OutputLine,
+    OutputStore, Refusal, RenderContext, Report, SessionStart, State, StepStatus, Stream, decide,
 };
 use text::table::{Column, ColumnKind, Table};
 use text::units::Stamp;
 
 /// A terminal without colours and Unicode.
 pub const BARE: Theme = Theme {
-    signs: Signs::Ascii,
+    symbols: SymbolSet::Ascii,
     colours: Colours::None,
 };
 
@@ -50,9 +50,9 @@ groups:
 ";
 
 /// The state before anything was acknowledged.
-pub fn opened(mode: Mode, practice: bool) -> Opened {
+pub fn opened(mode: Mode, practice: bool) -> SessionStart {
     let inventory = INVENTORY.replace("PRACTICE", &practice.to_string());
-    Opened {
+    SessionStart {
         session: "2026-11-22-west-1".to_owned(),
         mode,
         operator: "ada".to_owned(),
@@ -72,19 +72,19 @@ pub struct Fixture {
     pub now: Stamp,
     pub ui: UiState,
     pub theme: Theme,
-    pub info: Info,
-    pub health: Health,
+    pub info: StaticInfo,
+    pub health: WriteAccess,
     pub output: OutputStore,
-    pub leader: Option<LeaderSeen>,
-    pub looks: Vec<CheckRequest>,
-    pub orders: Vec<ActionRequest>,
+    pub leader: Option<LeaderDisplay>,
+    pub checks: Vec<CheckRequest>,
+    pub actions: Vec<ActionRequest>,
     pub size: (u16, u16),
     pub clock: Duration,
-    pub done: Vec<Request>,
+    pub executed: Vec<UiRequest>,
     /// The table to find when one is opened.
     pub table: Option<Table>,
     /// The last change of the session that the wizard knows.
-    pub told: u64,
+    pub notified_seq: u64,
 }
 
 impl Fixture {
@@ -98,20 +98,20 @@ impl Fixture {
             now,
             ui: UiState::default(),
             theme: Theme::default(),
-            info: Info {
-                report: Some("/home/ada/report.md".to_owned()),
-                ..Info::default()
+            info: StaticInfo {
+                report_path: Some("/home/ada/report.md".to_owned()),
+                ..StaticInfo::default()
             },
-            health: Health::Writing,
+            health: WriteAccess::Writable,
             output: OutputStore::default(),
             leader: None,
-            looks: Vec::new(),
-            orders: Vec::new(),
+            checks: Vec::new(),
+            actions: Vec::new(),
             size: (80, 24),
             clock: Duration::from_secs(1),
-            done: Vec::new(),
+            executed: Vec::new(),
             table: None,
-            told: 0,
+            notified_seq: 0,
         }
     }
 
@@ -126,15 +126,15 @@ impl Fixture {
     }
 
     /// Decides a command, applies its events and queues its effects.
-    pub fn ask(&mut self, command: &Command) -> Result<u64, Refusal> {
+    pub fn send(&mut self, command: &Command) -> Result<u64, Refusal> {
         let decision = decide(&self.state, self.now, command)?;
         for event in &decision.events {
             self.state.apply(self.now, event).unwrap();
         }
         for effect in decision.effects {
             match effect {
-                Effect::Attempt(request) | Effect::Reattach(request) => self.orders.push(request),
-                Effect::Check(check) => self.looks.push(check),
+                Effect::Attempt(request) | Effect::Reattach(request) => self.actions.push(request),
+                Effect::Check(check) => self.checks.push(check),
             }
         }
         Ok(self.state.seq)
@@ -144,55 +144,55 @@ impl Fixture {
     pub fn begin(&mut self) {
         for item in self.state.runbook().consequences.clone() {
             let shown = item.text.as_str().to_owned();
-            self.ask(&Command::Acknowledge {
+            self.send(&Command::Acknowledge {
                 item: item.id,
                 shown,
             })
             .unwrap();
         }
-        self.ask(&Command::Begin).unwrap();
+        self.send(&Command::Begin).unwrap();
     }
 
     /// Lets every action succeed and every check pass, until there are no more requests.
     pub fn settle(&mut self) {
         for _ in 0..100 {
-            if self.orders.is_empty() && self.looks.is_empty() {
+            if self.actions.is_empty() && self.checks.is_empty() {
                 self.changed();
             }
-            if self.orders.is_empty() && self.looks.is_empty() {
+            if self.actions.is_empty() && self.checks.is_empty() {
                 return;
             }
-            self.attempts_end(|_| Outcome::Done(backups()));
-            self.looks_end(|_| Report::holds("seen, all is well"));
+            self.finish_attempts(|_| Outcome::Done(backups()));
+            self.finish_checks(|_| Report::passes("seen, all is well"));
         }
     }
 
-    pub fn attempts_end(&mut self, end: impl Fn(&ActionRequest) -> Outcome) {
-        for request in std::mem::take(&mut self.orders) {
+    pub fn finish_attempts(&mut self, end: impl Fn(&ActionRequest) -> Outcome) {
+        for request in std::mem::take(&mut self.actions) {
             let command = Command::Finished {
                 attempt: request.attempt,
                 outcome: end(&request),
             };
-            self.ask(&command).unwrap();
+            self.send(&command).unwrap();
         }
     }
 
-    pub fn looks_end(&mut self, end: impl Fn(&CheckRequest) -> Report) {
-        for check in std::mem::take(&mut self.looks) {
-            let command = Command::Looked {
+    pub fn finish_checks(&mut self, end: impl Fn(&CheckRequest) -> Report) {
+        for check in std::mem::take(&mut self.checks) {
+            let command = Command::Checked {
                 purpose: check.purpose.clone(),
                 report: end(&check),
             };
-            self.ask(&command).unwrap();
+            self.send(&command).unwrap();
         }
     }
 
     /// Runs the session until the step with this id is ready.
-    pub fn walk_to(&mut self, target: &str) {
+    pub fn run_to(&mut self, target: &str) {
         self.begin();
         for _ in 0..50 {
             self.settle();
-            let Some(step) = self.state.current().map(|step| step.id.clone()) else {
+            let Some(step) = self.state.current_step().map(|step| step.id.clone()) else {
                 return;
             };
             if step.as_str() == target {
@@ -206,15 +206,17 @@ impl Fixture {
 
     pub fn run(&mut self, id: &StepId) {
         let local = HostName::from(LOCAL);
-        let (_, model) = self.state.step_model(id).unwrap();
+        let (_, model) = self.state.phase_and_step(id).unwrap();
         let typed = match &model.confirm {
-            runbook::model::Confirm::Phrase(text) => {
-                Some(Context::new(&self.state, &local).text(text).unwrap())
-            }
+            runbook::model::Confirm::Phrase(text) => Some(
+                RenderContext::new(&self.state, &local)
+                    .render(text)
+                    .unwrap(),
+            ),
             _ => None,
         };
         let seen_seq = self.state.seq;
-        self.ask(&Command::Run {
+        self.send(&Command::Run {
             step: id.clone(),
             typed,
             shown: "shown".to_owned(),
@@ -224,10 +226,10 @@ impl Fixture {
     }
 
     fn prepare(&mut self, id: &StepId) {
-        let (_, model) = self.state.step_model(id).unwrap();
+        let (_, model) = self.state.phase_and_step(id).unwrap();
         let model = model.clone();
         for item in model.checklist {
-            self.ask(&Command::Tick {
+            self.send(&Command::Tick {
                 step: id.clone(),
                 item: item.id,
                 on: true,
@@ -235,13 +237,13 @@ impl Fixture {
             .unwrap();
         }
         if id.as_str() == "decide" {
-            self.answer("unsure", Given::Text("unsure".to_owned()));
-            self.answer("which", Given::Text("restore".to_owned()));
+            self.answer("unsure", GivenAnswer::Text("unsure".to_owned()));
+            self.answer("which", GivenAnswer::Text("restore".to_owned()));
         }
     }
 
-    pub fn answer(&mut self, input: &str, given: Given) {
-        self.ask(&Command::Answer {
+    pub fn answer(&mut self, input: &str, given: GivenAnswer) {
+        self.send(&Command::Answer {
             input: input.into(),
             given,
         })
@@ -255,7 +257,7 @@ impl Fixture {
             output: &self.output,
             leader: self.leader.as_ref(),
             now: self.now,
-            takes_secrets: true,
+            can_store_secrets: true,
         }
     }
 
@@ -267,7 +269,7 @@ impl Fixture {
     }
 
     pub fn paste(&mut self, text: &str) {
-        self.with_ui(|situation, ui| handlers::paste(situation, ui, text));
+        self.with_ui(|situation, ui| handlers::handle_paste(situation, ui, text));
     }
 
     pub fn status(&self, step: &str) -> StepStatus {
@@ -285,7 +287,7 @@ impl Fixture {
         let (buffer, facts) = self.frame_at(self.size);
         self.clock += Duration::from_millis(50);
         let at = self.clock;
-        self.ui.drawn(facts, at);
+        self.ui.record_frame(facts, at);
         if self.with_ui(crate::pending_decision::ask_for_phrase) {
             self.frame()
         } else {
@@ -293,7 +295,7 @@ impl Fixture {
         }
     }
 
-    pub fn frame_at(&self, (width, height): (u16, u16)) -> (Buffer, Facts) {
+    pub fn frame_at(&self, (width, height): (u16, u16)) -> (Buffer, FrameLayout) {
         let area = Rect::new(0, 0, width, height);
         let mut buffer = Buffer::empty(area);
         let scene = Scene {
@@ -315,7 +317,7 @@ impl Fixture {
     pub fn key(&mut self, code: KeyCode) {
         self.frame();
         self.clock += Duration::from_millis(400);
-        self.raw(KeyEvent::new(code, KeyModifiers::NONE), self.clock, false);
+        self.raw_key(KeyEvent::new(code, KeyModifiers::NONE), self.clock, false);
     }
 
     pub fn char(&mut self, char: char) {
@@ -325,7 +327,7 @@ impl Fixture {
     pub fn ctrl(&mut self, char: char) {
         self.frame();
         self.clock += Duration::from_millis(400);
-        self.raw(
+        self.raw_key(
             KeyEvent::new(KeyCode::Char(char), KeyModifiers::CONTROL),
             self.clock,
             false,
@@ -336,15 +338,25 @@ impl Fixture {
         self.key(KeyCode::Enter);
     }
 
-    pub fn typed(&mut self, text: &str) {
+    pub fn type_text(&mut self, text: &str) {
         for char in text.chars() {
             self.char(char);
         }
     }
 
     /// A key as the terminal gave it.
-    pub fn raw(&mut self, event: KeyEvent, read: Duration, held: bool) {
-        self.with_ui(|situation, ui| handlers::key(situation, ui, Pressed { event, read, held }));
+    pub fn raw_key(&mut self, event: KeyEvent, read: Duration, held: bool) {
+        self.with_ui(|situation, ui| {
+            handlers::handle_key(
+                situation,
+                ui,
+                KeyPress {
+                    event,
+                    read_at: read,
+                    is_held: held,
+                },
+            )
+        });
         self.follow();
     }
 
@@ -372,34 +384,36 @@ impl Fixture {
             modifiers: KeyModifiers::NONE,
         };
         let read = self.clock;
-        self.with_ui(|situation, ui| mouse::mouse(situation, ui, event, read));
+        self.with_ui(|situation, ui| mouse::handle_mouse(situation, ui, event, read));
         self.follow();
     }
 
     /// Executes the queued requests, and notifies the wizard if the session has changed.
     fn follow(&mut self) {
         self.perform();
-        if self.state.seq != self.told {
+        if self.state.seq != self.notified_seq {
             self.changed();
         }
     }
 
     fn perform(&mut self) {
         for request in std::mem::take(&mut self.ui.requests) {
-            if let Request::Ask(number, command) = &request {
-                let answer = self.ask(command);
-                handlers::answered(&mut self.ui, *number, answer);
+            if let UiRequest::Send(number, command) = &request {
+                let answer = self.send(command);
+                handlers::handle_reply(&mut self.ui, *number, answer);
             }
-            if let Request::Load(number, file) = &request {
+            if let UiRequest::LoadTable(number, file) = &request {
                 let table = self
                     .table
                     .clone()
                     .ok_or_else(|| format!("opening {}: No such file", file.path));
-                let table = table.map(|table| Arc::new(Loaded::new(table)));
-                self.with_ui(|situation, ui| table_viewer::loaded(situation, ui, *number, table));
+                let table = table.map(|table| Arc::new(LoadedTable::new(table)));
+                self.with_ui(|situation, ui| {
+                    table_viewer::handle_loaded(situation, ui, *number, table)
+                });
             }
-            if let Request::Preview(number, _) = &request {
-                Preview::arrived(
+            if let UiRequest::Preview(number, _) = &request {
+                Preview::handle_result(
                     &mut self.ui,
                     *number,
                     vec![
@@ -408,23 +422,23 @@ impl Fixture {
                     ],
                 );
             }
-            self.done.push(request);
+            self.executed.push(request);
         }
     }
 
     /// Does the same as the wizard after each change of the session.
     fn changed(&mut self) {
         for _ in 0..10 {
-            self.with_ui(handlers::changed);
+            self.with_ui(handlers::handle_state_change);
             if self.ui.requests.is_empty() {
                 break;
             }
             self.perform();
         }
-        self.told = self.state.seq;
+        self.notified_seq = self.state.seq;
     }
 
-    pub fn line(&self, host: &str, text: &str) {
+    pub fn push_output(&self, host: &str, text: &str) {
         self.output.push(OutputLine {
             attempt: AttemptId(1),
             host: host.into(),
@@ -460,20 +474,20 @@ pub fn backups() -> Report {
         "staged": kept("a7-staged.table.jsonl", "7"),
         "impact": { "text": kept("a7-impact.txt", "8") },
     });
-    Report::holds("done as asked").with_outputs(outputs)
+    Report::passes("done as asked").with_outputs(outputs)
 }
 
 /// Staged tasks, some of them with names that a hostile client may choose.
 pub fn staged(rows: usize) -> Table {
     let columns = vec![
-        Column::grouping("role", "role"),
-        Column::grouping("env", "env"),
-        Column::grouping("job", "job"),
-        Column::of("instance", "inst", ColumnKind::Number),
-        Column::grouping("status", "status"),
-        Column::grouping("host", "host"),
-        Column::of("ram", "ram", ColumnKind::Bytes),
-        Column::of("since", "since", ColumnKind::Time),
+        Column::groupable("role", "role"),
+        Column::groupable("env", "env"),
+        Column::groupable("job", "job"),
+        Column::with_kind("instance", "inst", ColumnKind::Number),
+        Column::groupable("status", "status"),
+        Column::groupable("host", "host"),
+        Column::with_kind("ram", "ram", ColumnKind::Bytes),
+        Column::with_kind("since", "since", ColumnKind::Time),
     ];
     let mut table = Table::new("staged tasks", columns).unwrap();
     for row in 0..rows {

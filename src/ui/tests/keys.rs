@@ -6,17 +6,17 @@ use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
 
 use super::{fixture::Fixture, screens::blocked};
 use crate::{
-    dialog::{DialogKind, Reason},
+    dialog::{DialogKind, ReasonFor},
     exclusion,
-    handlers::{self, Request},
+    handlers::{self, UiRequest},
     keymap::{self, KeyContext},
     messages,
 };
-use session::{Command, Event, Life, Outcome, Report, StepStatus, UndoStatus};
+use session::{Command, Event, Outcome, Report, SessionLifecycle, StepStatus, UndoStatus};
 
 fn ready(step: &str) -> Fixture {
     let mut fixture = Fixture::recovery();
-    fixture.walk_to(step);
+    fixture.run_to(step);
     fixture
 }
 
@@ -32,7 +32,7 @@ fn a_whole_session_by_keys() {
     fixture.char(' ');
     fixture.char('r');
     fixture.enter();
-    assert_eq!(fixture.state.life, Life::Walking);
+    assert_eq!(fixture.state.lifecycle, SessionLifecycle::Running);
     fixture.settle();
     // decide: two ticks, two lists, then run.
     fixture.char(' ');
@@ -58,7 +58,7 @@ fn a_whole_session_by_keys() {
     fixture.enter();
     fixture.settle();
     fixture.char('r');
-    fixture.typed("initialize west");
+    fixture.type_text("initialize west");
     fixture.enter();
     fixture.settle();
     fixture.char('r');
@@ -71,7 +71,7 @@ fn a_whole_session_by_keys() {
     fixture.key(KeyCode::Right);
     fixture.assert_shows("The session is over");
     fixture.char('q');
-    assert_eq!(fixture.done.last(), Some(&Request::End));
+    assert_eq!(fixture.executed.last(), Some(&UiRequest::Exit));
     let undone = |entry: &session::UndoEntry| matches!(entry.status, UndoStatus::Undone { .. });
     assert!(fixture.state.undo.iter().all(undone));
 }
@@ -81,8 +81,8 @@ fn the_shown_text_is_recorded() {
     let mut fixture = ready("stop");
     fixture.char('r');
     fixture.enter();
-    let shown = fixture.done.iter().rev().find_map(|done| match done {
-        Request::Ask(_, Command::Run { shown, .. }) => Some(shown.clone()),
+    let shown = fixture.executed.iter().rev().find_map(|done| match done {
+        UiRequest::Send(_, Command::Run { shown, .. }) => Some(shown.clone()),
         _ => None,
     });
     let shown = shown.unwrap();
@@ -97,11 +97,11 @@ fn keys_read_before_the_dialog_was_drawn_do_not_confirm() {
     let mut fixture = ready("stop");
     fixture.frame();
     let read_at = fixture.clock;
-    fixture.raw(press(KeyCode::Char('r')), read_at, false);
-    fixture.raw(press(KeyCode::Enter), read_at, false);
+    fixture.raw_key(press(KeyCode::Char('r')), read_at, false);
+    fixture.raw_key(press(KeyCode::Enter), read_at, false);
     fixture.frame();
     // Drawn by now, but the key was read before.
-    fixture.raw(press(KeyCode::Enter), read_at, false);
+    fixture.raw_key(press(KeyCode::Enter), read_at, false);
     assert_eq!(fixture.status("stop"), StepStatus::Ready);
     fixture.assert_shows(messages::NOT_DRAWN);
     fixture.enter();
@@ -114,7 +114,7 @@ fn a_key_that_is_held_down_does_not_confirm() {
     fixture.char('r');
     fixture.frame();
     let read_at = fixture.clock + Duration::from_secs(1);
-    fixture.raw(press(KeyCode::Enter), read_at, true);
+    fixture.raw_key(press(KeyCode::Enter), read_at, true);
     assert_eq!(fixture.status("stop"), StepStatus::Ready);
 }
 
@@ -122,12 +122,12 @@ fn a_key_that_is_held_down_does_not_confirm() {
 fn the_host_that_the_page_names_is_excluded() {
     // There is no selection, and only s3 does not answer.
     let mut fixture = blocked();
-    let meant = |fixture: &Fixture| exclusion::meant(fixture.situation(), &fixture.ui);
-    assert_eq!(meant(&fixture), Some(Reason::ExcludeHost("s3".into())));
+    let meant = |fixture: &Fixture| exclusion::host_action(fixture.situation(), &fixture.ui);
+    assert_eq!(meant(&fixture), Some(ReasonFor::ExcludeHost("s3".into())));
     fixture.key(KeyCode::Tab);
     assert_eq!(
         meant(&fixture),
-        Some(Reason::ExcludeHost("s3".into())),
+        Some(ReasonFor::ExcludeHost("s3".into())),
         "{}",
         fixture.screen()
     );
@@ -149,9 +149,9 @@ fn a_phrase_is_typed_not_pasted() {
     fixture.frame();
     let read_at = fixture.clock + Duration::from_secs(1);
     for char in "initialize west".chars() {
-        fixture.raw(press(KeyCode::Char(char)), read_at, false);
+        fixture.raw_key(press(KeyCode::Char(char)), read_at, false);
     }
-    fixture.raw(press(KeyCode::Enter), read_at, false);
+    fixture.raw_key(press(KeyCode::Enter), read_at, false);
     assert_eq!(fixture.status("initialize"), StepStatus::Ready);
 }
 
@@ -160,11 +160,11 @@ fn whoever_types_fast_confirms_all_the_same() {
     let mut fixture = ready("initialize");
     fixture.char('r');
     fixture.frame();
-    fixture.typed("initialize we");
+    fixture.type_text("initialize we");
     fixture.frame();
     let read_at = fixture.clock + Duration::from_secs(1);
     for key in [KeyCode::Char('s'), KeyCode::Char('t'), KeyCode::Enter] {
-        fixture.raw(press(key), read_at, false);
+        fixture.raw_key(press(key), read_at, false);
     }
     assert_eq!(fixture.status("initialize"), StepStatus::Active);
 }
@@ -203,7 +203,7 @@ fn interrupt_once_asks_twice_holds_and_leaves_after_the_action() {
     ));
     fixture.assert_shows("systemctl stop");
     fixture.ctrl('c');
-    assert!(fixture.state.held && fixture.ui.leaving);
+    assert!(fixture.state.is_paused && fixture.ui.is_leaving);
     let screen = fixture.screen();
     assert!(
         screen.contains("waits for \u{201c}Stop every scheduler\u{201d} on s1 for"),
@@ -211,15 +211,15 @@ fn interrupt_once_asks_twice_holds_and_leaves_after_the_action() {
     );
     assert!(
         !fixture
-            .done
+            .executed
             .iter()
-            .any(|done| matches!(done, Request::Ask(handlers::LEAVE_ASK, _)))
+            .any(|done| matches!(done, UiRequest::Send(handlers::LEAVE_REQUEST_ID, _)))
     );
-    fixture.attempts_end(|_| Outcome::Done(Report::holds("exit 0")));
+    fixture.finish_attempts(|_| Outcome::Done(Report::passes("exit 0")));
     fixture.key(KeyCode::Null);
-    assert!(fixture.done.iter().any(|done| matches!(
+    assert!(fixture.executed.iter().any(|done| matches!(
         done,
-        Request::Ask(handlers::LEAVE_ASK, Command::Leave { .. })
+        UiRequest::Send(handlers::LEAVE_REQUEST_ID, Command::Leave { .. })
     )));
 }
 
@@ -227,11 +227,11 @@ fn interrupt_once_asks_twice_holds_and_leaves_after_the_action() {
 fn suspending_waits_for_the_action() {
     let mut fixture = ready("stop");
     fixture.ctrl('z');
-    assert_eq!(fixture.done.last(), Some(&Request::Suspend));
-    fixture.done.clear();
+    assert_eq!(fixture.executed.last(), Some(&UiRequest::Suspend));
+    fixture.executed.clear();
     fixture.run(&"stop".into());
     fixture.ctrl('z');
-    assert!(fixture.done.is_empty());
+    assert!(fixture.executed.is_empty());
     fixture.assert_shows("suspending");
 }
 
@@ -241,34 +241,34 @@ fn override_skip_doubt_undo_and_abandon_ask_for_a_reason() {
     fixture.char('s');
     fixture.enter();
     fixture.assert_shows("say why");
-    fixture.typed("asked before");
+    fixture.type_text("asked before");
     fixture.enter();
     fixture.run(&"stop".into());
-    fixture.attempts_end(|order| match order.host.as_str() {
+    fixture.finish_attempts(|order| match order.host.as_str() {
         "s1" => Outcome::InDoubt {
             why: "no result".to_owned(),
         },
-        _ => Outcome::Done(Report::holds("exit 0")),
+        _ => Outcome::Done(Report::passes("exit 0")),
     });
     fixture.char('d');
     fixture.key(KeyCode::Down);
     fixture.enter();
-    fixture.typed("the unit is stopped");
+    fixture.type_text("the unit is stopped");
     fixture.enter();
     assert!(fixture.state.attempts.is_empty(), "{}", fixture.screen());
-    fixture.looks_end(|_| Report::unknown("no answer"));
+    fixture.finish_checks(|_| Report::unknown("no answer"));
     fixture.char('o');
     fixture.enter();
-    fixture.typed("seen on the console");
+    fixture.type_text("seen on the console");
     fixture.enter();
     assert_eq!(fixture.state.overrides.len(), 1, "{}", fixture.screen());
     fixture.char('A');
-    fixture.typed("abandon");
+    fixture.type_text("abandon");
     fixture.enter();
-    fixture.typed("enough for today");
+    fixture.type_text("enough for today");
     fixture.enter();
     assert!(
-        matches!(fixture.state.life, Life::Ending { .. }),
+        matches!(fixture.state.lifecycle, SessionLifecycle::Ending { .. }),
         "{}",
         fixture.screen()
     );
@@ -278,11 +278,11 @@ fn override_skip_doubt_undo_and_abandon_ask_for_a_reason() {
 fn the_next_page_says_that_an_action_with_a_lost_result_has_happened() {
     let mut fixture = ready("stop");
     fixture.run(&"stop".into());
-    fixture.attempts_end(|order| match order.host.as_str() {
+    fixture.finish_attempts(|order| match order.host.as_str() {
         "s1" => Outcome::InDoubt {
             why: "the process that ran it has ended without a result".to_owned(),
         },
-        _ => Outcome::Done(Report::holds("exit 0")),
+        _ => Outcome::Done(Report::passes("exit 0")),
     });
     let attempt = *fixture.state.attempts.keys().next().unwrap();
     let how = "the unit is stopped".to_owned();
@@ -293,7 +293,7 @@ fn the_next_page_says_that_an_action_with_a_lost_result_has_happened() {
         outputs: serde_json::Value::Null,
     };
     fixture.state.apply(fixture.now, &settled).unwrap();
-    let said = fixture.state.says_what_was_found_out();
+    let said = fixture.state.describe_recovered_results();
     let screen = fixture.screen();
     let shown = |words: &str| screen.contains(words);
     assert_eq!(said.len(), 1, "{screen}");
@@ -318,10 +318,10 @@ fn by_hand_shows_the_twin_first() {
     assert!(screen.contains("on s1, s2, s3"), "{screen}");
     fixture.char('y');
     assert!(
-        matches!(fixture.done.last(), Some(Request::Copy(text)) if text.contains("mesos-log initialize"))
+        matches!(fixture.executed.last(), Some(UiRequest::Copy(text)) if text.contains("mesos-log initialize"))
     );
     fixture.char('h');
-    fixture.typed("did it on each host");
+    fixture.type_text("did it on each host");
     fixture.enter();
     assert!(
         fixture
@@ -338,7 +338,7 @@ fn by_hand_shows_the_twin_first() {
 fn the_palette_finds_commands_by_name() {
     let mut fixture = ready("stop");
     fixture.char(':');
-    fixture.typed("nte");
+    fixture.type_text("nte");
     fixture.enter();
     assert!(matches!(
         fixture.ui.dialog.as_ref().unwrap().kind,
@@ -350,21 +350,21 @@ fn the_palette_finds_commands_by_name() {
 fn output_is_searched_and_followed() {
     let mut fixture = ready("stop");
     for number in 0..1_000 {
-        fixture.line("s1", &format!("entry {number}"));
+        fixture.push_output("s1", &format!("entry {number}"));
     }
     fixture.char('/');
-    fixture.typed("entry 50");
+    fixture.type_text("entry 50");
     fixture.enter();
     fixture.assert_shows("entry 509");
     fixture.char('N');
     fixture.assert_shows("entry 508");
     fixture.char('n');
-    assert_eq!(fixture.ui.output.as_ref().unwrap().found, Some(509));
+    assert_eq!(fixture.ui.output.as_ref().unwrap().matched_line, Some(509));
     fixture.char('f');
     fixture.assert_shows("entry 999");
     // The end of a long line is reached, and nothing beyond it.
     assert!(!fixture.screen().contains("Right scroll"));
-    fixture.line("s1", &format!("begin {} end", "\u{6f22}".repeat(200)));
+    fixture.push_output("s1", &format!("begin {} end", "\u{6f22}".repeat(200)));
     assert!(fixture.screen().contains("begin") && fixture.screen().contains("Right scroll"));
     for _ in 0..100 {
         fixture.key(KeyCode::Right);
@@ -444,7 +444,7 @@ fn a_step_opens_at_its_first_line_and_nothing_unseen_is_ticked() {
     fixture.key(KeyCode::Down);
     fixture.settle();
     assert_eq!(
-        fixture.state.current().map(|step| step.id.as_str()),
+        fixture.state.current_step().map(|step| step.id.as_str()),
         Some("decide")
     );
     fixture.assert_shows("Only a person knows.");

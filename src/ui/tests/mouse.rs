@@ -7,7 +7,7 @@ use super::{
     fixture::Fixture,
 };
 use crate::{dialog::DialogKind, window_title::title};
-use session::{Answer, Life};
+use session::{RecordedAnswer, SessionLifecycle};
 
 #[test]
 fn a_click_selects_an_answer_and_the_hint_of_a_key_takes_it() {
@@ -17,7 +17,7 @@ fn a_click_selects_an_answer_and_the_hint_of_a_key_takes_it() {
     fixture.click("Enter choose");
     assert_eq!(
         fixture.state.answers.get(&"way".into()),
-        Some(&Answer::Text("restore".to_owned()))
+        Some(&RecordedAnswer::Text("restore".to_owned()))
     );
 }
 
@@ -44,8 +44,11 @@ fn a_click_ticks_and_opens_and_what_is_below_a_dialog_is_out_of_reach() {
         (10, 6),
     );
     assert_eq!(
-        (fixture.state.acknowledged.len(), fixture.state.life.clone()),
-        (1, Life::Opening)
+        (
+            fixture.state.acknowledged.len(),
+            fixture.state.lifecycle.clone()
+        ),
+        (1, SessionLifecycle::Opening)
     );
 }
 

@@ -15,9 +15,9 @@ use async_trait::async_trait;
 use portable_pty::{Child, CommandBuilder, MasterPty, PtySize, native_pty_system};
 
 use super::fixture::{backups, opened};
-use crate::{TuiEnd, TuiOptions, messages::NOT_DRAWN, remote, run};
-use engine::journal::{Head, Journal, MemoryDisk};
-use engine::{Engine, Perform, system_clock};
+use crate::{TuiExit, TuiOptions, messages::NOT_DRAWN, run, wakeup_channel};
+use engine::journal::{Journal, JournalHead, MemoryDisk};
+use engine::{Engine, Executor, system_clock};
 use runbook::Mode;
 use session::{
     ActionRequest, CheckRequest, Outcome, OutputLine, OutputStore, Report, State, Stream,
@@ -27,15 +27,15 @@ use text::units::Stamp;
 /// Gives the child its task.
 const ROLE: &str = "FIRSTLIGHT_TUI_CHILD";
 /// Longest wait for anything.
-const BOUND: Duration = Duration::from_secs(20);
+const TIMEOUT: Duration = Duration::from_secs(20);
 /// Two presses that are further apart than this do not count as a held key.
 const NOT_HELD: Duration = Duration::from_millis(300);
 
 /// An executor whose actions and checks all succeed after a moment.
-struct Obliging;
+struct SucceedingExecutor;
 
 #[async_trait]
-impl Perform for Obliging {
+impl Executor for SucceedingExecutor {
     async fn attempt(&self, order: ActionRequest, output: OutputStore) -> Outcome {
         for number in 1..=8 {
             let text = format!("working on it, part {number} of 8");
@@ -55,8 +55,8 @@ impl Perform for Obliging {
     }
 
     async fn check(&self, check: CheckRequest) -> Report {
-        tokio::time::sleep(Duration::from_millis(check.after_ms.min(500))).await;
-        Report::holds("seen, as it should be")
+        tokio::time::sleep(Duration::from_millis(check.delay_ms.min(500))).await;
+        Report::passes("seen, as it should be")
     }
 
     fn stop(&self) {}
@@ -76,8 +76,8 @@ fn child() {
         return;
     };
     let state = State::open(opened(Mode::Recovery, role == "practice"), system_clock()).unwrap();
-    let journal = Journal::on(Box::new(MemoryDisk::default()), Head::EMPTY);
-    let (engine, handle) = Engine::new(state, journal, Arc::new(Obliging), system_clock);
+    let journal = Journal::new(Box::new(MemoryDisk::default()), JournalHead::EMPTY);
+    let (engine, handle) = Engine::new(state, journal, Arc::new(SucceedingExecutor), system_clock);
     let (ready, wait) = std::sync::mpsc::channel();
     std::thread::spawn(move || {
         let runtime = tokio::runtime::Builder::new_current_thread()
@@ -94,9 +94,9 @@ fn child() {
         });
     });
     wait.recv().unwrap();
-    let (outside, wakes) = remote();
+    let (outside, wakes) = wakeup_channel();
     let mut options = TuiOptions::new(clock, wakes);
-    options.practice = (role == "practice").then(|| "Waits are 60 times shorter.".to_owned());
+    options.practice_note = (role == "practice").then(|| "Waits are 60 times shorter.".to_owned());
     match role.as_str() {
         "panic" => drop(std::thread::spawn(|| {
             std::thread::sleep(Duration::from_millis(400));
@@ -114,9 +114,9 @@ fn child() {
     }
     let end = run(handle, options);
     let code = match end {
-        Ok(TuiEnd::Left | TuiEnd::Mended) => 40,
-        Ok(TuiEnd::Over) => 41,
-        Ok(TuiEnd::TerminalLost) => 42,
+        Ok(TuiExit::Left | TuiExit::InventoryChanged) => 40,
+        Ok(TuiExit::Over) => 41,
+        Ok(TuiExit::TerminalLost) => 42,
         Err(_) => 43,
     };
     std::process::exit(code);
@@ -131,7 +131,7 @@ struct Pty {
     writer: Option<Box<dyn Write + Send>>,
     child: Box<dyn Child + Send + Sync>,
     screen: Arc<Mutex<vt100::Parser>>,
-    news: Receiver<()>,
+    updates: Receiver<()>,
     gone: Arc<AtomicBool>,
     before: String,
 }
@@ -182,7 +182,7 @@ impl Pty {
             writer: Some(writer),
             child,
             screen,
-            news,
+            updates: news,
             gone,
             before,
         }
@@ -193,11 +193,13 @@ impl Pty {
     }
 
     fn wait_for(&self, what: &str, condition: impl Fn(&vt100::Screen) -> bool) {
-        let end = Instant::now() + BOUND;
+        let end = Instant::now() + TIMEOUT;
         while !condition(self.screen.lock().unwrap().screen()) {
             let left = end.saturating_duration_since(Instant::now());
             assert!(!left.is_zero(), "{what} was not seen on\n{}", self.text());
-            let _ = self.news.recv_timeout(left.min(Duration::from_millis(200)));
+            let _ = self
+                .updates
+                .recv_timeout(left.min(Duration::from_millis(200)));
         }
     }
 
@@ -247,8 +249,8 @@ impl Pty {
             .unwrap();
     }
 
-    fn code(&mut self) -> u32 {
-        let end = Instant::now() + BOUND;
+    fn exit_code(&mut self) -> u32 {
+        let end = Instant::now() + TIMEOUT;
         loop {
             if let Some(status) = self.child.try_wait().unwrap() {
                 return status.exit_code();
@@ -257,12 +259,12 @@ impl Pty {
                 let _ = self.child.kill();
                 panic!("it does not end:\n{}", self.text());
             }
-            let _ = self.news.recv_timeout(Duration::from_millis(50));
+            let _ = self.updates.recv_timeout(Duration::from_millis(50));
         }
     }
 
     /// Asserts that the terminal is as it was before.
-    fn restored(&mut self) {
+    fn assert_restored(&mut self) {
         self.wait_for("the ordinary screen", |screen| {
             !screen.alternate_screen() && !screen.bracketed_paste() && !screen.hide_cursor()
         });
@@ -313,8 +315,8 @@ fn a_session_is_walked_left_and_the_terminal_put_back() {
     pty.wait_text("Running now:");
     pty.send("\u{3}");
     pty.wait_text("leaves when the running actions");
-    assert_eq!(pty.code(), 40);
-    pty.restored();
+    assert_eq!(pty.exit_code(), 40);
+    pty.assert_restored();
 }
 
 #[test]
@@ -337,8 +339,8 @@ fn a_storm_of_sizes_ends_in_a_whole_frame() {
     });
     pty.send("q");
     pty.confirm("Leave?");
-    assert_eq!(pty.code(), 40);
-    pty.restored();
+    assert_eq!(pty.exit_code(), 40);
+    pty.assert_restored();
 }
 
 #[test]
@@ -351,8 +353,8 @@ fn a_terminal_without_a_size_is_an_ordinary_one() {
         });
         pty.send("q");
         pty.confirm("Leave?");
-        assert_eq!(pty.code(), 40);
-        pty.restored();
+        assert_eq!(pty.exit_code(), 40);
+        pty.assert_restored();
     }
 }
 
@@ -365,8 +367,8 @@ fn nothing_is_suspended_where_no_shell_could_continue_it() {
     pty.wait_text("there is no shell that could continue");
     pty.send("q");
     pty.confirm("Leave?");
-    assert_eq!(pty.code(), 40);
-    pty.restored();
+    assert_eq!(pty.exit_code(), 40);
+    pty.assert_restored();
 }
 
 #[test]
@@ -374,8 +376,8 @@ fn a_panic_puts_the_terminal_back_and_is_told() {
     let mut pty = Pty::start("panic", 24, 80);
     pty.wait_text("RECOVERY");
     pty.wait_text("asked to panic");
-    pty.code();
-    pty.restored();
+    pty.exit_code();
+    pty.assert_restored();
 }
 
 #[test]
@@ -385,16 +387,16 @@ fn a_panic_elsewhere_does_not_touch_the_frame() {
     assert!(pty.screen.lock().unwrap().screen().alternate_screen());
     pty.send("q");
     pty.confirm("Leave?");
-    assert_eq!(pty.code(), 40);
+    assert_eq!(pty.exit_code(), 40);
     pty.wait_text("a defect of firstlight");
-    pty.restored();
+    pty.assert_restored();
 }
 
 #[test]
 fn the_owner_ends_it() {
     let mut pty = Pty::start("quit", 24, 80);
-    assert_eq!(pty.code(), 40);
-    pty.restored();
+    assert_eq!(pty.exit_code(), 40);
+    pty.assert_restored();
 }
 
 #[test]
@@ -405,5 +407,5 @@ fn a_terminal_that_goes_away_ends_it_at_once() {
     pty.gone.store(true, Ordering::Release);
     drop(pty.writer.take());
     drop(pty.master.take());
-    assert_eq!(pty.code(), 42);
+    assert_eq!(pty.exit_code(), 42);
 }

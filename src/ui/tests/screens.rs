@@ -8,9 +8,9 @@ use super::{
     fixture::{BARE, Fixture, text_of},
 };
 use crate::dialog::DialogKind;
-use engine::{Health, LeaderSeen, LeaderTone};
+use engine::{LeaderDisplay, LeaderPhase, WriteAccess};
 use runbook::{Mode, inventory::load_inventory};
-use session::{Command, Finding, Outcome, Purpose, Report, State};
+use session::{CheckPurpose, Command, Finding, Outcome, Report, State};
 
 const SIZES: [(u16, u16); 3] = [(80, 24), (120, 40), (40, 10)];
 
@@ -20,8 +20,8 @@ type Scene = (&'static str, fn() -> Fixture);
 /// Every kind of screen by name.
 const SCENES: &[Scene] = &[
     ("plan", Fixture::recovery),
-    ("ready-checklist", || walked("decide")),
-    ("ready-danger", || walked("initialize")),
+    ("ready-checklist", || ready_at("decide")),
+    ("ready-danger", || ready_at("initialize")),
     ("running", running),
     ("blocked", blocked),
     ("failed", failed),
@@ -40,19 +40,19 @@ const SCENES: &[Scene] = &[
     ("training-real", training_real),
     ("plan-refused", || with(Fixture::recovery(), "r")),
     ("dialog-begin", || with(Fixture::recovery(), "  r")),
-    ("dialog-run", || with(walked("stop"), "r")),
-    ("dialog-phrase", || with(walked("initialize"), "rinit")),
-    ("dialog-note", || with(walked("stop"), "nlooks odd")),
+    ("dialog-run", || with(ready_at("stop"), "r")),
+    ("dialog-phrase", || with(ready_at("initialize"), "rinit")),
+    ("dialog-note", || with(ready_at("stop"), "nlooks odd")),
     ("dialog-override", || with(blocked(), "o")),
-    ("dialog-manual", || with(walked("initialize"), "h")),
+    ("dialog-manual", || with(ready_at("initialize"), "h")),
     ("dialog-doubt", || with(in_doubt(), "d")),
     ("dialog-undo", || with(changed(), "u")),
     ("dialog-abandon", || with(changed(), "Aabor")),
     ("dialog-palette", || with(blocked(), ":ov")),
-    ("dialog-help", || with(walked("stop"), "?")),
+    ("dialog-help", || with(ready_at("stop"), "?")),
     ("dialog-leave", || with(running(), "q")),
     ("dialog-evidence", || with(blocked(), "e")),
-    ("dialog-foreseen", || with(walked("stop"), "w")),
+    ("dialog-foreseen", || with(ready_at("stop"), "w")),
     ("dialog-pick", pick),
     ("dialog-drift", || with(drift(), "D")),
     ("decision", decisions::choice),
@@ -64,33 +64,33 @@ const SCENES: &[Scene] = &[
 /// An exercise on a real cluster that had outages before.
 fn training_real() -> Fixture {
     let mut fixture = Fixture::new(Mode::Training, false);
-    fixture.info.outage = Some(
+    fixture.info.outage_note = Some(
         "The cluster was stopped for 34m (median) in 3 earlier sessions, at most 41m.".to_owned(),
     );
     fixture
 }
 
 fn with(mut fixture: Fixture, keys: &str) -> Fixture {
-    fixture.typed(keys);
+    fixture.type_text(keys);
     fixture
 }
 
 /// A leader that was elected after the session began.
 fn leader() -> Fixture {
-    let mut fixture = walked("stop");
+    let mut fixture = ready_at("stop");
     let since = fixture.now;
     fixture.wait(252_000);
     let (confirmed, words) = (fixture.now, "s1 leads, advertised".to_owned());
-    let (tone, before) = (LeaderTone::Leads, None);
-    fixture.leader = Some(LeaderSeen {
-        words,
-        tone,
+    let (tone, before) = (LeaderPhase::Leading, None);
+    fixture.leader = Some(LeaderDisplay {
+        description: words,
+        phase: tone,
         since,
-        longer: false,
-        confirmed,
-        before,
+        began_earlier: false,
+        last_checked: confirmed,
+        last_leader: before,
         elections: 2,
-        beside: None,
+        running_members: None,
     });
     fixture.wait(2_000);
     fixture
@@ -104,44 +104,44 @@ fn leader_unknown() -> Fixture {
     let words =
         "unknown: no session with ZooKeeper at 10.0.0.1:2181,10.0.0.2:2181: it runs without a quorum".to_owned();
     let before = Some("s1 leads, advertised".to_owned());
-    let (tone, confirmed) = (LeaderTone::Unknown, fixture.now);
-    fixture.leader = Some(LeaderSeen {
-        words,
-        tone,
+    let (tone, confirmed) = (LeaderPhase::Unknown, fixture.now);
+    fixture.leader = Some(LeaderDisplay {
+        description: words,
+        phase: tone,
         since,
-        longer: false,
-        confirmed,
-        before,
+        began_earlier: false,
+        last_checked: confirmed,
+        last_leader: before,
         elections: 2,
-        beside: None,
+        running_members: None,
     });
     fixture
 }
 
-fn walked(step: &str) -> Fixture {
+fn ready_at(step: &str) -> Fixture {
     let mut fixture = Fixture::recovery();
-    fixture.walk_to(step);
+    fixture.run_to(step);
     fixture.wait(65_000);
     fixture
 }
 
 fn running() -> Fixture {
-    let mut fixture = walked("stop");
+    let mut fixture = ready_at("stop");
     fixture.run(&"stop".into());
-    fixture.line("s1", "Stopping aurora-scheduler...");
-    fixture.line("s2", "Stopping aurora-scheduler...\twaiting");
+    fixture.push_output("s1", "Stopping aurora-scheduler...");
+    fixture.push_output("s2", "Stopping aurora-scheduler...\twaiting");
     fixture.wait(12_000);
     fixture
 }
 
 pub fn blocked() -> Fixture {
     let mut fixture = running();
-    fixture.attempts_end(|_| Outcome::Done(Report::holds("exit 0")));
-    fixture.looks_end(|check| match &check.purpose {
-        Purpose::Gate { host, gate: 0, .. } if host.as_str() == "s3" => {
+    fixture.finish_attempts(|_| Outcome::Done(Report::passes("exit 0")));
+    fixture.finish_checks(|check| match &check.purpose {
+        CheckPurpose::Gate { host, gate: 0, .. } if host.as_str() == "s3" => {
             Report::unknown("no answer for 40s").with_details(vec!["connect: timed out".to_owned()])
         }
-        _ => Report::holds("none seen"),
+        _ => Report::passes("none seen"),
     });
     fixture.wait(40_000);
     fixture
@@ -149,22 +149,22 @@ pub fn blocked() -> Fixture {
 
 fn failed() -> Fixture {
     let mut fixture = running();
-    fixture.attempts_end(|order| match order.host.as_str() {
+    fixture.finish_attempts(|order| match order.host.as_str() {
         "s2" => Outcome::Failed {
             why: "exit 1: unit aurora-scheduler.service not loaded".to_owned(),
         },
-        _ => Outcome::Done(Report::holds("exit 0")),
+        _ => Outcome::Done(Report::passes("exit 0")),
     });
     fixture
 }
 
 fn in_doubt() -> Fixture {
     let mut fixture = running();
-    fixture.attempts_end(|order| match order.host.as_str() {
+    fixture.finish_attempts(|order| match order.host.as_str() {
         "s2" => Outcome::InDoubt {
             why: "no result within 60s".to_owned(),
         },
-        _ => Outcome::Done(Report::holds("exit 0")),
+        _ => Outcome::Done(Report::passes("exit 0")),
     });
     fixture
 }
@@ -184,7 +184,7 @@ fn many() -> Fixture {
     opened.inventory = load_inventory("west", inventory.as_bytes()).unwrap();
     let mut fixture = Fixture::recovery();
     fixture.state = State::open(opened, fixture.now).unwrap();
-    fixture.walk_to("stop");
+    fixture.run_to("stop");
     fixture.wait(65_000);
     fixture
 }
@@ -199,52 +199,52 @@ fn many_running() -> Fixture {
 /// Most rows are done, some failed, one has an unknown result, and one does not stop.
 fn many_trouble() -> Fixture {
     let mut fixture = many_running();
-    fixture.attempts_end(|order| match order.host.as_str() {
+    fixture.finish_attempts(|order| match order.host.as_str() {
         "h17" | "h23" | "h24" => Outcome::Failed {
             why: "exit 1: no such unit".to_owned(),
         },
         "h32" => Outcome::InDoubt {
             why: "no result within 60s".to_owned(),
         },
-        _ => Outcome::Done(Report::holds("exit 0")),
+        _ => Outcome::Done(Report::passes("exit 0")),
     });
-    fixture.looks_end(|check| match &check.purpose {
-        Purpose::Gate { host, gate: 0, .. } if host.as_str() == "h09" => {
+    fixture.finish_checks(|check| match &check.purpose {
+        CheckPurpose::Gate { host, gate: 0, .. } if host.as_str() == "h09" => {
             Report::fails("process 812 runs")
         }
-        _ => Report::holds("none seen"),
+        _ => Report::passes("none seen"),
     });
     fixture.wait(40_000);
     fixture
 }
 
 fn changed() -> Fixture {
-    let mut fixture = walked("initialize");
+    let mut fixture = ready_at("initialize");
     fixture.run(&"initialize".into());
-    fixture.attempts_end(|_| Outcome::Done(Report::holds("moved aside, 14 files")));
-    fixture.attempts_end(|_| Outcome::Failed {
+    fixture.finish_attempts(|_| Outcome::Done(Report::passes("moved aside, 14 files")));
+    fixture.finish_attempts(|_| Outcome::Failed {
         why: "exit 1: permission denied".to_owned(),
     });
     fixture
 }
 
 fn finished_step() -> Fixture {
-    let mut fixture = walked("stop");
+    let mut fixture = ready_at("stop");
     fixture.key(KeyCode::Left);
     fixture.key(KeyCode::Left);
     fixture
 }
 
 fn drift() -> Fixture {
-    let mut fixture = walked("stop");
+    let mut fixture = ready_at("stop");
     let resume = Command::Resume {
         operator: "bob".to_owned(),
         machine: "ops2".to_owned(),
         version: "0.1.0".to_owned(),
         pid: 7,
     };
-    fixture.ask(&resume).unwrap();
-    fixture.looks_end(|_| Report::new(Finding::Unknown, "connection timed out"));
+    fixture.send(&resume).unwrap();
+    fixture.finish_checks(|_| Report::new(Finding::Unknown, "connection timed out"));
     // The first key opens the list automatically, and the second closes it.
     fixture.key(KeyCode::Esc);
     assert!(fixture.ui.dialog.is_some());
@@ -255,7 +255,7 @@ fn drift() -> Fixture {
 fn ending() -> Fixture {
     let mut fixture = changed();
     fixture
-        .ask(&Command::Abandon {
+        .send(&Command::Abandon {
             reason: "the survivor came back".to_owned(),
         })
         .unwrap();
@@ -263,15 +263,15 @@ fn ending() -> Fixture {
 }
 
 fn over() -> Fixture {
-    let mut fixture = walked("decide");
+    let mut fixture = ready_at("decide");
     fixture
-        .ask(&Command::Note {
+        .send(&Command::Note {
             text: "paged the owners".to_owned(),
         })
         .unwrap();
     let mut ended = fixture;
     ended
-        .ask(&Command::Skip {
+        .send(&Command::Skip {
             step: "decide".into(),
             reason: "asked before".to_owned(),
         })
@@ -287,21 +287,21 @@ fn over() -> Fixture {
 fn output() -> Fixture {
     let mut fixture = running();
     for number in 0..500 {
-        fixture.line("s2", &format!("line {number} of the log"));
+        fixture.push_output("s2", &format!("line {number} of the log"));
     }
-    fixture.typed("/line 12");
+    fixture.type_text("/line 12");
     fixture.enter();
     fixture
 }
 
 fn read_only() -> Fixture {
     let mut fixture = running();
-    fixture.health = Health::ReadOnly("ada drives it on ops1 (process 71)".to_owned());
+    fixture.health = WriteAccess::ReadOnly("ada drives it on ops1 (process 71)".to_owned());
     fixture
 }
 
 fn pick() -> Fixture {
-    let mut fixture = walked("decide");
+    let mut fixture = ready_at("decide");
     for _ in 0..4 {
         fixture.key(KeyCode::Down);
     }
@@ -333,7 +333,7 @@ fn swept_after(ms: i64) -> Fixture {
     opened.runbook = opened.runbook.replacen("needs:", &clock, 1);
     let mut fixture = Fixture::recovery();
     fixture.state = session::State::open(opened, fixture.now).unwrap();
-    fixture.walk_to("stop");
+    fixture.run_to("stop");
     fixture
 }
 
@@ -458,7 +458,7 @@ fn ascii_and_no_color_lose_nothing() {
 fn reasons_stand_verbatim() {
     let mut fixture = blocked();
     fixture.size = (200, 60);
-    let reasons = session::blocks(&fixture.state, &"stop".into(), fixture.now);
+    let reasons = session::block_reasons(&fixture.state, &"stop".into(), fixture.now);
     assert!(!reasons.is_empty());
     let screen = fixture.screen();
     for (_, reason) in reasons {
@@ -472,16 +472,16 @@ const HOSTILE: &str = "\u{1b}]52;c;ZXZpbA==\u{7}\u{1b}[2J\u{1b}[31mred\u{9b}5n\r
 #[test]
 fn control_characters_never_reach_the_screen() {
     let mut fixture = running();
-    fixture.line("s1\u{1b}[2J", HOSTILE);
-    fixture.attempts_end(|_| Outcome::Done(Report::holds(HOSTILE)));
-    fixture.looks_end(|_| Report::fails(HOSTILE).with_details(vec![HOSTILE.to_owned()]));
+    fixture.push_output("s1\u{1b}[2J", HOSTILE);
+    fixture.finish_attempts(|_| Outcome::Done(Report::passes(HOSTILE)));
+    fixture.finish_checks(|_| Report::fails(HOSTILE).with_details(vec![HOSTILE.to_owned()]));
     fixture
-        .ask(&Command::Note {
+        .send(&Command::Note {
             text: HOSTILE.to_owned(),
         })
         .unwrap();
     for keys in ["", "e", "l"] {
-        fixture.typed(keys);
+        fixture.type_text(keys);
         for size in [(80, 24), (200, 60), (30, 8)] {
             let (buffer, _) = fixture.frame_at(size);
             for cell in buffer.content() {

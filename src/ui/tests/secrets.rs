@@ -3,7 +3,7 @@
 use crossterm::event::KeyCode;
 
 use super::fixture::{Fixture, opened};
-use crate::{handlers::Request, messages};
+use crate::{handlers::UiRequest, messages};
 use runbook::{Mode, model::InputId};
 use session::{Command, Outcome, State};
 
@@ -29,7 +29,7 @@ phases:
 
 fn plan() -> Fixture {
     let mut fixture = Fixture::recovery();
-    let opened = session::Opened {
+    let opened = session::SessionStart {
         runbook: RUNBOOK.to_owned(),
         ..opened(Mode::Recovery, false)
     };
@@ -39,8 +39,8 @@ fn plan() -> Fixture {
 
 fn given(fixture: &Fixture) -> Vec<&str> {
     let mut given = Vec::new();
-    for request in &fixture.done {
-        if let Request::Secret(input, typed) = request {
+    for request in &fixture.executed {
+        if let UiRequest::StoreSecret(input, typed) = request {
             assert_eq!(*input, InputId::from("password"));
             given.push(typed.as_str());
         }
@@ -53,7 +53,7 @@ fn no_letter_of_a_secret_is_a_command() {
     for first in ' '..='~' {
         let mut fixture = plan();
         let secret = format!("{first}n open-sesame q:r");
-        fixture.typed(&secret);
+        fixture.type_text(&secret);
         assert!(!fixture.screen().contains("sesame"), "{}", fixture.screen());
         fixture.enter();
         assert_eq!(given(&fixture), [secret.as_str()]);
@@ -61,7 +61,7 @@ fn no_letter_of_a_secret_is_a_command() {
         // From here on keys are commands.
         fixture.char('r');
         fixture.enter();
-        assert_eq!(fixture.state.life, session::Life::Walking);
+        assert_eq!(fixture.state.lifecycle, session::SessionLifecycle::Running);
     }
 }
 
@@ -78,10 +78,10 @@ fn a_secret_is_pasted_where_it_is_asked_for() {
 #[test]
 fn a_secret_can_be_left_for_later() {
     let mut fixture = plan();
-    fixture.typed("abc");
+    fixture.type_text("abc");
     fixture.key(KeyCode::Esc);
     fixture.assert_shows("Tab returns to the question");
-    fixture.typed("nopen");
+    fixture.type_text("nopen");
     assert!(fixture.state.notes.is_empty());
     fixture.char('n');
     assert_eq!(fixture.ui.message.as_deref(), Some(messages::NO_NOTES_YET));
@@ -89,7 +89,7 @@ fn a_secret_can_be_left_for_later() {
     assert!(fixture.ui.dialog.is_some());
     fixture.key(KeyCode::Esc);
     fixture.key(KeyCode::Tab);
-    fixture.typed("note");
+    fixture.type_text("note");
     fixture.enter();
     assert_eq!(given(&fixture), ["note"]);
 }
@@ -97,33 +97,33 @@ fn a_secret_can_be_left_for_later() {
 #[test]
 fn a_mistyped_secret_is_entered_again_before_a_retry() {
     let mut fixture = plan();
-    fixture.typed("wrong");
+    fixture.type_text("wrong");
     fixture.enter();
     fixture.begin();
     fixture.settle();
     fixture.char('r');
-    fixture.attempts_end(|_| Outcome::Failed {
+    fixture.finish_attempts(|_| Outcome::Failed {
         why: "access denied".to_owned(),
     });
     fixture.assert_shows("R asks for its password");
     fixture.char('R');
     assert!(
-        fixture.orders.is_empty() && fixture.screen().contains("Enter alone keeps"),
+        fixture.actions.is_empty() && fixture.screen().contains("Enter alone keeps"),
         "{}",
         fixture.screen()
     );
-    fixture.typed("right");
+    fixture.type_text("right");
     fixture.enter();
     assert_eq!(given(&fixture), ["wrong", "right"]);
-    assert_eq!(fixture.orders.len(), 1);
-    fixture.attempts_end(|_| Outcome::Failed {
+    assert_eq!(fixture.actions.len(), 1);
+    fixture.finish_attempts(|_| Outcome::Failed {
         why: "the network is down".to_owned(),
     });
     // With an empty answer, the same secret is used again.
     fixture.char('R');
     fixture.enter();
     assert_eq!(given(&fixture), ["wrong", "right"]);
-    assert_eq!(fixture.orders.len(), 1);
-    let asked = |request: &&Request| matches!(request, Request::Ask(_, Command::Retry { .. }));
-    assert_eq!(fixture.done.iter().filter(asked).count(), 2);
+    assert_eq!(fixture.actions.len(), 1);
+    let asked = |request: &&UiRequest| matches!(request, UiRequest::Send(_, Command::Retry { .. }));
+    assert_eq!(fixture.executed.iter().filter(asked).count(), 2);
 }

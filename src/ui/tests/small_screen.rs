@@ -7,9 +7,11 @@ use serde_json::{Value, json};
 
 use super::fixture::{Fixture, opened};
 use crate::messages;
-use engine::{LeaderSeen, LeaderTone};
+use engine::{LeaderDisplay, LeaderPhase};
 use runbook::{Mode, model::LOCAL};
-use session::{Answer, Closing, Life, Row, RowStatus, State, StepStatus};
+use session::{
+    CloseReason, RecordedAnswer, RowStatus, SessionLifecycle, State, StepRow, StepStatus,
+};
 
 const HOSTS: [&str; 3] = ["s1", "s2", "s3"];
 
@@ -20,16 +22,16 @@ fn at(step: &str, found: &[(&str, &str, Value)]) -> Fixture {
     opened.runbook = include_str!("../../../runbooks/aurora-restore-from-backup.yaml").to_owned();
     let mut state =
         State::open(opened, fixture.now).unwrap_or_else(|problems| panic!("{problems}"));
-    state.life = Life::Walking;
+    state.lifecycle = SessionLifecycle::Running;
     let place = state.position(&step.into()).unwrap();
     for (at, step_state) in state.steps.iter_mut().enumerate().take(place + 1) {
         let step_state = Arc::make_mut(step_state);
         step_state.status = if at == place {
             StepStatus::Ready
         } else {
-            StepStatus::Closed(Closing::Done)
+            StepStatus::Closed(CloseReason::Done)
         };
-        step_state.ready = Some(fixture.now);
+        step_state.ready_at = Some(fixture.now);
         if step_state.id.as_str() == "early-backups" {
             step_state.rows = HOSTS
                 .map(|host| row(host, &format!("48 backups, 47 fit, the newest {host} old")))
@@ -45,32 +47,32 @@ fn at(step: &str, found: &[(&str, &str, Value)]) -> Fixture {
     // It takes a row, too.
     let (words, since) = ("s1 leads, advertised".to_owned(), fixture.now);
     let beside = Some("2 of 3 up, s3 DOWN, 44 tasks run".to_owned());
-    let (tone, confirmed) = (LeaderTone::Leads, since);
-    fixture.leader = Some(LeaderSeen {
-        words,
-        tone,
+    let (tone, confirmed) = (LeaderPhase::Leading, since);
+    fixture.leader = Some(LeaderDisplay {
+        description: words,
+        phase: tone,
         since,
-        longer: false,
-        confirmed,
-        before: None,
+        began_earlier: false,
+        last_checked: confirmed,
+        last_leader: None,
         elections: 0,
-        beside,
+        running_members: beside,
     });
     fixture
 }
 
-fn row(host: &str, report: &str) -> Row {
-    Row {
+fn row(host: &str, report: &str) -> StepRow {
+    StepRow {
         host: host.into(),
         status: RowStatus::Waiting,
-        next: 0,
+        next_action: 0,
         report: Some(report.to_owned()),
         gates: Vec::new(),
         epoch: 0,
-        looked_back: None,
+        rechecked_at: None,
         by_hand: None,
         has_acted: false,
-        doubts: 0,
+        doubt_count: 0,
     }
 }
 
@@ -150,7 +152,7 @@ fn the_newest_of_48_backups_on_each_of_three_hosts() {
     assert!(!screen.contains(messages::MORE_BELOW), "{screen}");
     let chosen = fixture.state.answers.get(&"backup".into());
     assert!(
-        matches!(chosen, Some(Answer::Picked { value, .. }) if value == "/backups/s1/0"),
+        matches!(chosen, Some(RecordedAnswer::Picked { value, .. }) if value == "/backups/s1/0"),
         "{chosen:?}"
     );
 }
@@ -201,19 +203,19 @@ fn the_last_page_names_the_copies_of_damaged_logs() {
     let (now, state) = (fixture.now, &mut fixture.state);
     let place = state.position(&"copy-damaged-logs".into()).unwrap();
     Arc::make_mut(&mut state.steps[place]).rows = HOSTS
-        .map(|host| Row {
+        .map(|host| StepRow {
             status: RowStatus::Done { at: now },
             has_acted: true,
             ..row(host, "copied")
         })
         .into();
     let (outcome, why) = ("completed".to_owned(), None);
-    state.life = Life::Ended {
+    state.lifecycle = SessionLifecycle::Ended {
         outcome,
         at: now,
         why,
     };
-    let copies = session::kept_copies(state);
+    let copies = session::backup_copies(state);
     assert_eq!(copies.len(), HOSTS.len());
     for (_, path) in copies {
         assert!(path.contains("/db.copy-"), "{path}");

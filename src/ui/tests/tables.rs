@@ -5,19 +5,19 @@ use crossterm::event::KeyCode;
 use super::fixture::{BARE, Fixture, staged, text_of};
 use crate::{
     dialog::{DialogKind, TakeRows},
-    handlers::Request,
+    handlers::UiRequest,
     keymap::KeyContext,
     messages,
-    model::Item,
-    table_viewer::{self, KEYS_MAX, Loaded},
+    model::PageItem,
+    table_viewer::{self, KEYS_MAX, LoadedTable},
 };
-use session::{Answer, Command, Given};
-use text::table::{Browse, Column, Table};
+use session::{Command, GivenAnswer, RecordedAnswer};
+use text::table::{Column, Table, TableBrowser};
 
 /// At a step, with a table of so many rows to be opened.
 fn at(step: &str, rows: usize) -> Fixture {
     let mut fixture = Fixture::recovery();
-    fixture.walk_to(step);
+    fixture.run_to(step);
     fixture.table = Some(staged(rows));
     fixture
 }
@@ -28,7 +28,7 @@ fn open(rows: usize) -> Fixture {
     fixture.char('t');
     fixture.enter();
     assert_eq!(
-        fixture.ui.context(&fixture.state),
+        fixture.ui.key_context(&fixture.state),
         KeyContext::Table,
         "{}",
         fixture.screen()
@@ -44,10 +44,10 @@ fn answering(rows: usize) -> Fixture {
 }
 
 fn answer_with(fixture: &mut Fixture) {
-    fixture.ui.selected = Some(Item::Ask("doomed".into()));
+    fixture.ui.selected = Some(PageItem::Question("doomed".into()));
     fixture.enter();
     assert_eq!(
-        fixture.ui.context(&fixture.state),
+        fixture.ui.key_context(&fixture.state),
         KeyContext::Table,
         "{}",
         fixture.screen()
@@ -59,13 +59,13 @@ fn marked(fixture: &Fixture) -> usize {
         .ui
         .table
         .as_ref()
-        .map_or(0, |table| table.browse.marked())
+        .map_or(0, |table| table.browse.marked_count())
 }
 
 fn answer(fixture: &Fixture) -> Option<String> {
     match fixture.state.answers.get(&"doomed".into())? {
-        Answer::Text(text) => Some(text.clone()),
-        Answer::Picked { .. } | Answer::Secret => None,
+        RecordedAnswer::Text(text) => Some(text.clone()),
+        RecordedAnswer::Picked { .. } | RecordedAnswer::Secret => None,
     }
 }
 
@@ -87,7 +87,7 @@ fn a_table_is_opened_filtered_and_left_without_change() {
     let mut fixture = open(200);
     fixture.assert_shows("staged tasks: 200");
     fixture.char('/');
-    fixture.typed("role:ads env=prod");
+    fixture.type_text("role:ads env=prod");
     let shown = fixture.ui.table.as_ref().unwrap().browse.shown().len();
     assert!(shown > 0 && shown < 200);
     fixture.assert_shows(&format!("{shown} of 200 rows"));
@@ -101,9 +101,9 @@ fn a_table_is_opened_filtered_and_left_without_change() {
     assert!(fixture.ui.table.is_none());
     assert!(
         !fixture
-            .done
+            .executed
             .iter()
-            .any(|done| matches!(done, Request::Ask(..)))
+            .any(|done| matches!(done, UiRequest::Send(..)))
     );
 }
 
@@ -111,18 +111,21 @@ fn a_table_is_opened_filtered_and_left_without_change() {
 fn a_filter_that_is_not_kept_is_the_one_before() {
     let mut fixture = open(50);
     fixture.char('/');
-    fixture.typed("ads");
+    fixture.type_text("ads");
     fixture.enter();
     fixture.char('/');
-    fixture.typed("nothing like it");
-    fixture.assert_shows(messages::NONE_SHOWN);
+    fixture.type_text("nothing like it");
+    fixture.assert_shows(messages::NO_ROW_MATCHES);
     fixture.key(KeyCode::Esc);
-    assert_eq!(fixture.ui.table.as_ref().unwrap().browse.typed(), "ads");
+    assert_eq!(
+        fixture.ui.table.as_ref().unwrap().browse.filter_text(),
+        "ads"
+    );
     // Text in the filter is never a command.
     fixture.char('/');
-    fixture.typed(" q t a");
+    fixture.type_text(" q t a");
     assert_eq!(
-        (fixture.ui.context(&fixture.state), marked(&fixture)),
+        (fixture.ui.key_context(&fixture.state), marked(&fixture)),
         (KeyContext::Filter, 0)
     );
 }
@@ -137,7 +140,14 @@ fn groups_are_gone_into_and_come_back() {
     fixture.char('g');
     fixture.char('g');
     fixture.enter();
-    let typed = fixture.ui.table.as_ref().unwrap().browse.typed().to_owned();
+    let typed = fixture
+        .ui
+        .table
+        .as_ref()
+        .unwrap()
+        .browse
+        .filter_text()
+        .to_owned();
     assert!(
         typed.starts_with("role=") && typed.contains(" job="),
         "{typed}"
@@ -149,7 +159,10 @@ fn groups_are_gone_into_and_come_back() {
     for _ in 0..5 {
         fixture.char('g');
     }
-    assert_eq!(fixture.ui.table.as_ref().unwrap().browse.group(), None);
+    assert_eq!(
+        fixture.ui.table.as_ref().unwrap().browse.group_column(),
+        None
+    );
 }
 
 #[test]
@@ -166,10 +179,10 @@ fn a_row_is_shown_whole_and_the_next_after_it() {
     fixture.assert_shows(" 2 of 20");
     fixture.char('y');
     assert!(
-        matches!(fixture.done.last(), Some(Request::Copy(key)) if key == "1300000000001-ads-prod-1")
+        matches!(fixture.executed.last(), Some(UiRequest::Copy(key)) if key == "1300000000001-ads-prod-1")
     );
     fixture.char('q');
-    assert_eq!(fixture.ui.context(&fixture.state), KeyContext::Table);
+    assert_eq!(fixture.ui.key_context(&fixture.state), KeyContext::Table);
 }
 
 #[test]
@@ -240,7 +253,7 @@ fn a_whole_group_becomes_a_query() {
 fn what_has_no_query_and_is_too_much_is_refused() {
     let mut fixture = answering(3 * KEYS_MAX);
     fixture.char('/');
-    fixture.typed("!role=ads");
+    fixture.type_text("!role=ads");
     fixture.enter();
     fixture.char('a');
     fixture.char('t');
@@ -256,7 +269,7 @@ fn closing_keeps_the_marks_until_another_table_is_opened() {
     let mut fixture = answering(50);
     fixture.char('v');
     fixture.char('q');
-    assert_eq!(fixture.ui.context(&fixture.state), KeyContext::Running);
+    assert_eq!(fixture.ui.key_context(&fixture.state), KeyContext::Running);
     answer_with(&mut fixture);
     assert_eq!(marked(&fixture), 1);
 }
@@ -264,8 +277,8 @@ fn closing_keeps_the_marks_until_another_table_is_opened() {
 #[test]
 fn an_answer_never_says_more_than_was_marked() {
     let columns = vec![
-        Column::grouping("role", "role"),
-        Column::grouping("job", "job"),
+        Column::groupable("role", "role"),
+        Column::groupable("job", "job"),
     ];
     let mut table = Table::new("", columns).unwrap();
     for (key, cells) in [
@@ -276,11 +289,11 @@ fn an_answer_never_says_more_than_was_marked() {
     ] {
         table.push(key, cells, [""; 0]).unwrap();
     }
-    let loaded = Loaded::new(table);
+    let loaded = LoadedTable::new(table);
     let answer = |keys: &[&str]| {
-        let mut browse = Browse::of(&loaded.table);
+        let mut browse = TableBrowser::new(&loaded.table);
         browse.mark_keys(&loaded.table, &loaded.index, keys);
-        table_viewer::answer_of(&browse, &loaded)
+        table_viewer::answer_from_marks(&browse, &loaded)
     };
     // A query cannot have a value with a space, and no answer can have a key with a comma.
     assert_eq!(answer(&["1", "2"]), Ok("1,2".to_owned()));
@@ -345,9 +358,9 @@ fn every_table_screen_at_every_size() {
 #[test]
 fn an_answer_by_text_is_marked_when_the_table_opens() {
     let mut fixture = at("decide", 200);
-    let given = Given::Text("role=ads status=PENDING".to_owned());
+    let given = GivenAnswer::Text("role=ads status=PENDING".to_owned());
     fixture
-        .ask(&Command::Answer {
+        .send(&Command::Answer {
             input: "doomed".into(),
             given,
         })
@@ -355,7 +368,7 @@ fn an_answer_by_text_is_marked_when_the_table_opens() {
     answer_with(&mut fixture);
     let table = fixture.ui.table.as_ref().unwrap();
     let loaded = table.loaded().unwrap();
-    assert!(table.browse.marked() > 0);
+    assert!(table.browse.marked_count() > 0);
     assert!(
         table
             .browse
@@ -374,9 +387,9 @@ fn an_answer_in_another_form_is_marked_or_said_not_to_be() {
     ] {
         let mut fixture = at("decide", 200);
         fixture
-            .ask(&Command::Answer {
+            .send(&Command::Answer {
                 input: "doomed".into(),
-                given: Given::Text(given.to_owned()),
+                given: GivenAnswer::Text(given.to_owned()),
             })
             .unwrap();
         answer_with(&mut fixture);
@@ -399,16 +412,16 @@ fn what_differs_by_case_or_holds_a_star_is_named_one_by_one() {
         (["ad*", "ad*"], "1,2"),
         (["ads", "ads"], "role=ads"),
     ] {
-        let mut table = Table::new("", vec![Column::grouping("role", "role")]).unwrap();
+        let mut table = Table::new("", vec![Column::groupable("role", "role")]).unwrap();
         for (key, value) in ["1", "2"].iter().zip(values) {
             table.push(key, [value], [""; 0]).unwrap();
         }
         table.push("3", ["www"], [""; 0]).unwrap();
-        let loaded = Loaded::new(table);
-        let mut browse = Browse::of(&loaded.table);
+        let loaded = LoadedTable::new(table);
+        let mut browse = TableBrowser::new(&loaded.table);
         browse.mark_keys(&loaded.table, &loaded.index, &["1", "2"]);
         assert_eq!(
-            table_viewer::answer_of(&browse, &loaded).as_deref(),
+            table_viewer::answer_from_marks(&browse, &loaded).as_deref(),
             Ok(expected),
             "{values:?}"
         );

@@ -6,32 +6,32 @@ use super::fixture::Fixture;
 use crate::{
     doc::scroll_to,
     editor::Editor,
-    key::Key,
+    key::KeyCombo,
     snapshot_svg,
-    theme::{Colours, Signs, Theme},
+    theme::{Colours, SymbolSet, Theme},
 };
 
 const FINE: Theme = Theme {
-    signs: Signs::Fine,
+    symbols: SymbolSet::Unicode,
     colours: Colours::Dark,
 };
 
 #[test]
 fn a_line_is_edited() {
-    let mut editor = Editor::with("one two");
-    let key = |code| Key { code, ctrl: false };
-    editor.key(Key {
+    let mut editor = Editor::with_text("one two");
+    let key = |code| KeyCombo { code, ctrl: false };
+    editor.handle_key(KeyCombo {
         code: KeyCode::Char('w'),
         ctrl: true,
     });
-    editor.key(key(KeyCode::Char('ü')));
-    editor.key(key(KeyCode::Home));
-    editor.key(key(KeyCode::Delete));
-    editor.key(key(KeyCode::Right));
-    editor.key(key(KeyCode::Backspace));
-    editor.key(key(KeyCode::End));
-    editor.key(key(KeyCode::Left));
-    editor.key(key(KeyCode::Char('x')));
+    editor.handle_key(key(KeyCode::Char('ü')));
+    editor.handle_key(key(KeyCode::Home));
+    editor.handle_key(key(KeyCode::Delete));
+    editor.handle_key(key(KeyCode::Right));
+    editor.handle_key(key(KeyCode::Backspace));
+    editor.handle_key(key(KeyCode::End));
+    editor.handle_key(key(KeyCode::Left));
+    editor.handle_key(key(KeyCode::Char('x')));
     assert_eq!(editor.text(), "e xü");
 }
 
@@ -42,7 +42,7 @@ fn texts_are_cleaned_and_cut_where_they_are_far_too_long() {
         "red<202e>\nnext \u{201c}ü\u{201d}"
     );
     let ascii = Theme {
-        signs: Signs::Ascii,
+        symbols: SymbolSet::Ascii,
         colours: Colours::None,
     };
     assert_eq!(
@@ -50,7 +50,7 @@ fn texts_are_cleaned_and_cut_where_they_are_far_too_long() {
         "\"ja\" ?\ne ~"
     );
     let console = Theme {
-        signs: Signs::Console,
+        symbols: SymbolSet::Console,
         ..ascii
     };
     assert_eq!(console.clean("\u{201c}ja\u{201d} ü ✓ 中"), "\"ja\" ü ? ?");
@@ -74,7 +74,7 @@ fn what_is_selected_is_scrolled_into_sight() {
 #[test]
 fn a_frame_becomes_a_picture() {
     let mut fixture = Fixture::recovery();
-    fixture.walk_to("stop");
+    fixture.run_to("stop");
     let svg = snapshot_svg(&fixture.frame(), "the wizard & <its> step");
     assert!(svg.starts_with("<svg ") && svg.ends_with("</svg>\n"));
     assert!(svg.contains("&amp;\u{a0}&lt;its&gt;") && svg.contains("RECOVERY"));

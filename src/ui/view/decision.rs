@@ -1,17 +1,17 @@
 //! The page of a decision: the situation, the findings, and the possible answers with their consequences.
 
-use super::{Scene, offers::offers, step_page};
+use super::{Scene, offers::write_offers, step_page};
 use crate::{
-    compose::{longest, only_if},
+    compose::{max_chars, only_if},
     correction,
     doc::Doc,
-    model::{self, Item},
+    model::{self, PageItem},
     pending_decision::{self, PendingDecision},
     pick_list,
-    theme::Role,
+    theme::TextRole,
 };
-use runbook::model::{Confirm, Danger, Decision, InputKind, LOCAL, StepId};
-use session::{Context, State, StepState};
+use runbook::model::{Confirm, Danger, DecisionScreen, InputKind, LOCAL, StepId};
+use session::{RenderContext, State, StepState};
 use text::words::duration;
 
 /// Width of pages that are recorded, not drawn.
@@ -22,19 +22,19 @@ const MINUTE_MS: u64 = 60_000;
 /// For a part that is not shortened.
 const ALL: usize = usize::MAX;
 /// A shortened list of answers has at least this many entries.
-const ENTRIES_LEAST: usize = 5;
+const ENTRIES_MIN: usize = 5;
 /// The line mode shows this many.
 const ENTRIES_AS_TEXT: usize = 12;
 
 /// How much of a decision's findings is shown: rows of the table, lines of each step's findings, and lines of the
 /// explanation.
-type Room = (usize, usize, usize);
+type FindingLimits = (usize, usize, usize);
 
 /// For a page that may be long.
-const ENOUGH: Room = (6, 7, ALL);
+const FULL_LIMITS: FindingLimits = (6, 7, ALL);
 /// Tried in this order until the answers are visible.
-const LESS: [Room; 6] = [
-    ENOUGH,
+const SHRINKING_LIMITS: [FindingLimits; 6] = [
+    FULL_LIMITS,
     (4, 3, ALL),
     (3, 1, ALL),
     (2, 1, 4),
@@ -44,39 +44,44 @@ const LESS: [Room; 6] = [
 
 /// The page of a decision, in the form of an empty one. On a small screen the findings are shortened, so that the
 /// answers stay visible; the page says how to see the rest.
-pub fn page(scene: Scene<'_>, pending: PendingDecision<'_>, empty: &Doc, height: usize) -> Doc {
-    let mut page = draft(scene, pending, empty, ENOUGH, ALL);
-    for limits in LESS {
+pub fn build_page(
+    scene: Scene<'_>,
+    pending: PendingDecision<'_>,
+    empty: &Doc,
+    height: usize,
+) -> Doc {
+    let mut page = build_with_limits(scene, pending, empty, FULL_LIMITS, ALL);
+    for limits in SHRINKING_LIMITS {
         if page.len() <= height {
             break;
         }
-        page = draft(scene, pending, empty, limits, ENTRIES_LEAST);
+        page = build_with_limits(scene, pending, empty, limits, ENTRIES_MIN);
         if page.len() < height {
-            page = draft(
+            page = build_with_limits(
                 scene,
                 pending,
                 empty,
                 limits,
-                ENTRIES_LEAST + height - page.len(),
+                ENTRIES_MIN + height - page.len(),
             );
         }
     }
     page
 }
 
-fn draft(
+fn build_with_limits(
     scene: Scene<'_>,
     pending: PendingDecision<'_>,
     empty: &Doc,
-    limits: Room,
+    limits: FindingLimits,
     entries: usize,
 ) -> Doc {
     let (state, PendingDecision { step, model, .. }) = (scene.state(), pending);
-    let mut doc = Doc::selecting(empty.theme, empty.width, empty.selected.clone());
-    body(state, pending, &mut doc, limits, entries);
+    let mut doc = Doc::with_selection(empty.theme, empty.width, empty.selected.clone());
+    write_body(state, pending, &mut doc, limits, entries);
     // While the phrase is being typed, its field says what to do.
     if let Confirm::Phrase(phrase) = &model.confirm
-        && !scene.ui.asks_to_run()
+        && !scene.ui.is_confirming_run()
     {
         doc.gap();
         match state
@@ -85,28 +90,28 @@ fn draft(
             .count()
         {
             0 => {}
-            1 => doc.text(Role::Strong, "First tick the box: space"),
-            _ => doc.text(Role::Strong, "First tick every box: space"),
+            1 => doc.text(TextRole::Strong, "First tick the box: space"),
+            _ => doc.text(TextRole::Strong, "First tick every box: space"),
         }
         doc.labelled(
             "Enter, then type  ",
-            Role::Strong,
-            &Context::here(state).show(phrase),
+            TextRole::Strong,
+            &RenderContext::local(state).display(phrase),
         );
     }
-    doc.decisive = doc.len();
+    doc.required_lines = doc.len();
     let has_list = model
         .inputs
         .iter()
         .any(|input| matches!(input.kind, InputKind::Pick { .. }));
     let minutes = step
-        .ready
+        .ready_at
         .map_or(0, |ready| scene.situation.now.since(ready) / MINUTE_MS);
     if minutes > 0 && (has_list || pending.has_evidence()) {
         let age = duration(minutes * MINUTE_MS);
         doc.gap();
         doc.text(
-            Role::Dim,
+            TextRole::Dim,
             &format!("found {age} ago: all ages and numbers are from that time"),
         );
     }
@@ -115,12 +120,12 @@ fn draft(
 
 /// The question of a step as text of this width: its decision if the runbook has one, else the step itself.
 pub fn question_text(state: &State, id: &StepId, width: u16) -> String {
-    Doc::record(width, |doc| match model::step(state, id) {
+    Doc::render_text(width, |doc| match model::step(state, id) {
         Some((step, model))
-            if step.reopened.is_none()
+            if step.reopen_reason.is_none()
                 && let Some(decision) = &model.decision =>
         {
-            body(
+            write_body(
                 state,
                 PendingDecision {
                     step,
@@ -128,24 +133,24 @@ pub fn question_text(state: &State, id: &StepId, width: u16) -> String {
                     decision,
                 },
                 doc,
-                ENOUGH,
+                FULL_LIMITS,
                 ENTRIES_AS_TEXT,
             );
             // A step without actions asks for work by hand: show the instructions.
             if model.actions.is_empty() && !model.checklist.is_empty() {
                 doc.gap();
-                step_page::by_person(state, doc, model);
+                step_page::write_manual_work(state, doc, model);
             }
         }
-        _ => step_page::confirm_body(state, id, doc),
+        _ => step_page::write_confirmation(state, id, doc),
     })
 }
 
-fn body(
+fn write_body(
     state: &State,
     pending: PendingDecision<'_>,
     doc: &mut Doc,
-    (rows, findings, explanation): Room,
+    (rows, findings, explanation): FindingLimits,
     entries: usize,
 ) {
     let PendingDecision {
@@ -153,63 +158,68 @@ fn body(
         model,
         decision,
     } = pending;
-    let context = Context::here(state);
+    let context = RenderContext::local(state);
     let role = if decision.warns || model.danger >= Danger::Destroys {
-        Role::Bad
+        TextRole::Bad
     } else {
-        Role::Strong
+        TextRole::Strong
     };
-    doc.text(role, context.show(&decision.headline).trim_end());
+    doc.text(role, context.display(&decision.headline).trim_end());
     if let Some(means) = &decision.means {
-        doc.begin_of(context.show(means).trim(), explanation);
+        doc.truncated_text(context.display(means).trim(), explanation);
     }
-    if let Some(costs) = context.known(decision.costs.as_ref()) {
-        doc.text(Role::Bad, costs.trim_end());
+    if let Some(costs) = context.render_if_known(decision.costs.as_ref()) {
+        doc.text(TextRole::Bad, costs.trim_end());
     }
-    if let Some(away) = state.says_who_is_away(model) {
-        doc.text(Role::Bad, &away);
+    if let Some(away) = state.absent_hosts_warning(model) {
+        doc.text(TextRole::Bad, &away);
     }
     doc.gap();
-    decision_table(state, decision, rows, doc);
-    let widest = longest(decision.evidence.iter().map(|(label, _)| label));
+    write_decision_table(state, decision, rows, doc);
+    let widest = max_chars(decision.evidence.iter().map(|(label, _)| label));
     for (label, id) in &decision.evidence {
         if let Some(earlier) = state.step(id) {
-            evidence(doc, format!("  {label:<widest$}  "), earlier, findings);
+            write_evidence(doc, format!("  {label:<widest$}  "), earlier, findings);
         }
     }
     doc.gap();
-    step_page::checklist(state, doc, step, model);
-    if let Some((input, offered)) = pending_decision::asked(state, model) {
-        doc.text(Role::Dim, &input.title);
-        offers(state, doc, input, &offered, entries);
-        if let Some(earlier) = correction::rests_on(state, decision) {
+    step_page::write_checklist(state, doc, step, model);
+    if let Some((input, offered)) = pending_decision::question_with_offers(state, model) {
+        doc.text(TextRole::Dim, &input.title);
+        write_offers(state, doc, input, &offered, entries);
+        if let Some(earlier) = correction::correctable_step(state, decision) {
             let number = format!("{} ", offered.len() + 1);
             doc.item(
-                Item::Correct(earlier.id.clone()),
-                Role::Dim,
+                PageItem::Correction(earlier.id.clone()),
+                TextRole::Dim,
                 &number,
-                Role::Plain,
+                TextRole::Plain,
                 "correct a finding",
             );
         }
     }
-    let covered = pending_decision::covered_by(state, &model.id);
+    let covered = pending_decision::covered_step_titles(state, &model.id);
     if !covered.is_empty() && model.danger > Danger::Reads {
-        doc.labelled("then  ", Role::Dim, &covered.join(" \u{b7} "));
+        doc.labelled("then  ", TextRole::Dim, &covered.join(" \u{b7} "));
     }
 }
 
 /// Adds the table of the decision with at most this many rows. If all rows are wanted, each of them is followed by
 /// the complete texts that did not fit into its line.
-pub fn decision_table(state: &State, decision: &Decision, max_rows: usize, doc: &mut Doc) {
+pub fn write_decision_table(
+    state: &State,
+    decision: &DecisionScreen,
+    max_rows: usize,
+    doc: &mut Doc,
+) {
     let Some(table) = &decision.table else { return };
-    let entries = Context::here(state).list(&table.from, &table.list);
+    let entries = RenderContext::local(state).list_entries(&table.from, &table.list);
     if entries.is_empty() {
         return;
     }
-    let layout = pick_list::lay_out(doc.theme, &entries, &table.show, doc.room(2));
+    let layout = pick_list::lay_out(doc.theme, &entries, &table.show, doc.remaining_width(2));
     doc.fact(&layout.heading, "");
-    for ((line, is_usable), cut) in layout.lines.iter().zip(&layout.cut).take(max_rows) {
+    for ((line, is_usable), cut) in layout.lines.iter().zip(&layout.full_texts).take(max_rows) {
         doc.text(pick_list::role(*is_usable), line);
         for (name, text) in cut.iter().filter(|_| max_rows == ALL) {
             doc.fact(&format!("    {name}  "), text);
@@ -217,7 +227,7 @@ pub fn decision_table(state: &State, decision: &Decision, max_rows: usize, doc: 
     }
     if entries.len() > max_rows {
         doc.text(
-            Role::Dim,
+            TextRole::Dim,
             &format!("  and {} more: e shows all", entries.len() - max_rows),
         );
     }
@@ -225,20 +235,20 @@ pub fn decision_table(state: &State, decision: &Decision, max_rows: usize, doc: 
 }
 
 /// Adds the findings of an earlier step. Hosts with the same findings share a line.
-fn evidence(doc: &mut Doc, mut label: String, step: &StepState, max_rows: usize) {
-    let reports = model::reports(step);
+fn write_evidence(doc: &mut Doc, mut label: String, step: &StepState, max_rows: usize) {
+    let reports = model::grouped_reports(step);
     for (report, hosts) in reports.iter().take(max_rows) {
         let named = hosts.iter().any(|host| host.as_str() != LOCAL);
         doc.fact(
             &label,
-            &(only_if(named, model::names(hosts) + "  ") + report),
+            &(only_if(named, model::host_list(hosts) + "  ") + report),
         );
         label = " ".repeat(label.chars().count());
     }
     if reports.len() > max_rows || reports.is_empty() && !step.rows.is_empty() {
         match max_rows {
-            0 => doc.labelled(&label, Role::Dim, "e shows it"),
-            _ => doc.text(Role::Dim, "  and more: e shows all"),
+            0 => doc.labelled(&label, TextRole::Dim, "e shows it"),
+            _ => doc.text(TextRole::Dim, "  and more: e shows all"),
         }
     }
 }

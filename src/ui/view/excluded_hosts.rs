@@ -1,22 +1,22 @@
 //! Shows the repairs for excluded hosts, and which of these hosts are back.
 
-use crate::{doc::Doc, theme::Role};
+use crate::{doc::Doc, theme::TextRole};
 use session::State;
 
 /// Adds the work on the hosts that answer again, or on those that do not. Returns whether there is any.
-pub fn repairs(state: &State, doc: &mut Doc, have_returned: bool) -> bool {
+pub fn write_repairs(state: &State, doc: &mut Doc, have_returned: bool) -> bool {
     let before = doc.len();
-    for follow_up in state.open_ends() {
+    for follow_up in state.follow_ups() {
         let host = &follow_up.host;
         let returned = state
-            .is_left_out(host)
-            .filter(|excluded| excluded.answers_again());
+            .exclusion(host)
+            .filter(|excluded| excluded.has_returned());
         if returned.is_some() != have_returned {
             continue;
         }
         doc.text(
-            Role::Bad,
-            &match returned.and_then(|excluded| excluded.back.as_ref()) {
+            TextRole::Bad,
+            &match returned.and_then(|excluded| excluded.last_check.as_ref()) {
                 Some((_, finding)) => {
                     format!("{host} IS BACK: {finding}. Do this now, then press x:")
                 }
@@ -26,13 +26,21 @@ pub fn repairs(state: &State, doc: &mut Doc, have_returned: bool) -> bool {
                 ),
             },
         );
-        for (number, todo) in (1..).zip(&follow_up.todo) {
-            doc.marked(Role::Bad, &format!("  {number} "), Role::Plain, todo);
+        for (number, todo) in (1..).zip(&follow_up.tasks) {
+            doc.marked(
+                TextRole::Bad,
+                &format!("  {number} "),
+                TextRole::Plain,
+                todo,
+            );
         }
         if !have_returned && let Some(directory) = state.inventory().practice_directory() {
-            doc.text(Role::Dim, "  Practice: switch it on from another terminal:");
             doc.text(
-                Role::Plain,
+                TextRole::Dim,
+                "  Practice: switch it on from another terminal:",
+            );
+            doc.text(
+                TextRole::Plain,
                 &format!("  firstlight practice machine on {host} --dir {directory}"),
             );
         }

@@ -5,23 +5,27 @@ use unicode_width::UnicodeWidthStr;
 
 use super::Scene;
 use crate::{
-    available_keys::is_useful,
+    available_keys::is_available,
     canvas::{Canvas, GAP, right_of},
-    dialog::{Dialog, DialogKind, Form},
+    dialog::{Dialog, DialogKind, DialogOptions},
     exclusion,
     keymap::{self, Binding, Intent, KeyContext},
-    model::Item,
-    mouse::Touched,
+    model::PageItem,
+    mouse::ClickTarget,
     pending_decision, step_keys,
-    theme::Role,
+    theme::TextRole,
 };
 
 pub fn draw(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
-    let keys = Keys {
+    let keys = KeyHints {
         scene,
-        context: scene.ui.context(scene.state()),
+        context: scene.ui.key_context(scene.state()),
         selected: scene.selected(),
-        form: scene.ui.dialog.as_ref().map_or(Form::READ, Dialog::form),
+        dialog_options: scene
+            .ui
+            .dialog
+            .as_ref()
+            .map_or(DialogOptions::READ_ONLY, Dialog::options),
     };
     // These keys are always at the end of the line.
     let close = (keys.context == KeyContext::Table).then_some(Intent::Close);
@@ -43,16 +47,16 @@ pub fn draw(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
     }
     let mut rest = right_of(area, 1);
     for (hint, binding) in hints.into_iter().chain(last) {
-        let after = canvas.write(rest, Role::Strong, &hint);
+        let after = canvas.write(rest, TextRole::Strong, &hint);
         if !rest.is_empty()
             && let Some(key) = binding.keys.first()
         {
-            canvas.spot(
+            canvas.add_click_target(
                 Rect {
                     width: after.x - rest.x,
                     ..rest
                 },
-                Touched::Key(key.event()),
+                ClickTarget::Key(key.event()),
             );
         }
         rest = right_of(after, GAP);
@@ -60,15 +64,15 @@ pub fn draw(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
 }
 
 /// Everything that decides which keys the line shows.
-struct Keys<'a> {
+struct KeyHints<'a> {
     scene: Scene<'a>,
     context: KeyContext,
-    selected: Option<Item>,
+    selected: Option<PageItem>,
     /// The form of the open dialog.
-    form: Form,
+    dialog_options: DialogOptions,
 }
 
-impl Keys<'_> {
+impl KeyHints<'_> {
     fn is_shown(&self, intent: Intent) -> bool {
         let Self { scene, context, .. } = *self;
         let Scene { situation, ui, .. } = scene;
@@ -90,24 +94,26 @@ impl Keys<'_> {
             | Intent::Leave => false,
             // On the page of a step, Enter opens the evidence.
             Intent::Evidence if scene.decision().is_none() => false,
-            Intent::Run if step_keys::act_runs(situation, ui) => false,
-            _ if context.is_page() => is_useful(situation, ui, self.selected.as_ref(), intent),
+            Intent::Run if step_keys::enter_runs_step(situation, ui) => false,
+            _ if context.is_page() => is_available(situation, ui, self.selected.as_ref(), intent),
             Intent::Close => context != KeyContext::Table,
             Intent::ColumnsRight => {
                 context == KeyContext::Output
-                    && ui.output.unwrap_or_default().left < ui.facts.output_left_max
+                    && ui.output.unwrap_or_default().hidden_left < ui.layout.output_left_max
             }
             Intent::ColumnsLeft => {
-                context == KeyContext::Output && ui.output.unwrap_or_default().left > 0
+                context == KeyContext::Output && ui.output.unwrap_or_default().hidden_left > 0
             }
             Intent::NextMatch | Intent::PreviousMatch => !ui.query.is_empty(),
             Intent::DidByHand => matches!(dialog, Some(DialogKind::Manual(_))),
             Intent::Copy => {
                 dialog.is_none_or(|dialog| dialog.content().text_to_copy(situation).is_some())
             }
-            Intent::UseAsAnswer => ui.open_table().is_some_and(|table| table.answers.is_some()),
-            Intent::NextField => self.form.has_fields,
-            Intent::Submit => self.form.can_submit,
+            Intent::UseAsAnswer => ui
+                .open_table()
+                .is_some_and(|table| table.question.is_some()),
+            Intent::NextField => self.dialog_options.has_fields,
+            Intent::Submit => self.dialog_options.can_submit,
             _ => true,
         }
     }
@@ -117,27 +123,27 @@ impl Keys<'_> {
         let Self { scene, context, .. } = *self;
         let Scene { situation, ui, .. } = scene;
         let label = match binding.intent {
-            Intent::ExcludeHost if let Some(label) = exclusion::label(situation, ui) => {
+            Intent::ExcludeHost if let Some(label) = exclusion::key_label(situation, ui) => {
                 return format!("{} {label}", binding.key_name());
             }
             Intent::Acknowledge if context == KeyContext::Plan => "accept",
-            Intent::Activate if matches!(self.selected, Some(Item::Ask(_))) => "answer",
+            Intent::Activate if matches!(self.selected, Some(PageItem::Question(_))) => "answer",
             Intent::Run | Intent::Activate if context == KeyContext::Plan => "start",
             Intent::Activate if let Some(pending) = scene.decision() => {
-                match pending_decision::first_asked(situation.state, pending.model) {
+                match pending_decision::decision_question(situation.state, pending.model) {
                     Some(_) => "choose",
-                    None if pending.runs() => "run",
+                    None if pending.runs_step() => "run",
                     None => "continue",
                 }
             }
-            Intent::Activate if step_keys::act_runs(situation, ui) => "run",
-            Intent::Pause if situation.state.held => "continue",
+            Intent::Activate if step_keys::enter_runs_step(situation, ui) => "run",
+            Intent::Pause if situation.state.is_paused => "continue",
             // A question may have come up while the engineer was reading.
             Intent::Close if context == KeyContext::Read && scene.decision().is_some() => {
                 "back to the question"
             }
             Intent::Close if matches!(context, KeyContext::Type | KeyContext::Confirm) => "cancel",
-            Intent::Submit if ui.dialog.is_some() => self.form.submit_label,
+            Intent::Submit if ui.dialog.is_some() => self.dialog_options.submit_label,
             Intent::Retry
                 if scene
                     .shown_step()

@@ -8,64 +8,74 @@ use super::Scene;
 use crate::{
     canvas::{Canvas, GAP, last_columns},
     compose::only_if,
-    theme::Role,
+    theme::TextRole,
 };
-use engine::{LeaderSeen, LeaderTone};
+use engine::{LeaderDisplay, LeaderPhase};
 use text::words::{clock, count};
 
 /// Older findings may be out of date. This is three times the interval between two checks.
-const OLD_MS: u64 = 6_000;
+const STALE_MS: u64 = 6_000;
 /// If a state is older than the first check, its duration is shown only after this time.
-const LASTS_MS: u64 = 60_000;
+const SHOWN_DURATION_MIN_MS: u64 = 60_000;
 /// With less space for the status, the times are omitted.
-const WORDS_LEAST: usize = 24;
+const STATUS_WIDTH_MIN: usize = 24;
 const LABEL: &str = " leader  ";
 
-pub fn draw(scene: Scene<'_>, leader: &LeaderSeen, area: Rect, canvas: &mut Canvas<'_>) {
+pub fn draw(scene: Scene<'_>, leader: &LeaderDisplay, area: Rect, canvas: &mut Canvas<'_>) {
     let (state, theme, now) = (scene.state(), scene.theme, scene.situation.now);
     let space = usize::from(area.width).saturating_sub(LABEL.len() + 1);
-    let cluster = leader.beside.as_ref().map(|status| theme.clean(status));
+    let cluster = leader
+        .running_members
+        .as_ref()
+        .map(|status| theme.clean(status));
     // A warning if some hosts answer and others do not.
     let down_role = leader
-        .beside
+        .running_members
         .as_ref()
         .is_some_and(|status| status.contains("DOWN"))
-        .then_some(Role::Bad);
-    let age = now.since(leader.confirmed);
-    let (role, sign) = match leader.tone {
-        LeaderTone::Unwatched => {
+        .then_some(TextRole::Bad);
+    let age = now.since(leader.last_checked);
+    let (role, sign) = match leader.phase {
+        LeaderPhase::Unwatched => {
             let cluster = theme.cut(&cluster.unwrap_or_default(), space);
             canvas.write(
                 area,
-                down_role.unwrap_or(Role::Plain),
+                down_role.unwrap_or(TextRole::Plain),
                 &format!(" cluster {cluster}"),
             );
             return;
         }
-        LeaderTone::Unknown => (Role::Warn, "? "),
-        _ if age > OLD_MS => (Role::Warn, "? "),
-        LeaderTone::Leads => (Role::Good, ""),
+        LeaderPhase::Unknown => (TextRole::Warn, "? "),
+        _ if age > STALE_MS => (TextRole::Warn, "? "),
+        LeaderPhase::Leading => (TextRole::Good, ""),
         // Expected: this session has stopped the service.
-        LeaderTone::Waits if state.left_stopped().is_some() => (Role::Plain, ""),
+        LeaderPhase::Waiting if state.step_that_left_stopped().is_some() => (TextRole::Plain, ""),
         // Expected: this session has prepared the leader, so it must not be advertised. A host that is back was not
         // prepared.
-        LeaderTone::Elected if state.has_prepared() && state.runs_again().is_none() => {
-            (Role::Plain, "")
+        LeaderPhase::Elected
+            if state.has_prepared_flags() && state.running_excluded_host().is_none() =>
+        {
+            (TextRole::Plain, "")
         }
-        LeaderTone::Waits | LeaderTone::Elected => (Role::Warn, "! "),
+        LeaderPhase::Waiting | LeaderPhase::Elected => (TextRole::Warn, "! "),
     };
-    let status = theme.clean_line(&format!("{sign}{}", leader.words));
+    let status = theme.clean_line(&format!("{sign}{}", leader.description));
     // How long the state lasts. After the first check, this is still unknown.
     let elapsed = now.since(leader.since);
-    let mut elapsed_text = (!leader.longer || elapsed >= LASTS_MS)
-        .then(|| format!("for {}{}", only_if(leader.longer, "over "), clock(elapsed)));
+    let mut elapsed_text = (!leader.began_earlier || elapsed >= SHOWN_DURATION_MIN_MS).then(|| {
+        format!(
+            "for {}{}",
+            only_if(leader.began_earlier, "over "),
+            clock(elapsed)
+        )
+    });
     // The right side of the line, the most important part first.
     let mut details = Vec::from_iter(cluster);
-    if leader.tone == LeaderTone::Unknown {
+    if leader.phase == LeaderPhase::Unknown {
         details.extend(elapsed_text.take());
         details.extend(
             leader
-                .before
+                .last_leader
                 .iter()
                 .map(|status| format!("before: {}", theme.clean(status))),
         );
@@ -75,7 +85,9 @@ pub fn draw(scene: Scene<'_>, leader: &LeaderSeen, area: Rect, canvas: &mut Canv
             (leader.elections > 0).then(|| count(leader.elections.into(), "leader change")),
         );
     }
-    while details.join("  ").width() > space.saturating_sub(GAP + WORDS_LEAST.min(status.width())) {
+    while details.join("  ").width()
+        > space.saturating_sub(GAP + STATUS_WIDTH_MIN.min(status.width()))
+    {
         details.pop();
     }
     let details = details.join("  ");
@@ -84,12 +96,12 @@ pub fn draw(scene: Scene<'_>, leader: &LeaderSeen, area: Rect, canvas: &mut Canv
         .map(|elapsed_text| format!("{status} {elapsed_text}"))
         .filter(|both| both.width() <= status_space)
         .unwrap_or_else(|| theme.cut(&status, status_space));
-    let rest = canvas.write(area, Role::Dim, LABEL);
+    let rest = canvas.write(area, TextRole::Dim, LABEL);
     let rest = canvas.write(rest, role, &status);
-    let role = if age > OLD_MS {
-        Role::Warn
+    let role = if age > STALE_MS {
+        TextRole::Warn
     } else {
-        down_role.unwrap_or(Role::Dim)
+        down_role.unwrap_or(TextRole::Dim)
     };
     canvas.write(last_columns(rest, details.width() + 1), role, &details);
 }

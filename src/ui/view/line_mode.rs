@@ -1,18 +1,18 @@
 //! Returns the pages that the wizard shows on a key, as text for the line mode.
 
-use super::{Info, Scene};
+use super::{Scene, StaticInfo};
 use crate::{
-    compose::{Joined, non_empty, only_if, prefixed},
+    compose::{JoinDisplay, non_empty, only_if, prefixed},
     dialog,
     doc::Doc,
     evidence_files,
     handlers::Situation,
     messages,
-    model::{self, Item},
+    model::{self, PageItem},
     theme::Theme,
     ui_state::UiState,
 };
-use engine::{Health, LeaderSeen, LeaderTone};
+use engine::{LeaderDisplay, LeaderPhase, WriteAccess};
 use runbook::model::StepId;
 use session::{OutputStore, State};
 use text::units::Stamp;
@@ -20,42 +20,46 @@ use text::words::bytes;
 
 /// The evidence for a decision, or the findings of another step.
 pub fn evidence_text(state: &State, id: &StepId, now: Stamp, width: u16) -> String {
-    let (output, ui, info) = (OutputStore::default(), UiState::default(), Info::default());
-    let health = Health::Writing;
+    let (output, ui, info) = (
+        OutputStore::default(),
+        UiState::default(),
+        StaticInfo::default(),
+    );
+    let health = WriteAccess::Writable;
     let situation = Situation {
         state,
         health: &health,
         output: &output,
         leader: None,
         now,
-        takes_secrets: false,
+        can_store_secrets: false,
     };
     let scene = Scene {
         situation,
         ui: &ui,
-        theme: Theme::RECORDED,
+        theme: Theme::PLAIN_TEXT,
         info: &info,
     };
-    let evidence = Doc::record(width, |doc| {
+    let evidence = Doc::render_text(width, |doc| {
         if scene
             .decision()
             .is_some_and(|pending| pending.step.id == *id && pending.has_evidence())
         {
-            return dialog::findings(scene, doc, id);
+            return dialog::show_findings(scene, doc, id);
         }
         for row in model::rows(state, id) {
-            dialog::found_on(scene, doc, id, &Item::Row(row.host.clone()));
+            dialog::show_item_findings(scene, doc, id, &PageItem::Row(row.host.clone()));
         }
     });
     if evidence.trim().is_empty() {
-        messages::ALL_SHOWN.to_owned()
+        messages::NO_MORE_EVIDENCE.to_owned()
     } else {
         evidence
     }
 }
 
 /// The saved tables, each with its file.
-pub fn lists_text(state: &State) -> String {
+pub fn tables_text(state: &State) -> String {
     let tables = evidence_files::all(state)
         .into_iter()
         .filter(evidence_files::SavedFile::is_table);
@@ -66,11 +70,15 @@ pub fn lists_text(state: &State) -> String {
 }
 
 /// Describes the leader, and how much of the cluster is up.
-pub fn cluster_text(leader: &LeaderSeen) -> String {
-    let cluster = leader.beside.as_deref();
-    let sign = only_if(leader.tone == LeaderTone::Unknown, "? ");
-    Theme::RECORDED.clean(&match leader.tone {
-        LeaderTone::Unwatched => format!("cluster: {}", cluster.unwrap_or("not counted yet")),
-        _ => format!("leader: {sign}{}{}", leader.words, prefixed("; ", cluster)),
+pub fn cluster_text(leader: &LeaderDisplay) -> String {
+    let cluster = leader.running_members.as_deref();
+    let sign = only_if(leader.phase == LeaderPhase::Unknown, "? ");
+    Theme::PLAIN_TEXT.clean(&match leader.phase {
+        LeaderPhase::Unwatched => format!("cluster: {}", cluster.unwrap_or("not counted yet")),
+        _ => format!(
+            "leader: {sign}{}{}",
+            leader.description,
+            prefixed("; ", cluster)
+        ),
     })
 }

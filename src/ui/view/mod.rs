@@ -19,9 +19,9 @@ mod summary;
 mod table;
 mod top_line;
 
-pub use decision::{RECORD_WIDTH, decision_table, question_text};
-pub use line_mode::{cluster_text, evidence_text, lists_text};
+pub use decision::{RECORD_WIDTH, question_text, write_decision_table};
+pub use line_mode::{cluster_text, evidence_text, tables_text};
 pub use offers::offers_text;
-pub use progress::waited_for;
-pub use screen::{Info, Scene, draw};
-pub use step_page::{answer_text, by_hand_commands, confirm_body, page_text, row_text};
+pub use progress::awaited_check;
+pub use screen::{Scene, StaticInfo, draw};
+pub use step_page::{answer_text, page_text, row_text, write_confirmation, write_manual_commands};

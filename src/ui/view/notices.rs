@@ -1,19 +1,19 @@
 //! The lines below the page: the message after the last key, what blocks the step, and what comes next. They stay visible
 //! while the page is scrolled.
 
-use super::{Scene, screen::Page};
+use super::{Scene, screen::PageKind};
 use crate::{
-    compose::{Joined, grouped},
+    compose::{JoinDisplay, grouped},
     doc::Doc,
     messages,
-    model::{self, FEW, HostProgress, Item},
-    theme::Role,
+    model::{self, HostProgress, NAMED_HOSTS_MAX, PageItem},
+    theme::TextRole,
 };
-use engine::Health;
+use engine::WriteAccess;
 use runbook::model::{Danger, HostName, Step, StepId};
 use session::{
-    Context, Ending, Life, RowStatus, State, StepCondition, StepState, StepStatus, blocks,
-    goes_on_with, step_condition,
+    EndReason, RenderContext, RowStatus, SessionLifecycle, State, StepDisplayStatus, StepState,
+    StepStatus, block_reasons, display_status, steps_confirmed_with,
 };
 use text::words::{count, duration};
 
@@ -23,32 +23,32 @@ const NEXT: &str = "next  ";
 /// After a claim that the step was done by hand, while its checks fail.
 const NOT_BY_HAND: &str = "if it was not done by hand, r runs it";
 
-pub fn notices(scene: Scene<'_>, page: Page<'_>, width: u16) -> Doc {
+pub fn build(scene: Scene<'_>, page: PageKind<'_>, width: u16) -> Doc {
     let mut doc = Doc::new(scene.theme, width);
     if let Some(message) = &scene.ui.message {
         doc.message(message);
     }
-    if let Health::ReadOnly(why) = scene.situation.health {
-        doc.marked(Role::Bad, "read-only: ", Role::Bad, why);
+    if let WriteAccess::ReadOnly(why) = scene.situation.health {
+        doc.marked(TextRole::Bad, "read-only: ", TextRole::Bad, why);
     }
-    match &scene.state().life {
-        Life::Opening => doc.labelled(NEXT, Role::Strong, &how_to_start(scene)),
-        Life::Walking => walking(scene, page, &mut doc),
-        Life::Ending { why } => {
+    match &scene.state().lifecycle {
+        SessionLifecycle::Opening => doc.labelled(NEXT, TextRole::Strong, &how_to_start(scene)),
+        SessionLifecycle::Running => write_session_notices(scene, page, &mut doc),
+        SessionLifecycle::Ending { why } => {
             doc.text(
-                Role::Warn,
+                TextRole::Warn,
                 &match why {
-                    Ending::Abandoned { reason } => {
+                    EndReason::Abandoned { reason } => {
                         format!("aborted: {reason}. The remaining steps clean up.")
                     }
-                    Ending::Early { outcome } => {
+                    EndReason::Early { outcome } => {
                         format!("No other step is needed: {outcome}. Next, Firstlight cleans up.")
                     }
                 },
             );
-            walking(scene, page, &mut doc);
+            write_session_notices(scene, page, &mut doc);
         }
-        Life::Ended { .. } => {}
+        SessionLifecycle::Ended { .. } => {}
     }
     doc
 }
@@ -60,7 +60,7 @@ fn how_to_start(scene: Scene<'_>) -> String {
         .len()
         .saturating_sub(scene.state().acknowledged.len());
     match runbook.inputs.len() {
-        _ if matches!(scene.selected(), Some(Item::Ask(_))) => {
+        _ if matches!(scene.selected(), Some(PageItem::Question(_))) => {
             "Enter changes this answer; to start, go up to the consequences, then Enter"
         }
         _ if unaccepted > 0 => {
@@ -76,14 +76,14 @@ fn how_to_start(scene: Scene<'_>) -> String {
     .to_owned()
 }
 
-fn walking(scene: Scene<'_>, page: Page<'_>, doc: &mut Doc) {
+fn write_session_notices(scene: Scene<'_>, page: PageKind<'_>, doc: &mut Doc) {
     let state = scene.state();
-    if scene.ui.leaving {
-        leaving(scene, doc);
-    } else if state.held {
+    if scene.ui.is_leaving {
+        write_leaving(scene, doc);
+    } else if state.is_paused {
         doc.warning("paused: ", "nothing new is started; p continues");
     }
-    let drift = state.drift_that_counts().count() as u64;
+    let drift = state.relevant_drift().count() as u64;
     if drift > 0 {
         doc.warning(
             "! ",
@@ -93,37 +93,41 @@ fn walking(scene: Scene<'_>, page: Page<'_>, doc: &mut Doc) {
     let Some((step, model)) = scene.shown_step() else {
         return;
     };
-    who_is_back(scene, page, doc, &step.id);
-    found_out(state, doc);
+    write_returned_host(scene, page, doc, &step.id);
+    write_resolved_doubts(state, doc);
     // The other pages already say what comes next.
-    if !matches!(page, Page::Step) {
+    if !matches!(page, PageKind::Step) {
         return;
     }
     if !step.is_closed() {
-        let is_free = obstacles(scene, doc, step, model);
+        let is_free = write_blockers(scene, doc, step, model);
         if is_free || step.status == StepStatus::Active {
-            next(scene, doc, step, model);
+            write_next(scene, doc, step, model);
         }
-    } else if state.current().is_some() {
+    } else if state.current_step().is_some() {
         doc.fact(NEXT, "c shows the current step");
     }
 }
 
 /// Adds what blocks a step, and what it waits for. Returns true if there is nothing.
-fn obstacles(scene: Scene<'_>, doc: &mut Doc, step: &StepState, model: &Step) -> bool {
+fn write_blockers(scene: Scene<'_>, doc: &mut Doc, step: &StepState, model: &Step) -> bool {
     let (state, now) = (scene.state(), scene.situation.now);
-    let blockers = blocks(state, &step.id, now);
+    let blockers = block_reasons(state, &step.id, now);
     let is_free = blockers.is_empty();
-    let all_wait = step_condition(state, step, now) == StepCondition::Verifying;
+    let all_wait = display_status(state, step, now) == StepDisplayStatus::Verifying;
     let with_progress = blockers.into_iter().map(|(host, why)| {
         let row = host.as_ref().and_then(|host| step.row(host));
-        (row.map(|row| HostProgress::of(model, row, now)), why, host)
+        (
+            row.map(|row| HostProgress::for_row(model, row, now)),
+            why,
+            host,
+        )
     });
     // A check that still has time to pass does not block the step yet.
     let (waits, mut reasons): (Vec<_>, Vec<_>) = with_progress
         .partition(|(progress, ..)| all_wait || *progress >= Some(HostProgress::Checking));
     let mut max_reasons = usize::MAX;
-    if step.rows.len() > FEW {
+    if step.rows.len() > NAMED_HOSTS_MAX {
         reasons.sort_by_key(|(progress, ..)| *progress);
         max_reasons = REASONS_MAX;
     }
@@ -136,19 +140,19 @@ fn obstacles(scene: Scene<'_>, doc: &mut Doc, step: &StepState, model: &Step) ->
     for (why, hosts) in reasons.iter().take(max_reasons) {
         let hosts: Vec<_> = hosts.iter().flatten().collect();
         doc.marked(
-            Role::Bad,
+            TextRole::Bad,
             label,
-            Role::Strong,
+            TextRole::Strong,
             &match hosts.len() {
                 0 => why.clone(),
-                1..=FEW => format!("{}: {why}", model::names(&hosts)),
+                1..=NAMED_HOSTS_MAX => format!("{}: {why}", model::host_list(&hosts)),
                 count => format!("{count} hosts: {why}"),
             },
         );
     }
     if reasons.len() > max_reasons {
         doc.text(
-            Role::Bad,
+            TextRole::Bad,
             &format!(
                 "and {} other reasons; Tab selects the next host",
                 reasons.len() - max_reasons
@@ -158,12 +162,12 @@ fn obstacles(scene: Scene<'_>, doc: &mut Doc, step: &StepState, model: &Step) ->
     if !waits.is_empty() {
         let hint = match all_wait {
             false => "",
-            true if step.is_only_claimed(model) => &format!("; {NOT_BY_HAND}"),
+            true if step.is_unconfirmed(model) => &format!("; {NOT_BY_HAND}"),
             true => "; nothing to do for you",
         };
         doc.labelled(
             "waits ",
-            Role::Busy,
+            TextRole::Busy,
             &format!("for {} to pass{hint}", count(waits.len() as u64, "check")),
         );
     }
@@ -171,9 +175,9 @@ fn obstacles(scene: Scene<'_>, doc: &mut Doc, step: &StepState, model: &Step) ->
 }
 
 /// Adds what the wizard waits for before it leaves.
-fn leaving(scene: Scene<'_>, doc: &mut Doc) {
-    if !scene.ui.says(messages::LEAVING) {
-        doc.text(Role::Warn, messages::LEAVING);
+fn write_leaving(scene: Scene<'_>, doc: &mut Doc) {
+    if !scene.ui.is_showing(messages::LEAVING) {
+        doc.text(TextRole::Warn, messages::LEAVING);
     }
     let attempts = scene
         .state()
@@ -183,55 +187,59 @@ fn leaving(scene: Scene<'_>, doc: &mut Doc) {
     for (step, runs) in grouped(attempts.map(|attempt| {
         (
             &attempt.step,
-            (&attempt.host, scene.situation.now.since(attempt.since)),
+            (&attempt.host, scene.situation.now.since(attempt.started_at)),
         )
     })) {
-        if let Some(model) = scene.state().model(step) {
+        if let Some(model) = scene.state().runbook_step(step) {
             let text = format!(
                 "\u{201c}{}\u{201d} on {} (at most {})",
                 model.title,
-                running(&runs),
+                describe_running(&runs),
                 duration(model.timeout_ms)
             );
-            doc.labelled("waits for ", Role::Busy, &text);
+            doc.labelled("waits for ", TextRole::Busy, &text);
         }
     }
 }
 
 /// After a crash the engineer must read that the interrupted action has happened.
-pub fn found_out(state: &State, doc: &mut Doc) {
-    for text in state.says_what_was_found_out() {
+pub fn write_resolved_doubts(state: &State, doc: &mut Doc) {
+    for text in state.describe_recovered_results() {
         doc.message(&text);
     }
 }
 
 /// Warns if an excluded host runs again, unless the page already does.
-fn who_is_back(scene: Scene<'_>, page: Page<'_>, doc: &mut Doc, id: &StepId) {
+fn write_returned_host(scene: Scene<'_>, page: PageKind<'_>, doc: &mut Doc, id: &StepId) {
     let state = scene.state();
-    let Some((returned, text)) = state.runs_again().zip(state.says_who_runs_again()) else {
+    let Some((returned, text)) = state
+        .running_excluded_host()
+        .zip(state.returned_host_warning())
+    else {
         return;
     };
     let is_shown = match page {
-        Page::Progress => true,
-        Page::Decision(pending) => {
-            let costs = Context::here(state).known(pending.decision.costs.as_ref());
+        PageKind::Progress => true,
+        PageKind::Decision(pending) => {
+            let costs =
+                RenderContext::local(state).render_if_known(pending.decision.costs.as_ref());
             costs.is_some_and(|costs| costs.contains(returned.host.as_str()))
         }
-        _ => blocks(state, id, scene.situation.now)
+        _ => block_reasons(state, id, scene.situation.now)
             .iter()
             .any(|(_, why)| *why == text),
     };
     if !is_shown {
-        doc.marked(Role::Bad, "! ", Role::Bad, &text);
+        doc.marked(TextRole::Bad, "! ", TextRole::Bad, &text);
     }
 }
 
-fn next(scene: Scene<'_>, doc: &mut Doc, step: &StepState, model: &Step) {
+fn write_next(scene: Scene<'_>, doc: &mut Doc, step: &StepState, model: &Step) {
     let (state, now) = (scene.state(), scene.situation.now);
     match step.status {
         StepStatus::Ready if model.danger > Danger::Reads => {
-            doc.labelled(NEXT, Role::Strong, "r shows what will run, then asks");
-            let covered = goes_on_with(state, model);
+            doc.labelled(NEXT, TextRole::Strong, "r shows what will run, then asks");
+            let covered = steps_confirmed_with(state, model);
             if !covered.is_empty() {
                 doc.fact(
                     "then  ",
@@ -239,20 +247,20 @@ fn next(scene: Scene<'_>, doc: &mut Doc, step: &StepState, model: &Step) {
                 );
             }
         }
-        StepStatus::Ready => doc.labelled(NEXT, Role::Strong, "r runs it; it changes nothing"),
+        StepStatus::Ready => doc.labelled(NEXT, TextRole::Strong, "r runs it; it changes nothing"),
         StepStatus::Active => {
             let runs = step.rows.iter().filter_map(|row| match row.status {
                 RowStatus::Running { since, .. } => Some((&row.host, now.since(since))),
                 _ => None,
             });
             let runs: Vec<_> = runs.collect();
-            let is_blocked = step_condition(state, step, now) == StepCondition::Blocked;
+            let is_blocked = display_status(state, step, now) == StepDisplayStatus::Blocked;
             if !runs.is_empty() {
-                doc.labelled("runs  ", Role::Busy, &running(&runs));
-            } else if is_blocked && step.is_only_claimed(model) {
-                doc.labelled(NEXT, Role::Strong, NOT_BY_HAND);
-            } else if is_blocked && model.actions.is_empty() && state.has_its_turn(&step.id) {
-                doc.labelled(NEXT, Role::Strong, "R checks earlier results again, and offers to rerun the steps whose results changed");
+                doc.labelled("runs  ", TextRole::Busy, &describe_running(&runs));
+            } else if is_blocked && step.is_unconfirmed(model) {
+                doc.labelled(NEXT, TextRole::Strong, NOT_BY_HAND);
+            } else if is_blocked && model.actions.is_empty() && state.is_current(&step.id) {
+                doc.labelled(NEXT, TextRole::Strong, "R checks earlier results again, and offers to rerun the steps whose results changed");
             }
         }
         _ => {}
@@ -261,9 +269,9 @@ fn next(scene: Scene<'_>, doc: &mut Doc, step: &StepState, model: &Step) {
 
 /// Shows the hosts on which actions run, and for how long. For many hosts: their number, and the one that takes
 /// longest.
-fn running(runs: &[(&HostName, u64)]) -> String {
+fn describe_running(runs: &[(&HostName, u64)]) -> String {
     match runs.iter().rev().max_by_key(|(_, ms)| ms) {
-        Some((host, ms)) if runs.len() > FEW => format!(
+        Some((host, ms)) if runs.len() > NAMED_HOSTS_MAX => format!(
             "on {} hosts, the longest on {host} for {}",
             runs.len(),
             duration(*ms)

@@ -5,23 +5,23 @@ use unicode_width::UnicodeWidthStr as _;
 
 use crate::{
     compose::only_if,
-    doc::{Doc, centred},
+    doc::{Doc, centred_start},
     pending_decision::{self, Offer},
     pick_list,
-    theme::Role,
+    theme::TextRole,
 };
 use runbook::model::{Input, InputKind};
-use session::{Context, State};
+use session::{RenderContext, State};
 
 /// Most lines of details for the selected entry.
 const DETAILS_MAX: usize = 3;
 /// The widest answers that have their meanings next to them, in a column.
-const VALUE_WIDEST: usize = 24;
+const VALUE_WIDTH_MAX: usize = 24;
 
 /// The answers as text of this width, with at most this many entries.
 pub fn offers_text(state: &State, input: &Input, width: u16, max_entries: usize) -> String {
-    Doc::record(width, |doc| {
-        offers(
+    Doc::render_text(width, |doc| {
+        write_offers(
             state,
             doc,
             input,
@@ -31,24 +31,30 @@ pub fn offers_text(state: &State, input: &Input, width: u16, max_entries: usize)
     })
 }
 
-pub fn offers(state: &State, doc: &mut Doc, input: &Input, offered: &[Offer], max_entries: usize) {
+pub fn write_offers(
+    state: &State,
+    doc: &mut Doc,
+    input: &Input,
+    offered: &[Offer],
+    max_entries: usize,
+) {
     if let InputKind::Pick { show, .. } = &input.kind {
-        return listed(state, doc, input, show, offered, max_entries);
+        return write_pick_list(state, doc, input, show, offered, max_entries);
     }
     let widest = offered
         .iter()
-        .map(|offer| offer.shown.width())
+        .map(|offer| offer.label.width())
         .max()
         .unwrap_or(0)
-        .min(VALUE_WIDEST);
+        .min(VALUE_WIDTH_MAX);
     for (number, offer) in (1..).zip(offered) {
-        let shown = &offer.shown;
-        let recommended = only_if(offer.advised, "  (recommended)");
-        let means = offer.means.as_ref().map_or("", |means| means.trim_end());
-        let role = if offer.advised {
-            Role::Strong
+        let shown = &offer.label;
+        let recommended = only_if(offer.is_recommended, "  (recommended)");
+        let means = offer.meaning.as_ref().map_or("", |means| means.trim_end());
+        let role = if offer.is_recommended {
+            TextRole::Strong
         } else {
-            Role::Plain
+            TextRole::Plain
         };
         let (label, text) = match widest.checked_sub(shown.width()) {
             Some(blanks) => (
@@ -66,7 +72,7 @@ pub fn offers(state: &State, doc: &mut Doc, input: &Input, offered: &[Offer], ma
 }
 
 /// Adds the entries of a list from a step's outputs, with details of the selected one.
-fn listed(
+fn write_pick_list(
     state: &State,
     doc: &mut Doc,
     input: &Input,
@@ -74,13 +80,13 @@ fn listed(
     offered: &[Offer],
     max_entries: usize,
 ) {
-    let entries = Context::here(state).choices(input);
-    let layout = pick_list::lay_out(doc.theme, &entries, show, doc.room(5));
+    let entries = RenderContext::local(state).pick_entries(input);
+    let layout = pick_list::lay_out(doc.theme, &entries, show, doc.remaining_width(5));
     let selected = offered
         .iter()
         .position(|offer| doc.selected == Some(offer.item(input)));
-    let from = centred(selected.unwrap_or(0), max_entries, offered.len());
-    doc.labelled("   ", Role::Dim, &layout.heading);
+    let from = centred_start(selected.unwrap_or(0), max_entries, offered.len());
+    doc.labelled("   ", TextRole::Dim, &layout.heading);
     for (index, (offer, (line, is_usable))) in offered
         .iter()
         .zip(&layout.lines)
@@ -90,7 +96,7 @@ fn listed(
     {
         doc.item(
             offer.item(input),
-            Role::Dim,
+            TextRole::Dim,
             &format!("{:<3}", index + 1),
             pick_list::role(*is_usable),
             line,
@@ -98,7 +104,7 @@ fn listed(
     }
     if offered.len() > max_entries {
         doc.text(
-            Role::Dim,
+            TextRole::Dim,
             &format!(
                 "   entries {} to {} of {}",
                 from + 1,
@@ -108,7 +114,7 @@ fn listed(
         );
     }
     if let Some(entry) = selected.and_then(|index| entries.get(index)) {
-        for (line, role) in pick_list::details(entry, show, &layout.short)
+        for (line, role) in pick_list::details(entry, show, &layout.shortened)
             .iter()
             .take(DETAILS_MAX)
         {

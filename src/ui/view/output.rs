@@ -5,8 +5,8 @@ use ratatui::layout::Rect;
 use unicode_width::{UnicodeWidthChar, UnicodeWidthStr};
 
 use super::Scene;
-use crate::{canvas::Canvas, output_search, theme::Role, ui_state::OutputUi};
-use session::{KeptLine, Stream};
+use crate::{canvas::Canvas, output_search, theme::TextRole, ui_state::OutputView};
+use session::{OutputLineRef, Stream};
 
 /// Longer host names are cut.
 const HOST_COLUMNS: usize = 12;
@@ -19,16 +19,16 @@ pub fn draw_strip(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
             count as u64 + dropped
         ),
     };
-    let area = canvas.rule(area, title);
-    scene.situation.output.with(|lines| {
+    let area = canvas.draw_rule(area, title);
+    scene.situation.output.with_lines(|lines| {
         let from = lines.len().saturating_sub(area.height.into());
-        for (line, row) in lines.from(from).zip(area.rows()) {
+        for (line, row) in lines.iter_from(from).zip(area.rows()) {
             draw_line(line, "", 0, row, canvas);
         }
     });
 }
 
-pub fn draw_whole(scene: Scene<'_>, view: OutputUi, area: Rect, canvas: &mut Canvas<'_>) {
+pub fn draw_full_screen(scene: Scene<'_>, view: OutputView, area: Rect, canvas: &mut Canvas<'_>) {
     if area.is_empty() {
         return;
     }
@@ -48,8 +48,8 @@ pub fn draw_whole(scene: Scene<'_>, view: OutputUi, area: Rect, canvas: &mut Can
         ),
         None => (last, "newest line below"),
     };
-    canvas.facts.output_height = height;
-    canvas.facts.output_top = dropped + top as u64;
+    canvas.layout.output_height = height;
+    canvas.layout.output_top = dropped + top as u64;
     let mut title = vec![format!(
         " output, lines {}-{} of {count}; {hint}",
         top + 1,
@@ -62,19 +62,19 @@ pub fn draw_whole(scene: Scene<'_>, view: OutputUi, area: Rect, canvas: &mut Can
         title.push(format!("search: {}", theme.clean(&ui.query)));
     }
     title.extend(ui.message.iter().map(|message| theme.clean(message)));
-    let area = canvas.rule(area, &(title.join("; ") + " "));
+    let area = canvas.draw_rule(area, &(title.join("; ") + " "));
     let query = ui.query.to_lowercase();
-    situation.output.with(|lines| {
-        for (line, row) in lines.from(top.min(lines.len())).zip(area.rows()) {
-            let overflow = draw_line(line, &query, view.left, row, canvas);
-            canvas.facts.output_left_max = canvas.facts.output_left_max.max(overflow);
+    situation.output.with_lines(|lines| {
+        for (line, row) in lines.iter_from(top.min(lines.len())).zip(area.rows()) {
+            let overflow = draw_line(line, &query, view.hidden_left, row, canvas);
+            canvas.layout.output_left_max = canvas.layout.output_left_max.max(overflow);
         }
     });
 }
 
 /// Draws a line without its first `left` columns. Returns how many must be hidden until its end is visible.
 fn draw_line(
-    line: KeptLine<'_>,
+    line: OutputLineRef<'_>,
     query: &str,
     left: usize,
     area: Rect,
@@ -82,23 +82,23 @@ fn draw_line(
 ) -> usize {
     let theme = canvas.theme;
     let (mark, role) = match line.stream {
-        Stream::Out => (theme.upright(), Role::Plain),
-        Stream::Err => ("!", Role::Warn),
-        Stream::Note => ("-", Role::Dim),
+        Stream::Out => (theme.vertical_bar(), TextRole::Plain),
+        Stream::Err => ("!", TextRole::Warn),
+        Stream::Note => ("-", TextRole::Dim),
     };
     let label = format!(" {} {mark} ", theme.fit(line.host.as_str(), HOST_COLUMNS));
     let space = usize::from(area.width).saturating_sub(label.width());
     let full_text = theme.clean_line(line.text);
-    let mut text = theme.cut(without(&full_text, left), space);
+    let mut text = theme.cut(skip_columns(&full_text, left), space);
     if left > 0 && !full_text.is_empty() {
-        text = format!("{}{}", theme.ellipsis(), without(&text, 1));
+        text = format!("{}{}", theme.ellipsis(), skip_columns(&text, 1));
     }
-    let role = if output_search::matches(line, query) {
-        Role::Selected
+    let role = if output_search::is_match(line, query) {
+        TextRole::Selected
     } else {
         role
     };
-    let rest = canvas.write(area, Role::Dim, &label);
+    let rest = canvas.write(area, TextRole::Dim, &label);
     canvas.write(
         Rect {
             width: rest.width.min(space as u16),
@@ -111,7 +111,7 @@ fn draw_line(
 }
 
 /// Removes the first columns of a text.
-fn without(text: &str, columns: usize) -> &str {
+fn skip_columns(text: &str, columns: usize) -> &str {
     let mut removed = 0;
     text.trim_start_matches(|char: char| {
         let is_removed = removed < columns;

@@ -9,16 +9,16 @@ use super::Scene;
 use crate::{
     canvas::{Canvas, right_of},
     model::DONE,
-    theme::Role,
+    theme::TextRole,
 };
 use runbook::model::Phase;
-use session::{Closing, Finding, State, StepState, StepStatus};
+use session::{CloseReason, Finding, State, StepState, StepStatus};
 
 /// Spaces between two phases.
 const GAP: usize = 3;
 
 /// How far a phase is.
-pub enum Progress {
+pub enum PhaseProgress {
     /// With the number of its closed steps.
     Open(usize),
     NotNeeded,
@@ -28,16 +28,18 @@ pub enum Progress {
 }
 
 /// Each phase with its steps and its progress.
-pub fn phases(state: &State) -> impl Iterator<Item = (&Phase, &[Arc<StepState>], Progress)> {
+pub fn phases(state: &State) -> impl Iterator<Item = (&Phase, &[Arc<StepState>], PhaseProgress)> {
     let mut rest = state.steps.as_slice();
     state.runbook().phases.iter().filter_map(move |phase| {
         let steps = rest.split_off(..phase.steps.len())?;
         let closed = steps.iter().filter(|step| step.is_closed()).count();
         let progress = match steps.iter().filter(|step| step.status == DONE).count() {
-            _ if closed < steps.len() => Progress::Open(closed),
-            0 => Progress::NotNeeded,
-            done if steps.iter().any(|step| was_cut_off(state, step)) => Progress::CutOff(done),
-            _ => Progress::Done,
+            _ if closed < steps.len() => PhaseProgress::Open(closed),
+            0 => PhaseProgress::NotNeeded,
+            done if steps.iter().any(|step| was_cut_off(state, step)) => {
+                PhaseProgress::CutOff(done)
+            }
+            _ => PhaseProgress::Done,
         };
         Some((phase, steps, progress))
     })
@@ -45,7 +47,7 @@ pub fn phases(state: &State) -> impl Iterator<Item = (&Phase, &[Arc<StepState>],
 
 /// True if the session ended before this step could run.
 fn was_cut_off(state: &State, step: &StepState) -> bool {
-    matches!((&step.status, state.ending()), (StepStatus::Closed(Closing::NotNeeded { why }), Some(ending)) if ending.is_reason(why))
+    matches!((&step.status, state.end_reason()), (StepStatus::Closed(CloseReason::NotNeeded { why }), Some(ending)) if ending.matches_reason(why))
 }
 
 pub fn draw(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
@@ -57,14 +59,14 @@ pub fn draw(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
         parts.push(match progress {
             _ if let Some(index) = steps.iter().position(|step| Some(&step.id) == shown) => (
                 format!("{} {}/{total} {title}", theme.cursor(), index + 1),
-                Role::Strong,
+                TextRole::Strong,
             ),
-            Progress::Open(_) => (title, Role::Dim),
-            Progress::NotNeeded => (format!("- {title}"), Role::Dim),
-            Progress::CutOff(done) => (format!("{done}/{total} {title}"), Role::Plain),
-            Progress::Done => (
+            PhaseProgress::Open(_) => (title, TextRole::Dim),
+            PhaseProgress::NotNeeded => (format!("- {title}"), TextRole::Dim),
+            PhaseProgress::CutOff(done) => (format!("{done}/{total} {title}"), TextRole::Plain),
+            PhaseProgress::Done => (
                 format!("{} {title}", theme.finding(Finding::Holds).0),
-                Role::Good,
+                TextRole::Good,
             ),
         });
     }
@@ -74,7 +76,9 @@ pub fn draw(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
         .map(|(text, _)| text.width() + GAP)
         .sum::<usize>()
         > usize::from(area.width)
-        && parts.first().is_some_and(|(_, role)| *role != Role::Strong)
+        && parts
+            .first()
+            .is_some_and(|(_, role)| *role != TextRole::Strong)
     {
         parts.remove(0);
     }

@@ -3,27 +3,27 @@
 use super::{Scene, excluded_hosts};
 use crate::{
     compose::only_if,
-    doc::{Doc, centred},
+    doc::{Doc, centred_start},
     model,
-    theme::Role,
+    theme::TextRole,
 };
-use engine::LeaderTone;
+use engine::LeaderPhase;
 use runbook::model::{Confirm, Step};
-use session::{Context, StepCondition, StepState, StepStatus, row_gates, step_condition};
+use session::{RenderContext, StepDisplayStatus, StepState, StepStatus, display_status, row_gates};
 use text::{units::Stamp, words::duration};
 use unicode_width::UnicodeWidthStr as _;
 
 /// The frames of the spinner.
-const TURNS: [char; 4] = ['◐', '◓', '◑', '◒'];
-const TURNS_ASCII: [char; 4] = ['|', '/', '-', '\\'];
+const SPINNER: [char; 4] = ['◐', '◓', '◑', '◒'];
+const SPINNER_ASCII: [char; 4] = ['|', '/', '-', '\\'];
 /// Time between two frames, in milliseconds.
-const TURN_MS: i64 = 250;
+const SPINNER_FRAME_MS: i64 = 250;
 /// How many coming steps are listed.
-const AHEAD: usize = 2;
+const UPCOMING_STEPS_MAX: usize = 2;
 /// After this time a step says what it is waiting for, in milliseconds.
 const SLOW_MS: u64 = 3_000;
 
-pub fn page(scene: Scene<'_>, doc: &mut Doc, height: usize) {
+pub fn write_page(scene: Scene<'_>, doc: &mut Doc, height: usize) {
     let state = scene.state();
     let steps: Vec<_> = model::steps(state).collect();
     let Some(index) = steps.iter().position(|(step, _)| !step.is_closed()) else {
@@ -36,15 +36,15 @@ pub fn page(scene: Scene<'_>, doc: &mut Doc, height: usize) {
     shown.drain(
         ..shown
             .iter()
-            .rposition(|(_, model)| asks(model))
+            .rposition(|(_, model)| needs_engineer(model))
             .unwrap_or(0),
     );
     let current = shown.len().saturating_sub(1);
     let mut text = "Please wait".to_owned();
     for &(step, model) in later {
         // A step may still come if that is not known yet.
-        let will_run = Context::here(state).comes(model.when.as_ref());
-        if asks(model) && will_run != Some(false) {
+        let will_run = RenderContext::local(state).applies_if_known(model.when.as_ref());
+        if needs_engineer(model) && will_run != Some(false) {
             if will_run.is_some() {
                 text = format!("Next decision: {}", model.title);
             }
@@ -56,33 +56,36 @@ pub fn page(scene: Scene<'_>, doc: &mut Doc, height: usize) {
             shown.push((step, model));
         }
     }
-    if !excluded_hosts::repairs(state, doc, true)
-        && let Some(text) = state.says_who_runs_again()
+    if !excluded_hosts::write_repairs(state, doc, true)
+        && let Some(text) = state.returned_host_warning()
     {
-        doc.text(Role::Bad, &text);
+        doc.text(TextRole::Bad, &text);
         doc.gap();
     }
-    if let Some((phase, _)) = state.current().and_then(|step| state.step_model(&step.id)) {
-        doc.text(Role::Strong, &phase.title);
+    if let Some((phase, _)) = state
+        .current_step()
+        .and_then(|step| state.phase_and_step(&step.id))
+    {
+        doc.text(TextRole::Strong, &phase.title);
         doc.gap();
     }
     let space = height.saturating_sub(6 + doc.len()).max(3);
-    let first = centred(current, space, shown.len());
+    let first = centred_start(current, space, shown.len());
     if first > 0 {
-        doc.text(Role::Dim, &format!("{first} earlier steps are done"));
+        doc.text(TextRole::Dim, &format!("{first} earlier steps are done"));
     }
     // Later steps are listed when they come nearer.
     for (step, model) in shown
         .into_iter()
-        .take(current + 1 + AHEAD)
+        .take(current + 1 + UPCOMING_STEPS_MAX)
         .skip(first)
         .take(space)
     {
-        line(scene, doc, step, model);
-        if state.has_its_turn(&step.id)
-            && let Some(text) = waited_for(step, model, scene.situation.now)
+        write_step_line(scene, doc, step, model);
+        if state.is_current(&step.id)
+            && let Some(text) = awaited_check(step, model, scene.situation.now)
         {
-            doc.labelled("    ", Role::Dim, &text);
+            doc.labelled("    ", TextRole::Dim, &text);
         }
     }
     doc.gap();
@@ -90,25 +93,30 @@ pub fn page(scene: Scene<'_>, doc: &mut Doc, height: usize) {
     let leads = scene
         .situation
         .leader
-        .is_some_and(|leader| leader.tone == LeaderTone::Leads);
-    if leads && matches!(state.down(), Some((_, false))) {
+        .is_some_and(|leader| leader.phase == LeaderPhase::Leading);
+    if leads && matches!(state.downtime(), Some((_, false))) {
         doc.text(
-            Role::Good,
+            TextRole::Good,
             &format!("{} is up again: users can work", state.inventory().cluster),
         );
     }
-    doc.text(Role::Dim, &text);
+    doc.text(TextRole::Dim, &text);
 }
 
-fn line(scene: Scene<'_>, doc: &mut Doc, step: &StepState, model: &Step) {
+fn write_step_line(scene: Scene<'_>, doc: &mut Doc, step: &StepState, model: &Step) {
     let (state, theme, now) = (scene.state(), scene.theme, scene.situation.now);
-    let condition = step_condition(state, step, now);
+    let condition = display_status(state, step, now);
     let (mut sign, _, mut role) = theme.condition(condition);
-    let (mut right, mut text_role) = (String::new(), Role::Plain);
-    if let StepCondition::Running | StepCondition::Verifying | StepCondition::Ready = condition {
-        let frame = now.utc_ms.div_euclid(TURN_MS).rem_euclid(4) as usize;
-        sign = *theme.sign(TURNS, TURNS_ASCII).get(frame).unwrap_or(&'*');
-        (role, text_role) = (Role::Busy, Role::Strong);
+    let (mut right, mut text_role) = (String::new(), TextRole::Plain);
+    if let StepDisplayStatus::Running | StepDisplayStatus::Verifying | StepDisplayStatus::Ready =
+        condition
+    {
+        let frame = now.utc_ms.div_euclid(SPINNER_FRAME_MS).rem_euclid(4) as usize;
+        sign = *theme
+            .symbol(SPINNER, SPINNER_ASCII)
+            .get(frame)
+            .unwrap_or(&'*');
+        (role, text_role) = (TextRole::Busy, TextRole::Strong);
         let done = step
             .rows
             .iter()
@@ -117,11 +125,14 @@ fn line(scene: Scene<'_>, doc: &mut Doc, step: &StepState, model: &Step) {
             step.rows.len() > 1,
             format!("{} of {} hosts", done.count(), step.rows.len()),
         );
-        if let Some(since) = step.started.and(model::waits_since(state, step)) {
-            right = format!("{right}  {:>6}", model::whole_seconds(now.since(since)));
+        if let Some(since) = step.started_at.and(model::waiting_since(state, step)) {
+            right = format!(
+                "{right}  {:>6}",
+                model::duration_in_seconds(now.since(since))
+            );
         }
     }
-    let space = doc.room(right.width() + 5);
+    let space = doc.remaining_width(right.width() + 5);
     let title = theme.fit(&model.title, space);
     let blanks = " ".repeat(space.saturating_sub(title.width()));
     doc.marked(
@@ -133,21 +144,22 @@ fn line(scene: Scene<'_>, doc: &mut Doc, step: &StepState, model: &Step) {
 }
 
 /// The check that a slow step is waiting for, and how long that may take.
-pub fn waited_for(step: &StepState, model: &Step, now: Stamp) -> Option<String> {
-    step.started.filter(|since| now.since(*since) >= SLOW_MS)?;
+pub fn awaited_check(step: &StepState, model: &Step, now: Stamp) -> Option<String> {
+    step.started_at
+        .filter(|since| now.since(*since) >= SLOW_MS)?;
     step.rows.iter().find_map(|row| {
         let index = row_gates(model, row, now)
             .iter()
-            .position(|view| !view.open)?;
+            .position(|view| !view.has_passed)?;
         Some(format!(
             "waits for: {} (at most {})",
-            row.gates.get(index)?.order.say,
+            row.gates.get(index)?.rendered.say,
             duration(model.gates.get(index)?.within_ms)
         ))
     })
 }
 
 /// True if the engineer has to confirm or answer something.
-fn asks(model: &Step) -> bool {
+fn needs_engineer(model: &Step) -> bool {
     model.with.is_empty() && (model.confirm != Confirm::None || !model.inputs.is_empty())
 }

@@ -8,16 +8,16 @@ use unicode_width::UnicodeWidthStr;
 
 use super::{
     Scene,
-    phases::{Progress, phases},
+    phases::{PhaseProgress, phases},
 };
 use crate::{
     canvas::{Canvas, last_columns},
-    doc::centred,
+    doc::centred_start,
     model,
-    mouse::Touched,
-    theme::Role,
+    mouse::ClickTarget,
+    theme::TextRole,
 };
-use session::{StepCondition, step_condition};
+use session::{StepDisplayStatus, display_status};
 
 pub fn draw(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
     let (state, theme, height) = (scene.state(), scene.theme, usize::from(area.height));
@@ -28,25 +28,30 @@ pub fn draw(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
     for (number, (phase, steps, progress)) in (1..).zip(phases(state)) {
         let total = steps.len();
         let count = match progress {
-            Progress::Open(closed) => format!("{closed}/{total} done"),
-            Progress::NotNeeded => "not needed".to_owned(),
-            Progress::CutOff(done) => format!("{done}/{total}, ended"),
-            Progress::Done => format!("{total}/{total} done"),
+            PhaseProgress::Open(closed) => format!("{closed}/{total} done"),
+            PhaseProgress::NotNeeded => "not needed".to_owned(),
+            PhaseProgress::CutOff(done) => format!("{done}/{total}, ended"),
+            PhaseProgress::Done => format!("{total}/{total} done"),
         };
-        lines.push((None, theme.clean_line(&phase.title), count, Role::Strong));
+        lines.push((
+            None,
+            theme.clean_line(&phase.title),
+            count,
+            TextRole::Strong,
+        ));
         if !all_fit
             && !steps
                 .iter()
-                .any(|step| Some(&step.id) == shown || state.has_its_turn(&step.id))
+                .any(|step| Some(&step.id) == shown || state.is_current(&step.id))
         {
             continue;
         }
         for (step_number, step) in (1..).zip(steps) {
-            let condition = step_condition(state, step, scene.situation.now);
+            let condition = display_status(state, step, scene.situation.now);
             let (symbol, word, role) = theme.condition(condition);
             // Usual conditions need no word: the symbol shows them.
             let word = match condition {
-                StepCondition::Locked => "",
+                StepDisplayStatus::Locked => "",
                 _ if state
                     .overrides
                     .iter()
@@ -54,7 +59,7 @@ pub fn draw(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
                 {
                     "override"
                 }
-                StepCondition::Done => "",
+                StepDisplayStatus::Done => "",
                 _ => word,
             };
             let title = theme.clean_line(model::title(state, &step.id));
@@ -70,7 +75,7 @@ pub fn draw(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
         .iter()
         .position(|(step, ..)| *step == shown)
         .unwrap_or(0);
-    let from = centred(index, height, lines.len());
+    let from = centred_start(index, height, lines.len());
     for ((step, left, right, role), line) in lines.into_iter().skip(from).zip(area.rows()) {
         let mut space = usize::from(area.width);
         if !right.is_empty() && right.width() + 8 <= space {
@@ -86,13 +91,13 @@ pub fn draw(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
             &theme.cut(&left, space),
         );
         if let Some(id) = step {
-            canvas.spot(line, Touched::Step(id.clone()));
+            canvas.add_click_target(line, ClickTarget::Step(id.clone()));
             if step == shown {
                 canvas.buf.set_style(
                     line,
                     Style::default()
                         .fg(Color::Reset)
-                        .patch(theme.style(Role::Selected)),
+                        .patch(theme.style(TextRole::Selected)),
                 );
             }
         }

@@ -5,38 +5,44 @@ use std::collections::BTreeSet;
 
 use super::{Scene, excluded_hosts, notices};
 use crate::{
-    compose::{Joined, grouped, non_empty, only_if, unique},
+    compose::{JoinDisplay, grouped, non_empty, only_if, unique},
     doc::Doc,
     model::{self, DONE, ms_between},
     report::{
-        by_owner,
-        status::{ClusterStatus, Remains, Status, StepLoss, Summary},
+        describe_by_owner,
+        status::{ClusterStatus, Leftovers, SessionSummary, StatusReport, StepLoss},
     },
-    theme::Role,
+    theme::TextRole,
 };
 use runbook::{model::Danger, plan};
-use session::{Closing, Finding, Life, Serves, Service, State, StepStatus, UndoStatus};
+use session::{
+    Availability, CloseReason, ClusterHealth, Finding, SessionLifecycle, State, StepStatus,
+    UndoStatus,
+};
 use text::words::{capitalized, duration};
 
-pub fn page(scene: Scene<'_>, doc: &mut Doc) {
+pub fn write_page(scene: Scene<'_>, doc: &mut Doc) {
     let (state, now) = (scene.state(), scene.situation.now);
-    let status = Status::of(state, now);
+    let status = StatusReport::new(state, now);
     let summary = &status.summary;
     if let Some(service) = &summary.service {
-        headline(doc, service);
+        write_headline(doc, service);
     }
-    excluded_hosts::repairs(state, doc, true);
+    excluded_hosts::write_repairs(state, doc, true);
     doc.text(
-        Role::Strong,
+        TextRole::Strong,
         &format!("The session is over. {}", capitalized(&summary.ending)),
     );
     if let Some(watch) = &summary.watch {
         doc.warning("watch    ", watch);
     }
-    notices::found_out(state, doc);
-    let is_early = matches!(state.life, Life::Ended { why: Some(_), .. });
+    notices::write_resolved_doubts(state, doc);
+    let is_early = matches!(
+        state.lifecycle,
+        SessionLifecycle::Ended { why: Some(_), .. }
+    );
     if is_early {
-        ended_early(summary, doc);
+        write_early_end(summary, doc);
     } else if summary.next.is_some() {
         // After a completed session the first diagnosis is out of date, and no other restore is needed. A practice
         // cluster ends with the wizard.
@@ -46,9 +52,9 @@ pub fn page(scene: Scene<'_>, doc: &mut Doc) {
             opened.inventory_name
         );
         doc.marked(
-            Role::Bad,
+            TextRole::Bad,
             "next     ",
-            Role::Strong,
+            TextRole::Strong,
             &format!("fix this{}", only_if(!opened.inventory.practice, advice)),
         );
     }
@@ -58,24 +64,24 @@ pub fn page(scene: Scene<'_>, doc: &mut Doc) {
             clock.title,
             duration(ms_between(now.utc_ms, clock.at_ms))
         );
-        match &clock.means {
+        match &clock.consequences {
             // The runbook's own text needs no colour.
             Some(means) => doc.marked(
-                Role::Plain,
+                TextRole::Plain,
                 "to come  ",
-                Role::Plain,
+                TextRole::Plain,
                 &format!("{text}: {means}"),
             ),
             None => doc.warning("to come  ", &text),
         }
     }
     if is_early && summary.service.is_none() {
-        last_seen(state, doc);
+        write_cleanup_results(state, doc);
     }
-    losses(&status, doc);
-    excluded_hosts::repairs(state, doc, false);
-    still_changed(state, &status, doc);
-    directories(&status.remains, doc);
+    write_losses(&status, doc);
+    excluded_hosts::write_repairs(state, doc, false);
+    write_remaining_changes(state, &status, doc);
+    write_directories(&status.remains, doc);
     let mut took = duration(summary.took_ms);
     if let Some((service, from, Some(to))) = state.outage() {
         took = format!(
@@ -84,32 +90,32 @@ pub fn page(scene: Scene<'_>, doc: &mut Doc) {
         );
     }
     doc.fact("took     ", &took);
-    if let Some(report) = &scene.info.report {
+    if let Some(report) = &scene.info.report_path {
         doc.fact("report   ", report);
     }
     if let Some(service) = &summary.service
         && !service.is_up()
     {
-        checks(doc, &service.checks);
+        write_checks(doc, &service.checks);
     }
     // The report says why the other steps did not run.
     for (step, model) in model::steps(state) {
-        if let StepStatus::Closed(Closing::Skipped { reason }) = &step.status {
+        if let StepStatus::Closed(CloseReason::Skipped { reason }) = &step.status {
             let text = format!(
                 "step {} \u{201c}{}\u{201d}: {reason}",
-                model::number(state, &step.id),
+                model::step_number(state, &step.id),
                 model.title
             );
-            doc.marked(Role::Warn, "skipped  ", Role::Plain, &text);
+            doc.marked(TextRole::Warn, "skipped  ", TextRole::Plain, &text);
         }
     }
     for overridden in &state.overrides {
-        let step = model::number(state, &overridden.step);
+        let step = model::step_number(state, &overridden.step);
         let text = format!(
             "step {step}, {}: {}: {} (found: {})",
-            overridden.host, overridden.gate, overridden.reason, overridden.seen
+            overridden.host, overridden.description, overridden.reason, overridden.message
         );
-        doc.marked(Role::Warn, "override ", Role::Plain, &text);
+        doc.marked(TextRole::Warn, "override ", TextRole::Plain, &text);
     }
     for note in &state.notes {
         doc.fact("note     ", &note.text);
@@ -117,18 +123,20 @@ pub fn page(scene: Scene<'_>, doc: &mut Doc) {
 }
 
 /// Adds whether the cluster is up.
-fn headline(doc: &mut Doc, service: &ClusterStatus) {
+fn write_headline(doc: &mut Doc, service: &ClusterStatus) {
     let checks = &service.checks;
-    let (mark, role) = match checks.serves {
-        Serves::Yes => doc.theme.finding(Finding::Holds),
-        Serves::No => doc.theme.finding(Finding::Fails),
-        Serves::Unknown if !checks.is_seen_to_serve() => doc.theme.finding(Finding::Unknown),
-        Serves::InPart | Serves::Unknown => ('!', Role::Warn),
+    let (mark, role) = match checks.availability {
+        Availability::Up => doc.theme.finding(Finding::Holds),
+        Availability::Down => doc.theme.finding(Finding::Fails),
+        Availability::Unknown if !checks.has_passed_cluster_checks() => {
+            doc.theme.finding(Finding::Unknown)
+        }
+        Availability::Degraded | Availability::Unknown => ('!', TextRole::Warn),
     };
     doc.marked(role, &format!("{mark} "), role, &service.headline);
     // One line is enough if all checks passed.
     let findings = if service.is_up() {
-        unique(service.seen_overall()).joined("; ")
+        unique(service.cluster_findings()).joined("; ")
     } else {
         checks.reasons()
     };
@@ -137,50 +145,54 @@ fn headline(doc: &mut Doc, service: &ClusterStatus) {
 }
 
 /// Adds what stays of a session that ended early, and the next commands if the cluster is down.
-fn ended_early(summary: &Summary, doc: &mut Doc) {
+fn write_early_end(summary: &SessionSummary, doc: &mut Doc) {
     if let Some(permanent) = &summary.permanent
         && !summary.outcome.contains(permanent)
     {
         doc.marked(
-            Role::Bad,
+            TextRole::Bad,
             "stays    ",
-            Role::Warn,
+            TextRole::Warn,
             &format!("{permanent}; this cannot be undone"),
         );
     }
     let Some(next) = &summary.next else { return };
     if let Some(diagnosis) = non_empty(&summary.diagnosis) {
-        doc.marked(Role::Bad, "found    ", Role::Strong, diagnosis);
+        doc.marked(TextRole::Bad, "found    ", TextRole::Strong, diagnosis);
     }
     doc.marked(
-        Role::Bad,
+        TextRole::Bad,
         "next     ",
-        Role::Strong,
-        &format!("{}:", next.say),
+        TextRole::Strong,
+        &format!("{}:", next.advice),
     );
     for command in &next.commands {
-        doc.labelled("         ", Role::Strong, command);
+        doc.labelled("         ", TextRole::Strong, command);
     }
     if let Some(place) = &next.place {
-        doc.labelled("         ", Role::Dim, place);
+        doc.labelled("         ", TextRole::Dim, place);
     }
 }
 
 /// Adds the result of each check; hosts with the same result share a line.
-fn checks(doc: &mut Doc, service: &Service) {
+fn write_checks(doc: &mut Doc, service: &ClusterHealth) {
     doc.gap();
     let mut listed = Vec::new();
-    for check in &service.looks {
-        let (description, seen, finding) = (&check.say, &check.seen, check.finding);
-        let alike = service.looks.iter().filter(|other| {
-            other.say == *description && other.finding == finding && finding != Finding::Unknown
+    for check in &service.checks {
+        let (description, seen, finding) = (&check.description, &check.message, check.finding);
+        let alike = service.checks.iter().filter(|other| {
+            other.description == *description
+                && other.finding == finding
+                && finding != Finding::Unknown
         });
         let hosts: Vec<_> = alike.filter_map(|other| other.host.as_ref()).collect();
         let line = match &check.host {
             None => format!("{description}: {seen}"),
             _ if hosts.len() > 1 && listed.contains(&(description, finding)) => continue,
-            _ if finding == Finding::Holds => format!("{}: {description}", model::names(&hosts)),
-            _ if hosts.len() > 1 => format!("{}: {description}: failed", model::names(&hosts)),
+            _ if finding == Finding::Holds => {
+                format!("{}: {description}", model::host_list(&hosts))
+            }
+            _ if hosts.len() > 1 => format!("{}: {description}: failed", model::host_list(&hosts)),
             Some(host) => format!("{host}: {description}: {seen}"),
         };
         listed.push((description, finding));
@@ -190,24 +202,26 @@ fn checks(doc: &mut Doc, service: &Service) {
 }
 
 /// Adds the last results of the cleanup, for a session that ended early.
-fn last_seen(state: &State, doc: &mut Doc) {
+fn write_cleanup_results(state: &State, doc: &mut Doc) {
     let checked = state.steps.iter().rfind(|step| {
         step.status == DONE
-            && state.step_model(&step.id).is_some_and(|(phase, model)| {
-                phase.always && model.danger == Danger::Reads && !model.actions.is_empty()
-            })
+            && state
+                .phase_and_step(&step.id)
+                .is_some_and(|(phase, model)| {
+                    phase.always && model.danger == Danger::Reads && !model.actions.is_empty()
+                })
     });
     for report in checked
         .iter()
         .flat_map(|step| &step.rows)
         .filter_map(|row| row.report.as_ref())
     {
-        doc.labelled("now      ", Role::Strong, report);
+        doc.labelled("now      ", TextRole::Strong, report);
     }
 }
 
 /// Adds the directories that stay.
-fn directories(remains: &Remains, doc: &mut Doc) {
+fn write_directories(remains: &Leftovers, doc: &mut Doc) {
     match remains.kept_aside.as_slice() {
         [] => {}
         [(host, path)] => doc.fact(
@@ -216,7 +230,7 @@ fn directories(remains: &Remains, doc: &mut Doc) {
         ),
         several => {
             let hosts: BTreeSet<_> = several.iter().map(|(host, _)| host).collect();
-            let hosts = model::names(&Vec::from_iter(hosts));
+            let hosts = model::host_list(&Vec::from_iter(hosts));
             doc.fact(
                 "kept     ",
                 &format!(
@@ -228,28 +242,31 @@ fn directories(remains: &Remains, doc: &mut Doc) {
     }
     // The copies that were made before a start could damage the originals.
     for (path, hosts) in grouped(remains.copied.iter().map(|(host, path)| (path, host))) {
-        doc.fact("copied   ", &format!("{path} on {}", model::names(&hosts)));
+        doc.fact(
+            "copied   ",
+            &format!("{path} on {}", model::host_list(&hosts)),
+        );
     }
 }
 
 /// Adds what was lost, and whom to tell.
-fn losses(
-    Status {
+fn write_losses(
+    StatusReport {
         summary, losses, ..
-    }: &Status,
+    }: &StatusReport,
     doc: &mut Doc,
 ) {
     const LOST: &str = "lost     ";
     for (step, loss) in &losses.by_step {
         let (role, text) = match loss {
-            StepLoss::Described(description) => (Role::Warn, description.clone()),
-            StepLoss::Counted(0) => (Role::Good, format!("nothing ({step})")),
+            StepLoss::Described(description) => (TextRole::Warn, description.clone()),
+            StepLoss::Counted(0) => (TextRole::Good, format!("nothing ({step})")),
             StepLoss::Counted(count) => (
-                Role::Warn,
+                TextRole::Warn,
                 format!("{count} ({step}); the report lists them"),
             ),
             StepLoss::Unknown => (
-                Role::Warn,
+                TextRole::Warn,
                 format!("unknown: \u{201c}{step}\u{201d} was not completed"),
             ),
         };
@@ -257,7 +274,7 @@ fn losses(
     }
     if losses.by_step.is_empty() {
         if let Some(step) = &summary.no_way_back {
-            doc.labelled(LOST, Role::Warn, &format!("unknown: nobody has checked since \u{201c}{step}\u{201d}; the report has the prediction"));
+            doc.labelled(LOST, TextRole::Warn, &format!("unknown: nobody has checked since \u{201c}{step}\u{201d}; the report has the prediction"));
         } else if summary.outage.is_some() {
             doc.fact(LOST, "no check found a loss");
         }
@@ -270,44 +287,46 @@ fn losses(
         ),
         (
             "to tell  ",
-            &by_owner(&losses.to_tell),
+            &describe_by_owner(&losses.to_tell),
             only_if(!summary.coming.is_empty(), ": these tasks WILL BE KILLED"),
         ),
         (
             "to tell  ",
-            &by_owner(&losses.spared),
+            &describe_by_owner(&losses.spared),
             ": these tasks will not be killed after all",
         ),
     ] {
         if !who.is_empty() {
-            doc.labelled(label, Role::Warn, &format!("{who}{suffix}"));
+            doc.labelled(label, TextRole::Warn, &format!("{who}{suffix}"));
         }
     }
 }
 
-fn still_changed(
+fn write_remaining_changes(
     state: &State,
-    Status {
+    StatusReport {
         summary, remains, ..
-    }: &Status,
+    }: &StatusReport,
     doc: &mut Doc,
 ) {
-    let open = state.still_changed().map(|entry| {
+    let open = state.open_changes().map(|entry| {
         format!(
             "{}, step {}; to undo it: {}",
             entry.host,
-            model::number(state, &entry.step),
+            model::step_number(state, &entry.step),
             plan::describe(&entry.kind)
         )
     });
     let open: Vec<_> = open.collect();
     let not_undone = state
-        .left_as_found()
+        .changes_left_as_found()
         .filter_map(|entry| match &entry.status {
-            UndoStatus::Left { seen, .. } => Some(format!("{}: {seen}", entry.host)),
+            UndoStatus::LeftAsFound { message: seen, .. } => {
+                Some(format!("{}: {seen}", entry.host))
+            }
             _ => None,
         });
-    if problems(
+    if write_problems(
         doc,
         "NOT UNDONE, because someone else put something in its place",
         &not_undone.collect::<Vec<_>>(),
@@ -319,38 +338,38 @@ fn still_changed(
     }
     if let Some(step) = &remains.left_stopped {
         doc.marked(
-            Role::Bad,
+            TextRole::Bad,
             "stopped  ",
-            Role::Strong,
+            TextRole::Strong,
             &format!("the services that \u{201c}{step}\u{201d} stopped are still stopped"),
         );
     }
     if !summary.held_down.is_empty() {
-        let text = model::names(&summary.held_down)
+        let text = model::host_list(&summary.held_down)
             + ": the service cannot start until the next session unblocks it; to do that by hand, read the .held file next to its log";
-        doc.marked(Role::Bad, "blocked  ", Role::Strong, &text);
+        doc.marked(TextRole::Bad, "blocked  ", TextRole::Strong, &text);
     }
-    let has_remaining = problems(
+    let has_remaining = write_problems(
         doc,
         "STILL IN PLACE, not undone by Firstlight",
         &remains.stays,
     );
-    if problems(doc, "STILL CHANGED on the cluster", &open) {
+    if write_problems(doc, "STILL CHANGED on the cluster", &open) {
         doc.gap();
     } else if has_remaining || remains.left_stopped.is_some() {
-        doc.labelled("changed  ", Role::Good, "nothing else is left to undo");
+        doc.labelled("changed  ", TextRole::Good, "nothing else is left to undo");
     } else {
-        doc.labelled("changed  ", Role::Good, "nothing is left to undo");
+        doc.labelled("changed  ", TextRole::Good, "nothing is left to undo");
     }
 }
 
 /// Adds a list with its heading, unless it is empty. Returns whether it did.
-fn problems(doc: &mut Doc, heading: &str, list: &[String]) -> bool {
+fn write_problems(doc: &mut Doc, heading: &str, list: &[String]) -> bool {
     if !list.is_empty() {
-        doc.text(Role::Bad, heading);
+        doc.text(TextRole::Bad, heading);
     }
     for problem in list {
-        doc.marked(Role::Bad, "  - ", Role::Plain, problem);
+        doc.marked(TextRole::Bad, "  - ", TextRole::Plain, problem);
     }
     !list.is_empty()
 }

@@ -6,75 +6,75 @@ use unicode_width::UnicodeWidthStr;
 use super::Scene;
 use crate::{
     canvas::{
-        Canvas, GAP, below, beside_marks, last_columns, right_of, split_bottom, width_with_gaps,
+        Canvas, GAP, below, last_columns, right_of, split_bottom, text_width, width_with_gaps,
     },
-    compose::{longest, non_empty, only_if},
+    compose::{max_chars, non_empty, only_if},
     doc::{Doc, scroll_to},
     messages,
-    mouse::Touched,
-    table_viewer::{Load, Loaded, TableUi},
-    theme::{Role, Theme},
+    mouse::ClickTarget,
+    table_viewer::{LoadState, LoadedTable, TableViewer},
+    theme::{TextRole, Theme},
 };
 use text::{
-    table::{Browse, ColumnKind, ListEntry, Table},
+    table::{ColumnKind, ListEntry, Table, TableBrowser},
     words,
 };
 
 /// Width of the cursor and the mark.
 const MARGIN: usize = 4;
 /// Text columns are not made narrower than this. Numbers and times are shown in full or not at all.
-const NARROWEST: usize = 10;
+const COLUMN_WIDTH_MIN: usize = 10;
 /// Text columns start with at most this width.
-const WIDEST: usize = 48;
+const COLUMN_WIDTH_MAX: usize = 48;
 
-pub fn draw(scene: Scene<'_>, viewer: &TableUi, area: Rect, canvas: &mut Canvas<'_>) {
+pub fn draw(scene: Scene<'_>, viewer: &TableViewer, area: Rect, canvas: &mut Canvas<'_>) {
     if area.is_empty() {
         return;
     }
     let (role, why) = match &viewer.load {
-        Load::Ready(loaded) => {
-            let view = View {
+        LoadState::Ready(loaded) => {
+            let view = TableRenderer {
                 theme: scene.theme,
                 message: scene.ui.message.as_deref(),
-                open: viewer,
+                viewer,
                 browse: &viewer.browse,
                 table: &loaded.table,
             };
-            return match viewer.row {
+            return match viewer.detail_row {
                 Some(row) => view.draw_row(row, area, canvas),
                 None => view.draw_list(loaded, area, canvas),
             };
         }
-        Load::Waiting(_) => (Role::Busy, "reading the table…"),
-        Load::Failed(why) => (Role::Bad, why.as_str()),
+        LoadState::Loading(_) => (TextRole::Busy, "reading the table…"),
+        LoadState::Failed(why) => (TextRole::Bad, why.as_str()),
     };
-    let inner = canvas.rule(area, &format!(" {} ", scene.theme.clean(&viewer.kept.name)));
+    let inner = canvas.draw_rule(area, &format!(" {} ", scene.theme.clean(&viewer.file.name)));
     let mut doc = Doc::new(scene.theme, area.width);
-    doc.fact("file  ", &viewer.kept.path);
+    doc.fact("file  ", &viewer.file.path);
     doc.text(role, why);
     doc.draw(inner, canvas.buf, 0);
 }
 
 /// A loaded table, and how it is shown.
 #[derive(Clone, Copy)]
-struct View<'a> {
+struct TableRenderer<'a> {
     theme: Theme,
     message: Option<&'a str>,
-    open: &'a TableUi,
-    browse: &'a Browse,
+    viewer: &'a TableViewer,
+    browse: &'a TableBrowser,
     table: &'a Table,
 }
 
 /// A visible column.
-struct Column {
-    at: usize,
+struct VisibleColumn {
+    index: usize,
     width: usize,
     /// The width of its widest cell.
-    whole: usize,
+    natural_width: usize,
     is_text: bool,
 }
 
-impl Column {
+impl VisibleColumn {
     /// Fills a text to the width of the column. Numbers and times are on the right.
     fn aligned(&self, text: String) -> String {
         let blanks = " ".repeat(self.width.saturating_sub(text.width()));
@@ -86,12 +86,12 @@ impl Column {
     }
 }
 
-fn width_of(columns: &[Column]) -> usize {
+fn line_width(columns: &[VisibleColumn]) -> usize {
     width_with_gaps(columns.iter().map(|column| column.width))
 }
 
 /// The visible columns, and how many more are hidden on the right. `left` are hidden after the first one.
-fn columns(loaded: &Loaded, left: usize, width: u16) -> (Vec<Column>, usize) {
+fn visible_columns(loaded: &LoadedTable, left: usize, width: u16) -> (Vec<VisibleColumn>, usize) {
     let mut space = usize::from(width).saturating_sub(MARGIN);
     let mut visible = Vec::new();
     for (index, (column, &natural_width)) in loaded
@@ -102,38 +102,38 @@ fn columns(loaded: &Loaded, left: usize, width: u16) -> (Vec<Column>, usize) {
         .enumerate()
     {
         if index == 0 || index > left {
-            visible.push(Column {
-                at: index,
-                width: natural_width.clamp(1, WIDEST),
-                whole: natural_width,
+            visible.push(VisibleColumn {
+                index,
+                width: natural_width.clamp(1, COLUMN_WIDTH_MAX),
+                natural_width,
                 is_text: column.kind == ColumnKind::Text,
             });
         }
     }
     // Make the widest columns narrower first, down to a useful minimum.
-    while width_of(&visible) > space
+    while line_width(&visible) > space
         && let Some(widest) = visible
             .iter_mut()
-            .filter(|column| column.is_text && column.width > NARROWEST)
+            .filter(|column| column.is_text && column.width > COLUMN_WIDTH_MIN)
             .max_by_key(|column| column.width)
     {
         widest.width -= 1;
     }
     // Keep space for the mark of hidden columns.
-    if width_of(&visible) > space {
+    if line_width(&visible) > space {
         space = space.saturating_sub(GAP);
     }
     let mut hidden = 0;
-    while visible.len() > 1 && width_of(&visible) > space {
+    while visible.len() > 1 && line_width(&visible) > space {
         visible.pop();
         hidden += 1;
     }
     // Give the remaining space back to the narrowed columns.
-    let mut spare = space.saturating_sub(width_of(&visible));
+    let mut spare = space.saturating_sub(line_width(&visible));
     for column in &mut visible {
         let more = column
-            .whole
-            .min(WIDEST * 2)
+            .natural_width
+            .min(COLUMN_WIDTH_MAX * 2)
             .saturating_sub(column.width)
             .min(spare);
         column.width += more;
@@ -142,31 +142,31 @@ fn columns(loaded: &Loaded, left: usize, width: u16) -> (Vec<Column>, usize) {
     (visible, hidden)
 }
 
-impl<'a> View<'a> {
-    fn draw_list(self, loaded: &Loaded, area: Rect, canvas: &mut Canvas<'_>) {
+impl<'a> TableRenderer<'a> {
+    fn draw_list(self, loaded: &LoadedTable, area: Rect, canvas: &mut Canvas<'_>) {
         let Self {
             theme,
-            open: viewer,
+            viewer,
             browse,
             ..
         } = self;
-        let mut rest = canvas.rule(area, &self.title());
-        if viewer.typing.is_some() || !browse.typed().is_empty() {
+        let mut rest = canvas.draw_rule(area, &self.title());
+        if viewer.filter_input.is_some() || !browse.filter_text().is_empty() {
             self.draw_filter(rest, canvas);
             rest = below(rest, 1);
         }
         if rest.height > 3 {
             let (role, footer) = match self.message {
-                Some(message) => (Role::Strong, message),
-                None if viewer.typing.is_some() => (
-                    Role::Dim,
+                Some(message) => (TextRole::Strong, message),
+                None if viewer.filter_input.is_some() => (
+                    TextRole::Dim,
                     "word, column:text, column=exact or !word; Enter keeps the filter, Esc drops it",
                 ),
-                None if viewer.answers.is_some() => (
-                    Role::Dim,
+                None if viewer.question.is_some() => (
+                    TextRole::Dim,
                     "space marks a row; t answers the question with the marked rows, and asks first",
                 ),
-                None => (Role::Dim, &*format!("file {}", viewer.kept.path)),
+                None => (TextRole::Dim, &*format!("file {}", viewer.file.path)),
             };
             let line;
             (rest, line) = split_bottom(rest, 1);
@@ -176,30 +176,33 @@ impl<'a> View<'a> {
                 &format!(" {}", theme.fit(footer, usize::from(line.width - 1))),
             );
         }
-        let (columns, hidden) = columns(loaded, viewer.left, rest.width);
+        let (columns, hidden) = visible_columns(loaded, viewer.hidden_left, rest.width);
         if rest.height > 1 {
             self.draw_heading(&columns, hidden, rest, canvas);
             rest = below(rest, 1);
         }
-        let (height, cursor, entry_count) =
-            (usize::from(rest.height), browse.cursor(), browse.places());
+        let (height, cursor, entry_count) = (
+            usize::from(rest.height),
+            browse.cursor(),
+            browse.entry_count(),
+        );
         let top = scroll_to(
             viewer.top.min(entry_count.saturating_sub(height)),
             height.max(1),
             (cursor, cursor),
         )
         .min(entry_count);
-        canvas.facts.table_height = height;
-        canvas.facts.table_top = top;
+        canvas.layout.table_height = height;
+        canvas.layout.table_top = top;
         for (position, line) in (top..entry_count).zip(rest.rows()) {
-            canvas.spot(line, Touched::Place(position));
+            canvas.add_click_target(line, ClickTarget::TableRow(position));
             let Some((mark, text)) = self.line(&columns, position) else {
                 continue;
             };
             let role = if mark == ' ' {
-                Role::Plain
+                TextRole::Plain
             } else {
-                Role::Strong
+                TextRole::Strong
             };
             let pointer = if position == cursor {
                 theme.cursor()
@@ -215,16 +218,16 @@ impl<'a> View<'a> {
                 ),
             );
             if position == cursor {
-                canvas.buf.set_style(line, theme.style(Role::Selected));
+                canvas.buf.set_style(line, theme.style(TextRole::Selected));
             }
         }
         if entry_count == 0 {
             let none = if self.table.is_empty() {
                 "the table is empty"
             } else {
-                messages::NONE_SHOWN
+                messages::NO_ROW_MATCHES
             };
-            canvas.write(right_of(rest, 1), Role::Warn, none);
+            canvas.write(right_of(rest, 1), TextRole::Warn, none);
         }
     }
 
@@ -243,13 +246,13 @@ impl<'a> View<'a> {
             table,
             ..
         } = self;
-        let name = theme.clean_line(non_empty(table.title()).unwrap_or(&self.open.kept.name));
-        let (shown, marked) = (browse.shown().len(), browse.marked());
-        let hidden = marked - browse.marked_shown();
-        let order = match (browse.group(), browse.sort()) {
+        let name = theme.clean_line(non_empty(table.title()).unwrap_or(&self.viewer.file.name));
+        let (shown, marked) = (browse.shown().len(), browse.marked_count());
+        let hidden = marked - browse.marked_shown_count();
+        let order = match (browse.group_column(), browse.sort()) {
             (Some(column), _) => format!(
                 ", {} groups by {}",
-                count(browse.groups().len()),
+                format_count(browse.groups().len()),
                 theme.clean(self.heading(column))
             ),
             (_, Some((column, descending))) => format!(
@@ -261,18 +264,18 @@ impl<'a> View<'a> {
         };
         format!(
             " {name}: {}{} rows{}{}{order} ",
-            only_if(shown < table.len(), count(shown) + " of "),
-            count(table.len()),
-            only_if(marked > 0, format!(", {} MARKED", count(marked))),
-            only_if(hidden > 0, format!(" ({} not shown)", count(hidden)))
+            only_if(shown < table.len(), format_count(shown) + " of "),
+            format_count(table.len()),
+            only_if(marked > 0, format!(", {} MARKED", format_count(marked))),
+            only_if(hidden > 0, format!(" ({} not shown)", format_count(hidden)))
         )
     }
 
     fn draw_filter(self, area: Rect, canvas: &mut Canvas<'_>) {
         const LABEL: &str = " filter > ";
-        let (shown, before) = match &self.open.typing {
-            Some(typing) => (typing.editor.text(), typing.editor.before()),
-            None => (self.browse.typed().to_owned(), ""),
+        let (shown, before) = match &self.viewer.filter_input {
+            Some(typing) => (typing.editor.text(), typing.editor.before_cursor()),
+            None => (self.browse.filter_text().to_owned(), ""),
         };
         let before = self.theme.clean_line(before).width();
         let space = usize::from(area.width)
@@ -280,22 +283,28 @@ impl<'a> View<'a> {
             .max(1);
         let skip = before.saturating_sub(space);
         let tail: String = self.theme.clean_line(&shown).chars().skip(skip).collect();
-        let rest = canvas.write(area, Role::Strong, LABEL);
-        canvas.write(rest, Role::Plain, &tail);
-        if self.open.typing.is_some() && !area.is_empty() {
-            canvas.facts.cursor = Some((
+        let rest = canvas.write(area, TextRole::Strong, LABEL);
+        canvas.write(rest, TextRole::Plain, &tail);
+        if self.viewer.filter_input.is_some() && !area.is_empty() {
+            canvas.layout.cursor = Some((
                 right_of(rest, before - skip).x.min(area.right() - 1),
                 area.y,
             ));
         }
     }
 
-    fn draw_heading(self, columns: &[Column], hidden: usize, area: Rect, canvas: &mut Canvas<'_>) {
+    fn draw_heading(
+        self,
+        columns: &[VisibleColumn],
+        hidden: usize,
+        area: Rect,
+        canvas: &mut Canvas<'_>,
+    ) {
         let theme = self.theme;
-        if let Some(column) = self.browse.group() {
+        if let Some(column) = self.browse.group_column() {
             canvas.write(
                 area,
-                Role::Strong,
+                TextRole::Strong,
                 &format!(
                     "         rows     marked  {}",
                     theme.clean(self.heading(column))
@@ -303,45 +312,51 @@ impl<'a> View<'a> {
             );
             return;
         }
-        canvas.facts.table_right = hidden;
+        canvas.layout.table_hidden_right = hidden;
         let mut rest = right_of(area, MARGIN);
         for column in columns {
             let mark = match self.browse.sort() {
-                Some((by, true)) if by == column.at => theme.sign("↓", "v"),
-                Some((by, false)) if by == column.at => theme.sign("↑", "^"),
+                Some((by, true)) if by == column.index => theme.symbol("↓", "v"),
+                Some((by, false)) if by == column.index => theme.symbol("↑", "^"),
                 _ => "",
             };
             let title = theme.fit(
-                self.heading(column.at),
+                self.heading(column.index),
                 column.width.saturating_sub(mark.width()),
             );
             canvas.write(
                 rest,
-                Role::Strong,
+                TextRole::Strong,
                 &column.aligned(format!("{mark}{title}")),
             );
             rest = right_of(rest, column.width + GAP);
         }
-        if self.open.left > 0 && area.width > 8 {
-            canvas.write(area, Role::Strong, theme.sign("‹", "<"));
+        if self.viewer.hidden_left > 0 && area.width > 8 {
+            canvas.write(area, TextRole::Strong, theme.symbol("‹", "<"));
         }
         if hidden > 0 && area.width > 8 {
-            canvas.write(last_columns(area, 1), Role::Strong, theme.sign("›", ">"));
+            canvas.write(
+                last_columns(area, 1),
+                TextRole::Strong,
+                theme.symbol("›", ">"),
+            );
         }
     }
 
     /// The mark and the text of a row or a group.
-    fn line(self, columns: &[Column], position: usize) -> Option<(char, String)> {
+    fn line(self, columns: &[VisibleColumn], position: usize) -> Option<(char, String)> {
         let Self {
             theme,
             browse,
             table,
             ..
         } = self;
-        Some(match browse.place(position)? {
+        Some(match browse.entry(position)? {
             ListEntry::Row(row) => {
                 let cells = columns.iter().map(|column| {
-                    column.aligned(theme.fit(&table.shown(row, column.at), column.width)) + "  "
+                    column
+                        .aligned(theme.fit(&table.formatted_cell(row, column.index), column.width))
+                        + "  "
                 });
                 (
                     if browse.is_marked(row) { '*' } else { ' ' },
@@ -350,8 +365,9 @@ impl<'a> View<'a> {
             }
             ListEntry::Group(index) => {
                 let group = browse.groups().get(index)?;
-                let value = theme.clean_line(&table.shown(group.row, browse.group()?));
-                let marked = only_if(group.marked > 0, count(group.marked));
+                let value =
+                    theme.clean_line(&table.formatted_cell(group.row, browse.group_column()?));
+                let marked = only_if(group.marked > 0, format_count(group.marked));
                 let mark = match group.marked {
                     0 => ' ',
                     all if all == group.shown => '*',
@@ -361,7 +377,7 @@ impl<'a> View<'a> {
                     mark,
                     format!(
                         "{:>9}  {marked:>9}  {}",
-                        count(group.shown),
+                        format_count(group.shown),
                         non_empty(&value).unwrap_or("(none)")
                     ),
                 )
@@ -379,18 +395,18 @@ impl<'a> View<'a> {
         } = self;
         let title = format!(
             " row {} of {}: {} {}",
-            count(browse.cursor() + 1),
-            count(browse.shown().len()),
+            format_count(browse.cursor() + 1),
+            format_count(browse.shown().len()),
             theme.clean_line(table.key(row)),
             only_if(browse.is_marked(row), "MARKED ")
         );
-        let inner = canvas.rule(area, &title);
-        let mut doc = Doc::new(theme, beside_marks(area));
-        let width = longest(table.columns().iter().map(|column| &column.title)).min(24);
+        let inner = canvas.draw_rule(area, &title);
+        let mut doc = Doc::new(theme, text_width(area));
+        let width = max_chars(table.columns().iter().map(|column| &column.title)).min(24);
         for (index, column) in table.columns().iter().enumerate() {
             doc.fact(
                 &format!(" {:<width$}  ", column.title),
-                &table.shown(row, index),
+                &table.formatted_cell(row, index),
             );
         }
         doc.gap();
@@ -399,14 +415,14 @@ impl<'a> View<'a> {
         }
         if let Some(message) = self.message {
             doc.gap();
-            doc.text(Role::Strong, message);
+            doc.text(TextRole::Strong, message);
         }
-        canvas.facts.table_height = inner.height.into();
-        canvas.facts.row_scroll = canvas.scrolled(&doc, inner, self.open.row_scroll);
+        canvas.layout.table_height = inner.height.into();
+        canvas.layout.row_scroll = canvas.draw_scrolled(&doc, inner, self.viewer.row_scroll);
     }
 }
 
 /// A number with thousands separators.
-fn count(number: usize) -> String {
+fn format_count(number: usize) -> String {
     words::grouped(number as u64)
 }

@@ -8,14 +8,14 @@ use crate::{
     canvas::{Canvas, GAP, last_columns, right_of, width_with_gaps},
     compose::only_if,
     messages, model,
-    theme::Role,
+    theme::TextRole,
 };
 use runbook::Mode;
-use session::{Clock, clocks};
+use session::{Countdown, active_countdowns};
 use text::words::clock;
 
 /// With little space, the title of a clock is cut to this width.
-const TITLE_SHORT: usize = 16;
+const SHORT_TITLE_WIDTH: usize = 16;
 /// An event is near if there is hardly time for another step.
 const NEAR_MS: u64 = 5 * 60 * 1_000;
 
@@ -23,11 +23,11 @@ pub fn draw(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
     let opened = &scene.state().session.opened;
     let (practice, width) = (opened.inventory.practice, usize::from(area.width));
     let role = if practice || opened.mode == Mode::Training {
-        Role::Drill
+        TextRole::Drill
     } else {
-        Role::Recovery
+        TextRole::Recovery
     };
-    let mut mode = messages::mode(opened.mode, practice).to_owned()
+    let mut mode = messages::mode_label(opened.mode, practice).to_owned()
         + only_if(!scene.situation.is_writing(), "  READ ONLY");
     if width > mode.len() + 2 {
         mode = format!(" {mode} ");
@@ -37,45 +37,45 @@ pub fn draw(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
         let cluster = scene
             .theme
             .fit(&opened.inventory.cluster, (space - 2).min(24));
-        rest = canvas.write(rest, Role::Strong, &format!(" {cluster} "));
+        rest = canvas.write(rest, TextRole::Strong, &format!(" {cluster} "));
     }
     // Cut without a mark: on a very narrow screen, only the mark would remain.
     rest = canvas.write(rest, role, &mode);
-    let parts = parts(scene, usize::from(rest.width).saturating_sub(2));
-    rest = last_columns(rest, width_of(&parts) + 1);
+    let parts = clock_texts(scene, usize::from(rest.width).saturating_sub(2));
+    rest = last_columns(rest, line_width(&parts) + 1);
     for (text, role) in parts {
         rest = right_of(canvas.write(rest, role, &text), GAP);
     }
 }
 
-type Part = (String, Role);
+type ClockText = (String, TextRole);
 
-fn width_of(parts: &[Part]) -> usize {
+fn line_width(parts: &[ClockText]) -> usize {
     width_with_gaps(parts.iter().map(|(text, _)| text.width()))
 }
 
 /// As many clocks as fit. Titles are shortened first, and the time until the next event is removed last.
-fn parts(scene: Scene<'_>, space: usize) -> Vec<Part> {
+fn clock_texts(scene: Scene<'_>, space: usize) -> Vec<ClockText> {
     let state = scene.state();
-    let end = model::ended(state).unwrap_or(scene.situation.now);
-    let mut upcoming = clocks(state);
+    let end = model::end_time(state).unwrap_or(scene.situation.now);
+    let mut upcoming = active_countdowns(state);
     upcoming.sort_by_key(|clock| clock.at_ms);
-    let incident = clock(end.since(state.session.at));
+    let incident = clock(end.since(state.session.opened_at));
     let step = scene.shown_step().and_then(|(step, _)| {
-        let from = model::waits_since(state, step)?;
+        let from = model::waiting_since(state, step)?;
         Some((
-            format!("step {}", clock(step.closed.unwrap_or(end).since(from))),
-            Role::Plain,
+            format!("step {}", clock(step.closed_at.unwrap_or(end).since(from))),
+            TextRole::Plain,
         ))
     });
-    let session = (format!("session {incident}"), Role::Plain);
+    let session = (format!("session {incident}"), TextRole::Plain);
     // Whether the session and the step are shown, how many clocks, and the longest title of a clock.
     let layouts = [
         (true, true, usize::MAX, usize::MAX),
-        (true, true, usize::MAX, TITLE_SHORT),
-        (true, false, usize::MAX, TITLE_SHORT),
-        (true, false, 1, TITLE_SHORT),
-        (false, false, 1, TITLE_SHORT),
+        (true, true, usize::MAX, SHORT_TITLE_WIDTH),
+        (true, false, usize::MAX, SHORT_TITLE_WIDTH),
+        (true, false, 1, SHORT_TITLE_WIDTH),
+        (false, false, 1, SHORT_TITLE_WIDTH),
         (true, false, 1, 0),
         (false, false, 1, 0),
     ];
@@ -84,21 +84,21 @@ fn parts(scene: Scene<'_>, space: usize) -> Vec<Part> {
         parts.extend(with_session.then(|| session.clone()));
         parts.extend(step.clone().filter(|_| with_step));
         let clocks = upcoming.iter().take(count);
-        parts.extend(clocks.map(|clock| coming_part(scene, clock, longest)));
-        if !parts.is_empty() && width_of(&parts) <= space {
+        parts.extend(clocks.map(|clock| countdown(scene, clock, longest)));
+        if !parts.is_empty() && line_width(&parts) <= space {
             return parts;
         }
     }
-    only_if(incident.width() <= space, vec![(incident, Role::Plain)])
+    only_if(incident.width() <= space, vec![(incident, TextRole::Plain)])
 }
 
 /// The time until an event. An exclamation mark shows that it is near, also without colours.
-fn coming_part(scene: Scene<'_>, upcoming: &Clock, longest: usize) -> Part {
+fn countdown(scene: Scene<'_>, upcoming: &Countdown, longest: usize) -> ClockText {
     let title = scene.theme.fit(&upcoming.title, longest);
     let blank = only_if(!title.is_empty(), " ");
     match model::ms_between(scene.situation.now.utc_ms, upcoming.at_ms) {
-        0 => (format!("! {title}{blank}due"), Role::Bad),
-        left @ ..=NEAR_MS => (format!("! {title}{blank}{}", clock(left)), Role::Bad),
-        left => (format!("{title}{blank}{}", clock(left)), Role::Plain),
+        0 => (format!("! {title}{blank}due"), TextRole::Bad),
+        left @ ..=NEAR_MS => (format!("! {title}{blank}{}", clock(left)), TextRole::Bad),
+        left => (format!("{title}{blank}{}", clock(left)), TextRole::Plain),
     }
 }

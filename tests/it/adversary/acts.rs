@@ -5,8 +5,8 @@ use serde_json::json;
 
 use super::{
     cluster::{Cluster, Flags, Machine, Process, RealStart, TASKS_IN_BACKUP},
-    log::{Holds, Log, is_contrary},
-    looks::{BACKUP, log_of, place, seen},
+    log::{Log, ModelContent, is_conflicting},
+    looks::{BACKUP, host_index, log_of, run_check},
 };
 use firstlight::{
     actions::kinds::{Aurora, Files, Firewall, Flags as FlagsKind, Service, Typed, typed},
@@ -20,22 +20,22 @@ const REPLACED: &str = ".replaced";
 pub fn attempt(cluster: &mut Cluster, order: &ActionRequest) -> Outcome {
     let host = order.host.as_str();
     for guard in &order.guards {
-        let report = seen(cluster, guard, host, &order.known);
+        let report = run_check(cluster, guard, host, &order.earlier_outputs);
         if report.finding != Finding::Holds {
             return Outcome::Refused {
                 why: format!("{}: {}", guard.name(), report.seen),
             };
         }
     }
-    if order.kind.looks() {
-        let report = seen(cluster, &order.kind, host, &order.known);
+    if order.kind.is_read_only() {
+        let report = run_check(cluster, &order.kind, host, &order.earlier_outputs);
         return match report.finding {
             Finding::Holds => Outcome::Done(report),
             Finding::Fails | Finding::Unknown => Outcome::Failed { why: report.seen },
         };
     }
-    let at =
-        place(host).unwrap_or_else(|| panic!("{} changes something on {host}", order.kind.name()));
+    let at = host_index(host)
+        .unwrap_or_else(|| panic!("{} changes something on {host}", order.kind.name()));
     if !(cluster.machines[at].on && cluster.machines[at].answers) {
         return Outcome::Failed {
             why: "the host does not answer; nothing was changed".to_owned(),
@@ -54,8 +54,8 @@ pub fn attempt(cluster: &mut Cluster, order: &ActionRequest) -> Outcome {
 }
 
 /// Returns the outcome that a host saved for an attempt started by another process.
-pub fn taken_up(cluster: &Cluster, order: &ActionRequest) -> Outcome {
-    let machine = &cluster.machines[place(order.host.as_str()).unwrap()];
+pub fn saved_outcome(cluster: &Cluster, order: &ActionRequest) -> Outcome {
+    let machine = &cluster.machines[host_index(order.host.as_str()).unwrap()];
     let kept = machine
         .outcomes
         .get(&order.attempt)
@@ -66,7 +66,7 @@ pub fn taken_up(cluster: &Cluster, order: &ActionRequest) -> Outcome {
 }
 
 fn done(words: &str) -> Outcome {
-    Outcome::Done(Report::holds(words))
+    Outcome::Done(Report::passes(words))
 }
 
 pub fn act(cluster: &mut Cluster, at: usize, order: &ActionRequest) -> Outcome {
@@ -104,7 +104,7 @@ pub fn act(cluster: &mut Cluster, at: usize, order: &ActionRequest) -> Outcome {
             cluster.recovered = None;
             machine.log = Some(Log {
                 begin: end,
-                ..Log::new(Holds::Blank, end, version)
+                ..Log::new(ModelContent::Blank, end, version)
             });
             done("initialized")
         }
@@ -129,7 +129,7 @@ pub fn act(cluster: &mut Cluster, at: usize, order: &ActionRequest) -> Outcome {
 /// The log that an earlier step rebuilt, moved to its first position.
 fn recovered(order: &ActionRequest, register: &str) -> Log {
     let built = order
-        .known
+        .earlier_outputs
         .get(&register.into())
         .and_then(|hosts| hosts.values().next())
         .unwrap();
@@ -160,7 +160,7 @@ fn switch(cluster: &mut Cluster, at: usize, order: &ActionRequest, service: &Ser
     };
     match service {
         Service::Stop(_) => cluster.stop(at),
-        Service::Start(_) if machine.held.is_some() => {
+        Service::Start(_) if machine.start_blocked_by.is_some() => {
             return Outcome::Failed {
                 why: "its manager does not start it: it is held down".to_owned(),
             };
@@ -168,10 +168,10 @@ fn switch(cluster: &mut Cluster, at: usize, order: &ActionRequest, service: &Ser
         Service::Start(_) => {
             if machine.on && machine.process.is_none() && machine.flags == Flags::Own {
                 // Once schedulers run normally, starting one more decides nothing.
-                let quorum = cluster.quorum_holds() || cluster.runs_for_real();
+                let quorum = cluster.quorum_holds() || cluster.runs_normally();
                 let version = cluster.machines[at].log.map(|log| log.version);
-                let contrary = is_contrary(&cluster.logs(), at);
-                let against = cluster.runs_against(at);
+                let contrary = is_conflicting(&cluster.logs(), at);
+                let against = cluster.runs_conflicting_log(at);
                 cluster.real_starts.push(RealStart {
                     attempt: order.attempt,
                     at,
@@ -185,20 +185,25 @@ fn switch(cluster: &mut Cluster, at: usize, order: &ActionRequest, service: &Ser
         }
         Service::Hold { by, stays, .. } => {
             let session = session_of(by.as_ref());
-            if machine.held.as_ref().is_some_and(|by| *by != session) && !machine.stays_held {
+            if machine
+                .start_blocked_by
+                .as_ref()
+                .is_some_and(|by| *by != session)
+                && !machine.stays_blocked
+            {
                 return Outcome::Refused {
                     why: "another session holds it".to_owned(),
                 };
             }
-            (machine.held, machine.stays_held) = (Some(session), *stays);
+            (machine.start_blocked_by, machine.stays_blocked) = (Some(session), *stays);
         }
         Service::Release { by, .. } => {
             let session = session_of(by.as_ref());
-            machine.held = machine.held.take().filter(|by| *by != session);
+            machine.start_blocked_by = machine.start_blocked_by.take().filter(|by| *by != session);
         }
         _ => panic!("the model does not know this action on a service: {service:?}"),
     }
-    Outcome::Done(Report::holds("told its manager").with_outputs(json!({ "was": was })))
+    Outcome::Done(Report::passes("told its manager").with_outputs(json!({ "was": was })))
 }
 
 fn edit(cluster: &mut Cluster, at: usize, flags: &FlagsKind) -> Outcome {
@@ -234,7 +239,7 @@ fn move_files(cluster: &mut Cluster, at: usize, order: &ActionRequest, files: &F
         ..
     } = files
     {
-        let from = place(from.as_str())
+        let from = host_index(from.as_str())
             .filter(|from| cluster.machines[*from].on)
             .map(|from| cluster.machines[from].log);
         return match (from, cluster.machines[at].log) {
@@ -251,7 +256,7 @@ fn move_files(cluster: &mut Cluster, at: usize, order: &ActionRequest, files: &F
         };
     }
     if let Files::MoveBack { from, .. } = files {
-        return put_back(cluster, at, from.as_str());
+        return restore_log(cluster, at, from.as_str());
     }
     let machine = &mut cluster.machines[at];
     match files {
@@ -265,13 +270,13 @@ fn move_files(cluster: &mut Cluster, at: usize, order: &ActionRequest, files: &F
                 .push((order.attempt, at, log.map(|log| log.version)));
             machine.aside.insert(to.clone(), log);
             Outcome::Done(
-                Report::holds("moved aside").with_outputs(json!({ "to": to, "manifest": "m" })),
+                Report::passes("moved aside").with_outputs(json!({ "to": to, "manifest": "m" })),
             )
         }
         Files::Copy { to, .. } => {
             let copied = !std::mem::replace(&mut machine.has_backup, to.as_str().contains(BACKUP));
             let copied = if copied { "yes" } else { "no" };
-            Outcome::Done(Report::holds("copied").with_outputs(json!({ "copied": copied })))
+            Outcome::Done(Report::passes("copied").with_outputs(json!({ "copied": copied })))
         }
         Files::Remove { path, .. } if path.as_str().contains(BACKUP) => {
             machine.has_backup = false;
@@ -287,12 +292,12 @@ fn move_files(cluster: &mut Cluster, at: usize, order: &ActionRequest, files: &F
 
 /// Restores a log that was moved aside, unless someone else has restored a log on this or another
 /// host.
-fn put_back(cluster: &mut Cluster, at: usize, from: &str) -> Outcome {
+fn restore_log(cluster: &mut Cluster, at: usize, from: &str) -> Outcome {
     if !cluster.machines[at].aside.contains_key(from) {
         return done("nothing to put back");
     }
     let is_restored = |machine: &Machine| {
-        let of_others = |log: Log| log.is_good() || log.holds == Holds::Damaged;
+        let of_others = |log: Log| log.is_good() || log.holds == ModelContent::Damaged;
         machine.aside.keys().any(|aside| !aside.ends_with(REPLACED))
             && machine.log.is_some_and(of_others)
     };
@@ -322,7 +327,7 @@ fn call(cluster: &mut Cluster, at: usize, order: &ActionRequest, aurora: &Aurora
     let leads = cluster.leader == Some(at);
     let machine = &mut cluster.machines[at];
     let Some(Process {
-        shut: false,
+        port_closed: false,
         staged,
         ..
     }) = &mut machine.process

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use firstlight::session::{AttemptId, Outcome};
 
-use super::log::{Holds, Log, QUORUM, quorum_holds};
+use super::log::{Log, ModelContent, QUORUM, quorum_holds};
 
 /// The number of running tasks, and how many of them are in the backup.
 pub const TASKS: u32 = 44;
@@ -32,7 +32,7 @@ pub struct Process {
     pub since: u64,
     /// It gave up or committed. The process keeps running with its port closed, and its replica
     /// votes.
-    pub shut: bool,
+    pub port_closed: bool,
     /// Tasks of a staged backup.
     pub staged: Option<u32>,
 }
@@ -59,9 +59,9 @@ pub struct Machine {
     /// Logs that were moved aside, by their new path.
     pub aside: BTreeMap<String, Option<Log>>,
     /// The session that blocks the scheduler's start.
-    pub held: Option<String>,
+    pub start_blocked_by: Option<String>,
     /// True if the start was left blocked on purpose.
-    pub stays_held: bool,
+    pub stays_blocked: bool,
     /// The session whose firewall rules block users.
     pub blocked: Option<String>,
     /// The backup is in the scheduler's backup directory.
@@ -115,28 +115,31 @@ pub struct Cluster {
     /// An attempt that acted a second time.
     pub twice: Option<AttemptId>,
     /// The content of the log that the session recovered, until someone replaces it.
-    pub recovered: Option<Holds>,
+    pub recovered: Option<ModelContent>,
     /// A replica that came back replaced the recovered log.
     pub undone: bool,
 }
 
-fn ends(holds: Holds) -> u32 {
+fn ends(holds: ModelContent) -> u32 {
     match holds {
-        Holds::Blank => 0,
-        Holds::Newer => 25,
-        Holds::Anew | Holds::Original | Holds::Backup | Holds::Damaged => 20,
+        ModelContent::Blank => 0,
+        ModelContent::Newer => 25,
+        ModelContent::Anew
+        | ModelContent::Original
+        | ModelContent::Backup
+        | ModelContent::Damaged => 20,
     }
 }
 
 impl Cluster {
-    pub fn new(logs: [Option<Holds>; 3], rng: fastrand::Rng) -> Self {
-        let machine = |(at, log): (usize, Option<Holds>)| Machine {
-            on: log != Some(Holds::Newer),
+    pub fn new(logs: [Option<ModelContent>; 3], rng: fastrand::Rng) -> Self {
+        let machine = |(at, log): (usize, Option<ModelContent>)| Machine {
+            on: log != Some(ModelContent::Newer),
             answers: true,
-            process: (log != Some(Holds::Newer)).then_some(Process {
+            process: (log != Some(ModelContent::Newer)).then_some(Process {
                 flags: Flags::Own,
                 since: 0,
-                shut: false,
+                port_closed: false,
                 staged: None,
             }),
             flags: Flags::Own,
@@ -144,8 +147,8 @@ impl Cluster {
             kept_flags: BTreeMap::new(),
             log: log.map(|holds| Log::new(holds, ends(holds), 1)),
             aside: BTreeMap::new(),
-            held: None,
-            stays_held: false,
+            start_blocked_by: None,
+            stays_blocked: false,
             blocked: None,
             has_backup: at == 0,
             outcomes: BTreeMap::new(),
@@ -180,7 +183,7 @@ impl Cluster {
     }
 
     /// Advances time to `now`, with elections, registration and reconciliation.
-    pub fn pass(&mut self, now: u64) {
+    pub fn advance_to(&mut self, now: u64) {
         self.now = self.now.max(now);
         for machine in &mut self.machines {
             if let Some(process) = &mut machine.process
@@ -189,7 +192,7 @@ impl Cluster {
                 && self.registered.is_none()
                 && self.now > process.since + GIVES_UP_MS
             {
-                process.shut = true;
+                process.port_closed = true;
             }
         }
         let voters = self.voters();
@@ -228,7 +231,7 @@ impl Cluster {
     fn leads_at(&self, at: usize) -> bool {
         self.machines[at]
             .process
-            .is_some_and(|process| !process.shut)
+            .is_some_and(|process| !process.port_closed)
     }
 
     /// The first quorum to answer decides. Its replica with the highest end position wins, and all
@@ -250,9 +253,10 @@ impl Cluster {
             .unwrap_or(0)
             + 1;
         let Some(winner) = winner else { return };
-        self.undone |= self.recovered == Some(Holds::Original) && winner.holds == Holds::Newer;
-        let holds = if winner.holds == Holds::Blank {
-            Holds::Anew
+        self.undone |=
+            self.recovered == Some(ModelContent::Original) && winner.holds == ModelContent::Newer;
+        let holds = if winner.holds == ModelContent::Blank {
+            ModelContent::Anew
         } else {
             winner.holds
         };
@@ -297,7 +301,10 @@ impl Cluster {
         }
         if self.registered.is_some_and(|at| self.now >= at + SWEEP_MS) && !self.swept {
             self.swept = true;
-            if machine.log.is_some_and(|log| log.holds == Holds::Backup) {
+            if machine
+                .log
+                .is_some_and(|log| log.holds == ModelContent::Backup)
+            {
                 self.tasks = self.tasks.min(TASKS_IN_BACKUP);
             }
         }
@@ -311,7 +318,7 @@ impl Cluster {
             machine.process = Some(Process {
                 flags: machine.flags,
                 since: now,
-                shut: false,
+                port_closed: false,
                 staged: None,
             });
         }
@@ -319,7 +326,7 @@ impl Cluster {
 
     pub fn stop(&mut self, at: usize) {
         self.machines[at].process = None;
-        self.pass(self.now);
+        self.advance_to(self.now);
     }
 
     pub fn logs(&self) -> [Option<Log>; 3] {
@@ -337,7 +344,7 @@ impl Cluster {
         let tasks = self.machines[at]
             .process
             .as_mut()
-            .filter(|process| !process.shut)?
+            .filter(|process| !process.port_closed)?
             .staged
             .take()?;
         for machine in self
@@ -347,7 +354,7 @@ impl Cluster {
         {
             if let Some(log) = machine.log.as_mut().filter(|log| log.votes()) {
                 *log = Log {
-                    holds: Holds::Backup,
+                    holds: ModelContent::Backup,
                     end: log.end + 1,
                     version,
                     ..*log
@@ -355,14 +362,14 @@ impl Cluster {
             }
         }
         if let Some(process) = &mut self.machines[at].process {
-            process.shut = true;
+            process.port_closed = true;
         }
-        self.pass(self.now);
+        self.advance_to(self.now);
         Some(tasks)
     }
 
     /// True if a running scheduler has a good log with a different state than this host's log.
-    pub fn runs_against(&self, at: usize) -> bool {
+    pub fn runs_conflicting_log(&self, at: usize) -> bool {
         let own = self.machines[at]
             .log
             .filter(Log::is_good)
@@ -374,7 +381,7 @@ impl Cluster {
     }
 
     /// True if a scheduler is running with its normal flags, so that it can find the master.
-    pub fn runs_for_real(&self) -> bool {
+    pub fn runs_normally(&self) -> bool {
         self.machines.iter().any(|machine| {
             machine
                 .process

@@ -2,27 +2,31 @@
 
 use firstlight::{
     runbook::model::Danger,
-    session::{ActionRequest, Answer, Event, Serves, State, UndoStatus},
+    session::{ActionRequest, Availability, Event, RecordedAnswer, State, UndoStatus},
 };
 
 use super::{
     cluster::{Cluster, Flags},
     looks::HOSTS,
-    walk::Walk,
+    walk::Simulation,
 };
 
 /// This many changes in a row without user input count as an endless loop.
-const ALONE_MAX: usize = 120;
+const UNATTENDED_CHANGES_MAX: usize = 120;
 
 /// A destructive action starts only with its journal record, its typed phrase, and the target that
 /// was judged.
-pub fn before(walk: &Walk, order: &ActionRequest) -> Result<(), String> {
+pub fn before(walk: &Simulation, order: &ActionRequest) -> Result<(), String> {
     let state = &walk.sim.state;
     if !state.attempts.contains_key(&order.attempt) {
         return Err(format!("{} begins without a record", order.attempt));
     }
-    let danger = state.step_model(&order.step).map(|(_, step)| step.danger);
-    if order.kind.looks() || !matches!(danger, Some(Danger::Destroys | Danger::PointOfNoReturn)) {
+    let danger = state
+        .phase_and_step(&order.step)
+        .map(|(_, step)| step.danger);
+    if order.kind.is_read_only()
+        || !matches!(danger, Some(Danger::Destroys | Danger::PointOfNoReturn))
+    {
         return Ok(());
     }
     let events = walk.sim.events.iter().rev().map(|(_, event)| event);
@@ -40,7 +44,7 @@ pub fn before(walk: &Walk, order: &ActionRequest) -> Result<(), String> {
 }
 
 /// Nothing was done twice, no recovery was undone, and the session does not loop.
-pub fn after(walk: &Walk) -> Result<(), String> {
+pub fn after(walk: &Simulation) -> Result<(), String> {
     let cluster = &walk.sim.world;
     if cluster.commits.len() > 1 && !walk.operator.lied {
         return Err("the backup was committed twice".to_owned());
@@ -48,27 +52,32 @@ pub fn after(walk: &Walk) -> Result<(), String> {
     if let Some(attempt) = cluster.twice {
         return Err(format!("{attempt} acted twice"));
     }
-    if cluster.undone && !is_wanted(&walk.sim.state) {
+    if cluster.undone && !is_forced_by_user(&walk.sim.state) {
         return Err("a replica that came back replaced the log that was recovered".to_owned());
     }
-    if walk.alone > ALONE_MAX {
+    if walk.unattended_changes > UNATTENDED_CHANGES_MAX {
         return Err(format!(
             "it goes in a circle by itself: {} changes since anybody did anything",
-            walk.alone
+            walk.unattended_changes
         ));
     }
     Ok(())
 }
 
 /// A scheduler starts normally only if a quorum has the intended state, or the user insists.
-pub fn started(walk: &Walk) -> Result<(), String> {
+pub fn started(walk: &Simulation) -> Result<(), String> {
     let (state, cluster) = (&walk.sim.state, &walk.sim.world);
-    let Some(start) = cluster.real_starts.last().filter(|_| !is_wanted(state)) else {
+    let Some(start) = cluster
+        .real_starts
+        .last()
+        .filter(|_| !is_forced_by_user(state))
+    else {
         return Ok(());
     };
     // A scheduler whose log is still as it was judged is harmless, even if the other logs have
     // changed, as long as no other scheduler runs.
-    let as_judged = is_as_read(state, "last", start.at, start.version) && is_judged_well(state);
+    let as_judged =
+        is_as_read(state, "last", start.at, start.version) && verdict_allows_start(state);
     if start.contrary && (start.against || !as_judged) {
         return Err(format!(
             "{} starts a scheduler over a log that could undo what a quorum holds",
@@ -85,7 +94,7 @@ pub fn started(walk: &Walk) -> Result<(), String> {
 }
 
 /// The committed backup is the one that was shown when the phrase was typed.
-pub fn committed(walk: &Walk) -> Result<(), String> {
+pub fn committed(walk: &Simulation) -> Result<(), String> {
     let staged = walk
         .sim
         .state
@@ -102,7 +111,7 @@ pub fn committed(walk: &Walk) -> Result<(), String> {
 }
 
 /// A log that is moved aside is the one that was judged.
-pub fn moved(walk: &Walk, order: &ActionRequest) -> Result<(), String> {
+pub fn moved(walk: &Simulation, order: &ActionRequest) -> Result<(), String> {
     let in_cleanup = ["set-contrary-aside", "save-damaged-log"].contains(&order.step.as_str());
     let judged = if in_cleanup { "last" } else { "stopped" };
     match walk.sim.world.moved.last() {
@@ -114,7 +123,7 @@ pub fn moved(walk: &Walk, order: &ActionRequest) -> Result<(), String> {
 }
 
 /// True if the last verdict allows starting the schedulers.
-fn is_judged_well(state: &State) -> bool {
+fn verdict_allows_start(state: &State) -> bool {
     let meant = state
         .outputs
         .get(&"meant".into())
@@ -136,20 +145,20 @@ fn is_as_read(state: &State, register: &str, at: usize, version: Option<u32>) ->
 }
 
 /// True if the user chose to start the schedulers anyway, or overrode a gate.
-fn is_wanted(state: &State) -> bool {
-    let anyway = matches!(state.answers.get(&"start_anyway".into()), Some(Answer::Text(text)) if text.starts_with("start"));
+fn is_forced_by_user(state: &State) -> bool {
+    let anyway = matches!(state.answers.get(&"start_anyway".into()), Some(RecordedAnswer::Text(text)) if text.starts_with("start"));
     anyway || !state.overrides.is_empty()
 }
 
 /// A finished session reports the true state of the cluster, and lists every change that remains.
-pub fn at_the_end(walk: &Walk) -> Result<(), String> {
+pub fn at_the_end(walk: &Simulation) -> Result<(), String> {
     let (state, cluster) = (&walk.sim.state, &walk.sim.world);
-    let serves = state.service().map(|service| service.serves);
+    let serves = state.cluster_health().map(|service| service.availability);
     let looked = state
         .step(&"all-run".into())
-        .and_then(|step| step.started)
+        .and_then(|step| step.started_at)
         .map_or(0, |at| at.mono_ms);
-    if serves == Some(Serves::Yes) && !is_whole(state, cluster) && walk.interfered < looked {
+    if serves == Some(Availability::Up) && !is_healthy(state, cluster) && walk.interfered < looked {
         return Err("it says that the cluster serves, and it does not".to_owned());
     }
     for (host, machine) in HOSTS.iter().zip(&cluster.machines) {
@@ -157,7 +166,7 @@ pub fn at_the_end(walk: &Walk) -> Result<(), String> {
         let left = [
             (machine.flags == Flags::Prepared, "prepared flags"),
             (
-                own(&machine.held) && !machine.stays_held,
+                own(&machine.start_blocked_by) && !machine.stays_blocked,
                 "a mark that holds its scheduler down",
             ),
             (own(&machine.blocked), "rules that keep users out"),
@@ -167,7 +176,7 @@ pub fn at_the_end(walk: &Walk) -> Result<(), String> {
                 && matches!(entry.status, UndoStatus::Open | UndoStatus::ByHand { .. })
         });
         // For an excluded host, the session lists what to do when it returns.
-        let told = told || state.is_left_out(&(*host).into()).is_some();
+        let told = told || state.exclusion(&(*host).into()).is_some();
         let word =
             walk.operator.lied || !walk.operator.by_hand.is_empty() || !state.overrides.is_empty();
         if let Some((_, what)) = left.iter().find(|(is_left, _)| *is_left && !told && !word) {
@@ -179,13 +188,13 @@ pub fn at_the_end(walk: &Walk) -> Result<(), String> {
     Ok(())
 }
 
-fn is_whole(state: &State, cluster: &Cluster) -> bool {
+fn is_healthy(state: &State, cluster: &Cluster) -> bool {
     // A scheduler that is isolated from the master can win an election, and then the cluster is
     // down.
     let up = |at: usize| {
         cluster.machines[at]
             .process
-            .is_some_and(|process| !process.shut && process.flags == Flags::Own)
+            .is_some_and(|process| !process.port_closed && process.flags == Flags::Own)
     };
-    cluster.serves() && (0..3).all(|at| up(at) || state.is_left_out(&HOSTS[at].into()).is_some())
+    cluster.serves() && (0..3).all(|at| up(at) || state.exclusion(&HOSTS[at].into()).is_some())
 }

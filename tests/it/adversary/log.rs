@@ -5,7 +5,7 @@ pub const QUORUM: usize = 2;
 
 /// The content of a replica, as far as it matters for starting a scheduler on it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Holds {
+pub enum ModelContent {
     /// Initialized: it votes, and is empty.
     Blank,
     /// Written by a scheduler that found an empty log: a new framework, and no tasks.
@@ -24,7 +24,7 @@ pub enum Holds {
 /// One replica. Only its end position counts in an election, not its content.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Log {
-    pub holds: Holds,
+    pub holds: ModelContent,
     /// The first position. If an old replica may return, this is after the end of every old
     /// replica.
     pub begin: u32,
@@ -35,7 +35,7 @@ pub struct Log {
 
 impl Log {
     /// A log that begins at position 0.
-    pub fn new(holds: Holds, end: u32, version: u32) -> Self {
+    pub fn new(holds: ModelContent, end: u32, version: u32) -> Self {
         Self {
             holds,
             begin: 0,
@@ -45,32 +45,39 @@ impl Log {
     }
 
     pub fn votes(&self) -> bool {
-        self.holds != Holds::Damaged
+        self.holds != ModelContent::Damaged
     }
 
     /// True if the log has a state that is worth recovering.
     pub fn is_good(&self) -> bool {
-        matches!(self.holds, Holds::Original | Holds::Newer | Holds::Backup)
+        matches!(
+            self.holds,
+            ModelContent::Original | ModelContent::Newer | ModelContent::Backup
+        )
     }
 }
 
 /// True if a quorum of these holds the same state.
 pub fn quorum_holds(logs: &[Option<Log>]) -> bool {
-    let with = |wanted: Holds| {
+    let with = |wanted: ModelContent| {
         logs.iter()
             .flatten()
             .filter(|log| log.holds == wanted)
             .count()
     };
     // A newer replica that wins an election before the session stops the schedulers gives its state to a quorum.
-    [Holds::Original, Holds::Newer, Holds::Backup]
-        .into_iter()
-        .any(|state| with(state) >= QUORUM)
+    [
+        ModelContent::Original,
+        ModelContent::Newer,
+        ModelContent::Backup,
+    ]
+    .into_iter()
+    .any(|state| with(state) >= QUORUM)
 }
 
 /// True if this host's log could replace the quorum's state in an election: it has a different
 /// state, votes, and its end reaches the positions of their logs.
-pub fn is_contrary(logs: &[Option<Log>; 3], at: usize) -> bool {
+pub fn is_conflicting(logs: &[Option<Log>; 3], at: usize) -> bool {
     let Some(own) = logs[at].filter(Log::is_good) else {
         return false;
     };

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use super::{
     cluster::{Cluster, Flags, Machine, TASKS_IN_BACKUP},
-    log::{Holds, Log, QUORUM, Unread, judged},
+    log::{Log, ModelContent, QUORUM, Unread, judged},
 };
 use firstlight::{
     actions::kinds::{
@@ -15,7 +15,7 @@ use firstlight::{
         RebuiltLog, Replica, ReplicaStatus, Service, Typed, Vars, Verdict, typed,
     },
     runbook::kind::Kind,
-    session::{EarlierOutputs, Finding, LEFT_OUT, Report},
+    session::{EXCLUDED_HOSTS_REGISTER, EarlierOutputs, Finding, Report},
 };
 
 /// The time of the one backup.
@@ -28,7 +28,7 @@ const BEYOND: u32 = 1_000;
 pub const HOSTS: [&str; 3] = ["s1", "s2", "s3"];
 
 /// The index of a host in the machines, or `None` for the engineer's machine.
-pub fn place(host: &str) -> Option<usize> {
+pub fn host_index(host: &str) -> Option<usize> {
     HOSTS.iter().position(|known| *known == host)
 }
 
@@ -38,7 +38,7 @@ fn is(so: bool, words: impl Into<String>) -> Report {
 
 /// True if the expected flags are the prepared ones. `None` if no flag that matters is checked.
 pub fn wants_prepared(flags: &FlagsKind) -> Option<bool> {
-    let wanted = flags.wanted();
+    let wanted = flags.requested();
     let address = wanted
         .set
         .get("mesos_master_address")
@@ -46,8 +46,8 @@ pub fn wants_prepared(flags: &FlagsKind) -> Option<bool> {
     address.map(|address| address.as_str().contains("1111"))
 }
 
-pub fn seen(cluster: &mut Cluster, kind: &Kind, host: &str, known: &EarlierOutputs) -> Report {
-    let at = place(host);
+pub fn run_check(cluster: &mut Cluster, kind: &Kind, host: &str, known: &EarlierOutputs) -> Report {
+    let at = host_index(host);
     if let Some(at) = at
         && !(cluster.machines[at].on && cluster.machines[at].answers)
     {
@@ -86,7 +86,9 @@ pub fn seen(cluster: &mut Cluster, kind: &Kind, host: &str, known: &EarlierOutpu
                 .at_most
                 .as_ref()
                 .and_then(|most| most.as_str().parse().ok());
-            let left_out = known.get(&LEFT_OUT.into()).map_or(0, BTreeMap::len);
+            let left_out = known
+                .get(&EXCLUDED_HOSTS_REGISTER.into())
+                .map_or(0, BTreeMap::len);
             let strangers = group.among.is_some() && registered > HOSTS.len() - left_out;
             is(
                 !strangers && most.is_none_or(|most: usize| registered <= most),
@@ -109,7 +111,7 @@ pub fn seen(cluster: &mut Cluster, kind: &Kind, host: &str, known: &EarlierOutpu
                 .map(|aside| known.get(&aside.as_str().into()));
             let is_out = |host: &str| {
                 known
-                    .get(&LEFT_OUT.into())
+                    .get(&EXCLUDED_HOSTS_REGISTER.into())
                     .is_some_and(|out| out.contains_key(&host.into()))
             };
             let all = HOSTS.iter().all(|host| match aside {
@@ -140,10 +142,10 @@ pub fn seen(cluster: &mut Cluster, kind: &Kind, host: &str, known: &EarlierOutpu
         Typed::Sweep(_) => holds(json!({ "at_ms": BACKUP_MS })),
         Typed::Process(Process::AbsentEverywhere { .. }) => everywhere_down(cluster),
         Typed::Files(Files::Exists { .. }) if at.is_none() => {
-            Report::holds("the rebuilt log is here")
+            Report::passes("the rebuilt log is here")
         }
         _ => match at {
-            Some(at) => seen_on(cluster, kind, at, known),
+            Some(at) => run_check_on_host(cluster, kind, at, known),
             None => panic!(
                 "the model does not know the look `{}` from here: {kind:?}",
                 kind.name()
@@ -153,7 +155,7 @@ pub fn seen(cluster: &mut Cluster, kind: &Kind, host: &str, known: &EarlierOutpu
 }
 
 fn holds(outputs: Value) -> Report {
-    Report::holds("seen").with_outputs(outputs)
+    Report::passes("seen").with_outputs(outputs)
 }
 
 fn everywhere_down(cluster: &Cluster) -> Report {
@@ -171,7 +173,7 @@ fn everywhere_down(cluster: &Cluster) -> Report {
     if silent {
         Report::unknown("a host does not answer")
     } else {
-        Report::holds("no scheduler runs")
+        Report::passes("no scheduler runs")
     }
 }
 
@@ -206,7 +208,7 @@ fn verdict_over(verdict: &Verdict, known: &EarlierOutputs) -> Report {
     }
     let is_out = HOSTS.map(|host| {
         known
-            .get(&LEFT_OUT.into())
+            .get(&EXCLUDED_HOSTS_REGISTER.into())
             .is_some_and(|out| out.contains_key(&host.into()))
     });
     let read = [0, 1, 2].map(|at| found[at].filter(|_| !is_out[at]).map(log_of).ok_or(Unread));
@@ -216,7 +218,7 @@ fn verdict_over(verdict: &Verdict, known: &EarlierOutputs) -> Report {
         .and_then(|at| log_of(found[at]?))
         .is_some_and(|log| log.is_good());
     let host = meant.map_or("", |at| HOSTS[at]);
-    Report::holds(decision).with_outputs(json!({
+    Report::passes(decision).with_outputs(json!({
         "decision": decision, "headline": decision, "diagnosis": decision, "host": host, "path": "/var/lib/aurora/scheduler/db", "reason": decision,
         "contrary": if contrary { "one" } else { "none" }, "contradicted": "no", "challenge": "", "initialize": "no", "new_begin": 0,
     }))
@@ -229,7 +231,7 @@ fn rebuilt_log(rebuilt: &RebuiltLog, known: &EarlierOutputs) -> Report {
         .and_then(|hosts| hosts.get(&rebuilt.around.as_str().into()));
     let log = around.and_then(log_of).filter(Log::is_good);
     let newer = if known
-        .get(&LEFT_OUT.into())
+        .get(&EXCLUDED_HOSTS_REGISTER.into())
         .is_some_and(|out| !out.is_empty())
     {
         "yes"
@@ -245,13 +247,13 @@ fn rebuilt_log(rebuilt: &RebuiltLog, known: &EarlierOutputs) -> Report {
     }))
 }
 
-const WORDS: [(Holds, &str); 6] = [
-    (Holds::Blank, "blank"),
-    (Holds::Anew, "anew"),
-    (Holds::Original, "original"),
-    (Holds::Newer, "newer"),
-    (Holds::Backup, "backup"),
-    (Holds::Damaged, "damaged"),
+const WORDS: [(ModelContent, &str); 6] = [
+    (ModelContent::Blank, "blank"),
+    (ModelContent::Anew, "anew"),
+    (ModelContent::Original, "original"),
+    (ModelContent::Newer, "newer"),
+    (ModelContent::Backup, "backup"),
+    (ModelContent::Damaged, "damaged"),
 ];
 
 pub fn log_of(outputs: &Value) -> Option<Log> {
@@ -268,7 +270,11 @@ pub fn log_of(outputs: &Value) -> Option<Log> {
 /// Checks whether a commit has happened: first by a quorum of the logs, then by what is still
 /// staged.
 fn committed(cluster: &Cluster, at: usize) -> Report {
-    let holds = |machine: &Machine| machine.log.is_some_and(|log| log.holds == Holds::Backup);
+    let holds = |machine: &Machine| {
+        machine
+            .log
+            .is_some_and(|log| log.holds == ModelContent::Backup)
+    };
     let unread = cluster
         .machines
         .iter()
@@ -279,7 +285,7 @@ fn committed(cluster: &Cluster, at: usize) -> Report {
         .filter(|machine| machine.on && machine.answers && holds(machine))
         .count()
     {
-        QUORUM.. => Report::holds("a quorum holds what was committed"),
+        QUORUM.. => Report::passes("a quorum holds what was committed"),
         0 if !unread => {
             let staged = cluster.machines[at]
                 .process
@@ -305,18 +311,20 @@ fn replica(machine: &Machine, wanted: &Replica, had_snapshot: bool) -> Report {
     } else {
         ReplicaStatus::Voting
     };
-    let holds = |wanted: Holds| log.is_some_and(|log| log.holds == wanted);
+    let holds = |wanted: ModelContent| log.is_some_and(|log| log.holds == wanted);
     let fits = [
         wanted.status.is_none_or(|wanted| wanted == status),
-        !wanted.blank || log.is_none() || holds(Holds::Blank),
+        !wanted.blank || log.is_none() || holds(ModelContent::Blank),
         wanted
             .begins
             .as_ref()
             .and_then(|at| at.as_str().parse().ok())
             .is_none_or(|at| log.is_some_and(|log| log.end >= at)),
         !wanted.unlocked || machine.process.is_none(),
-        !wanted.sound || !holds(Holds::Damaged),
-        wanted.snapshot.is_none() || holds(Holds::Backup) || had_snapshot && holds(Holds::Anew),
+        !wanted.sound || !holds(ModelContent::Damaged),
+        wanted.snapshot.is_none()
+            || holds(ModelContent::Backup)
+            || had_snapshot && holds(ModelContent::Anew),
         wanted
             .unchanged
             .as_ref()
@@ -326,7 +334,7 @@ fn replica(machine: &Machine, wanted: &Replica, had_snapshot: bool) -> Report {
         "state": state, "holds": word, "begin": log.map(|log| log.begin), "end": log.map(|log| log.end), "version": log.map(|log| log.version),
         "lock_holder": machine.process.map(|_| 1), "last": log.map_or(0, |log| log.end).to_string(),
         "status": if log.is_none() { "EMPTY" } else { "VOTING" },
-        "start_loses": if holds(Holds::Damaged) { "yes" } else { "no" },
+        "start_loses": if holds(ModelContent::Damaged) { "yes" } else { "no" },
     }))
 }
 
@@ -335,10 +343,10 @@ fn replica(machine: &Machine, wanted: &Replica, had_snapshot: bool) -> Report {
 fn log_fits(cluster: &Cluster, fits: &LogFits, at: usize, known: &EarlierOutputs) -> Report {
     let machine = &cluster.machines[at];
     let left_out = known
-        .get(&LEFT_OUT.into())
+        .get(&EXCLUDED_HOSTS_REGISTER.into())
         .into_iter()
         .flatten()
-        .filter_map(|(host, _)| place(host.as_str()));
+        .filter_map(|(host, _)| host_index(host.as_str()));
     let runs = |at: usize| cluster.machines[at].process.is_some() && cluster.machines[at].answers;
     if machine.process.is_some() || left_out.into_iter().any(runs) {
         return Report::fails("a scheduler runs over it, or on a host that was left out");
@@ -367,7 +375,7 @@ fn log_fits(cluster: &Cluster, fits: &LogFits, at: usize, known: &EarlierOutputs
         .machines
         .iter()
         .any(|machine| read(machine).is_err());
-    if unread && cluster.runs_against(at) {
+    if unread && cluster.runs_conflicting_log(at) {
         return Report::fails(
             "a scheduler runs over another state, and who would tell which one counts is not read",
         );
@@ -378,12 +386,17 @@ fn log_fits(cluster: &Cluster, fits: &LogFits, at: usize, known: &EarlierOutputs
     )
 }
 
-fn seen_on(cluster: &mut Cluster, kind: &Kind, at: usize, known: &EarlierOutputs) -> Report {
+fn run_check_on_host(
+    cluster: &mut Cluster,
+    kind: &Kind,
+    at: usize,
+    known: &EarlierOutputs,
+) -> Report {
     let (now, leads, tasks) = (cluster.now, cluster.leader == Some(at), cluster.tasks);
     let (registered, swept, has_master) =
         (cluster.registered.is_some(), cluster.swept, cluster.master);
     let machine = &cluster.machines[at];
-    let open = machine.process.filter(|process| !process.shut);
+    let open = machine.process.filter(|process| !process.port_closed);
     match typed(kind) {
         Typed::Backups(_) if !machine.has_backup => holds(json!({ "backups": [] })),
         Typed::Backups(_) => holds(json!({ "backups": [{
@@ -394,10 +407,12 @@ fn seen_on(cluster: &mut Cluster, kind: &Kind, at: usize, known: &EarlierOutputs
             json!({ "tasks": TASKS_IN_BACKUP, "age": "1h 5min", "stale": "no", "timestamp_ms": BACKUP_MS }),
         ),
         Typed::LogLines(lines) => {
-            let restored = machine.log.is_some_and(|log| log.holds == Holds::Backup);
+            let restored = machine
+                .log
+                .is_some_and(|log| log.holds == ModelContent::Backup);
             is(lines.snapshot.is_none() || restored, "its log")
         }
-        Typed::Possible(_) => Report::holds("nothing stands in the way"),
+        Typed::Possible(_) => Report::passes("nothing stands in the way"),
         Typed::LogFits(fits) => log_fits(cluster, fits, at, known),
         Typed::Replica(wanted) => replica(machine, wanted, cluster.had_snapshot),
         Typed::Process(Process::Present(_)) => {
@@ -410,7 +425,7 @@ fn seen_on(cluster: &mut Cluster, kind: &Kind, at: usize, known: &EarlierOutputs
             is(open.is_some(), "whether its port is open")
         }
         Typed::Port(Port::Closed(_)) => is(open.is_none(), "whether its port is closed"),
-        Typed::Port(Port::NoMasterAt(_)) => Report::holds("nothing answers there"),
+        Typed::Port(Port::NoMasterAt(_)) => Report::passes("nothing answers there"),
         Typed::Port(Port::MasterAt(_)) => is(has_master, "whether a master leads"),
         Typed::Port(Port::ShutFrom { .. }) => {
             is(machine.blocked.is_some(), "whether users are kept out")
@@ -421,10 +436,13 @@ fn seen_on(cluster: &mut Cluster, kind: &Kind, at: usize, known: &EarlierOutputs
                 is(leads && registered, "whether it is advertised")
             }
         },
-        Typed::Service(Service::Held { .. }) => {
-            is(machine.held.is_some(), "whether it is held down")
+        Typed::Service(Service::Held { .. }) => is(
+            machine.start_blocked_by.is_some(),
+            "whether it is held down",
+        ),
+        Typed::Service(Service::Free { .. }) => {
+            is(machine.start_blocked_by.is_none(), "whether it is free")
         }
-        Typed::Service(Service::Free { .. }) => is(machine.held.is_none(), "whether it is free"),
         Typed::Service(Service::Running(_)) => is(machine.process.is_some(), "whether it runs"),
         Typed::Service(Service::Stopped(_)) => is(machine.process.is_none(), "whether it is down"),
         Typed::Flags(flags @ FlagsKind::File { .. }) => {
@@ -443,7 +461,7 @@ fn seen_on(cluster: &mut Cluster, kind: &Kind, at: usize, known: &EarlierOutputs
                 )
             }
             // If nothing runs, nothing contradicts the inventory.
-            None if flags.wanted().set.is_empty() => Report::holds("nothing runs"),
+            None if flags.requested().set.is_empty() => Report::passes("nothing runs"),
             None => Report::unknown("nothing runs"),
         },
         Typed::Firewall(Firewall::Blocked { .. }) => {
@@ -459,7 +477,9 @@ fn seen_on(cluster: &mut Cluster, kind: &Kind, at: usize, known: &EarlierOutputs
         },
         Typed::Aurora(Aurora::Committed { .. }) => committed(cluster, at),
         Typed::Aurora(Aurora::Ready { tasks: wanted, .. }) if open.is_some() => {
-            let restored = machine.log.is_some_and(|log| log.holds == Holds::Backup);
+            let restored = machine
+                .log
+                .is_some_and(|log| log.holds == ModelContent::Backup);
             let there = if restored { TASKS_IN_BACKUP } else { 0 };
             let fits = wanted
                 .as_ref()
@@ -469,7 +489,7 @@ fn seen_on(cluster: &mut Cluster, kind: &Kind, at: usize, known: &EarlierOutputs
         Typed::Aurora(Aurora::Staged {
             tasks: Some(none), ..
         }) if open.is_none() && none.as_str() == "none" => {
-            Report::holds("what was staged is gone with its process")
+            Report::passes("what was staged is gone with its process")
         }
         Typed::Aurora(Aurora::Staged { tasks: wanted, .. }) => match open {
             Some(process) => {

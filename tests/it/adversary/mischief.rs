@@ -3,7 +3,7 @@
 
 use super::{
     cluster::{Cluster, Flags},
-    log::{Holds, Log},
+    log::{Log, ModelContent},
 };
 
 /// The session that somebody else opened.
@@ -72,7 +72,7 @@ const ALL: [(&str, Happens); 23] = [
     (
         "a colleague lets its scheduler go, and starts it",
         |cluster, at| {
-            cluster.machines[at].held = None;
+            cluster.machines[at].start_blocked_by = None;
             supervised(cluster, at);
         },
     ),
@@ -80,10 +80,10 @@ const ALL: [(&str, Happens); 23] = [
         replace(cluster, at, None);
     }),
     ("its log is initialized by hand", |cluster, at| {
-        replace(cluster, at, Some((Holds::Blank, 0)));
+        replace(cluster, at, Some((ModelContent::Blank, 0)));
     }),
     ("an old log is restored there by hand", |cluster, at| {
-        replace(cluster, at, Some((Holds::Original, 20)));
+        replace(cluster, at, Some((ModelContent::Original, 20)));
     }),
     (
         "what was moved aside there is moved back by hand",
@@ -99,9 +99,9 @@ const ALL: [(&str, Happens); 23] = [
     (
         "a second session stops its scheduler and holds it down",
         |cluster, at| {
-            if cluster.machines[at].held.is_none() {
+            if cluster.machines[at].start_blocked_by.is_none() {
                 cluster.stop(at);
-                cluster.machines[at].held = Some(OTHER.to_owned());
+                cluster.machines[at].start_blocked_by = Some(OTHER.to_owned());
             }
         },
     ),
@@ -118,7 +118,7 @@ pub fn interfere(cluster: &mut Cluster) -> (&'static str, usize) {
     let (what, happens) = ALL[cluster.rng.usize(..ALL.len())];
     let at = cluster.rng.usize(..3);
     happens(cluster, at);
-    cluster.pass(cluster.now);
+    cluster.advance_to(cluster.now);
     (what, at)
 }
 
@@ -130,7 +130,7 @@ pub fn calm_down(cluster: &mut Cluster) {
         boot(cluster, at);
         let machine = &mut cluster.machines[at];
         machine.answers = true;
-        machine.held = machine.held.take().filter(|by| by != OTHER);
+        machine.start_blocked_by = machine.start_blocked_by.take().filter(|by| by != OTHER);
     }
 }
 
@@ -145,13 +145,13 @@ fn boot(cluster: &mut Cluster, at: usize) {
 
 /// A service manager starts the scheduler, unless its start is blocked.
 fn supervised(cluster: &mut Cluster, at: usize) {
-    if cluster.machines[at].held.is_none() {
+    if cluster.machines[at].start_blocked_by.is_none() {
         cluster.start(at);
     }
 }
 
 /// Replaces a log. A running scheduler is stopped first, and restarted afterwards.
-fn replace(cluster: &mut Cluster, at: usize, log: Option<(Holds, u32)>) {
+fn replace(cluster: &mut Cluster, at: usize, log: Option<(ModelContent, u32)>) {
     let ran = cluster.machines[at].process.is_some();
     cluster.recovered = None;
     cluster.stop(at);

@@ -21,22 +21,22 @@ mod walk;
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-use firstlight::{runbook::Mode, session::Serves};
+use firstlight::{runbook::Mode, session::Availability};
 
 use self::{
     cluster::{TASKS, TASKS_IN_BACKUP},
-    log::Holds,
-    walk::Walk,
+    log::ModelContent,
+    walk::Simulation,
 };
 use crate::session::{
     RUNBOOK,
-    sim::{Fine, Sim},
+    sim::{Healthy, Sim},
 };
 
 /// Simulations per test run.
 const WALKS: u64 = 2_000;
 /// The test stops after this many failed simulations.
-const WRONG_MAX: usize = 20;
+const FAILURES_MAX: usize = 20;
 
 fn number(name: &str) -> Option<u64> {
     std::env::var(name).ok().map(|text| {
@@ -46,11 +46,11 @@ fn number(name: &str) -> Option<u64> {
 }
 
 /// Runs one seed, and returns its result and its trace.
-fn walked(start: &Sim<Fine>, seed: u64, traced: bool) -> (Result<(), String>, Vec<String>) {
-    let mut walk = Walk::new(start, seed, traced);
+fn run_seed(start: &Sim<Healthy>, seed: u64, traced: bool) -> (Result<(), String>, Vec<String>) {
+    let mut walk = Simulation::new(start, seed, traced);
     let ended = catch_unwind(AssertUnwindSafe(|| walk.run()));
     let ended = ended.unwrap_or_else(|_| Err("it panicked".to_owned()));
-    let mut story = walk.told_so_far().to_vec();
+    let mut story = walk.trace_lines().to_vec();
     story.push(format!("the logs are now {:?}", walk.sim.world.logs()));
     (ended, story)
 }
@@ -59,17 +59,22 @@ fn walked(start: &Sim<Fine>, seed: u64, traced: bool) -> (Result<(), String>, Ve
 /// was committed, and the tasks that it killed.
 #[test]
 fn undisturbed_model_ends_like_the_practice_cluster() {
-    let start = Sim::new(RUNBOOK, Mode::Recovery, Fine);
-    let original = Some(Holds::Original);
+    let start = Sim::new(RUNBOOK, Mode::Recovery, Healthy);
+    let original = Some(ModelContent::Original);
     for (logs, survivor, commits, tasks) in [
         ([None; 3], "restore", 1, TASKS_IN_BACKUP),
-        ([Some(Holds::Damaged); 3], "restore", 1, TASKS_IN_BACKUP),
+        (
+            [Some(ModelContent::Damaged); 3],
+            "restore",
+            1,
+            TASKS_IN_BACKUP,
+        ),
         ([original, None, None], "restore", 1, TASKS_IN_BACKUP),
         ([original, None, None], "copy", 0, TASKS),
     ] {
-        let mut walk = Walk::over(logs, &start, fastrand::Rng::with_seed(1), true);
+        let mut walk = Simulation::over(logs, &start, fastrand::Rng::with_seed(1), true);
         let ended = walk.undisturbed("survivor", survivor);
-        let story = walk.told_so_far().join("\n");
+        let story = walk.trace_lines().join("\n");
         assert_eq!(ended, Ok(()), "{story}");
         let cluster = &walk.sim.world;
         assert_eq!(
@@ -82,8 +87,8 @@ fn undisturbed_model_ends_like_the_practice_cluster() {
             "{logs:?}, {survivor}: {story}"
         );
         assert_eq!(
-            walk.sim.state.service().unwrap().serves,
-            Serves::Yes,
+            walk.sim.state.cluster_health().unwrap().availability,
+            Availability::Up,
             "{logs:?}, {survivor}: {story}"
         );
         assert!(
@@ -96,18 +101,18 @@ fn undisturbed_model_ends_like_the_practice_cluster() {
 
 #[test]
 fn session_keeps_its_invariants_and_ends_under_interference() {
-    let start = Sim::new(RUNBOOK, Mode::Recovery, Fine);
+    let start = Sim::new(RUNBOOK, Mode::Recovery, Healthy);
     if let Some(seed) = number("FIRSTLIGHT_SEED") {
-        let (ended, story) = walked(&start, seed, true);
+        let (ended, story) = run_seed(&start, seed, true);
         println!("{}\n{ended:?}", story.join("\n"));
         return ended.unwrap();
     }
     let first = number("FIRSTLIGHT_FIRST").unwrap_or(0);
     let seeds = first..first + number("FIRSTLIGHT_WALKS").unwrap_or(WALKS);
-    let wrong = seeds.filter_map(|seed| Some((seed, walked(&start, seed, false).0.err()?)));
-    let wrong: Vec<(u64, String)> = wrong.take(WRONG_MAX).collect();
+    let wrong = seeds.filter_map(|seed| Some((seed, run_seed(&start, seed, false).0.err()?)));
+    let wrong: Vec<(u64, String)> = wrong.take(FAILURES_MAX).collect();
     if let Some((seed, _)) = wrong.first() {
-        let (_, story) = walked(&start, *seed, true);
+        let (_, story) = run_seed(&start, *seed, true);
         let last = &story[story.len().saturating_sub(30)..];
         let all = wrong
             .iter()

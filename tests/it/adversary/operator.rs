@@ -6,8 +6,8 @@ use firstlight::{
         model::{Confirm, HostName, Input, InputKind, StepId},
     },
     session::{
-        ActionRequest, AttemptId, Command, Context, Given, Life, Row, RowStatus, StepState,
-        StepStatus, UndoStatus, row_gates,
+        ActionRequest, AttemptId, Command, GivenAnswer, RenderContext, RowStatus, SessionLifecycle,
+        StepRow, StepState, StepStatus, UndoStatus, row_gates,
     },
 };
 
@@ -15,8 +15,8 @@ use super::{
     acts,
     cluster::Flags,
     log::Log,
-    looks::{HOSTS, place},
-    walk::Walk,
+    looks::{HOSTS, host_index},
+    walk::Simulation,
 };
 
 const WHY: &str = "so it is";
@@ -38,18 +38,18 @@ pub struct Operator {
     pub forced: Vec<StepId>,
 }
 
-impl Walk<'_> {
+impl Simulation<'_> {
     /// Confirms the current step, with its checklist, its questions and its phrase.
     pub fn confirm(&mut self) -> bool {
-        let Some(step) = self.sim.state.current().map(|step| step.id.clone()) else {
+        let Some(step) = self.sim.state.current_step().map(|step| step.id.clone()) else {
             return false;
         };
-        let Some((_, model)) = self.sim.state.step_model(&step) else {
+        let Some((_, model)) = self.sim.state.phase_and_step(&step) else {
             return false;
         };
         let (items, inputs) = (model.checklist.clone(), model.inputs.clone());
         for item in items {
-            self.does(&Command::Tick {
+            self.send_command(&Command::Tick {
                 step: step.clone(),
                 item: item.id,
                 on: true,
@@ -57,7 +57,7 @@ impl Walk<'_> {
         }
         let local = HostName::from("local");
         for input in inputs {
-            if Context::new(&self.sim.state, &local)
+            if RenderContext::new(&self.sim.state, &local)
                 .answer(&input)
                 .is_none()
                 && !input.optional
@@ -69,17 +69,19 @@ impl Walk<'_> {
     }
 
     fn runs(&mut self, step: &StepId) -> bool {
-        let Some((_, model)) = self.sim.state.step_model(step) else {
+        let Some((_, model)) = self.sim.state.phase_and_step(step) else {
             return false;
         };
         let typed = match &model.confirm {
-            Confirm::Phrase(phrase) => Context::new(&self.sim.state, &HostName::from("local"))
-                .text(phrase)
-                .ok(),
+            Confirm::Phrase(phrase) => {
+                RenderContext::new(&self.sim.state, &HostName::from("local"))
+                    .render(phrase)
+                    .ok()
+            }
             Confirm::None | Confirm::Key => None,
         };
         let seen_seq = self.sim.state.seq;
-        self.does(&Command::Run {
+        self.send_command(&Command::Run {
             step: step.clone(),
             typed,
             shown: String::new(),
@@ -92,25 +94,25 @@ impl Walk<'_> {
     fn answer(&mut self, input: &Input, choice: usize) {
         let given = match &input.kind {
             InputKind::Pick { value, .. } => {
-                let choices =
-                    Context::new(&self.sim.state, &HostName::from("local")).choices(input);
+                let choices = RenderContext::new(&self.sim.state, &HostName::from("local"))
+                    .pick_entries(input);
                 let value = choices
                     .first()
                     .and_then(|entry| entry[value.as_str()].as_str())
                     .unwrap_or("nothing");
-                Given::Pick(value.to_owned())
+                GivenAnswer::Pick(value.to_owned())
             }
             InputKind::Choice(_) | InputKind::YesNoUnsure => {
-                let offered = input.kind.offers();
-                Given::Text(offered[choice % offered.len()].to_owned())
+                let offered = input.kind.choice_values();
+                GivenAnswer::Text(offered[choice % offered.len()].to_owned())
             }
-            InputKind::Duration => Given::Text("2h".to_owned()),
-            _ => Given::Text(String::new()),
+            InputKind::Duration => GivenAnswer::Text("2h".to_owned()),
+            _ => GivenAnswer::Text(String::new()),
         };
-        if given == Given::Text("copied".to_owned()) {
+        if given == GivenAnswer::Text("copied".to_owned()) {
             self.copy_the_survivor();
         }
-        self.does(&Command::Answer {
+        self.send_command(&Command::Answer {
             input: input.id.clone(),
             given,
         });
@@ -136,24 +138,24 @@ impl Walk<'_> {
 
     /// Takes one action that a careful user would take to make progress. False if no command was
     /// accepted.
-    pub fn goes_on(&mut self) -> bool {
-        let Some(step) = self.sim.state.current().cloned() else {
+    pub fn make_progress(&mut self) -> bool {
+        let Some(step) = self.sim.state.current_step().cloned() else {
             return false;
         };
-        if self.sim.state.held {
-            return self.does(&Command::Continue);
+        if self.sim.state.is_paused {
+            return self.send_command(&Command::Continue);
         }
         if let Some(at) = self
             .sim
             .state
-            .runs_again()
-            .and_then(|one| place(one.host.as_str()))
+            .running_excluded_host()
+            .and_then(|one| host_index(one.host.as_str()))
         {
             // Stop the scheduler, as the session asks. The session needs several checks to accept
             // that, and other checks run in between.
             self.sim.world.stop(at);
             return (0..CHECKS_MAX)
-                .take_while(|_| self.sim.state.runs_again().is_some() && self.happens())
+                .take_while(|_| self.sim.state.running_excluded_host().is_some() && self.run_next())
                 .count()
                 > 0;
         }
@@ -168,7 +170,7 @@ impl Walk<'_> {
             .find(|(_, attempt)| attempt.doubt.is_some())
             .map(|(id, _)| *id);
         if let Some(attempt) = doubt {
-            return self.does(&Command::LookAgain { attempt }) && self.tried(&step.id) < 4
+            return self.send_command(&Command::CheckAgain { attempt }) && self.tried(&step.id) < 4
                 || self.settle(attempt, true);
         }
         match self.tried(&step.id) {
@@ -207,7 +209,7 @@ impl Walk<'_> {
         let hosts: Vec<HostName> = rows.map(|row| row.host.clone()).collect();
         let mut any = false;
         for host in hosts {
-            any |= self.does(&Command::Retry {
+            any |= self.send_command(&Command::Retry {
                 step: step.id.clone(),
                 host,
             });
@@ -223,7 +225,7 @@ impl Walk<'_> {
         let first = !self.operator.went_back.contains(&step.id);
         if first
             && back.into_iter().any(|step| {
-                self.does(&Command::GoBack {
+                self.send_command(&Command::GoBack {
                     step,
                     reason: reason(),
                 })
@@ -232,10 +234,10 @@ impl Walk<'_> {
             self.operator.went_back.push(step.id.clone());
             return true;
         }
-        self.does(&Command::Skip {
+        self.send_command(&Command::Skip {
             step: step.id.clone(),
             reason: reason(),
-        }) || self.does(&Command::Abandon { reason: reason() })
+        }) || self.send_command(&Command::Abandon { reason: reason() })
     }
 
     /// The last resort: does the step by hand, and reports that to the session.
@@ -261,7 +263,7 @@ impl Walk<'_> {
 
     fn settle(&mut self, attempt: AttemptId, truly: bool) -> bool {
         let acted = self.sim.world.acted.contains(&attempt);
-        let said = self.does(&Command::ResolveDoubt {
+        let said = self.send_command(&Command::ResolveDoubt {
             attempt,
             happened: acted == truly,
             reason: WHY.to_owned(),
@@ -271,18 +273,21 @@ impl Walk<'_> {
     }
 
     fn override_one(&mut self, step: &StepState) -> bool {
-        let Some((_, model)) = self.sim.state.step_model(&step.id) else {
+        let Some((_, model)) = self.sim.state.phase_and_step(&step.id) else {
             return false;
         };
-        let verifying = |row: &&Row| matches!(row.status, RowStatus::Verifying { .. });
+        let verifying = |row: &&StepRow| matches!(row.status, RowStatus::Verifying { .. });
         let shut = step.rows.iter().filter(verifying).find_map(|row| {
             let views = row_gates(model, row, self.sim.now);
-            Some((row.host.clone(), views.iter().position(|view| !view.open)?))
+            Some((
+                row.host.clone(),
+                views.iter().position(|view| !view.has_passed)?,
+            ))
         });
         let Some((host, gate)) = shut else {
             return false;
         };
-        self.does(&Command::Override {
+        self.send_command(&Command::Override {
             step: step.id.clone(),
             host,
             gate,
@@ -292,7 +297,7 @@ impl Walk<'_> {
 
     /// Reports that a step's actions were done by hand, truthfully or not.
     fn by_hand(&mut self, step: &StepState, truly: bool) -> bool {
-        let said = self.does(&Command::ByHand {
+        let said = self.send_command(&Command::ByHand {
             step: step.id.clone(),
             host: None,
             reason: WHY.to_owned(),
@@ -314,32 +319,33 @@ impl Walk<'_> {
     }
 
     fn do_by_hand(&mut self, step: &StepId, host: &HostName) {
-        let Some((_, model)) = self.sim.state.step_model(step) else {
+        let Some((_, model)) = self.sim.state.phase_and_step(step) else {
             return;
         };
-        let Some(at) = place(host.as_str()).filter(|at| self.sim.world.machines[*at].on) else {
+        let Some(at) = host_index(host.as_str()).filter(|at| self.sim.world.machines[*at].on)
+        else {
             return;
         };
         for action in model.actions.clone() {
-            let context = Context::new(&self.sim.state, host);
+            let context = RenderContext::new(&self.sim.state, host);
             if !action
                 .when
                 .as_ref()
-                .is_none_or(|when| context.applies(when).unwrap_or(false))
+                .is_none_or(|when| context.evaluate(when).unwrap_or(false))
             {
                 continue;
             }
-            let rendered = context.kind(&action.kind);
-            let Some(mut kind) = rendered.ok().filter(|kind| !kind.looks()) else {
+            let rendered = context.render_kind(&action.kind);
+            let Some(mut kind) = rendered.ok().filter(|kind| !kind.is_read_only()) else {
                 continue;
             };
-            kind.settle_names(&format!("{}-a0", self.sim.state.session.opened.session));
-            self.does_itself(at, step, host, kind);
+            kind.assign_attempt_names(&format!("{}-a0", self.sim.state.session.opened.session));
+            self.apply_by_hand(at, step, host, kind);
         }
     }
 
     /// Makes the change of an action by hand.
-    fn does_itself(&mut self, at: usize, step: &StepId, host: &HostName, kind: Kind) {
+    fn apply_by_hand(&mut self, at: usize, step: &StepId, host: &HostName, kind: Kind) {
         let (step, host) = (step.clone(), host.clone());
         let outputs = self.sim.state.outputs.iter();
         let known = outputs
@@ -351,7 +357,7 @@ impl Walk<'_> {
             host,
             kind,
             guards: Vec::new(),
-            known,
+            earlier_outputs: known,
             timeout_ms: 0,
         };
         let (starts, moved) = (self.sim.world.real_starts.len(), self.sim.world.moved.len());
@@ -370,30 +376,31 @@ impl Walk<'_> {
             .find(|entry| entry.status == UndoStatus::Open)
             .cloned();
         let Some(entry) = open else { return false };
-        let said = self.does(&Command::UndoByHand {
+        let said = self.send_command(&Command::UndoByHand {
             entry: entry.id,
             reason: WHY.to_owned(),
         });
         self.operator.lied |= said && !truly;
         if said
             && truly
-            && let Some(at) = place(entry.host.as_str())
+            && let Some(at) = host_index(entry.host.as_str())
         {
-            self.does_itself(at, &entry.step, &entry.host, entry.kind);
+            self.apply_by_hand(at, &entry.step, &entry.host, entry.kind);
         }
         said
     }
 
     /// Repairs an excluded host that is reachable again, and reports that to the session.
-    fn sees_to_who_is_back(&mut self) {
+    fn repair_returned_host(&mut self) {
         let out = self
             .sim
             .state
-            .left_out
+            .excluded_hosts
             .iter()
-            .find(|one| one.seen_to.is_none())
+            .find(|one| one.repair_note.is_none())
             .map(|one| one.host.clone());
-        let Some((host, at)) = out.and_then(|host| Some((host.clone(), place(host.as_str())?)))
+        let Some((host, at)) =
+            out.and_then(|host| Some((host.clone(), host_index(host.as_str())?)))
         else {
             return;
         };
@@ -403,30 +410,34 @@ impl Walk<'_> {
         }
         cluster.stop(at);
         let machine = &mut cluster.machines[at];
-        (machine.log, machine.flags, machine.held, machine.blocked) =
-            (None, Flags::Own, None, None);
-        self.does(&Command::MarkRepaired {
+        (
+            machine.log,
+            machine.flags,
+            machine.start_blocked_by,
+            machine.blocked,
+        ) = (None, Flags::Own, None, None);
+        self.send_command(&Command::MarkRepaired {
             host,
             how: WHY.to_owned(),
         });
     }
 
     /// Tries a random command.
-    pub fn tries_something(&mut self) {
-        let Some(step) = self.sim.state.current().cloned() else {
+    pub fn try_random_command(&mut self) {
+        let Some(step) = self.sim.state.current_step().cloned() else {
             return;
         };
         let reason = || WHY.to_owned();
         let steps = self.sim.state.steps.len();
         match self.rng.u8(..27) {
-            0..10 => drop(self.goes_on()),
-            10 => drop(self.does(&Command::Skip {
+            0..10 => drop(self.make_progress()),
+            10 => drop(self.send_command(&Command::Skip {
                 step: step.id,
                 reason: reason(),
             })),
             11..13 => {
                 let back = self.sim.state.steps[self.rng.usize(..steps)].id.clone();
-                self.does(&Command::GoBack {
+                self.send_command(&Command::GoBack {
                     step: back,
                     reason: reason(),
                 });
@@ -434,10 +445,10 @@ impl Walk<'_> {
             13 => drop(self.by_hand(&step, true)),
             14 => drop(self.by_hand(&step, false)),
             15 => drop(self.override_one(&step)),
-            16 if self.sim.state.life == Life::Walking && self.rng.bool() => {
-                self.does(&Command::Abandon { reason: reason() });
+            16 if self.sim.state.lifecycle == SessionLifecycle::Running && self.rng.bool() => {
+                self.send_command(&Command::Abandon { reason: reason() });
             }
-            17 => drop(self.does(&Command::Pause)),
+            17 => drop(self.send_command(&Command::Pause)),
             18 => {
                 let truly = self.rng.bool();
                 self.undo_by_hand(truly);
@@ -458,17 +469,17 @@ impl Walk<'_> {
             21 => drop(self.again(&step)),
             22 | 23 => {
                 let host = HostName::from(HOSTS[self.rng.usize(..3)]);
-                let out = self.sim.state.is_left_out(&host).is_some();
+                let out = self.sim.state.exclusion(&host).is_some();
                 let reason = reason();
-                self.does(&if out {
+                self.send_command(&if out {
                     Command::IncludeHost { host, reason }
                 } else {
                     Command::ExcludeHost { host, reason }
                 });
             }
-            24 => self.sees_to_who_is_back(),
+            24 => self.repair_returned_host(),
             _ => {
-                let Some((_, model)) = self.sim.state.step_model(&step.id) else {
+                let Some((_, model)) = self.sim.state.phase_and_step(&step.id) else {
                     return;
                 };
                 let inputs = model.inputs.clone();

@@ -1,20 +1,20 @@
 //! One simulation of the shipped runbook under interference. Its seed determines everything.
 
 use firstlight::session::{
-    ActionRequest, CheckRequest, Command, Effect, Given, Life, Outcome, Purpose, Report, State,
-    StepStatus,
+    ActionRequest, CheckPurpose, CheckRequest, Command, Effect, GivenAnswer, Outcome, Report,
+    SessionLifecycle, State, StepStatus,
 };
 
 use super::{
     acts,
     cluster::Cluster,
     invariants,
-    log::Holds,
+    log::ModelContent,
     looks,
     mischief::{calm_down, interfere},
     operator::Operator,
 };
-use crate::session::sim::{Fine, Sim, World};
+use crate::session::sim::{Healthy, Sim, World};
 
 /// A simulation that has not ended after this many answers is stuck.
 const ANSWERS_MAX: usize = 40_000;
@@ -27,11 +27,16 @@ impl World for Cluster {
     }
 
     fn check(&mut self, request: &CheckRequest) -> Report {
-        looks::seen(self, &request.kind, request.host.as_str(), &request.known)
+        looks::run_check(
+            self,
+            &request.kind,
+            request.host.as_str(),
+            &request.earlier_outputs,
+        )
     }
 
     fn reattach(&mut self, order: &ActionRequest) -> Outcome {
-        acts::taken_up(self, order)
+        acts::saved_outcome(self, order)
     }
 }
 
@@ -49,17 +54,19 @@ fn settles_doubt(due: &Due) -> bool {
     };
     matches!(
         request.purpose,
-        Purpose::Happened { .. } | Purpose::DidNot { .. } | Purpose::Answers { .. }
+        CheckPurpose::Happened { .. }
+            | CheckPurpose::DidNotHappen { .. }
+            | CheckPurpose::HostReachable { .. }
     )
 }
 
 /// A session, its cluster, and the user who acts on both.
-pub struct Walk<'a> {
+pub struct Simulation<'a> {
     pub sim: Sim<Cluster>,
     pub rng: fastrand::Rng,
     pub operator: Operator,
     /// Changes that the session has started since the last user input or interference.
-    pub alone: usize,
+    pub unattended_changes: usize,
     /// The time of the last interference.
     pub interfered: u64,
     opened: &'a State,
@@ -77,18 +84,18 @@ pub struct Walk<'a> {
     trace: Option<Vec<String>>,
 }
 
-impl<'a> Walk<'a> {
-    pub fn new(start: &'a Sim<Fine>, seed: u64, traced: bool) -> Self {
+impl<'a> Simulation<'a> {
+    pub fn new(start: &'a Sim<Healthy>, seed: u64, traced: bool) -> Self {
         let mut rng = fastrand::Rng::with_seed(seed);
-        let original = Some(Holds::Original);
+        let original = Some(ModelContent::Original);
         let logs = [
             [original; 3],
             [None; 3],
             [original, None, None],
-            [original, Some(Holds::Blank), None],
-            [Some(Holds::Damaged); 3],
+            [original, Some(ModelContent::Blank), None],
+            [Some(ModelContent::Damaged); 3],
             [original, original, None],
-            [original, None, Some(Holds::Newer)],
+            [original, None, Some(ModelContent::Newer)],
         ];
         let logs = logs[rng.usize(..logs.len())];
         let had_snapshot = rng.bool();
@@ -99,19 +106,19 @@ impl<'a> Walk<'a> {
 
     /// Creates a session on a cluster with these logs.
     pub fn over(
-        logs: [Option<Holds>; 3],
-        start: &'a Sim<Fine>,
+        logs: [Option<ModelContent>; 3],
+        start: &'a Sim<Healthy>,
         mut rng: fastrand::Rng,
         traced: bool,
     ) -> Self {
         let mut world = Cluster::new(logs, rng.fork());
-        world.pass(start.now.mono_ms);
+        world.advance_to(start.now.mono_ms);
         let trace = traced.then(|| vec![format!("the logs hold {logs:?}")]);
         Self {
-            sim: start.anew(world),
+            sim: start.fork(world),
             rng,
             operator: Operator::default(),
-            alone: 0,
+            unattended_changes: 0,
             interfered: 0,
             opened: &start.state,
             due: Vec::new(),
@@ -142,17 +149,17 @@ impl<'a> Walk<'a> {
                 self.trouble();
             }
             if waits && tricks == 0 {
-                self.goes_on();
+                self.make_progress();
             } else if tricks > 0 && (waits || self.rng.usize(..often) == 0) {
                 tricks -= 1;
-                self.tries_something();
+                self.try_random_command();
             }
-            self.happens();
+            self.run_next();
             self.check()?;
         }
         calm_down(&mut self.sim.world);
         self.note(|_| "everybody else is gone".to_owned());
-        self.ends()
+        self.run_to_end()
     }
 
     /// Runs to the end without interference, with a careful user who has given this answer.
@@ -160,21 +167,21 @@ impl<'a> Walk<'a> {
         self.steady = true;
         self.sim.begin();
         self.take_over_pending();
-        self.does(&Command::Answer {
+        self.send_command(&Command::Answer {
             input: input.into(),
-            given: Given::Text(answer.to_owned()),
+            given: GivenAnswer::Text(answer.to_owned()),
         });
-        self.ends()
+        self.run_to_end()
     }
 
     /// A careful user must be able to finish the session if nobody interferes.
-    fn ends(&mut self) -> Result<(), String> {
+    fn run_to_end(&mut self) -> Result<(), String> {
         for _ in 0..ROUNDS_MAX {
-            self.settles()?;
+            self.run_until_user_needed()?;
             if self.sim.state.is_over() {
                 return invariants::at_the_end(self);
             }
-            if !self.goes_on() && self.due.is_empty() {
+            if !self.make_progress() && self.due.is_empty() {
                 return Err(format!(
                     "nothing is offered, and nothing is under way, at {:?}",
                     self.sim.current()
@@ -185,7 +192,7 @@ impl<'a> Walk<'a> {
         let rows = self
             .sim
             .state
-            .current()
+            .current_step()
             .map(|step| format!("{:?}", step.rows));
         Err(format!(
             "it does not end: {:?}, {rows:?}",
@@ -194,9 +201,9 @@ impl<'a> Walk<'a> {
     }
 
     /// Runs until the session needs the user.
-    fn settles(&mut self) -> Result<(), String> {
+    fn run_until_user_needed(&mut self) -> Result<(), String> {
         for _ in 0..ANSWERS_MAX {
-            if self.sim.state.is_over() || self.waits() || !self.happens() {
+            if self.sim.state.is_over() || self.waits() || !self.run_next() {
                 return Ok(());
             }
             self.check()?;
@@ -209,20 +216,20 @@ impl<'a> Walk<'a> {
 
     /// True if the session waits for the user, as far as the screen would show.
     fn waits(&self) -> bool {
-        use firstlight::session::{StepCondition, step_condition};
+        use firstlight::session::{StepDisplayStatus, display_status};
         let state = &self.sim.state;
-        if state.life == Life::Opening || state.held {
+        if state.lifecycle == SessionLifecycle::Opening || state.is_paused {
             return true;
         }
-        let Some(step) = state.current() else {
+        let Some(step) = state.current_step() else {
             return false;
         };
         let quiet = || state.rechecking.is_empty() && !state.is_busy();
         match step.status {
             StepStatus::Ready => true,
-            StepStatus::Active => match step_condition(state, step, self.sim.now) {
-                StepCondition::Failed | StepCondition::Blocked => quiet(),
-                StepCondition::InDoubt => {
+            StepStatus::Active => match display_status(state, step, self.sim.now) {
+                StepDisplayStatus::Failed | StepDisplayStatus::Blocked => quiet(),
+                StepDisplayStatus::InDoubt => {
                     quiet() && !self.due.iter().any(|(_, _, due)| settles_doubt(due))
                 }
                 _ => false,
@@ -232,7 +239,7 @@ impl<'a> Walk<'a> {
     }
 
     /// Runs the next entry of `due`. False if there is none.
-    pub fn happens(&mut self) -> bool {
+    pub fn run_next(&mut self) -> bool {
         let next = (0..self.due.len()).min_by_key(|at| (self.due[*at].0, self.due[*at].1));
         let Some(next) = next else { return false };
         let (at, _, due) = self.due.swap_remove(next);
@@ -240,10 +247,10 @@ impl<'a> Walk<'a> {
             self.sim.now.mono_ms += later;
             self.sim.now.utc_ms += later as i64;
         }
-        self.sim.world.pass(self.sim.now.mono_ms);
+        self.sim.world.advance_to(self.sim.now.mono_ms);
         match due {
             Due::Begins(effect) => self.begins(effect),
-            Due::Told(command) => self.told(&command),
+            Due::Told(command) => self.send_result(&command),
         }
         true
     }
@@ -262,27 +269,27 @@ impl<'a> Walk<'a> {
                     ),
                     _ => (0, self.sim.world.check(&request)),
                 };
-                let looked = Command::Looked {
+                let looked = Command::Checked {
                     purpose: request.purpose,
                     report,
                 };
                 if late > 0 {
-                    self.is_due(late, Due::Told(looked));
+                    self.schedule(late, Due::Told(looked));
                 } else {
-                    self.told(&looked);
+                    self.send_result(&looked);
                 }
             }
             Effect::Reattach(order) => {
                 let outcome = self.sim.world.reattach(&order);
                 self.note(|_| format!("{} is taken up: {outcome:?}", order.attempt));
-                self.told(&Command::Finished {
+                self.send_result(&Command::Finished {
                     attempt: order.attempt,
                     outcome,
                 });
             }
             Effect::Attempt(order) => {
-                let (attempt, outcome) = (order.attempt, self.does_for_the_session(&order));
-                let lost = !(self.steady || order.kind.looks()) && self.rng.u8(..40) == 0;
+                let (attempt, outcome) = (order.attempt, self.run_attempt(&order));
+                let lost = !(self.steady || order.kind.is_read_only()) && self.rng.u8(..40) == 0;
                 let outcome = if lost {
                     Outcome::InDoubt {
                         why: "the line broke".to_owned(),
@@ -291,16 +298,16 @@ impl<'a> Walk<'a> {
                     outcome
                 };
                 let takes = match self.rng.u8(..) {
-                    _ if order.kind.looks() => 1,
+                    _ if order.kind.is_read_only() => 1,
                     0..4 => self.rng.u64(1..=order.timeout_ms),
                     _ => self.rng.u64(1..3_000),
                 };
-                self.is_due(takes, Due::Told(Command::Finished { attempt, outcome }));
+                self.schedule(takes, Due::Told(Command::Finished { attempt, outcome }));
             }
         }
     }
 
-    fn does_for_the_session(&mut self, order: &ActionRequest) -> Outcome {
+    fn run_attempt(&mut self, order: &ActionRequest) -> Outcome {
         if let Err(wrong) = invariants::before(self, order) {
             self.wrong.get_or_insert(wrong);
         }
@@ -313,8 +320,8 @@ impl<'a> Walk<'a> {
         };
         let before = done(&self.sim.world);
         let outcome = self.sim.world.attempt(order);
-        if !order.kind.looks() {
-            self.alone += 1;
+        if !order.kind.is_read_only() {
+            self.unattended_changes += 1;
             self.note(|_| {
                 format!(
                     "{} {} on {}: {:?} {outcome:?}",
@@ -346,18 +353,18 @@ impl<'a> Walk<'a> {
         outcome
     }
 
-    fn told(&mut self, command: &Command) {
+    fn send_result(&mut self, command: &Command) {
         self.remember();
         self.sim
-            .say(command)
+            .send(command)
             .unwrap_or_else(|refusal| panic!("a result is refused: {refusal}: {command:?}"));
         self.take_over_pending();
     }
 
     /// Sends a user command. False if it is refused.
-    pub fn does(&mut self, command: &Command) -> bool {
+    pub fn send_command(&mut self, command: &Command) -> bool {
         self.remember();
-        let (asked, seq) = (self.sim.say(command), self.sim.state.seq);
+        let (asked, seq) = (self.sim.send(command), self.sim.state.seq);
         self.take_over_pending();
         self.note(|_| match &asked {
             Ok(()) => format!("[{seq}] {command:?}"),
@@ -367,7 +374,7 @@ impl<'a> Walk<'a> {
             self.wrong.get_or_insert(format!("{command:?}: {why}"));
         }
         if asked.is_ok() {
-            self.alone = 0;
+            self.unattended_changes = 0;
         }
         asked.is_ok()
     }
@@ -379,30 +386,30 @@ impl<'a> Walk<'a> {
     fn take_over_pending(&mut self) {
         for effect in std::mem::take(&mut self.sim.pending) {
             let after = if let Effect::Check(request) = &effect {
-                request.after_ms
+                request.delay_ms
             } else {
                 0
             };
             // Checks become less frequent while nothing changes, to keep the simulation short.
             self.quiet = if after > 0 { self.quiet + 1 } else { 0 };
             let late = self.rng.u64(1..20) + after * u64::from(self.quiet / 16).min(4);
-            self.is_due(after + late, Due::Begins(effect));
+            self.schedule(after + late, Due::Begins(effect));
         }
     }
 
-    fn is_due(&mut self, after_ms: u64, due: Due) {
+    fn schedule(&mut self, after_ms: u64, due: Due) {
         self.asked += 1;
         self.due
             .push((self.sim.now.mono_ms + after_ms, self.asked, due));
     }
 
     fn trouble(&mut self) {
-        self.alone = 0;
+        self.unattended_changes = 0;
         match self.rng.u8(..8) {
-            0 | 1 => self.is_killed(),
+            0 | 1 => self.kill_and_resume(),
             2 => {
                 self.sim.now.utc_ms += 3_600_000;
-                self.told(&Command::ClockJumped { by_ms: 3_600_000 });
+                self.send_result(&Command::ClockJumped { by_ms: 3_600_000 });
                 self.note(|_| "the clock jumps by an hour".to_owned());
             }
             _ => {
@@ -416,7 +423,7 @@ impl<'a> Walk<'a> {
     /// Kills the process that drives the session, and resumes in another one. Attempts that it had
     /// requested may have started, and their outcomes are lost. The last events may be lost too, if
     /// none of their effects had started.
-    fn is_killed(&mut self) {
+    fn kill_and_resume(&mut self) {
         let (kept, handed_out) = self.fresh.unwrap_or((self.sim.events.len(), self.asked));
         let torn = self.fresh.is_some() && self.rng.bool();
         if torn {
@@ -429,7 +436,7 @@ impl<'a> Walk<'a> {
                 && !(torn && asked > handed_out)
                 && self.rng.bool()
             {
-                self.does_for_the_session(&order);
+                self.run_attempt(&order);
             }
         }
         let mut state = self.opened.clone();
@@ -446,7 +453,7 @@ impl<'a> Walk<'a> {
             1_000
         };
         self.note(|walk| format!("KILLED, torn: {torn}, at {:?}", walk.sim.current()));
-        self.does(&Command::Resume {
+        self.send_command(&Command::Resume {
             operator: "bob".into(),
             machine: "m".into(),
             version: "0".into(),
@@ -469,7 +476,7 @@ impl<'a> Walk<'a> {
         }
     }
 
-    pub fn told_so_far(&self) -> &[String] {
+    pub fn trace_lines(&self) -> &[String] {
         self.trace.as_deref().unwrap_or_default()
     }
 }

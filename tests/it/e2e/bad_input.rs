@@ -17,7 +17,7 @@ use rustix::net::{AddressFamily, SocketAddrV4, SocketType, bind, getsockname, li
 
 use super::{
     cluster_checks::{Before, log_lines},
-    rig::{RUNBOOK, Rig, SHORT, WALK, answers, answers_text, wait_for},
+    rig::{RECOVERY_TIMEOUT, RUNBOOK, Rig, SHORT, answers, answers_text, wait_for},
 };
 
 #[test]
@@ -91,7 +91,7 @@ fn stuck(rig: &Rig) -> String {
         &answers_text(Scenario::WipedLog).replace("retries: 2", "retries: 0"),
     );
     // The cluster is not running, so its master does not answer.
-    let ran = rig.walk(&answers).wait(SHORT).expect(7);
+    let ran = rig.start_recovery(&answers).wait(SHORT).expect(7);
     assert!(ran.err.contains("running-tasks"), "{}", ran.err);
     answers
 }
@@ -139,7 +139,7 @@ fn answers_for_another_plan_are_refused() {
         answers_text(Scenario::WipedLog).replace("plan: practice", &format!("plan: {digest}"))
     };
     let other = rig.file("other.yaml", &bound(&"0".repeat(64)));
-    let ran = rig.walk(&other).wait(SHORT).expect(4);
+    let ran = rig.start_recovery(&other).wait(SHORT).expect(4);
     assert!(ran.err.contains("another plan"), "{}", ran.err);
     assert!(rig.sessions().is_empty());
     // With the correct digest, the error is about the missing answers.
@@ -157,7 +157,7 @@ fn answers_for_another_plan_are_refused() {
     let text =
         bound(digest.trim()).replace("acknowledge: { all: true }", "acknowledge: { only: [] }");
     let ran = rig
-        .walk(&rig.file("bound.yaml", &text))
+        .start_recovery(&rig.file("bound.yaml", &text))
         .wait(SHORT)
         .expect(4);
     assert!(ran.err.contains("consequence `whole`"), "{}", ran.err);
@@ -234,7 +234,9 @@ fn a_backup_that_does_not_decode_is_not_staged() {
         "inputs:\n",
         &format!("inputs:\n  backup: {}\n", backup.display()),
     );
-    let ran = rig.walk(&rig.file("answers.yaml", &text)).wait(WALK);
+    let ran = rig
+        .start_recovery(&rig.file("answers.yaml", &text))
+        .wait(RECOVERY_TIMEOUT);
     let ran = ran.expect(7);
     assert!(ran.err.contains("backup"), "{}", ran.err);
     assert_eq!(log_lines(&rig, "] stageRecovery("), 0);
@@ -262,7 +264,7 @@ fn a_scheduler_that_does_not_answer_is_unknown_and_blocks() {
     let before = Before::of(&rig);
     let (port, _held) = silent();
     let third = rig.cluster().plan().schedulers.last().unwrap().clone();
-    let (real, dead) = (third.http_at(), format!("127.0.0.1:{port}"));
+    let (real, dead) = (third.http_address(), format!("127.0.0.1:{port}"));
     let inventory = fs::read_to_string(rig.inventory())
         .unwrap()
         .replace(&real, &dead);
@@ -330,7 +332,7 @@ fn a_scheduler_that_does_not_answer_is_unknown_and_blocks() {
         "{}",
         again.err
     );
-    before.flags_are_back();
+    before.assert_flags_restored();
     rig.verify();
 }
 
@@ -368,13 +370,13 @@ fn a_full_disk_stops_the_session_and_loses_nothing() {
     };
     rig.state_at(&small.0.join("state"));
     let before = Before::of(&rig);
-    let walk = rig.walk(&answers(Scenario::WipedLog));
+    let walk = rig.start_recovery(&answers(Scenario::WipedLog));
     wait_for("the walk is on its way", SHORT, || {
         (rig.seq() > 60).then_some(())
     });
     let ballast = small.0.join("ballast");
     drop(fs::write(&ballast, vec![0; 2 << 20]));
-    let ran = walk.wait(WALK).expect(8);
+    let ran = walk.wait(RECOVERY_TIMEOUT).expect(8);
     assert!(
         ran.err.contains("No space left") || ran.err.contains("journal"),
         "{}",
@@ -390,8 +392,8 @@ fn a_full_disk_stops_the_session_and_loses_nothing() {
             "--answers",
             &answers(Scenario::WipedLog),
         ])
-        .wait(WALK);
+        .wait(RECOVERY_TIMEOUT);
     resumed.expect(0);
-    before.is_whole(&rig);
+    before.assert_recovered(&rig);
     rig.verify();
 }

@@ -3,8 +3,10 @@
 use std::path::{Path, PathBuf};
 
 use firstlight::{
-    client::{Client, ClientOptions},
-    practice::{PlannedScheduler, Scenario, Service, Verb, replica_store::Directory},
+    client::{ClientOptions, SchedulerClient},
+    practice::{
+        ControlVerb, PlannedScheduler, PracticeService, Scenario, replica_store::Directory,
+    },
     replog::inspect,
     session::Command,
 };
@@ -12,13 +14,13 @@ use serde_json::Value;
 
 use super::{
     cluster_checks::Before,
-    dead_host::say,
-    rig::{Ran, Rig, WALK, answers_text, get, wait_for},
+    dead_host::apply_command,
+    rig::{RECOVERY_TIMEOUT, Ran, Rig, answers_text, get, wait_for},
 };
 use crate::screen::{Terminal, program};
 
 /// How many tasks each replica's log holds.
-fn held(rig: &Rig) -> Vec<u64> {
+fn task_counts(rig: &Rig) -> Vec<u64> {
     let homes = rig
         .cluster()
         .plan()
@@ -44,33 +46,40 @@ fn abandon_keeps_a_backup_that_was_committed_by_hand() {
     let rig = Rig::up(Scenario::CorruptLog, 3);
     let before = Before::of(&rig);
     let answers = answers_text(Scenario::CorruptLog).replace("kill 6 tasks", "kill no task");
-    rig.walk(&rig.file("answers.yaml", &answers))
-        .wait(WALK)
+    rig.start_recovery(&rig.file("answers.yaml", &answers))
+        .wait(RECOVERY_TIMEOUT)
         .expect(4);
     let schedulers = &rig.cluster().plan().schedulers;
-    let leader = wait_for("a prepared scheduler leads", WALK, || {
-        schedulers.iter().map(PlannedScheduler::http_at).find(|at| {
-            let vars =
-                get(at, "/vars").map(|(_, body)| String::from_utf8_lossy(&body).into_owned());
-            vars.is_some_and(|vars| vars.contains("LEADER_AWAITING_REGISTRATION 1"))
-        })
+    let leader = wait_for("a prepared scheduler leads", RECOVERY_TIMEOUT, || {
+        schedulers
+            .iter()
+            .map(PlannedScheduler::http_address)
+            .find(|at| {
+                let vars =
+                    get(at, "/vars").map(|(_, body)| String::from_utf8_lossy(&body).into_owned());
+                vars.is_some_and(|vars| vars.contains("LEADER_AWAITING_REGISTRATION 1"))
+            })
     });
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()
         .unwrap();
     runtime.block_on(async {
-        Client::new(&format!("http://{leader}"), ClientOptions::default())
+        SchedulerClient::new(&format!("http://{leader}"), ClientOptions::default())
             .unwrap()
             .commit_recovery()
             .await
     });
-    let restored = wait_for("every replica holds what was committed", WALK, || {
-        let held = held(&rig);
-        held.iter()
-            .all(|tasks| *tasks > 0 && *tasks == held[0])
-            .then_some(held)
-    });
+    let restored = wait_for(
+        "every replica holds what was committed",
+        RECOVERY_TIMEOUT,
+        || {
+            let held = task_counts(&rig);
+            held.iter()
+                .all(|tasks| *tasks > 0 && *tasks == held[0])
+                .then_some(held)
+        },
+    );
 
     let mut terminal = Terminal::run(program(&["resume", "last"], rig.state()), (45, 140));
     terminal.wait("resumed: ");
@@ -84,11 +93,11 @@ fn abandon_keeps_a_backup_that_was_committed_by_hand() {
     }
     terminal.press("abandon\t");
     terminal.confirm("it was committed by hand");
-    terminal.walk(|text| text.contains("The session is over"));
+    terminal.follow_until(|text| text.contains("The session is over"));
     terminal.press("q");
     terminal.code();
-    before.flags_are_back();
-    let now = held(&rig);
+    before.assert_flags_restored();
+    let now = task_counts(&rig);
     assert!(
         now.iter().zip(&restored).all(|(now, then)| now >= then),
         "{restored:?} became {now:?}"
@@ -119,8 +128,8 @@ fn aside(log: &Path) -> PathBuf {
 fn abandoned_after(rig: &Rig, somebody: impl Fn(&str, &Path, &Path), count: usize) -> Ran {
     let text = answers_text(Scenario::Healthy).replace("keep_log: \"yes\"", "keep_log: \"no\"");
     let stops = text.replace("overwrite practice", "do not overwrite practice");
-    rig.walk(&rig.file("stops.yaml", &stops))
-        .wait(WALK)
+    rig.start_recovery(&rig.file("stops.yaml", &stops))
+        .wait(RECOVERY_TIMEOUT)
         .expect(4);
     let hosts = rig
         .cluster()
@@ -138,7 +147,7 @@ fn abandoned_after(rig: &Rig, somebody: impl Fn(&str, &Path, &Path), count: usiz
     logs.iter()
         .take(count)
         .for_each(|(host, aside, log)| somebody(host, log, aside));
-    say(
+    apply_command(
         rig,
         &Command::Abandon {
             reason: "somebody else is at work".to_owned(),
@@ -150,14 +159,14 @@ fn abandoned_after(rig: &Rig, somebody: impl Fn(&str, &Path, &Path), count: usiz
         "--answers",
         &rig.file("whole.yaml", &text),
     ])
-    .wait(WALK)
+    .wait(RECOVERY_TIMEOUT)
 }
 
 /// Restores the old log by hand on `count` hosts, and abandons the session.
 fn abandoned_after_some_were_restored(rig: &Rig, count: usize) -> Ran {
     let restore = |host: &str, log: &Path, aside: &Path| {
         rig.cluster()
-            .service(host, Service::Scheduler, Verb::Stop)
+            .service(host, PracticeService::Scheduler, ControlVerb::Stop)
             .unwrap();
         std::fs::remove_dir_all(log).unwrap();
         assert!(
@@ -173,12 +182,12 @@ fn abandoned_after_some_were_restored(rig: &Rig, count: usize) -> Ran {
 }
 
 #[track_caller]
-fn is_left_down(rig: &Rig, before: &Before, ran: &Ran) {
+fn assert_left_down(rig: &Rig, before: &Before, ran: &Ran) {
     assert!(ran.err.contains("practice is DOWN"), "{}", ran.tail());
     assert_eq!(before.lost(rig), Vec::<String>::new());
     for scheduler in &rig.cluster().plan().schedulers {
         assert_eq!(
-            get(&scheduler.http_at(), "/vars"),
+            get(&scheduler.http_address(), "/vars"),
             None,
             "{} runs",
             scheduler.name
@@ -198,8 +207,8 @@ fn abandon_starts_nothing_if_the_old_logs_were_removed() {
         |_, _, aside| std::fs::remove_dir_all(aside).unwrap(),
         3,
     );
-    is_left_down(&rig, &before, &ran);
-    before.flags_are_back();
+    assert_left_down(&rig, &before, &ran);
+    before.assert_flags_restored();
 }
 
 #[test]
@@ -209,11 +218,15 @@ fn abandon_starts_the_cluster_if_a_quorum_was_restored_by_hand() {
     let before = Before::of(&rig);
     let ran = abandoned_after_some_were_restored(&rig, 2);
     assert!(ran.err.contains("practice is UP"), "{}", ran.tail());
-    before.lost_nothing(&rig);
-    wait_for("the third has copied it from them", WALK, || {
-        let held = held(&rig);
-        held.iter().all(|tasks| *tasks == held[0]).then_some(())
-    });
+    before.assert_nothing_lost(&rig);
+    wait_for(
+        "the third has copied it from them",
+        RECOVERY_TIMEOUT,
+        || {
+            let held = task_counts(&rig);
+            held.iter().all(|tasks| *tasks == held[0]).then_some(())
+        },
+    );
 }
 
 #[test]
@@ -222,14 +235,14 @@ fn abandon_starts_nothing_if_one_log_was_restored_by_hand() {
     let rig = Rig::up(Scenario::Healthy, 3);
     let before = Before::of(&rig);
     let ran = abandoned_after_some_were_restored(&rig, 1);
-    is_left_down(&rig, &before, &ran);
+    assert_left_down(&rig, &before, &ran);
     let report = rig.report();
     let host = rig
         .cluster()
         .plan()
         .schedulers
         .iter()
-        .zip(held(&rig))
+        .zip(task_counts(&rig))
         .find(|(_, tasks)| *tasks > 0)
         .unwrap()
         .0;
@@ -241,8 +254,8 @@ fn abandon_starts_nothing_if_one_log_was_restored_by_hand() {
     // Follow the advice: a new session copies that log to the other hosts.
     let answers = answers_text(Scenario::LostQuorum)
         .replace("the log of s1", &format!("the log of {}", host.name));
-    rig.walk(&rig.file("copy.yaml", &answers))
-        .wait(WALK)
+    rig.start_recovery(&rig.file("copy.yaml", &answers))
+        .wait(RECOVERY_TIMEOUT)
         .expect(9);
-    before.lost_nothing(&rig);
+    before.assert_nothing_lost(&rig);
 }

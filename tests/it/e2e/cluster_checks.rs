@@ -16,7 +16,7 @@ use firstlight::{
         snapshot::{list_tasks, read_backup},
         types::TaskQuery,
     },
-    client::{Client, ClientOptions},
+    client::{ClientOptions, SchedulerClient},
     practice::PlannedScheduler,
 };
 
@@ -53,8 +53,8 @@ impl Before {
     }
 
     /// Asserts that the flags files are byte for byte the originals.
-    pub fn flags_are_back(&self) {
-        for (file, bytes) in self.flags.iter().filter(|(file, _)| !is_away(file)) {
+    pub fn assert_flags_restored(&self) {
+        for (file, bytes) in self.flags.iter().filter(|(file, _)| !is_powered_off(file)) {
             assert_eq!(&std::fs::read(file).unwrap(), bytes, "{}", file.display());
         }
     }
@@ -66,9 +66,9 @@ impl Before {
     }
 
     /// Asserts everything that a recovery promises.
-    pub fn is_whole(&self, rig: &Rig) {
-        self.flags_are_back();
-        nothing_is_prepared(rig);
+    pub fn assert_recovered(&self, rig: &Rig) {
+        self.assert_flags_restored();
+        assert_none_isolated(rig);
         assert_eq!(leftovers(rig), Vec::<PathBuf>::new());
         let leader = leader(rig);
         is_registered(rig, &leader);
@@ -76,11 +76,11 @@ impl Before {
     }
 
     /// Asserts that every task still runs, and that exactly one scheduler leads.
-    pub fn lost_nothing(&self, rig: &Rig) {
-        self.flags_are_back();
+    pub fn assert_nothing_lost(&self, rig: &Rig) {
+        self.assert_flags_restored();
         let leader = leader(rig);
         is_registered(rig, &leader);
-        nothing_is_prepared(rig);
+        assert_none_isolated(rig);
         assert_eq!((leftovers(rig), self.lost(rig)), (Vec::new(), Vec::new()));
     }
 
@@ -94,7 +94,8 @@ impl Before {
             .enable_all()
             .build()
             .unwrap();
-        let client = Client::new(&format!("http://{leader}"), ClientOptions::default()).unwrap();
+        let client =
+            SchedulerClient::new(&format!("http://{leader}"), ClientOptions::default()).unwrap();
         let tasks = runtime
             .block_on(client.get_tasks_without_configs(&TaskQuery::default()))
             .unwrap()
@@ -153,7 +154,7 @@ fn newest_fit_backup(rig: &Rig) -> Vec<u8> {
         for entry in entries {
             let bytes = std::fs::read(entry.unwrap().path()).unwrap();
             let summary = read_backup(&bytes);
-            if summary.is_fit() && summary.timestamp_ms > newest.0 {
+            if summary.is_usable() && summary.timestamp_ms > newest.0 {
                 newest = (summary.timestamp_ms, bytes);
             }
         }
@@ -187,7 +188,7 @@ pub fn running(rig: &Rig) -> Option<BTreeSet<String>> {
 }
 
 /// True if the path is on a machine that is switched off.
-fn is_away(path: &Path) -> bool {
+fn is_powered_off(path: &Path) -> bool {
     path.ancestors().any(|dir| dir.join("machine.off").exists())
 }
 
@@ -198,7 +199,7 @@ pub fn leads(rig: &Rig) -> Option<String> {
         .plan()
         .schedulers
         .iter()
-        .map(PlannedScheduler::http_at)
+        .map(PlannedScheduler::http_address)
         .collect::<Vec<_>>();
     let mut leaders = schedulers
         .into_iter()
@@ -228,13 +229,14 @@ fn is_registered(rig: &Rig, leader: &str) {
     );
 }
 
-fn nothing_is_prepared(rig: &Rig) {
+fn assert_none_isolated(rig: &Rig) {
     let cluster = rig.cluster();
     let master = format!("-mesos_master_address={}", cluster.plan().mesos_master());
-    let answers =
-        |scheduler: &&PlannedScheduler| !is_away(&cluster.layout().home(&scheduler.name).log_dir());
+    let answers = |scheduler: &&PlannedScheduler| {
+        !is_powered_off(&cluster.layout().home(&scheduler.name).log_dir())
+    };
     for scheduler in cluster.plan().schedulers.iter().filter(answers) {
-        let (_, vars) = get(&scheduler.http_at(), "/vars").unwrap();
+        let (_, vars) = get(&scheduler.http_address(), "/vars").unwrap();
         let vars = String::from_utf8(vars).unwrap();
         let line = vars
             .lines()
@@ -262,7 +264,7 @@ pub fn leftovers(rig: &Rig) -> Vec<PathBuf> {
             found.push(path.to_owned());
         }
     });
-    found.retain(|path| !is_away(path));
+    found.retain(|path| !is_powered_off(path));
     found
 }
 

@@ -7,15 +7,15 @@ use std::{path::PathBuf, time::Duration};
 
 use firstlight::{
     engine::system_clock,
-    journal::{Holder, Sessions},
-    practice::{Scenario, Service, Verb, replica_store::Directory},
+    journal::{JournalHolder, SessionStore},
+    practice::{ControlVerb, PracticeService, Scenario, replica_store::Directory},
     replog::inspect,
     session::{Command, Event, Finding, State, decide},
 };
 
 use super::{
     cluster_checks::{Before, leader},
-    rig::{Ran, Rig, SHORT, WALK, answers, answers_text, get, wait_for},
+    rig::{RECOVERY_TIMEOUT, Ran, Rig, SHORT, answers, answers_text, get, wait_for},
 };
 use crate::screen::{Terminal, program};
 
@@ -23,8 +23,10 @@ const DEAD: &str = "s3";
 /// Answers that exclude the dead host.
 const LEAVE_OUT: &str = "leave_out: { s3: its disk died }\ninputs:\n";
 
-fn switch(rig: &Rig, host: &str, verb: Verb) {
-    rig.cluster().service(host, Service::Machine, verb).unwrap();
+fn switch(rig: &Rig, host: &str, verb: ControlVerb) {
+    rig.cluster()
+        .service(host, PracticeService::Machine, verb)
+        .unwrap();
 }
 
 /// The first and last position of a host's log, read from its files.
@@ -39,7 +41,7 @@ fn log(rig: &Rig, host: &str) -> (u64, u64) {
 
 /// Removes the locks of a finished session. They stay for the absent host until the next session
 /// starts.
-pub fn unmark(rig: &Rig) {
+pub fn remove_locks(rig: &Rig) {
     rig.run(&[
         "sessions",
         "--cluster",
@@ -51,27 +53,27 @@ pub fn unmark(rig: &Rig) {
 }
 
 /// Makes the others elect a leader together with the host that came back.
-pub fn elect_with_it(rig: &Rig) {
+pub fn force_election(rig: &Rig) {
     let led = leader(rig);
     let led = rig
         .cluster()
         .plan()
         .schedulers
         .iter()
-        .find(|one| one.http_at() == led)
+        .find(|one| one.http_address() == led)
         .unwrap();
     rig.cluster()
-        .service(&led.name, Service::Scheduler, Verb::Stop)
+        .service(&led.name, PracticeService::Scheduler, ControlVerb::Stop)
         .unwrap();
     wait_for("another leader", SHORT * 2, || {
-        (leader(rig) != led.http_at()).then_some(())
+        (leader(rig) != led.http_address()).then_some(())
     });
     rig.cluster()
-        .service(&led.name, Service::Scheduler, Verb::Start)
+        .service(&led.name, PracticeService::Scheduler, ControlVerb::Start)
         .unwrap();
     for scheduler in &rig.cluster().plan().schedulers {
         wait_for("every scheduler answers", SHORT, || {
-            get(&scheduler.http_at(), "/vars")
+            get(&scheduler.http_address(), "/vars")
         });
     }
 }
@@ -82,22 +84,23 @@ fn dies_after(rig: &Rig, step: &str, text: &str) -> Ran {
     let text = text
         .replace("retries: 2", "retries: 0")
         .replace("wait: 3min", "wait: 30s");
-    let walk = rig.walk(&rig.file("first.yaml", &text));
+    let walk = rig.start_recovery(&rig.file("first.yaml", &text));
     let done =
         |event: &Event| matches!(event, Event::StepDone { step: done } if done.as_str() == step);
-    wait_for("the step is done", WALK, || {
+    wait_for("the step is done", RECOVERY_TIMEOUT, || {
         (!rig.sessions().is_empty() && rig.events().iter().any(done)).then_some(())
     });
-    switch(rig, DEAD, Verb::Stop);
-    walk.wait(WALK)
+    switch(rig, DEAD, ControlVerb::Stop);
+    walk.wait(RECOVERY_TIMEOUT)
 }
 
 /// Applies a command to the session, as the wizard does.
-pub fn say(rig: &Rig, command: &Command) {
-    let sessions = Sessions::at(rig.session().parent().unwrap());
-    let holder = Holder::this_process("tester", "here", system_clock());
+pub fn apply_command(rig: &Rig, command: &Command) {
+    let sessions = SessionStore::new(rig.session().parent().unwrap());
+    let holder = JournalHolder::this_process("tester", "here", system_clock());
     let (mut journal, records, _) = sessions.open_for_writing(&rig.id(), &holder).unwrap();
-    let state = State::fold(records.into_iter().map(|record| (record.at, record.event))).unwrap();
+    let state =
+        State::from_events(records.into_iter().map(|record| (record.at, record.event))).unwrap();
     let decision = decide(&state, system_clock(), command).unwrap();
     journal.append(system_clock(), &decision.events).unwrap();
 }
@@ -107,9 +110,11 @@ pub fn say(rig: &Rig, command: &Command) {
 fn dead_host_returns_with_its_old_log_and_the_restore_survives() {
     let rig = Rig::up(Scenario::DeadHost, 3);
     let before = Before::of(&rig);
-    rig.walk(&answers(Scenario::DeadHost)).wait(WALK).expect(0);
-    unmark(&rig);
-    before.is_whole(&rig);
+    rig.start_recovery(&answers(Scenario::DeadHost))
+        .wait(RECOVERY_TIMEOUT)
+        .expect(0);
+    remove_locks(&rig);
+    before.assert_recovered(&rig);
     rig.verify();
     let (_, old_end) = log(&rig, DEAD);
     for living in ["s1", "s2"] {
@@ -137,9 +142,9 @@ fn dead_host_returns_with_its_old_log_and_the_restore_survives() {
         "{refused}"
     );
     // Nobody has moved its log aside, so its scheduler starts with the old log.
-    switch(&rig, DEAD, Verb::Start);
-    elect_with_it(&rig);
-    before.is_whole(&rig);
+    switch(&rig, DEAD, ControlVerb::Start);
+    force_election(&rig);
+    before.assert_recovered(&rig);
     let seen = rig.run(&["doctor", "--json", &rig.inventory()]).out;
     assert!(
         seen.contains("it answers again and has to be repaired"),
@@ -147,11 +152,11 @@ fn dead_host_returns_with_its_old_log_and_the_restore_survives() {
     );
     // Its old log makes `settle` fail, unless the host has led meanwhile and so has caught up.
     if rig.run(&settle).code != Some(0) {
-        switch(&rig, DEAD, Verb::Stop);
+        switch(&rig, DEAD, ControlVerb::Stop);
         let old = rig.cluster().layout().home(DEAD).log_dir();
         std::fs::rename(&old, old.with_extension("old")).unwrap();
-        switch(&rig, DEAD, Verb::Start);
-        wait_for("it was seen to", WALK, || {
+        switch(&rig, DEAD, ControlVerb::Start);
+        wait_for("it was seen to", RECOVERY_TIMEOUT, || {
             (rig.run(&settle).code == Some(0)).then_some(())
         });
     }
@@ -175,17 +180,17 @@ fn dead_host_returns_with_its_old_log_and_the_restore_survives() {
 fn host_that_returns_early_blocks_the_normal_start() {
     let rig = Rig::up(Scenario::DeadHost, 3);
     let before = Before::of(&rig);
-    let walk = rig.walk(&answers(Scenario::DeadHost));
+    let walk = rig.start_recovery(&answers(Scenario::DeadHost));
     let comes = |what: &str, wanted: &dyn Fn(&Event) -> bool| {
         let there = || !rig.sessions().is_empty() && rig.events().iter().any(wanted);
-        wait_for(what, WALK, || there().then_some(()));
+        wait_for(what, RECOVERY_TIMEOUT, || there().then_some(()));
     };
     // Power on during the commit, because a machine takes time to boot.
     comes(
         "the commit",
         &|event| matches!(event, Event::AttemptStarted { step, .. } if step.as_str() == "commit"),
     );
-    switch(&rig, DEAD, Verb::Start);
+    switch(&rig, DEAD, ControlVerb::Start);
     comes("it is seen", &|event| {
         matches!(
             event,
@@ -202,15 +207,15 @@ fn host_that_returns_early_blocks_the_normal_start() {
         "a scheduler is started beside it"
     );
     rig.cluster()
-        .service(DEAD, Service::Scheduler, Verb::Stop)
+        .service(DEAD, PracticeService::Scheduler, ControlVerb::Stop)
         .unwrap();
-    walk.wait(WALK).expect(0);
+    walk.wait(RECOVERY_TIMEOUT).expect(0);
     // Its log is still the old one, and cannot undo the restore.
     rig.cluster()
-        .service(DEAD, Service::Scheduler, Verb::Start)
+        .service(DEAD, PracticeService::Scheduler, ControlVerb::Start)
         .unwrap();
-    elect_with_it(&rig);
-    before.is_whole(&rig);
+    force_election(&rig);
+    before.assert_recovered(&rig);
     let told = rig.run(&["journal", "show", &rig.id()]).expect(0).out;
     assert!(told.contains("s3, which is excluded, is back"), "{told}");
     rig.verify();
@@ -223,12 +228,12 @@ fn last_page_shows_a_host_that_returns_after_the_end() {
     let rig = Rig::up(Scenario::DeadHost, 3);
     let asked = answers_text(Scenario::DeadHost)
         .replace("start-normal: start practice", "start-normal: do not");
-    rig.walk(&rig.file("asked.yaml", &asked))
-        .wait(WALK)
+    rig.start_recovery(&rig.file("asked.yaml", &asked))
+        .wait(RECOVERY_TIMEOUT)
         .expect(4);
     let mut terminal = Terminal::run(program(&["resume", "last"], rig.state()), (45, 140));
-    terminal.walk(|text| text.contains("WHEN s3 RETURNS"));
-    switch(&rig, DEAD, Verb::Start);
+    terminal.follow_until(|text| text.contains("WHEN s3 RETURNS"));
+    switch(&rig, DEAD, ControlVerb::Start);
     let text = terminal.wait("s3 IS BACK: ");
     assert!(
         text.contains("service stop s3") && text.contains("The session is over. Completed"),
@@ -258,10 +263,10 @@ fn restore_resumes_without_a_host_that_died_midway() {
         "--answers",
         &rig.file("known.yaml", &known),
     ])
-    .wait(WALK)
+    .wait(RECOVERY_TIMEOUT)
     .expect(0);
-    unmark(&rig);
-    before.is_whole(&rig);
+    remove_locks(&rig);
+    before.assert_recovered(&rig);
     rig.verify();
     // The changes made before the host died are still there, and are listed.
     let listed = rig.run(&["sessions"]).expect(0).out;
@@ -284,8 +289,8 @@ fn restore_resumes_without_a_host_that_died_midway() {
         .collect();
     held.iter()
         .for_each(|mark| std::fs::remove_file(mark).unwrap());
-    switch(&rig, DEAD, Verb::Start);
-    elect_with_it(&rig);
+    switch(&rig, DEAD, ControlVerb::Start);
+    force_election(&rig);
     rig.run(&[
         "settle",
         DEAD,
@@ -303,14 +308,14 @@ fn abandon_with_a_dead_host_restarts_the_others() {
     let text = answers_text(Scenario::Healthy).replace("keep_log: \"yes\"", "keep_log: \"no\"");
     let ran = dies_after(&rig, "initialize", &text);
     assert_ne!(ran.code, Some(0), "{}", ran.tail());
-    say(
+    apply_command(
         &rig,
         &Command::ExcludeHost {
             host: DEAD.into(),
             reason: "its disk died".to_owned(),
         },
     );
-    say(
+    apply_command(
         &rig,
         &Command::Abandon {
             reason: "not with two".to_owned(),
@@ -319,23 +324,23 @@ fn abandon_with_a_dead_host_restarts_the_others() {
     let whole = rig.file("whole.yaml", &text);
     let ran = rig
         .start(&["resume", &rig.id(), "--answers", &whole])
-        .wait(WALK);
+        .wait(RECOVERY_TIMEOUT);
     assert!(ran.err.contains("practice is UP"), "{}", ran.tail());
-    unmark(&rig);
-    before.lost_nothing(&rig);
+    remove_locks(&rig);
+    before.assert_nothing_lost(&rig);
     rig.verify();
 }
 
 #[test]
 fn no_session_starts_with_two_of_three_hosts_dead() {
     let rig = Rig::up(Scenario::DeadHost, 3);
-    switch(&rig, "s2", Verb::Stop);
+    switch(&rig, "s2", ControlVerb::Stop);
     let text = answers_text(Scenario::DeadHost).replace(
         "leave_out:\n",
         "leave_out:\n  s2: it does not answer either\n",
     );
     let ran = rig
-        .walk(&rig.file("two.yaml", &text))
+        .start_recovery(&rig.file("two.yaml", &text))
         .wait(Duration::from_mins(1))
         .expect(4);
     assert!(

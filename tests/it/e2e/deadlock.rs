@@ -3,7 +3,7 @@
 
 use super::{
     cluster_checks::leader,
-    rig::{Rig, WALK, answers_text},
+    rig::{RECOVERY_TIMEOUT, Rig, answers_text},
 };
 use firstlight::{practice::Scenario, session::Event};
 
@@ -21,8 +21,8 @@ fn a_scheduler_that_ignores_sigterm_is_named_and_killed_on_request() {
         .to_owned();
     let answers = answers_text(Scenario::Healthy);
     let ran = rig
-        .walk(&rig.file("first.yaml", &answers))
-        .wait(WALK)
+        .start_recovery(&rig.file("first.yaml", &answers))
+        .wait(RECOVERY_TIMEOUT)
         .expect(7);
     let said = format!("scheduler ignores its stop command: process {pid}, started at");
     assert!(

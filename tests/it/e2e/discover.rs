@@ -12,7 +12,7 @@ use std::{
 
 use firstlight::{
     inventory::{Inventory, Reach, load_inventory},
-    practice::{PlannedScheduler, Scenario, Service, Verb, zookeeper_installed},
+    practice::{ControlVerb, PlannedScheduler, PracticeService, Scenario, zookeeper_installed},
     runbook::model::HostName,
 };
 use serde_json::Value;
@@ -20,14 +20,14 @@ use serde_json::Value;
 use super::rig::{PROGRAM, Ran, Rig, answers_text, get, wait_for};
 use crate::{
     ssh::rig::{Rig as SshRig, signal},
-    terminal::Place,
+    terminal::WorkDir,
 };
 
 /// Long enough for a machine with one busy core.
 const PATIENCE: Duration = Duration::from_mins(1);
 
 /// True if one scheduler leads, and the others stand by with their replicas open.
-pub fn is_whole(rig: &Rig) -> bool {
+pub fn is_healthy(rig: &Rig) -> bool {
     let in_state = |state: &str| {
         let gauge = format!("scheduler_lifecycle_{state} 1");
         let all = rig
@@ -35,7 +35,7 @@ pub fn is_whole(rig: &Rig) -> bool {
             .plan()
             .schedulers
             .iter()
-            .map(PlannedScheduler::http_at);
+            .map(PlannedScheduler::http_address);
         let says = |at: &str| {
             get(at, "/vars")
                 .is_some_and(|(_, body)| String::from_utf8_lossy(&body).contains(&gauge))
@@ -48,7 +48,7 @@ pub fn is_whole(rig: &Rig) -> bool {
 fn up() -> Rig {
     let rig = Rig::up(Scenario::Healthy, 3);
     wait_for("one leader and two that stand by", PATIENCE, || {
-        is_whole(&rig).then_some(())
+        is_healthy(&rig).then_some(())
     });
     if !zookeeper_installed() {
         assert!(
@@ -114,7 +114,7 @@ fn with(found: &str, name: &str, vars: &[(&str, &str)]) -> String {
 
 /// `doctor` reports values that the running schedulers do not use, and an inventory that lacks the
 /// leader.
-fn what_is_not_the_running_schedulers_is_said(rig: &Rig, found: &str) {
+fn assert_doctor_reports_mismatches(rig: &Rig, found: &str) {
     let (log, link) = (
         rig.cluster().layout().home("s1").log_dir(),
         rig.path("link"),
@@ -184,7 +184,7 @@ fn what_is_not_the_running_schedulers_is_said(rig: &Rig, found: &str) {
         return;
     }
     let leads = |one: &&PlannedScheduler| {
-        let said = get(&one.http_at(), "/vars")
+        let said = get(&one.http_address(), "/vars")
             .map(|(_, body)| String::from_utf8_lossy(&body).into_owned());
         said.is_some_and(|said| said.contains("scheduler_lifecycle_ACTIVE 1"))
     };
@@ -213,9 +213,9 @@ fn what_is_not_the_running_schedulers_is_said(rig: &Rig, found: &str) {
 }
 
 /// If a session blocks a scheduler's start, `doctor` names that session, which has to start it.
-fn who_holds_a_scheduler_down_is_said(rig: &Rig) {
+fn assert_doctor_names_blocking_session(rig: &Rig) {
     // Kill the session while it is still read-only.
-    let walk = rig.walk(&rig.file("begun.yaml", &answers_text(Scenario::WipedLog)));
+    let walk = rig.start_recovery(&rig.file("begun.yaml", &answers_text(Scenario::WipedLog)));
     wait_for("it is begun", PATIENCE, || (rig.seq() > 3).then_some(()));
     walk.signal(rustix::process::Signal::KILL);
     walk.wait(PATIENCE);
@@ -359,7 +359,7 @@ fn discover_writes_a_stable_inventory_that_doctor_checks() {
         "{wrong:?}\n{}",
         checked.tail()
     );
-    what_is_not_the_running_schedulers_is_said(&rig, &text);
+    assert_doctor_reports_mismatches(&rig, &text);
 
     // A check whose value is missing from the inventory is unknown: it neither passes nor fails.
     let unsaid = ["quorum:", "version:", "scheduler_user:", "backup_dir:"];
@@ -399,7 +399,7 @@ fn discover_writes_a_stable_inventory_that_doctor_checks() {
     // One scheduler goes down, and comes back with another quorum size.
     let layout = rig.cluster().layout();
     rig.cluster()
-        .service("s3", Service::Scheduler, Verb::Stop)
+        .service("s3", PracticeService::Scheduler, ControlVerb::Stop)
         .unwrap();
     let checked = rig.run(&["doctor", "practice", "--json"]).expect(22);
     let wrong = rows(&checked, "not_well");
@@ -407,7 +407,7 @@ fn discover_writes_a_stable_inventory_that_doctor_checks() {
         wrong.contains_key(&("scheduler".to_owned(), "s3".to_owned())),
         "{wrong:?}"
     );
-    who_holds_a_scheduler_down_is_said(&rig);
+    assert_doctor_names_blocking_session(&rig);
     assert!(
         discover(&[])
             .expect(0)
@@ -422,9 +422,9 @@ fn discover_writes_a_stable_inventory_that_doctor_checks() {
         .replace("QUORUM_SIZE=\"2\"", "QUORUM_SIZE=\"1\"");
     fs::write(&flags, edited).unwrap();
     rig.cluster()
-        .service("s3", Service::Scheduler, Verb::Start)
+        .service("s3", PracticeService::Scheduler, ControlVerb::Start)
         .unwrap();
-    let at = rig.cluster().plan().schedulers[2].http_at();
+    let at = rig.cluster().plan().schedulers[2].http_address();
     wait_for("it answers", PATIENCE, || get(&at, "/vars"));
     let ran = discover(&["--out", "-"]).expect(14);
     assert!(
@@ -663,9 +663,9 @@ fn discover_detects_runit_and_supervisor() {
     }
     let rig = Rig::up(Scenario::Healthy, 1);
     rig.cluster()
-        .service("s1", Service::Scheduler, Verb::Stop)
+        .service("s1", PracticeService::Scheduler, ControlVerb::Stop)
         .unwrap();
-    let at = rig.cluster().plan().schedulers[0].http_at();
+    let at = rig.cluster().plan().schedulers[0].http_address();
     let (startup, dir) = (
         rig.cluster()
             .layout()
@@ -791,7 +791,7 @@ fn discover_reads_the_files_of_a_scheduler_that_is_down() {
 
 #[test]
 fn discover_asks_once_for_values_that_it_cannot_find() {
-    let place = Place::new();
+    let place = WorkDir::new();
     let config = place.path("config").display().to_string();
     let args = [
         "discover",
@@ -821,9 +821,9 @@ fn discover_asks_once_for_values_that_it_cannot_find() {
 }
 
 /// A process that poses as a scheduler and waits for the end of its input.
-struct Claims(Child);
+struct FakeScheduler(Child);
 
-impl Claims {
+impl FakeScheduler {
     fn start(uid: u32, args: &[&str]) -> Self {
         Self(
             Command::new("sh")
@@ -836,7 +836,7 @@ impl Claims {
     }
 }
 
-impl Drop for Claims {
+impl Drop for FakeScheduler {
     fn drop(&mut self) {
         drop(self.0.stdin.take());
         let _ = self.0.kill();
@@ -894,7 +894,7 @@ fn discover_does_not_trust_a_process_posing_as_a_scheduler() {
     };
 
     let own = ["-c", "read x", "sh", class, "__scheduler", &home, cluster];
-    let claims = Claims::start(NOBODY, &[&own[..], &flags].concat());
+    let claims = FakeScheduler::start(NOBODY, &[&own[..], &flags].concat());
     let (out, err) = discover(&[]);
     assert!(
         err.contains("ignored a process of nobody on this machine that looks like a scheduler"),
@@ -935,7 +935,7 @@ fn discover_does_not_trust_a_process_posing_as_a_scheduler() {
     );
     let config = rig.file("s.conf", "");
     std::os::unix::fs::chown(&config, Some(NOBODY), None).unwrap();
-    let _claims = Claims::start(0, &[&supervisord, "-c", &config]);
+    let _claims = FakeScheduler::start(0, &[&supervisord, "-c", &config]);
     let (out, err) = discover(&[]);
     assert!(
         err.contains("s.conf on this machine, which may not be trusted")

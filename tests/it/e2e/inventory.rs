@@ -4,7 +4,7 @@
 use std::fs;
 
 use firstlight::{
-    actions::unreadable,
+    actions::find_invalid_values,
     inventory::load_inventory,
     runbook::{Mode, load_runbook},
     session::Event,
@@ -167,7 +167,7 @@ fn invalid_values_are_found_before_a_session_starts() {
     ] {
         assert!(INVENTORY.contains(from), "{from}");
         let inventory = load_inventory("west", INVENTORY.replacen(from, to, 1).as_bytes()).unwrap();
-        let found = unreadable(&runbook, &inventory, Mode::Recovery);
+        let found = find_invalid_values(&runbook, &inventory, Mode::Recovery);
         let paths: Vec<String> = found.iter().map(|one| one.path.to_string()).collect();
         let wanted: Vec<&str> = Some(path)
             .filter(|path| !path.is_empty())

@@ -13,8 +13,8 @@ use rustix::process::Signal;
 
 use super::{
     cluster_checks::{Before, log_lines},
-    dead_host::say,
-    rig::{Ran, Rig, Running, WALK, answers_text},
+    dead_host::apply_command,
+    rig::{RECOVERY_TIMEOUT, Ran, Rig, Running, answers_text},
 };
 use firstlight::{
     actions::kinds::{Typed, typed},
@@ -49,12 +49,12 @@ const DESTRUCTIVE: [&str; 8] = [
 
 /// Reads a session's journal incrementally, because it is long and is polled every few
 /// milliseconds.
-struct Written<'r> {
+struct JournalTail<'r> {
     rig: &'r Rig,
     read: u64,
 }
 
-impl<'r> Written<'r> {
+impl<'r> JournalTail<'r> {
     fn by(rig: &'r Rig) -> Self {
         Self { rig, read: 0 }
     }
@@ -87,7 +87,7 @@ impl<'r> Written<'r> {
     /// Kills the program at the first line for which `now` is true. Returns its output if it exited
     /// before that.
     fn kill_at(&mut self, mut walk: Running, mut now: impl FnMut(&str) -> bool) -> Option<Ran> {
-        let until = std::time::Instant::now() + WALK;
+        let until = std::time::Instant::now() + RECOVERY_TIMEOUT;
         loop {
             if walk.ended() || std::time::Instant::now() > until {
                 return Some(walk.wait(Duration::from_secs(1)));
@@ -127,14 +127,14 @@ fn killed_at_each<T: Ord>(
     answers: &str,
     of: impl Fn([String; 4]) -> Option<T>,
 ) -> (usize, Ran) {
-    let (mut kills, mut begun, mut written) = (0, BTreeSet::new(), Written::by(rig));
+    let (mut kills, mut begun, mut written) = (0, BTreeSet::new(), JournalTail::by(rig));
     loop {
         let is_new = |line: &str| {
             action_begun(line)
                 .and_then(&of)
                 .is_some_and(|one| begun.insert(one))
         };
-        match written.kill_at(next_leg(rig, answers), is_new) {
+        match written.kill_at(start_or_resume(rig, answers), is_new) {
             None => kills += 1,
             Some(ran) => return (kills, ran),
         }
@@ -156,17 +156,17 @@ fn setting() -> (Rig, Before, String) {
     (rig, before, answers)
 }
 
-fn next_leg(rig: &Rig, answers: &str) -> Running {
+fn start_or_resume(rig: &Rig, answers: &str) -> Running {
     if rig.sessions().is_empty() {
-        return rig.walk(answers);
+        return rig.start_recovery(answers);
     }
     rig.verify();
     rig.start(&["resume", &rig.id(), "--answers", answers])
 }
 
 #[track_caller]
-fn ends_as_ever(rig: &Rig, before: &Before) {
-    before.is_whole(rig);
+fn assert_recovered_once(rig: &Rig, before: &Before) {
+    before.assert_recovered(rig);
     rig.verify();
     assert_eq!(
         log_lines(rig, "] commitRecovery("),
@@ -255,14 +255,14 @@ fn done(rig: &Rig, is: impl Fn(&Kind) -> bool, step: &str) -> usize {
 #[ignore = "long"]
 fn recovery_survives_twenty_kills() {
     let (rig, before, answers) = setting();
-    let (mut kills, mut written) = (0, Written::by(&rig));
+    let (mut kills, mut written) = (0, JournalTail::by(&rig));
     loop {
         let mut further = 0;
         let goes_on = |line: &str| {
             further += usize::from(PROGRESS.iter().any(|word| line.contains(word)));
             further >= STRIDE
         };
-        match written.kill_at(next_leg(&rig, &answers), goes_on) {
+        match written.kill_at(start_or_resume(&rig, &answers), goes_on) {
             None => kills += 1,
             Some(ran) => {
                 ran.expect(0);
@@ -271,7 +271,7 @@ fn recovery_survives_twenty_kills() {
         }
     }
     assert!(kills >= KILLS_MIN, "only {kills} kills");
-    ends_as_ever(&rig, &before);
+    assert_recovered_once(&rig, &before);
 }
 
 #[test]
@@ -282,7 +282,7 @@ fn recovery_survives_a_kill_at_each_destructive_step() {
     let (kills, ran) = killed_at_each(&rig, &answers, step);
     ran.expect(0);
     assert_eq!(kills, DESTRUCTIVE.len());
-    ends_as_ever(&rig, &before);
+    assert_recovered_once(&rig, &before);
 }
 
 /// Hosts run in parallel, so one kill may hit several actions.
@@ -302,7 +302,7 @@ fn recovery_survives_a_kill_at_each_commit_and_cleanup_action() {
     let (kills, ran) = killed_at_each(&rig, &answers, actions_of(&steps));
     ran.expect(0);
     assert!(kills >= steps.len(), "only {kills} kills");
-    ends_as_ever(&rig, &before);
+    assert_recovered_once(&rig, &before);
 }
 
 /// The session is abandoned right before the commit. The cleanup restores the old logs, however
@@ -315,10 +315,12 @@ fn abandon_survives_a_kill_at_each_cleanup_action() {
     let text = answers_text(Scenario::Healthy).replace("keep_log: \"yes\"", "keep_log: \"no\"");
     let wrong = text.replace("overwrite ", "do not overwrite ");
     assert_ne!(
-        rig.walk(&rig.file("wrong.yaml", &wrong)).wait(WALK).code,
+        rig.start_recovery(&rig.file("wrong.yaml", &wrong))
+            .wait(RECOVERY_TIMEOUT)
+            .code,
         Some(0)
     );
-    say(
+    apply_command(
         &rig,
         &Command::Abandon {
             reason: "not today".to_owned(),
@@ -331,7 +333,7 @@ fn abandon_survives_a_kill_at_each_cleanup_action() {
         "{kills} kills: {}",
         ran.tail()
     );
-    before.lost_nothing(&rig);
+    before.assert_nothing_lost(&rig);
     rig.verify();
 }
 
@@ -345,7 +347,9 @@ fn backup_is_staged_again_if_the_leader_dies_before_the_commit() {
     let wrong = std::fs::read_to_string(&answers)
         .unwrap()
         .replace("overwrite ", "do not overwrite ");
-    let walked = rig.walk(&rig.file("wrong.yaml", &wrong)).wait(WALK);
+    let walked = rig
+        .start_recovery(&rig.file("wrong.yaml", &wrong))
+        .wait(RECOVERY_TIMEOUT);
     let staged_on = || -> Vec<String> {
         let on = |event: &Event| match event {
             Event::RowDone { step, host, .. } if step.0 == "stage" => Some(host.0.clone()),
@@ -364,7 +368,9 @@ fn backup_is_staged_again_if_the_leader_dies_before_the_commit() {
         .unwrap();
     rustix::process::kill_process(rustix::process::Pid::from_raw(pid).unwrap(), Signal::KILL)
         .unwrap();
-    next_leg(&rig, &answers).wait(WALK).expect(0);
+    start_or_resume(&rig, &answers)
+        .wait(RECOVERY_TIMEOUT)
+        .expect(0);
     assert_eq!(staged_on().len(), 2, "staged anew");
-    ends_as_ever(&rig, &before);
+    assert_recovered_once(&rig, &before);
 }

@@ -8,14 +8,14 @@ use rustix::process::Signal;
 
 use super::{
     cluster_checks::{Before, leftovers, log_lines},
-    rig::{Ran, Rig, SHORT, WALK, answers, wait_for},
+    rig::{RECOVERY_TIMEOUT, Ran, Rig, SHORT, answers, wait_for},
 };
 
 /// The exit code of a session that is refused because of another one.
-const HELD: i32 = 8;
+const EXIT_LOCKED: i32 = 8;
 
 /// The session locks on the cluster's hosts.
-fn marks(rig: &Rig) -> Vec<PathBuf> {
+fn locks(rig: &Rig) -> Vec<PathBuf> {
     leftovers(rig)
         .into_iter()
         .filter(|path| path.extension().is_some_and(|end| end == "session"))
@@ -27,11 +27,11 @@ fn marks(rig: &Rig) -> Vec<PathBuf> {
 fn together(rig: &mut Rig, other: PathBuf) -> [Ran; 2] {
     let answers = answers(Scenario::CorruptLog);
     let own = rig.state().to_owned();
-    let first = rig.walk(&answers);
+    let first = rig.start_recovery(&answers);
     rig.state_at(&other);
-    let second = rig.walk(&answers);
+    let second = rig.start_recovery(&answers);
     rig.state_at(&own);
-    [first, second].map(|walk| walk.wait(WALK))
+    [first, second].map(|walk| walk.wait(RECOVERY_TIMEOUT))
 }
 
 #[track_caller]
@@ -43,7 +43,7 @@ fn one_restores(rig: &Rig, before: &Before, both: [Ran; 2]) {
         (second, first)
     };
     restored.expect(0);
-    let refused = refused.expect(HELD);
+    let refused = refused.expect(EXIT_LOCKED);
     assert!(
         refused
             .err
@@ -52,7 +52,7 @@ fn one_restores(rig: &Rig, before: &Before, both: [Ran; 2]) {
         refused.tail()
     );
     // The restore ran once, on every host, and left nothing behind.
-    before.is_whole(rig);
+    before.assert_recovered(rig);
     assert_eq!(log_lines(rig, "] commitRecovery("), 1);
 }
 
@@ -98,13 +98,13 @@ fn lock_stays_while_a_session_has_unfinished_changes() {
             .then_some(())
     };
     let kill_at = |rig: &Rig, word: &str| {
-        let walk = rig.walk(&answers);
-        wait_for(word, WALK, || begun(rig, word));
+        let walk = rig.start_recovery(&answers);
+        wait_for(word, RECOVERY_TIMEOUT, || begun(rig, word));
         walk.signal(Signal::KILL);
         walk.wait(SHORT);
     };
     kill_at(&rig, "\"began\"");
-    assert_eq!(marks(&rig).len(), 3);
+    assert_eq!(locks(&rig).len(), 3);
     let checked = rig.run(&["doctor", &rig.inventory()]).out;
     assert!(
         checked.contains("firstlight resume") && !checked.contains("DO NOT CHANGE IT"),
@@ -112,7 +112,10 @@ fn lock_stays_while_a_session_has_unfinished_changes() {
     );
     let own = rig.state().to_owned();
     rig.state_at(&rig.path("elsewhere"));
-    let refused = rig.walk(&answers).wait(WALK).expect(HELD);
+    let refused = rig
+        .start_recovery(&answers)
+        .wait(RECOVERY_TIMEOUT)
+        .expect(EXIT_LOCKED);
     assert!(
         refused.err.contains("resume --from s"),
         "{}",
@@ -122,7 +125,7 @@ fn lock_stays_while_a_session_has_unfinished_changes() {
     // The owner starts a new session, which this time stops the schedulers.
     kill_at(&rig, "\"step\":\"set-flags\"");
     assert_eq!(rig.sessions().len(), 2);
-    assert_eq!(marks(&rig).len(), 3);
+    assert_eq!(locks(&rig).len(), 3);
     let listed = rig
         .run(&["sessions", "--cluster", &rig.inventory()])
         .expect(0)
@@ -142,7 +145,7 @@ fn lock_stays_while_a_session_has_unfinished_changes() {
     );
     let refused = rig
         .run(&["sessions", "--cluster", &rig.inventory(), "--unmark", &id])
-        .expect(HELD);
+        .expect(EXIT_LOCKED);
     assert!(refused.err.contains("it is not over"), "{}", refused.tail());
     let checked = rig.run(&["doctor", &rig.inventory(), "--json"]);
     assert!(
@@ -151,7 +154,7 @@ fn lock_stays_while_a_session_has_unfinished_changes() {
         checked.tail()
     );
     rig.run(&["resume", &id, "--answers", &answers]).expect(0);
-    before.is_whole(&rig);
+    before.assert_recovered(&rig);
 }
 
 /// The program is killed midway. Another state directory stands for another machine.
@@ -160,8 +163,8 @@ fn lock_stays_while_a_session_has_unfinished_changes() {
 fn session_is_taken_over_from_the_journal_copy_on_a_host() {
     let mut rig = Rig::up(Scenario::CorruptLog, 3);
     let (before, answers) = (Before::of(&rig), answers(Scenario::CorruptLog));
-    let walk = rig.walk(&answers);
-    wait_for("a log is moved aside", WALK, || {
+    let walk = rig.start_recovery(&answers);
+    wait_for("a log is moved aside", RECOVERY_TIMEOUT, || {
         let journal = std::fs::read_to_string(rig.sessions().pop()?.join("journal.jsonl")).ok()?;
         journal.contains("\"step\":\"move-aside\"").then_some(())
     });
@@ -182,7 +185,7 @@ fn session_is_taken_over_from_the_journal_copy_on_a_host() {
     ];
     rig.run(&from).expect(2);
     let walk = rig.start(&[&from[..], &["--because", "her laptop is gone"]].concat());
-    wait_for("the backup is committed", WALK, || {
+    wait_for("the backup is committed", RECOVERY_TIMEOUT, || {
         let journal = std::fs::read_to_string(rig.sessions().pop()?.join("journal.jsonl")).ok()?;
         journal
             .contains("{\"step_done\":{\"step\":\"commit\"")
@@ -201,7 +204,7 @@ fn session_is_taken_over_from_the_journal_copy_on_a_host() {
         rig.report()
     );
     rig.verify();
-    before.is_whole(&rig);
+    before.assert_recovered(&rig);
     assert_eq!(log_lines(&rig, "] commitRecovery("), 1);
     let report = rig.report();
     assert!(
@@ -213,7 +216,7 @@ fn session_is_taken_over_from_the_journal_copy_on_a_host() {
     rig.state_at(&own);
     let old = rig
         .run(&["resume", &id, "--answers", &answers])
-        .expect(HELD);
+        .expect(EXIT_LOCKED);
     assert!(
         old.err.contains("someone has taken over the session"),
         "{}",
@@ -226,5 +229,5 @@ fn session_is_taken_over_from_the_journal_copy_on_a_host() {
         "{listed}"
     );
     assert_eq!(rig.seq(), known);
-    before.is_whole(&rig);
+    before.assert_recovered(&rig);
 }

@@ -28,7 +28,7 @@ fn a_dry_run_changes_nothing() {
     let before = files(&rig);
     let answers = answers(Scenario::CorruptLog);
     // The firewall of a cluster that is down cannot be asked.
-    let code = i32::from(Exit::NotKnown.code());
+    let code = i32::from(Exit::Unknown.code());
     let ran = rig
         .run(&[
             "run",
@@ -137,7 +137,7 @@ fn cluster_is_found_through_clusters_json() {
         .plan()
         .schedulers
         .iter()
-        .map(|one| format!("http://{}/", one.http_at()));
+        .map(|one| format!("http://{}/", one.http_address()));
     let urls: Vec<String> = urls.collect();
     let (said, leader) = wait_for("a leader is advertised", SHORT, || {
         let ran = rig.run(&["cluster", "practice"]);

@@ -4,7 +4,7 @@ use std::{fs, path::Path};
 
 use firstlight::{
     inventory::{Inventory, load_inventory},
-    practice::{Scenario, Service, Verb, zookeeper_installed},
+    practice::{ControlVerb, PracticeService, Scenario, zookeeper_installed},
     runbook::model::HostName,
 };
 use serde_json::Value;
@@ -87,7 +87,7 @@ fn schedulers_that_crash_are_found_with_their_own_values() {
         serde_json::json!({ "ssh": { "to": "127.0.0.1", "port": 1 } });
     fs::write(&file, away.to_string()).unwrap();
     rig.cluster()
-        .service("s2", Service::Scheduler, Verb::Stop)
+        .service("s2", PracticeService::Scheduler, ControlVerb::Stop)
         .unwrap();
     let ran = rig.run(&["discover", "practice"]).expect(14);
     let said = ran.err.replace('\n', " ");

@@ -24,18 +24,18 @@ pub const PROGRAM: &str = env!("CARGO_BIN_EXE_firstlight");
 /// The runbook under test.
 pub const RUNBOOK: &str = "aurora-restore-from-backup";
 /// Time limit for one recovery on a loaded machine. An idle machine takes half a minute.
-pub const WALK: Duration = Duration::from_mins(4);
+pub const RECOVERY_TIMEOUT: Duration = Duration::from_mins(4);
 /// Time limit for read-only commands.
 pub const SHORT: Duration = Duration::from_mins(1);
 /// The cluster's waits are shorter by this factor: a reconciliation after 31 minutes comes after
 /// six seconds.
 pub const SPEED: f64 = 300.0;
 /// How many lines of each log a failed test prints.
-const LAST_WORDS: usize = 30;
+const TAIL_LINES: usize = 30;
 /// The maximum number of characters in each of those lines.
-const LAST_WIDTH: usize = 300;
+const TAIL_WIDTH: usize = 300;
 /// The polling interval.
-const LOOK_EVERY: Duration = Duration::from_millis(10);
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 /// The result of a run of the program.
 #[derive(Debug)]
@@ -108,7 +108,7 @@ impl Running {
                 "not over after {limit:?}:\n{}",
                 self.read().tail()
             );
-            std::thread::sleep(LOOK_EVERY);
+            std::thread::sleep(POLL_INTERVAL);
         };
         Ran {
             code: status.code(),
@@ -139,7 +139,7 @@ pub struct Rig {
 impl Drop for Rig {
     fn drop(&mut self) {
         if std::thread::panicking() {
-            self.say_last_words();
+            self.print_log_tails();
             self.dir
                 .disable_cleanup(std::env::var_os("FIRSTLIGHT_TEST_KEEP").is_some());
         }
@@ -154,8 +154,8 @@ pub fn print_end(file: &Path) {
     let text = String::from_utf8_lossy(&std::fs::read(file).unwrap_or_default()).into_owned();
     let lines: Vec<&str> = text.lines().collect();
     eprintln!("--- the end of {}", file.display());
-    for line in &lines[lines.len().saturating_sub(LAST_WORDS)..] {
-        eprintln!("{}", line.chars().take(LAST_WIDTH).collect::<String>());
+    for line in &lines[lines.len().saturating_sub(TAIL_LINES)..] {
+        eprintln!("{}", line.chars().take(TAIL_WIDTH).collect::<String>());
     }
 }
 
@@ -173,7 +173,7 @@ impl Rig {
 
     /// Prints the end of the scheduler logs and journals. They explain a failure, and are deleted
     /// with the test.
-    fn say_last_words(&self) {
+    fn print_log_tails(&self) {
         let cluster = self.cluster.iter();
         let mut files: Vec<PathBuf> = cluster
             .flat_map(|cluster| {
@@ -208,7 +208,7 @@ impl Rig {
     }
 
     /// Takes ownership of a cluster, and stops it on drop.
-    pub fn holds(&mut self, cluster: Cluster) {
+    pub fn adopt(&mut self, cluster: Cluster) {
         self.cluster = Some(cluster);
     }
 
@@ -263,7 +263,7 @@ impl Rig {
     /// Runs the program to its end.
     #[track_caller]
     pub fn run(&self, args: &[&str]) -> Ran {
-        self.start(args).wait(WALK)
+        self.start(args).wait(RECOVERY_TIMEOUT)
     }
 
     /// The cluster's inventory.
@@ -272,7 +272,7 @@ impl Rig {
     }
 
     /// Starts the recovery with these answers.
-    pub fn walk(&self, answers: &str) -> Running {
+    pub fn start_recovery(&self, answers: &str) -> Running {
         self.start(&[
             "run",
             RUNBOOK,
@@ -336,7 +336,7 @@ impl Rig {
     /// The journal's events, as the library reads them.
     pub fn events(&self) -> Vec<Event> {
         let dir = self.session();
-        let sessions = firstlight::journal::Sessions::at(dir.parent().unwrap());
+        let sessions = firstlight::journal::SessionStore::new(dir.parent().unwrap());
         // A new session has a directory before it has its first record.
         let records = match sessions.open_read_only(dir.file_name().unwrap().to_str().unwrap()) {
             Err(JournalError::Empty(_)) => Vec::new(),
@@ -385,7 +385,7 @@ pub fn wait_for<T>(what: &str, limit: Duration, mut check: impl FnMut() -> Optio
             return found;
         }
         assert!(Instant::now() < until, "never: {what}");
-        std::thread::sleep(LOOK_EVERY);
+        std::thread::sleep(POLL_INTERVAL);
     }
 }
 

@@ -9,7 +9,7 @@
 use std::collections::BTreeSet;
 
 use firstlight::{
-    journal::Sessions,
+    journal::SessionStore,
     practice::Scenario,
     runbook::model::Register,
     session::{Event, State},
@@ -18,18 +18,18 @@ use serde_json::Value;
 
 use super::{
     cluster_checks::{Before, leftovers, log_lines},
-    rig::{Rig, WALK, answers, answers_text},
+    rig::{RECOVERY_TIMEOUT, Rig, answers, answers_text},
 };
 
 /// Runs a scenario with its shipped answers, and asserts the verdict on the log.
 fn recovers(scenario: Scenario, decision: &str) {
     let rig = Rig::up(scenario, 3);
     answered(&rig, &answers(scenario));
-    judged(&rig, decision, "no");
+    assert_verdict(&rig, decision, "no");
 }
 
 /// Asserts the verdict, and whether it contradicts an answer.
-fn judged(rig: &Rig, decision: &str, contradicted: &str) {
+fn assert_verdict(rig: &Rig, decision: &str, contradicted: &str) {
     let verdict = outputs(rig, "verdict");
     assert_eq!(
         (&verdict["decision"], &verdict["contradicted"]),
@@ -56,8 +56,8 @@ fn judged(rig: &Rig, decision: &str, contradicted: &str) {
 
 fn answered(rig: &Rig, answers: &str) {
     let before = Before::of(rig);
-    rig.walk(answers).wait(WALK).expect(0);
-    before.is_whole(rig);
+    rig.start_recovery(answers).wait(RECOVERY_TIMEOUT).expect(0);
+    before.assert_recovered(rig);
     rig.verify();
     let (lost, report) = (before.lost(rig), rig.report());
     assert!(
@@ -67,16 +67,17 @@ fn answered(rig: &Rig, answers: &str) {
     for id in &lost {
         assert!(report.contains(id), "{id} is not in the report");
     }
-    exactly_the_predicted(rig, &before);
+    assert_kills_match_prediction(rig, &before);
 }
 
 /// The outputs that the session stored in a register, from any host.
 pub fn outputs(rig: &Rig, register: &str) -> Value {
     let dir = rig.session();
-    let (records, _) = Sessions::at(dir.parent().unwrap())
+    let (records, _) = SessionStore::new(dir.parent().unwrap())
         .open_read_only(&rig.id())
         .unwrap();
-    let state = State::fold(records.into_iter().map(|record| (record.at, record.event))).unwrap();
+    let state =
+        State::from_events(records.into_iter().map(|record| (record.at, record.event))).unwrap();
     let found = state
         .outputs
         .get(&Register::from(register))
@@ -85,7 +86,7 @@ pub fn outputs(rig: &Rig, register: &str) -> Value {
 }
 
 /// Ids of the tasks with one of these fates, from a prediction's evidence file.
-fn fated(rig: &Rig, register: &str, fates: &[&str]) -> BTreeSet<String> {
+fn tasks_with_fate(rig: &Rig, register: &str, fates: &[&str]) -> BTreeSet<String> {
     let file = outputs(rig, register)["evidence"]["file"]
         .as_str()
         .unwrap()
@@ -99,7 +100,7 @@ fn fated(rig: &Rig, register: &str, fates: &[&str]) -> BTreeSet<String> {
 }
 
 fn doomed(rig: &Rig, register: &str) -> BTreeSet<String> {
-    fated(
+    tasks_with_fate(
         rig,
         register,
         &["killed", "ended-in-backup", "killing", "replaced"],
@@ -109,7 +110,7 @@ fn doomed(rig: &Rig, register: &str) -> BTreeSet<String> {
 /// The tasks that are gone according to the cluster, except those whose fate was predicted as
 /// uncertain.
 fn surely_lost(rig: &Rig, before: &Before) -> BTreeSet<String> {
-    let either = fated(rig, "doomed", &["assigned", "pending-runs"]);
+    let either = tasks_with_fate(rig, "doomed", &["assigned", "pending-runs"]);
     before
         .lost(rig)
         .into_iter()
@@ -119,7 +120,7 @@ fn surely_lost(rig: &Rig, before: &Before) -> BTreeSet<String> {
 
 /// Asserts that the predictions before staging and before the commit match the tasks that were
 /// really killed.
-fn exactly_the_predicted(rig: &Rig, before: &Before) {
+fn assert_kills_match_prediction(rig: &Rig, before: &Before) {
     let lost = surely_lost(rig, before);
     assert_eq!(
         doomed(rig, "impact"),
@@ -189,7 +190,9 @@ fn task_deleted_from_the_staged_backup_is_counted_and_killed() {
         "inputs:\n  delete_tasks: role=ops env=prod job=metrics instance=0\n",
     );
     // The phrase in the answers counts one task too few, so nothing is committed.
-    let refused = rig.walk(&rig.file("wrong.yaml", &wrong)).wait(WALK);
+    let refused = rig
+        .start_recovery(&rig.file("wrong.yaml", &wrong))
+        .wait(RECOVERY_TIMEOUT);
     assert_ne!(refused.code, Some(0), "{}", refused.tail());
     assert_eq!(
         log_lines(&rig, "] commitRecovery("),
@@ -204,9 +207,9 @@ fn task_deleted_from_the_staged_backup_is_counted_and_killed() {
         "--answers",
         &rig.file("right.yaml", &right),
     ])
-    .wait(WALK)
+    .wait(RECOVERY_TIMEOUT)
     .expect(0);
-    before.flags_are_back();
+    before.assert_flags_restored();
     let lost = surely_lost(&rig, &before);
     assert_eq!(lost.len(), 7, "{lost:?}");
     assert_eq!(
@@ -235,7 +238,9 @@ fn another_backup_is_chosen_if_the_first_one_vanishes() {
             .replace("kill 6 tasks", &format!("kill {tasks} tasks"));
         rig.file(&format!("kill-{tasks}.yaml"), &text)
     };
-    rig.walk(&kill("999")).wait(WALK).expect(4);
+    rig.start_recovery(&kill("999"))
+        .wait(RECOVERY_TIMEOUT)
+        .expect(4);
     let first = outputs(&rig, "chosen");
     let name = first["name"].as_str().unwrap().to_owned();
     for host in ["s1", "s2", "s3"] {
@@ -245,7 +250,7 @@ fn another_backup_is_chosen_if_the_first_one_vanishes() {
     }
     let resume = |answers: &str| {
         rig.start(&["resume", &rig.id(), "--answers", answers])
-            .wait(WALK)
+            .wait(RECOVERY_TIMEOUT)
     };
     // The phrase for the first backup.
     let refused = resume(&kill("6"));
@@ -259,7 +264,7 @@ fn another_backup_is_chosen_if_the_first_one_vanishes() {
     );
     let kills = outputs(&rig, "doomed")["kills"].to_string();
     resume(&kill(kills.trim_matches('"'))).expect(0);
-    before.flags_are_back();
+    before.assert_flags_restored();
     assert_eq!(
         doomed(&rig, "doomed"),
         surely_lost(&rig, &before),
@@ -288,7 +293,7 @@ fn lost_quorum_is_restored_despite_a_wrong_answer() {
     let wrong = answers_text(Scenario::LostQuorum).replace("damaged: unsure", "damaged: \"no\"");
     let wrong = wrong.replace("survivor: copy", "survivor: restore");
     answered(&rig, &rig.file("wrong.yaml", &wrong));
-    judged(&rig, "survivor", "yes");
+    assert_verdict(&rig, "survivor", "yes");
     let report = rig.report();
     assert!(report.contains("Check your answers again"), "{report}");
 }
@@ -304,8 +309,8 @@ fn declining_the_restore_reports_whether_the_cluster_is_up() {
         let rig = Rig::up(scenario, 3);
         let text = answers_text(scenario).replace("course: restore", "course: do not restore");
         let ran = rig
-            .walk(&rig.file("no.yaml", &text))
-            .wait(WALK)
+            .start_recovery(&rig.file("no.yaml", &text))
+            .wait(RECOVERY_TIMEOUT)
             .expect(code);
         assert!(ran.err.contains(says), "{}", ran.tail());
     }
@@ -318,19 +323,18 @@ fn a_simulated_loss_changes_nothing() {
     let before = Before::of(&rig);
     let text = answers_text(Scenario::Healthy).replace("course: restore", "course: simulate");
     let ran = rig
-        .walk(&rig.file("simulate.yaml", &text))
-        .wait(WALK)
+        .start_recovery(&rig.file("simulate.yaml", &text))
+        .wait(RECOVERY_TIMEOUT)
         .expect(9);
     for says in ["practice is UP", "imulated a restore of scheduler-backup-"] {
         assert!(ran.err.contains(says), "{}", ran.tail());
     }
     assert_eq!(doomed(&rig, "simulated_loss").len(), 6);
-    let changes = rig
-        .events()
-        .into_iter()
-        .filter(|event| matches!(event, Event::AttemptStarted { kind, .. } if !kind.looks()));
+    let changes = rig.events().into_iter().filter(
+        |event| matches!(event, Event::AttemptStarted { kind, .. } if !kind.is_read_only()),
+    );
     assert_eq!(changes.count(), 0);
-    before.flags_are_back();
+    before.assert_flags_restored();
     assert_eq!(leftovers(&rig), Vec::<std::path::PathBuf>::new());
 }
 

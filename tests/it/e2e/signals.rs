@@ -5,7 +5,7 @@ use rustix::process::Signal;
 
 use super::{
     cluster_checks::Before,
-    rig::{Rig, SHORT, WALK, answers, wait_for},
+    rig::{RECOVERY_TIMEOUT, Rig, SHORT, answers, wait_for},
 };
 
 /// Signals, each with the number of records at which it is sent.
@@ -17,7 +17,7 @@ fn signal_stops_the_run_cleanly_and_the_session_resumes() {
     let rig = Rig::up(Scenario::WipedLog, 1);
     let before = Before::of(&rig);
     let answers = answers(Scenario::WipedLog);
-    let mut walk = rig.walk(&answers);
+    let mut walk = rig.start_recovery(&answers);
     for (count, (signal, after)) in SENT.into_iter().enumerate() {
         let from = rig.seq();
         wait_for("the walk is on its way", SHORT, || {
@@ -45,8 +45,8 @@ fn signal_stops_the_run_cleanly_and_the_session_resumes() {
         );
         walk = rig.start(&["resume", &rig.id(), "--answers", &answers]);
     }
-    walk.wait(WALK).expect(0);
-    before.is_whole(&rig);
+    walk.wait(RECOVERY_TIMEOUT).expect(0);
+    before.assert_recovered(&rig);
     rig.verify();
     let resumed = rig
         .events()

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use firstlight::{
     practice::{
-        Scenario, Service, Verb, damage,
+        ControlVerb, PracticeService, Scenario, damage,
         replica_store::{Directory, ReplicaStore},
     },
     replog::inspect,
@@ -15,8 +15,8 @@ use firstlight::{
 
 use super::{
     cluster_checks::Before,
-    dead_host::{elect_with_it, say, unmark},
-    rig::{Ran, Rig, WALK, answers, answers_text, wait_for},
+    dead_host::{apply_command, force_election, remove_locks},
+    rig::{RECOVERY_TIMEOUT, Ran, Rig, answers, answers_text, wait_for},
     scenarios::outputs,
 };
 
@@ -26,8 +26,8 @@ fn survivor(made_anew: impl Fn(&Rig, &Path)) -> (Rig, Before) {
     let rig = Rig::up(Scenario::LostQuorum, 3);
     let before = Before::of(&rig);
     let text = answers_text(Scenario::LostQuorum).replace("  survivor: copy\n", "");
-    rig.walk(&rig.file("asked.yaml", &text))
-        .wait(WALK)
+    rig.start_recovery(&rig.file("asked.yaml", &text))
+        .wait(RECOVERY_TIMEOUT)
         .expect(4);
     // Every command that lists the session shows that the cluster is down.
     for told in [&["sessions"][..], &["brief", "last"]] {
@@ -59,7 +59,7 @@ fn copied(rig: &Rig) -> Ran {
         "--answers",
         &rig.file("copied.yaml", &text),
     ])
-    .wait(WALK)
+    .wait(RECOVERY_TIMEOUT)
 }
 
 /// The recovered log was only on the lost machine. No old log may be renamed before it is built again.
@@ -69,16 +69,18 @@ fn a_colleague_who_takes_over_builds_the_recovered_log_again() {
     let mut rig = Rig::up(Scenario::LostQuorum, 3);
     let before = Before::of(&rig);
     let text = answers_text(Scenario::LostQuorum).replace("  survivor: copy\n", "");
-    rig.walk(&rig.file("asked.yaml", &text))
-        .wait(WALK)
+    rig.start_recovery(&rig.file("asked.yaml", &text))
+        .wait(RECOVERY_TIMEOUT)
         .expect(4);
     std::fs::remove_dir_all(rig.session()).unwrap();
     rig.state_at(&rig.path("elsewhere"));
     let (inventory, answers) = (rig.inventory(), answers(Scenario::LostQuorum));
     let from = ["resume", "--from", "s2", "--cluster", &inventory];
     let how = ["--answers", &answers, "--reason", "the laptop is gone"];
-    rig.start(&[&from[..], &how].concat()).wait(WALK).expect(9);
-    before.lost_nothing(&rig);
+    rig.start(&[&from[..], &how].concat())
+        .wait(RECOVERY_TIMEOUT)
+        .expect(9);
+    before.assert_nothing_lost(&rig);
 }
 
 /// The recommended way: the session copies the log of the last good replica, and no task is lost.
@@ -86,10 +88,10 @@ fn a_colleague_who_takes_over_builds_the_recovered_log_again() {
 fn a_surviving_log_is_copied_to_the_others() {
     let rig = Rig::up(Scenario::LostQuorum, 3);
     let before = Before::of(&rig);
-    rig.walk(&answers(Scenario::LostQuorum))
-        .wait(WALK)
+    rig.start_recovery(&answers(Scenario::LostQuorum))
+        .wait(RECOVERY_TIMEOUT)
         .expect(9);
-    before.lost_nothing(&rig);
+    before.assert_nothing_lost(&rig);
     let home = |name: &str| rig.cluster().layout().home(name).log_dir();
     let aside = |name: &str| {
         let dir = std::fs::read_dir(home(name).parent().unwrap()).unwrap();
@@ -132,7 +134,7 @@ fn surviving_log_copied_by_hand_is_recovered() {
         );
     });
     copied(&rig).expect(9);
-    before.lost_nothing(&rig);
+    before.assert_nothing_lost(&rig);
     rig.verify();
 }
 
@@ -163,9 +165,9 @@ fn surviving_log_copied_by_hand_to_a_quorum_is_recovered() {
         "--answers",
         &rig.file("ticked.yaml", &text),
     ])
-    .wait(WALK)
+    .wait(RECOVERY_TIMEOUT)
     .expect(9);
-    before.lost_nothing(&rig);
+    before.assert_nothing_lost(&rig);
 }
 
 /// Blank replicas vote like copies, and would outvote the surviving log.
@@ -188,7 +190,7 @@ fn blank_replicas_are_not_taken_for_copies_of_the_survivor() {
         "--answers",
         &rig.file("ticked.yaml", &text),
     ])
-    .wait(WALK)
+    .wait(RECOVERY_TIMEOUT)
     .expect(0);
 }
 
@@ -196,7 +198,7 @@ fn blank_replicas_are_not_taken_for_copies_of_the_survivor() {
 /// replica.
 fn miss_a_position(rig: &Rig, host: &str) {
     rig.cluster()
-        .service(host, Service::Scheduler, Verb::Stop)
+        .service(host, PracticeService::Scheduler, ControlVerb::Stop)
         .unwrap();
     let log = rig.cluster().layout().home(host).log_dir();
     let (store, restored) = ReplicaStore::open(&log).unwrap();
@@ -213,7 +215,7 @@ fn miss_a_position(rig: &Rig, host: &str) {
     kept.for_each(|(action, bytes)| store.write_action(action, bytes).unwrap());
     drop(store);
     rig.cluster()
-        .service(host, Service::Scheduler, Verb::Start)
+        .service(host, PracticeService::Scheduler, ControlVerb::Start)
         .unwrap();
 }
 
@@ -223,8 +225,8 @@ fn miss_a_position(rig: &Rig, host: &str) {
 fn surviving_log_with_a_gap_is_recovered() {
     let rig = Rig::up(Scenario::LostQuorum, 3);
     miss_a_position(&rig, "s1");
-    rig.walk(&answers(Scenario::LostQuorum))
-        .wait(WALK)
+    rig.start_recovery(&answers(Scenario::LostQuorum))
+        .wait(RECOVERY_TIMEOUT)
         .expect(9);
     assert!(
         rig.report().contains("Lost: the entries at 1 position"),
@@ -236,8 +238,8 @@ fn surviving_log_with_a_gap_is_recovered() {
 
 /// Runs the recovery, with the phrase that names the host whose log is the basis of the new one.
 pub fn recover(rig: &Rig, text: &str) -> Ran {
-    rig.walk(&rig.file("asked.yaml", &text.replace("copy the log of s1", "not yet")))
-        .wait(WALK)
+    rig.start_recovery(&rig.file("asked.yaml", &text.replace("copy the log of s1", "not yet")))
+        .wait(RECOVERY_TIMEOUT)
         .expect(4);
     let host = outputs(rig, "final")["host"].as_str().unwrap().to_owned();
     let text = text.replace("copy the log of s1", &format!("copy the log of {host}"));
@@ -247,7 +249,7 @@ pub fn recover(rig: &Rig, text: &str) -> Ran {
         "--answers",
         &rig.file("said.yaml", &text),
     ])
-    .wait(WALK)
+    .wait(RECOVERY_TIMEOUT)
 }
 
 /// Truncates the manifest, as a crash of the host can.
@@ -278,25 +280,25 @@ fn missing_position_is_taken_from_a_damaged_replica() {
     let before = Before::of(&rig);
     let switch = |name: &str, verb| {
         rig.cluster()
-            .service(name, Service::Scheduler, verb)
+            .service(name, PracticeService::Scheduler, verb)
             .unwrap()
     };
     ["s1", "s2", "s3"]
         .iter()
-        .for_each(|name| drop(switch(name, Verb::Stop)));
+        .for_each(|name| drop(switch(name, ControlVerb::Stop)));
     miss_a_position(&rig, "s1");
     std::fs::remove_dir_all(rig.cluster().layout().home("s2").log_dir()).unwrap();
     cut_manifest(&rig, "s3");
     ["s2", "s3"]
         .iter()
-        .for_each(|name| drop(switch(name, Verb::Start)));
+        .for_each(|name| drop(switch(name, ControlVerb::Start)));
     recover(&rig, &answers_text(Scenario::LostQuorum)).expect(9);
     let rebuilt = outputs(&rig, "rebuilt");
     assert_eq!(
         (&rebuilt["from"], &rebuilt["loses"]),
         (&"s1 and s3".into(), &"nothing, as far as is known".into())
     );
-    before.lost_nothing(&rig);
+    before.assert_nothing_lost(&rig);
 }
 
 /// No replica opens its log, and every entry is still in the files.
@@ -306,16 +308,16 @@ fn a_log_whose_manifests_are_all_damaged_is_recovered() {
     let before = Before::of(&rig);
     for name in ["s1", "s2", "s3"] {
         rig.cluster()
-            .service(name, Service::Scheduler, Verb::Stop)
+            .service(name, PracticeService::Scheduler, ControlVerb::Stop)
             .unwrap();
         cut_manifest(&rig, name);
         rig.cluster()
-            .service(name, Service::Scheduler, Verb::Start)
+            .service(name, PracticeService::Scheduler, ControlVerb::Start)
             .unwrap();
     }
     recover(&rig, &answers_text(Scenario::LostQuorum)).expect(9);
     assert_eq!(outputs(&rig, "rebuilt")["kills"], 0);
-    before.lost_nothing(&rig);
+    before.assert_nothing_lost(&rig);
     assert!(
         rig.report().contains("the log was recovered from"),
         "{}",
@@ -333,14 +335,14 @@ fn a_log_is_recovered_beyond_the_end_of_a_dead_host() {
     let before = Before::of(&rig);
     let home = |name: &str| rig.cluster().layout().home(name).log_dir();
     rig.cluster()
-        .service("s3", Service::Machine, Verb::Stop)
+        .service("s3", PracticeService::Machine, ControlVerb::Stop)
         .unwrap();
     rig.cluster()
-        .service("s2", Service::Scheduler, Verb::Stop)
+        .service("s2", PracticeService::Scheduler, ControlVerb::Stop)
         .unwrap();
     std::fs::remove_dir_all(home("s2")).unwrap();
     rig.cluster()
-        .service("s2", Service::Scheduler, Verb::Start)
+        .service("s2", PracticeService::Scheduler, ControlVerb::Start)
         .unwrap();
     let text = answers_text(Scenario::DeadHost).replace("survivor: restore", "survivor: copy");
     recover(&rig, &text).expect(9);
@@ -354,12 +356,12 @@ fn a_log_is_recovered_beyond_the_end_of_a_dead_host() {
     let view = |name: &str| inspect(&Directory::new(&home(name))).summary.mesos_view;
     let end = view("s3").end;
     assert!(view("s1").begin > end && view("s2").begin > end, "{end:?}");
-    unmark(&rig);
-    before.lost_nothing(&rig);
+    remove_locks(&rig);
+    before.assert_nothing_lost(&rig);
     rig.cluster()
-        .service("s3", Service::Machine, Verb::Start)
+        .service("s3", PracticeService::Machine, ControlVerb::Start)
         .unwrap();
-    elect_with_it(&rig);
+    force_election(&rig);
     assert_eq!(before.lost(&rig), Vec::<String>::new());
 }
 
@@ -371,16 +373,16 @@ fn a_start_does_not_delete_what_is_left_of_a_log() {
     let rig = Rig::up(Scenario::Healthy, 3);
     let before = Before::of(&rig);
     rig.cluster()
-        .service("s3", Service::Scheduler, Verb::Stop)
+        .service("s3", PracticeService::Scheduler, ControlVerb::Stop)
         .unwrap();
     let log = rig.cluster().layout().home("s3").log_dir();
     damage::remove_current(&log).unwrap();
     let text = answers_text(Scenario::CorruptLog);
     let asked = text.replace("kill 6 tasks", "kill none yet");
-    rig.walk(&rig.file("asked.yaml", &asked))
-        .wait(WALK)
+    rig.start_recovery(&rig.file("asked.yaml", &asked))
+        .wait(RECOVERY_TIMEOUT)
         .expect(4);
-    say(
+    apply_command(
         &rig,
         &Command::Abandon {
             reason: "one log is damaged, and two are good".to_owned(),
@@ -393,9 +395,9 @@ fn a_start_does_not_delete_what_is_left_of_a_log() {
             "--answers",
             &rig.file("answers.yaml", &text),
         ])
-        .wait(WALK);
+        .wait(RECOVERY_TIMEOUT);
     assert!(ran.err.contains("practice is UP"), "{}", ran.tail());
-    before.lost_nothing(&rig);
+    before.assert_nothing_lost(&rig);
     let entries = |dir: &Path| {
         std::fs::read_dir(dir)
             .unwrap()
@@ -427,8 +429,11 @@ fn unhealthy_log_is_backed_up_before_a_forced_start() {
         )
         .replace("copy-survivor: ", "copy-survivor: do not ");
     let answers = rig.file("anyway.yaml", &text);
-    assert_ne!(rig.walk(&answers).wait(WALK).code, Some(0));
-    say(
+    assert_ne!(
+        rig.start_recovery(&answers).wait(RECOVERY_TIMEOUT).code,
+        Some(0)
+    );
+    apply_command(
         &rig,
         &Command::Abandon {
             reason: "not today".to_owned(),
@@ -440,7 +445,7 @@ fn unhealthy_log_is_backed_up_before_a_forced_start() {
     let before = end(&log);
     let _walk = rig.start(&["resume", &rig.id(), "--answers", &answers]);
     let started = |event: &Event| matches!(event, Event::AttemptStarted { step, .. } if step.0 == "start-normal");
-    wait_for("the schedulers are started", WALK, || {
+    wait_for("the schedulers are started", RECOVERY_TIMEOUT, || {
         rig.events().iter().any(started).then_some(())
     });
     assert!(

@@ -1,8 +1,8 @@
 //! No scheduler is stopped if the inventory contradicts the running schedulers. Each wrong value is
 //! a typical human error.
 
-use super::rig::{RUNBOOK, Rig, SHORT, WALK, answers_text, get, wait_for};
-use firstlight::practice::{Scenario, Service, Verb};
+use super::rig::{RECOVERY_TIMEOUT, RUNBOOK, Rig, SHORT, answers_text, get, wait_for};
+use firstlight::practice::{ControlVerb, PracticeService, Scenario};
 
 /// The start of a line, its replacement (or `+` and a suffix), and part of the expected message.
 const WRONG: [(&str, &str, &str); 6] = [
@@ -82,7 +82,7 @@ fn a_wrong_inventory_stops_no_scheduler() {
                 "--answers",
                 &answers,
             ])
-            .wait(WALK);
+            .wait(RECOVERY_TIMEOUT);
         assert_ne!(ran.code, Some(0), "{value}");
         assert!(
             format!("{}{}", ran.out, ran.err).contains(says),
@@ -123,12 +123,12 @@ fn doctor_compares_the_flags_with_which_a_scheduler_runs() {
         }
     });
     std::fs::write(&file, isolated.collect::<Vec<_>>().join("\n") + "\n").unwrap();
-    for verb in [Verb::Stop, Verb::Start] {
+    for verb in [ControlVerb::Stop, ControlVerb::Start] {
         rig.cluster()
-            .service("s2", Service::Scheduler, verb)
+            .service("s2", PracticeService::Scheduler, verb)
             .unwrap();
     }
-    let at = rig.cluster().plan().schedulers[1].http_at();
+    let at = rig.cluster().plan().schedulers[1].http_address();
     wait_for("s2 has read its flags and answers", SHORT, || {
         get(&at, "/vars")
     });

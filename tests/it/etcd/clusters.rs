@@ -42,7 +42,7 @@ impl Drill {
     }
 
     /// Starts every member again, as a new cluster whose members have these flags too.
-    fn begin_anew(&self, flags: &str) {
+    fn recreate_with_flags(&self, flags: &str) {
         self.edit("member", "--logger zap", &format!("{flags} --logger zap"));
         for member in ["m1", "m2", "m3"] {
             assert!(self.service("stop", member));
@@ -54,14 +54,14 @@ impl Drill {
     }
 
     /// Runs a runbook to its end, and returns the exit code and the output.
-    fn walk(&self, runbook: &str, answers: &str) -> (Option<i32>, String) {
+    fn run_runbook(&self, runbook: &str, answers: &str) -> (Option<i32>, String) {
         let text = format!(
             "format: 1\nrunbook: {runbook}\nmode: recovery\nplan: practice\nacknowledge: {{ all: true }}\nrun: {{ all: true }}\nwait: \
              1min\n{answers}"
         );
         let file = self.cluster().join("answers.yaml");
         fs::write(&file, text).unwrap();
-        self.said(&[
+        self.run_program(&[
             "run",
             runbook,
             "--cluster",
@@ -76,7 +76,7 @@ impl Drill {
         self.cluster().join("practice.yaml").display().to_string()
     }
 
-    fn said(&self, args: &[&str]) -> (Option<i32>, String) {
+    fn run_program(&self, args: &[&str]) -> (Option<i32>, String) {
         let mut command = Command::new(PROGRAM);
         // The etcdctl that Firstlight runs must not inherit these.
         command
@@ -92,7 +92,7 @@ impl Drill {
     }
 
     fn doctor(&self) -> (Option<i32>, String) {
-        self.said(&["doctor", &self.inventory()])
+        self.run_program(&["doctor", &self.inventory()])
     }
 
     fn all_run(&self) -> bool {
@@ -109,7 +109,7 @@ fn a_write_ahead_log_elsewhere_is_restored_too() {
         return;
     }
     let drill = Drill::up("healthy");
-    drill.begin_anew("--wal-dir \"$dir/log-disk\"");
+    drill.recreate_with_flags("--wal-dir \"$dir/log-disk\"");
     for key in 0..20 {
         drill.ctl("m1", &["put", &format!("/orders/{key}"), "x"]);
     }
@@ -125,7 +125,7 @@ fn a_write_ahead_log_elsewhere_is_restored_too() {
         &format!("course: restore, source: \"m3:{snapshot}\""),
     );
 
-    let (code, said) = drill.walk("etcd-restore", &answers);
+    let (code, said) = drill.run_runbook("etcd-restore", &answers);
     assert!(code != Some(0) && said.contains("add `wal_dir: "), "{said}");
     assert!(
         drill.all_run(),
@@ -143,7 +143,7 @@ fn a_write_ahead_log_elsewhere_is_restored_too() {
             &format!("{data}\n          wal_dir: {}", log.display()),
         );
     }
-    let (code, said) = drill.walk("etcd-restore", &answers);
+    let (code, said) = drill.run_runbook("etcd-restore", &answers);
     assert!(
         code != Some(0) && said.contains("correct wal_dir"),
         "{said}"
@@ -163,7 +163,7 @@ fn a_write_ahead_log_elsewhere_is_restored_too() {
             ),
         );
     }
-    let (code, said) = drill.walk("etcd-restore", &answers);
+    let (code, said) = drill.run_runbook("etcd-restore", &answers);
     assert_eq!(code, Some(0), "{said}");
     assert!(said.contains("lost: revision 22"), "{said}");
     for member in ["m1", "m2", "m3"] {
@@ -191,7 +191,7 @@ fn no_member_is_replaced_while_one_that_etcd_counts_is_missing() {
         "m2",
         &["member", "add", "m4", "--peer-urls=http://127.0.0.1:1"],
     );
-    let (code, said) = drill.walk("etcd-replace-member", REPLACE);
+    let (code, said) = drill.run_runbook("etcd-replace-member", REPLACE);
     assert!(
         code != Some(0) && said.contains("etcdctl member remove "),
         "{said}"
@@ -208,7 +208,7 @@ fn a_member_that_is_down_with_its_data_is_replaced_by_the_others() {
     }
     let drill = Drill::up("healthy");
     assert!(drill.service("stop", "m1"));
-    let (code, said) = drill.walk("etcd-replace-member", REPLACE);
+    let (code, said) = drill.run_runbook("etcd-replace-member", REPLACE);
     assert_eq!(code, Some(0), "{said}");
     assert_eq!(drill.keys("m1"), KEYS);
 }
@@ -235,7 +235,7 @@ fn doctor_asks_for_a_login_file_and_the_restore_uses_it() {
     );
     let (code, said) = drill.doctor();
     assert_eq!(code, Some(0), "{said}");
-    let (code, said) = drill.walk("etcd-restore", RESTORE);
+    let (code, said) = drill.run_runbook("etcd-restore", RESTORE);
     assert_eq!(code, Some(0), "{said}");
     drill.ctl("m1", &["--user", "root:secret", "auth", "disable"]);
     assert_eq!(drill.keys("m2"), KEYS);
@@ -248,7 +248,7 @@ fn doctor_reports_a_nospace_alarm() {
         return;
     }
     let drill = Drill::up("healthy");
-    drill.begin_anew("--quota-backend-bytes 300000");
+    drill.recreate_with_flags("--quota-backend-bytes 300000");
     let value = "x".repeat(30_000);
     drill.ctl("m1", &["put", "/a", "b"]);
     let full = (0..40).any(|key| {
@@ -278,7 +278,7 @@ fn snapshots_are_found_in_subdirectories_and_a_compressed_one_is_named() {
         .status()
         .unwrap();
     assert!(gzip.success() && packed.exists());
-    let (code, said) = drill.walk("etcd-restore", RESTORE);
+    let (code, said) = drill.run_runbook("etcd-restore", RESTORE);
     assert!(
         said.contains("is compressed: unpack it"),
         "{code:?}: {said}"
@@ -294,9 +294,9 @@ fn snapshots_are_found_in_subdirectories_and_a_compressed_one_is_named() {
             .unwrap()
             .success()
     );
-    let (code, said) = drill.walk("etcd-restore", RESTORE);
+    let (code, said) = drill.run_runbook("etcd-restore", RESTORE);
     assert_eq!(code, Some(0), "{said}");
-    drill.holds(super::IN_SNAPSHOT);
+    drill.assert_keys(super::IN_SNAPSHOT);
 }
 
 #[test]
@@ -315,7 +315,7 @@ fn lost_revisions_appear_in_the_output_and_the_report() {
         "course: restore",
         &format!("course: restore, source: \"m3:{snapshot}\""),
     );
-    let (code, said) = drill.walk("etcd-restore", &answers);
+    let (code, said) = drill.run_runbook("etcd-restore", &answers);
     let report = drill.firstlight(&["report", "last"]);
     assert_eq!(code, Some(0), "{said}");
     assert!(said.contains("lost: revisions 42 to 61"), "{said}");
@@ -324,7 +324,7 @@ fn lost_revisions_appear_in_the_output_and_the_report() {
         .find(|part| part.starts_with("Lost"))
         .unwrap_or_default();
     assert!(told.contains("revisions 42 to 61"), "{report}");
-    drill.holds(super::IN_SNAPSHOT);
+    drill.assert_keys(super::IN_SNAPSHOT);
 }
 
 #[test]
@@ -370,13 +370,13 @@ fn a_database_is_restored_without_its_log_and_with_a_learner() {
     fs::remove_dir_all(drill.cluster().join("m2/data")).unwrap();
     fs::remove_dir_all(drill.cluster().join("m1/data/member/wal")).unwrap();
     let neighbour = Drill::up("healthy");
-    let (code, said) = drill.walk("etcd-restore", RESTORE);
+    let (code, said) = drill.run_runbook("etcd-restore", RESTORE);
     assert_eq!(code, Some(0), "{said}");
     assert!(
         neighbour.all_run(),
         "another cluster on these hosts is left alone"
     );
-    drill.holds(KEYS);
+    drill.assert_keys(KEYS);
 }
 
 /// The settings of the first member name only itself.
@@ -408,7 +408,7 @@ fn a_member_is_replaced_in_a_cluster_that_grew_one_by_one() {
     );
     assert!(drill.service("stop", "m1"));
     fs::remove_dir_all(drill.cluster().join("m1/data")).unwrap();
-    let (code, said) = drill.walk("etcd-replace-member", REPLACE);
+    let (code, said) = drill.run_runbook("etcd-replace-member", REPLACE);
     assert_eq!(code, Some(0), "{said}");
     assert_eq!(drill.keys("m1"), KEYS);
 }
@@ -420,7 +420,7 @@ fn v2_keys_are_reported_and_count_as_data() {
         return;
     }
     let drill = Drill::up("healthy");
-    drill.begin_anew("--enable-v2");
+    drill.recreate_with_flags("--enable-v2");
     let settings = fs::read_to_string(drill.cluster().join("m1/settings")).unwrap();
     let client = settings
         .lines()
@@ -437,7 +437,7 @@ fn v2_keys_are_reported_and_count_as_data() {
     for member in ["m1", "m2", "m3"] {
         assert!(drill.service("stop", member));
     }
-    let (code, said) = drill.walk("etcd-restore", "inputs: { course: leave it }\n");
+    let (code, said) = drill.run_runbook("etcd-restore", "inputs: { course: leave it }\n");
     assert!(said.contains("keys of the v2 API"), "{code:?}: {said}");
     assert!(said.contains("3 with data"), "{said}");
 }
@@ -477,7 +477,7 @@ fn a_certificate_that_is_only_valid_for_servers_is_named() {
         "ca_file: \"\", cert_file: \"\", key_file: \"\"",
         &format!("ca_file: {dir}/ca.pem, cert_file: {dir}/server.pem, key_file: {dir}/server.key"),
     );
-    drill.begin_anew(&format!(
+    drill.recreate_with_flags(&format!(
         "--cert-file {dir}/server.pem --key-file {dir}/server.key --trusted-ca-file {dir}/ca.pem --client-cert-auth"
     ));
     let mut said = String::new();

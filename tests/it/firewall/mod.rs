@@ -14,7 +14,7 @@ use net::{Net, OPERATOR, OUTSIDE, PEER, firewalld, possible};
 
 use firstlight::{
     actions::{
-        Secrets, Sink, Stop, World, attempt, check,
+        Environment, Secrets, Sink, StopSignal, attempt, check,
         kinds::{Firewall, Port},
         predict,
     },
@@ -25,8 +25,8 @@ use firstlight::{
         text::Text,
     },
     session::{
-        ActionRequest, AttemptId, CheckRequest, EarlierOutputs, Finding, Outcome, Prediction,
-        Purpose, Report,
+        ActionPrediction, ActionRequest, AttemptId, CheckPurpose, CheckRequest, EarlierOutputs,
+        Finding, Outcome, Report,
     },
 };
 
@@ -70,7 +70,7 @@ groups:
 /// A host with two listening ports and its own rules, and a `World` in which it is `s1`.
 struct Bench {
     net: Net,
-    world: World,
+    world: Environment,
     before: String,
 }
 
@@ -84,16 +84,16 @@ impl Bench {
         net.listen(HTTP);
         net.listen(LIBPROCESS);
         let stub = Path::new(env!("CARGO_BIN_EXE_firstlight"));
-        let mut world = World::with_stub(
+        let mut world = Environment::with_stub(
             Arc::new(inventory(firewall)),
             Secrets::default(),
             Some(stub),
         );
         world.hosts = world
             .hosts
-            .reaching(Arc::new(net.as_host("s1")))
-            .reaching(Arc::new(net.machine("out", OUTSIDE)))
-            .reaching(Arc::new(net.machine(LOCAL, OPERATOR)));
+            .with_host(Arc::new(net.as_host("s1")))
+            .with_host(Arc::new(net.machine("out", OUTSIDE)))
+            .with_host(Arc::new(net.machine(LOCAL, OPERATOR)));
         let before = net.rules();
         Self { net, world, before }
     }
@@ -105,10 +105,10 @@ impl Bench {
             host: HostName::from("s1"),
             kind: Kind::from(firewall),
             guards: Vec::new(),
-            known: EarlierOutputs::new(),
+            earlier_outputs: EarlierOutputs::new(),
             timeout_ms: 120_000,
         };
-        attempt(&self.world, &order, &Sink::none(), &Stop::never()).await
+        attempt(&self.world, &order, &Sink::none(), &StopSignal::never()).await
     }
 
     async fn done(&self, firewall: Firewall) -> Report {
@@ -126,7 +126,7 @@ impl Bench {
     }
 
     async fn check(&self, kind: Kind) -> Report {
-        let purpose = Purpose::Happened {
+        let purpose = CheckPurpose::Happened {
             attempt: AttemptId(1),
         };
         let host = HostName::from("s1");
@@ -136,20 +136,20 @@ impl Bench {
                 purpose,
                 host,
                 kind,
-                known: EarlierOutputs::new(),
-                after_ms: 0,
+                earlier_outputs: EarlierOutputs::new(),
+                delay_ms: 0,
                 timeout_ms: 60_000,
             },
         )
         .await
     }
 
-    async fn standing(&self, session: &str) -> (Finding, Finding) {
+    async fn block_status(&self, session: &str) -> (Finding, Finding) {
         let blocked = self.check(Kind::from(blocked(session))).await.finding;
         (blocked, self.check(Kind::from(open(session))).await.finding)
     }
 
-    async fn predict(&self, firewall: Firewall) -> Prediction {
+    async fn predict(&self, firewall: Firewall) -> ActionPrediction {
         predict(
             &self.world,
             &HostName::from("s1"),
@@ -250,11 +250,11 @@ fn by_someone_else(manager: &str) -> (&'static str, Option<&'static str>) {
     }
 }
 
-async fn story(manager: &str) {
+async fn check_block_and_unblock(manager: &str) {
     let bench = Bench::new(&managed(manager));
     bench.everybody_gets_in();
     assert_eq!(
-        bench.standing(SESSION).await,
+        bench.block_status(SESSION).await,
         (Finding::Fails, Finding::Holds)
     );
     let mut old = Net::at(OUTSIDE, HTTP).map(|to| bench.net.connect(OUTSIDE, to).unwrap());
@@ -276,7 +276,7 @@ async fn story(manager: &str) {
         .collect();
     bench.net.shell(&by_hand.join("\n"));
     assert_eq!(
-        bench.standing(SESSION).await,
+        bench.block_status(SESSION).await,
         (Finding::Holds, Finding::Fails)
     );
     bench.only_those_inside_get_in();
@@ -293,7 +293,7 @@ async fn story(manager: &str) {
         report.seen
     );
     assert_eq!(
-        bench.standing(SESSION).await,
+        bench.block_status(SESSION).await,
         (Finding::Holds, Finding::Fails)
     );
     bench.only_those_inside_get_in();
@@ -320,13 +320,13 @@ async fn story(manager: &str) {
     let seen = bench.done(block(OTHER)).await.seen;
     assert!(seen.contains("not from this session"), "{seen}");
     assert_eq!(
-        bench.standing(SESSION).await,
+        bench.block_status(SESSION).await,
         (Finding::Holds, Finding::Fails)
     );
     bench.done(unblock(OTHER)).await;
     assert_eq!(bench.net.rules(), once);
     assert_eq!(
-        bench.standing(OTHER).await,
+        bench.block_status(OTHER).await,
         (Finding::Fails, Finding::Holds)
     );
 
@@ -334,7 +334,7 @@ async fn story(manager: &str) {
     assert!(seen.starts_with("removed this session's rules"), "{seen}");
     assert_eq!(bench.net.rules(), bench.before);
     assert_eq!(
-        bench.standing(SESSION).await,
+        bench.block_status(SESSION).await,
         (Finding::Fails, Finding::Holds)
     );
     bench.everybody_gets_in();
@@ -347,14 +347,14 @@ async fn story(manager: &str) {
     if let Some(before) = before {
         bench.net.shell(before);
         assert_eq!(
-            bench.standing(SESSION).await,
+            bench.block_status(SESSION).await,
             (Finding::Unknown, Finding::Fails)
         );
         bench.net.shell(&before.replace("-I INPUT 1", "-D INPUT"));
     }
     bench.net.shell(away);
     assert_eq!(
-        bench.standing(SESSION).await,
+        bench.block_status(SESSION).await,
         (Finding::Fails, Finding::Holds)
     );
     let seen = bench.done(unblock(SESSION)).await.seen;
@@ -363,7 +363,7 @@ async fn story(manager: &str) {
     if manager == "iptables" {
         foreign_rules(&bench).await;
     }
-    halves(&bench, manager).await;
+    check_partial_blocks(&bench, manager).await;
     refusals(&bench).await;
 }
 
@@ -453,7 +453,7 @@ async fn foreign_rules(bench: &Bench) {
         .net
         .shell("nft add rule ip filter INPUT ct state established accept");
     assert_eq!(
-        bench.standing(SESSION).await,
+        bench.block_status(SESSION).await,
         (Finding::Unknown, Finding::Unknown)
     );
     let outcome = bench.act(unblock(SESSION)).await;
@@ -470,7 +470,7 @@ async fn foreign_rules(bench: &Bench) {
 }
 
 /// A partial block does not count as blocked, but unblocking still removes all of it.
-async fn halves(bench: &Bench, manager: &str) {
+async fn check_partial_blocks(bench: &Bench, manager: &str) {
     let breaks: &[&str] = match manager {
         "nftables" => &[
             "nft flush chain inet $(nft list tables | sed -n 's/^table inet \\(firstlight_.*\\)/\\1/p') input",
@@ -485,7 +485,7 @@ async fn halves(bench: &Bench, manager: &str) {
         bench.done(block(SESSION)).await;
         bench.net.shell(line);
         assert_eq!(
-            bench.standing(SESSION).await,
+            bench.block_status(SESSION).await,
             (Finding::Fails, Finding::Fails),
             "{line}"
         );
@@ -536,7 +536,7 @@ async fn refusals(bench: &Bench) {
     .map(str::to_owned)
     .into();
     let mut world = bench.world.clone();
-    world.hosts = world.hosts.reaching(Arc::new(nobody));
+    world.hosts = world.hosts.with_host(Arc::new(nobody));
     let other = Bench {
         net: Net::new(),
         world,
@@ -550,7 +550,7 @@ async fn refusals(bench: &Bench) {
         );
     }
     assert_eq!(
-        other.standing(SESSION).await,
+        other.block_status(SESSION).await,
         (Finding::Unknown, Finding::Unknown)
     );
     assert_eq!(bench.net.rules(), bench.before);
@@ -581,7 +581,7 @@ fn inventory_exposes_the_firewall_manager_and_outside_host() {
 #[tokio::test]
 async fn nftables_blocks_only_outsiders() {
     if possible() {
-        story("nftables").await;
+        check_block_and_unblock("nftables").await;
     }
 }
 
@@ -589,7 +589,7 @@ async fn nftables_blocks_only_outsiders() {
 #[ignore = "long"]
 async fn iptables_blocks_only_outsiders() {
     if possible() {
-        story("iptables").await;
+        check_block_and_unblock("iptables").await;
     }
 }
 
@@ -605,7 +605,7 @@ async fn firewalld_blocks_outsiders_until_it_is_reloaded() {
     bench.everybody_gets_in();
     bench.done(block(SESSION)).await;
     assert_eq!(
-        bench.standing(SESSION).await,
+        bench.block_status(SESSION).await,
         (Finding::Holds, Finding::Fails)
     );
     bench.only_those_inside_get_in();
@@ -623,7 +623,7 @@ async fn firewalld_blocks_outsiders_until_it_is_reloaded() {
     // A reload drops the passthrough rules.
     bench.net.shell("firewall-cmd --reload");
     assert_eq!(
-        bench.standing(SESSION).await,
+        bench.block_status(SESSION).await,
         (Finding::Fails, Finding::Holds)
     );
     let seen = bench.done(unblock(SESSION)).await.seen;
@@ -645,12 +645,12 @@ async fn custom_firewall_commands_receive_the_allowed_addresses() {
            status: [sh, -c, 'x=$(nft list tables) || exit 1; case $x in *own*) exit 0;; esac; exit 3'] }",
     );
     assert_eq!(
-        bench.standing(SESSION).await,
+        bench.block_status(SESSION).await,
         (Finding::Fails, Finding::Holds)
     );
     bench.done(block(SESSION)).await;
     assert_eq!(
-        bench.standing(SESSION).await,
+        bench.block_status(SESSION).await,
         (Finding::Holds, Finding::Fails)
     );
     assert_eq!(

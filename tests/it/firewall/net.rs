@@ -16,10 +16,11 @@ use std::{
 use async_trait::async_trait;
 use firstlight::{
     hosts::{
-        Answer, Aside, Attributes, Claim, EXEC_STUB, Entry, FileContent, Host, HostError, Identity,
-        LocalHost, Output, Proc, Ran, Replacement, Run, Stat, Stop, Written,
+        AsidePlan, Attributes, EXEC_STUB, FileContent, Host, HostError, HostIdentity, LocalHost,
+        LockDir, OutputSink, PortState, ProcessInfo, Replacement, Run, RunResult, Stat, StopSignal,
+        TreeEntry, WrittenFile,
     },
-    replog::Source,
+    replog::DirSource,
     runbook::model::HostName,
 };
 use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
@@ -170,8 +171,8 @@ impl Net {
     }
 
     /// A machine as a host of the inventory.
-    pub fn machine(&self, name: &str, who: usize) -> Space {
-        Space::new(name, &self.around[who])
+    pub fn machine(&self, name: &str, who: usize) -> NamespaceHost {
+        NamespaceHost::new(name, &self.around[who])
     }
 
     /// Runs an echo server on the host, for IPv4 and IPv6.
@@ -282,10 +283,10 @@ impl Net {
     }
 
     /// The host, by its name in the inventory.
-    pub fn as_host(&self, name: &str) -> Space {
-        Space {
+    pub fn as_host(&self, name: &str) -> NamespaceHost {
+        NamespaceHost {
             path: Some(self.path()),
-            ..Space::new(name, &self.host)
+            ..NamespaceHost::new(name, &self.host)
         }
     }
 }
@@ -331,7 +332,7 @@ fn connect_in(name: &str, to: SocketAddr) -> std::io::Result<TcpStream> {
 
 /// The local machine, except that programs and connections use a network namespace.
 #[derive(Debug)]
-pub struct Space {
+pub struct NamespaceHost {
     inner: LocalHost,
     name: String,
     /// The `PATH` for programs.
@@ -340,7 +341,7 @@ pub struct Space {
     pub before: Vec<String>,
 }
 
-impl Space {
+impl NamespaceHost {
     fn new(host: &str, name: &str) -> Self {
         let stub = Path::new(env!("CARGO_BIN_EXE_firstlight"));
         let inner = LocalHost::new(HostName::from(host), Some(stub));
@@ -354,16 +355,21 @@ impl Space {
 }
 
 #[async_trait]
-impl Host for Space {
+impl Host for NamespaceHost {
     fn name(&self) -> &HostName {
         self.inner.name()
     }
 
-    async fn identity(&self) -> Result<Identity, HostError> {
+    async fn identity(&self) -> Result<HostIdentity, HostError> {
         self.inner.identity().await
     }
 
-    async fn exec(&self, run: &Run, output: &dyn Output, stop: &Stop) -> Result<Ran, HostError> {
+    async fn exec(
+        &self,
+        run: &Run,
+        output: &dyn OutputSink,
+        stop: &StopSignal,
+    ) -> Result<RunResult, HostError> {
         let mut run = run.clone();
         let space = ["ip", "netns", "exec", &self.name].map(str::to_owned);
         run.argv = space
@@ -377,7 +383,7 @@ impl Host for Space {
         self.inner.exec(&run, output, stop).await
     }
 
-    async fn connect(&self, at: &str, within: Duration) -> Answer {
+    async fn probe_port(&self, at: &str, within: Duration) -> PortState {
         let (name, to) = (self.name.clone(), at.to_owned());
         let connected = tokio::task::spawn_blocking(move || {
             let runtime = move || {
@@ -386,7 +392,7 @@ impl Host for Space {
                     .build()
                     .unwrap();
                 let host = LocalHost::new(HostName::from("x"), None);
-                runtime.block_on(host.connect(&to, within))
+                runtime.block_on(host.probe_port(&to, within))
             };
             self::within(&name, runtime)
         });
@@ -397,12 +403,16 @@ impl Host for Space {
         self.inner.read_file(path, limit).await
     }
 
-    async fn take(&self, claim: &Claim, files: &[(String, String)]) -> Result<(), HostError> {
-        self.inner.take(claim, files).await
+    async fn acquire_lock(
+        &self,
+        claim: &LockDir,
+        files: &[(String, String)],
+    ) -> Result<(), HostError> {
+        self.inner.acquire_lock(claim, files).await
     }
 
-    async fn let_go(&self, claim: &Claim) -> Result<bool, HostError> {
-        self.inner.let_go(claim).await
+    async fn release_lock(&self, claim: &LockDir) -> Result<bool, HostError> {
+        self.inner.release_lock(claim).await
     }
 
     async fn append(&self, path: &str, at: u64, bytes: &[u8]) -> Result<(), HostError> {
@@ -417,8 +427,8 @@ impl Host for Space {
         self.inner.read_files(paths, limit).await
     }
 
-    async fn read_end(&self, path: &str, limit: u64) -> Result<Vec<u8>, HostError> {
-        self.inner.read_end(path, limit).await
+    async fn read_tail(&self, path: &str, limit: u64) -> Result<Vec<u8>, HostError> {
+        self.inner.read_tail(path, limit).await
     }
 
     async fn reader(&self, path: &str) -> Result<Box<dyn AsyncRead + Send + Unpin>, HostError> {
@@ -431,7 +441,7 @@ impl Host for Space {
         from: &mut (dyn AsyncRead + Send + Unpin),
         like: &Attributes,
         sha256: Option<&str>,
-    ) -> Result<Written, HostError> {
+    ) -> Result<WrittenFile, HostError> {
         self.inner.write_atomic(path, from, like, sha256).await
     }
 
@@ -439,11 +449,16 @@ impl Host for Space {
         self.inner.stat(path).await
     }
 
-    async fn list(&self, path: &str, limit: usize) -> Result<Vec<Entry>, HostError> {
+    async fn list(&self, path: &str, limit: usize) -> Result<Vec<TreeEntry>, HostError> {
         self.inner.list(path, limit).await
     }
 
-    async fn tree(&self, path: &str, limit: usize, digested: u64) -> Result<Vec<Entry>, HostError> {
+    async fn tree(
+        &self,
+        path: &str,
+        limit: usize,
+        digested: u64,
+    ) -> Result<Vec<TreeEntry>, HostError> {
         self.inner.tree(path, limit, digested).await
     }
 
@@ -455,18 +470,18 @@ impl Host for Space {
         self.inner.replace(path, change).await
     }
 
-    async fn set_aside(&self, path: &str, aside: &Aside<'_>) -> Result<(), HostError> {
+    async fn set_aside(&self, path: &str, aside: &AsidePlan<'_>) -> Result<(), HostError> {
         self.inner.set_aside(path, aside).await
     }
 
-    async fn put_back(
+    async fn restore_aside(
         &self,
         from: &str,
         to: &str,
         aside: &str,
         manifest: &str,
     ) -> Result<bool, HostError> {
-        self.inner.put_back(from, to, aside, manifest).await
+        self.inner.restore_aside(from, to, aside, manifest).await
     }
 
     async fn remove(&self, path: &str) -> Result<bool, HostError> {
@@ -489,7 +504,7 @@ impl Host for Space {
         self.inner.free_bytes(path).await
     }
 
-    async fn processes(&self) -> Result<Vec<Proc>, HostError> {
+    async fn processes(&self) -> Result<Vec<ProcessInfo>, HostError> {
         self.inner.processes().await
     }
 
@@ -497,7 +512,7 @@ impl Host for Space {
         self.inner.lock_holder(path).await
     }
 
-    fn log_source(&self, path: &str) -> Box<dyn Source + Send> {
-        self.inner.log_source(path)
+    fn open_directory(&self, path: &str) -> Box<dyn DirSource + Send> {
+        self.inner.open_directory(path)
     }
 }

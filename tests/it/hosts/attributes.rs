@@ -15,7 +15,7 @@ pub struct Attributes {
 
 impl Attributes {
     /// Sets them on a file of mode 640. If nothing can be set, prints that and returns `None`.
-    pub fn given(file: PathBuf) -> Option<Self> {
+    pub fn set_on(file: PathBuf) -> Option<Self> {
         let mut acl = vec![2, 0, 0, 0];
         // The kernel's format of an access list: owner, one user, group, mask, others.
         let entries = [
@@ -58,7 +58,7 @@ impl Attributes {
     }
 
     #[track_caller]
-    pub fn are_there(&self, when: &str) {
+    pub fn assert_present(&self, when: &str) {
         for (name, value) in &self.kept {
             let mut found = vec![0; 4096];
             let len = lgetxattr(&self.file, *name, found.as_mut_slice())

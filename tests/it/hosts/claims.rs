@@ -6,7 +6,7 @@ use std::{
     path::Path,
 };
 
-use firstlight::hosts::{Claim, HostError};
+use firstlight::hosts::{HostError, LockDir};
 
 use super::contract::Case;
 
@@ -18,23 +18,23 @@ fn files(text: &str) -> Vec<(String, String)> {
 }
 
 pub async fn claims(case: &Case<'_>) {
-    one_holds_it(case).await;
-    it_belongs_to_those_who_may_write_there(case).await;
-    a_file_grows(case).await;
+    lock_has_one_owner(case).await;
+    lock_inherits_owner_and_mode(case).await;
+    appends(case).await;
 }
 
-async fn one_holds_it(case: &Case<'_>) {
+async fn lock_has_one_owner(case: &Case<'_>) {
     let host = case.host;
-    let claim = |by: &str| Claim {
+    let claim = |by: &str| LockDir {
         path: case.at("it's a claim"),
-        by: by.to_owned(),
+        owner: by.to_owned(),
     };
     // Only one of many parallel attempts succeeds.
     let names = ["s1", "s2", "s3", "s4"].map(claim);
     let who = files("it's \"me\"\n100 % \\n\n");
-    let [one, two, three, four] = names.each_ref().map(|claim| host.take(claim, &who));
+    let [one, two, three, four] = names.each_ref().map(|claim| host.acquire_lock(claim, &who));
     let taken = <[_; 4]>::from(tokio::join!(one, two, three, four));
-    let held: Vec<&Claim> = names
+    let held: Vec<&LockDir> = names
         .iter()
         .zip(&taken)
         .filter(|(_, taken)| taken.is_ok())
@@ -44,28 +44,28 @@ async fn one_holds_it(case: &Case<'_>) {
         panic!("{taken:?}")
     };
     for refused in taken.iter().filter_map(|taken| taken.as_ref().err()) {
-        assert_eq!(refused, &HostError::AlreadyThere(claim("").path));
+        assert_eq!(refused, &HostError::AlreadyExists(claim("").path));
     }
     assert_eq!(fs::read_to_string(holder.file("who")).unwrap(), who[0].1);
     assert_eq!(fs::read(holder.file("journal")).unwrap(), b"");
-    assert_eq!(case.left(), ["it's a claim"]);
+    assert_eq!(case.file_names(), ["it's a claim"]);
     // The owner cannot lock it again, and a file at its path blocks it too.
     assert_eq!(
-        host.take(holder, &who).await.unwrap_err(),
-        HostError::AlreadyThere(claim("").path)
+        host.acquire_lock(holder, &who).await.unwrap_err(),
+        HostError::AlreadyExists(claim("").path)
     );
-    let file = Claim {
+    let file = LockDir {
         path: case.put("a file", b""),
-        by: "x".to_owned(),
+        owner: "x".to_owned(),
     };
     assert_eq!(
-        host.take(&file, &who).await.unwrap_err(),
-        HostError::AlreadyThere(file.path)
+        host.acquire_lock(&file, &who).await.unwrap_err(),
+        HostError::AlreadyExists(file.path)
     );
     // The previous owner can no longer use it.
     let next = claim("next");
     let (from, to) = (
-        format!("{}/{}", holder.path, holder.by),
+        format!("{}/{}", holder.path, holder.owner),
         format!("{}/next", next.path),
     );
     host.rename(&from, &to).await.unwrap();
@@ -73,7 +73,7 @@ async fn one_holds_it(case: &Case<'_>) {
         host.rename(&from, &to).await.unwrap_err(),
         HostError::NotFound(_)
     ));
-    assert!(!host.let_go(holder).await.unwrap());
+    assert!(!host.release_lock(holder).await.unwrap());
     assert!(matches!(
         host.append(&holder.file("journal"), 0, b"x")
             .await
@@ -81,23 +81,23 @@ async fn one_holds_it(case: &Case<'_>) {
         HostError::NotFound(_)
     ));
     assert_eq!(fs::read(next.file("journal")).unwrap(), b"");
-    assert!(host.let_go(&next).await.unwrap());
-    assert!(!host.let_go(&next).await.unwrap());
-    assert_eq!(case.left(), ["a file"]);
+    assert!(host.release_lock(&next).await.unwrap());
+    assert!(!host.release_lock(&next).await.unwrap());
+    assert_eq!(case.file_names(), ["a file"]);
     // A process that was killed during the release left an empty directory.
     fs::create_dir(&next.path).unwrap();
-    host.take(&next, &who).await.unwrap();
-    assert!(host.let_go(&next).await.unwrap());
+    host.acquire_lock(&next, &who).await.unwrap();
+    assert!(host.release_lock(&next).await.unwrap());
     fs::remove_file(case.at("a file")).unwrap();
 }
 
-async fn it_belongs_to_those_who_may_write_there(case: &Case<'_>) {
+async fn lock_inherits_owner_and_mode(case: &Case<'_>) {
     let host = case.host;
     let above = case.at("above");
     fs::create_dir(&above).unwrap();
-    let claim = Claim {
+    let claim = LockDir {
         path: format!("{above}/db.session"),
-        by: "s".to_owned(),
+        owner: "s".to_owned(),
     };
     let root = rustix::process::getuid().is_root();
     if root {
@@ -106,7 +106,7 @@ async fn it_belongs_to_those_who_may_write_there(case: &Case<'_>) {
     let owner = fs::metadata(&above).unwrap();
     for (mode, directory, file) in [(0o755, 0o700, 0o600), (0o2775, 0o2770, 0o660)] {
         fs::set_permissions(&above, fs::Permissions::from_mode(mode)).unwrap();
-        host.take(&claim, &files("")).await.unwrap();
+        host.acquire_lock(&claim, &files("")).await.unwrap();
         let own = format!("{}/s", claim.path);
         for (path, mode) in [
             (&claim.path, directory),
@@ -124,26 +124,26 @@ async fn it_belongs_to_those_who_may_write_there(case: &Case<'_>) {
                 "{path}"
             );
         }
-        assert!(host.let_go(&claim).await.unwrap());
+        assert!(host.release_lock(&claim).await.unwrap());
     }
     fs::set_permissions(&above, fs::Permissions::from_mode(0o1777)).unwrap();
-    let error = host.take(&claim, &files("")).await.unwrap_err();
+    let error = host.acquire_lock(&claim, &files("")).await.unwrap_err();
     assert!(
         matches!(&error, HostError::Io { why, .. } if why.contains("everybody can write")),
         "{error}"
     );
-    let nowhere = Claim {
+    let nowhere = LockDir {
         path: case.at("none/db.session"),
-        by: "s".to_owned(),
+        owner: "s".to_owned(),
     };
     assert!(matches!(
-        host.take(&nowhere, &files("")).await.unwrap_err(),
+        host.acquire_lock(&nowhere, &files("")).await.unwrap_err(),
         HostError::NotFound(_)
     ));
     assert!(fs::read_dir(&above).unwrap().next().is_none());
 }
 
-async fn a_file_grows(case: &Case<'_>) {
+async fn appends(case: &Case<'_>) {
     let host = case.host;
     let path = case.put("journal", b"one\n");
     let all: Vec<u8> = (0..=255).cycle().take(50_000).collect();

@@ -10,8 +10,9 @@ use std::{
 
 use firstlight::{
     hosts::{
-        Answer, Aside, Attributes, End, FileKind, Host, HostError, LocalHost, Output, Quiet,
-        Replacement, Run, Stop, shell::ShellHost, transport::LocalLine,
+        AsidePlan, Attributes, DiscardOutput, Host, HostError, LocalHost, OutputSink, PathKind,
+        PortState, ProgramEnd, Replacement, Run, StopSignal, shell::ShellHost,
+        transport::LocalTransport,
     },
     runbook::model::HostName,
     session::Stream,
@@ -47,7 +48,7 @@ impl Case<'_> {
         self.at(name)
     }
 
-    pub fn own(&self, mode: u32) -> Attributes {
+    pub fn attributes(&self, mode: u32) -> Attributes {
         let found = fs::metadata(&self.dir).unwrap();
         Attributes {
             uid: found.uid(),
@@ -56,7 +57,7 @@ impl Case<'_> {
         }
     }
 
-    pub fn left(&self) -> Vec<String> {
+    pub fn file_names(&self) -> Vec<String> {
         let mut names: Vec<String> = fs::read_dir(&self.dir)
             .unwrap()
             .map(|entry| entry.unwrap().file_name().to_string_lossy().into_owned())
@@ -71,7 +72,7 @@ pub fn digest(bytes: &[u8]) -> String {
 }
 
 /// Runs all tests on one host.
-pub async fn keeps_every_promise(host: &dyn Host) {
+pub async fn check_contract(host: &dyn Host) {
     let dir = TempDir::with_prefix("it's a \"dir\" ").unwrap();
     let case = |name: &str| {
         let dir = dir.path().join(name);
@@ -86,8 +87,8 @@ pub async fn keeps_every_promise(host: &dyn Host) {
     replaces(&case("replaces")).await;
     renames(&case("renames")).await;
     surveys(&case("surveys")).await;
-    stays_where_it_is(&case("mounted")).await;
-    names_that_are_no_text(&case("bytes")).await;
+    mount_points(&case("mounted")).await;
+    non_utf8_names(&case("bytes")).await;
     removes(&case("removes")).await;
     guards(&case("guards")).await;
     claims(&case("claims")).await;
@@ -161,7 +162,7 @@ async fn reads(case: &Case<'_>) {
         (3, b""),
     ] {
         assert_eq!(
-            host.read_end(&lines, limit).await.unwrap(),
+            host.read_tail(&lines, limit).await.unwrap(),
             expected,
             "{limit}"
         );
@@ -201,11 +202,11 @@ async fn reads(case: &Case<'_>) {
         .into_iter()
         .map(|found| found.map(|found| (found.stat.kind, found.bytes)))
         .collect();
-    let file = |bytes: &[u8]| Some((FileKind::File, bytes.to_vec()));
+    let file = |bytes: &[u8]| Some((PathKind::File, bytes.to_vec()));
     assert_eq!(
         found,
         [
-            Some((FileKind::File, bytes)),
+            Some((PathKind::File, bytes)),
             None,
             file(b""),
             file(b"one\ntwo\nthree\n")
@@ -220,12 +221,16 @@ async fn reads(case: &Case<'_>) {
 
 async fn replaces(case: &Case<'_>) {
     let host = case.host;
-    let (path, keep, like) = (case.put("f", b"old\n"), case.at("kept"), case.own(0o640));
+    let (path, keep, like) = (
+        case.put("f", b"old\n"),
+        case.at("kept"),
+        case.attributes(0o640),
+    );
     let change = |seen: Option<&'static [u8]>| Replacement {
-        seen,
-        with: b"new\0\n",
-        like: &like,
-        keep: seen.and(Some(&keep)),
+        old_content: seen,
+        new_content: b"new\0\n",
+        attributes: &like,
+        backup_path: seen.and(Some(&keep)),
     };
     // A file that has changed since it was read is not replaced.
     let changed = HostError::Changed(path.clone());
@@ -234,7 +239,7 @@ async fn replaces(case: &Case<'_>) {
         changed
     );
     assert_eq!(
-        (fs::read(&path).unwrap(), case.left()),
+        (fs::read(&path).unwrap(), case.file_names()),
         (b"old\n".to_vec(), vec!["f".to_owned()])
     );
     host.replace(&path, &change(Some(b"old\n"))).await.unwrap();
@@ -264,7 +269,7 @@ async fn replaces(case: &Case<'_>) {
     assert!(!Path::new(&path).exists());
     host.replace(&path, &change(None)).await.unwrap();
     assert_eq!(
-        (fs::read(&path).unwrap(), case.left()),
+        (fs::read(&path).unwrap(), case.file_names()),
         (b"new\0\n".to_vec(), vec!["f".to_owned(), "kept".to_owned()])
     );
 }
@@ -277,24 +282,24 @@ async fn surveys(case: &Case<'_>) {
         .survey(&case.at("d"), &case.at("e"), 9, 100)
         .await
         .unwrap();
-    assert_eq!(site.found.unwrap().kind, FileKind::Directory);
+    assert_eq!(site.stat.unwrap().kind, PathKind::Directory);
     assert_eq!(
         (site.entries[0].name.as_str(), &site.entries[0].sha256),
         ("x", &Some(digest(b"x")))
     );
     assert_eq!(
-        (site.entries.len(), site.target, site.beside.len()),
+        (site.entries.len(), site.target, site.siblings.len()),
         (1, None, 1)
     );
     let site = host
         .survey(&case.at("none"), &case.at("d"), 9, 100)
         .await
         .unwrap();
-    assert!(site.found.is_none() && site.entries.is_empty() && site.target.is_some());
+    assert!(site.stat.is_none() && site.entries.is_empty() && site.target.is_some());
 }
 
 /// The contents of a mount point are moved to a directory inside it, and back.
-async fn stays_where_it_is(case: &Case<'_>) {
+async fn mount_points(case: &Case<'_>) {
     let host = case.host;
     for (path, mounted) in [
         ("/proc", true),
@@ -319,16 +324,16 @@ async fn stays_where_it_is(case: &Case<'_>) {
     case.put("d/.hidden", b"");
     fs::set_permissions(case.dir.join("d"), fs::Permissions::from_mode(0o2750)).unwrap();
     let (directory, manifest) = (case.at("d"), case.at("d/d.aside-1.manifest"));
-    let like = case.own(0o2750);
+    let like = case.attributes(0o2750);
     let set_aside = async |to: &str| {
         let to = case.at(to);
         host.set_aside(
             &directory,
-            &Aside {
-                to: &to,
-                manifest: &manifest,
-                text: "what\n",
-                like: &like,
+            &AsidePlan {
+                destination: &to,
+                manifest_path: &manifest,
+                manifest_text: "what\n",
+                attributes: &like,
             },
         )
         .await
@@ -365,11 +370,11 @@ async fn stays_where_it_is(case: &Case<'_>) {
     );
     assert_eq!(
         set_aside("d/d.aside-0").await.unwrap_err(),
-        HostError::AlreadyThere(case.at("d/d.aside-0"))
+        HostError::AlreadyExists(case.at("d/d.aside-0"))
     );
     case.put("d/CURRENT", b"new");
     let put_back = async |from: &str| {
-        host.put_back(
+        host.restore_aside(
             &case.at(from),
             &directory,
             &case.at("d/d.aside-1.replaced"),
@@ -416,7 +421,7 @@ async fn stays_where_it_is(case: &Case<'_>) {
     ));
 }
 
-async fn names_that_are_no_text(case: &Case<'_>) {
+async fn non_utf8_names(case: &Case<'_>) {
     use std::{ffi::OsStr, os::unix::ffi::OsStrExt as _};
     let (host, directory) = (case.host, case.dir.join("d"));
     fs::create_dir_all(directory.join(OsStr::from_bytes(b"\xfc"))).unwrap();
@@ -443,20 +448,20 @@ async fn names_that_are_no_text(case: &Case<'_>) {
     assert_eq!(host.list(&case.at("d"), 9).await.unwrap().len(), 3);
     // Such files can be moved.
     let (directory, to, manifest) = (case.at("d"), case.at("d/d.aside-1"), case.at("m"));
-    let like = case.own(0o755);
+    let like = case.attributes(0o755);
     host.set_aside(
         &directory,
-        &Aside {
-            to: &to,
-            manifest: &manifest,
-            text: "",
-            like: &like,
+        &AsidePlan {
+            destination: &to,
+            manifest_path: &manifest,
+            manifest_text: "",
+            attributes: &like,
         },
     )
     .await
     .unwrap();
     assert_eq!(host.tree(&to, 9, 0).await.unwrap().len(), 4);
-    host.put_back(&to, &directory, &case.at("d/d.aside-1.replaced"), &manifest)
+    host.restore_aside(&to, &directory, &case.at("d/d.aside-1.replaced"), &manifest)
         .await
         .unwrap();
     assert_eq!(host.tree(&directory, 9, 0).await.unwrap().len(), 4);
@@ -471,17 +476,17 @@ async fn facts(case: &Case<'_>) {
     let own = fs::metadata(&path).unwrap();
     assert_eq!(
         (found.kind, found.len, found.attributes),
-        (FileKind::File, 5, case.own(0o4640))
+        (PathKind::File, 5, case.attributes(0o4640))
     );
     assert_eq!((found.device, found.inode), (own.dev(), own.ino()));
     assert_eq!(found.modified_ms / 1000, own.mtime());
     assert_eq!(
         host.stat(&case.at("link")).await.unwrap().unwrap().kind,
-        FileKind::Link
+        PathKind::Link
     );
     assert_eq!(
         host.stat(&case.at(".")).await.unwrap().unwrap().kind,
-        FileKind::Directory
+        PathKind::Directory
     );
     for nothing in [
         case.at("none"),
@@ -505,7 +510,7 @@ async fn lists(case: &Case<'_>) {
     case.put("d/e/deep", b"333");
     symlink("..", case.dir.join("d/up")).unwrap();
     symlink(case.dir.join("d"), case.dir.join("to-d")).unwrap();
-    let names = |entries: &[firstlight::hosts::Entry]| -> Vec<String> {
+    let names = |entries: &[firstlight::hosts::TreeEntry]| -> Vec<String> {
         entries.iter().map(|entry| entry.name.clone()).collect()
     };
     for path in ["d", "d/", "to-d"] {
@@ -548,7 +553,7 @@ async fn lists(case: &Case<'_>) {
         host.tree(&case.at("to-d"), 5, u64::MAX).await.unwrap()[0]
             .stat
             .kind,
-        FileKind::Link
+        PathKind::Link
     );
     assert_eq!(host.tree(&case.at("d/e"), 5, 0).await.unwrap().len(), 1);
     assert!(matches!(
@@ -567,7 +572,12 @@ async fn writes(case: &Case<'_>) {
     ] {
         let path = case.at(name);
         let written = host
-            .write_atomic(&path, &mut &bytes[..], &case.own(0o640), wanted.as_deref())
+            .write_atomic(
+                &path,
+                &mut &bytes[..],
+                &case.attributes(0o640),
+                wanted.as_deref(),
+            )
             .await
             .unwrap();
         assert_eq!(
@@ -585,16 +595,16 @@ async fn writes(case: &Case<'_>) {
         .write_atomic(
             &case.at("a"),
             &mut &b"x"[..],
-            &case.own(0o640),
+            &case.attributes(0o640),
             Some(&digest(b"y")),
         )
         .await;
     assert_eq!(
         wrong.unwrap_err(),
-        HostError::Digest {
+        HostError::DigestMismatch {
             path: case.at("a"),
-            wanted: digest(b"y"),
-            found: digest(b"x")
+            expected: digest(b"y"),
+            actual: digest(b"x")
         }
     );
     let mut breaks = (&b"half"[..]).chain(Broken);
@@ -603,7 +613,7 @@ async fn writes(case: &Case<'_>) {
             .write_atomic(
                 &case.at("a"),
                 &mut breaks,
-                &case.own(0o640),
+                &case.attributes(0o640),
                 wanted.as_deref(),
             )
             .await;
@@ -612,12 +622,17 @@ async fn writes(case: &Case<'_>) {
         );
     }
     assert_eq!(fs::read(case.at("a")).unwrap(), bytes);
-    assert_eq!(case.left(), ["a", "b 'c'"]);
+    assert_eq!(case.file_names(), ["a", "b 'c'"]);
     // The target of a link is replaced, not the link.
     symlink("a", case.dir.join("link")).unwrap();
-    host.write_atomic(&case.at("link"), &mut &b"new"[..], &case.own(0o600), None)
-        .await
-        .unwrap();
+    host.write_atomic(
+        &case.at("link"),
+        &mut &b"new"[..],
+        &case.attributes(0o600),
+        None,
+    )
+    .await
+    .unwrap();
     assert_eq!(
         (
             fs::read(case.at("a")).unwrap(),
@@ -627,29 +642,42 @@ async fn writes(case: &Case<'_>) {
     );
     symlink("nowhere", case.dir.join("dangling")).unwrap();
     assert!(
-        host.write_atomic(&case.at("dangling"), &mut &b""[..], &case.own(0o600), None)
-            .await
-            .is_err()
+        host.write_atomic(
+            &case.at("dangling"),
+            &mut &b""[..],
+            &case.attributes(0o600),
+            None
+        )
+        .await
+        .is_err()
     );
     // The path is a directory, or its parent does not exist.
     fs::create_dir(case.dir.join("d")).unwrap();
     assert!(
-        host.write_atomic(&case.at("d"), &mut &b""[..], &case.own(0o600), None)
+        host.write_atomic(&case.at("d"), &mut &b""[..], &case.attributes(0o600), None)
             .await
             .is_err()
     );
     assert!(
-        host.write_atomic(&case.at("none/x"), &mut &b""[..], &case.own(0o600), None)
-            .await
-            .is_err()
+        host.write_atomic(
+            &case.at("none/x"),
+            &mut &b""[..],
+            &case.attributes(0o600),
+            None
+        )
+        .await
+        .is_err()
     );
     assert!(fs::read_dir(case.dir.join("d")).unwrap().next().is_none());
     // The temporary file of a killed process is replaced.
     case.put(".e.firstlight-tmp", b"old");
-    host.write_atomic(&case.at("e"), &mut &b""[..], &case.own(0o600), None)
+    host.write_atomic(&case.at("e"), &mut &b""[..], &case.attributes(0o600), None)
         .await
         .unwrap();
-    assert_eq!(case.left(), ["a", "b 'c'", "d", "dangling", "e", "link"]);
+    assert_eq!(
+        case.file_names(),
+        ["a", "b 'c'", "d", "dangling", "e", "link"]
+    );
 }
 
 struct Broken;
@@ -678,14 +706,14 @@ async fn renames(case: &Case<'_>) {
     ] {
         host.rename(&case.at(from), &case.at(to)).await.unwrap();
     }
-    assert_eq!(case.left(), ["d3", "f 2", "link2"]);
+    assert_eq!(case.file_names(), ["d3", "f 2", "link2"]);
     // Existing files and directories are neither overwritten nor used as the parent, and links are not followed.
     for to in ["d3", "link2", "d3/x"] {
         let error = host
             .rename(&case.at("f 2"), &case.at(to))
             .await
             .unwrap_err();
-        assert_eq!(error, HostError::AlreadyThere(case.at(to)), "{to}");
+        assert_eq!(error, HostError::AlreadyExists(case.at(to)), "{to}");
     }
     assert!(matches!(
         host.rename(&case.at("none"), &case.at("n"))
@@ -714,18 +742,18 @@ async fn renames(case: &Case<'_>) {
         );
         assert!(!Path::new(&to).exists());
     }
-    assert_eq!(case.left(), ["d3", "f 2", "link2"]);
+    assert_eq!(case.file_names(), ["d3", "f 2", "link2"]);
     // Either everything is renamed or nothing.
-    let like = case.own(0o2750);
+    let like = case.attributes(0o2750);
     let set_aside = async |from: &str, to: &str| {
         let (to, manifest) = (case.at(to), case.at("m"));
         host.set_aside(
             &case.at(from),
-            &Aside {
-                to: &to,
-                manifest: &manifest,
-                text: "what\n",
-                like: &like,
+            &AsidePlan {
+                destination: &to,
+                manifest_path: &manifest,
+                manifest_text: "what\n",
+                attributes: &like,
             },
         )
         .await
@@ -733,7 +761,7 @@ async fn renames(case: &Case<'_>) {
     set_aside("d3", "d4").await.unwrap();
     assert_eq!(
         (
-            case.left(),
+            case.file_names(),
             host.stat(&case.at("d3")).await.unwrap().unwrap().attributes
         ),
         (
@@ -750,10 +778,10 @@ async fn renames(case: &Case<'_>) {
     );
     assert_eq!(
         set_aside("d4", "d3").await.unwrap_err(),
-        HostError::AlreadyThere(case.at("d3"))
+        HostError::AlreadyExists(case.at("d3"))
     );
     set_aside("f 2", "f").await.unwrap();
-    assert_eq!(case.left(), ["d3", "d4", "f", "link2", "m"]);
+    assert_eq!(case.file_names(), ["d3", "d4", "f", "link2", "m"]);
     host.rename(&case.at("f"), &case.at("f 2")).await.unwrap();
     host.remove(&case.at("m")).await.unwrap();
     // A directory that is in use is not renamed.
@@ -764,7 +792,7 @@ async fn renames(case: &Case<'_>) {
         matches!(&error, HostError::Refused { why, .. } if why.contains("in use")),
         "{error}"
     );
-    assert_eq!(case.left(), ["d3", "d4", "f 2", "link2"]);
+    assert_eq!(case.file_names(), ["d3", "d4", "f 2", "link2"]);
     drop(file);
     set_aside("d4", "d5").await.unwrap();
     host.remove(&case.at("m")).await.unwrap();
@@ -778,7 +806,7 @@ async fn renames(case: &Case<'_>) {
     case.put("m", b"{}");
     assert!(
         !host
-            .put_back(
+            .restore_aside(
                 &case.at("d3"),
                 &case.at("old"),
                 &case.at("w"),
@@ -787,9 +815,9 @@ async fn renames(case: &Case<'_>) {
             .await
             .unwrap()
     );
-    assert_eq!(case.left(), ["f 2", "link2", "old"]);
+    assert_eq!(case.file_names(), ["f 2", "link2", "old"]);
     assert!(
-        host.put_back(
+        host.restore_aside(
             &case.at("f 2"),
             &case.at("old"),
             &case.at("w"),
@@ -799,11 +827,14 @@ async fn renames(case: &Case<'_>) {
         .unwrap()
     );
     assert_eq!(
-        (case.left().join(" "), fs::read(case.at("old")).unwrap()),
+        (
+            case.file_names().join(" "),
+            fs::read(case.at("old")).unwrap()
+        ),
         ("link2 old w".to_owned(), b"f".to_vec())
     );
     let error = host
-        .put_back(
+        .restore_aside(
             &case.at("none"),
             &case.at("old"),
             &case.at("v"),
@@ -812,11 +843,11 @@ async fn renames(case: &Case<'_>) {
         .await
         .unwrap_err();
     assert!(matches!(error, HostError::NotFound(_)), "{error}");
-    assert_eq!(case.left(), ["link2", "old", "w"]);
+    assert_eq!(case.file_names(), ["link2", "old", "w"]);
     let file = fs::File::create(case.dir.join("w/LOCK")).unwrap();
     rustix::fs::fcntl_lock(&file, rustix::fs::FlockOperation::LockExclusive).unwrap();
     let replaced = host
-        .put_back(&case.at("old"), &case.at("w"), &case.at("v"), &case.at("m"))
+        .restore_aside(&case.at("old"), &case.at("w"), &case.at("v"), &case.at("m"))
         .await
         .map(drop);
     for error in [replaced, host.remove(&case.at("w")).await.map(drop)] {
@@ -857,7 +888,7 @@ async fn removes(case: &Case<'_>) {
     for (path, there) in [("to-d", true), ("d", true), ("d", false), ("gone", false)] {
         assert_eq!(host.remove(&case.at(path)).await.unwrap(), there, "{path}");
     }
-    assert_eq!(case.left(), ["keep"]);
+    assert_eq!(case.file_names(), ["keep"]);
     for never in ["/", "/tmp", "relative/x", "/tmp/../etc/x", ""] {
         assert!(
             matches!(
@@ -871,7 +902,7 @@ async fn removes(case: &Case<'_>) {
 
 async fn directories(case: &Case<'_>) {
     let host = case.host;
-    host.make_dir(&case.at("d 1"), &case.own(0o750))
+    host.make_dir(&case.at("d 1"), &case.attributes(0o750))
         .await
         .unwrap();
     assert_eq!(
@@ -880,16 +911,16 @@ async fn directories(case: &Case<'_>) {
             .unwrap()
             .unwrap()
             .attributes,
-        case.own(0o750)
+        case.attributes(0o750)
     );
     assert_eq!(
-        host.make_dir(&case.at("d 1"), &case.own(0o750))
+        host.make_dir(&case.at("d 1"), &case.attributes(0o750))
             .await
             .unwrap_err(),
-        HostError::AlreadyThere(case.at("d 1"))
+        HostError::AlreadyExists(case.at("d 1"))
     );
     assert!(matches!(
-        host.make_dir(&case.at("none/d"), &case.own(0o750))
+        host.make_dir(&case.at("none/d"), &case.attributes(0o750))
             .await
             .unwrap_err(),
         HostError::NotFound(_)
@@ -900,8 +931,8 @@ async fn directories(case: &Case<'_>) {
 #[derive(Default)]
 struct Capture(Mutex<(Vec<u8>, Vec<u8>)>);
 
-impl Output for Capture {
-    fn take(&self, stream: Stream, bytes: &[u8]) {
+impl OutputSink for Capture {
+    fn receive(&self, stream: Stream, bytes: &[u8]) {
         let mut heard = self.0.lock().unwrap();
         match stream {
             Stream::Out => heard.0.extend_from_slice(bytes),
@@ -937,60 +968,74 @@ async fn runs(case: &Case<'_>) {
     run.env.insert("OTHER".to_owned(), String::new());
     run.cwd = Some(case.dir.display().to_string());
     run.stdin = Some(b"input\n\0more".to_vec());
-    let ran = host.exec(&run, &heard, &Stop::never()).await.unwrap();
+    let ran = host.exec(&run, &heard, &StopSignal::never()).await.unwrap();
     let expected = format!(
         "a b||-x|it's\n$|se cret\n'\\0\u{e9}%s|{}|input\n\0more",
         case.dir.display()
     );
     assert_eq!(
         (ran.end, String::from_utf8_lossy(&ran.stdout).into_owned()),
-        (End::Exited(7), expected)
+        (ProgramEnd::Exited(7), expected)
     );
     assert_eq!(String::from_utf8_lossy(&ran.stderr), "words\n");
-    assert_eq!((ran.held, ran.stdout_cut), (false, false));
+    assert_eq!((ran.output_left_open, ran.stdout_truncated), (false, false));
     assert_eq!(*heard.0.lock().unwrap(), (ran.stdout, ran.stderr));
     for (line, end) in [
-        ("exit 0", End::Exited(0)),
-        ("exit 255", End::Exited(255)),
-        ("exit 124", End::Exited(124)),
-        ("kill -9 $$", End::Signalled(9)),
-        ("cat", End::Exited(0)),
+        ("exit 0", ProgramEnd::Exited(0)),
+        ("exit 255", ProgramEnd::Exited(255)),
+        ("exit 124", ProgramEnd::Exited(124)),
+        ("kill -9 $$", ProgramEnd::Signalled(9)),
+        ("cat", ProgramEnd::Exited(0)),
         (
             "(: < /dev/tty) 2> /dev/null && exit 1; exit 0",
-            End::Exited(0),
+            ProgramEnd::Exited(0),
         ),
     ] {
         let ran = host
-            .exec(&shell(line), &Quiet, &Stop::never())
+            .exec(&shell(line), &DiscardOutput, &StopSignal::never())
             .await
             .unwrap();
         assert_eq!(ran.end, end, "{line}");
     }
     let mut run = shell("head -c 100000 /dev/zero");
-    run.keep_bytes = 10;
-    let ran = host.exec(&run, &Quiet, &Stop::never()).await.unwrap();
-    assert_eq!((ran.stdout.len(), ran.stdout_cut), (10, true));
+    run.stdout_limit = 10;
+    let ran = host
+        .exec(&run, &DiscardOutput, &StopSignal::never())
+        .await
+        .unwrap();
+    assert_eq!((ran.stdout.len(), ran.stdout_truncated), (10, true));
     let none = Run::new(vec!["/none/such".to_owned()], WITHIN);
     assert_eq!(
-        host.exec(&none, &Quiet, &Stop::never()).await.unwrap().end,
-        End::Exited(127)
+        host.exec(&none, &DiscardOutput, &StopSignal::never())
+            .await
+            .unwrap()
+            .end,
+        ProgramEnd::Exited(127)
     );
     let mut nowhere = shell("exit 0");
     nowhere.cwd = Some(case.at("none"));
-    assert!(host.exec(&nowhere, &Quiet, &Stop::never()).await.is_err());
     assert!(
-        host.exec(&Run::new(Vec::new(), WITHIN), &Quiet, &Stop::never())
+        host.exec(&nowhere, &DiscardOutput, &StopSignal::never())
             .await
             .is_err()
+    );
+    assert!(
+        host.exec(
+            &Run::new(Vec::new(), WITHIN),
+            &DiscardOutput,
+            &StopSignal::never()
+        )
+        .await
+        .is_err()
     );
 }
 
 /// Reports the first output.
 #[derive(Default)]
-struct Begun(tokio::sync::Notify);
+struct FirstOutput(tokio::sync::Notify);
 
-impl Output for Begun {
-    fn take(&self, _stream: Stream, _bytes: &[u8]) {
+impl OutputSink for FirstOutput {
+    fn receive(&self, _stream: Stream, _bytes: &[u8]) {
         self.0.notify_one();
     }
 }
@@ -1005,34 +1050,47 @@ async fn ends(case: &Case<'_>) {
     ));
     slow.timeout = Duration::from_secs(1);
     assert_eq!(
-        host.exec(&slow, &Quiet, &Stop::never()).await.unwrap().end,
-        End::TimedOut
+        host.exec(&slow, &DiscardOutput, &StopSignal::never())
+            .await
+            .unwrap()
+            .end,
+        ProgramEnd::TimedOut
     );
-    assert!(gone(&path), "it lives on");
+    assert!(has_exited(&path), "it lives on");
     fs::remove_file(&path).unwrap();
-    let (stopper, stop) = Stop::pair();
+    let (stopper, stop) = StopSignal::pair();
     slow.timeout = WITHIN;
     // A program that is stopped before its first output may never have started.
-    let heard = Begun::default();
+    let heard = FirstOutput::default();
     let begun = async {
         heard.0.notified().await;
         stopper.stop();
     };
     let (ran, ()) = tokio::join!(host.exec(&slow, &heard, &stop), begun);
-    assert_eq!(ran.unwrap().end, End::Stopped);
-    assert!(gone(&path), "it lives on");
+    assert_eq!(ran.unwrap().end, ProgramEnd::Stopped);
+    assert!(has_exited(&path), "it lives on");
     // A program that ignores the signal is killed.
     let mut deaf = shell("trap '' TERM; while :; do sleep 1; done");
     deaf.timeout = Duration::from_millis(300);
     assert_eq!(
-        host.exec(&deaf, &Quiet, &Stop::never()).await.unwrap().end,
-        End::TimedOut
+        host.exec(&deaf, &DiscardOutput, &StopSignal::never())
+            .await
+            .unwrap()
+            .end,
+        ProgramEnd::TimedOut
     );
     let ran = host
-        .exec(&shell("sleep 30 & echo $!"), &Quiet, &Stop::never())
+        .exec(
+            &shell("sleep 30 & echo $!"),
+            &DiscardOutput,
+            &StopSignal::never(),
+        )
         .await
         .unwrap();
-    assert_eq!((ran.end, ran.held), (End::Exited(0), true));
+    assert_eq!(
+        (ran.end, ran.output_left_open),
+        (ProgramEnd::Exited(0), true)
+    );
     let pid: i32 = String::from_utf8_lossy(&ran.stdout).trim().parse().unwrap();
     rustix::process::kill_process(
         rustix::process::Pid::from_raw(pid).unwrap(),
@@ -1041,7 +1099,7 @@ async fn ends(case: &Case<'_>) {
     .unwrap();
 }
 
-fn gone(path: &str) -> bool {
+fn has_exited(path: &str) -> bool {
     let pid = fs::read_to_string(path).unwrap();
     let stat = fs::read_to_string(format!("/proc/{}/stat", pid.trim()));
     stat.map_or(true, |stat| stat.contains(") Z "))
@@ -1063,14 +1121,14 @@ async fn machine(case: &Case<'_>) {
         .duration_since(std::time::UNIX_EPOCH)
         .unwrap()
         .as_millis();
-    assert!(!own.zombie && own.started_ms.abs_diff(i64::try_from(now).unwrap()) < 120_000);
+    assert!(!own.is_zombie && own.started_ms.abs_diff(i64::try_from(now).unwrap()) < 120_000);
     // Programs that Firstlight currently runs are not listed.
     let mark = case.at("begun");
     let looking = shell(&format!(
         "touch \"{}\"; sleep 600 # looked for by these words",
         mark.replace('"', "\\\"")
     ));
-    let (stopper, stop) = Stop::pair();
+    let (stopper, stop) = StopSignal::pair();
     let seen = async {
         while !Path::new(&mark).exists() {
             tokio::time::sleep(Duration::from_millis(10)).await;
@@ -1079,7 +1137,7 @@ async fn machine(case: &Case<'_>) {
         stopper.stop();
         found
     };
-    let (_, found) = tokio::join!(host.exec(&looking, &Quiet, &stop), seen);
+    let (_, found) = tokio::join!(host.exec(&looking, &DiscardOutput, &stop), seen);
     let mine: Vec<_> = found
         .iter()
         .filter(|process| process.command_line().contains("looked for by these words"))
@@ -1103,12 +1161,12 @@ async fn machine(case: &Case<'_>) {
     drop(file);
     let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let at = listener.local_addr().unwrap().to_string();
-    assert_eq!(host.connect(&at, WITHIN).await, Answer::Open);
+    assert_eq!(host.probe_port(&at, WITHIN).await, PortState::Open);
     drop(listener);
-    assert_eq!(host.connect(&at, WITHIN).await, Answer::Refused);
+    assert_eq!(host.probe_port(&at, WITHIN).await, PortState::Refused);
     assert!(matches!(
-        host.connect("no address; echo", WITHIN).await,
-        Answer::Untried(_)
+        host.probe_port("no address; echo", WITHIN).await,
+        PortState::Unknown(_)
     ));
 }
 
@@ -1120,11 +1178,11 @@ async fn logs(case: &Case<'_>) {
     case.put("log/CURRENT", b"MANIFEST-000004\n");
     case.put("log/LOCK", b"");
     fs::create_dir(case.dir.join("log/sub")).unwrap();
-    let source = host.log_source(&path);
-    let absent = host.log_source(&case.at("none"));
-    let nowhere = host.log_source(&case.at("none/below"));
+    let source = host.open_directory(&path);
+    let absent = host.open_directory(&case.at("none"));
+    let nowhere = host.open_directory(&case.at("none/below"));
     tokio::task::spawn_blocking(move || {
-        use firstlight::replog::SourceError;
+        use firstlight::replog::DirError;
         let mut names: Vec<(String, u64)> = source
             .list()
             .unwrap()
@@ -1147,10 +1205,10 @@ async fn logs(case: &Case<'_>) {
             &bytes[199_990..]
         );
         assert_eq!(source.read("LOCK", 10).unwrap(), b"");
-        assert_eq!(source.read("sub", 10).unwrap_err(), SourceError::NotAFile);
-        assert_eq!(source.read("none", 10).unwrap_err(), SourceError::NotFound);
-        assert_eq!(absent.list().unwrap_err(), SourceError::NotFound);
-        assert_eq!(nowhere.list().unwrap_err(), SourceError::NoParent);
+        assert_eq!(source.read("sub", 10).unwrap_err(), DirError::NotAFile);
+        assert_eq!(source.read("none", 10).unwrap_err(), DirError::NotFound);
+        assert_eq!(absent.list().unwrap_err(), DirError::NotFound);
+        assert_eq!(nowhere.list().unwrap_err(), DirError::NoParent);
     })
     .await
     .unwrap();
@@ -1159,14 +1217,14 @@ async fn logs(case: &Case<'_>) {
 #[tokio::test]
 #[ignore = "long"]
 async fn local_host_meets_the_host_contract() {
-    keeps_every_promise(&LocalHost::new(name(), Some(stub()))).await;
+    check_contract(&LocalHost::new(name(), Some(stub()))).await;
 }
 
 #[tokio::test]
 async fn shell_host_meets_the_host_contract() {
-    keeps_every_promise(&ShellHost::new(
+    check_contract(&ShellHost::new(
         name(),
-        Arc::new(LocalLine::new(Some(stub()))),
+        Arc::new(LocalTransport::new(Some(stub()))),
     ))
     .await;
 }

@@ -9,16 +9,17 @@ use std::{
 
 use async_trait::async_trait;
 use firstlight::{
-    actions::{Evidence, Secrets, Sink, World, attempt, check},
+    actions::{Environment, EvidenceStore, Secrets, Sink, attempt, check},
     hosts::{
-        Aside, DetachedId, HostError, Hosts, Precondition, Quiet, Run, Stop,
+        AsidePlan, DetachedId, DiscardOutput, HostError, Hosts, Precondition, Run, StopSignal,
         shell::ShellHost,
-        transport::{Line, LocalLine, RunningScript},
+        transport::{LocalTransport, RunningScript, Transport},
     },
     inventory::load_inventory,
     runbook::model::{HostName, Register, StepId},
     session::{
-        ActionRequest, AttemptId, CheckRequest, EarlierOutputs, Finding, LEFT_OUT, Outcome, Purpose,
+        ActionRequest, AttemptId, CheckPurpose, CheckRequest, EXCLUDED_HOSTS_REGISTER,
+        EarlierOutputs, Finding, Outcome,
     },
 };
 use serde_json::json;
@@ -71,18 +72,24 @@ pub async fn guards(case: &Case<'_>) {
         (text("two  words"), false),
         (text(&format!("{mark} it's two words")), true),
         (text(&format!("{mark}-")), true),
-        (Precondition::Ended(lives), false),
-        (Precondition::Ended(no_number), false),
-        (Precondition::Ended(zombie), true),
-        (Precondition::Ended(case.at("none.pid")), true),
-        (Precondition::Holds(file.clone(), digest(b"state")), true),
+        (Precondition::ProcessEnded(lives), false),
+        (Precondition::ProcessEnded(no_number), false),
+        (Precondition::ProcessEnded(zombie), true),
+        (Precondition::ProcessEnded(case.at("none.pid")), true),
         (
-            Precondition::Holds(file.clone(), digest(b"state").to_uppercase()),
+            Precondition::HasDigest(file.clone(), digest(b"state")),
             true,
         ),
-        (Precondition::Holds(file.clone(), digest(b"other")), false),
-        (Precondition::There(file.clone()), true),
-        (Precondition::There(case.at("none")), false),
+        (
+            Precondition::HasDigest(file.clone(), digest(b"state").to_uppercase()),
+            true,
+        ),
+        (
+            Precondition::HasDigest(file.clone(), digest(b"other")),
+            false,
+        ),
+        (Precondition::Exists(file.clone()), true),
+        (Precondition::Exists(case.at("none")), false),
         (Precondition::Absent(case.at("none")), true),
         (Precondition::Absent(file), false),
     ];
@@ -90,17 +97,17 @@ pub async fn guards(case: &Case<'_>) {
     for (still, so) in all {
         fs::create_dir(&log).unwrap();
         // All conditions count, not only the first.
-        let relied = vec![Precondition::There(log.clone()), still.clone()];
-        let host = case.host.guarded(relied.clone()).unwrap();
-        let like = &case.own(0o755);
+        let relied = vec![Precondition::Exists(log.clone()), still.clone()];
+        let host = case.host.with_guard(relied.clone()).unwrap();
+        let like = &case.attributes(0o755);
         let moved = host
             .set_aside(
                 &log,
-                &Aside {
-                    to: &aside,
-                    manifest: &manifest,
-                    text: "{}",
-                    like,
+                &AsidePlan {
+                    destination: &aside,
+                    manifest_path: &manifest,
+                    manifest_text: "{}",
+                    attributes: like,
                 },
             )
             .await;
@@ -111,7 +118,10 @@ pub async fn guards(case: &Case<'_>) {
             assert!(host.remove(&aside).await.unwrap() && host.remove(&manifest).await.unwrap());
             continue;
         }
-        assert_eq!(moved.unwrap_err(), HostError::NoLonger(still.to_string()));
+        assert_eq!(
+            moved.unwrap_err(),
+            HostError::PreconditionFailed(still.to_string())
+        );
         assert!(
             !fs::exists(&aside).unwrap() && !fs::exists(&manifest).unwrap(),
             "{still:?}"
@@ -122,11 +132,14 @@ pub async fn guards(case: &Case<'_>) {
             session: mark.clone(),
             attempt: "a1".to_owned(),
             number: 1,
-            begun: false,
+            may_have_started: false,
         });
-        let host = case.host.guarded(relied).unwrap();
-        let ran = host.exec(&run, &Quiet, &Stop::never()).await;
-        assert_eq!(ran.unwrap_err(), HostError::NoLonger(still.to_string()));
+        let host = case.host.with_guard(relied).unwrap();
+        let ran = host.exec(&run, &DiscardOutput, &StopSignal::never()).await;
+        assert_eq!(
+            ran.unwrap_err(),
+            HostError::PreconditionFailed(still.to_string())
+        );
         assert!(!fs::exists(&began).unwrap(), "{still:?}");
         fs::remove_dir(&log).unwrap();
     }
@@ -134,7 +147,7 @@ pub async fn guards(case: &Case<'_>) {
 
 /// Runs a function between an action's guards and its change.
 struct Meddling {
-    line: LocalLine,
+    line: LocalTransport,
     meddle: Mutex<Option<Box<dyn FnOnce() + Send>>>,
 }
 
@@ -145,14 +158,14 @@ impl std::fmt::Debug for Meddling {
 }
 
 #[async_trait]
-impl Line for Meddling {
-    async fn open(&self, script: &str) -> Result<RunningScript, HostError> {
+impl Transport for Meddling {
+    async fn start(&self, script: &str) -> Result<RunningScript, HostError> {
         // Only scripts with preconditions contain this exit code.
         if script.contains("exit 86") {
             let meddle = self.meddle.lock().unwrap().take();
             meddle.unwrap()();
         }
-        self.line.open(script).await
+        self.line.start(script).await
     }
 }
 
@@ -196,25 +209,25 @@ async fn a_change_is_refused_if_its_guard_fails_at_the_last_moment() {
     ];
     for (number, (guard, kind, meddle, why)) in (1..).zip(cases) {
         let line = Meddling {
-            line: LocalLine::new(Some(stub())),
+            line: LocalTransport::new(Some(stub())),
             meddle: Mutex::new(Some(meddle)),
         };
         let a = ShellHost::new(HostName::from("a"), Arc::new(line));
-        let hosts = Hosts::new(&inventory, Some(stub())).reaching(Arc::new(a));
+        let hosts = Hosts::new(&inventory, Some(stub())).with_host(Arc::new(a));
         let evidence =
-            Evidence::in_session(dir.path().join(format!("guarded-{}", fastrand::u64(..))));
-        let world =
-            World::over(Arc::new(inventory.clone()), Secrets::default(), hosts).keeping(evidence);
+            EvidenceStore::in_session(dir.path().join(format!("guarded-{}", fastrand::u64(..))));
+        let world = Environment::with_hosts(Arc::new(inventory.clone()), Secrets::default(), hosts)
+            .with_evidence(evidence);
         let order = ActionRequest {
             attempt: AttemptId(number),
             step: StepId::from("s"),
             host: HostName::from("a"),
             kind: serde_json::from_value(kind.clone()).unwrap(),
             guards: vec![serde_json::from_value(guard).unwrap()],
-            known: EarlierOutputs::new(),
+            earlier_outputs: EarlierOutputs::new(),
             timeout_ms: 30_000,
         };
-        let outcome = attempt(&world, &order, &Sink::none(), &Stop::never()).await;
+        let outcome = attempt(&world, &order, &Sink::none(), &StopSignal::never()).await;
         assert!(
             matches!(&outcome, Outcome::Refused { why: said } if said.contains(why)),
             "{why}: {outcome:?}"
@@ -239,18 +252,18 @@ async fn absent_everywhere_fails_if_an_excluded_host_runs_again() {
     );
     let inventory = load_inventory("west.yaml", text.as_bytes())
         .unwrap_or_else(|problems| panic!("{problems}"));
-    let world = World::with_stub(Arc::new(inventory), Secrets::default(), Some(stub()));
+    let world = Environment::with_stub(Arc::new(inventory), Secrets::default(), Some(stub()));
     let out = BTreeMap::from([(HostName::from("b"), json!("its disk died"))]);
     let asked = || {
         CheckRequest {
-        purpose: Purpose::Happened { attempt: AttemptId(1) },
+        purpose: CheckPurpose::Happened { attempt: AttemptId(1) },
         host: HostName::from("a"),
         kind: serde_json::from_value(
             json!({ "process": { "absent_everywhere": { "service": "scheduler", "group": "schedulers" } } }),
         )
         .unwrap(),
-        known: EarlierOutputs::from([(Register::from(LEFT_OUT), out.clone())]),
-        after_ms: 0,
+        earlier_outputs: EarlierOutputs::from([(Register::from(EXCLUDED_HOSTS_REGISTER), out.clone())]),
+        delay_ms: 0,
         timeout_ms: 10_000,
     }
     };

@@ -5,9 +5,9 @@ use std::{fs, os::unix::fs::PermissionsExt as _, process::Command, sync::Arc, ti
 use async_trait::async_trait;
 use firstlight::{
     hosts::{
-        DetachedId, End, Host as _, HostError, Precondition, Quiet, Run, Stop,
+        DetachedId, DiscardOutput, Host as _, HostError, Precondition, ProgramEnd, Run, StopSignal,
         shell::ShellHost,
-        transport::{Line, LocalLine, RunningScript},
+        transport::{LocalTransport, RunningScript, Transport},
     },
     runbook::model::HostName,
 };
@@ -17,18 +17,18 @@ use super::contract::{WITHIN, stub};
 /// Runs scripts as the user `nobody`, with `/proc` mounted with `hidepid`.
 #[derive(Debug)]
 struct Hiding {
-    line: LocalLine,
+    line: LocalTransport,
     mode: u8,
 }
 
 #[async_trait]
-impl Line for Hiding {
-    async fn open(&self, script: &str) -> Result<RunningScript, HostError> {
+impl Transport for Hiding {
+    async fn start(&self, script: &str) -> Result<RunningScript, HostError> {
         let script = shlex::try_quote(script).unwrap();
         let mount = format!("mount -t proc -o hidepid={} proc /proc", self.mode);
         let become_nobody = "exec setpriv --reuid=65534 --regid=65534 --clear-groups sh -c \"$0\"";
         self.line
-            .open(&format!(
+            .start(&format!(
                 "exec unshare --mount sh -c '{mount} && {become_nobody}' {script}"
             ))
             .await
@@ -50,7 +50,7 @@ fn host(mode: u8) -> ShellHost {
     ShellHost::new(
         HostName::from("a"),
         Arc::new(Hiding {
-            line: LocalLine::new(Some(stub())),
+            line: LocalTransport::new(Some(stub())),
             mode,
         }),
     )
@@ -73,9 +73,9 @@ async fn process_checks_fail_if_processes_are_hidden() {
         );
         for still in [
             Precondition::NoProcessWith("none has this".to_owned()),
-            Precondition::Ended(file.clone()),
+            Precondition::ProcessEnded(file.clone()),
         ] {
-            let guarded = host.guarded(vec![still.clone()]).unwrap();
+            let guarded = host.with_guard(vec![still.clone()]).unwrap();
             let removed = guarded.remove(&file).await;
             assert!(
                 matches!(removed, Err(HostError::Io { .. })),
@@ -103,14 +103,20 @@ async fn exec_waits_for_a_hidden_program() {
         session: session.clone(),
         attempt: "a1".to_owned(),
         number: 1,
-        begun: false,
+        may_have_started: false,
     });
     let (host, began) = (host(2), std::time::Instant::now());
-    let ran = host.exec(&run, &Quiet, &Stop::never()).await.unwrap();
-    assert_eq!(ran.end, End::Exited(0));
+    let ran = host
+        .exec(&run, &DiscardOutput, &StopSignal::never())
+        .await
+        .unwrap();
+    assert_eq!(ran.end, ProgramEnd::Exited(0));
     assert!(
         began.elapsed() >= Duration::from_secs(5),
         "it was not waited for"
     );
-    assert_eq!(host.clear(&session).await, Vec::<String>::new());
+    assert_eq!(
+        host.remove_session_files(&session).await,
+        Vec::<String>::new()
+    );
 }

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use firstlight::hosts::transport::{Line, LocalLine, RunningScript, ScriptEnd};
+use firstlight::hosts::transport::{LocalTransport, RunningScript, ScriptEnd, Transport};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
 /// Script, input, expected standard output and standard error, and expected end.
@@ -35,16 +35,23 @@ const SCRIPTS: &[(&str, &str, &str, &str, ScriptEnd)] = &[
 ];
 
 /// Runs a script. Returns both outputs and how it ended.
-pub async fn ran(line: &dyn Line, script: &str, input: &str) -> (String, String, ScriptEnd) {
-    heard(line.open(script).await.unwrap(), input).await
+pub async fn run_script(
+    line: &dyn Transport,
+    script: &str,
+    input: &str,
+) -> (String, String, ScriptEnd) {
+    collect_output(line.start(script).await.unwrap(), input).await
 }
 
 /// Runs a script without input. Returns both outputs and how it ended.
-pub async fn ran_plain(line: &dyn Line, script: &str) -> (String, String, ScriptEnd) {
-    heard(line.open_plain(script).await.unwrap(), "").await
+pub async fn run_script_without_input(
+    line: &dyn Transport,
+    script: &str,
+) -> (String, String, ScriptEnd) {
+    collect_output(line.start_without_input(script).await.unwrap(), "").await
 }
 
-async fn heard(mut open: RunningScript, input: &str) -> (String, String, ScriptEnd) {
+async fn collect_output(mut open: RunningScript, input: &str) -> (String, String, ScriptEnd) {
     let (mut out, mut err) = (Vec::new(), Vec::new());
     // The script may end before it has read its input.
     let _ = open.stdin.write_all(input.as_bytes()).await;
@@ -61,30 +68,34 @@ async fn heard(mut open: RunningScript, input: &str) -> (String, String, ScriptE
     )
 }
 
-pub async fn carries_scripts(line: &dyn Line) {
+pub async fn check_scripts(line: &dyn Transport) {
     for (script, input, out, err, ended) in SCRIPTS {
         let expected = ((*out).to_owned(), (*err).to_owned(), ended.clone());
-        assert_eq!(ran(line, script, input).await, expected, "{script}");
+        assert_eq!(run_script(line, script, input).await, expected, "{script}");
         if input.is_empty() {
-            assert_eq!(ran_plain(line, script).await, expected, "{script}");
+            assert_eq!(
+                run_script_without_input(line, script).await,
+                expected,
+                "{script}"
+            );
         }
     }
 }
 
 #[tokio::test]
 async fn the_local_connection_runs_scripts() {
-    let line = LocalLine::new(Some(Path::new(env!("CARGO_BIN_EXE_firstlight"))));
-    carries_scripts(&line).await;
+    let line = LocalTransport::new(Some(Path::new(env!("CARGO_BIN_EXE_firstlight"))));
+    check_scripts(&line).await;
     assert_eq!(
-        ran(&line, "kill -9 $$", "").await.2,
+        run_script(&line, "kill -9 $$", "").await.2,
         ScriptEnd::Signalled(9)
     );
 }
 
 #[tokio::test]
 async fn dropping_a_script_kills_its_children() {
-    let line = LocalLine::new(Some(Path::new(env!("CARGO_BIN_EXE_firstlight"))));
-    let mut open = line.open("sleep 600 & echo $!; wait").await.unwrap();
+    let line = LocalTransport::new(Some(Path::new(env!("CARGO_BIN_EXE_firstlight"))));
+    let mut open = line.start("sleep 600 & echo $!; wait").await.unwrap();
     let mut pid = [0; 32];
     let count = open.stdout.read(&mut pid).await.unwrap();
     let pid: i32 = std::str::from_utf8(&pid[..count])

@@ -5,9 +5,9 @@ use std::{fs, process::Command, sync::Arc};
 use async_trait::async_trait;
 use firstlight::{
     hosts::{
-        Aside, Attributes, Host as _, HostError,
+        AsidePlan, Attributes, Host as _, HostError,
         shell::ShellHost,
-        transport::{Line, LocalLine, RunningScript},
+        transport::{LocalTransport, RunningScript, Transport},
     },
     runbook::model::HostName,
 };
@@ -18,16 +18,16 @@ use super::contract::stub;
 /// Runs scripts with a directory mounted over itself.
 #[derive(Debug)]
 struct Mounted {
-    line: LocalLine,
+    line: LocalTransport,
     directory: String,
 }
 
 #[async_trait]
-impl Line for Mounted {
-    async fn open(&self, script: &str) -> Result<RunningScript, HostError> {
+impl Transport for Mounted {
+    async fn start(&self, script: &str) -> Result<RunningScript, HostError> {
         let (script, directory) = (shlex::try_quote(script).unwrap(), &self.directory);
         self.line
-            .open(&format!(
+            .start(&format!(
                 "exec unshare --mount sh -c 'mount --bind {directory} {directory} && exec sh -c \"$0\"' {script}"
             ))
             .await
@@ -60,7 +60,7 @@ async fn the_contents_of_a_mount_point_are_moved_aside_within_it() {
     let Some(dir) = log() else { return };
     let directory = dir.path().join("db").display().to_string();
     let line = Mounted {
-        line: LocalLine::new(Some(stub())),
+        line: LocalTransport::new(Some(stub())),
         directory: directory.clone(),
     };
     let host = ShellHost::new(HostName::from("a"), Arc::new(line));
@@ -80,11 +80,11 @@ async fn the_contents_of_a_mount_point_are_moved_aside_within_it() {
     );
     host.set_aside(
         &directory,
-        &Aside {
-            to: &to,
-            manifest: &manifest,
-            text: "",
-            like: &like,
+        &AsidePlan {
+            destination: &to,
+            manifest_path: &manifest,
+            manifest_text: "",
+            attributes: &like,
         },
     )
     .await
@@ -95,7 +95,7 @@ async fn the_contents_of_a_mount_point_are_moved_aside_within_it() {
     );
     assert!(
         !host
-            .put_back(&to, &directory, &format!("{to}.replaced"), &manifest)
+            .restore_aside(&to, &directory, &format!("{to}.replaced"), &manifest)
             .await
             .unwrap()
     );

@@ -8,7 +8,7 @@ use firstlight::{practice::Scenario, session::Event};
 use super::{init::Init, rig::Site};
 use crate::e2e::{
     cluster_checks::{Before, leader, leads},
-    rig::{Rig, WALK, answers, answers_text, get, wait_for},
+    rig::{RECOVERY_TIMEOUT, Rig, answers, answers_text, get, wait_for},
 };
 
 const DEAD: &str = "s3";
@@ -25,7 +25,7 @@ pub fn unmark(rig: &Rig) {
 }
 
 /// Whether this host's scheduler has shut down since its last start.
-fn gave_up(rig: &Rig, name: &str) -> bool {
+fn has_shut_down(rig: &Rig, name: &str) -> bool {
     let log = fs::read(rig.cluster().layout().home(name).log_file()).unwrap();
     let log = String::from_utf8_lossy(&log);
     log.rfind("Application run() exited.") > log.rfind("Fetching build properties")
@@ -33,24 +33,24 @@ fn gave_up(rig: &Rig, name: &str) -> bool {
 
 /// Powers off the leader's machine, so that the other machines, including the one that returned, elect a new leader. Then
 /// boots it again, and waits for all schedulers.
-pub fn elect_with_it(site: &mut Site, rig: &Rig) {
+pub fn force_election(site: &mut Site, rig: &Rig) {
     let led = leader(rig);
     let schedulers = rig.cluster().plan().schedulers.clone();
     let name = schedulers
         .iter()
-        .find(|one| one.http_at() == led)
+        .find(|one| one.http_address() == led)
         .unwrap()
         .name
         .clone();
     site.machine(&name).crash();
     // If the returned scheduler is elected, it first fills the gap between its old log and the new one, position by
     // position.
-    wait_for("another leader", WALK, || {
+    wait_for("another leader", RECOVERY_TIMEOUT, || {
         // On a busy machine this may exceed the scheduler's registration timeout. Like a real scheduler, its process then
         // stays until someone restarts it.
         for other in schedulers
             .iter()
-            .filter(|other| other.name != name && gave_up(rig, &other.name))
+            .filter(|other| other.name != name && has_shut_down(rig, &other.name))
         {
             let service = rig
                 .path("site")
@@ -63,8 +63,8 @@ pub fn elect_with_it(site: &mut Site, rig: &Rig) {
     });
     site.machine(&name).boot();
     for scheduler in &schedulers {
-        wait_for("every scheduler answers", WALK, || {
-            get(&scheduler.http_at(), "/vars")
+        wait_for("every scheduler answers", RECOVERY_TIMEOUT, || {
+            get(&scheduler.http_address(), "/vars")
         });
     }
 }
@@ -77,9 +77,11 @@ fn a_dead_host_that_returns_with_its_old_log_does_not_undo_a_restore() {
     };
     site.machine(DEAD).crash();
     let before = Before::of(&rig);
-    rig.walk(&answers(Scenario::DeadHost)).wait(WALK).expect(0);
+    rig.start_recovery(&answers(Scenario::DeadHost))
+        .wait(RECOVERY_TIMEOUT)
+        .expect(0);
     unmark(&rig);
-    before.is_whole(&rig);
+    before.assert_recovered(&rig);
     rig.verify();
     assert!(
         rig.run(&["sessions"])
@@ -90,9 +92,9 @@ fn a_dead_host_that_returns_with_its_old_log_does_not_undo_a_restore() {
     // Nobody has moved its log aside.
     fs::remove_file(rig.cluster().layout().home(DEAD).off_file()).unwrap();
     site.machine(DEAD).boot();
-    site.machine(DEAD).is_up();
-    elect_with_it(&mut site, &rig);
-    before.is_whole(&rig);
+    site.machine(DEAD).wait_until_up();
+    force_election(&mut site, &rig);
+    before.assert_recovered(&rig);
 }
 
 #[test]
@@ -106,10 +108,10 @@ fn a_host_that_dies_during_a_restore_returns_with_its_start_blocked() {
     let hasty = text
         .replace("retries: 2", "retries: 0")
         .replace("wait: 3min", "wait: 30s");
-    let walk = rig.walk(&rig.file("hasty.yaml", &hasty));
+    let walk = rig.start_recovery(&rig.file("hasty.yaml", &hasty));
     let done =
         |event: &Event| matches!(event, Event::StepDone { step } if step.as_str() == "set-flags");
-    wait_for("its flags are set", WALK, || {
+    wait_for("its flags are set", RECOVERY_TIMEOUT, || {
         (!rig.sessions().is_empty() && rig.events().iter().any(done)).then_some(())
     });
     site.machine(DEAD).crash();
@@ -120,7 +122,7 @@ fn a_host_that_dies_during_a_restore_returns_with_its_start_blocked() {
         rig.path("site").join(DEAD).join("machine.off"),
     ];
     off.iter().for_each(|file| fs::write(file, "").unwrap());
-    assert_ne!(walk.wait(WALK).code, Some(0));
+    assert_ne!(walk.wait(RECOVERY_TIMEOUT).code, Some(0));
     let known = text.replace("inputs:\n", "leave_out: { s3: its disk died }\ninputs:\n");
     rig.start(&[
         "resume",
@@ -128,10 +130,10 @@ fn a_host_that_dies_during_a_restore_returns_with_its_start_blocked() {
         "--answers",
         &rig.file("known.yaml", &known),
     ])
-    .wait(WALK)
+    .wait(RECOVERY_TIMEOUT)
     .expect(0);
     unmark(&rig);
-    before.is_whole(&rig);
+    before.assert_recovered(&rig);
     rig.verify();
     let listed = rig.run(&["sessions"]).expect(0).out;
     assert!(
@@ -141,8 +143,8 @@ fn a_host_that_dies_during_a_restore_returns_with_its_start_blocked() {
     // The machine boots. Its service manager must not start a scheduler with prepared flags on the old log.
     off.iter().for_each(|file| fs::remove_file(file).unwrap());
     site.machine(DEAD).boot();
-    site.machine(DEAD).is_up();
-    let at = rig.cluster().plan().schedulers[2].http_at();
+    site.machine(DEAD).wait_until_up();
+    let at = rig.cluster().plan().schedulers[2].http_address();
     // A service manager starts its services within a second.
     sleep(Duration::from_secs(5));
     assert_eq!(get(&at, "/vars"), None, "it is held down");
@@ -157,8 +159,10 @@ fn a_host_that_dies_during_a_restore_returns_with_its_start_blocked() {
     fs::remove_file(service.join("down")).unwrap();
     site.machine(DEAD)
         .shell(&format!("sv up {}", service.display()));
-    wait_for("its scheduler answers", WALK, || get(&at, "/vars"));
-    before.flags_are_back();
+    wait_for("its scheduler answers", RECOVERY_TIMEOUT, || {
+        get(&at, "/vars")
+    });
+    before.assert_flags_restored();
     rig.run(&[
         "settle",
         DEAD,

@@ -9,7 +9,7 @@ use super::{
     init::Init,
     rig::{Machine, PROBE, Site, possible},
 };
-use crate::e2e::rig::{Rig, WALK, wait_for};
+use crate::e2e::rig::{RECOVERY_TIMEOUT, Rig, wait_for};
 
 const MEMBERS: usize = 3;
 /// The number of keys that are written before two members lose their data.
@@ -47,7 +47,7 @@ done"#;
 
 /// How members are started.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum As {
+enum Deployment {
     Service,
     Pod,
 }
@@ -60,7 +60,7 @@ struct Members {
 
 impl Members {
     /// Starts three members with a leader and keys. If a program is missing, prints that and returns `None`.
-    fn up(runs: As) -> Option<Self> {
+    fn up(runs: Deployment) -> Option<Self> {
         if !possible(Init::Systemd, &[UNIT, "/usr/bin/etcd", "/usr/bin/etcdctl"]) {
             return None;
         }
@@ -75,12 +75,12 @@ impl Members {
             .collect();
         let authority = authority();
         for machine in &mut site.machines {
-            machine.serves_ssh(&here);
+            machine.install_sshd(&here);
             own_files(machine);
             certificates(machine, &authority);
             match runs {
-                As::Service => service(machine, &all.join(",")),
-                As::Pod => pod(machine, &all.join(",")),
+                Deployment::Service => service(machine, &all.join(",")),
+                Deployment::Pod => pod(machine, &all.join(",")),
             }
         }
         site.ssh_config();
@@ -92,7 +92,7 @@ impl Members {
         };
         let put =
             "for key in $(seq -w 0 59); do etcdctl put /orders/$key x >/dev/null || exit 1; done";
-        wait_for("etcd takes keys", WALK, || {
+        wait_for("etcd takes keys", RECOVERY_TIMEOUT, || {
             members.etcdctl("s1", put).0.then_some(())
         });
         Some(members)
@@ -150,7 +150,7 @@ impl Members {
     }
 
     /// Asserts that every member returns all keys.
-    fn are_whole(&self) {
+    fn assert_all_keys(&self) {
         for machine in &self.site.machines {
             let count = "etcdctl get /orders/ --prefix --keys-only | grep -c .";
             assert_eq!(
@@ -163,7 +163,7 @@ impl Members {
     }
 
     /// Runs `discover`, and returns the path of the inventory that it wrote.
-    fn discovered(&self) -> String {
+    fn discover(&self) -> String {
         let config = self.site.ssh().display().to_string();
         let inventory = self.rig.path("west.yaml").display().to_string();
         let args = [
@@ -184,7 +184,7 @@ impl Members {
     }
 
     /// Runs a runbook with these confirmation phrases.
-    fn walk(&self, runbook: &str, inventory: &str, phrases: &str) {
+    fn run_runbook(&self, runbook: &str, inventory: &str, phrases: &str) {
         let digest = self
             .rig
             .run(&[
@@ -217,11 +217,11 @@ impl Members {
                 &answers,
             ])
             .expect(0);
-        self.are_whole();
+        self.assert_all_keys();
     }
 
     /// Stops these members, deletes their data, and starts them again with the given commands.
-    fn lose(&self, names: &[&str], stop: &str, start: &str) {
+    fn wipe(&self, names: &[&str], stop: &str, start: &str) {
         for line in [stop, "rm -rf /var/lib/etcd/*", start] {
             for name in names {
                 let (ran, said) = self.on(name, line);
@@ -257,7 +257,7 @@ fn own_files(machine: &mut Machine) {
     )
     .unwrap();
     fs::write(etc.join("hostname"), format!("{}.example\n", machine.name)).unwrap();
-    machine.prepares = format!(
+    machine.boot_script = format!(
         "mount --bind {} /etc; mount --bind {} /var/lib\n",
         etc.display(),
         lib.display()
@@ -329,7 +329,7 @@ fn service(machine: &Machine, all: &str) {
         .lines()
         .filter(|line| !line.starts_with("After=") && !line.starts_with("Wants="))
         .collect();
-    Init::starts(
+    Init::add_unit(
         &machine.dir,
         "etcd",
         &unit
@@ -360,7 +360,7 @@ fn pod(machine: &mut Machine, all: &str) {
         )
         .unwrap();
         writeln!(
-            machine.prepares,
+            machine.boot_script,
             "mount --bind /dev/null /usr/bin/{program}"
         )
         .unwrap();
@@ -380,14 +380,14 @@ fn pod(machine: &mut Machine, all: &str) {
         )
         .unwrap();
     }
-    machine.prepares += "mkdir -p /var/lib/disk; mount -t tmpfs disk /var/lib/disk\n";
+    machine.boot_script += "mkdir -p /var/lib/disk; mount -t tmpfs disk /var/lib/disk\n";
     fs::write(manifests.join("etcd.yaml"), text).unwrap();
     let other =
         "spec:\n  containers:\n  - command:\n    - /usr/bin/sleep\n    - --\n    - 100000\n";
     fs::write(manifests.join("kube-apiserver.yaml"), other).unwrap();
     let script = machine.dir.join("kubelet");
     fs::write(&script, KUBELET).unwrap();
-    Init::Systemd.serve(
+    Init::Systemd.add_service(
         &machine.dir,
         "kubelet",
         &format!("exec sh {} /var/lib/{IMAGE}", script.display()),
@@ -397,26 +397,26 @@ fn pod(machine: &mut Machine, all: &str) {
 #[test]
 #[ignore = "long"]
 fn tls_members_under_systemd_are_restored_and_replaced() {
-    let Some(members) = Members::up(As::Service) else {
+    let Some(members) = Members::up(Deployment::Service) else {
         return;
     };
-    members.lose(
+    members.wipe(
         &["s2", "s3"],
         "systemctl stop etcd",
         "systemctl --no-block start etcd",
     );
-    let inventory = members.discovered();
-    members.walk(
+    let inventory = members.discover();
+    members.run_runbook(
         "etcd-restore",
         &inventory,
         "inputs: { course: restore }\ntype: { stop: stop west, start: start west }\n",
     );
-    members.lose(
+    members.wipe(
         &["s2"],
         "systemctl stop etcd",
         "systemctl --no-block start etcd",
     );
-    members.walk(
+    members.run_runbook(
         "etcd-replace-member",
         &inventory,
         "type: { stop: replace s2 }\n",
@@ -427,14 +427,14 @@ fn tls_members_under_systemd_are_restored_and_replaced() {
 #[test]
 #[ignore = "long"]
 fn tls_members_in_static_pods_are_restored_and_replaced() {
-    let Some(mut members) = Members::up(As::Pod) else {
+    let Some(mut members) = Members::up(Deployment::Pod) else {
         return;
     };
     let users =
         "etcdctl user add root:secret && etcdctl user grant-role root root && etcdctl auth enable";
     assert!(members.etcdctl("s1", users).0);
     members.login = Some(LOGIN);
-    let inventory = members.discovered();
+    let inventory = members.discover();
     let text = fs::read_to_string(&inventory).unwrap();
     assert!(
         text.contains("wal_dir: /var/lib/disk/log")
@@ -460,10 +460,10 @@ fn tls_members_in_static_pods_are_restored_and_replaced() {
 
     let away = "cd /etc/kubernetes; mv manifests/etcd.yaml .; while pgrep -x etcd; do sleep 0.2; done; rm -rf /var/lib/disk/log";
     let back = "cd /etc/kubernetes; mv etcd.yaml manifests";
-    members.lose(&["s2", "s3"], away, back);
+    members.wipe(&["s2", "s3"], away, back);
     let server = "pgrep -fo 100000";
     let before = members.on("s1", server);
-    members.walk(
+    members.run_runbook(
         "etcd-restore",
         &inventory,
         "inputs: { course: restore }\ntype: { stop: stop west, start: start west }\n",
@@ -473,8 +473,8 @@ fn tls_members_in_static_pods_are_restored_and_replaced() {
         before.0 && after.0 && before != after,
         "the API server did not run meanwhile: {before:?}, {after:?}"
     );
-    members.lose(&["s2"], away, back);
-    members.walk(
+    members.wipe(&["s2"], away, back);
+    members.run_runbook(
         "etcd-replace-member",
         &inventory,
         "type: { stop: replace s2 }\n",

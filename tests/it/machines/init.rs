@@ -51,7 +51,7 @@ impl Init {
     }
 
     /// Adds a service to the machine whose files are in `dir`.
-    pub fn serve(self, dir: &Path, name: &str, run: &str) {
+    pub fn add_service(self, dir: &Path, name: &str, run: &str) {
         let own = dir.join("service").join(name);
         fs::create_dir_all(&own).unwrap();
         let path = own.join("run");
@@ -59,7 +59,7 @@ impl Init {
         fs::set_permissions(&path, fs::Permissions::from_mode(0o755)).unwrap();
         if self == Self::Systemd {
             // Restarting the ssh server must not kill the open sessions.
-            Self::starts(
+            Self::add_unit(
                 dir,
                 name,
                 &format!(
@@ -73,7 +73,7 @@ impl Init {
     }
 
     /// Adds a systemd unit that starts at boot to the machine whose files are in `dir`.
-    pub fn starts(dir: &Path, name: &str, unit: &str) {
+    pub fn add_unit(dir: &Path, name: &str, unit: &str) {
         let wanted = dir.join("units").join(format!("{TARGET}.wants"));
         fs::create_dir_all(&wanted).unwrap();
         fs::write(dir.join("units").join(format!("{name}.service")), unit).unwrap();
@@ -97,7 +97,7 @@ impl Init {
     }
 
     /// The shell command that becomes the machine's first process, in its own namespaces.
-    pub fn begins(self, dir: &Path, space: &str) -> String {
+    pub fn boot_command(self, dir: &Path, space: &str) -> String {
         let dir = dir.display();
         match self {
             Self::Runit => format!("exec runsvdir -P {dir}/service"),
@@ -117,7 +117,7 @@ impl Init {
 
     /// Removes the control group of a stopped machine, because the next boot needs a new one. This may take a moment, since
     /// a process leaves its control group last.
-    pub fn gone(self, space: &str) {
+    pub fn remove_cgroup(self, space: &str) {
         if self == Self::Systemd {
             let line = format!(
                 "mount -t cgroup2 cgroup2 /mnt; n=0\n\

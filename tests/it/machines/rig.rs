@@ -19,7 +19,7 @@ use serde_json::{Value, json};
 
 use super::init::Init;
 use crate::{
-    e2e::rig::{PROGRAM, Rig, SPEED, WALK, wait_for},
+    e2e::rig::{PROGRAM, RECOVERY_TIMEOUT, Rig, SPEED, wait_for},
     firewall::net,
     ssh::rig::keygen,
     zk::ensemble,
@@ -40,12 +40,12 @@ pub struct Machine {
     pub name: String,
     pub address: String,
     /// Shell commands that its first process runs before anything else starts.
-    pub prepares: String,
+    pub boot_script: String,
     /// Its files.
     pub dir: PathBuf,
     init: Init,
-    space: String,
-    wire: String,
+    namespace: String,
+    interface: String,
     first: Option<Child>,
 }
 
@@ -62,11 +62,11 @@ impl Site {
     /// Starts the practice cluster on separate machines, with an inventory like a real cluster's. If machines cannot be
     /// created, prints that and returns `None`.
     pub fn up(init: Init, scenario: Scenario, schedulers: usize) -> Option<(Self, Rig)> {
-        Self::over(init, scenario, schedulers, |_| ())
+        Self::up_with(init, scenario, schedulers, |_| ())
     }
 
     /// Like `up`, but `prepare` can write to the cluster's disks before anything starts.
-    pub fn over(
+    pub fn up_with(
         init: Init,
         scenario: Scenario,
         schedulers: usize,
@@ -101,14 +101,16 @@ impl Site {
         });
         let cluster = Cluster::create(&options).unwrap();
         prepare(&cluster);
-        site.furnish(cluster.layout());
+        site.install_services(cluster.layout());
         site.write_inventory(&cluster);
         site.machines.iter_mut().for_each(Machine::boot);
         for server in &servers {
-            wait_for("ZooKeeper has a quorum", WALK, || ensemble::mode(server));
+            wait_for("ZooKeeper has a quorum", RECOVERY_TIMEOUT, || {
+                ensemble::mode(server)
+            });
         }
         cluster.start().unwrap();
-        rig.holds(cluster);
+        rig.adopt(cluster);
         Some((site, rig))
     }
 
@@ -154,7 +156,7 @@ impl Site {
     }
 
     /// Installs the services of each machine.
-    fn furnish(&self, layout: &Layout) {
+    fn install_services(&self, layout: &Layout) {
         let (client, between, elections) = ZOOKEEPER_PORTS;
         let members = self
             .machines
@@ -166,7 +168,7 @@ impl Site {
             .map(|(at, one)| format!("server.{}={}:{between}:{elections}\n", at + 1, one.address))
             .collect();
         for machine in &self.machines {
-            machine.serves_ssh(&self.dir);
+            machine.install_sshd(&self.dir);
         }
         for (at, machine) in members {
             let data = machine.dir.join("zookeeper");
@@ -178,7 +180,7 @@ impl Site {
                 data.display()
             );
             fs::write(data.join("zoo.cfg"), config).unwrap();
-            machine.init.serve(
+            machine.init.add_service(
                 &machine.dir,
                 "zookeeper",
                 &format!(
@@ -189,7 +191,7 @@ impl Site {
                 ),
             );
             let home = layout.home(&machine.name);
-            machine.init.serve(
+            machine.init.add_service(
                 &machine.dir,
                 "aurora-scheduler",
                 &format!(
@@ -363,16 +365,16 @@ impl Machine {
         Self {
             name,
             address,
-            prepares: String::new(),
+            boot_script: String::new(),
             dir,
             init: site.init,
-            space,
-            wire,
+            namespace: space,
+            interface: wire,
             first: None,
         }
     }
 
-    pub fn serves_ssh(&self, site: &Path) {
+    pub fn install_sshd(&self, site: &Path) {
         keygen(&self.dir.join("key"));
         let dir = self.dir.display();
         let config = format!(
@@ -383,7 +385,7 @@ impl Machine {
             site.display(),
         );
         fs::write(self.dir.join("sshd_config"), config).unwrap();
-        self.init.serve(
+        self.init.add_service(
             &self.dir,
             "sshd",
             &format!("exec /usr/sbin/sshd -D -e -f {dir}/sshd_config >> {dir}/sshd.log 2>&1"),
@@ -398,8 +400,8 @@ impl Machine {
             "hostname {}.example; mount --bind {} /proc/sys/kernel/random/boot_id\n{}{}",
             self.name,
             boot_id.display(),
-            self.prepares,
-            self.init.begins(&self.dir, &self.space)
+            self.boot_script,
+            self.init.boot_command(&self.dir, &self.namespace)
         );
         let log = fs::File::options()
             .create(true)
@@ -414,7 +416,7 @@ impl Machine {
                 "ip",
                 "netns",
                 "exec",
-                &self.space,
+                &self.namespace,
             ])
             .args([
                 "unshare",
@@ -435,8 +437,8 @@ impl Machine {
     }
 
     /// Waits until the ssh port accepts connections.
-    pub fn is_up(&self) {
-        wait_for("a machine is up", WALK, || {
+    pub fn wait_until_up(&self) {
+        wait_for("a machine is up", RECOVERY_TIMEOUT, || {
             TcpStream::connect((self.address.as_str(), 22)).ok()
         });
     }
@@ -452,13 +454,13 @@ impl Machine {
                 std::thread::sleep(Duration::from_millis(20));
             }
         }
-        self.init.gone(&self.space);
+        self.init.remove_cgroup(&self.namespace);
     }
 
     /// The ids of the machine's processes, as the test's host sees them.
     fn processes(&self) -> Vec<u8> {
         Command::new("ip")
-            .args(["netns", "pids", &self.space])
+            .args(["netns", "pids", &self.namespace])
             .output()
             .unwrap()
             .stdout
@@ -467,7 +469,7 @@ impl Machine {
     /// Runs a shell command in the machine's network namespace, and returns its output.
     pub fn shell(&self, line: &str) -> String {
         let ran = Command::new("ip")
-            .args(["netns", "exec", &self.space, "sh", "-c", line])
+            .args(["netns", "exec", &self.namespace, "sh", "-c", line])
             .output()
             .unwrap();
         assert!(
@@ -484,12 +486,12 @@ impl Drop for Machine {
         self.crash();
         // A network namespace and its link briefly outlive the last process.
         let _ = Command::new("ip")
-            .args(["link", "del", &self.wire])
+            .args(["link", "del", &self.interface])
             .output();
         let _ = Command::new("ip")
-            .args(["netns", "del", &self.space])
+            .args(["netns", "del", &self.namespace])
             .output();
         // The parent directory stays, because another test may be about to use it.
-        let _ = fs::remove_dir_all(Path::new("/etc/netns").join(&self.space));
+        let _ = fs::remove_dir_all(Path::new("/etc/netns").join(&self.namespace));
     }
 }

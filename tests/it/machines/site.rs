@@ -16,13 +16,13 @@ use super::{init::Init, rig::Site};
 use crate::{
     e2e::{
         cluster_checks::{Before, leader},
-        rig::{Rig, WALK, answers_text},
+        rig::{RECOVERY_TIMEOUT, Rig, answers_text},
     },
     replog::directory,
-    replog_disk::laid_out,
+    replog_disk::write_recorded,
 };
 
-fn plain(packed: &Path) -> Vec<u8> {
+fn gunzip(packed: &Path) -> Vec<u8> {
     let mut bytes = Vec::new();
     flate2::read::GzDecoder::new(&fs::read(packed).unwrap()[..])
         .read_to_end(&mut bytes)
@@ -31,7 +31,7 @@ fn plain(packed: &Path) -> Vec<u8> {
 }
 
 /// Replaces the practice cluster's data with the site's. Only the first `left` replicas survive.
-fn lay(cluster: &Cluster, left: usize) {
+fn install_site_data(cluster: &Cluster, left: usize) {
     let logs = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data/own-stops");
     let backups = directory("site/backups");
     let (name, backup) = backups.files().iter().next().unwrap();
@@ -45,21 +45,21 @@ fn lay(cluster: &Cluster, left: usize) {
         fs::remove_dir_all(home.log_dir()).unwrap();
         fs::create_dir(home.log_dir()).unwrap();
         if at < left {
-            laid_out(&format!("site/aurora{}", at + 1), &home.log_dir());
+            write_recorded(&format!("site/aurora{}", at + 1), &home.log_dir());
         }
         fs::write(
             home.log_file(),
-            plain(&logs.join(format!("aurora{}.log.gz", at + 1))),
+            gunzip(&logs.join(format!("aurora{}.log.gz", at + 1))),
         )
         .unwrap();
     }
     let led = cluster.layout().home("s2").backup_dir().join(name);
     fs::write(led, backup).unwrap();
-    knows(&cluster.layout().master_state(), backup);
+    seed_master(&cluster.layout().master_state(), backup);
 }
 
 /// Gives the master the framework and the running tasks of this backup.
-pub fn knows(master: &Path, backup: &[u8]) {
+pub fn seed_master(master: &Path, backup: &[u8]) {
     let mut state: Value = serde_json::from_slice(&fs::read(master).unwrap()).unwrap();
     let framework = read_backup(backup).framework_id.unwrap();
     let own = state["frameworks"]
@@ -83,8 +83,8 @@ pub fn knows(master: &Path, backup: &[u8]) {
 }
 
 fn site(left: usize) -> Option<(Site, Rig, Before)> {
-    let (site, rig) = Site::over(Init::Runit, Scenario::Healthy, 3, |cluster| {
-        lay(cluster, left);
+    let (site, rig) = Site::up_with(Init::Runit, Scenario::Healthy, 3, |cluster| {
+        install_site_data(cluster, left);
     })?;
     let before = Before::of(&rig);
     Some((site, rig, before))
@@ -97,10 +97,10 @@ fn a_real_surviving_log_is_recovered_over_ssh() {
     };
     let text = answers_text(Scenario::LostQuorum);
     // The session ends before its last phase, as the answers chose.
-    rig.walk(&rig.file("answers.yaml", &text))
-        .wait(WALK)
+    rig.start_recovery(&rig.file("answers.yaml", &text))
+        .wait(RECOVERY_TIMEOUT)
         .expect(9);
-    before.lost_nothing(&rig);
+    before.assert_nothing_lost(&rig);
     rig.verify();
     assert!(
         rig.report().contains("the log was recovered from s1"),
@@ -116,10 +116,10 @@ fn a_real_backup_is_restored_over_ssh() {
         return;
     };
     let text = answers_text(Scenario::WipedLog).replace("kill 6 tasks", "kill 0 tasks");
-    rig.walk(&rig.file("answers.yaml", &text))
-        .wait(WALK)
+    rig.start_recovery(&rig.file("answers.yaml", &text))
+        .wait(RECOVERY_TIMEOUT)
         .expect(0);
-    before.is_whole(&rig);
+    before.assert_recovered(&rig);
     assert_eq!(before.lost(&rig), Vec::<String>::new());
     assert!(!leader(&rig).is_empty());
     rig.verify();

@@ -11,21 +11,21 @@ use firstlight::{
         types::{ScheduledTask, Snapshot},
     },
     practice::{Cluster, Scenario, replica_store::ReplicaStore},
-    replog::{Files, Part, rebuild},
+    replog::{MemoryDir, RebuildInput, rebuild},
     session::Command,
 };
 
 use super::{
-    dead::{elect_with_it, unmark},
+    dead::{force_election, unmark},
     init::Init,
     rig::Site,
-    site::knows,
+    site::seed_master,
 };
 use crate::{
     e2e::{
         cluster_checks::{Before, leftovers, log_lines, running},
-        dead_host::say,
-        rig::{Rig, WALK, answers_text, get, wait_for},
+        dead_host::apply_command,
+        rig::{RECOVERY_TIMEOUT, Rig, answers_text, get, wait_for},
         scenarios::outputs,
         survivor::recover,
     },
@@ -40,7 +40,7 @@ const BACKUP_MS: i64 = 1_797_955_200_000;
 const BACKUP: &str = "scheduler-backup-2026-12-22-16-00";
 
 /// Replaces a scheduler's log directory with a replica's files.
-fn lay(dir: &Path, files: &Files) {
+fn replace_replica(dir: &Path, files: &MemoryDir) {
     fs::remove_dir_all(dir).unwrap();
     fs::create_dir(dir).unwrap();
     files
@@ -50,10 +50,10 @@ fn lay(dir: &Path, files: &Files) {
 }
 
 /// Two backups of the combined state of these replicas: from the middle of their log, and from its end.
-fn states(replicas: &[&Files]) -> [Vec<u8>; 2] {
-    let parts: Vec<Part<'_>> = replicas
+fn states(replicas: &[&MemoryDir]) -> [Vec<u8>; 2] {
+    let parts: Vec<RebuildInput<'_>> = replicas
         .iter()
-        .map(|source| Part {
+        .map(|source| RebuildInput {
             name: "one".to_owned(),
             source: *source,
         })
@@ -111,18 +111,18 @@ fn replayed(entries: impl Iterator<Item = LogEntry>) -> Snapshot {
 
 /// Starts the practice cluster with an incident's replicas, and a backup from the middle of their log. The master runs the
 /// tasks that exist at the end of the log.
-fn story(
+fn start_incident(
     scenario: Scenario,
-    replicas: [Option<&Files>; 3],
-    whole: &[&Files],
+    replicas: [Option<&MemoryDir>; 3],
+    whole: &[&MemoryDir],
 ) -> Option<(Site, Rig, Before)> {
     let prepare = |cluster: &Cluster| {
         let [backup, now] = states(whole);
         for (name, replica) in HOSTS.iter().zip(replicas) {
             let home = cluster.layout().home(name);
-            lay(
+            replace_replica(
                 &home.log_dir(),
-                replica.unwrap_or(&Files::new("wiped", BTreeMap::new())),
+                replica.unwrap_or(&MemoryDir::new("wiped", BTreeMap::new())),
             );
             fs::write(home.log_file(), "").unwrap();
             for old in fs::read_dir(home.backup_dir()).unwrap() {
@@ -134,9 +134,9 @@ fn story(
             backup,
         )
         .unwrap();
-        knows(&cluster.layout().master_state(), &now);
+        seed_master(&cluster.layout().master_state(), &now);
     };
-    let (site, rig) = Site::over(Init::Runit, scenario, 3, prepare)?;
+    let (site, rig) = Site::up_with(Init::Runit, scenario, 3, prepare)?;
     let before = Before::of(&rig);
     Some((site, rig, before))
 }
@@ -148,11 +148,13 @@ fn killed(rig: &Rig) -> Vec<String> {
 }
 
 /// Waits until the scheduler that leads has compared its tasks with those of the master.
-fn is_reconciled(rig: &Rig) {
+fn wait_for_reconciliation(rig: &Rig) {
     let compared = "Performing implicit reconciliation";
-    wait_for("the first implicit reconciliation", WALK, || {
-        (log_lines(rig, compared) > 0).then_some(())
-    });
+    wait_for(
+        "the first implicit reconciliation",
+        RECOVERY_TIMEOUT,
+        || (log_lines(rig, compared) > 0).then_some(()),
+    );
 }
 
 /// Recovers the log from the damaged replicas, and asserts that all tasks still run.
@@ -165,8 +167,8 @@ fn recovers_everything(rig: &Rig, before: &Before, from: &str) {
         "{rebuilt}"
     );
     assert_eq!(rebuilt["kills"], 0, "{rebuilt}");
-    is_reconciled(rig);
-    before.lost_nothing(rig);
+    wait_for_reconciliation(rig);
+    before.assert_nothing_lost(rig);
     assert_eq!(killed(rig), Vec::<String>::new());
     assert!(
         rig.report().contains("no backup was restored"),
@@ -185,13 +187,14 @@ fn a_returning_newer_replica_does_not_undo_a_recovered_older_log() {
         cut("site-2/older/aurora3", 14),
     );
     // The dead host gets its log only after it is dead. Otherwise the others would copy it.
-    let Some((mut site, rig, _)) = story(Scenario::DeadHost, [Some(&older), None, None], &[&newer])
+    let Some((mut site, rig, _)) =
+        start_incident(Scenario::DeadHost, [Some(&older), None, None], &[&newer])
     else {
         return;
     };
     site.machine("s3").crash();
     let home = rig.cluster().layout().home("s3");
-    lay(&home.log_dir(), &newer);
+    replace_replica(&home.log_dir(), &newer);
     recover(
         &rig,
         &answers_text(Scenario::DeadHost).replace("survivor: restore", "survivor: copy"),
@@ -208,10 +211,12 @@ fn a_returning_newer_replica_does_not_undo_a_recovered_older_log() {
     );
     let kills = usize::try_from(rebuilt["kills"].as_u64().unwrap()).unwrap();
     assert_ne!(kills, 0, "the dead host alone knows the newest tasks");
-    is_reconciled(&rig);
-    wait_for("what the old log does not know is killed", WALK, || {
-        (killed(&rig).len() == kills).then_some(())
-    });
+    wait_for_reconciliation(&rig);
+    wait_for(
+        "what the old log does not know is killed",
+        RECOVERY_TIMEOUT,
+        || (killed(&rig).len() == kills).then_some(()),
+    );
     unmark(&rig);
     let recovered = running(&rig).unwrap();
 
@@ -219,7 +224,7 @@ fn a_returning_newer_replica_does_not_undo_a_recovered_older_log() {
     let service = site.dir().join("s3/service/aurora-scheduler");
     fs::write(service.join("down"), "").unwrap();
     site.machine("s3").boot();
-    site.machine("s3").is_up();
+    site.machine("s3").wait_until_up();
     let settle = [
         "settle",
         "s3",
@@ -235,9 +240,11 @@ fn a_returning_newer_replica_does_not_undo_a_recovered_older_log() {
     fs::remove_file(service.join("down")).unwrap();
     site.machine("s3")
         .shell(&format!("sv up {}", service.display()));
-    let at = rig.cluster().plan().schedulers[2].http_at();
-    wait_for("its scheduler answers", WALK, || get(&at, "/vars"));
-    elect_with_it(&mut site, &rig);
+    let at = rig.cluster().plan().schedulers[2].http_address();
+    wait_for("its scheduler answers", RECOVERY_TIMEOUT, || {
+        get(&at, "/vars")
+    });
+    force_election(&mut site, &rig);
     assert_eq!(running(&rig).unwrap(), recovered);
     // The recommended repair: rename and keep the old log, so that the scheduler copies the log from the others.
     site.machine("s3")
@@ -245,7 +252,7 @@ fn a_returning_newer_replica_does_not_undo_a_recovered_older_log() {
     fs::rename(home.log_dir(), home.log_dir().with_extension("old")).unwrap();
     site.machine("s3")
         .shell(&format!("sv start {}", service.display()));
-    wait_for("it was seen to", WALK, || {
+    wait_for("it was seen to", RECOVERY_TIMEOUT, || {
         (rig.run(&settle).code == Some(0)).then_some(())
     });
     assert_eq!(running(&rig).unwrap(), recovered);
@@ -258,7 +265,7 @@ fn a_log_is_recovered_from_replicas_with_truncated_manifests() {
     let replicas =
         ["aurora1", "aurora2", "aurora3"].map(|host| directory(&format!("site-2/cut/{host}")));
     let all = replicas.each_ref();
-    let Some((_site, rig, before)) = story(Scenario::Healthy, all.map(Some), &all) else {
+    let Some((_site, rig, before)) = start_incident(Scenario::Healthy, all.map(Some), &all) else {
         return;
     };
     recovers_everything(&rig, &before, "s3 and s1");
@@ -271,7 +278,7 @@ fn a_log_is_recovered_from_a_replica_with_holes_and_a_damaged_one() {
     let replicas =
         ["aurora1", "aurora2", "aurora3"].map(|host| directory(&format!("site-2/holes/{host}")));
     let all = replicas.each_ref();
-    let Some((_site, rig, before)) = story(Scenario::Healthy, all.map(Some), &all) else {
+    let Some((_site, rig, before)) = start_incident(Scenario::Healthy, all.map(Some), &all) else {
         return;
     };
     recovers_everything(&rig, &before, "s2 and s3");
@@ -287,8 +294,8 @@ fn settle_refuses_a_returned_host_that_runs_with_prepared_flags() {
     let before = Before::of(&rig);
     let text = answers_text(Scenario::WipedLog);
     let asked = text.replace("tick: { all: true }", "tick: { only: [old-log-first] }");
-    rig.walk(&rig.file("asked.yaml", &asked))
-        .wait(WALK)
+    rig.start_recovery(&rig.file("asked.yaml", &asked))
+        .wait(RECOVERY_TIMEOUT)
         .expect(4);
     site.machine("s3").crash();
     let home = rig.cluster().layout().home("s3");
@@ -302,16 +309,18 @@ fn settle_refuses_a_returned_host_that_runs_with_prepared_flags() {
         "--answers",
         &rig.file("known.yaml", &known),
     ])
-    .wait(WALK)
+    .wait(RECOVERY_TIMEOUT)
     .expect(0);
     unmark(&rig);
-    before.is_whole(&rig);
+    before.assert_recovered(&rig);
 
     off.iter().for_each(|file| fs::remove_file(file).unwrap());
     site.machine("s3").boot();
-    site.machine("s3").is_up();
-    let at = rig.cluster().plan().schedulers[2].http_at();
-    wait_for("its scheduler answers", WALK, || get(&at, "/vars"));
+    site.machine("s3").wait_until_up();
+    let at = rig.cluster().plan().schedulers[2].http_address();
+    wait_for("its scheduler answers", RECOVERY_TIMEOUT, || {
+        get(&at, "/vars")
+    });
     let settle = [
         "settle",
         "s3",
@@ -340,12 +349,12 @@ fn settle_refuses_a_returned_host_that_runs_with_prepared_flags() {
     isolated("with its own flags in the file");
     site.machine("s3")
         .shell(&format!("sv restart {}", service.display()));
-    wait_for("it was seen to", WALK, || {
+    wait_for("it was seen to", RECOVERY_TIMEOUT, || {
         (rig.run(&settle).code == Some(0)).then_some(())
     });
-    elect_with_it(&mut site, &rig);
+    force_election(&mut site, &rig);
     unmark(&rig);
-    before.is_whole(&rig);
+    before.assert_recovered(&rig);
 }
 
 /// A scheduler has deadlocked, and ignores SIGTERM. Firstlight names its process, and kills it if the answers say so. It
@@ -374,8 +383,8 @@ fn a_scheduler_that_ignores_sigterm_is_killed_only_on_request() {
 
     let text = answers_text(Scenario::Healthy);
     let ran = rig
-        .walk(&rig.file("answers.yaml", &text))
-        .wait(WALK)
+        .start_recovery(&rig.file("answers.yaml", &text))
+        .wait(RECOVERY_TIMEOUT)
         .expect(7);
     let pid = read("hung");
     let named = format!("scheduler ignores its stop command: process {pid}, started at");
@@ -385,7 +394,7 @@ fn a_scheduler_that_ignores_sigterm_is_killed_only_on_request() {
         ran.tail()
     );
     assert_eq!(read("supervise/pid"), pid, "nobody ended it");
-    say(
+    apply_command(
         &rig,
         &Command::Abandon {
             reason: "we restore tomorrow".to_owned(),
@@ -399,7 +408,7 @@ fn a_scheduler_that_ignores_sigterm_is_killed_only_on_request() {
             "--answers",
             &rig.file("kill.yaml", &with_kill),
         ])
-        .wait(WALK);
+        .wait(RECOVERY_TIMEOUT);
     assert!(ran.err.contains("practice is UP"), "{}", ran.tail());
     assert!(
         rig.report().contains("SIGKILL on s2: it deadlocked"),
@@ -407,5 +416,5 @@ fn a_scheduler_that_ignores_sigterm_is_killed_only_on_request() {
         rig.report()
     );
     assert_ne!(read("supervise/pid"), pid);
-    before.lost_nothing(&rig);
+    before.assert_nothing_lost(&rig);
 }

@@ -3,13 +3,15 @@
 use std::{sync::Arc, time::Duration};
 
 use firstlight::{
-    actions::{Secrets, Sink, World, attempt, check},
-    aurora::flags_file::{FlagsFile, Form},
-    hosts::{DetachedId, HostError, Hosts, Quiet, Run, Stop},
+    actions::{Environment, Secrets, Sink, attempt, check},
+    aurora::flags_file::{FlagsFile, FlagsFileForm},
+    hosts::{DetachedId, DiscardOutput, HostError, Hosts, Run, StopSignal},
     inventory::load_inventory,
     practice::Scenario,
     runbook::model::{HostName, StepId},
-    session::{ActionRequest, AttemptId, CheckRequest, EarlierOutputs, Finding, Outcome, Purpose},
+    session::{
+        ActionRequest, AttemptId, CheckPurpose, CheckRequest, EarlierOutputs, Finding, Outcome,
+    },
 };
 use serde_json::{Value, json};
 
@@ -18,11 +20,11 @@ use crate::{
     e2e::{
         cluster_checks::Before,
         discover,
-        rig::{PROGRAM, Rig, WALK, answers, wait_for},
+        rig::{PROGRAM, RECOVERY_TIMEOUT, Rig, answers, wait_for},
     },
     screen::{Terminal, program},
     services::script,
-    wizard::{begin, stands_at},
+    wizard::{begin, shows_decision},
 };
 
 /// Keys as terminals send them.
@@ -30,8 +32,8 @@ const UP: &str = "\u{1b}[A";
 const DOWN: &str = "\u{1b}[B";
 
 /// Asserts that the cluster is restored with the backup's tasks, and that no machine has firewall rules left.
-fn is_whole(site: &Site, rig: &Rig, before: &Before) {
-    before.is_whole(rig);
+fn assert_restored(site: &Site, rig: &Rig, before: &Before) {
+    before.assert_recovered(rig);
     rig.verify();
     for machine in &site.machines {
         assert_eq!(machine.shell("nft list ruleset"), "", "{}", machine.name);
@@ -45,10 +47,10 @@ fn a_cluster_is_restored_over_ssh() {
         return;
     };
     let before = Before::of(&rig);
-    rig.walk(&answers(Scenario::CorruptLog))
-        .wait(WALK)
+    rig.start_recovery(&answers(Scenario::CorruptLog))
+        .wait(RECOVERY_TIMEOUT)
         .expect(0);
-    is_whole(&site, &rig, &before);
+    assert_restored(&site, &rig, &before);
 }
 
 /// Chooses to block outside traffic, and moves the cursor back up from that question.
@@ -86,24 +88,26 @@ fn a_recovery_in_the_wizard_survives_a_reboot_of_a_host() {
     );
     block_traffic(&mut terminal);
     begin(&mut terminal);
-    terminal.walk(|text| stands_at(text, "Reinitialize the replicated log"));
+    terminal.follow_until(|text| shows_decision(text, "Reinitialize the replicated log"));
     let rules = |site: &mut Site| site.machine("s2").shell("nft list ruleset");
     assert!(rules(&mut site).contains("table inet firstlight_"));
     site.machine("s2").crash();
     // While the machine is down, the step is refused on every host, and the user retries it.
-    let refused = terminal.walk(|text| text.contains("FAILED: "));
+    let refused = terminal.follow_until(|text| text.contains("FAILED: "));
     assert!(refused.contains("nothing was done"), "{refused}");
     site.machine("s2").boot();
-    site.machine("s2").is_up();
+    site.machine("s2").wait_until_up();
     // Here the network namespace survives a reboot, but a real machine loses its rules.
     site.machine("s2").shell("nft flush ruleset");
-    terminal.walk(|text| stands_at(text, "The cluster goes back to the moment of a backup"));
+    terminal.follow_until(|text| {
+        shows_decision(text, "The cluster goes back to the moment of a backup")
+    });
     assert!(rules(&mut site).contains("table inet firstlight_"));
-    let last = terminal.walk(|text| text.contains("The session is over"));
+    let last = terminal.follow_until(|text| text.contains("The session is over"));
     assert!(last.contains("nothing is left to undo"), "{last}");
     terminal.press("q");
     assert_eq!(terminal.code(), 0, "{}", terminal.text());
-    is_whole(&site, &rig, &before);
+    assert_restored(&site, &rig, &before);
 }
 
 /// Discovery gets only the names of the machines, which run systemd like real hosts.
@@ -113,8 +117,8 @@ fn discover_finds_a_cluster_over_ssh() {
     let Some((site, rig)) = Site::up(Init::Systemd, Scenario::Healthy, 3) else {
         return;
     };
-    wait_for("one leads and two stand by", WALK, || {
-        discover::is_whole(&rig).then_some(())
+    wait_for("one leads and two stand by", RECOVERY_TIMEOUT, || {
+        discover::is_healthy(&rig).then_some(())
     });
     let (config, out) = (
         site.ssh().display().to_string(),
@@ -211,7 +215,7 @@ fn flags_edited_in_a_unit_apply_at_the_next_start() {
         json!({ "manager": "systemd", "unit": "queue", "matches": "queue-run" });
     let inventory = load_inventory("practice", &serde_json::to_vec(&inventory).unwrap()).unwrap();
     let hosts = Hosts::new(&inventory, Some(PROGRAM.as_ref()));
-    let world = World::over(Arc::new(inventory), Secrets::default(), hosts.clone());
+    let world = Environment::with_hosts(Arc::new(inventory), Secrets::default(), hosts.clone());
     let flags = |delay: &str| {
         json!({
             "file": "/etc/systemd/system/queue.service", "service": "queue", "keep": keep,
@@ -231,22 +235,22 @@ fn flags_edited_in_a_unit_apply_at_the_next_start() {
                 host: s1.clone(),
                 kind: serde_json::from_value(kind.clone()).unwrap(),
                 guards: Vec::new(),
-                known: none.clone(),
+                earlier_outputs: none.clone(),
                 timeout_ms: 60_000,
             };
-            let outcome = attempt(&world, &order, &Sink::none(), &Stop::never()).await;
+            let outcome = attempt(&world, &order, &Sink::none(), &StopSignal::never()).await;
             assert!(matches!(outcome, Outcome::Done(_)), "{kind}: {outcome:?}");
         };
         let runs_with = async |delay: &str| {
             let has = json!({ "service": "queue", "has": { "max_registration_delay": delay } });
             let asked = CheckRequest {
-                purpose: Purpose::Happened {
+                purpose: CheckPurpose::Happened {
                     attempt: AttemptId(1),
                 },
                 host: s1.clone(),
                 kind: serde_json::from_value(json!({ "flags": { "running": has } })).unwrap(),
-                known: none.clone(),
-                after_ms: 0,
+                earlier_outputs: none.clone(),
+                delay_ms: 0,
                 timeout_ms: 60_000,
             };
             let found = check(&world, &asked).await;
@@ -272,8 +276,8 @@ fn flags_edited_in_a_unit_apply_at_the_next_start() {
         std::fs::read_to_string(units.join("queue.service")).unwrap(),
         unit
     );
-    let file = FlagsFile::parse_as(VARIABLES.as_bytes(), Some(Form::Environment)).unwrap();
-    let read = file.handed_by_text().unwrap().flags.flags;
+    let file = FlagsFile::parse_as(VARIABLES.as_bytes(), Some(FlagsFileForm::Environment)).unwrap();
+    let read = file.evaluate_text().unwrap().flags.flags;
     let read = read
         .into_iter()
         .map(|flag| format!("-{}={}", flag.name, flag.value.unwrap_or_default()));
@@ -295,12 +299,15 @@ fn a_reboot_leaves_a_running_command_in_doubt() {
     let hosts = Hosts::new(&inventory, Some(PROGRAM.as_ref()));
     let (begun, session) = (rig.path("begun"), format!("reboot-{}", std::process::id()));
     let line = format!("echo begun; touch {}; exec sleep 300", begun.display());
-    let mut run = Run::new(["sh", "-c", &line].map(str::to_owned).to_vec(), WALK);
+    let mut run = Run::new(
+        ["sh", "-c", &line].map(str::to_owned).to_vec(),
+        RECOVERY_TIMEOUT,
+    );
     run.detached = Some(DetachedId {
         session: session.clone(),
         attempt: "a1".to_owned(),
         number: 1,
-        begun: false,
+        may_have_started: false,
     });
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
@@ -308,22 +315,22 @@ fn a_reboot_leaves_a_running_command_in_doubt() {
         .unwrap();
     runtime.block_on(async {
         let host = hosts.get(&"s1".into()).unwrap();
-        let never = Stop::never();
-        let (ran, ()) = tokio::join!(host.exec(&run, &Quiet, &never), async {
+        let never = StopSignal::never();
+        let (ran, ()) = tokio::join!(host.exec(&run, &DiscardOutput, &never), async {
             while !begun.exists() {
                 tokio::time::sleep(Duration::from_millis(50)).await;
             }
             let machine = site.machine("s1");
             machine.crash();
             machine.boot();
-            machine.is_up();
+            machine.wait_until_up();
         });
         let why = ran.unwrap_err();
         assert!(
-            matches!(&why, HostError::Lost { why, .. } if why.contains("the host was restarted")),
+            matches!(&why, HostError::ConnectionLost { why, .. } if why.contains("the host was restarted")),
             "{why}"
         );
-        assert_eq!(hosts.clear(&session).await, Vec::<String>::new());
+        assert_eq!(hosts.remove_session_files(&session).await, Vec::<String>::new());
         hosts.close().await;
     });
 }

@@ -8,8 +8,9 @@ use firstlight::{
         model::{HostName, Register},
     },
     session::{
-        ActionRequest, AttemptId, CheckRequest, Command, Event, Finding, Given, Life, OWN_STOPS,
-        Outcome, Purpose, Refusal, Report, RowStatus, StepCondition, blocks, step_condition,
+        ActionRequest, AttemptId, CheckPurpose, CheckRequest, Command, Event, Finding, GivenAnswer,
+        OWN_STOPS_REGISTER, Outcome, Refusal, Report, RowStatus, SessionLifecycle,
+        StepDisplayStatus, block_reasons, display_status,
     },
 };
 
@@ -108,10 +109,10 @@ fn a_wrong_phrase_starts_nothing() {
         seen_seq,
     };
     assert!(
-        matches!(sim.say(&run("stop east")), Err(Refusal::WrongPhrase { phrase }) if phrase == "stop west")
+        matches!(sim.send(&run("stop east")), Err(Refusal::WrongPhrase { phrase }) if phrase == "stop west")
     );
     assert!(sim.pending.is_empty());
-    assert_eq!(sim.say(&run(" stop west ")), Ok(()));
+    assert_eq!(sim.send(&run(" stop west ")), Ok(()));
     assert_eq!(sim.pending.len(), 3);
 }
 
@@ -121,14 +122,14 @@ fn an_answer_to_a_screen_that_has_changed_is_refused() {
     sim.run().unwrap();
     sim.settle(100);
     let seen_seq = sim.state.seq;
-    sim.give("how", "badly").unwrap();
+    sim.answer_input("how", "badly").unwrap();
     let run = Command::Run {
         step: "change".into(),
         typed: Some("go".to_owned()),
         shown: String::new(),
         seen_seq,
     };
-    assert_eq!(sim.say(&run), Err(Refusal::StaleScreen));
+    assert_eq!(sim.send(&run), Err(Refusal::StaleScreen));
 }
 
 #[test]
@@ -138,12 +139,15 @@ fn a_step_waits_for_its_answers_and_refuses_wrong_ones() {
     sim.settle(100);
     assert!(matches!(sim.run(), Err(Refusal::NotYet(why)) if why.contains("How")));
     assert!(matches!(
-        sim.give("how", "slowly"),
+        sim.answer_input("how", "slowly"),
         Err(Refusal::BadAnswer { .. })
     ));
-    sim.give("how", "well").unwrap();
+    sim.answer_input("how", "well").unwrap();
     sim.run().unwrap();
-    assert!(matches!(sim.give("how", "badly"), Err(Refusal::NotYet(_))));
+    assert!(matches!(
+        sim.answer_input("how", "badly"),
+        Err(Refusal::NotYet(_))
+    ));
 }
 
 #[test]
@@ -158,14 +162,14 @@ fn a_gate_blocks_with_its_reason_until_it_is_overridden() {
     });
     sim.run().unwrap();
     for _ in 0..40 {
-        sim.answer_one();
+        sim.run_one_effect();
     }
-    let step = sim.state.current().unwrap().clone();
+    let step = sim.state.current_step().unwrap().clone();
     assert_eq!(
-        step_condition(&sim.state, &step, sim.now),
-        StepCondition::Blocked
+        display_status(&sim.state, &step, sim.now),
+        StepDisplayStatus::Blocked
     );
-    let reasons = blocks(&sim.state, &"stop".into(), sim.now);
+    let reasons = block_reasons(&sim.state, &"stop".into(), sim.now);
     assert_eq!(reasons.len(), 1);
     assert_eq!(reasons[0].0, Some(HostName::from("s3")));
     assert!(
@@ -179,8 +183,8 @@ fn a_gate_blocks_with_its_reason_until_it_is_overridden() {
         gate: 0,
         reason: reason.to_owned(),
     };
-    assert_eq!(sim.say(&over(" ")), Err(Refusal::NoReason));
-    sim.say(&over("it was carried out of the building"))
+    assert_eq!(sim.send(&over(" ")), Err(Refusal::NoReason));
+    sim.send(&over("it was carried out of the building"))
         .unwrap();
     assert_eq!(sim.current().as_deref(), Some("change"));
     assert_eq!(sim.state.overrides.len(), 1);
@@ -199,15 +203,15 @@ fn an_action_that_a_guard_refused_can_be_retried() {
     });
     sim.run().unwrap();
     sim.settle(100);
-    sim.give("how", "well").unwrap();
+    sim.answer_input("how", "well").unwrap();
     sim.run().unwrap();
     sim.settle(100);
-    let row = &sim.state.current().unwrap().rows[0];
+    let row = &sim.state.current_step().unwrap().rows[0];
     assert!(
         matches!(&row.status, RowStatus::Stopped { why, .. } if why.contains("nothing was done"))
     );
     sim.world.attempt = None;
-    sim.say(&Command::Retry {
+    sim.send(&Command::Retry {
         step: "change".into(),
         host: "local".into(),
     })
@@ -229,20 +233,21 @@ fn a_timed_out_command_is_in_doubt_until_the_user_decides() {
     });
     sim.run().unwrap();
     sim.settle(100);
-    sim.give("how", "well").unwrap();
+    sim.answer_input("how", "well").unwrap();
     sim.run().unwrap();
     sim.settle(100);
-    let RowStatus::InDoubt { attempt, .. } = sim.state.current().unwrap().rows[0].status.clone()
+    let RowStatus::InDoubt { attempt, .. } =
+        sim.state.current_step().unwrap().rows[0].status.clone()
     else {
         panic!()
     };
     assert!(
-        sim.say(&Command::Abandon {
+        sim.send(&Command::Abandon {
             reason: "enough of this".to_owned()
         })
         .is_err()
     );
-    sim.say(&Command::ResolveDoubt {
+    sim.send(&Command::ResolveDoubt {
         attempt,
         happened: true,
         reason: "the file is there".to_owned(),
@@ -289,7 +294,7 @@ fn a_lost_stop_is_repeated_if_idempotent_or_stays_in_doubt() {
         let mut sim = Sim::new(&runbook, Mode::Recovery, world);
         sim.begin();
         sim.run().unwrap();
-        while sim.current().as_deref() == Some("stop") && sim.answer_one() {}
+        while sim.current().as_deref() == Some("stop") && sim.run_one_effect() {}
         let stops = sim
             .done
             .iter()
@@ -315,7 +320,7 @@ fn abandon_undoes_all_changes_newest_first() {
     let mut sim = sim(Scripted::default());
     sim.run().unwrap();
     sim.settle(100);
-    sim.say(&Command::Abandon {
+    sim.send(&Command::Abandon {
         reason: "wrong cluster".to_owned(),
     })
     .unwrap();
@@ -336,9 +341,9 @@ fn abandon_undoes_all_changes_newest_first() {
         .collect();
     assert_eq!(started, ["s3", "s2", "s1"]);
     assert!(
-        matches!(&sim.state.life, Life::Ended { outcome, .. } if outcome.starts_with("aborted"))
+        matches!(&sim.state.lifecycle, SessionLifecycle::Ended { outcome, .. } if outcome.starts_with("aborted"))
     );
-    assert_eq!(sim.state.still_changed().count(), 0);
+    assert_eq!(sim.state.open_changes().count(), 0);
 }
 
 #[test]
@@ -348,21 +353,21 @@ fn resume_reopens_a_step_that_has_drifted() {
     sim.settle(100);
     assert_eq!(sim.current().as_deref(), Some("change"));
     sim.world.check = Some(|check: &CheckRequest| {
-        (check.host.as_str() == "s1" && matches!(check.purpose, Purpose::StillSo { .. }))
+        (check.host.as_str() == "s1" && matches!(check.purpose, CheckPurpose::Recheck { .. }))
             .then(|| Report::fails("it is open"))
     });
     sim.pending.clear();
-    sim.say(&resume()).unwrap();
-    while sim.answer_one() {}
+    sim.send(&resume()).unwrap();
+    while sim.run_one_effect() {}
     assert_eq!(sim.current().as_deref(), Some("stop"));
-    let step = sim.state.current().unwrap();
+    let step = sim.state.current_step().unwrap();
     assert!(
-        step.reopened
+        step.reopen_reason
             .as_deref()
             .is_some_and(|why| why.contains("it is open"))
     );
     assert_eq!(
-        sim.refold().current().map(|step| step.id.clone()),
+        sim.replay().current_step().map(|step| step.id.clone()),
         Some("stop".into())
     );
 }
@@ -374,25 +379,25 @@ fn a_drift_check_is_repeated_until_the_host_answers() {
     sim.run().unwrap();
     sim.settle(100);
     sim.world.check = Some(|check: &CheckRequest| {
-        (check.host.as_str() == "s1" && matches!(check.purpose, Purpose::StillSo { .. }))
+        (check.host.as_str() == "s1" && matches!(check.purpose, CheckPurpose::Recheck { .. }))
             .then(|| Report::unknown("no answer"))
     });
     sim.pending.clear();
-    sim.say(&resume()).unwrap();
+    sim.send(&resume()).unwrap();
     let looks = |sim: &mut Sim<Scripted>| {
         for _ in 0..20 {
-            sim.answer_one();
+            sim.run_one_effect();
         }
     };
     looks(&mut sim);
-    assert_eq!(sim.state.drift_that_counts().count(), 1);
+    assert_eq!(sim.state.relevant_drift().count(), 1);
     // An unchanged result is not written to the journal.
     let written = sim.state.seq;
     looks(&mut sim);
     assert_eq!(sim.state.seq, written);
     sim.world.check = None;
     looks(&mut sim);
-    assert_eq!(sim.state.drift_that_counts().count(), 0);
+    assert_eq!(sim.state.relevant_drift().count(), 0);
     assert_eq!(sim.current().as_deref(), Some("change"));
 }
 
@@ -406,7 +411,7 @@ fn refused_change() -> Sim<Scripted> {
     let mut sim = sim(Scripted::default());
     sim.run().unwrap();
     sim.settle(100);
-    sim.give("how", "well").unwrap();
+    sim.answer_input("how", "well").unwrap();
     sim.world.attempt = Some(attempt);
     sim
 }
@@ -428,7 +433,7 @@ fn resume_reattaches_to_actions_on_remote_hosts() {
         "s2" => Outcome::InDoubt {
             why: "the host was restarted".to_owned(),
         },
-        _ => Outcome::Done(Report::holds("exit code 0")),
+        _ => Outcome::Done(Report::passes("exit code 0")),
     };
     let far = ["s1", "s2"]
         .iter()
@@ -446,7 +451,7 @@ fn resume_reattaches_to_actions_on_remote_hosts() {
     sim.begin();
     sim.run().unwrap();
     sim.pending.clear();
-    sim.say(&resume()).unwrap();
+    sim.send(&resume()).unwrap();
     let status = |sim: &Sim<Scripted>, host: &str| {
         sim.state
             .step(&"stop".into())
@@ -460,15 +465,15 @@ fn resume_reattaches_to_actions_on_remote_hosts() {
     // What ran on this machine ended with its process.
     assert!(matches!(status(&sim, "s3"), RowStatus::InDoubt { .. }));
     for _ in 0..40 {
-        sim.answer_one();
+        sim.run_one_effect();
     }
     assert!(matches!(status(&sim, "s1"), RowStatus::Done { .. }));
     assert!(
         matches!(status(&sim, "s2"), RowStatus::InDoubt { why, .. } if why == "the host was restarted")
     );
     // No check can find the result, so the host is asked again at the engineer's request.
-    sim.world.reattach = Some(|_| Outcome::Done(Report::holds("exit code 0")));
-    sim.say(&Command::LookAgain {
+    sim.world.reattach = Some(|_| Outcome::Done(Report::passes("exit code 0")));
+    sim.send(&Command::CheckAgain {
         attempt: AttemptId(2),
     })
     .unwrap();
@@ -476,11 +481,11 @@ fn resume_reattaches_to_actions_on_remote_hosts() {
         matches!(status(&sim, "s2"), RowStatus::InDoubt { why, .. } if why.contains("is asking its host"))
     );
     for _ in 0..40 {
-        sim.answer_one();
+        sim.run_one_effect();
     }
     assert!(matches!(status(&sim, "s2"), RowStatus::Done { .. }));
     assert!(matches!(
-        sim.say(&Command::LookAgain {
+        sim.send(&Command::CheckAgain {
             attempt: AttemptId(3)
         }),
         Err(Refusal::NotYet(_))
@@ -507,7 +512,7 @@ fn a_lost_stop_is_not_sent_again_before_its_host_was_asked() {
         |check| (check.host.as_str() == "s2").then(|| Report::unknown("no answer within 15s"));
     for knows in [true, false] {
         let reattach: fn(&ActionRequest) -> Outcome = if knows {
-            |_| Outcome::Done(Report::holds("it is down"))
+            |_| Outcome::Done(Report::passes("it is down"))
         } else {
             |_| Outcome::InDoubt {
                 why: "the host knows nothing of it".to_owned(),
@@ -537,7 +542,7 @@ fn a_lost_stop_is_not_sent_again_before_its_host_was_asked() {
                 .clone()
         };
         for _ in 0..100 {
-            sim.answer_one();
+            sim.run_one_effect();
         }
         assert_eq!(stops(&sim), 1);
         assert!(
@@ -547,10 +552,10 @@ fn a_lost_stop_is_not_sent_again_before_its_host_was_asked() {
         );
         sim.world.check = None;
         while !matches!(status(&sim), RowStatus::Done { .. }) {
-            assert!(sim.answer_one(), "{:?}", status(&sim));
+            assert!(sim.run_one_effect(), "{:?}", status(&sim));
             // By now the phrase has expired, so nothing is sent automatically.
             if matches!(status(&sim), RowStatus::Stopped { .. }) {
-                sim.say(&Command::Retry {
+                sim.send(&Command::Retry {
                     step: "stop".into(),
                     host: "s2".into(),
                 })
@@ -571,7 +576,7 @@ fn an_expired_phrase_starts_nothing_after_a_resume() {
     );
     for (minutes, by_itself) in [(1, true), (11, false)] {
         let still: fn(&CheckRequest) -> Option<Report> = |check| {
-            matches!(check.purpose, Purpose::Happened { .. }).then(|| Report::fails("it runs"))
+            matches!(check.purpose, CheckPurpose::Happened { .. }).then(|| Report::fails("it runs"))
         };
         let mut sim = Sim::new(
             &text,
@@ -585,9 +590,9 @@ fn an_expired_phrase_starts_nothing_after_a_resume() {
         sim.run().unwrap();
         sim.pending.clear();
         sim.now.utc_ms += minutes * 60_000;
-        sim.say(&resume()).unwrap();
+        sim.send(&resume()).unwrap();
         for _ in 0..40 {
-            sim.answer_one();
+            sim.run_one_effect();
         }
         assert_eq!(sim.done.is_empty(), !by_itself, "after {minutes} minutes");
         if !by_itself {
@@ -596,7 +601,7 @@ fn an_expired_phrase_starts_nothing_after_a_resume() {
                 reasons[0].contains("phrase was typed more than 10 minutes ago"),
                 "{reasons:?}"
             );
-            let retry = sim.say(&Command::Retry {
+            let retry = sim.send(&Command::Retry {
                 step: "stop".into(),
                 host: "s1".into(),
             });
@@ -611,14 +616,14 @@ fn an_expired_phrase_starts_nothing_after_a_resume() {
                 seen_seq,
             };
             assert!(matches!(
-                sim.say(&run("yes", sim.state.seq)),
+                sim.send(&run("yes", sim.state.seq)),
                 Err(Refusal::WrongPhrase { .. })
             ));
-            sim.say(&run("stop west", sim.state.seq)).unwrap();
-            sim.answer_one();
+            sim.send(&run("stop west", sim.state.seq)).unwrap();
+            sim.run_one_effect();
             assert_eq!(sim.done.len(), 1);
             // From now on, one key retries a failed action, as before.
-            assert!(!sim.state.step(&"stop".into()).unwrap().asks_again());
+            assert!(!sim.state.step(&"stop".into()).unwrap().needs_phrase_again());
         }
     }
 }
@@ -638,11 +643,11 @@ fn a_reopened_step_repeats_later_checks_and_questions() {
         sim.begin();
         sim.run().unwrap();
         sim.settle(100);
-        sim.give("how", "well").unwrap();
+        sim.answer_input("how", "well").unwrap();
         if changed {
             // The change runs, but its gate fails.
             sim.world.check = Some(|check| {
-                matches!(check.purpose, Purpose::Gate { .. })
+                matches!(check.purpose, CheckPurpose::Gate { .. })
                     .then(|| Report::fails("it is not there"))
             });
         } else {
@@ -654,16 +659,16 @@ fn a_reopened_step_repeats_later_checks_and_questions() {
         }
         sim.run().unwrap();
         for _ in 0..20 {
-            sim.answer_one();
+            sim.run_one_effect();
         }
         sim.world.check = Some(if changed {
             |_| Some(Report::fails("it is open, and not there"))
         } else {
             OPEN_AGAIN
         });
-        sim.say(&resume()).unwrap();
+        sim.send(&resume()).unwrap();
         for _ in 0..20 {
-            sim.answer_one();
+            sim.run_one_effect();
         }
         if changed {
             // The change has already used the earlier result, so nothing is checked again.
@@ -692,25 +697,31 @@ fn a_reopened_step_repeats_later_checks_and_questions() {
 }
 
 /// Returns what the user sees of a step: its condition, and what blocks it.
-fn seen(sim: &Sim<Scripted>, step: &str) -> (StepCondition, Vec<String>) {
+fn seen(sim: &Sim<Scripted>, step: &str) -> (StepDisplayStatus, Vec<String>) {
     let state = sim.state.step(&step.into()).unwrap();
-    let reasons = blocks(&sim.state, &step.into(), sim.now);
+    let reasons = block_reasons(&sim.state, &step.into(), sim.now);
     (
-        step_condition(&sim.state, state, sim.now),
+        display_status(&sim.state, state, sim.now),
         reasons.into_iter().map(|(_, why)| why).collect(),
     )
 }
 
 /// Makes the world healthy again, and runs the reopened step and the later ones to the end.
-fn goes_on_after_running_again(mut sim: Sim<Scripted>, again: bool) {
+fn assert_ends_after_rerun(mut sim: Sim<Scripted>, again: bool) {
     assert_eq!(sim.current().as_deref(), Some("stop"));
-    let why = sim.state.current().unwrap().reopened.clone().unwrap();
+    let why = sim
+        .state
+        .current_step()
+        .unwrap()
+        .reopen_reason
+        .clone()
+        .unwrap();
     assert_eq!(
         why,
         "its result on s1 has changed: it is open; its result on s3 has changed: it is open"
     );
     let (condition, reasons) = seen(&sim, "change");
-    assert_eq!(condition, StepCondition::Blocked);
+    assert_eq!(condition, StepDisplayStatus::Blocked);
     assert_eq!(
         reasons[0],
         "continues after \u{201c}Stop\u{201d}, which has to run again first"
@@ -734,7 +745,7 @@ fn goes_on_after_running_again(mut sim: Sim<Scripted>, again: bool) {
     ];
     for command in later {
         assert!(
-            matches!(sim.say(&command), Err(Refusal::NotYet(why)) if why == reasons[0]),
+            matches!(sim.send(&command), Err(Refusal::NotYet(why)) if why == reasons[0]),
             "{command:?}"
         );
     }
@@ -753,12 +764,12 @@ fn goes_on_after_running_again(mut sim: Sim<Scripted>, again: bool) {
     assert_eq!(ran.contains(&"command"), !again, "{ran:?}");
     assert_eq!(sim.state.drift, []);
     assert_eq!(
-        sim.refold().current().map(|step| step.id.clone()),
-        sim.state.current().map(|step| step.id.clone())
+        sim.replay().current_step().map(|step| step.id.clone()),
+        sim.state.current_step().map(|step| step.id.clone())
     );
     if again {
         assert_eq!(sim.current().as_deref(), Some("change"));
-        let retry = sim.say(&Command::Retry {
+        let retry = sim.send(&Command::Retry {
             step: "change".into(),
             host: "local".into(),
         });
@@ -782,7 +793,7 @@ fn goes_on_after_running_again(mut sim: Sim<Scripted>, again: bool) {
 }
 
 const OPEN_AGAIN: fn(&CheckRequest) -> Option<Report> = |check| {
-    (check.host.as_str() != "s2" && matches!(check.purpose, Purpose::StillSo { .. }))
+    (check.host.as_str() != "s2" && matches!(check.purpose, CheckPurpose::Recheck { .. }))
         .then(|| Report::fails("it is open"))
 };
 
@@ -791,20 +802,20 @@ fn a_refusing_guard_reopens_an_earlier_step_that_drifted() {
     let mut sim = refused_change();
     sim.world.check = Some(OPEN_AGAIN);
     sim.run().unwrap();
-    while sim.answer_one() {}
-    goes_on_after_running_again(sim, true);
+    while sim.run_one_effect() {}
+    assert_ends_after_rerun(sim, true);
 }
 
 #[test]
 fn resume_reopens_a_drifted_step_after_a_later_one_started() {
     let mut sim = refused_change();
     sim.run().unwrap();
-    while sim.answer_one() {}
+    while sim.run_one_effect() {}
     assert_eq!(sim.current().as_deref(), Some("change"));
     sim.world.check = Some(OPEN_AGAIN);
-    sim.say(&resume()).unwrap();
-    while sim.answer_one() {}
-    goes_on_after_running_again(sim, true);
+    sim.send(&resume()).unwrap();
+    while sim.run_one_effect() {}
+    assert_ends_after_rerun(sim, true);
 }
 
 #[test]
@@ -816,28 +827,28 @@ fn a_drifted_step_is_reopened_once_a_later_doubt_is_settled() {
         sim.run().unwrap();
         // The process dies after it has started the change.
         sim.pending.clear();
-        sim.say(&resume()).unwrap();
-        while sim.answer_one() {}
+        sim.send(&resume()).unwrap();
+        while sim.run_one_effect() {}
         assert_eq!(sim.current().as_deref(), Some("change"));
         let (condition, reasons) = seen(&sim, "change");
-        assert_eq!(condition, StepCondition::InDoubt);
+        assert_eq!(condition, StepDisplayStatus::InDoubt);
         assert!(
             reasons[0].contains("\u{201c}Stop\u{201d} has to run again first"),
             "{reasons:?}"
         );
         let RowStatus::InDoubt { attempt, .. } =
-            sim.state.current().unwrap().rows[0].status.clone()
+            sim.state.current_step().unwrap().rows[0].status.clone()
         else {
             panic!()
         };
-        sim.say(&Command::ResolveDoubt {
+        sim.send(&Command::ResolveDoubt {
             attempt,
             happened,
             reason: "the file tells".to_owned(),
         })
         .unwrap();
-        while sim.answer_one() {}
-        goes_on_after_running_again(sim, !happened);
+        while sim.run_one_effect() {}
+        assert_ends_after_rerun(sim, !happened);
     }
 }
 
@@ -850,10 +861,10 @@ fn a_drifted_step_is_not_reopened_after_an_abandon() {
         reason: "wrong cluster".to_owned(),
     };
     // The engineer abandons after the refusal, before the drift checks have answered.
-    sim.answer_one();
-    sim.say(&abandon).unwrap();
+    sim.run_one_effect();
+    sim.send(&abandon).unwrap();
     for _ in 0..20 {
-        while sim.answer_one() {}
+        while sim.run_one_effect() {}
         if sim.state.is_over() {
             break;
         }
@@ -861,15 +872,15 @@ fn a_drifted_step_is_not_reopened_after_an_abandon() {
             .unwrap_or_else(|refusal| panic!("{:?}: {refusal}", sim.current()));
     }
     assert!(sim.state.is_over());
-    assert_eq!(sim.state.step(&"stop".into()).unwrap().reopened, None);
+    assert_eq!(sim.state.step(&"stop".into()).unwrap().reopen_reason, None);
 }
 
 #[test]
 fn nothing_starts_while_paused() {
     let mut sim = sim(Scripted::default());
-    sim.say(&Command::Pause).unwrap();
+    sim.send(&Command::Pause).unwrap();
     assert!(matches!(sim.run(), Err(Refusal::NotYet(_))));
-    sim.say(&Command::Continue).unwrap();
+    sim.send(&Command::Continue).unwrap();
     sim.run().unwrap();
 }
 
@@ -880,13 +891,13 @@ fn a_required_step_cannot_be_skipped() {
         step: "stop".into(),
         reason: "no time for it".to_owned(),
     };
-    assert!(matches!(sim.say(&skip), Err(Refusal::NotYet(_))));
+    assert!(matches!(sim.send(&skip), Err(Refusal::NotYet(_))));
 }
 
 #[test]
 fn gates_are_checked_for_a_step_done_by_hand() {
     let mut sim = sim(Scripted::default());
-    sim.say(&Command::ByHand {
+    sim.send(&Command::ByHand {
         step: "stop".into(),
         host: None,
         reason: "stopped them on the console".to_owned(),
@@ -897,14 +908,14 @@ fn gates_are_checked_for_a_step_done_by_hand() {
     assert!(sim.done.is_empty());
     assert_eq!(sim.current().as_deref(), Some("change"));
     assert!(matches!(
-        sim.say(&Command::Answer {
+        sim.send(&Command::Answer {
             input: "how".into(),
-            given: Given::Secret
+            given: GivenAnswer::Secret
         }),
         Err(Refusal::BadAnswer { .. })
     ));
     let finding = sim.state.step(&"stop".into()).unwrap().rows[0].gates[0]
-        .seen
+        .observation
         .as_ref()
         .unwrap()
         .finding;
@@ -920,7 +931,7 @@ fn a_step_wrongly_marked_as_done_by_hand_needs_its_phrase() {
         check: Some(is_open),
         ..Scripted::default()
     });
-    sim.say(&Command::ByHand {
+    sim.send(&Command::ByHand {
         step: "stop".into(),
         host: None,
         reason: "somebody said so".to_owned(),
@@ -929,7 +940,7 @@ fn a_step_wrongly_marked_as_done_by_hand_needs_its_phrase() {
     sim.settle(20);
     assert_eq!(sim.current().as_deref(), Some("stop"));
     for host in ["s1", "s2", "s3"] {
-        let again = sim.say(&Command::Retry {
+        let again = sim.send(&Command::Retry {
             step: "stop".into(),
             host: host.into(),
         });
@@ -945,7 +956,7 @@ fn a_step_wrongly_marked_as_done_by_hand_needs_its_phrase() {
         seen_seq: sim.state.seq,
     };
     assert!(matches!(
-        sim.say(&wordless),
+        sim.send(&wordless),
         Err(Refusal::WrongPhrase { .. })
     ));
     assert!(sim.done.is_empty());
@@ -963,12 +974,12 @@ fn a_step_wrongly_marked_as_done_by_hand_needs_its_phrase() {
     );
     // From here on, it behaves like any confirmed step.
     assert!(matches!(sim.run(), Err(Refusal::NotYet(_))));
-    sim.say(&Command::Retry {
+    sim.send(&Command::Retry {
         step: "stop".into(),
         host: "s1".into(),
     })
     .unwrap();
-    assert!(sim.refold().step(&"stop".into()).unwrap().confirmed);
+    assert!(sim.replay().step(&"stop".into()).unwrap().confirmed);
 }
 
 const ASIDE: &str = r#"
@@ -1019,7 +1030,9 @@ fn done_by_hand_on_one_host_applies_only_to_that_host() {
         host: Some("s2".into()),
         reason: "moved it on the console".to_owned(),
     };
-    assert!(matches!(sim.say(&by_hand), Err(Refusal::NotYet(why)) if why.contains("start it (r)")));
+    assert!(
+        matches!(sim.send(&by_hand), Err(Refusal::NotYet(why)) if why.contains("start it (r)"))
+    );
     sim.settle(100);
     assert_eq!(
         (
@@ -1034,10 +1047,10 @@ fn done_by_hand_on_one_host_applies_only_to_that_host() {
     let row =
         |sim: &Sim<Scripted>, at: usize| sim.state.step(&"move".into()).unwrap().rows[at].clone();
     assert!(matches!(row(&sim, 1).status, RowStatus::Stopped { .. }));
-    sim.say(&by_hand).unwrap();
+    sim.send(&by_hand).unwrap();
     sim.settle(100);
     assert!(sim.state.is_over(), "stuck at {:?}", sim.current());
-    let places = [0, 2].map(|at| match typed(&row(&sim, at).gates[0].order.kind) {
+    let places = [0, 2].map(|at| match typed(&row(&sim, at).gates[0].rendered.kind) {
         Typed::Files(Files::Exists { path }) => path.to_string(),
         other => panic!("{other:?}"),
     });
@@ -1045,7 +1058,7 @@ fn done_by_hand_on_one_host_applies_only_to_that_host() {
         places[0] != places[1] && places.iter().all(|place| place.starts_with("/srv/log.")),
         "{places:?}"
     );
-    let why = row(&sim, 1).gates[0].order.not_needed.clone().unwrap();
+    let why = row(&sim, 1).gates[0].rendered.not_needed.clone().unwrap();
     assert!(
         why.contains("by hand") && why.contains("outputs.aside.to"),
         "{why}"
@@ -1116,13 +1129,13 @@ fn the_user_can_go_back_to_a_choice_until_the_first_change() {
     let mut sim = Sim::new(CHOICE, Mode::Recovery, Scripted::default());
     sim.begin();
     assert!(
-        matches!(sim.say(&go_back("choose")), Err(Refusal::NotYet(_))),
+        matches!(sim.send(&go_back("choose")), Err(Refusal::NotYet(_))),
         "it is not over"
     );
-    sim.give("which", "newest").unwrap();
+    sim.answer_input("which", "newest").unwrap();
     sim.run().unwrap();
     assert!(
-        matches!(sim.say(&go_back("choose")), Err(Refusal::NotYet(_))),
+        matches!(sim.send(&go_back("choose")), Err(Refusal::NotYet(_))),
         "it runs"
     );
     sim.settle(10);
@@ -1132,12 +1145,12 @@ fn the_user_can_go_back_to_a_choice_until_the_first_change() {
         step: "choose".into(),
         reason: " ".to_owned(),
     };
-    assert!(matches!(sim.say(&wordless), Err(Refusal::NoReason)));
+    assert!(matches!(sim.send(&wordless), Err(Refusal::NoReason)));
     assert!(matches!(
-        sim.say(&go_back("nowhere")),
+        sim.send(&go_back("nowhere")),
         Err(Refusal::NoSuch(_))
     ));
-    sim.say(&go_back("choose")).unwrap();
+    sim.send(&go_back("choose")).unwrap();
 
     // The steps are reset: they have no answers, outputs or ticks.
     assert_eq!(sim.current().as_deref(), Some("choose"));
@@ -1146,7 +1159,7 @@ fn the_user_can_go_back_to_a_choice_until_the_first_change() {
         matches!(sim.run(), Err(Refusal::NotYet(_))),
         "it is asked again"
     );
-    sim.give("which", "older").unwrap();
+    sim.answer_input("which", "older").unwrap();
     sim.run().unwrap();
     sim.settle(10);
     assert!(sim.state.step(&"judge".into()).unwrap().ticked.is_empty());
@@ -1156,11 +1169,11 @@ fn the_user_can_go_back_to_a_choice_until_the_first_change() {
     );
     sim.tick_all();
     sim.run().unwrap();
-    let refolded = sim.refold();
+    let refolded = sim.replay();
     assert_eq!(refolded.answers, sim.state.answers);
     assert_eq!(
-        refolded.current().map(|step| &step.id),
-        sim.state.current().map(|step| &step.id)
+        refolded.current_step().map(|step| &step.id),
+        sim.state.current_step().map(|step| &step.id)
     );
 
     // After the first change, going back is refused. Only an undo is possible.
@@ -1177,7 +1190,7 @@ fn the_user_can_go_back_to_a_choice_until_the_first_change() {
         "{changes:?}"
     );
     for step in ["choose", "judge", "change"] {
-        let refused = sim.say(&go_back(step));
+        let refused = sim.send(&go_back(step));
         assert!(
             matches!(&refused, Err(Refusal::NotYet(why)) if why.contains("may have changed")),
             "{refused:?}"
@@ -1189,27 +1202,27 @@ fn the_user_can_go_back_to_a_choice_until_the_first_change() {
 fn a_check_result_after_the_end_is_ignored() {
     let mut sim = Sim::new(CHOICE, Mode::Recovery, Scripted::default());
     sim.begin();
-    sim.give("which", "newest").unwrap();
-    while !matches!(sim.state.life, Life::Ended { .. }) {
+    sim.answer_input("which", "newest").unwrap();
+    while !matches!(sim.state.lifecycle, SessionLifecycle::Ended { .. }) {
         sim.tick_all();
         sim.run().unwrap();
         sim.settle(10);
     }
     let before = sim.state.seq;
-    let late = Purpose::Gate {
+    let late = CheckPurpose::Gate {
         step: "change".into(),
         host: HostName::from("local"),
         gate: 0,
         epoch: 0,
     };
-    sim.say(&Command::Looked {
+    sim.send(&Command::Checked {
         purpose: late,
         report: Report::new(Finding::Fails, "gone"),
     })
     .unwrap();
-    sim.say(&Command::ClockJumped { by_ms: 60_000 }).unwrap();
+    sim.send(&Command::ClockJumped { by_ms: 60_000 }).unwrap();
     assert_eq!(sim.state.seq, before);
-    assert!(matches!(sim.say(&go_back("choose")), Err(Refusal::Over)));
+    assert!(matches!(sim.send(&go_back("choose")), Err(Refusal::Over)));
 }
 
 /// A later step that has not started may use the same register.
@@ -1222,7 +1235,7 @@ fn going_back_keeps_the_outputs_of_earlier_steps() {
         Scripted::default(),
     );
     sim.begin();
-    sim.give("which", "newest").unwrap();
+    sim.answer_input("which", "newest").unwrap();
     sim.run().unwrap();
     sim.settle(10);
     sim.tick_all();
@@ -1231,7 +1244,7 @@ fn going_back_keeps_the_outputs_of_earlier_steps() {
     assert_eq!(sim.current().as_deref(), Some("change"));
     let found = sim.state.outputs.clone();
     assert!(!found.is_empty());
-    sim.say(&go_back("judge")).unwrap();
+    sim.send(&go_back("judge")).unwrap();
     assert_eq!(
         (sim.current().as_deref(), &sim.state.outputs),
         (Some("judge"), &found)
@@ -1305,7 +1318,7 @@ impl World for PutBack {
         if self.back.contains(&check.host) {
             Report::fails("it is gone")
         } else {
-            Report::holds("it is there")
+            Report::passes("it is there")
         }
     }
 }
@@ -1324,7 +1337,7 @@ impl World for Replaced {
     }
 
     fn check(&mut self, _: &CheckRequest) -> Report {
-        Report::holds("it is there")
+        Report::passes("it is there")
     }
 }
 
@@ -1336,18 +1349,15 @@ fn undo_leaves_foreign_files_reports_them_and_continues() {
     sim.settle(50);
     sim.run().unwrap();
     sim.settle(50);
-    assert_eq!(
-        (sim.current(), sim.state.still_changed().count()),
-        (None, 0)
-    );
+    assert_eq!((sim.current(), sim.state.open_changes().count()), (None, 0));
     let left: Vec<_> = sim
         .state
-        .left_as_found()
+        .changes_left_as_found()
         .map(|entry| entry.host.as_str())
         .collect();
     assert_eq!(left, ["s2"]);
-    let Life::Ended { outcome, .. } = &sim.state.life else {
-        panic!("{:?}", sim.state.life)
+    let SessionLifecycle::Ended { outcome, .. } = &sim.state.lifecycle else {
+        panic!("{:?}", sim.state.lifecycle)
     };
     assert!(outcome.contains("not undone on s2"), "{outcome}");
 }
@@ -1371,16 +1381,13 @@ fn an_undone_change_does_not_count_as_drift() {
         Some("back"),
         "what was put back is not moved aside again"
     );
-    sim.say(&Command::Retry {
+    sim.send(&Command::Retry {
         step: "back".into(),
         host: "local".into(),
     })
     .unwrap();
     sim.settle(50);
-    assert_eq!(
-        (sim.state.still_changed().count(), sim.current()),
-        (0, None)
-    );
+    assert_eq!((sim.state.open_changes().count(), sim.current()), (0, None));
 }
 
 const ELECTIONS: &str = r#"
@@ -1424,7 +1431,7 @@ phases:
         danger: reads
         confirm: none
         do:
-          - elections: { logs: logs }
+          - elections: { logs }
             register: led
 "#;
 
@@ -1438,8 +1445,8 @@ impl World for Judge {
     fn attempt(&mut self, order: &ActionRequest) -> Outcome {
         if matches!(typed(&order.kind), Typed::Elections(_)) {
             let known = order
-                .known
-                .get(&Register::from(OWN_STOPS))
+                .earlier_outputs
+                .get(&Register::from(OWN_STOPS_REGISTER))
                 .cloned()
                 .unwrap_or_default();
             self.stops = known.into_iter().collect();
@@ -1448,7 +1455,7 @@ impl World for Judge {
     }
 
     fn check(&mut self, _: &CheckRequest) -> Report {
-        Report::holds("so")
+        Report::passes("so")
     }
 }
 
@@ -1510,7 +1517,7 @@ fn a_condition_on_a_missing_output_blocks_the_session() {
     let attempt = |order: &ActionRequest| {
         let printed = serde_json::json!({ "healthy": "yes" });
         matches!(typed(&order.kind), Typed::Command(command) if command.reads)
-            .then(|| Outcome::Done(Report::holds("it printed something").with_outputs(printed)))
+            .then(|| Outcome::Done(Report::passes("it printed something").with_outputs(printed)))
     };
     let walk = |runbook: &str| {
         let mut sim = Sim::new(
@@ -1556,7 +1563,7 @@ fn a_check_gets_the_time_limit_of_its_gate() {
         if let Some(timeout_ms) = sim.pending.iter().find_map(looks) {
             return assert_eq!(timeout_ms, 40_000);
         }
-        sim.answer_one();
+        sim.run_one_effect();
     }
     panic!("nothing was looked at");
 }

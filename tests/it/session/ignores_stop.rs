@@ -91,7 +91,7 @@ fn begun(verb: &str) -> Sim<Deadlocked> {
 fn sigkill_ends_a_stuck_service_and_the_step_continues() {
     for (verb, start) in [("stop", false), ("restart", true)] {
         let mut sim = begun(verb);
-        while sim.answer_one() {}
+        while sim.run_one_effect() {}
         let kill = |host: &str, reason: &str| Command::Kill {
             step: "stop".into(),
             host: HostName::from(host),
@@ -99,13 +99,13 @@ fn sigkill_ends_a_stuck_service_and_the_step_continues() {
         };
         assert!(
             sim.state
-                .ignores_stop(&"stop".into(), &HostName::from("s2"))
+                .force_stop_action(&"stop".into(), &HostName::from("s2"))
                 .is_some()
         );
-        sim.say(&kill("s1", "it is well")).unwrap_err();
-        sim.say(&kill("s2", "")).unwrap_err();
-        sim.say(&kill("s2", "it deadlocked")).unwrap();
-        while sim.answer_one() {}
+        sim.send(&kill("s1", "it is well")).unwrap_err();
+        sim.send(&kill("s2", "")).unwrap_err();
+        sim.send(&kill("s2", "it deadlocked")).unwrap();
+        while sim.run_one_effect() {}
         let killed = sim
             .done
             .iter()
@@ -115,7 +115,7 @@ fn sigkill_ends_a_stuck_service_and_the_step_continues() {
             });
         assert_eq!(killed.collect::<Vec<_>>(), [("s2", start)]);
         assert!(sim.state.is_over(), "{:?}", sim.current());
-        assert_eq!(sim.refold().seq, sim.state.seq);
+        assert_eq!(sim.replay().seq, sim.state.seq);
     }
 }
 
@@ -123,13 +123,13 @@ fn sigkill_ends_a_stuck_service_and_the_step_continues() {
 fn a_session_can_be_abandoned_while_it_waits_for_a_stop() {
     let mut sim = begun("stop");
     // s1 has stopped. s2 and s3 have not answered yet.
-    assert!(sim.answer_one());
+    assert!(sim.run_one_effect());
     assert!(matches!(sim.pending.front(), Some(Effect::Attempt(_))));
-    sim.say(&Command::Abandon {
+    sim.send(&Command::Abandon {
         reason: "we restore tomorrow".to_owned(),
     })
     .unwrap();
-    while sim.answer_one() {}
+    while sim.run_one_effect() {}
     assert!(sim.state.is_over(), "{:?}", sim.current());
     let started = sim
         .done

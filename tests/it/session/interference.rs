@@ -4,15 +4,15 @@
 use std::collections::BTreeMap;
 
 use super::{
-    sim::{Fine, Sim, World, report},
-    walk::{RUNBOOK, comes_to},
+    sim::{Healthy, Sim, World, report},
+    walk::{RUNBOOK, run_until},
 };
 use firstlight::{
     actions::kinds::{Files, Process, Service, Typed, typed},
     runbook::{Mode, kind::Kind, model::HostName},
     session::{
-        ActionRequest, CheckRequest, Command, EarlierOutputs, Event, Finding, Life, Outcome,
-        Report, RowStatus, Serves, StepStatus, blocks,
+        ActionRequest, Availability, CheckRequest, Command, EarlierOutputs, Event, Finding,
+        Outcome, Report, RowStatus, SessionLifecycle, StepStatus, block_reasons,
     },
 };
 
@@ -37,12 +37,12 @@ impl World for Leaderless {
 fn a_step_with_an_unknown_host_is_blocked_with_a_reason() {
     let mut sim = Sim::new(RUNBOOK, Mode::Recovery, Leaderless);
     sim.begin();
-    comes_to(&mut sim, "registered");
+    run_until(&mut sim, "registered");
     for _ in 0..20 {
-        sim.answer_one();
+        sim.run_one_effect();
     }
     let (step, host) = ("registered".into(), "local".into());
-    sim.say(&Command::Override {
+    sim.send(&Command::Override {
         step,
         host,
         gate: 0,
@@ -50,19 +50,19 @@ fn a_step_with_an_unknown_host_is_blocked_with_a_reason() {
     })
     .unwrap();
     while sim.current().as_deref() == Some("registered") {
-        assert!(sim.answer_one());
+        assert!(sim.run_one_effect());
     }
-    let step = sim.state.current().unwrap().clone();
+    let step = sim.state.current_step().unwrap().clone();
     assert_eq!(
         (step.id.as_str(), &step.status),
         ("sweep-time", &StepStatus::Ready)
     );
-    let why = blocks(&sim.state, &step.id, sim.now);
+    let why = block_reasons(&sim.state, &step.id, sim.now);
     assert!(
         why[0].1.contains("unknown on which host this step runs"),
         "{why:?}"
     );
-    sim.say(&Command::Skip {
+    sim.send(&Command::Skip {
         step: step.id,
         reason: "nobody knows".to_owned(),
     })
@@ -109,14 +109,14 @@ fn a_start_before_the_last_verdict_repeats_stop_and_log_reads() {
         },
     );
     sim.begin();
-    comes_to(&mut sim, "logs-at-rest");
+    run_until(&mut sim, "logs-at-rest");
     sim.world.up = true;
     let before = sim.world.stops;
     while sim.current().as_deref() != Some("stop-for-cleanup") {
-        assert!(sim.answer_one(), "{:?}", sim.current());
+        assert!(sim.run_one_effect(), "{:?}", sim.current());
     }
     sim.run().unwrap();
-    comes_to(&mut sim, "start-normal");
+    run_until(&mut sim, "start-normal");
     assert_eq!(sim.world.stops, before + 3);
     let reads = sim.done.iter().filter(|(_, host, kind)| {
         host.as_str() == "s1" && matches!(typed(kind), Typed::Replica(_))
@@ -136,24 +136,27 @@ fn the_user_can_go_back_to_cleanup_steps_after_an_abandon() {
         },
     );
     sim.begin();
-    comes_to(&mut sim, "set-flags");
-    sim.say(&Command::Abandon {
+    run_until(&mut sim, "set-flags");
+    sim.send(&Command::Abandon {
         reason: "not today".to_owned(),
     })
     .unwrap();
-    comes_to(&mut sim, "start-normal");
-    assert!(matches!(sim.state.life, Life::Ending { .. }));
+    run_until(&mut sim, "start-normal");
+    assert!(matches!(
+        sim.state.lifecycle,
+        SessionLifecycle::Ending { .. }
+    ));
     let back = |step: &str| Command::GoBack {
         step: step.into(),
         reason: "a log was mended".to_owned(),
     };
     assert!(
-        sim.say(&back("judge"))
+        sim.send(&back("judge"))
             .unwrap_err()
             .to_string()
             .contains("the session is ending")
     );
-    sim.say(&back("logs-at-rest")).unwrap();
+    sim.send(&back("logs-at-rest")).unwrap();
     assert_eq!(sim.current().as_deref(), Some("logs-at-rest"));
 }
 
@@ -189,7 +192,7 @@ impl Replaced {
                     "its log",
                 )
             }
-            Typed::Replica(_) => Report::holds("read")
+            Typed::Replica(_) => Report::passes("read")
                 .with_outputs(serde_json::json!({ "state": files, "last": "7" })),
             _ => report(kind, host),
         }
@@ -202,7 +205,7 @@ impl World for Replaced {
         if let Some(seen) = order
             .guards
             .iter()
-            .map(|guard| self.seen(guard, host, &order.known))
+            .map(|guard| self.seen(guard, host, &order.earlier_outputs))
             .find(|seen| seen.finding != Finding::Holds)
         {
             self.refused += 1;
@@ -211,11 +214,11 @@ impl World for Replaced {
         if matches!(typed(&order.kind), Typed::Service(Service::Start(_))) {
             *self.files.entry(host.to_owned()).or_default() += 1;
         }
-        Outcome::Done(self.seen(&order.kind, host, &order.known))
+        Outcome::Done(self.seen(&order.kind, host, &order.earlier_outputs))
     }
 
     fn check(&mut self, check: &CheckRequest) -> Report {
-        self.seen(&check.kind, check.host.as_str(), &check.known)
+        self.seen(&check.kind, check.host.as_str(), &check.earlier_outputs)
     }
 }
 
@@ -225,12 +228,12 @@ impl World for Replaced {
 fn no_scheduler_starts_if_its_log_was_replaced_after_the_verdict() {
     let mut sim = Sim::new(RUNBOOK, Mode::Recovery, Replaced::default());
     sim.begin();
-    comes_to(&mut sim, "start-normal");
+    run_until(&mut sim, "start-normal");
     sim.world.files.insert("s2".to_owned(), REPLACED);
     sim.run().unwrap();
-    while sim.answer_one() && sim.world.refused == 0 {}
+    while sim.run_one_effect() && sim.world.refused == 0 {}
     for _ in 0..20 {
-        sim.answer_one();
+        sim.run_one_effect();
     }
     let row = |sim: &Sim<Replaced>, host: &str| {
         let step = sim.state.step(&"start-normal".into()).unwrap();
@@ -248,12 +251,12 @@ fn no_scheduler_starts_if_its_log_was_replaced_after_the_verdict() {
         Some(RowStatus::Done { .. } | RowStatus::Verifying { .. })
     ));
     let reason = "a log was replaced".to_owned();
-    sim.say(&Command::GoBack {
+    sim.send(&Command::GoBack {
         step: "stop-for-cleanup".into(),
         reason,
     })
     .unwrap();
-    comes_to(&mut sim, "registered");
+    run_until(&mut sim, "registered");
     assert_eq!(
         (sim.world.refused, sim.world.files["s2"]),
         (1, REPLACED + 1)
@@ -263,27 +266,27 @@ fn no_scheduler_starts_if_its_log_was_replaced_after_the_verdict() {
 /// Two hosts were done by hand, and the third is included again. The destructive action on it waits for the phrase.
 #[test]
 fn done_by_hand_starts_nothing_on_a_host_that_is_included_again() {
-    let mut sim = Sim::new(RUNBOOK, Mode::Recovery, Fine);
+    let mut sim = Sim::new(RUNBOOK, Mode::Recovery, Healthy);
     sim.begin();
-    comes_to(&mut sim, "move-aside");
+    run_until(&mut sim, "move-aside");
     let (host, reason) = (HostName::from("s3"), "it is dead".to_owned());
-    sim.say(&Command::ExcludeHost {
+    sim.send(&Command::ExcludeHost {
         host: host.clone(),
         reason: reason.clone(),
     })
     .unwrap();
-    sim.say(&Command::ByHand {
+    sim.send(&Command::ByHand {
         step: "move-aside".into(),
         host: None,
         reason: "done".to_owned(),
     })
     .unwrap();
-    sim.say(&Command::IncludeHost {
+    sim.send(&Command::IncludeHost {
         host: host.clone(),
         reason,
     })
     .unwrap();
-    let moved = |sim: &Sim<Fine>| {
+    let moved = |sim: &Sim<Healthy>| {
         let moves = sim.events.iter().filter(|(_, event)| {
             matches!(
                             event,
@@ -295,7 +298,7 @@ fn done_by_hand_starts_nothing_on_a_host_that_is_included_again() {
         });
         moves.count()
     };
-    let step = sim.state.current().unwrap().clone();
+    let step = sim.state.current_step().unwrap().clone();
     assert!(
         matches!(&step.row(&host).unwrap().status, RowStatus::Stopped { why, .. } if why.contains("by hand"))
     );
@@ -309,23 +312,26 @@ fn done_by_hand_starts_nothing_on_a_host_that_is_included_again() {
 fn an_override_does_not_make_the_cluster_count_as_up() {
     let mut sim = Sim::new(RUNBOOK, Mode::Recovery, Leaderless);
     sim.begin();
-    comes_to(&mut sim, "decide");
-    sim.say(&Command::Abandon {
+    run_until(&mut sim, "decide");
+    sim.send(&Command::Abandon {
         reason: "not today".to_owned(),
     })
     .unwrap();
-    comes_to(&mut sim, "one-leads");
+    run_until(&mut sim, "one-leads");
     for _ in 0..4 {
-        sim.answer_one();
+        sim.run_one_effect();
     }
     let (step, host) = ("one-leads".into(), "local".into());
-    sim.say(&Command::Override {
+    sim.send(&Command::Override {
         step,
         host,
         gate: 0,
         reason: "it will".to_owned(),
     })
     .unwrap();
-    while !sim.state.is_over() && sim.answer_one() {}
-    assert_ne!(sim.state.service().unwrap().serves, Serves::Yes);
+    while !sim.state.is_over() && sim.run_one_effect() {}
+    assert_ne!(
+        sim.state.cluster_health().unwrap().availability,
+        Availability::Up
+    );
 }

@@ -1,14 +1,16 @@
 //! How a session stores answers and output.
 
 use firstlight::{
-    runbook::model::{HostName, InputKind, Pattern, Register},
-    session::{AttemptId, LINE_CHARS_MAX, LINES_MAX, OutputLine, OutputStore, Stream, kept_answer},
+    runbook::model::{AnswerPattern, HostName, InputKind, Register},
+    session::{
+        AttemptId, LINE_CHARS_MAX, LINES_MAX, OutputLine, OutputStore, Stream, normalize_answer,
+    },
 };
 
 #[test]
 fn answers_are_normalized_or_refused() {
     let choice = InputKind::Choice(vec!["restore".into(), "leave".into()]);
-    let port = InputKind::Text(Some(Pattern("[0-9]+".to_owned())));
+    let port = InputKind::Text(Some(AnswerPattern("[0-9]+".to_owned())));
     let rows = InputKind::Rows {
         from: Register::from("staged"),
         table: "tasks".to_owned(),
@@ -32,7 +34,7 @@ fn answers_are_normalized_or_refused() {
         (&port, "8080", Ok("8080")),
         (&port, "8080x", Err("does not fit [0-9]+")),
     ] {
-        match (kept_answer(kind, text), wanted) {
+        match (normalize_answer(kind, text), wanted) {
             (Ok(found), Ok(wanted)) => assert_eq!(found, wanted, "{text}"),
             (Err(why), Err(wanted)) => assert!(why.contains(wanted), "{why}"),
             (found, _) => panic!("{text}: {found:?}"),
@@ -59,7 +61,7 @@ fn the_newest_output_lines_are_kept_unchanged() {
         store.push(line(number));
     }
     assert_eq!(store.len(), (LINES_MAX, (all - LINES_MAX) as u64));
-    store.with(|lines| {
+    store.with_lines(|lines| {
         for (at, kept) in lines.iter().enumerate() {
             let came = line(all - LINES_MAX + at);
             assert_eq!(
@@ -68,7 +70,7 @@ fn the_newest_output_lines_are_kept_unchanged() {
             );
             assert_eq!(kept.text, came.text);
         }
-        assert_eq!(lines.from(LINES_MAX - 2).count(), 2);
+        assert_eq!(lines.iter_from(LINES_MAX - 2).count(), 2);
         assert_eq!(lines.get(LINES_MAX), None);
     });
 }
@@ -84,7 +86,7 @@ fn a_long_line_is_cut() {
         text: String::new(),
         ..line(0)
     });
-    store.with(|lines| {
+    store.with_lines(|lines| {
         let lengths: Vec<usize> = lines.iter().map(|line| line.text.chars().count()).collect();
         assert_eq!(lengths, [LINE_CHARS_MAX, 0]);
     });

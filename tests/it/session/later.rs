@@ -5,7 +5,7 @@ use firstlight::{
     actions::kinds::{Typed, typed},
     runbook::{
         Mode,
-        kind::{Foreknown, LaterAction},
+        kind::{LaterAction, PlannedAction},
         model::HostName,
     },
     session::{CheckRequest, Finding, Report},
@@ -97,12 +97,12 @@ phases:
 fn ahead(sim: &Sim<Scripted>, host: &str) -> Vec<LaterAction> {
     let row = sim
         .state
-        .current()
+        .current_step()
         .unwrap()
         .row(&HostName::from(host))
         .unwrap()
         .clone();
-    let Typed::Possible(possible) = typed(&row.gates[0].order.kind) else {
+    let Typed::Possible(possible) = typed(&row.gates[0].rendered.kind) else {
         panic!("{row:?}")
     };
     possible.actions.clone()
@@ -126,9 +126,9 @@ fn the_possible_gate_gets_the_later_actions_of_its_host() {
         .into_iter()
         .map(|action| {
             let known = match action.known {
-                Foreknown::Whole(kind) => firstlight::runbook::plan::describe(&kind),
-                Foreknown::NotYet(why) => format!("later: {why}"),
-                Foreknown::Never(why) => format!("never: {why}"),
+                PlannedAction::Whole(kind) => firstlight::runbook::plan::describe(&kind),
+                PlannedAction::NotYet(why) => format!("later: {why}"),
+                PlannedAction::Never(why) => format!("never: {why}"),
             };
             format!(
                 "{}{}: {known}",
@@ -149,9 +149,9 @@ fn the_possible_gate_gets_the_later_actions_of_its_host() {
     );
     // Replaying the journal gives the same state.
     sim.events = serde_json::from_str(&serde_json::to_string(&sim.events).unwrap()).unwrap();
-    let again = sim.refold();
+    let again = sim.replay();
     assert_eq!(
-        again.steps[0].rows[1].gates[0].order,
-        sim.state.steps[0].rows[1].gates[0].order
+        again.steps[0].rows[1].gates[0].rendered,
+        sim.state.steps[0].rows[1].gates[0].rendered
     );
 }

@@ -11,8 +11,8 @@ use firstlight::{
         model::{HostName, Register},
     },
     session::{
-        ActionRequest, CheckRequest, Command, Event, LEFT_OUT, Life, Outcome, Refusal, Report,
-        RowStatus, Serves, State, UndoStatus,
+        ActionRequest, Availability, CheckRequest, Command, EXCLUDED_HOSTS_REGISTER, Event,
+        Outcome, Refusal, Report, RowStatus, SessionLifecycle, State, UndoStatus,
     },
 };
 
@@ -100,26 +100,27 @@ phases:
 
 const WHY: &str = "its disk died";
 
-fn out(host: &str) -> Command {
+fn exclude(host: &str) -> Command {
     Command::ExcludeHost {
         host: host.into(),
         reason: WHY.to_owned(),
     }
 }
 
-fn away(host: &HostName) -> bool {
+fn is_dead_host(host: &HostName) -> bool {
     host.as_str() == "s3"
 }
 
 /// A world in which s3 does not answer.
 fn dead() -> Scripted {
     let refused = |order: &ActionRequest| {
-        away(&order.host).then(|| Outcome::Refused {
+        is_dead_host(&order.host).then(|| Outcome::Refused {
             why: "s3 does not answer".to_owned(),
         })
     };
-    let unseen =
-        |check: &CheckRequest| away(&check.host).then(|| Report::unknown("s3 does not answer"));
+    let unseen = |check: &CheckRequest| {
+        is_dead_host(&check.host).then(|| Report::unknown("s3 does not answer"))
+    };
     Scripted {
         attempt: Some(refused),
         check: Some(unseen),
@@ -144,11 +145,11 @@ fn status(state: &State, step: &str, host: &str) -> RowStatus {
         .clone()
 }
 
-fn ends(state: &State) -> Vec<String> {
+fn follow_ups(state: &State) -> Vec<String> {
     state
-        .open_ends()
+        .follow_ups()
         .into_iter()
-        .flat_map(|end| end.todo)
+        .flat_map(|end| end.tasks)
         .collect()
 }
 
@@ -160,21 +161,21 @@ fn the_session_ends_without_an_excluded_host_and_reports_it() {
         RowStatus::Stopped { .. }
     ));
     assert_eq!(
-        sim.say(&Command::ExcludeHost {
+        sim.send(&Command::ExcludeHost {
             host: "s3".into(),
             reason: " ".to_owned()
         }),
         Err(Refusal::NoReason)
     );
-    sim.say(&out("s3")).unwrap();
+    sim.send(&exclude("s3")).unwrap();
     assert_eq!(
         status(&sim.state, "look", "s3"),
-        RowStatus::LeftOut {
+        RowStatus::Excluded {
             reason: WHY.to_owned()
         }
     );
     assert_eq!(
-        ends(&sim.state),
+        follow_ups(&sim.state),
         Vec::<String>::new(),
         "nothing was done without it"
     );
@@ -182,16 +183,19 @@ fn the_session_ends_without_an_excluded_host_and_reports_it() {
         sim.run().unwrap();
         sim.settle(100);
     }
-    let Life::Ended { outcome, .. } = &sim.state.life else {
-        panic!("{:?}", sim.state.life)
+    let SessionLifecycle::Ended { outcome, .. } = &sim.state.lifecycle else {
+        panic!("{:?}", sim.state.lifecycle)
     };
     assert!(
         outcome.contains(WHY) && outcome.contains("s3 must be repaired when back"),
         "{outcome}"
     );
-    assert_eq!(sim.state.service().unwrap().serves, Serves::Yes);
     assert_eq!(
-        ends(&sim.state),
+        sim.state.cluster_health().unwrap().availability,
+        Availability::Up
+    );
+    assert_eq!(
+        follow_ups(&sim.state),
         ["move /var/lib/aurora/scheduler/db aside"]
     );
     // The host can be marked as repaired after the end, but only once.
@@ -199,27 +203,28 @@ fn the_session_ends_without_an_excluded_host_and_reports_it() {
         host: "s3".into(),
         how: "moved, and started".to_owned(),
     };
-    sim.say(&seen_to).unwrap();
-    assert_eq!(ends(&sim.state), Vec::<String>::new());
-    let Life::Ended { outcome, .. } = &sim.state.life else {
-        panic!("{:?}", sim.state.life)
+    sim.send(&seen_to).unwrap();
+    assert_eq!(follow_ups(&sim.state), Vec::<String>::new());
+    let SessionLifecycle::Ended { outcome, .. } = &sim.state.lifecycle else {
+        panic!("{:?}", sim.state.lifecycle)
     };
     assert!(
         outcome.contains(WHY) && !outcome.contains("must be repaired"),
         "{outcome}"
     );
-    assert!(sim.say(&seen_to).is_err());
-    assert_eq!(sim.refold().left_out, sim.state.left_out);
+    assert!(sim.send(&seen_to).is_err());
+    assert_eq!(sim.replay().excluded_hosts, sim.state.excluded_hosts);
 }
 
 #[test]
 fn a_destructive_step_warns_about_an_excluded_host() {
     let mut sim = begun(dead());
     let said = |state: &State| {
-        ["hold", "change"].map(|id| state.says_who_is_away(state.step_model(&id.into()).unwrap().1))
+        ["hold", "change"]
+            .map(|id| state.absent_hosts_warning(state.phase_and_step(&id.into()).unwrap().1))
     };
     assert_eq!(said(&sim.state), [None, None]);
-    sim.say(&out("s3")).unwrap();
+    sim.send(&exclude("s3")).unwrap();
     let [None, Some(away)] = said(&sim.state) else {
         panic!("{:?}", said(&sim.state))
     };
@@ -229,10 +234,12 @@ fn a_destructive_step_warns_about_an_excluded_host() {
 #[test]
 fn actions_get_the_list_of_excluded_hosts() {
     let mut sim = begun(dead());
-    sim.say(&out("s3")).unwrap();
+    sim.send(&exclude("s3")).unwrap();
     sim.run().unwrap();
     let told = sim.pending.iter().filter_map(|effect| match effect {
-        firstlight::session::Effect::Attempt(order) => order.known.get(&Register::from(LEFT_OUT)),
+        firstlight::session::Effect::Attempt(order) => order
+            .earlier_outputs
+            .get(&Register::from(EXCLUDED_HOSTS_REGISTER)),
         _ => None,
     });
     let told: Vec<_> = told
@@ -244,23 +251,25 @@ fn actions_get_the_list_of_excluded_hosts() {
 #[test]
 fn exclusion_is_refused_if_too_few_hosts_would_remain() {
     let mut sim = begun(dead());
-    sim.say(&out("s3")).unwrap();
-    let Err(Refusal::NotYet(why)) = sim.say(&out("s2")) else {
+    sim.send(&exclude("s3")).unwrap();
+    let Err(Refusal::NotYet(why)) = sim.send(&exclude("s2")) else {
         panic!()
     };
     assert_eq!(
         why,
         "without s2, 1 of 3 schedulers would remain (s3 already excluded), but 2 are needed: bring a host back first"
     );
-    assert!(matches!(sim.say(&out("s3")), Err(Refusal::NotYet(why)) if why.contains(WHY)));
-    assert!(matches!(sim.say(&out("s9")), Err(Refusal::NotYet(why)) if why.contains("no host s9")));
+    assert!(matches!(sim.send(&exclude("s3")), Err(Refusal::NotYet(why)) if why.contains(WHY)));
+    assert!(
+        matches!(sim.send(&exclude("s9")), Err(Refusal::NotYet(why)) if why.contains("no host s9"))
+    );
     // If a runbook does not say how many hosts must remain, none can be excluded.
     let silent = RUNBOOK.replace(", remain: \"{{ cluster.quorum }}\"", "");
     let mut sim = Sim::new(&silent, Mode::Recovery, dead());
     sim.begin();
     sim.settle(100);
     assert!(
-        matches!(sim.say(&out("s3")), Err(Refusal::NotYet(why)) if why.contains("does not say how many"))
+        matches!(sim.send(&exclude("s3")), Err(Refusal::NotYet(why)) if why.contains("does not say how many"))
     );
 }
 
@@ -271,15 +280,15 @@ fn abandon_skips_an_excluded_host_and_lists_its_changes() {
     sim.settle(100);
     let held = |state: &State| {
         state
-            .still_changed()
+            .open_changes()
             .map(|entry| entry.host.0.clone())
             .collect::<Vec<_>>()
     };
     assert_eq!(held(&sim.state), ["s3", "s2", "s1"]);
-    let mut sim = sim.anew(dead());
-    sim.say(&out("s3")).unwrap();
+    let mut sim = sim.fork(dead());
+    sim.send(&exclude("s3")).unwrap();
     assert_eq!(held(&sim.state), ["s2", "s1"]);
-    sim.say(&Command::Abandon {
+    sim.send(&Command::Abandon {
         reason: "not today".to_owned(),
     })
     .unwrap();
@@ -288,13 +297,13 @@ fn abandon_skips_an_excluded_host_and_lists_its_changes() {
     sim.settle(100);
     assert!(sim.state.is_over(), "{:?}", sim.current());
     assert_eq!(held(&sim.state), Vec::<String>::new());
-    assert!(sim.done.iter().all(|(_, host, _)| !away(host)));
-    let ends = ends(&sim.state);
+    assert!(sim.done.iter().all(|(_, host, _)| !is_dead_host(host)));
+    let ends = follow_ups(&sim.state);
     assert!(
         matches!(ends.as_slice(), [only] if only.contains("undo this change")),
         "{ends:?}"
     );
-    sim.say(&Command::MarkRepaired {
+    sim.send(&Command::MarkRepaired {
         host: "s3".into(),
         how: "released by hand".to_owned(),
     })
@@ -312,8 +321,8 @@ fn a_step_settles_no_change_on_an_excluded_host() {
     let mut sim = begun(Scripted::default());
     sim.run().unwrap();
     sim.settle(100);
-    let mut sim = sim.anew(dead());
-    sim.say(&out("s3")).unwrap();
+    let mut sim = sim.fork(dead());
+    sim.send(&exclude("s3")).unwrap();
     for _ in 0..2 {
         sim.run().unwrap();
         sim.settle(100);
@@ -328,23 +337,25 @@ fn a_step_settles_no_change_on_an_excluded_host() {
     };
     assert!(sim.state.is_over() && open("s3") && !open("s1"));
     assert!(
-        ends(&sim.state)[0].contains("undo this change"),
+        follow_ups(&sim.state)[0].contains("undo this change"),
         "{:?}",
-        ends(&sim.state)
+        follow_ups(&sim.state)
     );
 }
 
 #[test]
 fn a_new_leader_is_found_if_the_old_one_is_excluded() {
     let leads = |check: &CheckRequest| {
-        let out = check.known.contains_key(&Register::from(LEFT_OUT));
+        let out = check
+            .earlier_outputs
+            .contains_key(&Register::from(EXCLUDED_HOSTS_REGISTER));
         let name = if out { "s1" } else { "s3" };
         let outputs = serde_json::json!({ "name": name, "url": "http://127.0.0.1:8081" });
         matches!(typed(&check.kind), Typed::Leader(_))
             .then(|| report(&check.kind, "local").with_outputs(outputs))
     };
     let lost = |order: &ActionRequest| {
-        let lost = away(&order.host)
+        let lost = is_dead_host(&order.host)
             && matches!(typed(&order.kind), Typed::Command(_))
             && order.step.as_str() == "change";
         lost.then(|| Outcome::InDoubt {
@@ -364,7 +375,7 @@ fn a_new_leader_is_found_if_the_old_one_is_excluded() {
         status(&sim.state, "change", "s3"),
         RowStatus::InDoubt { .. }
     ));
-    sim.say(&out("s3")).unwrap();
+    sim.send(&exclude("s3")).unwrap();
     sim.settle(100);
     assert_eq!(sim.current().as_deref(), Some("change"));
     assert_eq!(
@@ -378,11 +389,11 @@ fn a_new_leader_is_found_if_the_old_one_is_excluded() {
         RowStatus::Done { .. }
     ));
     assert!(
-        ends(&sim.state)
+        follow_ups(&sim.state)
             .iter()
             .any(|todo| todo.starts_with("check whether this has happened")),
         "{:?}",
-        ends(&sim.state)
+        follow_ups(&sim.state)
     );
 }
 
@@ -393,23 +404,23 @@ fn a_host_can_be_included_again_until_it_misses_a_change() {
         reason: "it answers again".to_owned(),
     };
     let mut sim = begun(dead());
-    assert!(sim.say(&again()).is_err());
-    sim.say(&out("s3")).unwrap();
+    assert!(sim.send(&again()).is_err());
+    sim.send(&exclude("s3")).unwrap();
     assert_eq!(sim.current().as_deref(), Some("hold"));
     // The other hosts were only read, so the session goes back to that step.
-    let mut well = sim.anew(Scripted::default());
-    well.say(&again()).unwrap();
+    let mut well = sim.fork(Scripted::default());
+    well.send(&again()).unwrap();
     well.settle(100);
     assert!(matches!(
         status(&well.state, "look", "s3"),
         RowStatus::Done { .. }
     ));
-    assert_eq!(well.refold().left_out, Vec::new());
+    assert_eq!(well.replay().excluded_hosts, Vec::new());
     // After a change without the host, it stays excluded.
     sim.run().unwrap();
     sim.settle(100);
     assert!(
-        matches!(sim.say(&again()), Err(Refusal::NotYet(why)) if why.contains("stays excluded"))
+        matches!(sim.send(&again()), Err(Refusal::NotYet(why)) if why.contains("stays excluded"))
     );
 }
 
@@ -418,16 +429,16 @@ fn a_host_cannot_be_excluded_while_an_action_runs_on_it() {
     let mut sim = Sim::new(RUNBOOK, Mode::Recovery, Scripted::default());
     sim.begin();
     assert!(
-        matches!(sim.say(&out("s3")), Err(Refusal::NotYet(why)) if why.contains("an action is running on s3"))
+        matches!(sim.send(&exclude("s3")), Err(Refusal::NotYet(why)) if why.contains("an action is running on s3"))
     );
     sim.settle(100);
-    sim.say(&out("s3")).unwrap();
+    sim.send(&exclude("s3")).unwrap();
 }
 
 /// A world in which s3 answers again, and its service runs with unchecked data.
 fn back() -> Scripted {
     let runs = |check: &CheckRequest| {
-        let asked = matches!(typed(&check.kind), Typed::Process(_)) && away(&check.host);
+        let asked = matches!(typed(&check.kind), Typed::Process(_)) && is_dead_host(&check.host);
         asked.then(|| Report::fails("scheduler is process 4711"))
     };
     Scripted {
@@ -439,19 +450,21 @@ fn back() -> Scripted {
 #[test]
 fn an_excluded_host_that_runs_again_blocks_changes() {
     let mut sim = begun(dead());
-    sim.say(&out("s3")).unwrap();
+    sim.send(&exclude("s3")).unwrap();
     for _ in 0..2 {
         sim.run().unwrap();
         sim.settle(100);
     }
     assert_eq!(sim.current().as_deref(), Some("let-go"));
-    let seen = |sim: &mut Sim<Scripted>| (0..10).for_each(|_| assert!(sim.answer_one()));
-    let mut sim = sim.anew(back());
+    let seen = |sim: &mut Sim<Scripted>| (0..10).for_each(|_| assert!(sim.run_one_effect()));
+    let mut sim = sim.fork(back());
     seen(&mut sim);
     assert!(
-        sim.state.runs_again().is_some_and(|one| away(&one.host)),
+        sim.state
+            .running_excluded_host()
+            .is_some_and(|one| is_dead_host(&one.host)),
         "{:?}",
-        sim.state.left_out
+        sim.state.excluded_hosts
     );
     let Err(Refusal::NotYet(why)) = sim.run() else {
         panic!("it goes on")
@@ -464,9 +477,9 @@ fn an_excluded_host_that_runs_again_blocks_changes() {
         why.contains("Else stop it now, and the session continues within half a minute: stop"),
         "{why}"
     );
-    assert_eq!(sim.refold().left_out, sim.state.left_out);
+    assert_eq!(sim.replay().excluded_hosts, sim.state.excluded_hosts);
     // If someone stops the service, the session notices that by itself.
-    let mut stopped = sim.anew(Scripted::default());
+    let mut stopped = sim.fork(Scripted::default());
     seen(&mut stopped);
     stopped.run().unwrap();
     // Or the host is repaired, and may run.
@@ -474,16 +487,16 @@ fn an_excluded_host_that_runs_again_blocks_changes() {
         host: "s3".into(),
         how: "log moved aside, started".to_owned(),
     };
-    sim.say(&seen_to).unwrap();
+    sim.send(&seen_to).unwrap();
     sim.run().unwrap();
     // It cannot be marked as repaired before the others have new data, because its log may be the good one.
     let mut early = begun(dead());
-    early.say(&out("s3")).unwrap();
+    early.send(&exclude("s3")).unwrap();
     early.run().unwrap();
     early.settle(100);
-    let mut early = early.anew(back());
+    let mut early = early.fork(back());
     seen(&mut early);
-    let Err(Refusal::NotYet(why)) = early.say(&seen_to) else {
+    let Err(Refusal::NotYet(why)) = early.send(&seen_to) else {
         panic!("it is taken")
     };
     assert!(why.contains("data that nobody has checked"), "{why}");
@@ -498,24 +511,24 @@ fn an_answer_can_include_hosts_that_are_back() {
     let mut sim = Sim::new(&runbook, Mode::Recovery, dead());
     sim.begin();
     sim.settle(100);
-    sim.say(&out("s3")).unwrap();
+    sim.send(&exclude("s3")).unwrap();
     for _ in 0..5 {
-        sim.answer_one();
+        sim.run_one_effect();
     }
     assert!(
-        sim.give("now", "look again").is_err(),
+        sim.answer_input("now", "look again").is_err(),
         "it does not answer yet"
     );
     // Its scheduler runs again, as the others do: nothing was changed yet.
-    let mut sim = sim.anew(back());
+    let mut sim = sim.fork(back());
     for _ in 0..5 {
-        sim.answer_one();
+        sim.run_one_effect();
     }
-    sim.give("now", "look again").unwrap();
+    sim.answer_input("now", "look again").unwrap();
     sim.run().unwrap();
     sim.settle(100);
     assert_eq!(
-        (sim.state.left_out.len(), sim.current().as_deref()),
+        (sim.state.excluded_hosts.len(), sim.current().as_deref()),
         (0, Some("decide"))
     );
     assert!(matches!(
@@ -532,7 +545,7 @@ fn an_answer_can_include_hosts_that_are_back() {
 #[test]
 fn reopening_a_step_reopens_the_step_that_settles_it() {
     let refused = |order: &ActionRequest| {
-        let refused = away(&order.host) && order.step.as_str() == "let-go";
+        let refused = is_dead_host(&order.host) && order.step.as_str() == "let-go";
         refused.then(|| Outcome::Refused {
             why: "not yet".to_owned(),
         })

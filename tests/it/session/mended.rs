@@ -7,7 +7,7 @@ use firstlight::{
     session::{Command, Refusal},
 };
 
-use super::sim::{Fine, INVENTORY, Sim};
+use super::sim::{Healthy, INVENTORY, Sim};
 
 const RUNBOOK: &str = r#"
 format: 1
@@ -38,7 +38,7 @@ phases:
 
 #[test]
 fn inventory_values_can_be_fixed_unless_used_for_a_change() {
-    let mut sim = Sim::new(RUNBOOK, Mode::Recovery, Fine);
+    let mut sim = Sim::new(RUNBOOK, Mode::Recovery, Healthy);
     sim.begin();
     sim.run().unwrap();
     sim.settle(1_000);
@@ -47,7 +47,7 @@ fn inventory_values_can_be_fixed_unless_used_for_a_change() {
         assert!(INVENTORY.contains(from));
         let inventory = load_inventory("west", INVENTORY.replace(from, to).as_bytes()).unwrap();
         let (operator, name) = ("ada".to_owned(), "west".to_owned());
-        sim.say(&Command::TakeInventory {
+        sim.send(&Command::ReplaceInventory {
             operator,
             name,
             inventory: Box::new(inventory),

@@ -5,14 +5,14 @@ use std::collections::BTreeMap;
 
 use super::{
     sim::{Sim, World, report},
-    walk::{RUNBOOK, comes_to, goes_on},
+    walk::{RUNBOOK, advance, run_until},
 };
 use firstlight::{
     actions::kinds::{Aurora, Flags, Port, Process, Service, Typed, typed},
     runbook::{Mode, kind::Kind},
     session::{
-        ActionRequest, CheckRequest, Command, Event, Finding, Given, Outcome, Refusal, Report,
-        RowStatus, Serves,
+        ActionRequest, Availability, CheckRequest, Command, Event, Finding, GivenAnswer, Outcome,
+        Refusal, Report, RowStatus,
     },
 };
 
@@ -66,7 +66,7 @@ impl Cluster {
         };
         let up = here.is_some_and(|machine| machine.up);
         let fits = |flags: &Flags, prepared: bool| {
-            let wanted = flags.wanted().set.get("mesos_master_address");
+            let wanted = flags.requested().set.get("mesos_master_address");
             wanted.is_none_or(|address| address.as_str().contains("1111") == prepared)
         };
         match (typed(kind), here) {
@@ -148,7 +148,7 @@ impl World for Cluster {
 
 type Change = fn(&mut Machine);
 
-fn taken_up() -> Command {
+fn resume_command() -> Command {
     Command::Resume {
         operator: "bob".into(),
         machine: "m".into(),
@@ -167,7 +167,7 @@ fn reopened(sim: &Sim<impl World>) -> Vec<String> {
 
 /// Runs a session until this many effects were answered, and simulates a crash.
 fn killed_after(fresh: &Sim<Cluster>, effects: usize) -> Option<Sim<Cluster>> {
-    let mut sim = fresh.anew(Cluster::new());
+    let mut sim = fresh.fork(Cluster::new());
     sim.begin();
     let mut answered = 0;
     while answered < effects {
@@ -178,7 +178,7 @@ fn killed_after(fresh: &Sim<Cluster>, effects: usize) -> Option<Sim<Cluster>> {
             sim.tick_all();
             sim.run().unwrap();
         }
-        answered += usize::from(sim.answer_one());
+        answered += usize::from(sim.run_one_effect());
     }
     sim.pending.clear();
     Some(sim)
@@ -206,11 +206,11 @@ fn resume_succeeds_whatever_happened_to_the_schedulers() {
             };
             let (step, before) = (sim.current(), sim.world.committed);
             sim.world.each(*change);
-            sim.say(&taken_up()).unwrap();
+            sim.send(&resume_command()).unwrap();
             let mut rounds = 0;
-            while goes_on(&mut sim) {
+            while advance(&mut sim) {
                 rounds += 1;
-                let rows = sim.state.current().map(|step| &step.rows);
+                let rows = sim.state.current_step().map(|step| &step.rows);
                 assert!(
                     rounds < 200,
                     "{what} at {step:?} ({effects}): stuck at {:?}: {rows:#?}",
@@ -223,8 +223,8 @@ fn resume_succeeds_whatever_happened_to_the_schedulers() {
             let well = sim.world.machines.values().all(own);
             assert!(well, "{what} at {step:?} ({effects})");
             assert_eq!(
-                sim.state.service().unwrap().serves,
-                Serves::Yes,
+                sim.state.cluster_health().unwrap().availability,
+                Availability::Up,
                 "{what} at {step:?} ({effects})"
             );
             assert!(sim.world.committed <= 1 && sim.world.committed >= before);
@@ -240,14 +240,14 @@ fn resume_succeeds_whatever_happened_to_the_schedulers() {
 fn resume_during_the_cleanup_does_not_edit_the_flags_again() {
     let mut sim = Sim::new(RUNBOOK, Mode::Recovery, Cluster::new());
     sim.begin();
-    comes_to(&mut sim, "put-back");
+    run_until(&mut sim, "put-back");
     sim.run().unwrap();
     sim.world.machines.get_mut("s3").unwrap().prepared = false;
     sim.pending.clear();
-    sim.say(&taken_up()).unwrap();
-    while goes_on(&mut sim) {}
+    sim.send(&resume_command()).unwrap();
+    while advance(&mut sim) {}
     assert_eq!(reopened(&sim), [""; 0]);
-    assert_eq!(sim.state.still_changed().count(), 0);
+    assert_eq!(sim.state.open_changes().count(), 0);
 }
 
 /// The session is killed after it started the schedulers with the new log. A colleague restores the original flags.
@@ -255,15 +255,15 @@ fn resume_during_the_cleanup_does_not_edit_the_flags_again() {
 fn schedulers_that_had_to_be_stopped_again_are_started_again() {
     let mut sim = Sim::new(RUNBOOK, Mode::Recovery, Cluster::new());
     sim.begin();
-    comes_to(&mut sim, "start-initialized");
+    run_until(&mut sim, "start-initialized");
     sim.run().unwrap();
     for _ in 0..4 {
-        sim.answer_one();
+        sim.run_one_effect();
     }
     sim.pending.clear();
     sim.world.each(|machine| machine.prepared = false);
-    sim.say(&taken_up()).unwrap();
-    comes_to_again(&mut sim, "choose-backup");
+    sim.send(&resume_command()).unwrap();
+    retry_until(&mut sim, "choose-backup");
     assert!(
         sim.world
             .machines
@@ -282,27 +282,27 @@ fn schedulers_that_had_to_be_stopped_again_are_started_again() {
 fn the_backup_is_staged_again_after_the_leader_restarts() {
     let mut sim = Sim::new(RUNBOOK, Mode::Recovery, Cluster::new());
     sim.begin();
-    comes_to(&mut sim, "commit");
+    run_until(&mut sim, "commit");
     sim.world.unstaged = true;
-    sim.say(&taken_up()).unwrap();
-    while sim.answer_one() {}
-    comes_to_again(&mut sim, "commit");
+    sim.send(&resume_command()).unwrap();
+    while sim.run_one_effect() {}
+    retry_until(&mut sim, "commit");
     assert_eq!(reopened(&sim), ["modify", "stage"]);
     let failed = |event: &Event| matches!(event, Event::AttemptFinished { outcome, .. } if !matches!(outcome, Outcome::Done(_)));
     assert!(!sim.events.iter().any(|(_, event)| failed(event)));
 }
 
-fn comes_to_again(sim: &mut Sim<Cluster>, step: &str) {
+fn retry_until(sim: &mut Sim<Cluster>, step: &str) {
     for _ in 0..60 {
         if sim.current().as_deref() == Some(step) {
             return;
         }
-        assert!(goes_on(sim));
+        assert!(advance(sim));
     }
     panic!(
         "stuck at {:?}: {:#?}",
         sim.current(),
-        sim.state.current().map(|step| &step.rows)
+        sim.state.current_step().map(|step| &step.rows)
     );
 }
 
@@ -311,17 +311,20 @@ fn comes_to_again(sim: &mut Sim<Cluster>, step: &str) {
 fn only_the_scheduler_that_ended_is_started_again() {
     let mut sim = Sim::new(RUNBOOK, Mode::Recovery, Cluster::new());
     sim.begin();
-    comes_to(&mut sim, "fresh-backup");
+    run_until(&mut sim, "fresh-backup");
     sim.world.machines.get_mut("s1").unwrap().up = false;
     let before = sim.done.len();
-    while goes_on(&mut sim) {}
+    while advance(&mut sim) {}
     let on: Vec<&str> = sim.done[before..]
         .iter()
         .filter(|(_, _, kind)| matches!(typed(kind), Typed::Service(_)))
         .map(|(_, host, _)| host.as_str())
         .collect();
     assert_eq!(on, ["s1", "s1"], "stopped and started");
-    assert_eq!(sim.state.service().unwrap().serves, Serves::Yes);
+    assert_eq!(
+        sim.state.cluster_health().unwrap().availability,
+        Availability::Up
+    );
 }
 
 const QUESTION: &str = r#"
@@ -358,9 +361,9 @@ phases:
           - command: { argv: [use], env: { PW: "{{ inputs.pw }}" }, reads: true }
 "#;
 
-struct Tests;
+struct BrokenFile;
 
-impl World for Tests {
+impl World for BrokenFile {
     fn attempt(&mut self, order: &ActionRequest) -> Outcome {
         Outcome::Done(report(&order.kind, order.host.as_str()))
     }
@@ -375,18 +378,18 @@ impl World for Tests {
     }
 }
 
-fn asked() -> Sim<Tests> {
-    let mut sim = Sim::new(QUESTION, Mode::Recovery, Tests);
-    sim.say(&Command::Answer {
+fn asked() -> Sim<BrokenFile> {
+    let mut sim = Sim::new(QUESTION, Mode::Recovery, BrokenFile);
+    sim.send(&Command::Answer {
         input: "pw".into(),
-        given: Given::Secret,
+        given: GivenAnswer::Secret,
     })
     .unwrap();
     sim.begin();
-    sim.give("file", "broken").unwrap();
+    sim.answer_input("file", "broken").unwrap();
     sim.run().unwrap();
     for _ in 0..10 {
-        sim.answer_one();
+        sim.run_one_effect();
     }
     sim
 }
@@ -396,19 +399,19 @@ fn asked() -> Sim<Tests> {
 fn an_answer_can_be_changed_until_it_is_acted_on() {
     let mut sim = asked();
     assert!(matches!(
-        sim.state.current().unwrap().rows[0].status,
+        sim.state.current_step().unwrap().rows[0].status,
         RowStatus::Verifying { .. }
     ));
     let seq = sim.state.seq;
-    sim.give("file", "broken").unwrap();
+    sim.answer_input("file", "broken").unwrap();
     assert_eq!(sim.state.seq, seq, "the same answer changes nothing");
-    sim.give("file", "good").unwrap();
+    sim.answer_input("file", "good").unwrap();
     // A pending check still reports on the first answer.
     sim.run().unwrap();
     sim.settle(20);
     assert_eq!(sim.current().as_deref(), Some("use"));
     assert!(
-        matches!(sim.give("file", "broken"), Err(Refusal::NotYet(why)) if why.contains("has already acted on"))
+        matches!(sim.answer_input("file", "broken"), Err(Refusal::NotYet(why)) if why.contains("has already acted on"))
     );
 }
 
@@ -416,11 +419,11 @@ fn an_answer_can_be_changed_until_it_is_acted_on() {
 #[test]
 fn a_secret_is_asked_for_again_after_a_resume() {
     let mut sim = asked();
-    sim.give("file", "good").unwrap();
+    sim.answer_input("file", "good").unwrap();
     sim.run().unwrap();
     sim.settle(20);
-    sim.say(&taken_up()).unwrap();
-    let step = sim.state.step_model(&"use".into()).unwrap().1.clone();
+    sim.send(&resume_command()).unwrap();
+    let step = sim.state.phase_and_step(&"use".into()).unwrap().1.clone();
     let lost: Vec<_> = sim
         .state
         .lost_secrets(&step)
@@ -428,9 +431,9 @@ fn a_secret_is_asked_for_again_after_a_resume() {
         .collect();
     assert_eq!(lost, ["pw"]);
     assert!(matches!(sim.run(), Err(Refusal::NotYet(why)) if why.contains("The password")));
-    sim.say(&Command::Answer {
+    sim.send(&Command::Answer {
         input: "pw".into(),
-        given: Given::Secret,
+        given: GivenAnswer::Secret,
     })
     .unwrap();
     sim.run().unwrap();
@@ -464,21 +467,21 @@ phases:
 /// again.
 #[test]
 fn a_doubt_is_settled_once_its_secret_is_given_again() {
-    let mut sim = Sim::new(DOUBT, Mode::Recovery, Tests);
+    let mut sim = Sim::new(DOUBT, Mode::Recovery, BrokenFile);
     let secret = Command::Answer {
         input: "pw".into(),
-        given: Given::Secret,
+        given: GivenAnswer::Secret,
     };
-    sim.say(&secret).unwrap();
+    sim.send(&secret).unwrap();
     sim.begin();
     sim.run().unwrap();
     assert_eq!(sim.pending.len(), 1);
     sim.pending.clear();
-    sim.say(&taken_up()).unwrap();
-    let step = sim.state.step_model(&"lead".into()).unwrap().1.clone();
+    sim.send(&resume_command()).unwrap();
+    let step = sim.state.phase_and_step(&"lead".into()).unwrap().1.clone();
     assert_eq!(sim.state.lost_secrets(&step).count(), 1);
     sim.pending.clear();
-    sim.say(&secret).unwrap();
+    sim.send(&secret).unwrap();
     assert_eq!(sim.state.lost_secrets(&step).count(), 0);
     sim.settle(20);
     assert!(sim.state.is_over());
@@ -489,8 +492,8 @@ fn a_doubt_is_settled_once_its_secret_is_given_again() {
 #[test]
 fn a_secret_can_be_corrected_after_it_was_used() {
     let mut sim = asked();
-    sim.give("file", "good").unwrap();
-    let step = sim.state.step_model(&"use".into()).unwrap().1.clone();
+    sim.answer_input("file", "good").unwrap();
+    let step = sim.state.phase_and_step(&"use".into()).unwrap().1.clone();
     let used: Vec<_> = sim
         .state
         .used_secrets(&step)
@@ -498,9 +501,9 @@ fn a_secret_can_be_corrected_after_it_was_used() {
         .collect();
     assert_eq!(used, ["pw"]);
     let seq = sim.state.seq;
-    sim.say(&Command::Answer {
+    sim.send(&Command::Answer {
         input: "pw".into(),
-        given: Given::Secret,
+        given: GivenAnswer::Secret,
     })
     .unwrap();
     assert!(sim.state.seq > seq, "it is on the record");

@@ -3,11 +3,11 @@
 use super::sim::{Sim, World, report};
 use firstlight::{
     actions::kinds::{Typed, typed},
-    headless::ended_exit,
+    headless::final_exit,
     runbook::{Mode, lint::lint_source},
     session::{
-        ActionRequest, CheckRequest, Command, Life, Outcome, Report, Serves, StepCondition,
-        step_condition,
+        ActionRequest, Availability, CheckRequest, Command, Outcome, Report, SessionLifecycle,
+        StepDisplayStatus, display_status,
     },
 };
 
@@ -48,13 +48,13 @@ phases:
 "#;
 
 /// The hosts that are up, and the number of checks after which a leader is elected.
-struct After {
+struct FinalCluster {
     up: &'static [&'static str],
     leads_after: Option<usize>,
     looks: usize,
 }
 
-impl World for After {
+impl World for FinalCluster {
     fn attempt(&mut self, order: &ActionRequest) -> Outcome {
         Outcome::Done(report(&order.kind, order.host.as_str()))
     }
@@ -62,14 +62,14 @@ impl World for After {
     fn check(&mut self, check: &CheckRequest) -> Report {
         match typed(&check.kind) {
             Typed::Port(_) if self.up.contains(&check.host.as_str()) => {
-                Report::holds("it accepts connections")
+                Report::passes("it accepts connections")
             }
             Typed::Port(_) => Report::fails("it refuses connections"),
             _ => {
                 self.looks += 1;
                 let leads = self.leads_after.is_some_and(|after| self.looks > after);
                 if leads {
-                    Report::holds("s2 leads")
+                    Report::passes("s2 leads")
                 } else {
                     Report::fails("nobody leads")
                 }
@@ -78,11 +78,15 @@ impl World for After {
     }
 }
 
-fn ended(up: &'static [&'static str], leads_after: Option<usize>, abandoned: bool) -> Sim<After> {
+fn ended(
+    up: &'static [&'static str],
+    leads_after: Option<usize>,
+    abandoned: bool,
+) -> Sim<FinalCluster> {
     let mut sim = Sim::new(
         RUNBOOK,
         Mode::Recovery,
-        After {
+        FinalCluster {
             up,
             leads_after,
             looks: 0,
@@ -90,7 +94,7 @@ fn ended(up: &'static [&'static str], leads_after: Option<usize>, abandoned: boo
     );
     sim.begin();
     if abandoned {
-        sim.say(&Command::Abandon {
+        sim.send(&Command::Abandon {
             reason: "the wrong cluster".to_owned(),
         })
         .unwrap();
@@ -111,20 +115,20 @@ fn ended(up: &'static [&'static str], leads_after: Option<usize>, abandoned: boo
 fn every_outcome_starts_with_whether_the_cluster_is_up() {
     let all: &[&str] = &["s1", "s2", "s3"];
     let cases = [
-        (all, Some(0), Serves::Yes, "west is UP; ", [0, 10]),
+        (all, Some(0), Availability::Up, "west is UP; ", [0, 10]),
         // The election takes some time after the start.
-        (all, Some(40), Serves::Yes, "west is UP; ", [0, 10]),
+        (all, Some(40), Availability::Up, "west is UP; ", [0, 10]),
         (
             &["s2", "s3"],
             Some(0),
-            Serves::InPart,
+            Availability::Degraded,
             "west is up, but PARTS OF IT ARE DOWN (s1: it refuses connections); ",
             [23, 23],
         ),
         (
             all,
             None,
-            Serves::No,
+            Availability::Down,
             "west is DOWN (nobody leads); ",
             [23, 23],
         ),
@@ -132,7 +136,7 @@ fn every_outcome_starts_with_whether_the_cluster_is_up() {
     for (up, leads_after, serves, says, codes) in cases {
         for (abandoned, code) in [false, true].into_iter().zip(codes) {
             let sim = ended(up, leads_after, abandoned);
-            let Life::Ended { outcome, .. } = &sim.state.life else {
+            let SessionLifecycle::Ended { outcome, .. } = &sim.state.lifecycle else {
                 panic!()
             };
             assert!(outcome.starts_with(says), "{outcome}");
@@ -141,15 +145,15 @@ fn every_outcome_starts_with_whether_the_cluster_is_up() {
                 abandoned,
                 "{outcome}"
             );
-            assert_eq!(sim.state.service().unwrap().serves, serves);
-            assert_eq!(ended_exit(&sim.state).code(), code, "{outcome}");
-            assert_eq!(sim.refold().service(), sim.state.service());
+            assert_eq!(sim.state.cluster_health().unwrap().availability, serves);
+            assert_eq!(final_exit(&sim.state).code(), code, "{outcome}");
+            assert_eq!(sim.replay().cluster_health(), sim.state.cluster_health());
         }
     }
 }
 
 /// The same world, except that one host does not answer.
-struct Silent(After);
+struct Silent(FinalCluster);
 
 impl World for Silent {
     fn attempt(&mut self, order: &ActionRequest) -> Outcome {
@@ -167,7 +171,7 @@ impl World for Silent {
 
 #[test]
 fn a_cluster_with_a_silent_host_is_up_but_partly_unknown() {
-    let world = Silent(After {
+    let world = Silent(FinalCluster {
         up: &["s2", "s3"],
         leads_after: Some(0),
         looks: 0,
@@ -176,21 +180,24 @@ fn a_cluster_with_a_silent_host_is_up_but_partly_unknown() {
     sim.begin();
     sim.run().unwrap();
     sim.settle(5_000);
-    let service = sim.state.service().unwrap();
+    let service = sim.state.cluster_health().unwrap();
     assert_eq!(
-        service.words(),
+        service.summary(),
         "west is up, but parts of it are UNKNOWN (s1 does not answer)"
     );
     assert_eq!(
-        (service.serves, ended_exit(&sim.state).code()),
-        (Serves::Unknown, 16)
+        (service.availability, final_exit(&sim.state).code()),
+        (Availability::Unknown, 16)
     );
 }
 
 #[test]
 fn no_leader_is_awaited_if_all_hosts_are_down() {
     let sim = ended(&[], None, true);
-    assert_eq!(sim.state.service().unwrap().serves, Serves::No);
+    assert_eq!(
+        sim.state.cluster_health().unwrap().availability,
+        Availability::Down
+    );
     assert_eq!(sim.world.looks, 1);
 }
 
@@ -198,9 +205,9 @@ fn no_leader_is_awaited_if_all_hosts_are_down() {
 #[test]
 fn the_same_problem_on_several_hosts_is_reported_once() {
     let sim = ended(&[], None, true);
-    let text = firstlight::report::markdown(&firstlight::report::tell(
+    let text = firstlight::report::markdown(&firstlight::report::build_report(
         &crate::report::records_of(&sim),
-        &sim.refold(),
+        &sim.replay(),
     ));
     assert!(
         text.contains("**west is DOWN.** it is up: NOT on s1, s2, s3; "),
@@ -217,7 +224,7 @@ fn skipping_a_final_check_leaves_the_cluster_status_unknown() {
     let mut sim = Sim::new(
         RUNBOOK,
         Mode::Recovery,
-        After {
+        FinalCluster {
             up: &["s1", "s2", "s3"],
             leads_after: None,
             looks: 0,
@@ -226,21 +233,21 @@ fn skipping_a_final_check_leaves_the_cluster_status_unknown() {
     sim.begin();
     sim.run().unwrap();
     while sim.current().as_deref() != Some("leads") {
-        assert!(sim.answer_one());
+        assert!(sim.run_one_effect());
     }
-    sim.say(&Command::Skip {
+    sim.send(&Command::Skip {
         step: "leads".into(),
         reason: "I see to it myself".to_owned(),
     })
     .unwrap();
-    let service = sim.state.service().unwrap();
-    assert_eq!(service.serves, Serves::Unknown);
+    let service = sim.state.cluster_health().unwrap();
+    assert_eq!(service.availability, Availability::Unknown);
     assert!(
-        service.words().contains("skipped: I see to it myself"),
+        service.summary().contains("skipped: I see to it myself"),
         "{}",
-        service.words()
+        service.summary()
     );
-    assert_eq!(ended_exit(&sim.state).code(), 16);
+    assert_eq!(final_exit(&sim.state).code(), 16);
 }
 
 #[test]
@@ -265,7 +272,7 @@ fn a_serves_phase_must_be_last_and_only_check() {
 
 #[test]
 fn a_step_is_not_blocked_while_its_first_check_may_still_answer() {
-    let world = After {
+    let world = FinalCluster {
         up: &[],
         leads_after: None,
         looks: 0,
@@ -273,17 +280,17 @@ fn a_step_is_not_blocked_while_its_first_check_may_still_answer() {
     let mut sim = Sim::new(RUNBOOK, Mode::Recovery, world);
     sim.begin();
     sim.run().unwrap();
-    assert!(sim.answer_one());
-    let step = sim.state.current().unwrap();
+    assert!(sim.run_one_effect());
+    let step = sim.state.current_step().unwrap();
     assert_eq!(step.id.as_str(), "up");
     // The limit of the step's check is ten seconds.
     for (ms, wanted) in [
-        (12_000_u16, StepCondition::Verifying),
-        (16_000, StepCondition::Blocked),
+        (12_000_u16, StepDisplayStatus::Verifying),
+        (16_000, StepDisplayStatus::Blocked),
     ] {
         let mut later = sim.now;
         later.utc_ms += i64::from(ms);
         later.mono_ms += u64::from(ms);
-        assert_eq!(step_condition(&sim.state, step, later), wanted, "{ms}");
+        assert_eq!(display_status(&sim.state, step, later), wanted, "{ms}");
     }
 }

@@ -11,8 +11,9 @@ use firstlight::{
         model::{Confirm, HostName, StepId},
     },
     session::{
-        ActionRequest, AttemptId, CheckRequest, Command, Context, Effect, Event, Finding, Given,
-        Life, Opened, Outcome, Refusal, Report, RowStatus, State, StepStatus, decide,
+        ActionRequest, AttemptId, CheckRequest, Command, Effect, Event, Finding, GivenAnswer,
+        Outcome, Refusal, RenderContext, Report, RowStatus, SessionLifecycle, SessionStart, State,
+        StepStatus, decide,
     },
     units::Stamp,
 };
@@ -73,12 +74,12 @@ pub struct Sim<W> {
 }
 
 /// Returns the first event's data for a session with these hosts.
-pub fn opened(runbook: &str) -> Opened {
+pub fn opened(runbook: &str) -> SessionStart {
     opened_over(INVENTORY, runbook, Mode::Recovery)
 }
 
-fn opened_over(inventory: &str, runbook: &str, mode: Mode) -> Opened {
-    Opened {
+fn opened_over(inventory: &str, runbook: &str, mode: Mode) -> SessionStart {
+    SessionStart {
         session: "20260301-040506-west-abcd".to_owned(),
         mode,
         operator: "ada".to_owned(),
@@ -116,7 +117,7 @@ impl<W: World> Sim<W> {
     }
 
     /// Returns a copy of this session in another world.
-    pub fn anew<V: World>(&self, world: V) -> Sim<V> {
+    pub fn fork<V: World>(&self, world: V) -> Sim<V> {
         let (state, events) = (self.state.clone(), self.events.clone());
         Sim {
             state,
@@ -130,7 +131,7 @@ impl<W: World> Sim<W> {
 
     /// Returns this session as if it had crashed after `cut` events, and another engineer had resumed it. `opened` is
     /// the state after the first event. It is passed in because parsing the runbook takes longer than most of the rest.
-    pub fn broken_off<V: World>(&self, opened: &State, cut: usize, world: V) -> Sim<V> {
+    pub fn resumed_after_crash<V: World>(&self, opened: &State, cut: usize, world: V) -> Sim<V> {
         let events: Vec<_> = self.events.iter().take(cut).cloned().collect();
         let mut state = opened.clone();
         for (at, event) in &events[1..] {
@@ -138,7 +139,7 @@ impl<W: World> Sim<W> {
                 .apply(*at, event)
                 .unwrap_or_else(|error| panic!("cut {cut}: {error}"));
         }
-        let now = state.at;
+        let now = state.last_event_at;
         let mut sim = Sim {
             state,
             events,
@@ -153,11 +154,11 @@ impl<W: World> Sim<W> {
             version: "0".to_owned(),
             pid: 1,
         };
-        sim.say(&resume).unwrap();
+        sim.send(&resume).unwrap();
         sim
     }
 
-    pub fn say(&mut self, command: &Command) -> Result<(), Refusal> {
+    pub fn send(&mut self, command: &Command) -> Result<(), Refusal> {
         self.now.utc_ms += 1;
         self.now.mono_ms += 1;
         let decision = decide(&self.state, self.now, command)?;
@@ -169,7 +170,7 @@ impl<W: World> Sim<W> {
     }
 
     /// Lets the world answer one effect; false if there is none.
-    pub fn answer_one(&mut self) -> bool {
+    pub fn run_one_effect(&mut self) -> bool {
         let Some(effect) = self.pending.pop_front() else {
             return false;
         };
@@ -195,33 +196,35 @@ impl<W: World> Sim<W> {
                 }
             }
             Effect::Check(check) => {
-                self.now.utc_ms += check.after_ms as i64;
-                self.now.mono_ms += check.after_ms;
+                self.now.utc_ms += check.delay_ms as i64;
+                self.now.mono_ms += check.delay_ms;
                 let report = self.world.check(&check);
-                Command::Looked {
+                Command::Checked {
                     purpose: check.purpose,
                     report,
                 }
             }
         };
-        self.say(&command).unwrap();
+        self.send(&command).unwrap();
         true
     }
 
     /// Lets the world answer until the session waits for a person, or `steps` effects are answered.
     pub fn settle(&mut self, steps: usize) {
         for _ in 0..steps {
-            if self.waits_for_a_person() || !self.answer_one() {
+            if self.waits_for_a_person() || !self.run_one_effect() {
                 return;
             }
         }
     }
 
     pub fn waits_for_a_person(&self) -> bool {
-        match &self.state.life {
-            Life::Opening | Life::Ended { .. } => true,
-            Life::Walking | Life::Ending { .. } => {
-                self.state.current().is_none_or(|step| match step.status {
+        match &self.state.lifecycle {
+            SessionLifecycle::Opening | SessionLifecycle::Ended { .. } => true,
+            SessionLifecycle::Running | SessionLifecycle::Ending { .. } => self
+                .state
+                .current_step()
+                .is_none_or(|step| match step.status {
                     StepStatus::Ready => true,
                     StepStatus::Active => step.rows.iter().any(|row| {
                         matches!(row.status, RowStatus::Stopped { .. })
@@ -229,8 +232,7 @@ impl<W: World> Sim<W> {
                                 && self.pending.is_empty()
                     }),
                     StepStatus::Locked | StepStatus::Closed(_) => false,
-                })
-            }
+                }),
         }
     }
 
@@ -243,30 +245,30 @@ impl<W: World> Sim<W> {
             .map(|item| item.id.clone())
             .collect();
         for item in items {
-            self.say(&Command::Acknowledge {
+            self.send(&Command::Acknowledge {
                 item,
                 shown: "shown".to_owned(),
             })
             .unwrap();
         }
-        self.say(&Command::Begin).unwrap();
+        self.send(&Command::Begin).unwrap();
     }
 
     pub fn current(&self) -> Option<String> {
-        self.state.current().map(|step| step.id.0.clone())
+        self.state.current_step().map(|step| step.id.0.clone())
     }
 
     /// Ticks every item of the current step's checklist.
     pub fn tick_all(&mut self) {
-        let step = self.state.current().unwrap().id.clone();
-        let (_, model) = self.state.step_model(&step).unwrap();
+        let step = self.state.current_step().unwrap().id.clone();
+        let (_, model) = self.state.phase_and_step(&step).unwrap();
         for item in model
             .checklist
             .iter()
             .map(|item| item.id.clone())
             .collect::<Vec<_>>()
         {
-            self.say(&Command::Tick {
+            self.send(&Command::Tick {
                 step: step.clone(),
                 item,
                 on: true,
@@ -277,21 +279,23 @@ impl<W: World> Sim<W> {
 
     /// Runs the current step with whatever phrase it asks for.
     pub fn run(&mut self) -> Result<(), Refusal> {
-        let step = self.state.current().unwrap().id.clone();
+        let step = self.state.current_step().unwrap().id.clone();
         self.run_step(&step)
     }
 
     pub fn run_step(&mut self, step: &StepId) -> Result<(), Refusal> {
-        let (_, model) = self.state.step_model(step).unwrap();
+        let (_, model) = self.state.phase_and_step(step).unwrap();
         let local = HostName::from("local");
         let typed = match &model.confirm {
-            Confirm::Phrase(phrase) => {
-                Some(Context::new(&self.state, &local).text(phrase).unwrap())
-            }
+            Confirm::Phrase(phrase) => Some(
+                RenderContext::new(&self.state, &local)
+                    .render(phrase)
+                    .unwrap(),
+            ),
             Confirm::None | Confirm::Key => None,
         };
         let seen_seq = self.state.seq;
-        self.say(&Command::Run {
+        self.send(&Command::Run {
             step: step.clone(),
             typed,
             shown: "shown".to_owned(),
@@ -299,22 +303,22 @@ impl<W: World> Sim<W> {
         })
     }
 
-    pub fn give(&mut self, input: &str, text: &str) -> Result<(), Refusal> {
-        self.say(&Command::Answer {
+    pub fn answer_input(&mut self, input: &str, text: &str) -> Result<(), Refusal> {
+        self.send(&Command::Answer {
             input: input.into(),
-            given: Given::Text(text.to_owned()),
+            given: GivenAnswer::Text(text.to_owned()),
         })
     }
 
-    pub fn refold(&self) -> State {
-        State::fold(self.events.iter().cloned()).unwrap()
+    pub fn replay(&self) -> State {
+        State::from_events(self.events.iter().cloned()).unwrap()
     }
 }
 
 /// A world in which everything works.
-pub struct Fine;
+pub struct Healthy;
 
-impl World for Fine {
+impl World for Healthy {
     fn attempt(&mut self, order: &ActionRequest) -> Outcome {
         Outcome::Done(report(&order.kind, order.host.as_str()))
     }

@@ -1,26 +1,26 @@
 //! Runs the shipped runbook in a world where everything works, and with a crash at every point.
 
-use super::sim::{Fine, Sim, World, report};
+use super::sim::{Healthy, Sim, World, report};
 use firstlight::{
     actions::kinds::{Aurora, Port, Process, Service, Typed, typed},
     runbook::{Mode, kind::Kind},
     session::{
-        ActionRequest, CheckRequest, Command, Effect, Event, Finding, Life, Outcome, Report,
-        RowStatus, StepState, StepStatus, UndoStatus,
+        ActionRequest, CheckRequest, Command, Effect, Event, Finding, Outcome, Report, RowStatus,
+        SessionLifecycle, StepState, StepStatus, UndoStatus,
     },
 };
 
 pub(crate) const RUNBOOK: &str = include_str!("../../../runbooks/aurora-restore-from-backup.yaml");
 
 /// Ticks the checklist of the current step and runs it, as a user does.
-fn person(sim: &mut Sim<Fine>) {
+fn confirm_step(sim: &mut Sim<Healthy>) {
     sim.tick_all();
     sim.run()
         .unwrap_or_else(|refusal| panic!("{:?}: {refusal}", sim.current()));
 }
 
-fn walk(sim: &mut Sim<Fine>) {
-    if sim.state.life == Life::Opening {
+fn walk(sim: &mut Sim<Healthy>) {
+    if sim.state.lifecycle == SessionLifecycle::Opening {
         sim.begin();
     }
     for _ in 0..200 {
@@ -28,23 +28,30 @@ fn walk(sim: &mut Sim<Fine>) {
         if sim.state.is_over() {
             return;
         }
-        person(sim);
+        confirm_step(sim);
     }
     panic!("no end: stuck at {:?}", sim.current());
 }
 
 #[test]
 fn a_successful_run_leaves_nothing_to_undo() {
-    let mut sim = Sim::new(RUNBOOK, Mode::Recovery, Fine);
-    let left_stopped = |sim: &Sim<Fine>| sim.state.left_stopped().map(|step| step.id.0.clone());
+    let mut sim = Sim::new(RUNBOOK, Mode::Recovery, Healthy);
+    let left_stopped = |sim: &Sim<Healthy>| {
+        sim.state
+            .step_that_left_stopped()
+            .map(|step| step.id.0.clone())
+    };
     assert_eq!(left_stopped(&sim), None);
     sim.begin();
-    comes_to(&mut sim, "set-flags");
+    run_until(&mut sim, "set-flags");
     assert_eq!(left_stopped(&sim).as_deref(), Some("stop-schedulers"));
     walk(&mut sim);
     assert_eq!(left_stopped(&sim), None);
-    assert!(matches!(&sim.state.life, Life::Ended { why: None, .. }));
-    assert_eq!(sim.state.still_changed().count(), 0);
+    assert!(matches!(
+        &sim.state.lifecycle,
+        SessionLifecycle::Ended { why: None, .. }
+    ));
+    assert_eq!(sim.state.open_changes().count(), 0);
     // After a commit, the renamed log is not restored. The flags of every host are.
     let settled = sim
         .state
@@ -69,24 +76,24 @@ fn a_successful_run_leaves_nothing_to_undo() {
 
 #[test]
 fn replaying_the_journal_gives_the_same_state() {
-    let mut sim = Sim::new(RUNBOOK, Mode::Recovery, Fine);
+    let mut sim = Sim::new(RUNBOOK, Mode::Recovery, Healthy);
     walk(&mut sim);
-    let folded = sim.refold();
+    let folded = sim.replay();
     assert_eq!(folded.seq, sim.state.seq);
     assert_eq!(
         format!("{:?}", folded.undo),
         format!("{:?}", sim.state.undo)
     );
     assert_eq!(
-        format!("{:?}", folded.life),
-        format!("{:?}", sim.state.life)
+        format!("{:?}", folded.lifecycle),
+        format!("{:?}", sim.state.lifecycle)
     );
 }
 
 /// Truncates the journal after each event, as a crash does, resumes, and runs to the end.
 #[test]
 fn resume_after_any_crash_ends_and_destroys_nothing_twice() {
-    let mut whole = Sim::new(RUNBOOK, Mode::Recovery, Fine);
+    let mut whole = Sim::new(RUNBOOK, Mode::Recovery, Healthy);
     let opened = whole.state.clone();
     walk(&mut whole);
     // Cut after every start and end of an action, and after some of the other events.
@@ -99,16 +106,16 @@ fn resume_after_any_crash_ends_and_destroys_nothing_twice() {
     for cut in
         (1..whole.events.len()).filter(|cut| cut % 5 == 0 || counts(&whole.events[cut - 1].1))
     {
-        let mut sim = whole.broken_off(&opened, cut, Fine);
+        let mut sim = whole.resumed_after_crash(&opened, cut, Healthy);
         walk(&mut sim);
-        assert_eq!(sim.state.still_changed().count(), 0, "cut {cut}");
+        assert_eq!(sim.state.open_changes().count(), 0, "cut {cut}");
         // In this world, every check says that the action has happened, so no change runs again.
         let before: Vec<String> = whole
             .events
             .iter()
             .take(cut)
             .filter_map(|(_, event)| match event {
-                Event::AttemptStarted { kind, host, .. } if !kind.looks() => {
+                Event::AttemptStarted { kind, host, .. } if !kind.is_read_only() => {
                     Some(format!("{host} {kind:?}"))
                 }
                 _ => None,
@@ -121,7 +128,7 @@ fn resume_after_any_crash_ends_and_destroys_nothing_twice() {
                 typed(kind),
                 Typed::Service(_) | Typed::Aurora(Aurora::Backup { .. })
             );
-            let harmless = repeatable || kind.looks();
+            let harmless = repeatable || kind.is_read_only();
             // Restoring an original succeeds if it is already restored. Only an undo is repeated without asking.
             let undo = matches!(typed(kind), Typed::Flags(_)) && again.contains("Restore");
             assert!(
@@ -143,7 +150,7 @@ impl World for StartedAgain {
     fn attempt(&mut self, order: &ActionRequest) -> Outcome {
         if matches!(typed(&order.kind), Typed::Service(Service::Stop(_))) {
             self.up = false;
-        } else if self.up && order.guards.iter().any(finds_none) {
+        } else if self.up && order.guards.iter().any(requires_no_process) {
             self.refused += 1;
             return Outcome::Refused {
                 why: "a scheduler runs".to_owned(),
@@ -153,14 +160,14 @@ impl World for StartedAgain {
     }
 
     fn check(&mut self, check: &CheckRequest) -> Report {
-        if self.up && finds_none(&check.kind) {
+        if self.up && requires_no_process(&check.kind) {
             return Report::fails("a scheduler runs");
         }
         report(&check.kind, check.host.as_str())
     }
 }
 
-fn finds_none(kind: &Kind) -> bool {
+fn requires_no_process(kind: &Kind) -> bool {
     matches!(
         typed(kind),
         Typed::Process(Process::Absent(_) | Process::AbsentEverywhere { .. })
@@ -171,14 +178,14 @@ fn finds_none(kind: &Kind) -> bool {
 /// If a step needs stopped schedulers, they are stopped again first.
 #[test]
 fn schedulers_that_run_again_after_a_crash_are_stopped_again() {
-    let mut whole = Sim::new(RUNBOOK, Mode::Recovery, Fine);
+    let mut whole = Sim::new(RUNBOOK, Mode::Recovery, Healthy);
     let opened = whole.state.clone();
     walk(&mut whole);
     let handed_out =
-        |event: &Event| matches!(event, Event::AttemptStarted { kind, .. } if !kind.looks());
+        |event: &Event| matches!(event, Event::AttemptStarted { kind, .. } if !kind.is_read_only());
     let (mut reopened, mut refused) = (0, 0);
     for cut in (1..whole.events.len()).filter(|cut| handed_out(&whole.events[cut - 1].1)) {
-        let mut sim = whole.broken_off(
+        let mut sim = whole.resumed_after_crash(
             &opened,
             cut,
             StartedAgain {
@@ -196,7 +203,7 @@ fn schedulers_that_run_again_after_a_crash_are_stopped_again() {
                 sim.current(),
                 sim.state.drift
             );
-            let Some(step) = sim.state.current().cloned() else {
+            let Some(step) = sim.state.current_step().cloned() else {
                 continue;
             };
             if step.status == StepStatus::Ready {
@@ -209,19 +216,23 @@ fn schedulers_that_run_again_after_a_crash_are_stopped_again() {
                 .find(|row| matches!(row.status, RowStatus::Stopped { .. }))
             {
                 // The action was refused. Answer the pending drift checks, and retry as a user would.
-                while sim.answer_one() {}
+                while sim.run_one_effect() {}
                 // A phrase from before the crash must be typed again.
-                if sim.state.step(&step.id).is_some_and(StepState::asks_again) {
+                if sim
+                    .state
+                    .step(&step.id)
+                    .is_some_and(StepState::needs_phrase_again)
+                {
                     drop(sim.run_step(&step.id));
                 } else {
-                    drop(sim.say(&Command::Retry {
+                    drop(sim.send(&Command::Retry {
                         step: step.id.clone(),
                         host: row.host.clone(),
                     }));
                 }
             }
         }
-        assert_eq!(sim.state.still_changed().count(), 0, "cut {cut}");
+        assert_eq!(sim.state.open_changes().count(), 0, "cut {cut}");
         reopened += usize::from(
             sim.events
                 .iter()
@@ -257,7 +268,7 @@ impl Elects {
             {
                 Report::fails(format!("{} leads", self.leader))
             }
-            Typed::Leader(_) => Report::holds(format!("{} leads", self.leader)).with_outputs(
+            Typed::Leader(_) => Report::passes(format!("{} leads", self.leader)).with_outputs(
                 serde_json::json!({ "name": self.leader, "url": "http://127.0.0.1:8081" }),
             ),
             Typed::Aurora(Aurora::Staged { tasks, .. }) if self.committed == 0 => {
@@ -316,7 +327,7 @@ impl World for Elects {
 }
 
 /// Runs the session until this step is current.
-pub(super) fn comes_to<W: World>(sim: &mut Sim<W>, step: &str) {
+pub(super) fn run_until<W: World>(sim: &mut Sim<W>, step: &str) {
     let turn = |sim: &Sim<W>| sim.current().as_deref() == Some(step);
     let mut rounds = 0;
     while !turn(sim) {
@@ -328,14 +339,14 @@ pub(super) fn comes_to<W: World>(sim: &mut Sim<W>, step: &str) {
         );
         if sim
             .state
-            .current()
+            .current_step()
             .is_some_and(|step| step.status == StepStatus::Ready)
         {
             sim.tick_all();
             sim.run().unwrap();
         }
         for _ in 0..10_000 {
-            if turn(sim) || sim.waits_for_a_person() || !sim.answer_one() {
+            if turn(sim) || sim.waits_for_a_person() || !sim.run_one_effect() {
                 break;
             }
         }
@@ -343,11 +354,11 @@ pub(super) fn comes_to<W: World>(sim: &mut Sim<W>, step: &str) {
 }
 
 /// Acts as a user who confirms every step, and retries what failed. Returns false at the end of the session.
-pub(super) fn goes_on<W: World>(sim: &mut Sim<W>) -> bool {
+pub(super) fn advance<W: World>(sim: &mut Sim<W>) -> bool {
     sim.settle(500);
     let Some(step) = sim
         .state
-        .current()
+        .current_step()
         .cloned()
         .filter(|_| !sim.state.is_over())
     else {
@@ -360,19 +371,19 @@ pub(super) fn goes_on<W: World>(sim: &mut Sim<W>) -> bool {
         return true;
     }
     for _ in 0..100 {
-        sim.answer_one();
+        sim.run_one_effect();
     }
-    let stuck = |row: &&firstlight::session::Row| {
+    let stuck = |row: &&firstlight::session::StepRow| {
         matches!(
             row.status,
             RowStatus::Stopped { .. } | RowStatus::Verifying { .. }
         )
     };
-    let step = sim.state.current().cloned().unwrap_or(step);
-    if step.asks_again() {
+    let step = sim.state.current_step().cloned().unwrap_or(step);
+    if step.needs_phrase_again() {
         drop(sim.run());
     } else if let Some(row) = step.rows.iter().find(stuck) {
-        drop(sim.say(&Command::Retry {
+        drop(sim.send(&Command::Retry {
             step: step.id.clone(),
             host: row.host.clone(),
         }));
@@ -394,31 +405,31 @@ fn the_restore_follows_the_leader_until_the_commit() {
         "doomed",
         "commit",
     ];
-    let fresh = Sim::new(RUNBOOK, Mode::Recovery, Fine);
+    let fresh = Sim::new(RUNBOOK, Mode::Recovery, Healthy);
     for (at, next) in steps.iter().flat_map(|at| [(*at, "s3"), (*at, "s2")]) {
         for late in [0, 1, 2] {
-            let mut sim = fresh.anew(Elects {
+            let mut sim = fresh.fork(Elects {
                 leader: "s2",
                 staged: false,
                 committed: 0,
             });
             sim.begin();
             // The leader dies when the step becomes current, or while it runs.
-            comes_to(&mut sim, at);
-            if late > 0 && sim.state.current().unwrap().status == StepStatus::Ready {
+            run_until(&mut sim, at);
+            if late > 0 && sim.state.current_step().unwrap().status == StepStatus::Ready {
                 sim.tick_all();
                 sim.run().unwrap();
             }
             for _ in 1..late {
-                sim.answer_one();
+                sim.run_one_effect();
             }
             if sim.world.committed == 0 {
                 (sim.world.leader, sim.world.staged) = (next, false);
             }
             let mut rounds = 0;
-            while goes_on(&mut sim) {
+            while advance(&mut sim) {
                 rounds += 1;
-                let rows = sim.state.current().map(|step| &step.rows);
+                let rows = sim.state.current_step().map(|step| &step.rows);
                 assert!(
                     rounds < 200,
                     "{at}, {next}, {late}: stuck at {:?}: {rows:#?}",
@@ -426,7 +437,7 @@ fn the_restore_follows_the_leader_until_the_commit() {
                 );
             }
             assert_eq!(sim.world.committed, 1, "{at}, {next}, {late}");
-            assert_eq!(sim.state.still_changed().count(), 0, "{at}, {next}, {late}");
+            assert_eq!(sim.state.open_changes().count(), 0, "{at}, {next}, {late}");
         }
     }
 }
@@ -445,7 +456,7 @@ fn a_commit_whose_answer_was_lost_is_not_done_again_for_the_next_leader() {
         },
     );
     sim.begin();
-    comes_to(&mut sim, "commit");
+    run_until(&mut sim, "commit");
     sim.tick_all();
     sim.run().unwrap();
     let sent = sim.pending.drain(..).find_map(|effect| match effect {
@@ -460,8 +471,8 @@ fn a_commit_whose_answer_was_lost_is_not_done_again_for_the_next_leader() {
         version: "0".into(),
         pid: 1,
     };
-    sim.say(&resume).unwrap();
-    while goes_on(&mut sim) {}
+    sim.send(&resume).unwrap();
+    while advance(&mut sim) {}
     assert_eq!(sim.world.committed, 1);
     assert!(
         !sim.events
@@ -500,14 +511,14 @@ fn schedulers_that_gave_up_at_the_end_are_restarted() {
     let mut sim = Sim::new(RUNBOOK, Mode::Recovery, GaveUp { given_up: false });
     sim.begin();
     let turn = |sim: &Sim<GaveUp>, step: &str| sim.current().as_deref() == Some(step);
-    comes_to(&mut sim, "registered");
+    run_until(&mut sim, "registered");
     sim.world.given_up = true;
     // If a gate still fails after its time limit, the steps that it depends on are checked again.
     sim.settle(500);
     assert!(turn(&sim, "start-normal"), "{:?}", sim.current());
-    let step = sim.state.current().unwrap();
+    let step = sim.state.current_step().unwrap();
     assert!(
-        step.reopened
+        step.reopen_reason
             .as_ref()
             .is_some_and(|why| why.contains("the port refuses connections")),
         "{step:?}"

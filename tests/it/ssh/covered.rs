@@ -10,7 +10,7 @@ use rustix::process::Signal;
 use tempfile::TempDir;
 
 use super::rig::Rig;
-use crate::{screen::ANYWAY, terminal::Place};
+use crate::{screen::ANYWAY, terminal::WorkDir};
 
 /// Creates the files of a program that another session has started. The rig's hosts are this machine.
 fn left_by_somebody() -> TempDir {
@@ -27,7 +27,7 @@ fn left_by_somebody() -> TempDir {
 fn the_wizard_opens_when_the_warning_is_read() {
     let Some(rig) = Rig::start(1, "") else { return };
     let _left = left_by_somebody();
-    let place = Place::new();
+    let place = WorkDir::new();
     let inventory = rig
         .inventory_yaml("")
         .replace("name: west", "name: attic")
@@ -39,12 +39,16 @@ fn the_wizard_opens_when_the_warning_is_read() {
     let text = terminal.wait(ANYWAY);
     assert!(text.contains("SOMEONE ELSE may be working on a"), "{text}");
     terminal.press("\u{3}");
-    assert_eq!(terminal.code(), 11, "{}", terminal.heard());
+    assert_eq!(terminal.code(), 11, "{}", terminal.raw_output());
 
     let mut terminal = place.open(&["resume", "last"], &[]);
     // `wait` presses [Enter] below the warning.
     terminal.wait("Look for what never comes");
-    assert!(terminal.heard().contains(ANYWAY), "{}", terminal.heard());
+    assert!(
+        terminal.raw_output().contains(ANYWAY),
+        "{}",
+        terminal.raw_output()
+    );
     terminal.signal(Signal::TERM);
     terminal.code();
 }

@@ -10,13 +10,15 @@ use std::{
 };
 
 use firstlight::{
-    actions::{Evidence, Secrets, Sink, Stop, World, attempt, check},
+    actions::{Environment, EvidenceStore, Secrets, Sink, StopSignal, attempt, check},
     inventory::load_inventory,
     runbook::{
         kind::Kind,
         model::{HostName, StepId},
     },
-    session::{ActionRequest, AttemptId, CheckRequest, EarlierOutputs, Finding, Outcome, Purpose},
+    session::{
+        ActionRequest, AttemptId, CheckPurpose, CheckRequest, EarlierOutputs, Finding, Outcome,
+    },
 };
 use serde_json::{Value, json};
 
@@ -62,7 +64,7 @@ const FIREWALL: &str = r#"firewall:
 
 /// How much of an action has happened.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Seen {
+enum Progress {
     Nothing,
     Part,
     All,
@@ -72,7 +74,7 @@ struct Case<'a> {
     kind: &'a dyn Fn(&Path) -> Value,
     /// Creates the files for the action.
     prepare: &'a dyn Fn(&Path),
-    seen: &'a dyn Fn(&Path) -> Seen,
+    seen: &'a dyn Fn(&Path) -> Progress,
     /// Cleans up before the second run, as the message tells the engineer.
     again: &'a dyn Fn(&Path),
     /// Number of scripts to interrupt.
@@ -88,25 +90,25 @@ const PLAIN: Case<'static> = Case {
     cuts: u32::MAX,
 };
 
-fn lines(dir: &Path) -> Seen {
+fn lines(dir: &Path) -> Progress {
     match fs::read_to_string(dir.join("done"))
         .unwrap_or_default()
         .lines()
         .count()
     {
-        0 => Seen::Nothing,
-        1 => Seen::All,
+        0 => Progress::Nothing,
+        1 => Progress::All,
         _ => panic!("it happened twice"),
     }
 }
 
-fn of(some: &[bool]) -> Seen {
+fn progress_of(some: &[bool]) -> Progress {
     if some.iter().all(|so| *so) {
-        Seen::All
+        Progress::All
     } else if some.iter().any(|so| *so) {
-        Seen::Part
+        Progress::Part
     } else {
-        Seen::Nothing
+        Progress::Nothing
     }
 }
 
@@ -114,13 +116,13 @@ fn start() -> Option<Rig> {
     Rig::start(1, "ForceCommand sh ~/turn")
 }
 
-async fn story(case: Case<'_>) {
+async fn check_cuts(case: Case<'_>) {
     if let Some(rig) = start() {
-        story_on(&rig, HERE, FIREWALL, case).await;
+        check_cuts_on(&rig, HERE, FIREWALL, case).await;
     }
 }
 
-async fn story_on(rig: &Rig, run: &str, firewall: &str, case: Case<'_>) {
+async fn check_cuts_on(rig: &Rig, run: &str, firewall: &str, case: Case<'_>) {
     let home = &rig.host("a").home;
     fs::write(home.join("turn"), TURN.replace("RUN", run)).unwrap();
     let dir = rig.dir.path().join("work");
@@ -132,8 +134,8 @@ async fn story_on(rig: &Rig, run: &str, firewall: &str, case: Case<'_>) {
     let (hosts, session) = (rig.reached(), Session::new(rig));
     let own = rig.dir.path().join(&session.0);
     fs::create_dir_all(&own).unwrap();
-    let world = World::over(Arc::new(inventory), Secrets::default(), hosts.clone())
-        .keeping(Evidence::in_session(own));
+    let world = Environment::with_hosts(Arc::new(inventory), Secrets::default(), hosts.clone())
+        .with_evidence(EvidenceStore::in_session(own));
     let kind: Kind = serde_json::from_value((case.kind)(&dir)).unwrap();
     let run = async |number| {
         let order = ActionRequest {
@@ -142,10 +144,10 @@ async fn story_on(rig: &Rig, run: &str, firewall: &str, case: Case<'_>) {
             host: HostName::from("a"),
             kind: kind.clone(),
             guards: Vec::new(),
-            known: EarlierOutputs::new(),
+            earlier_outputs: EarlierOutputs::new(),
             timeout_ms: 30_000,
         };
-        attempt(&world, &order, &Sink::none(), &Stop::never()).await
+        attempt(&world, &order, &Sink::none(), &StopSignal::never()).await
     };
     let mut number = 0;
     for how in ["unheard", "unasked"] {
@@ -166,11 +168,11 @@ async fn story_on(rig: &Rig, run: &str, firewall: &str, case: Case<'_>) {
             let told = format!("{how} at {at}: {outcome:?}, {seen:?}");
             eprintln!("{told}");
             match &outcome {
-                Outcome::Done(_) => assert_eq!(seen, Seen::All, "{told}"),
+                Outcome::Done(_) => assert_eq!(seen, Progress::All, "{told}"),
                 Outcome::InDoubt { why } => {
                     assert!(!why.contains("nothing was done there"), "{told}");
-                    if let Some(kind) = kind.did_it_happen() {
-                        let purpose = Purpose::Happened {
+                    if let Some(kind) = kind.happened_check() {
+                        let purpose = CheckPurpose::Happened {
                             attempt: AttemptId(number),
                         };
                         let (host, known) = (HostName::from("a"), EarlierOutputs::new());
@@ -178,8 +180,8 @@ async fn story_on(rig: &Rig, run: &str, firewall: &str, case: Case<'_>) {
                             purpose,
                             host,
                             kind,
-                            known,
-                            after_ms: 0,
+                            earlier_outputs: known,
+                            delay_ms: 0,
                             timeout_ms: 10_000,
                         };
                         let mut found = check(&world, &asked).await;
@@ -188,7 +190,7 @@ async fn story_on(rig: &Rig, run: &str, firewall: &str, case: Case<'_>) {
                         {
                             found = check(&world, &asked).await;
                         }
-                        let expected = if seen == Seen::All {
+                        let expected = if seen == Progress::All {
                             Finding::Holds
                         } else {
                             Finding::Fails
@@ -197,21 +199,21 @@ async fn story_on(rig: &Rig, run: &str, firewall: &str, case: Case<'_>) {
                     }
                 }
                 Outcome::Failed { .. } | Outcome::Refused { .. } | Outcome::Cancelled { .. } => {
-                    assert_ne!(seen, Seen::All, "{told}");
+                    assert_ne!(seen, Progress::All, "{told}");
                 }
             }
             if turns < at {
                 assert!(at > 1 && matches!(outcome, Outcome::Done(_)), "{told}");
                 break;
             }
-            if seen != Seen::All {
+            if seen != Progress::All {
                 (case.again)(&dir);
                 let outcome = run(number + 1).await;
                 assert!(
                     matches!(outcome, Outcome::Done(_)),
                     "{told}; again: {outcome:?}"
                 );
-                assert_eq!((case.seen)(&dir), Seen::All, "{told}");
+                assert_eq!((case.seen)(&dir), Progress::All, "{told}");
             }
         }
     }
@@ -221,7 +223,7 @@ async fn story_on(rig: &Rig, run: &str, firewall: &str, case: Case<'_>) {
 #[tokio::test]
 async fn an_interrupted_start_reports_the_true_result() {
     let kind = |_: &Path| json!({ "service": { "start": "web" } });
-    story(Case {
+    check_cuts(Case {
         kind: &kind,
         ..PLAIN
     })
@@ -251,10 +253,10 @@ async fn interrupted_runit_actions_report_the_true_result() {
         String::from_utf8(ran.stdout).unwrap()
     };
     let prepare = |_: &Path| assert!(sv("start").starts_with("ok: run"));
-    let seen = |_: &Path| of(&[sv("status").starts_with("down")]);
+    let seen = |_: &Path| progress_of(&[sv("status").starts_with("down")]);
     let kind = |_: &Path| json!({ "service": { "stop": "queue" } });
     // The command, and two of the checks after it.
-    story_on(
+    check_cuts_on(
         &rig,
         HERE,
         FIREWALL,
@@ -283,9 +285,9 @@ async fn interrupted_runit_actions_report_the_true_result() {
     };
     let seen = |dir: &Path| {
         let [marked, kept_down] = held(dir);
-        of(&[marked, kept_down, sv("status").starts_with("down")])
+        progress_of(&[marked, kept_down, sv("status").starts_with("down")])
     };
-    story_on(
+    check_cuts_on(
         &rig,
         HERE,
         FIREWALL,
@@ -304,8 +306,8 @@ async fn interrupted_runit_actions_report_the_true_result() {
         fs::write(dir.join("log.held"), &mark).unwrap();
         fs::write(queue.join("down"), "").unwrap();
     };
-    let seen = |dir: &Path| of(&held(dir).map(|so| !so));
-    story_on(
+    let seen = |dir: &Path| progress_of(&held(dir).map(|so| !so));
+    check_cuts_on(
         &rig,
         HERE,
         FIREWALL,
@@ -336,9 +338,9 @@ async fn interrupted_nftables_changes_report_the_true_result() {
     let refuses = || rules().contains("tcp dport 8081 reject with tcp reset");
 
     let block = |_: &Path| json!({ "firewall": { "block": { "port": "8081", "peers_var": "at", "session": "s-1" } } });
-    let seen = |_: &Path| of(&[rules().contains("table inet firstlight"), refuses()]);
+    let seen = |_: &Path| progress_of(&[rules().contains("table inet firstlight"), refuses()]);
     let open = |_: &Path| drop(net.shell("nft flush ruleset"));
-    story_on(
+    check_cuts_on(
         &rig,
         &run,
         firewall,
@@ -356,13 +358,13 @@ async fn interrupted_nftables_changes_report_the_true_result() {
     assert!(refuses(), "{whole}");
     let unblock =
         |_: &Path| json!({ "firewall": { "unblock": { "port": "8081", "session": "s-1" } } });
-    let seen = |_: &Path| of(&[!rules().contains("firstlight")]);
+    let seen = |_: &Path| progress_of(&[!rules().contains("firstlight")]);
     let shut = |_: &Path| {
         drop(net.shell(&format!(
             "nft flush ruleset; nft -f - <<'END'\n{whole}\nEND"
         )));
     };
-    story_on(
+    check_cuts_on(
         &rig,
         &run,
         firewall,
@@ -379,7 +381,7 @@ async fn interrupted_nftables_changes_report_the_true_result() {
 #[tokio::test]
 async fn an_interrupted_firewall_block_reports_the_true_result() {
     let kind = |_: &Path| json!({ "firewall": { "block": { "port": "8081", "peers_var": "at", "session": "s-1" } } });
-    story(Case {
+    check_cuts(Case {
         kind: &kind,
         ..PLAIN
     })
@@ -393,13 +395,13 @@ async fn an_interrupted_move_aside_reports_the_true_result() {
         fs::write(dir.join("log/CURRENT"), "x").unwrap();
     };
     let seen = |dir: &Path| {
-        of(&[
+        progress_of(&[
             dir.join("aside/CURRENT").exists(),
             dir.join("log").exists() && !dir.join("log/CURRENT").exists(),
         ])
     };
     let kind = |dir: &Path| json!({ "files": { "move_aside": { "path": dir.join("log"), "to": dir.join("aside") } } });
-    story(Case {
+    check_cuts(Case {
         kind: &kind,
         prepare: &prepare,
         seen: &seen,
@@ -417,13 +419,13 @@ async fn an_interrupted_move_back_reports_the_true_result() {
         fs::write(dir.join("aside/CURRENT"), "x").unwrap();
     };
     let seen = |dir: &Path| {
-        of(&[
+        progress_of(&[
             dir.join("log/CURRENT").exists(),
             !dir.join("aside").exists(),
         ])
     };
     let kind = |dir: &Path| json!({ "files": { "move_back": { "from": dir.join("aside"), "to": dir.join("log") } } });
-    story(Case {
+    check_cuts(Case {
         kind: &kind,
         prepare: &prepare,
         seen: &seen,
@@ -435,10 +437,11 @@ async fn an_interrupted_move_back_reports_the_true_result() {
 #[tokio::test]
 async fn an_interrupted_copy_or_removal_reports_the_true_result() {
     let prepare = |dir: &Path| fs::write(dir.join("backup"), "state").unwrap();
-    let seen =
-        |dir: &Path| of(&[fs::read_to_string(dir.join("copy")).is_ok_and(|text| text == "state")]);
+    let seen = |dir: &Path| {
+        progress_of(&[fs::read_to_string(dir.join("copy")).is_ok_and(|text| text == "state")])
+    };
     let kind = |dir: &Path| json!({ "files": { "copy": { "from": dir.join("backup"), "to": dir.join("copy") } } });
-    story(Case {
+    check_cuts(Case {
         kind: &kind,
         prepare: &prepare,
         seen: &seen,
@@ -446,9 +449,9 @@ async fn an_interrupted_copy_or_removal_reports_the_true_result() {
     })
     .await;
 
-    let seen = |dir: &Path| of(&[!dir.join("backup").exists()]);
+    let seen = |dir: &Path| progress_of(&[!dir.join("backup").exists()]);
     let kind = |dir: &Path| json!({ "files": { "remove": { "path": dir.join("backup") } } });
-    story(Case {
+    check_cuts(Case {
         kind: &kind,
         prepare: &prepare,
         seen: &seen,
@@ -484,13 +487,13 @@ async fn an_interrupted_flags_edit_or_undo_reports_the_true_result() {
     };
     let read = |path: PathBuf| fs::read_to_string(path).unwrap();
     let seen = |dir: &Path| {
-        of(&[
+        progress_of(&[
             read(dir.join("unit")).contains("360mins"),
             dir.join("done").exists(),
         ])
     };
     let edit = |dir: &Path| json!({ "flags": { "edit": about(dir) } });
-    story_on(
+    check_cuts_on(
         &rig,
         HERE,
         FIREWALL,
@@ -510,14 +513,14 @@ async fn an_interrupted_flags_edit_or_undo_reports_the_true_result() {
         fs::write(dir.join("keep"), &original).unwrap();
     };
     let seen = |dir: &Path| {
-        of(&[
+        progress_of(&[
             read(dir.join("unit")) == original,
             !dir.join("keep").exists(),
             dir.join("done").exists(),
         ])
     };
     let restore = |dir: &Path| json!({ "flags": { "restore": about(dir) } });
-    story_on(
+    check_cuts_on(
         &rig,
         HERE,
         FIREWALL,
@@ -534,11 +537,13 @@ async fn an_interrupted_flags_edit_or_undo_reports_the_true_result() {
 #[tokio::test]
 async fn an_interrupted_log_initialization_reports_the_true_result() {
     let seen = |dir: &Path| {
-        of(&["LOCK", "CURRENT", "000004.log"].map(|name| dir.join("log").join(name).exists()))
+        progress_of(
+            &["LOCK", "CURRENT", "000004.log"].map(|name| dir.join("log").join(name).exists()),
+        )
     };
     let again = |dir: &Path| drop(fs::remove_dir_all(dir.join("log")));
     let kind = |dir: &Path| json!({ "initialize_log": { "path": dir.join("log"), "with": "none", "user": "root" } });
-    story(Case {
+    check_cuts(Case {
         kind: &kind,
         seen: &seen,
         again: &again,
@@ -562,7 +567,7 @@ async fn renames_complete_after_the_connection_is_lost() {
     let host = rig.host("a");
     host.program("mv", MIDDLE);
     let (hosts, dir) = (rig.reached(), rig.dir.path().join("work"));
-    let world = World::over(
+    let world = Environment::with_hosts(
         Arc::new(rig.inventory("")),
         Secrets::default(),
         hosts.clone(),
@@ -595,10 +600,10 @@ async fn renames_complete_after_the_connection_is_lost() {
             host: HostName::from("a"),
             kind: serde_json::from_value(kind.clone()).unwrap(),
             guards: Vec::new(),
-            known: EarlierOutputs::new(),
+            earlier_outputs: EarlierOutputs::new(),
             timeout_ms: 30_000,
         };
-        let outcome = attempt(&world, &order, &Sink::none(), &Stop::never()).await;
+        let outcome = attempt(&world, &order, &Sink::none(), &StopSignal::never()).await;
         assert!(!host.home.join("armed").exists(), "{kind}: nothing was cut");
         assert!(
             matches!(outcome, Outcome::InDoubt { .. } | Outcome::Done(_)),

@@ -11,12 +11,12 @@ use super::{
 };
 use firstlight::{
     actions::{
-        Secrets, Sink, World, attempt, check,
+        Environment, Secrets, Sink, attempt, check,
         kinds::{Files, Firewall},
     },
     hosts::{
-        Host, HostError, Hosts, Person, Quiet, Run, Stop,
-        transport::{Line, ScriptEnd},
+        DiscardOutput, Host, HostError, Hosts, LoginMode, Run, StopSignal,
+        transport::{ScriptEnd, Transport},
     },
     inventory::load_inventory,
     runbook::{
@@ -25,8 +25,8 @@ use firstlight::{
         text::{ShellText, Text},
     },
     session::{
-        ActionRequest, AttemptId, CheckRequest, EarlierOutputs, Finding, Outcome, OutputStore,
-        Purpose,
+        ActionRequest, AttemptId, CheckPurpose, CheckRequest, EarlierOutputs, Finding, Outcome,
+        OutputStore,
     },
 };
 
@@ -48,7 +48,7 @@ fn order(kind: Kind, timeout_ms: u64) -> ActionRequest {
         host: name(),
         kind,
         guards: Vec::new(),
-        known: EarlierOutputs::new(),
+        earlier_outputs: EarlierOutputs::new(),
         timeout_ms,
     }
 }
@@ -60,7 +60,7 @@ fn shell(line: &str) -> Kind {
     })
 }
 
-async fn attempted(world: &World, kind: Kind) -> Outcome {
+async fn attempted(world: &Environment, kind: Kind) -> Outcome {
     let order = order(kind, 60_000);
     let sink = Sink::new(
         order.attempt,
@@ -69,11 +69,15 @@ async fn attempted(world: &World, kind: Kind) -> Outcome {
         Secrets::default(),
         None,
     );
-    attempt(world, &order, &sink, &Stop::never()).await
+    attempt(world, &order, &sink, &StopSignal::never()).await
 }
 
-async fn looked(world: &World, kind: Kind, timeout_ms: u64) -> firstlight::session::Report {
-    let purpose = Purpose::Gate {
+async fn run_check(
+    world: &Environment,
+    kind: Kind,
+    timeout_ms: u64,
+) -> firstlight::session::Report {
+    let purpose = CheckPurpose::Gate {
         step: StepId::from("s"),
         host: name(),
         gate: 0,
@@ -84,9 +88,9 @@ async fn looked(world: &World, kind: Kind, timeout_ms: u64) -> firstlight::sessi
         &CheckRequest {
             host: name(),
             kind,
-            known: EarlierOutputs::new(),
+            earlier_outputs: EarlierOutputs::new(),
             timeout_ms,
-            after_ms: 0,
+            delay_ms: 0,
             purpose,
         },
     )
@@ -94,7 +98,7 @@ async fn looked(world: &World, kind: Kind, timeout_ms: u64) -> firstlight::sessi
 }
 
 /// Waits until a file is there.
-async fn there(path: &Path) {
+async fn wait_for_path(path: &Path) {
     for _ in 0..3000 {
         if path.exists() {
             return;
@@ -108,7 +112,7 @@ async fn there(path: &Path) {
 async fn a_lost_connection_leaves_a_script_in_doubt() {
     let Some(rig) = Rig::start(1, "") else { return };
     let line = line_to(&rig, "a");
-    let mut open = line.open("echo begun; sleep 60; echo done").await.unwrap();
+    let mut open = line.start("echo begun; sleep 60; echo done").await.unwrap();
     let mut begun = [0; 6];
     open.stdout.read_exact(&mut begun).await.unwrap();
     rig.host("a").cut();
@@ -124,7 +128,7 @@ async fn a_lost_connection_leaves_a_script_in_doubt() {
     );
     // The next one opens another connection.
     assert_eq!(
-        crate::hosts::line::ran(&line, "exit 4", "").await.2,
+        crate::hosts::line::run_script(&line, "exit 4", "").await.2,
         ScriptEnd::Exited(4)
     );
 }
@@ -133,7 +137,7 @@ async fn a_lost_connection_leaves_a_script_in_doubt() {
 async fn a_lost_connection_makes_action_and_check_results_unknown() {
     let Some(rig) = Rig::start(1, "") else { return };
     let hosts = rig.reached();
-    let world = World::over(
+    let world = Environment::with_hosts(
         Arc::new(rig.inventory("")),
         Secrets::default(),
         hosts.clone(),
@@ -149,7 +153,7 @@ async fn a_lost_connection_makes_action_and_check_results_unknown() {
             ..Command::default()
         });
         let cutting = async {
-            there(&mark).await;
+            wait_for_path(&mark).await;
             rig.host("a").cut();
         };
         if act {
@@ -159,7 +163,7 @@ async fn a_lost_connection_makes_action_and_check_results_unknown() {
                 "{outcome:?}"
             );
         } else {
-            let (report, ()) = tokio::join!(looked(&world, kind, 60_000), cutting);
+            let (report, ()) = tokio::join!(run_check(&world, kind, 60_000), cutting);
             assert_eq!(report.finding, Finding::Unknown, "{report:?}");
         }
     }
@@ -176,7 +180,7 @@ async fn a_lost_connection_makes_action_and_check_results_unknown() {
         matches!(&down, Outcome::Failed { why } if why.contains("nothing was done there")),
         "{down:?}"
     );
-    let report = looked(
+    let report = run_check(
         &world,
         Kind::from(Files::Exists {
             path: Text::from("/etc"),
@@ -204,7 +208,7 @@ async fn an_interrupted_upload_keeps_the_old_file() {
         tokio::io::AsyncWriteExt::write_all(&mut to, &vec![b'x'; 100_000])
             .await
             .unwrap();
-        there(&dir.join(".f.firstlight-tmp")).await;
+        wait_for_path(&dir.join(".f.firstlight-tmp")).await;
         rig.host("a").cut();
         drop(to);
     };
@@ -213,7 +217,10 @@ async fn an_interrupted_upload_keeps_the_old_file() {
         a.write_atomic(&path, &mut from, &like, Some(&digest)),
         cutting
     );
-    assert!(matches!(written.unwrap_err(), HostError::Lost { .. }));
+    assert!(matches!(
+        written.unwrap_err(),
+        HostError::ConnectionLost { .. }
+    ));
     assert_eq!(fs::read(&path).unwrap(), b"old");
     hosts.close().await;
 }
@@ -222,7 +229,7 @@ async fn an_interrupted_upload_keeps_the_old_file() {
 async fn a_check_of_a_hanging_host_times_out_as_unknown() {
     let Some(rig) = Rig::start(1, "") else { return };
     let hosts = rig.reached();
-    let world = World::over(
+    let world = Environment::with_hosts(
         Arc::new(rig.inventory("")),
         Secrets::default(),
         hosts.clone(),
@@ -233,15 +240,15 @@ async fn a_check_of_a_hanging_host_times_out_as_unknown() {
         })
     };
     assert_eq!(
-        looked(&world, exists(), 20_000).await.finding,
+        run_check(&world, exists(), 20_000).await.finding,
         Finding::Holds
     );
     rig.host("a").freeze();
-    let report = looked(&world, exists(), 1_500).await;
+    let report = run_check(&world, exists(), 1_500).await;
     assert_eq!(report.finding, Finding::Unknown, "{report:?}");
     rig.host("a").thaw();
     assert_eq!(
-        looked(&world, exists(), 30_000).await.finding,
+        run_check(&world, exists(), 30_000).await.finding,
         Finding::Holds
     );
     hosts.close().await;
@@ -258,7 +265,7 @@ async fn a_hanging_ssh_master_is_replaced() {
     signal(mine, Signal::STOP);
     let error = a.read_file("/etc/hostname", 1024).await.unwrap_err();
     assert!(
-        matches!(&error, HostError::Lost { why, .. } if why.contains("was closed")),
+        matches!(&error, HostError::ConnectionLost { why, .. } if why.contains("was closed")),
         "{error:?}"
     );
     assert_ne!(rig.host("a").master(), Some(mine));
@@ -280,8 +287,8 @@ async fn host_keys_are_never_accepted_automatically() {
     fs::write(&rig.known_hosts, &only_b).unwrap();
     rig.hosts[1].change_key();
     let hosts = rig.reached();
-    let reached = hosts.connect(Person::Away, &|_| ()).await;
-    let why = |at: usize| reached[at].found.clone().unwrap_err();
+    let reached = hosts.connect(LoginMode::Batch, &|_| ()).await;
+    let why = |at: usize| reached[at].identity.clone().unwrap_err();
     assert!(
         why(0).contains("the host key of a is unknown on this machine, and was not accepted"),
         "{}",
@@ -293,7 +300,7 @@ async fn host_keys_are_never_accepted_automatically() {
         why(1)
     );
     let error = hosts.get(&name()).unwrap().stat("/etc").await.unwrap_err();
-    assert!(matches!(error, HostError::NotReached { .. }), "{error:?}");
+    assert!(matches!(error, HostError::Unreachable { .. }), "{error:?}");
     assert_eq!(fs::read_to_string(&rig.known_hosts).unwrap(), only_b);
     hosts.close().await;
 }
@@ -306,8 +313,8 @@ async fn a_failed_login_says_what_to_do() {
         .replace("/client\n", "/none\n");
     fs::write(&rig.config, config).unwrap();
     let hosts = rig.reached();
-    let reached = hosts.connect(Person::Away, &|_| ()).await;
-    let why = reached[0].found.clone().unwrap_err();
+    let reached = hosts.connect(LoginMode::Batch, &|_| ()).await;
+    let why = reached[0].identity.clone().unwrap_err();
     assert!(
         why.contains("none of your keys can log in to a") && why.contains("ssh-add"),
         "{why}"
@@ -320,8 +327,8 @@ async fn two_names_for_one_machine_are_reported() {
     let text = rig.inventory_yaml("").replace(", same_machine: true", "");
     let inventory = load_inventory("west.yaml", text.as_bytes()).unwrap();
     let hosts = Hosts::new(&inventory, Some(stub()));
-    let reached = hosts.connect(Person::Away, &|_| ()).await;
-    let said = hosts.doubles(&reached);
+    let reached = hosts.connect(LoginMode::Batch, &|_| ()).await;
+    let said = hosts.duplicate_warnings(&reached);
     assert!(
         said.len() == 1 && said[0].contains("b and a are the same machine"),
         "{said:?}"
@@ -359,7 +366,9 @@ async fn a_change_is_refused_if_the_host_is_another_machine_now() {
         matches!(&error, HostError::Refused { why, .. } if why.contains("this is not the machine")),
         "{error:?}"
     );
-    let refused = a.exec(&run("rm -r work"), &Quiet, &Stop::never()).await;
+    let refused = a
+        .exec(&run("rm -r work"), &DiscardOutput, &StopSignal::never())
+        .await;
     assert!(matches!(refused.unwrap_err(), HostError::Refused { .. }));
     assert!(dir.exists());
     hosts.close().await;
@@ -375,8 +384,11 @@ async fn a_program_is_ended_on_the_host_when_it_takes_too_long() {
     let pid = rig.dir.path().join("pid");
     let mut slow = run(&format!("echo $$ > {}; exec sleep 600", pid.display()));
     slow.timeout = Duration::from_secs(2);
-    let ran = a.exec(&slow, &Quiet, &Stop::never()).await.unwrap();
-    assert_eq!(ran.end, firstlight::hosts::End::TimedOut);
+    let ran = a
+        .exec(&slow, &DiscardOutput, &StopSignal::never())
+        .await
+        .unwrap();
+    assert_eq!(ran.end, firstlight::hosts::ProgramEnd::TimedOut);
     let pid = fs::read_to_string(&pid).unwrap();
     assert!(
         fs::read_to_string(format!("/proc/{}/stat", pid.trim()))
@@ -414,7 +426,7 @@ async fn a_firewall_block_is_refused_if_the_users_address_is_unknown() {
         let inventory = load_inventory("west.yaml", text.as_bytes())
             .unwrap_or_else(|problems| panic!("{problems}"));
         let hosts = Hosts::new(&inventory, Some(stub()));
-        let world = World::over(Arc::new(inventory), Secrets::default(), hosts.clone());
+        let world = Environment::with_hosts(Arc::new(inventory), Secrets::default(), hosts.clone());
         let outcome = attempted(
             &world,
             Kind::from(Firewall::Block {

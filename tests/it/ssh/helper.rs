@@ -8,7 +8,7 @@ use std::{
 };
 
 use firstlight::{
-    actions::{Evidence, Secrets, World, backup_report_of, check},
+    actions::{Environment, EvidenceStore, Secrets, backup_report_of, check},
     backups::BackupReport,
     hosts::Hosts,
     inventory::load_inventory,
@@ -16,7 +16,7 @@ use firstlight::{
         kind::Kind,
         model::{HostName, StepId},
     },
-    session::{CheckRequest, EarlierOutputs, Finding, Purpose, Report},
+    session::{CheckPurpose, CheckRequest, EarlierOutputs, Finding, Report},
 };
 use serde_json::{Value, json};
 
@@ -31,7 +31,7 @@ fn name() -> HostName {
 }
 
 /// Returns the cluster, with this program as the copy.
-fn world(rig: &Rig, helper: &str) -> World {
+fn world(rig: &Rig, helper: &str) -> Environment {
     let text = rig
         .inventory_yaml("")
         .replace(" }\ngroups:", &format!(", helper: {helper} }}\ngroups:"));
@@ -39,12 +39,13 @@ fn world(rig: &Rig, helper: &str) -> World {
     let hosts = Hosts::new(&inventory, Some(stub()));
     let session = rig.dir.path().join("session");
     fs::create_dir_all(&session).unwrap();
-    World::over(inventory, Secrets::default(), hosts).keeping(Evidence::in_session(session))
+    Environment::with_hosts(inventory, Secrets::default(), hosts)
+        .with_evidence(EvidenceStore::in_session(session))
 }
 
-async fn looked(world: &World, kind: &Value) -> Report {
+async fn run_check(world: &Environment, kind: &Value) -> Report {
     let kind: Kind = serde_json::from_value(kind.clone()).unwrap();
-    let purpose = Purpose::Gate {
+    let purpose = CheckPurpose::Gate {
         step: StepId::from("s"),
         host: name(),
         gate: 0,
@@ -55,9 +56,9 @@ async fn looked(world: &World, kind: &Value) -> Report {
         &CheckRequest {
             host: name(),
             kind,
-            known: EarlierOutputs::new(),
+            earlier_outputs: EarlierOutputs::new(),
             timeout_ms: 60_000,
-            after_ms: 0,
+            delay_ms: 0,
             purpose,
         },
     )
@@ -66,12 +67,12 @@ async fn looked(world: &World, kind: &Value) -> Report {
 
 /// A small program that is sent instead of the real one, because debug builds are large. It records its path and then
 /// runs the real one.
-struct Brought {
+struct FakeHelper {
     path: PathBuf,
     runs: PathBuf,
 }
 
-impl Brought {
+impl FakeHelper {
     fn new(rig: &Rig) -> Self {
         let (path, runs) = (rig.dir.path().join("brought"), rig.dir.path().join("runs"));
         let text = format!(
@@ -93,15 +94,15 @@ impl Brought {
     }
 }
 
-async fn there(path: &Path) {
-    stands(path, true).await;
+async fn wait_for_path(path: &Path) {
+    wait_for_existence(path, true).await;
 }
 
-async fn gone(path: &Path) {
-    stands(path, false).await;
+async fn wait_for_removal(path: &Path) {
+    wait_for_existence(path, false).await;
 }
 
-async fn stands(path: &Path, wanted: bool) {
+async fn wait_for_existence(path: &Path, wanted: bool) {
     for _ in 0..3000 {
         if path.exists() == wanted {
             return;
@@ -111,7 +112,7 @@ async fn stands(path: &Path, wanted: bool) {
     panic!("{} is there: {}", path.display(), !wanted);
 }
 
-fn laid_out(rig: &Rig, log: &str) -> PathBuf {
+fn write_recorded(rig: &Rig, log: &str) -> PathBuf {
     let dir = rig.dir.path().join(log.replace('/', "-"));
     fs::create_dir_all(&dir).unwrap();
     for (file, bytes) in directory(log).files() {
@@ -132,7 +133,7 @@ async fn the_helper_returns_the_same_results_as_the_shell() {
             made.display()
         ),
     );
-    let brought = Brought::new(&rig);
+    let brought = FakeHelper::new(&rig);
     let (there, here) = (
         world(&rig, &brought.path.display().to_string()),
         world(&rig, "never"),
@@ -150,8 +151,8 @@ async fn the_helper_returns_the_same_results_as_the_shell() {
     )
     .unwrap();
     let kinds = [
-        json!({ "replica": { "path": laid_out(&rig, "aurora-log/aurora-framed/r1") } }),
-        json!({ "replica": { "path": laid_out(&rig, "replicated-log/missing-current"), "sound": true } }),
+        json!({ "replica": { "path": write_recorded(&rig, "aurora-log/aurora-framed/r1") } }),
+        json!({ "replica": { "path": write_recorded(&rig, "replicated-log/missing-current"), "sound": true } }),
         json!({ "replica": { "path": rig.dir.path().join("none/log") } }),
         json!({ "backups": { "dir": data } }),
         json!({ "backup": { "path": backup } }),
@@ -160,14 +161,14 @@ async fn the_helper_returns_the_same_results_as_the_shell() {
     ];
     let mut expected = Vec::new();
     for kind in &kinds {
-        expected.push(looked(&here, kind).await);
+        expected.push(run_check(&here, kind).await);
     }
     assert!(
         !made.exists() && brought.runs().is_empty(),
         "something was written on the host"
     );
     for (kind, expected) in kinds.iter().zip(&expected) {
-        assert_eq!(&looked(&there, kind).await, expected, "{kind}");
+        assert_eq!(&run_check(&there, kind).await, expected, "{kind}");
     }
     let reports = [&there, &here].map(|world| {
         let host = world.hosts.get(&name()).unwrap();
@@ -197,23 +198,23 @@ async fn the_helper_returns_the_same_results_as_the_shell() {
 #[tokio::test]
 async fn a_log_too_large_to_copy_is_read_on_the_host() {
     let Some(rig) = Rig::start(1, "") else { return };
-    let brought = Brought::new(&rig);
+    let brought = FakeHelper::new(&rig);
     let (there, here) = (
         world(&rig, &brought.path.display().to_string()),
         world(&rig, "never"),
     );
-    let dir = laid_out(&rig, "replicated-log/small-healthy");
+    let dir = write_recorded(&rig, "replicated-log/small-healthy");
     let kind = json!({ "replica": { "path": dir } });
-    let small = looked(&here, &kind).await;
+    let small = run_check(&here, &kind).await;
     fs::write(dir.join("LOG.old"), vec![0; LARGE_BYTES]).unwrap();
-    let unknown = looked(&here, &kind).await;
+    let unknown = run_check(&here, &kind).await;
     let told = format!("{} {:?}", unknown.seen, unknown.details);
     assert!(
         told.contains("too many to copy") && told.contains("ssh.helper"),
         "{told}"
     );
     assert_eq!(unknown.finding, Finding::Unknown);
-    let large = looked(&there, &kind).await;
+    let large = run_check(&there, &kind).await;
     assert_eq!((large.finding, &large.seen), (Finding::Holds, &small.seen));
     assert_eq!(large.outputs["values"], small.outputs["values"]);
     there.hosts.close().await;
@@ -223,7 +224,7 @@ async fn a_log_too_large_to_copy_is_read_on_the_host() {
 #[tokio::test]
 async fn a_changed_or_deleted_helper_is_uploaded_again() {
     let Some(rig) = Rig::start(1, "") else { return };
-    let brought = Brought::new(&rig);
+    let brought = FakeHelper::new(&rig);
     let world = world(&rig, &brought.path.display().to_string());
     // The copy of a killed process, and one that is in use.
     let left = ["left", "used"].map(|what| {
@@ -239,8 +240,9 @@ async fn a_changed_or_deleted_helper_is_uploaded_again() {
         .unwrap()
         .set_times(long_ago)
         .unwrap();
-    let kind = json!({ "replica": { "path": laid_out(&rig, "replicated-log/small-healthy") } });
-    let expected = looked(&world, &kind).await;
+    let kind =
+        json!({ "replica": { "path": write_recorded(&rig, "replicated-log/small-healthy") } });
+    let expected = run_check(&world, &kind).await;
     let stay = left.each_ref().map(|dir| dir.exists());
     fs::remove_dir(&left[1]).unwrap();
     assert_eq!(stay, [false, true]);
@@ -250,12 +252,12 @@ async fn a_changed_or_deleted_helper_is_uploaded_again() {
     fs::remove_file(&first).unwrap();
     fs::write(&first, format!("#!/bin/sh\ntouch {}\n", ran.display())).unwrap();
     fs::set_permissions(&first, std::os::unix::fs::PermissionsExt::from_mode(0o700)).unwrap();
-    assert_eq!(looked(&world, &kind).await, expected);
+    assert_eq!(run_check(&world, &kind).await, expected);
     let second = brought.runs().pop().unwrap();
     assert!(!ran.exists() && second != first && !first.exists());
     // Somebody deletes the copy.
     fs::remove_dir_all(second.parent().unwrap()).unwrap();
-    assert_eq!(looked(&world, &kind).await, expected);
+    assert_eq!(run_check(&world, &kind).await, expected);
     let third = brought.runs().pop().unwrap();
     assert!(third != second && brought.runs().len() == 3);
     world.hosts.close().await;
@@ -265,7 +267,7 @@ async fn a_changed_or_deleted_helper_is_uploaded_again() {
 #[tokio::test]
 async fn a_cancelled_check_ends_its_processes_on_the_host() {
     let Some(rig) = Rig::start(1, "") else { return };
-    let brought = Brought::new(&rig);
+    let brought = FakeHelper::new(&rig);
     let world = world(&rig, &brought.path.display().to_string());
     let journal = rig.dir.path().join("journal");
     let text = format!(
@@ -275,26 +277,27 @@ async fn a_cancelled_check_ends_its_processes_on_the_host() {
     rig.host("a").program("journalctl", &text);
     let kind = json!({ "log_lines": { "file": "journal:aurora-scheduler" } });
     tokio::select! {
-        report = looked(&world, &kind) => panic!("{report:?}"),
-        () = there(&journal) => {}
+        report = run_check(&world, &kind) => panic!("{report:?}"),
+        () = wait_for_path(&journal) => {}
     }
     let pid = fs::read_to_string(&journal).unwrap().trim().to_owned();
     assert_eq!(brought.runs().len(), 1);
-    gone(&Path::new("/proc").join(pid)).await;
+    wait_for_removal(&Path::new("/proc").join(pid)).await;
     world.hosts.close().await;
 }
 
 #[tokio::test]
 async fn the_shell_reads_and_says_why_if_the_helper_cannot_run() {
     let Some(rig) = Rig::start(1, "") else { return };
-    let kind = json!({ "replica": { "path": laid_out(&rig, "replicated-log/small-healthy") } });
+    let kind =
+        json!({ "replica": { "path": write_recorded(&rig, "replicated-log/small-healthy") } });
     let here = world(&rig, "never");
-    let expected = looked(&here, &kind).await;
+    let expected = run_check(&here, &kind).await;
     here.hosts.close().await;
     let falls_back = async |rig: &Rig, helper: &str, why: &str| {
         let world = world(rig, helper);
         for _ in 0..2 {
-            let found = looked(&world, &kind).await;
+            let found = run_check(&world, &kind).await;
             let said = found
                 .details
                 .iter()
@@ -329,7 +332,7 @@ async fn the_shell_reads_and_says_why_if_the_helper_cannot_run() {
     let Some(shut) = Rig::start(1, &wrapped) else {
         return;
     };
-    let brought = Brought::new(&shut);
+    let brought = FakeHelper::new(&shut);
     falls_back(
         &shut,
         &brought.path.display().to_string(),
@@ -346,11 +349,11 @@ async fn the_shell_reads_and_says_why_if_the_helper_cannot_run() {
     ) else {
         return;
     };
-    let brought = Brought::new(&full);
+    let brought = FakeHelper::new(&full);
     let text = fs::read_to_string(&brought.path).unwrap() + &"#".repeat(100_000);
     fs::write(&brought.path, text).unwrap();
     let world = world(&full, &brought.path.display().to_string());
-    assert_eq!(looked(&world, &kind).await.seen, expected.seen);
+    assert_eq!(run_check(&world, &kind).await.seen, expected.seen);
     assert!(
         brought.runs().iter().any(|run| run.starts_with("/tmp")),
         "{:?}",

@@ -3,13 +3,13 @@
 use std::{fs, thread, time::Duration};
 
 use firstlight::{
-    hosts::{Hosts, Person},
+    hosts::{Hosts, LoginMode},
     inventory::load_inventory,
 };
 use rustix::process::Signal;
 
 use super::rig::{Rig, stub};
-use crate::{screen::Terminal, terminal::Place};
+use crate::{screen::Terminal, terminal::WorkDir};
 
 const OPENED: &str = "Look for what never comes";
 
@@ -32,8 +32,8 @@ fn through(rig: &Rig, line: &str) {
 }
 
 /// Starts a session with all hosts but the first.
-fn start(rig: &Rig) -> (Place, Terminal) {
-    let place = Place::new();
+fn start(rig: &Rig) -> (WorkDir, Terminal) {
+    let place = WorkDir::new();
     let inventory = rig
         .inventory_yaml("")
         .replace("name: west", "name: attic")
@@ -96,7 +96,7 @@ fn a_jump_host_asks_once_for_all_hosts_behind_it() {
         answer(&mut terminal, "'s password:", 1, "wrong");
         answer(&mut terminal, "'s password:", 2, "sesame");
         terminal.wait(OPENED);
-        let heard = terminal.heard();
+        let heard = terminal.raw_output();
         assert_eq!(heard.matches("'s password:").count(), 2, "{heard}");
         assert!(
             !heard.contains("NOT reached") && !heard.contains("sesame"),
@@ -140,9 +140,9 @@ fn a_host_behind_a_jump_host_asks_for_its_own_password() {
     answer(&mut terminal, "'s password:", 1, "open");
     terminal.wait(OPENED);
     assert!(
-        !terminal.heard().contains("NOT reached"),
+        !terminal.raw_output().contains("NOT reached"),
         "{}",
-        terminal.heard()
+        terminal.raw_output()
     );
     end(terminal);
 }
@@ -162,7 +162,7 @@ fn a_refused_password_is_not_sent_again_for_other_hosts() {
         answer(&mut terminal, "'s password:", times, "wrong");
     }
     terminal.wait(OPENED);
-    let heard = terminal.heard();
+    let heard = terminal.raw_output();
     assert_eq!(heard.matches("NOT reached").count(), 3, "{heard}");
     // Checks of the session want to connect again every few seconds.
     thread::sleep(Duration::from_secs(7));
@@ -183,9 +183,9 @@ async fn a_server_gets_no_more_logins_at_once_than_it_accepts() {
     rig.hosts[0].configure(&[("MaxStartups 100", "MaxStartups 2:100:3")]);
     let inventory = load_inventory("west.yaml", rig.wide_yaml(5).as_bytes()).unwrap();
     let hosts = Hosts::new(&inventory, Some(stub()));
-    let reached = hosts.connect(Person::Away, &|_| ()).await;
+    let reached = hosts.connect(LoginMode::Batch, &|_| ()).await;
     assert!(
-        reached.len() == 5 && reached.iter().all(|reached| reached.found.is_ok()),
+        reached.len() == 5 && reached.iter().all(|reached| reached.identity.is_ok()),
         "{reached:?}"
     );
     assert!(
@@ -208,8 +208,8 @@ async fn without_a_user_the_jump_host_gets_one_login_and_is_named() {
     through(&rig, "ProxyJump a");
     let since = rig.host("a").log().len();
     let hosts = rig.reached();
-    for reached in &hosts.connect(Person::Away, &|_| ()).await[1..] {
-        let why = reached.found.clone().unwrap_err();
+    for reached in &hosts.connect(LoginMode::Batch, &|_| ()).await[1..] {
+        let why = reached.identity.clone().unwrap_err();
         assert!(
             why.contains("the jump host a: none of your keys can log in to a"),
             "{why}"
@@ -233,11 +233,11 @@ async fn a_host_that_is_down_behind_a_jump_host_is_named() {
     through(&rig, "ProxyJump a");
     rig.hosts[1].stop();
     let hosts = rig.reached();
-    let reached = hosts.connect(Person::Away, &|_| ()).await;
-    let why = reached[1].found.clone().unwrap_err();
+    let reached = hosts.connect(LoginMode::Batch, &|_| ()).await;
+    let why = reached[1].identity.clone().unwrap_err();
     assert!(why.contains("the jump host a cannot connect to b"), "{why}");
     assert!(
-        reached[0].found.is_ok() && reached[2].found.is_ok(),
+        reached[0].identity.is_ok() && reached[2].identity.is_ok(),
         "{reached:?}"
     );
     hosts.close().await;
@@ -258,7 +258,7 @@ fn discover_asks_once_for_all_hosts_behind_a_jump_host() {
         }
         let config = rig.config.display().to_string();
         through(&rig, &way.replace("CONFIG", &config));
-        let place = Place::new();
+        let place = WorkDir::new();
         let args = [
             "discover",
             "nowhere",
@@ -279,7 +279,7 @@ fn discover_asks_once_for_all_hosts_behind_a_jump_host() {
             terminal.press("\u{4}");
         }
         terminal.code();
-        let heard = terminal.heard();
+        let heard = terminal.raw_output();
         assert_eq!(heard.matches("'s password:").count(), 1, "{heard}");
         assert!(
             heard.contains("once, for all hosts behind it: b, c") && !heard.contains("NOT reached"),

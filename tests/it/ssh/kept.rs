@@ -10,14 +10,16 @@ use std::{
 
 use rustix::process::Signal;
 
-use super::rig::{Rig, parent_of, signal, sudo_lets_pass, until};
+use super::rig::{Rig, has_passwordless_sudo, parent_of, signal, until};
 use crate::{e2e::rig as program, services::installed};
 use firstlight::{
-    actions::{Evidence, Secrets, Sink, World, attempt, kinds::Service, reattach},
-    hosts::{DetachedId, End, Host, HostError, Hosts, Output, Quiet, Run, Stop},
+    actions::{Environment, EvidenceStore, Secrets, Sink, attempt, kinds::Service, reattach},
+    hosts::{
+        DetachedId, DiscardOutput, Host, HostError, Hosts, OutputSink, ProgramEnd, Run, StopSignal,
+    },
     inventory::load_inventory,
     runbook::{
-        kind::{Capture, Command, Kind},
+        kind::{CaptureMode, Command, Kind},
         model::{HostName, StepId},
         text::{ShellText, Text},
     },
@@ -68,13 +70,13 @@ impl Waiting {
 }
 
 /// Returns the directory for this user's detached programs. All hosts of the rig are this machine.
-fn own() -> PathBuf {
+fn user_dir() -> PathBuf {
     Path::new("/var/tmp").join(format!("firstlight-{}", rustix::process::getuid().as_raw()))
 }
 
 /// Returns the directory for the programs of a session.
-fn kept(session: &str) -> PathBuf {
-    own().join(session)
+fn session_dir(session: &str) -> PathBuf {
+    user_dir().join(session)
 }
 
 /// The session of one test. Its files are deleted at the end.
@@ -98,24 +100,24 @@ impl Session {
             session: self.0.clone(),
             attempt: attempt.to_owned(),
             number: 1,
-            begun,
+            may_have_started: begun,
         })
     }
 
-    fn world(&self, rig: &Rig, hosts: &Hosts) -> World {
-        let evidence = Evidence::in_session(rig.dir.path().join(&self.0));
-        World::over(
+    fn world(&self, rig: &Rig, hosts: &Hosts) -> Environment {
+        let evidence = EvidenceStore::in_session(rig.dir.path().join(&self.0));
+        Environment::with_hosts(
             Arc::new(rig.inventory("")),
             Secrets::default(),
             hosts.clone(),
         )
-        .keeping(evidence)
+        .with_evidence(evidence)
     }
 }
 
 impl Drop for Session {
     fn drop(&mut self) {
-        let _ = fs::remove_dir_all(kept(&self.0));
+        let _ = fs::remove_dir_all(session_dir(&self.0));
     }
 }
 
@@ -132,7 +134,7 @@ fn shell(line: &str, detached: Option<DetachedId>) -> Run {
 fn order(line: &str) -> ActionRequest {
     let command = Command {
         shell: Some(ShellText::from(line)),
-        capture: Capture::Lines,
+        capture: CaptureMode::Lines,
         ..Command::default()
     };
     let (step, kind) = (StepId::from("s"), Kind::from(command));
@@ -142,17 +144,17 @@ fn order(line: &str) -> ActionRequest {
         host: name(),
         kind,
         guards: Vec::new(),
-        known: EarlierOutputs::new(),
+        earlier_outputs: EarlierOutputs::new(),
         timeout_ms: 60_000,
     }
 }
 
 /// Collects the output.
 #[derive(Default)]
-struct Taken(Mutex<String>);
+struct CollectedOutput(Mutex<String>);
 
-impl Output for Taken {
-    fn take(&self, stream: Stream, bytes: &[u8]) {
+impl OutputSink for CollectedOutput {
+    fn receive(&self, stream: Stream, bytes: &[u8]) {
         if stream != Stream::Note {
             self.0
                 .lock()
@@ -163,7 +165,7 @@ impl Output for Taken {
 }
 
 /// Waits for a condition, up to a time limit, without blocking other tasks.
-async fn soon(what: &str, holds: impl Fn() -> bool) {
+async fn wait_until(what: &str, holds: impl Fn() -> bool) {
     for _ in 0..1500 {
         if holds() {
             return;
@@ -194,11 +196,11 @@ async fn an_action_survives_a_lost_connection() {
         Secrets::default(),
         None,
     );
-    let never = Stop::never();
+    let never = StopSignal::never();
     let (outcome, ()) = tokio::join!(attempt(&world, &order, &sink, &never), async {
         // Twice, because each connection continues where the last one ended.
         for _ in 0..2 {
-            soon("it runs and is heard", || {
+            wait_until("it runs and is heard", || {
                 waiting.runs() == 1 && !rig.host("a").sessions().is_empty()
             })
             .await;
@@ -213,7 +215,7 @@ async fn an_action_survives_a_lost_connection() {
     );
     assert_eq!(waiting.runs(), 1);
     let said: Vec<String> =
-        store.with(|lines| lines.iter().map(|line| line.text.to_owned()).collect());
+        store.with_lines(|lines| lines.iter().map(|line| line.text.to_owned()).collect());
     let count = |what: &str| said.iter().filter(|line| line.contains(what)).count();
     assert_eq!(
         (count("one"), count("oops"), count("three")),
@@ -229,18 +231,18 @@ async fn an_action_survives_a_lost_connection() {
 
 #[tokio::test]
 async fn another_process_reattaches_to_a_program() {
-    found_again("").await;
+    assert_reattaches("").await;
 }
 
 /// The real sudo, which may start other processes in between.
 #[tokio::test]
 async fn another_process_reattaches_to_a_program_through_sudo() {
-    if sudo_lets_pass() {
-        found_again("sudo: root").await;
+    if has_passwordless_sudo() {
+        assert_reattaches("sudo: root").await;
     }
 }
 
-async fn found_again(reach: &str) {
+async fn assert_reattaches(reach: &str) {
     let Some(rig) = Rig::start(1, "") else { return };
     let (hosts, session, waiting) = (
         rig.reached_by(reach),
@@ -249,11 +251,11 @@ async fn found_again(reach: &str) {
     );
     let world = session.world(&rig, &hosts);
     let order = order(&waiting.line());
-    let (none, never) = (Sink::none(), Stop::never());
+    let (none, never) = (Sink::none(), StopSignal::never());
     {
         // Dropped in the middle, as if the process had died.
         let attempt = attempt(&world, &order, &none, &never);
-        let begun = soon("it runs", || waiting.runs() == 1);
+        let begun = wait_until("it runs", || waiting.runs() == 1);
         tokio::select! { outcome = attempt => panic!("{outcome:?}"), () = begun => {} }
     }
     let expected = serde_json::json!({ "lines": ["one", "two", "three"] });
@@ -297,7 +299,7 @@ async fn found_again(reach: &str) {
         };
         done(attempt(&world, &next, &none, &never).await);
     }
-    let left: Vec<_> = fs::read_dir(kept(&session.0).join("a"))
+    let left: Vec<_> = fs::read_dir(session_dir(&session.0).join("a"))
         .unwrap()
         .map(|entry| entry.unwrap().file_name())
         .collect();
@@ -308,8 +310,11 @@ async fn found_again(reach: &str) {
                 .all(|name| name.to_string_lossy().starts_with("a15-1")),
         "{left:?}"
     );
-    assert_eq!(hosts.clear(&session.0).await, Vec::<String>::new());
-    assert!(!kept(&session.0).exists());
+    assert_eq!(
+        hosts.remove_session_files(&session.0).await,
+        Vec::<String>::new()
+    );
+    assert!(!session_dir(&session.0).exists());
     hosts.close().await;
 }
 
@@ -332,7 +337,7 @@ async fn output_is_not_fetched_if_its_secret_is_no_longer_known() {
         ..order("")
     };
     let knows = session.world(&rig, &hosts);
-    knows.secrets.put("token".into(), "s3cret".to_owned());
+    knows.secrets.insert("token".into(), "s3cret".to_owned());
     let store = OutputStore::default();
     let sink = Sink::new(
         AttemptId(7),
@@ -341,21 +346,21 @@ async fn output_is_not_fetched_if_its_secret_is_no_longer_known() {
         Secrets::default(),
         None,
     );
-    let never = Stop::never();
-    let report = done(attempt(&knows, &order(Capture::Nothing), &Sink::none(), &never).await);
+    let never = StopSignal::never();
+    let report = done(attempt(&knows, &order(CaptureMode::Nothing), &Sink::none(), &never).await);
     assert_eq!(report.details, ["it is ***"]);
     let forgot = session.world(&rig, &hosts);
-    let report = done(reattach(&forgot, &order(Capture::Nothing), &sink, &never).await);
+    let report = done(reattach(&forgot, &order(CaptureMode::Nothing), &sink, &never).await);
     assert_eq!(
         (report.seen.as_str(), report.details.len()),
         ("exit code 0", 0)
     );
-    let outcome = reattach(&forgot, &order(Capture::Text), &sink, &never).await;
+    let outcome = reattach(&forgot, &order(CaptureMode::Text), &sink, &never).await;
     assert!(
         matches!(&outcome, Outcome::Failed { why } if why.contains("may contain a secret")),
         "{outcome:?}"
     );
-    store.with(|lines| assert!(lines.iter().all(|line| !line.text.contains("s3cret"))));
+    store.with_lines(|lines| assert!(lines.iter().all(|line| !line.text.contains("s3cret"))));
     hosts.close().await;
 }
 
@@ -379,10 +384,10 @@ async fn reattach_does_not_finish_an_interrupted_restart() {
         kind: Kind::from(Service::Restart(Text::from("web"))),
         ..order("")
     };
-    let (first, none, never) = (restart(1), Sink::none(), Stop::never());
+    let (first, none, never) = (restart(1), Sink::none(), StopSignal::never());
     tokio::select! {
         outcome = attempt(&world, &first, &none, &never) => panic!("{outcome:?}"),
-        () = soon("it is being stopped", || waiting.runs() == 1) => {}
+        () = wait_until("it is being stopped", || waiting.runs() == 1) => {}
     }
     waiting.go();
     let outcome = reattach(&world, &first, &none, &never).await;
@@ -404,31 +409,34 @@ async fn a_reboot_or_kill_leaves_a_program_in_doubt_with_a_reason() {
     let Some(rig) = Rig::start(1, "") else { return };
     let (hosts, session, waiting) = (rig.reached(), Session::new(&rig), Waiting::new(&rig));
     let a = hosts.get(&name()).unwrap();
-    let never = Stop::never();
+    let never = StopSignal::never();
     let begun = |attempt: &str| shell(&waiting.line(), session.detached(attempt, false));
     let found = |attempt: &str| shell(&waiting.line(), session.detached(attempt, true));
     let why = |error: HostError| match error {
-        HostError::Lost { why, .. } => why,
+        HostError::ConnectionLost { why, .. } => why,
         other => panic!("{other:?}"),
     };
     let run = begun("a1");
-    let (ran, ()) = tokio::join!(a.exec(&run, &Quiet, &never), async {
-        soon("it runs", || waiting.runs() == 1).await;
+    let (ran, ()) = tokio::join!(a.exec(&run, &DiscardOutput, &never), async {
+        wait_until("it runs", || waiting.runs() == 1).await;
         // No other program starts while this one runs.
-        let beside = a.exec(&begun("a2"), &Quiet, &never).await.unwrap_err();
+        let beside = a
+            .exec(&begun("a2"), &DiscardOutput, &never)
+            .await
+            .unwrap_err();
         assert!(
             beside
                 .to_string()
                 .contains("a1-1 still runs there, as process"),
             "{beside}"
         );
-        let left = hosts.clear(&session.0).await;
+        let left = hosts.remove_session_files(&session.0).await;
         assert!(
             left.len() == 1 && left[0].contains("a1-1 as process"),
             "{left:?}"
         );
         // Another boot id simulates a reboot.
-        let run = kept(&session.0).join("a/a1-1");
+        let run = session_dir(&session.0).join("a/a1-1");
         let other = fs::read_to_string(&run)
             .unwrap()
             .replacen(|char: char| char != ' ', "x", 8);
@@ -436,15 +444,18 @@ async fn a_reboot_or_kill_leaves_a_program_in_doubt_with_a_reason() {
     });
     assert!(why(ran.unwrap_err()).contains("the host was restarted while it ran"));
     assert!(
-        why(a.exec(&found("a1"), &Quiet, &never).await.unwrap_err())
-            .contains("the host was restarted")
+        why(a
+            .exec(&found("a1"), &DiscardOutput, &never)
+            .await
+            .unwrap_err())
+        .contains("the host was restarted")
     );
     signal(waiting.pid(), Signal::KILL);
     // The program and its keeper are killed.
     fs::remove_file(waiting.dir.join("runs")).unwrap();
     let run = begun("a3");
-    let (ran, ()) = tokio::join!(a.exec(&run, &Quiet, &never), async {
-        soon("it runs", || waiting.runs() == 1).await;
+    let (ran, ()) = tokio::join!(a.exec(&run, &DiscardOutput, &never), async {
+        wait_until("it runs", || waiting.runs() == 1).await;
         let keeper = parent_of(waiting.pid()).unwrap();
         [keeper, waiting.pid()]
             .into_iter()
@@ -464,7 +475,7 @@ async fn a_detached_program_behaves_like_any_other() {
     .unwrap();
     let (hosts, session) = (rig.reached(), Session::new(&rig));
     let a = hosts.get(&name()).unwrap();
-    let never = Stop::never();
+    let never = StopSignal::never();
     a.identity().await.unwrap();
     // Input, variables and all bytes arrive unchanged.
     let mut run = shell(
@@ -474,7 +485,7 @@ async fn a_detached_program_behaves_like_any_other() {
     run.env
         .insert("SECRET".to_owned(), "it's a\n\\0secret ".to_owned());
     (run.stdin, run.cwd) = (Some(b"in\0put\n\n".to_vec()), Some("/usr".to_owned()));
-    let (taken, before) = (Taken::default(), rig.host("a").commands());
+    let (taken, before) = (CollectedOutput::default(), rig.host("a").commands());
     let ran = a.exec(&run, &taken, &never).await.unwrap();
     assert_eq!(rig.host("a").commands() - before, 1);
     let umask = std::process::Command::new("sh")
@@ -488,10 +499,10 @@ async fn a_detached_program_behaves_like_any_other() {
     );
     assert_eq!(
         (ran.end, String::from_utf8(ran.stdout).unwrap()),
-        (End::Exited(7), expected.clone())
+        (ProgramEnd::Exited(7), expected.clone())
     );
     assert_eq!(*taken.0.lock().unwrap(), expected);
-    let files = fs::read_dir(kept(&session.0).join("a"))
+    let files = fs::read_dir(session_dir(&session.0).join("a"))
         .unwrap()
         .map(|entry| entry.unwrap().path());
     let secret = |path: &PathBuf| {
@@ -507,10 +518,10 @@ async fn a_detached_program_behaves_like_any_other() {
         "head -c 9000000 /dev/zero && echo well >&2",
         session.detached("a2", false),
     );
-    let ran = a.exec(&flood, &Quiet, &never).await.unwrap();
+    let ran = a.exec(&flood, &DiscardOutput, &never).await.unwrap();
     assert_eq!(
-        (ran.end, ran.stdout_cut, ran.stderr),
-        (End::Exited(0), true, b"well\n".to_vec())
+        (ran.end, ran.stdout_truncated, ran.stderr),
+        (ProgramEnd::Exited(0), true, b"well\n".to_vec())
     );
     // A service that the program started is listed as a process.
     let marker = "86399.25";
@@ -518,8 +529,8 @@ async fn a_detached_program_behaves_like_any_other() {
         &format!("sleep {marker} & echo $!"),
         session.detached("a3", false),
     );
-    let ran = a.exec(&left, &Quiet, &never).await.unwrap();
-    assert!(ran.held);
+    let ran = a.exec(&left, &DiscardOutput, &never).await.unwrap();
+    assert!(ran.output_left_open);
     let processes = a.processes().await.unwrap();
     let service: i32 = String::from_utf8(ran.stdout)
         .unwrap()
@@ -541,14 +552,14 @@ async fn stopping_a_detached_program_ends_its_process_group() {
     let (hosts, session, waiting) = (rig.reached(), Session::new(&rig), Waiting::new(&rig));
     let a = hosts.get(&name()).unwrap();
     a.identity().await.unwrap();
-    let (stopper, stop) = Stop::pair();
+    let (stopper, stop) = StopSignal::pair();
     let line = format!("({}) & wait", waiting.line());
     let run = shell(&line, session.detached("a1", false));
-    let (ran, ()) = tokio::join!(a.exec(&run, &Quiet, &stop), async {
-        soon("it runs", || waiting.runs() == 1).await;
+    let (ran, ()) = tokio::join!(a.exec(&run, &DiscardOutput, &stop), async {
+        wait_until("it runs", || waiting.runs() == 1).await;
         stopper.stop();
     });
-    assert_eq!(ran.unwrap().end, End::Stopped);
+    assert_eq!(ran.unwrap().end, ProgramEnd::Stopped);
     let gone = |pid: i32| {
         fs::read_to_string(format!("/proc/{pid}/stat")).map_or(true, |stat| stat.contains(") Z "))
     };
@@ -565,10 +576,10 @@ async fn checks_work_during_a_program_with_max_sessions_1() {
     let (hosts, session, waiting) = (rig.reached(), Session::new(&rig), Waiting::new(&rig));
     let a = hosts.get(&name()).unwrap();
     a.identity().await.unwrap();
-    let (stopper, stop) = Stop::pair();
+    let (stopper, stop) = StopSignal::pair();
     let run = shell(&waiting.line(), session.detached("a1", false));
-    let (ran, ()) = tokio::join!(a.exec(&run, &Quiet, &stop), async {
-        soon("it runs", || waiting.runs() == 1).await;
+    let (ran, ()) = tokio::join!(a.exec(&run, &DiscardOutput, &stop), async {
+        wait_until("it runs", || waiting.runs() == 1).await;
         let looks = tokio::join!(
             a.free_bytes("/"),
             a.free_bytes("/"),
@@ -581,7 +592,7 @@ async fn checks_work_during_a_program_with_max_sessions_1() {
         );
         stopper.stop();
     });
-    assert_eq!(ran.unwrap().end, End::Stopped);
+    assert_eq!(ran.unwrap().end, ProgramEnd::Stopped);
     hosts.close().await;
     until("every connection is closed", || {
         rig.host("a").sessions().is_empty()
@@ -604,17 +615,20 @@ async fn pgrep_does_not_find_the_shell_that_runs_it() {
             A_WHILE,
         );
         run.detached = detached;
-        let ran = a.exec(&run, &Quiet, &Stop::never()).await.unwrap();
+        let ran = a
+            .exec(&run, &DiscardOutput, &StopSignal::never())
+            .await
+            .unwrap();
         assert_eq!(
             (ran.end, String::from_utf8(ran.stdout).unwrap()),
-            (End::Exited(1), String::new())
+            (ProgramEnd::Exited(1), String::new())
         );
     }
     hosts.close().await;
 }
 
 /// Returns a host with separate directories for temporary files; `None` if that is not possible here.
-async fn elsewhere(rig: &Rig, mounts: &str) -> Option<Arc<dyn Host>> {
+async fn host_with_mounts(rig: &Rig, mounts: &str) -> Option<Arc<dyn Host>> {
     let wrap = format!(
         "#!/bin/sh\nexec unshare --mount sh -c '{mounts}; eval \"$SSH_ORIGINAL_COMMAND\"'\n"
     );
@@ -635,14 +649,14 @@ async fn a_program_avoids_a_directory_that_others_control() {
     let (session, waiting) = (Session::new(&rig), Waiting::new(&rig));
     let other = rig.dir.path().join("other");
     let mount = format!("mount --bind {} /var/tmp", other.display());
-    let place = other.join(own().file_name().unwrap());
+    let place = other.join(user_dir().file_name().unwrap());
     fs::create_dir_all(&place).unwrap();
     fs::write(other.join("other"), "").unwrap();
     fs::set_permissions(&other, fs::Permissions::from_mode(0o1777)).unwrap();
-    let Some(a) = elsewhere(&rig, &mount).await else {
+    let Some(a) = host_with_mounts(&rig, &mount).await else {
         return;
     };
-    let never = Stop::never();
+    let never = StopSignal::never();
     // The directory belongs to another user, or everybody can write to it.
     for (attempt, owner, mode) in [("a1", 65534, 0o700), ("a2", 0, 0o777)] {
         std::os::unix::fs::chown(&place, Some(owner), None).unwrap();
@@ -651,15 +665,19 @@ async fn a_program_avoids_a_directory_that_others_control() {
         let _ = fs::remove_file(waiting.dir.join("go"));
         let run = shell(&waiting.line(), session.detached(attempt, false));
         {
-            let begun = soon("it runs", || waiting.runs() == 1);
-            tokio::select! { ran = a.exec(&run, &Quiet, &never) => panic!("{ran:?}"), () = begun => {} }
+            let begun = wait_until("it runs", || waiting.runs() == 1);
+            tokio::select! { ran = a.exec(&run, &DiscardOutput, &never) => panic!("{ran:?}"), () = begun => {} }
         }
         // The program is found again, even if the usual directory can be used now.
         std::os::unix::fs::chown(&place, Some(0), None).unwrap();
         fs::set_permissions(&place, fs::Permissions::from_mode(0o700)).unwrap();
         waiting.go();
         let found = a
-            .exec(&shell("", session.detached(attempt, true)), &Quiet, &never)
+            .exec(
+                &shell("", session.detached(attempt, true)),
+                &DiscardOutput,
+                &never,
+            )
             .await
             .unwrap();
         assert_eq!(String::from_utf8(found.stdout).unwrap(), "one\ntwo\nthree");
@@ -688,15 +706,15 @@ async fn a_program_starts_only_if_a_temporary_directory_has_space() {
         "{}; mount -t tmpfs tmpfs /tmp",
         full.replace("DIR", "/var/tmp")
     );
-    let Some(a) = elsewhere(&rig, &one).await else {
+    let Some(a) = host_with_mounts(&rig, &one).await else {
         return;
     };
     assert_eq!(
-        a.exec(&run("a1"), &Quiet, &Stop::never())
+        a.exec(&run("a1"), &DiscardOutput, &StopSignal::never())
             .await
             .unwrap()
             .end,
-        End::Exited(0)
+        ProgramEnd::Exited(0)
     );
     assert!(mark.exists());
     fs::remove_file(&mark).unwrap();
@@ -705,9 +723,9 @@ async fn a_program_starts_only_if_a_temporary_directory_has_space() {
         full.replace("DIR", "/var/tmp"),
         full.replace("DIR", "/tmp")
     );
-    let a = elsewhere(&rig, &both).await.unwrap();
+    let a = host_with_mounts(&rig, &both).await.unwrap();
     let error = a
-        .exec(&run("a2"), &Quiet, &Stop::never())
+        .exec(&run("a2"), &DiscardOutput, &StopSignal::never())
         .await
         .unwrap_err();
     assert!(
@@ -719,10 +737,10 @@ async fn a_program_starts_only_if_a_temporary_directory_has_space() {
 
 /// Starts a runbook that runs one command on the host. Returns the path of the answers file too.
 fn walk(own: &program::Rig, inventory: &str, line: &str) -> (String, program::Running) {
-    walk_through(own, inventory, &RUNBOOK.replace("LINE", line))
+    start_runbook(own, inventory, &RUNBOOK.replace("LINE", line))
 }
 
-pub fn walk_through(
+pub fn start_runbook(
     own: &program::Rig,
     inventory: &str,
     runbook: &str,
@@ -790,7 +808,7 @@ fn a_killed_session_reattaches_to_its_action_on_resume() {
     walk.signal(Signal::KILL);
     walk.wait(A_WHILE);
     let id = own.id();
-    assert!(kept(&id).exists());
+    assert!(session_dir(&id).exists());
     let resumed = own.start(&["resume", &id, "--answers", &answers]);
     std::thread::sleep(Duration::from_millis(500));
     waiting.go();
@@ -801,7 +819,7 @@ fn a_killed_session_reattaches_to_its_action_on_resume() {
             .iter()
             .any(|event| matches!(event, Event::AttemptDoubted { .. }))
     );
-    assert!(!kept(&id).exists(), "the session is over");
+    assert!(!session_dir(&id).exists(), "the session is over");
 }
 
 /// The host hangs while its service is stopped, until the step has timed out, so the result is unknown. The stop is not
@@ -829,7 +847,7 @@ fn a_stop_on_a_host_that_hangs_is_in_doubt_and_not_sent_again() {
             "command:\n              shell: |\n                LINE",
             "service: { stop: web }",
         );
-    let (_, walk) = walk_through(&own, &(rig.inventory_yaml("") + &services), &runbook);
+    let (_, walk) = start_runbook(&own, &(rig.inventory_yaml("") + &services), &runbook);
     until("it is being stopped", || waiting.runs() == 1);
     rig.host("a").freeze();
     waiting.go();

@@ -13,34 +13,34 @@ use std::{
 use async_trait::async_trait;
 use firstlight::{
     hosts::{
-        Host as _, HostError, Person, Quiet, Run, Stop,
+        DiscardOutput, Host as _, HostError, LoginMode, Run, StopSignal,
         shell::ShellHost,
-        ssh::{ControlDir, JumpHosts, Master, Shared, SshLine},
-        transport::{Line, RunningScript, ScriptEnd},
+        ssh::{ControlDir, MasterPool, SshContext, SshMaster, SshTransport},
+        transport::{RunningScript, ScriptEnd, Transport},
     },
     runbook::model::HostName,
 };
 
-use super::rig::{Rig, far_away, stub, sudo_lets_pass};
-use crate::hosts::{attributes::Attributes, contract::keeps_every_promise, line};
+use super::rig::{Rig, delaying_proxy, has_passwordless_sudo, stub};
+use crate::hosts::{attributes::Attributes, contract::check_contract, line};
 
 /// Output of a shell start file that could be mistaken for the output of a script.
 const NOISE: &str = "echo NOISE; printf '\\033]0;title\\007\\036+\\n'; echo 'sudo: a password is required' >&2; echo rc=0\n";
 
-pub fn master(rig: &Rig, to: &str) -> Arc<Master> {
-    let shared = Shared {
+pub fn master(rig: &Rig, to: &str) -> Arc<SshMaster> {
+    let shared = SshContext {
         stub: stub().to_owned(),
         config: Some(rig.config.display().to_string()),
         control: ControlDir::default(),
-        beginnings: Arc::new(tokio::sync::Semaphore::new(16)),
-        knows_no_command: tokio::sync::OnceCell::new(),
-        jump_hosts: JumpHosts::default(),
+        start_permits: Arc::new(tokio::sync::Semaphore::new(16)),
+        supports_remote_command: tokio::sync::OnceCell::new(),
+        pool: MasterPool::default(),
     };
-    JumpHosts::host(&Arc::new(shared), to, None)
+    MasterPool::master_for(&Arc::new(shared), to, None)
 }
 
-pub fn line_to(rig: &Rig, to: &str) -> SshLine {
-    SshLine::new(master(rig, to), None)
+pub fn line_to(rig: &Rig, to: &str) -> SshTransport {
+    SshTransport::new(master(rig, to), None)
 }
 
 #[tokio::test]
@@ -50,18 +50,18 @@ async fn an_ssh_host_meets_the_contract_despite_login_noise() {
     };
     fs::write(rig.host("a").home.join(".bashrc"), NOISE).unwrap();
     let hosts = rig.reached();
-    keeps_every_promise(&*hosts.get(&HostName::from("a")).unwrap()).await;
+    check_contract(&*hosts.get(&HostName::from("a")).unwrap()).await;
     hosts.close().await;
 }
 
 #[tokio::test]
 #[ignore = "long"]
 async fn a_host_meets_the_contract_through_sudo() {
-    let Some(rig) = Rig::start(1, "").filter(|_| sudo_lets_pass()) else {
+    let Some(rig) = Rig::start(1, "").filter(|_| has_passwordless_sudo()) else {
         return;
     };
     let hosts = rig.reached_by("sudo: root");
-    keeps_every_promise(&*hosts.get(&HostName::from("a")).unwrap()).await;
+    check_contract(&*hosts.get(&HostName::from("a")).unwrap()).await;
     hosts.close().await;
 }
 
@@ -80,7 +80,7 @@ async fn a_host_with_busybox_meets_the_contract() {
         return;
     }
     let hosts = rig.reached();
-    keeps_every_promise(&*hosts.get(&HostName::from("a")).unwrap()).await;
+    check_contract(&*hosts.get(&HostName::from("a")).unwrap()).await;
     hosts.close().await;
 }
 
@@ -119,7 +119,7 @@ async fn a_listing_omits_only_files_that_vanish_during_it() {
             "echo \"find: './000000.log': No such file or directory\" >&2; exit 1",
         ),
     );
-    let source = host.log_source(&path);
+    let source = host.open_directory(&path);
     let found = tokio::task::spawn_blocking(move || source.list())
         .await
         .unwrap()
@@ -146,7 +146,7 @@ async fn a_file_that_is_written_keeps_its_attributes() {
     let file = rig.dir.path().join("flags");
     fs::write(&file, "before").unwrap();
     fs::set_permissions(&file, fs::Permissions::from_mode(0o640)).unwrap();
-    let Some(attributes) = Attributes::given(file.clone()) else {
+    let Some(attributes) = Attributes::set_on(file.clone()) else {
         return;
     };
     let hosts = rig.reached();
@@ -157,7 +157,7 @@ async fn a_file_that_is_written_keeps_its_attributes() {
         .await
         .unwrap();
     assert_eq!(fs::read_to_string(&file).unwrap(), "after");
-    attributes.are_there("written");
+    attributes.assert_present("written");
     assert_eq!(
         fs::metadata(&file).unwrap().permissions().mode() & 0o777,
         0o640
@@ -176,7 +176,7 @@ async fn scripts_survive_a_wrapper_that_prints() {
     let line = line_to(&rig, "a");
     // The exit code is the script's, not the wrapper's.
     assert_eq!(
-        line::ran(&line, "echo own; (exit 7)", "").await,
+        line::run_script(&line, "echo own; (exit 7)", "").await,
         ("own\n".to_owned(), String::new(), ScriptEnd::Exited(7))
     );
 }
@@ -185,14 +185,14 @@ async fn scripts_survive_a_wrapper_that_prints() {
 async fn scripts_are_transferred_unchanged() {
     let Some(rig) = Rig::start(1, "") else { return };
     let master = master(&rig, "a");
-    let line = SshLine::new(Arc::clone(&master), None);
-    line::carries_scripts(&line).await;
+    let line = SshTransport::new(Arc::clone(&master), None);
+    line::check_scripts(&line).await;
     // More scripts than a server accepts on one connection.
     let all: Vec<_> = (0..30)
         .map(|at| {
             let line = line.clone();
             tokio::spawn(async move {
-                line::ran(&line, &format!("sleep 0.1; exit {at}"), "")
+                line::run_script(&line, &format!("sleep 0.1; exit {at}"), "")
                     .await
                     .2
             })
@@ -216,16 +216,16 @@ async fn sudo_is_used_and_its_refusal_is_clear() {
         "#!/bin/sh\n[ \"$1 $2\" = '-n -u' ] || exit 9\nAS=$3; export AS; shift 4; exec \"$@\"\n",
     );
     let master = master(&rig, "a");
-    let line = SshLine::new(Arc::clone(&master), Some("aurora".to_owned()));
+    let line = SshTransport::new(Arc::clone(&master), Some("aurora".to_owned()));
     assert_eq!(
-        line::ran(&line, "echo $AS; exit 5", "").await,
+        line::run_script(&line, "echo $AS; exit 5", "").await,
         ("aurora\n".to_owned(), String::new(), ScriptEnd::Exited(5))
     );
     rig.host("a").program(
         "sudo",
         "#!/bin/sh\necho 'sudo: a password is required' >&2; exit 1\n",
     );
-    let (_, _, ended) = line::ran(&line, "echo $AS", "").await;
+    let (_, _, ended) = line::run_script(&line, "echo $AS", "").await;
     let ScriptEnd::NotStarted { why } = ended else {
         panic!("{ended:?}")
     };
@@ -242,29 +242,29 @@ async fn sudo_is_used_and_its_refusal_is_clear() {
 /// A connection that counts its scripts.
 #[derive(Debug)]
 pub struct Counted {
-    line: SshLine,
+    line: SshTransport,
     pub scripts: AtomicUsize,
 }
 
 impl Counted {
-    pub fn over(master: &Arc<Master>) -> Arc<Self> {
+    pub fn over(master: &Arc<SshMaster>) -> Arc<Self> {
         Arc::new(Self {
-            line: SshLine::new(Arc::clone(master), None),
+            line: SshTransport::new(Arc::clone(master), None),
             scripts: AtomicUsize::new(0),
         })
     }
 }
 
 #[async_trait]
-impl Line for Counted {
-    async fn open(&self, script: &str) -> Result<RunningScript, HostError> {
+impl Transport for Counted {
+    async fn start(&self, script: &str) -> Result<RunningScript, HostError> {
         self.scripts.fetch_add(1, Ordering::Relaxed);
-        self.line.open(script).await
+        self.line.start(script).await
     }
 
-    async fn open_plain(&self, script: &str) -> Result<RunningScript, HostError> {
+    async fn start_without_input(&self, script: &str) -> Result<RunningScript, HostError> {
         self.scripts.fetch_add(1, Ordering::Relaxed);
-        self.line.open_plain(script).await
+        self.line.start_without_input(script).await
     }
 }
 
@@ -272,11 +272,11 @@ impl Line for Counted {
 async fn each_call_is_one_script_however_far_away_the_host_is() {
     let Some(rig) = Rig::start(1, "") else { return };
     let host = rig.host("a");
-    let port = far_away(&host.address, host.port, Duration::from_millis(100));
+    let port = delaying_proxy(&host.address, host.port, Duration::from_millis(100));
     rig.write_config(&[("a".to_owned(), host.address.clone(), port)]);
     let master = master(&rig, "a");
     let line = Counted::over(&master);
-    let a = ShellHost::new(HostName::from("a"), Arc::clone(&line) as Arc<dyn Line>);
+    let a = ShellHost::new(HostName::from("a"), Arc::clone(&line) as Arc<dyn Transport>);
     let dir = rig.dir.path().join("work");
     fs::create_dir(&dir).unwrap();
     let at = |name: &str| dir.join(name).display().to_string();
@@ -300,9 +300,11 @@ async fn each_call_is_one_script_however_far_away_the_host_is() {
     a.lock_holder(&at("g")).await.unwrap();
     one("lock_holder");
     let run = Run::new(vec!["true".to_owned()], Duration::from_secs(20));
-    a.exec(&run, &Quiet, &Stop::never()).await.unwrap();
+    a.exec(&run, &DiscardOutput, &StopSignal::never())
+        .await
+        .unwrap();
     one("exec");
-    let source = a.log_source(&at(""));
+    let source = a.open_directory(&at(""));
     tokio::task::spawn_blocking(move || source.read("g", 9).unwrap())
         .await
         .unwrap();
@@ -386,7 +388,7 @@ async fn connections_of_a_killed_process_are_closed_by_the_next() {
     owner.kill().unwrap();
     owner.wait().unwrap();
     let hosts = rig.reached();
-    hosts.connect(Person::Away, &|_| ()).await;
+    hosts.connect(LoginMode::Batch, &|_| ()).await;
     super::rig::until("it is closed", || {
         !rig.host("a")
             .sessions()
@@ -400,12 +402,12 @@ async fn connections_of_a_killed_process_are_closed_by_the_next() {
 async fn close_leaves_no_connection_open() {
     let Some(rig) = Rig::start(2, "") else { return };
     let hosts = rig.reached();
-    let reached = hosts.connect(Person::Away, &|_| ()).await;
+    let reached = hosts.connect(LoginMode::Batch, &|_| ()).await;
     assert!(
-        reached.iter().all(|reached| reached.found.is_ok()),
+        reached.iter().all(|reached| reached.identity.is_ok()),
         "{reached:?}"
     );
-    assert_eq!(hosts.doubles(&reached), Vec::<String>::new());
+    assert_eq!(hosts.duplicate_warnings(&reached), Vec::<String>::new());
     assert!(rig.hosts.iter().all(|host| host.master().is_some()));
     hosts.close().await;
     assert!(rig.hosts.iter().all(|host| host.master().is_none()));
@@ -448,9 +450,9 @@ async fn commands_on_many_hosts_start_a_few_at_a_time() {
     );
     let inventory = firstlight::inventory::load_inventory("west.yaml", yaml.as_bytes()).unwrap();
     let hosts = firstlight::hosts::Hosts::new(&inventory, Some(stub()));
-    let reached = hosts.connect(Person::Away, &|_| ()).await;
+    let reached = hosts.connect(LoginMode::Batch, &|_| ()).await;
     assert!(
-        reached.len() == MANY && reached.iter().all(|reached| reached.found.is_ok()),
+        reached.len() == MANY && reached.iter().all(|reached| reached.identity.is_ok()),
         "{reached:?}"
     );
     let all: Vec<_> = names

@@ -5,11 +5,11 @@ use std::{fs, process::Command};
 use rustix::process::Signal;
 
 use super::rig::{Rig, until};
-use crate::terminal::Place;
+use crate::terminal::WorkDir;
 
 /// Creates a directory with an inventory of the rig's only host.
-fn place(rig: &Rig) -> Place {
-    let place = Place::new();
+fn place(rig: &Rig) -> WorkDir {
+    let place = WorkDir::new();
     let inventory = rig
         .inventory_yaml("")
         .replace("name: west", "name: attic")
@@ -69,7 +69,7 @@ fn the_session_opens_despite_an_unreachable_host() {
     terminal.wait("Look for what never comes");
     assert!(
         terminal
-            .heard()
+            .raw_output()
             .contains("NOT reached: a cannot be reached")
     );
     terminal.signal(Signal::TERM);
@@ -96,7 +96,7 @@ fn resume_is_refused_if_a_host_is_another_machine_now() {
     }
     let mut terminal = place.open(&["resume", "last"], &[]);
     assert_eq!(terminal.code(), 3);
-    let said = terminal.heard();
+    let said = terminal.raw_output();
     assert!(
         said.contains("a is another machine now: other (machine-id "),
         "{said}"
@@ -120,7 +120,7 @@ fn passphrases_for_jump_host_and_host_precede_the_wizard() {
         .unwrap()
         .replace("Host b\n", "Host b\n  ProxyJump a\n");
     fs::write(&rig.config, config).unwrap();
-    let place = Place::new();
+    let place = WorkDir::new();
     let inventory = rig
         .inventory_yaml("")
         .replace("name: west", "name: attic")

@@ -169,7 +169,7 @@ impl Rig {
 
 /// Returns whether this user can become root through the real sudo. If not, prints that the test is skipped; in CI,
 /// that is an error.
-pub fn sudo_lets_pass() -> bool {
+pub fn has_passwordless_sudo() -> bool {
     let passes = Command::new("sudo")
         .args(["-n", "-u", "root", "true"])
         .status()
@@ -530,7 +530,7 @@ pub fn until(what: &str, holds: impl Fn() -> bool) {
 }
 
 /// Opens a port that forwards data with a delay, to simulate a distant host.
-pub fn far_away(address: &str, port: u16, later: Duration) -> u16 {
+pub fn delaying_proxy(address: &str, port: u16, later: Duration) -> u16 {
     let listener = TcpListener::bind((address, 0)).unwrap();
     let own = listener.local_addr().unwrap().port();
     let target = (address.to_owned(), port);

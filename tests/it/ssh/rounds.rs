@@ -7,8 +7,8 @@ use std::{
 };
 
 use firstlight::{
-    actions::{Secrets, Sink, Stop, World, attempt},
-    hosts::{Host as _, Hosts, shell::ShellHost, transport::Line},
+    actions::{Environment, Secrets, Sink, StopSignal, attempt},
+    hosts::{Host as _, Hosts, shell::ShellHost, transport::Transport},
     inventory::load_inventory,
     runbook::model::{HostName, StepId},
     session::{ActionRequest, AttemptId, EarlierOutputs, Outcome},
@@ -17,7 +17,7 @@ use serde_json::{Value, json};
 
 use super::{
     lines::{Counted, master},
-    rig::{Rig, far_away, stub},
+    rig::{Rig, delaying_proxy, stub},
 };
 
 #[tokio::test]
@@ -25,11 +25,11 @@ use super::{
 async fn each_action_needs_the_expected_number_of_round_trips() {
     let Some(rig) = Rig::start(1, "") else { return };
     let host = rig.host("a");
-    let port = far_away(&host.address, host.port, Duration::from_millis(100));
+    let port = delaying_proxy(&host.address, host.port, Duration::from_millis(100));
     rig.write_config(&[("a".to_owned(), host.address.clone(), port)]);
     let master = master(&rig, "a");
     let line = Counted::over(&master);
-    let a = ShellHost::new(HostName::from("a"), Arc::clone(&line) as Arc<dyn Line>);
+    let a = ShellHost::new(HostName::from("a"), Arc::clone(&line) as Arc<dyn Transport>);
     a.identity().await.unwrap();
     let dir = rig.dir.path().join("work");
     fs::create_dir_all(dir.join("log")).unwrap();
@@ -51,8 +51,8 @@ async fn each_action_needs_the_expected_number_of_round_trips() {
         + "services:\n  web: { start: [\"true\"], stop: [\"true\"], status: [\"true\"] }\n";
     let inventory = load_inventory("west.yaml", text.as_bytes())
         .unwrap_or_else(|problems| panic!("{problems}"));
-    let hosts = Hosts::new(&inventory, Some(stub())).reaching(Arc::new(a));
-    let world = World::over(Arc::new(inventory), Secrets::default(), hosts);
+    let hosts = Hosts::new(&inventory, Some(stub())).with_host(Arc::new(a));
+    let world = Environment::with_hosts(Arc::new(inventory), Secrets::default(), hosts);
     let at = |name: &str| dir.join(name).display().to_string();
     let flags =
         json!({ "file": at("flags"), "keep": at("keep"), "set": { "backup_interval": "2hrs" } });
@@ -87,11 +87,11 @@ async fn each_action_needs_the_expected_number_of_round_trips() {
             host: HostName::from("a"),
             kind: serde_json::from_value(kind.clone()).unwrap(),
             guards: Vec::new(),
-            known: EarlierOutputs::new(),
+            earlier_outputs: EarlierOutputs::new(),
             timeout_ms: 30_000,
         };
         line.scripts.store(0, Ordering::Relaxed);
-        let outcome = attempt(&world, &order, &Sink::none(), &Stop::never()).await;
+        let outcome = attempt(&world, &order, &Sink::none(), &StopSignal::never()).await;
         assert!(matches!(outcome, Outcome::Done(_)), "{kind}: {outcome:?}");
         let found = line.scripts.load(Ordering::Relaxed);
         if found != scripts {

@@ -11,7 +11,7 @@ use firstlight::session::Event;
 use rustix::process::Signal;
 
 use super::{
-    kept::{A_WHILE, Waiting, walk_through},
+    kept::{A_WHILE, Waiting, start_runbook},
     rig::{Rig, until},
 };
 use crate::e2e::rig as program;
@@ -86,15 +86,15 @@ impl Setting {
     }
 
     fn begin(&self, who: &program::Rig) -> (String, program::Running) {
-        walk_through(who, &self.inventory("west"), &self.runbook)
+        start_runbook(who, &self.inventory("west"), &self.runbook)
     }
 
-    fn mark(&self, host: &str) -> std::path::PathBuf {
+    fn lock_dir(&self, host: &str) -> std::path::PathBuf {
         self.rig.host(host).home.join("db.session")
     }
 
     /// Returns how often the second change was made.
-    fn seconds(&self) -> usize {
+    fn second_change_count(&self) -> usize {
         fs::read_to_string(self.rig.dir.path().join("second"))
             .unwrap_or_default()
             .lines()
@@ -128,7 +128,7 @@ fn the_old_process_changes_nothing_after_a_takeover() {
     // Each host had the record before the change.
     for host in ["a", "b"] {
         assert!(
-            copy(&setting.mark(host)).contains("attempt_started"),
+            copy(&setting.lock_dir(host)).contains("attempt_started"),
             "{host}"
         );
     }
@@ -171,11 +171,14 @@ fn the_old_process_changes_nothing_after_a_takeover() {
         "{listed}"
     );
     taken.wait(A_WHILE).expect(0);
-    assert_eq!((setting.waiting.runs(), setting.seconds()), (1, 1));
+    assert_eq!(
+        (setting.waiting.runs(), setting.second_change_count()),
+        (1, 1)
+    );
     let told = |event: &Event| matches!(event, Event::Noted { text } if text.contains("taken over from tester") && text.ends_with("tea"));
     assert!(ben.events().iter().any(told));
     ben.verify();
-    assert!(!setting.mark("a").exists() && !setting.mark("b").exists());
+    assert!(!setting.lock_dir("a").exists() && !setting.lock_dir("b").exists());
 }
 
 /// The second machine has only the ssh configuration for one of the hosts.
@@ -247,10 +250,14 @@ fn a_session_is_taken_over_with_only_an_ssh_destination() {
         String::from_utf8_lossy(&taken.stderr)
     );
     assert_eq!(
-        (setting.waiting.runs(), setting.seconds(), ben.id()),
+        (
+            setting.waiting.runs(),
+            setting.second_change_count(),
+            ben.id()
+        ),
         (1, 1, ada.id())
     );
-    assert!(!setting.mark("a").exists());
+    assert!(!setting.lock_dir("a").exists());
 }
 
 #[test]
@@ -289,11 +296,14 @@ fn a_session_of_a_lost_machine_is_resumed_on_another() {
         "{}",
         ran.tail()
     );
-    assert_eq!((setting.waiting.runs(), setting.seconds()), (1, 1));
+    assert_eq!(
+        (setting.waiting.runs(), setting.second_change_count()),
+        (1, 1)
+    );
     // The host returns with the old lock. The other hosts know that the session has ended, so the next one can start.
-    assert!(copy(&setting.mark("a")).contains("\"ended\""));
+    assert!(copy(&setting.lock_dir("a")).contains("\"ended\""));
     setting.rig.hosts[1].restart();
-    assert!(!copy(&setting.mark("b")).contains("\"ended\""));
+    assert!(!copy(&setting.lock_dir("b")).contains("\"ended\""));
     let cleo = program::Rig::bare();
     let next = setting.begin(&cleo).1.wait(A_WHILE).expect(0);
     assert!(
@@ -301,6 +311,6 @@ fn a_session_of_a_lost_machine_is_resumed_on_another() {
         "{}",
         next.tail()
     );
-    assert_eq!(setting.seconds(), 2);
-    assert!(!setting.mark("a").exists() && !setting.mark("b").exists());
+    assert_eq!(setting.second_change_count(), 2);
+    assert!(!setting.lock_dir("a").exists() && !setting.lock_dir("b").exists());
 }

@@ -3,8 +3,8 @@
 use std::{sync::Arc, time::Duration};
 
 use firstlight::hosts::{
-    ssh::SshLine,
-    transport::{Line, ScriptEnd},
+    ssh::SshTransport,
+    transport::{ScriptEnd, Transport},
 };
 use rustix::process::Signal;
 
@@ -12,11 +12,11 @@ use super::{
     lines::{line_to, master},
     rig::{Rig, signal, until},
 };
-use crate::hosts::line::{ran, ran_plain};
+use crate::hosts::line::{run_script, run_script_without_input};
 
 /// Returns the process id of the shell that runs scripts without input.
-async fn shell(line: &SshLine) -> i32 {
-    let (out, err, ended) = ran_plain(line, "echo $$").await;
+async fn shell(line: &SshTransport) -> i32 {
+    let (out, err, ended) = run_script_without_input(line, "echo $$").await;
     assert_eq!((err.as_str(), ended), ("", ScriptEnd::Exited(0)));
     out.trim().parse().unwrap()
 }
@@ -32,15 +32,15 @@ async fn scripts_share_one_shell_but_no_state() {
     let first = shell(&line).await;
     let littered = "cd /; umask 777; set -- a b; n=1; x=2; export PATH=/nowhere; f() { :; }; trap 'echo trapped' EXIT; set -eu; exit 3";
     assert_eq!(
-        ran_plain(&line, littered).await,
+        run_script_without_input(&line, littered).await,
         ("trapped\n".to_owned(), String::new(), ScriptEnd::Exited(3))
     );
-    let (found, ..) = ran_plain(
+    let (found, ..) = run_script_without_input(
         &line,
         "echo \"$#$n$x$r$(umask)$-\"; command -v f; [ \"$PWD\" = / ] || command -v cat > /dev/null && echo well",
     )
     .await;
-    let (alone, ..) = ran(
+    let (alone, ..) = run_script(
         &line,
         "echo \"$#$n$r$(umask)$-\"; command -v f; [ \"$PWD\" = / ] || command -v cat > /dev/null && echo well",
         "",
@@ -52,7 +52,7 @@ async fn scripts_share_one_shell_but_no_state() {
         "cat > /dev/null; : '{}'; head -c 300000 /dev/zero | tr '\\0' \"\\303\"; echo é >&2",
         "é\n".repeat(100_000)
     );
-    let mut open = line.open_plain(&long).await.unwrap();
+    let mut open = line.start_without_input(&long).await.unwrap();
     let (mut out, mut err) = (Vec::new(), Vec::new());
     let reading = async {
         use tokio::io::AsyncReadExt as _;
@@ -79,8 +79,8 @@ async fn a_dead_or_busy_shell_is_replaced() {
     assert_ne!(second, first);
     // Two scripts at the same time.
     let both = tokio::join!(
-        ran_plain(&line, "sleep 0.3; echo $$"),
-        ran_plain(&line, "sleep 0.3; echo $$")
+        run_script_without_input(&line, "sleep 0.3; echo $$"),
+        run_script_without_input(&line, "sleep 0.3; echo $$")
     );
     assert!(
         both.0.2 == ScriptEnd::Exited(0)
@@ -90,7 +90,7 @@ async fn a_dead_or_busy_shell_is_replaced() {
     );
     // A child still has the outputs open.
     let busy = "sleep 20 > /dev/null < /dev/null & echo $$ $!";
-    let held = ran_plain(&line, busy).await.0;
+    let held = run_script_without_input(&line, busy).await.0;
     let (shell_pid, sleep_pid) = held.trim().split_once(' ').unwrap();
     signal(shell_pid.parse().unwrap(), Signal::KILL);
     tokio::time::sleep(Duration::from_millis(200)).await;
@@ -98,12 +98,14 @@ async fn a_dead_or_busy_shell_is_replaced() {
     signal(sleep_pid.parse().unwrap(), Signal::KILL);
     // A dropped script ends its shell.
     let third = shell(&line).await;
-    drop(line.open_plain("sleep 5").await.unwrap());
+    drop(line.start_without_input("sleep 5").await.unwrap());
     assert_ne!(shell(&line).await, third);
     // A child of the last script prints later. That must not be taken for the next script's output.
     let fourth = shell(&line).await;
     assert_eq!(
-        ran_plain(&line, "(sleep 0.2; echo late) & exit 0").await.2,
+        run_script_without_input(&line, "(sleep 0.2; echo late) & exit 0")
+            .await
+            .2,
         ScriptEnd::Exited(0)
     );
     tokio::time::sleep(Duration::from_millis(600)).await;
@@ -134,11 +136,11 @@ async fn an_idle_shell_is_closed_if_its_channel_is_needed() {
         return;
     };
     let master = master(&rig, "a");
-    let line = SshLine::new(Arc::clone(&master), None);
+    let line = SshTransport::new(Arc::clone(&master), None);
     let first = shell(&line).await;
     let connections = rig.host("a").sessions().len();
     assert_eq!(
-        ran(&line, "cat", "in").await,
+        run_script(&line, "cat", "in").await,
         ("in".to_owned(), String::new(), ScriptEnd::Exited(0))
     );
     assert_eq!(
@@ -152,10 +154,13 @@ async fn an_idle_shell_is_closed_if_its_channel_is_needed() {
         "sudo",
         "#!/bin/sh\nAS=$3; export AS; shift 4; exec \"$@\"\n",
     );
-    let other = SshLine::new(Arc::clone(&master), Some("aurora".to_owned()));
+    let other = SshTransport::new(Arc::clone(&master), Some("aurora".to_owned()));
     shell(&line).await;
-    assert_eq!(ran_plain(&other, "echo $AS").await.0, "aurora\n");
-    assert_eq!(ran_plain(&line, "echo $AS").await.0, "\n");
+    assert_eq!(
+        run_script_without_input(&other, "echo $AS").await.0,
+        "aurora\n"
+    );
+    assert_eq!(run_script_without_input(&line, "echo $AS").await.0, "\n");
     master.close().await;
     until("nothing is left", || rig.host("a").sessions().is_empty());
 }

@@ -7,14 +7,14 @@ use std::{
 };
 
 use firstlight::{
-    journal::Sessions,
+    journal::SessionStore,
     session::{Event, Outcome},
 };
 
 use super::rig::Rig;
 use crate::{
     screen::{Terminal, program},
-    terminal::Place,
+    terminal::WorkDir,
 };
 
 const HOSTS: usize = 200;
@@ -84,7 +84,7 @@ fn the_wizard_stays_responsive_while_200_hosts_run() {
     };
     let home = &rig.host("a").home;
     fs::write(home.join("turn"), TURN).unwrap();
-    let place = Place::new();
+    let place = WorkDir::new();
     let inventory =
         rig.wide_yaml(HOSTS)
             .replacen("ssh: {", &format!("ssh: {{ at_once: {AT_ONCE},"), 1);
@@ -133,7 +133,7 @@ fn the_wizard_stays_responsive_while_200_hosts_run() {
 
     let names: Vec<String> = (1..=HOSTS).map(|number| format!("h{number:03}")).collect();
     assert_eq!(lines(&place.path("ran")), names, "each host ran it once");
-    let sessions = Sessions::at(place.path("state/firstlight/sessions"));
+    let sessions = SessionStore::new(place.path("state/firstlight/sessions"));
     let (records, _) = sessions
         .open_read_only(&sessions.resolve("last").unwrap())
         .unwrap();

@@ -25,7 +25,7 @@ const JAR: &str = "/usr/share/java/zookeeper.jar";
 /// The number of members.
 pub const MEMBERS: usize = 3;
 /// Long enough for three Java programs on one busy core.
-pub const PATIENCE: Duration = Duration::from_mins(1);
+pub const WAIT_MAX: Duration = Duration::from_mins(1);
 /// The shortest session that a tick of 500 ms allows is one second.
 pub const SESSION: Duration = Duration::from_secs(1);
 
@@ -36,7 +36,7 @@ enum Order {
     Freeze(usize),
     Thaw(usize),
     /// Restarts or continues the members that a failed test has stopped.
-    Whole,
+    RestoreAll,
 }
 
 /// The ensemble.
@@ -132,7 +132,7 @@ fn keep(dir: &Path, orders: &Receiver<(Order, Sender<()>)>) {
                 }
             }
             Order::Freeze(n) => signal(children[n].as_ref(), rustix::process::Signal::STOP),
-            Order::Whole => {
+            Order::RestoreAll => {
                 for (n, child) in children.iter_mut().enumerate() {
                     match child {
                         Some(_) => signal(child.as_ref(), rustix::process::Signal::CONT),
@@ -187,17 +187,17 @@ fn signal(child: Option<&Child>, signal: rustix::process::Signal) {
 
 impl Ensemble {
     /// Shared access, for tests that stop no member.
-    pub fn with_others(&self) -> RwLockReadGuard<'_, ()> {
+    pub fn lock_shared(&self) -> RwLockReadGuard<'_, ()> {
         let guard = self.use_of.read().unwrap_or_else(PoisonError::into_inner);
-        self.order(Order::Whole);
+        self.order(Order::RestoreAll);
         self.wait_serving();
         guard
     }
 
     /// Exclusive access, for tests that stop members. They must restart them.
-    pub fn alone(&self) -> RwLockWriteGuard<'_, ()> {
+    pub fn lock_exclusive(&self) -> RwLockWriteGuard<'_, ()> {
         let guard = self.use_of.write().unwrap_or_else(PoisonError::into_inner);
-        self.order(Order::Whole);
+        self.order(Order::RestoreAll);
         self.wait_serving();
         guard
     }
@@ -245,7 +245,7 @@ impl Ensemble {
 
     /// Waits until a member serves.
     pub fn wait_member(&self, n: usize) {
-        let until = Instant::now() + PATIENCE;
+        let until = Instant::now() + WAIT_MAX;
         while !self
             .mode(n)
             .is_some_and(|mode| mode == "leader" || mode == "follower")
@@ -287,7 +287,7 @@ impl Ensemble {
 }
 
 /// Creates a path and its parents, open to everyone.
-pub async fn make(client: &zk::Client, path: &str) {
+pub async fn create_path(client: &zk::Client, path: &str) {
     client
         .mkdir(
             path,

@@ -5,7 +5,7 @@ use std::time::Duration;
 use firstlight::{
     aurora::{
         leader::{Roster, RosterEntry},
-        leadership::{History, LeaderStanding, Sighting},
+        leadership::{LeaderHistory, LeaderStatus, ServersetReading},
     },
     client::follow,
     units::Stamp,
@@ -15,7 +15,7 @@ use zookeeper_client as zk;
 
 use super::{
     access,
-    ensemble::{self, Ensemble, PATIENCE, SESSION, announce, endpoint, make},
+    ensemble::{self, Ensemble, SESSION, WAIT_MAX, announce, create_path, endpoint},
     run,
 };
 
@@ -46,8 +46,8 @@ fn now() -> Stamp {
 
 /// A task that follows a path, and its observations.
 struct Follower {
-    history: History,
-    seen: UnboundedReceiver<Sighting>,
+    history: LeaderHistory,
+    seen: UnboundedReceiver<ServersetReading>,
     task: tokio::task::JoinHandle<()>,
 }
 
@@ -65,43 +65,47 @@ impl Follower {
             follow(&access, path, move |sighting| drop(to.send(sighting))).await;
         });
         Self {
-            history: History::new(roster(), "http"),
+            history: LeaderHistory::new(roster(), "http"),
             seen,
             task,
         }
     }
 
     /// Waits until the leader's status meets a condition.
-    async fn until(&mut self, what: &str, so: impl Fn(&LeaderStanding) -> bool) {
+    async fn until(&mut self, what: &str, so: impl Fn(&LeaderStatus) -> bool) {
         let wait = async {
-            while !self.history.now().is_some_and(|span| so(&span.standing)) {
+            while !self.history.current().is_some_and(|span| so(&span.status)) {
                 let sighting = self.seen.recv().await.unwrap();
-                self.history.take(&sighting, now());
+                self.history.record(&sighting, now());
             }
         };
-        let waited = tokio::time::timeout(PATIENCE, wait).await;
-        assert!(waited.is_ok(), "never: {what}: {:#?}", self.history.story());
+        let waited = tokio::time::timeout(WAIT_MAX, wait).await;
+        assert!(
+            waited.is_ok(),
+            "never: {what}: {:#?}",
+            self.history.timeline()
+        );
     }
 
-    async fn until_is(&mut self, wanted: LeaderStanding) {
-        self.until(&wanted.words(), |standing| *standing == wanted)
+    async fn until_is(&mut self, wanted: LeaderStatus) {
+        self.until(&wanted.describe(), |standing| *standing == wanted)
             .await;
     }
 
     async fn until_blind(&mut self) {
         self.until("blind", |standing| {
-            matches!(standing, LeaderStanding::Unknown(_))
+            matches!(standing, LeaderStatus::Unknown(_))
         })
         .await;
     }
 }
 
-fn elected(name: &str) -> LeaderStanding {
-    LeaderStanding::Elected(name.to_owned())
+fn elected(name: &str) -> LeaderStatus {
+    LeaderStatus::Elected(name.to_owned())
 }
 
-fn advertised(name: &str) -> LeaderStanding {
-    LeaderStanding::Advertised(name.to_owned())
+fn advertised(name: &str) -> LeaderStatus {
+    LeaderStatus::Advertised(name.to_owned())
 }
 
 /// Returns the session of a scheduler that dies silently. Its nodes are deleted when the session expires.
@@ -116,12 +120,12 @@ async fn mortal(zk: &Ensemble) -> zk::Client {
 #[ignore = "long"]
 fn the_follower_sees_every_change_of_leader() {
     let Some(zk) = ensemble::shared() else { return };
-    let _guard = zk.with_others();
+    let _guard = zk.lock_shared();
     run(async {
         let mut follower = Follower::of(zk, "/flapping/scheduler");
-        follower.until_is(LeaderStanding::Nobody).await;
+        follower.until_is(LeaderStatus::Nobody).await;
         let keeper = zk.writer().await;
-        make(&keeper, "/flapping/scheduler").await;
+        create_path(&keeper, "/flapping/scheduler").await;
         let first = mortal(zk).await;
         announce(&first, "/flapping/scheduler/_c_f0-lock-", "s1").await;
         follower.until_is(elected("s1")).await;
@@ -150,7 +154,7 @@ fn the_follower_sees_every_change_of_leader() {
             .unwrap();
         follower
             .until("another status", |standing| {
-                matches!(standing, LeaderStanding::Unclear(_))
+                matches!(standing, LeaderStatus::Unclear(_))
             })
             .await;
         announce(
@@ -162,16 +166,16 @@ fn the_follower_sees_every_change_of_leader() {
         follower
             .until(
                 "two members",
-                |standing| matches!(standing, LeaderStanding::Several(names) if names.len() == 2),
+                |standing| matches!(standing, LeaderStatus::Several(names) if names.len() == 2),
             )
             .await;
         drop((second, keeper));
-        follower.until_is(LeaderStanding::Nobody).await;
+        follower.until_is(LeaderStatus::Nobody).await;
         assert_eq!(
-            (follower.history.elections(), follower.history.blind_ms()),
+            (follower.history.elections(), follower.history.gap_ms()),
             (2, 0),
             "{:#?}",
-            follower.history.story()
+            follower.history.timeline()
         );
     });
 }
@@ -180,10 +184,10 @@ fn the_follower_sees_every_change_of_leader() {
 #[ignore = "long"]
 fn a_watch_survives_member_failures_and_reports_its_gaps() {
     let Some(zk) = ensemble::shared() else { return };
-    let _guard = zk.alone();
+    let _guard = zk.lock_exclusive();
     run(async {
         let keeper = zk.writer().await;
-        make(&keeper, "/gaps").await;
+        create_path(&keeper, "/gaps").await;
         let lasting = zk::CreateMode::Persistent.with_acls(zk::Acls::anyone_all());
         keeper
             .create("/gaps/_c_1-lock-0000000001", b"s1", &lasting)
@@ -216,11 +220,11 @@ fn a_watch_survives_member_failures_and_reports_its_gaps() {
         let before = follower.history.elections();
         (0..ensemble::MEMBERS).for_each(|n| zk.thaw(n));
         follower.until_is(elected("s2")).await;
-        let last = follower.history.now().unwrap();
+        let last = follower.history.current().unwrap();
         assert!(
-            !last.began && follower.history.blind_ms() > 0,
+            !last.is_start_known && follower.history.gap_ms() > 0,
             "{:#?}",
-            follower.history.story()
+            follower.history.timeline()
         );
         assert_eq!(
             follower.history.elections(),
@@ -235,11 +239,14 @@ fn a_watch_survives_member_failures_and_reports_its_gaps() {
         zk.kill(other);
         follower.until_blind().await;
         tokio::time::timeout(Duration::from_secs(30), async {
-            let words = |follower: &Follower| follower.history.now().unwrap().standing.words();
+            let words = |follower: &Follower| follower.history.current().unwrap().status.describe();
             while !words(&follower).contains("quorum") {
                 let sighting = follower.seen.recv().await.unwrap();
-                assert!(matches!(sighting, Sighting::Blind(_)), "{sighting:?}");
-                follower.history.take(&sighting, now());
+                assert!(
+                    matches!(sighting, ServersetReading::Failed(_)),
+                    "{sighting:?}"
+                );
+                follower.history.record(&sighting, now());
             }
         })
         .await
@@ -256,11 +263,11 @@ fn a_watch_survives_member_failures_and_reports_its_gaps() {
 #[ignore = "long"]
 fn a_follower_finds_the_new_leader_after_its_session_expired() {
     let Some(zk) = ensemble::shared() else { return };
-    let _guard = zk.with_others();
+    let _guard = zk.lock_shared();
     let lasting = zk::CreateMode::Persistent.with_acls(zk::Acls::anyone_all());
     run(async {
         let keeper = zk.writer().await;
-        make(&keeper, "/still").await;
+        create_path(&keeper, "/still").await;
         keeper
             .create("/still/_c_1-lock-0000000001", b"s1", &lasting)
             .await

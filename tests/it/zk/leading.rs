@@ -7,10 +7,10 @@ use firstlight::session::{EarlierOutputs, Finding, Report};
 use serde_json::{Value, json};
 
 use super::{
-    ensemble::{self, Ensemble, announce, endpoint, make},
+    ensemble::{self, Ensemble, announce, create_path, endpoint},
     run,
 };
-use crate::actions_aurora::{held, see, server, world};
+use crate::actions_aurora::{run_check, scheduler_state, server, world};
 
 /// Returns the name of a library's election node, without its sequence number.
 fn ballot(library: &str, salt: &str) -> String {
@@ -43,9 +43,9 @@ type Case<'a> = (&'a str, &'a [(&'a str, &'a str)], String, Finding);
 #[test]
 fn the_leader_is_found_for_every_library_and_form_of_name() {
     let Some(zk) = ensemble::shared() else { return };
-    let _guard = zk.with_others();
+    let _guard = zk.lock_shared();
     run(async {
-        let (one, other) = (held(None), held(None));
+        let (one, other) = (scheduler_state(None), scheduler_state(None));
         one.lock().unwrap().vars =
             "scheduler_lifecycle_LEADER_AWAITING_REGISTRATION 1\n".to_owned();
         other.lock().unwrap().vars = "scheduler_lifecycle_STORAGE_PREPARED 1\n".to_owned();
@@ -124,7 +124,7 @@ fn the_leader_is_found_for_every_library_and_form_of_name() {
         for (name, ballots, wanted, finding) in cases {
             let path = format!("/libraries/{name}");
             let client = zk.writer().await;
-            make(&client, &path).await;
+            create_path(&client, &path).await;
             for (at, (library, data)) in ballots.iter().enumerate() {
                 announce(
                     &client,
@@ -133,7 +133,7 @@ fn the_leader_is_found_for_every_library_and_form_of_name() {
                 )
                 .await;
             }
-            let seen = see(
+            let seen = run_check(
                 &world,
                 leader(zk, &path, true, None),
                 &EarlierOutputs::new(),
@@ -152,9 +152,9 @@ fn the_leader_is_found_for_every_library_and_form_of_name() {
 #[test]
 fn the_leader_check_compares_vars_logs_and_zookeeper() {
     let Some(zk) = ensemble::shared() else { return };
-    let _guard = zk.with_others();
+    let _guard = zk.lock_shared();
     run(async {
-        let (one, other) = (held(None), held(None));
+        let (one, other) = (scheduler_state(None), scheduler_state(None));
         let vars = |host: &crate::actions_aurora::Shared, state: &str| {
             host.lock().unwrap().vars =
                 format!("scheduler_lifecycle_{state} 1\nframework_registered 1\n");
@@ -177,10 +177,10 @@ fn the_leader_check_compares_vars_logs_and_zookeeper() {
         ]));
         let port = |url: &str| url.rsplit(':').next().unwrap().parse::<u16>().unwrap();
         let client = zk.writer().await;
-        make(&client, "/three").await;
+        create_path(&client, "/three").await;
         let ballot = announce(&client, "/three/_c_f-lock-", "sched-1").await;
         let asked = |prepared| leader(zk, "/three", prepared, Some("log"));
-        let seen = see(&world, asked(false), &EarlierOutputs::new()).await;
+        let seen = run_check(&world, asked(false), &EarlierOutputs::new()).await;
         assert!(
             seen.finding == Finding::Fails
                 && seen
@@ -188,7 +188,7 @@ fn the_leader_check_compares_vars_logs_and_zookeeper() {
                     .contains("not advertised, because it has not registered yet"),
             "{seen:?}"
         );
-        let seen = see(&world, asked(true), &EarlierOutputs::new()).await;
+        let seen = run_check(&world, asked(true), &EarlierOutputs::new()).await;
         assert_eq!(seen.finding, Finding::Holds, "{seen:?}");
         let ways = ["by_vars", "by_log", "by_zookeeper"]
             .map(|way| seen.outputs[way].as_str().unwrap().to_owned());
@@ -199,7 +199,7 @@ fn the_leader_check_compares_vars_logs_and_zookeeper() {
             &endpoint("sched-1", port(&urls[0]), "ALIVE"),
         )
         .await;
-        let seen = see(&world, asked(false), &EarlierOutputs::new()).await;
+        let seen = run_check(&world, asked(false), &EarlierOutputs::new()).await;
         assert_eq!(
             (seen.finding, &seen.outputs["by_zookeeper"]),
             (Finding::Holds, &json!("s1, s1")),
@@ -210,7 +210,7 @@ fn the_leader_check_compares_vars_logs_and_zookeeper() {
         let next = zk.writer().await;
         announce(&next, "/three/_c_a-lock-", "sched-2").await;
         client.delete(&ballot, None).await.unwrap();
-        let seen = see(&world, asked(true), &EarlierOutputs::new()).await;
+        let seen = run_check(&world, asked(true), &EarlierOutputs::new()).await;
         assert!(
             seen.finding == Finding::Fails
                 && seen.seen.contains("normal for some seconds after a commit"),
@@ -232,13 +232,13 @@ fn the_leader_check_compares_vars_logs_and_zookeeper() {
         fs::write(&log_2, elected.replace("03:04:05", "03:04:06")).unwrap();
         let waited = async {
             loop {
-                let seen = see(&world, asked(true), &EarlierOutputs::new()).await;
+                let seen = run_check(&world, asked(true), &EarlierOutputs::new()).await;
                 if seen.finding == Finding::Holds {
                     return seen;
                 }
             }
         };
-        let seen = tokio::time::timeout(ensemble::PATIENCE, waited)
+        let seen = tokio::time::timeout(ensemble::WAIT_MAX, waited)
             .await
             .unwrap();
         assert_eq!(seen.outputs["name"], "s2");
@@ -254,7 +254,7 @@ fn the_leader_check_compares_vars_logs_and_zookeeper() {
             &endpoint("sched-1", port(&urls[0]), "ALIVE"),
         )
         .await;
-        let seen = see(&world, asked(true), &EarlierOutputs::new()).await;
+        let seen = run_check(&world, asked(true), &EarlierOutputs::new()).await;
         assert!(
             seen.finding == Finding::Fails
                 && seen.seen.contains("more than one scheduler is advertised"),
@@ -266,18 +266,18 @@ fn the_leader_check_compares_vars_logs_and_zookeeper() {
 #[test]
 fn checks_find_serverset_members_and_nodes() {
     let Some(zk) = ensemble::shared() else { return };
-    let _guard = zk.with_others();
+    let _guard = zk.lock_shared();
     run(async {
         let world = world(&json!([{ "name": "s1", "reach": "local" }]));
         let connect = format!("{}/advertised", zk.connect());
         let serverset = |member: Option<&str>, is: &str| json!({ "serverset": { "connect": connect, "path": "/scheduler", "member": member, "is": is } });
-        let seen = see(&world, serverset(None, "absent"), &EarlierOutputs::new()).await;
+        let seen = run_check(&world, serverset(None, "absent"), &EarlierOutputs::new()).await;
         assert!(
             seen.finding == Finding::Holds && seen.seen.contains("does not exist"),
             "{seen:?}"
         );
         let client = zk.writer().await;
-        make(&client, "/advertised/scheduler").await;
+        create_path(&client, "/advertised/scheduler").await;
         let member = announce(
             &client,
             "/advertised/scheduler/member_",
@@ -293,7 +293,7 @@ fn checks_find_serverset_members_and_nodes() {
             (None, "absent", Finding::Fails),
         ] {
             assert_eq!(
-                see(&world, serverset(member, is), &EarlierOutputs::new())
+                run_check(&world, serverset(member, is), &EarlierOutputs::new())
                     .await
                     .finding,
                 wanted,
@@ -302,13 +302,13 @@ fn checks_find_serverset_members_and_nodes() {
         }
         let node = |exists| json!({ "zookeeper": { "connect": zk.connect(), "path": member, "exists": exists } });
         assert_eq!(
-            see(&world, node(true), &EarlierOutputs::new())
+            run_check(&world, node(true), &EarlierOutputs::new())
                 .await
                 .finding,
             Finding::Holds
         );
         assert_eq!(
-            see(&world, node(false), &EarlierOutputs::new())
+            run_check(&world, node(false), &EarlierOutputs::new())
                 .await
                 .finding,
             Finding::Fails
@@ -317,14 +317,14 @@ fn checks_find_serverset_members_and_nodes() {
             .set_data(&member, endpoint("sched-1", 8081, "DEAD").as_bytes(), None)
             .await
             .unwrap();
-        let seen = see(&world, serverset(None, "present"), &EarlierOutputs::new()).await;
+        let seen = run_check(&world, serverset(None, "present"), &EarlierOutputs::new()).await;
         assert!(
             seen.finding == Finding::Fails && seen.seen.contains("sched-1:8081 with status DEAD"),
             "{seen:?}"
         );
         announce(&client, "/advertised/scheduler/member_", "not json").await;
         assert_eq!(
-            see(&world, serverset(None, "absent"), &EarlierOutputs::new())
+            run_check(&world, serverset(None, "absent"), &EarlierOutputs::new())
                 .await
                 .finding,
             Finding::Unknown
@@ -337,32 +337,36 @@ fn checks_find_serverset_members_and_nodes() {
 #[ignore = "long"]
 fn the_master_check_passes_only_if_a_master_has_a_node() {
     let Some(zk) = ensemble::shared() else { return };
-    let _guard = zk.with_others();
+    let _guard = zk.lock_shared();
     run(async {
         let world = world(&json!([{ "name": "s1", "reach": "local" }]));
         let at = format!("zk://{}/masters", zk.connect());
         let check = json!({ "port": { "master_at": at } });
         assert_eq!(
-            see(&world, check.clone(), &EarlierOutputs::new())
+            run_check(&world, check.clone(), &EarlierOutputs::new())
                 .await
                 .finding,
             Finding::Fails
         );
         let client = zk.writer().await;
-        make(&client, "/masters/log_replicas").await;
-        let seen = see(&world, check.clone(), &EarlierOutputs::new()).await;
+        create_path(&client, "/masters/log_replicas").await;
+        let seen = run_check(&world, check.clone(), &EarlierOutputs::new()).await;
         assert!(
             seen.finding == Finding::Fails && seen.seen.contains("no Mesos master leads"),
             "{seen:?}"
         );
         announce(&client, "/masters/json.info_", "{}").await;
         assert_eq!(
-            see(&world, check, &EarlierOutputs::new()).await.finding,
+            run_check(&world, check, &EarlierOutputs::new())
+                .await
+                .finding,
             Finding::Holds
         );
         let nobody = json!({ "port": { "master_at": "zk://127.0.0.1:1/masters" } });
         assert_eq!(
-            see(&world, nobody, &EarlierOutputs::new()).await.finding,
+            run_check(&world, nobody, &EarlierOutputs::new())
+                .await
+                .finding,
             Finding::Fails
         );
     });
@@ -372,7 +376,7 @@ fn the_master_check_passes_only_if_a_master_has_a_node() {
 #[ignore = "long"]
 fn the_leadership_watch_detects_a_flapping_leader() {
     let Some(zk) = ensemble::shared() else { return };
-    let _guard = zk.with_others();
+    let _guard = zk.lock_shared();
     run(async {
         let world = world(
             &json!([{ "name": "s1", "reach": "local", "vars": { "api_url": "http://127.0.0.1:1" } }]),
@@ -387,18 +391,18 @@ fn the_leadership_watch_detects_a_flapping_leader() {
             ("/watched/nobody", 0, "nobody"),
             ("/watched/steady", 1, "steady"),
         ] {
-            make(&keeper, path).await;
+            create_path(&keeper, path).await;
             for _ in 0..ballots {
                 announce(&keeper, &format!("{path}/_c_0-lock-"), "s1").await;
             }
-            let seen = see(&world, watch(&zk.connect(), path), &EarlierOutputs::new()).await;
+            let seen = run_check(&world, watch(&zk.connect(), path), &EarlierOutputs::new()).await;
             assert_eq!(
                 (seen.finding, &seen.outputs["watched"]),
                 (Finding::Holds, &json!(wanted)),
                 "{seen:?}"
             );
         }
-        make(&keeper, "/watched/flapping").await;
+        create_path(&keeper, "/watched/flapping").await;
         let flapping = async {
             loop {
                 let node = announce(&keeper, "/watched/flapping/_c_0-lock-", "s1").await;
@@ -409,7 +413,7 @@ fn the_leadership_watch_detects_a_flapping_leader() {
         let watching = watch(&zk.connect(), "/watched/flapping");
         let known = EarlierOutputs::new();
         let seen = tokio::select! {
-            seen = see(&world, watching, &known) => seen,
+            seen = run_check(&world, watching, &known) => seen,
             () = flapping => unreachable!(),
         };
         assert_eq!(
@@ -436,7 +440,7 @@ fn the_leadership_watch_detects_a_flapping_leader() {
             .into(),
         )];
         let known = known.into_iter().chain(logs).collect();
-        let told = see(
+        let told = run_check(
             &world,
             json!({ "elections": { "logs": "logs", "watched": "watched" } }),
             &known,
@@ -448,7 +452,7 @@ fn the_leadership_watch_detects_a_flapping_leader() {
                 .iter()
                 .any(|line| line.starts_with("ZooKeeper, watched: the leader keeps changing"))
         );
-        let nowhere = see(&world, watch("127.0.0.1:1", "/x"), &EarlierOutputs::new()).await;
+        let nowhere = run_check(&world, watch("127.0.0.1:1", "/x"), &EarlierOutputs::new()).await;
         assert!(
             nowhere.finding == Finding::Unknown
                 && nowhere

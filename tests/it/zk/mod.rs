@@ -12,14 +12,14 @@ use std::{
 
 use firstlight::{
     aurora::secret::Secret,
-    client::{EnsembleAccess, EnsembleError, EnsembleReader, serverset},
+    client::{EnsembleAccess, EnsembleError, EnsembleReader, read_serverset},
 };
 use zookeeper_client::{Acl, AuthId, CreateMode, Permission};
 
-use ensemble::{Ensemble, announce, make};
+use ensemble::{Ensemble, announce, create_path};
 
 /// Time limit for a read, on a machine with one busy core.
-const LOOK: Duration = Duration::from_secs(8);
+const READ_TIMEOUT: Duration = Duration::from_secs(8);
 
 /// Runs the async part of a test. Lock guards stay outside of it.
 pub fn run(part: impl Future<Output = ()>) {
@@ -43,7 +43,7 @@ async fn candidates(
     path: &str,
 ) -> Result<Option<Vec<String>>, String> {
     let read = async {
-        let reader = EnsembleReader::open(&access(connect, digest), LOOK).await?;
+        let reader = EnsembleReader::open(&access(connect, digest), READ_TIMEOUT).await?;
         let nodes = reader.candidates(path).await?;
         let text = |data: &[u8]| String::from_utf8_lossy(data).into_owned();
         Ok(nodes.map(|nodes| {
@@ -59,10 +59,10 @@ async fn candidates(
 #[test]
 fn the_reader_handles_chroots_bad_paths_and_large_nodes() {
     let Some(zk) = ensemble::shared() else { return };
-    let _guard = zk.with_others();
+    let _guard = zk.lock_shared();
     run(async {
         let writer = zk.writer().await;
-        make(&writer, "/west/aurora/scheduler/log").await;
+        create_path(&writer, "/west/aurora/scheduler/log").await;
         let options = CreateMode::Persistent.with_acls(zookeeper_client::Acls::anyone_all());
         let under = "/west/aurora/scheduler";
         for (name, data) in [
@@ -102,7 +102,7 @@ fn the_reader_handles_chroots_bad_paths_and_large_nodes() {
                 Ok(None)
             );
         }
-        let missing = serverset(&access(&zk.connect(), None), "/no/such", LOOK)
+        let missing = read_serverset(&access(&zk.connect(), None), "/no/such", READ_TIMEOUT)
             .await
             .unwrap_err();
         assert!(
@@ -135,7 +135,7 @@ fn the_reader_handles_chroots_bad_paths_and_large_nodes() {
                 .unwrap_err()
                 .contains("more than 65536 bytes")
         );
-        let reader = EnsembleReader::open(&access(&zk.connect(), None), LOOK)
+        let reader = EnsembleReader::open(&access(&zk.connect(), None), READ_TIMEOUT)
             .await
             .unwrap();
         let node = reader.node(under).await.unwrap().unwrap();
@@ -148,11 +148,11 @@ fn the_reader_handles_chroots_bad_paths_and_large_nodes() {
 #[ignore = "long"]
 fn protected_nodes_need_credentials() {
     let Some(zk) = ensemble::shared() else { return };
-    let _guard = zk.with_others();
+    let _guard = zk.lock_shared();
     run(async {
         let owner = zk.writer_as("aurora:sesame").await;
-        make(&owner, "/closed").await;
-        make(&owner, "/usual").await;
+        create_path(&owner, "/closed").await;
+        create_path(&owner, "/usual").await;
         // Schedulers with credentials set these ACLs: all rights for themselves, and reading for everyone.
         let own = Acl::new(Permission::ALL, AuthId::authed());
         let usual = [own.clone(), Acl::new(Permission::READ, AuthId::anyone())];
@@ -203,7 +203,7 @@ fn server(each: impl Fn(std::net::TcpStream) + Send + 'static) -> String {
 #[ignore = "long"]
 fn silent_or_foreign_servers_do_not_hide_a_working_one() {
     let Some(zk) = ensemble::shared() else { return };
-    let _guard = zk.with_others();
+    let _guard = zk.lock_shared();
     run(async {
         let held = std::sync::Mutex::new(Vec::new());
         let silent = server(move |stream| held.lock().unwrap().push(stream));
@@ -217,7 +217,7 @@ fn silent_or_foreign_servers_do_not_hide_a_working_one() {
             .unwrap()
             .to_string();
         let writer = zk.writer().await;
-        make(&writer, "/beside").await;
+        create_path(&writer, "/beside").await;
         // The order of the servers does not matter.
         for others in [
             vec![&silent],
@@ -258,14 +258,14 @@ fn silent_or_foreign_servers_do_not_hide_a_working_one() {
 #[ignore = "long"]
 fn reads_work_as_long_as_the_ensemble_has_a_quorum() {
     let Some(zk) = ensemble::shared() else { return };
-    let _guard = zk.alone();
+    let _guard = zk.lock_exclusive();
     run(async {
         {
             let writer = zk.writer().await;
-            make(&writer, "/members").await;
+            create_path(&writer, "/members").await;
             announce(&writer, "/members/_c_1-lock-", "s1").await;
         }
-        make(&zk.writer().await, "/members").await;
+        create_path(&zk.writer().await, "/members").await;
         let lasting = CreateMode::Persistent.with_acls(zookeeper_client::Acls::anyone_all());
         zk.writer()
             .await
@@ -309,7 +309,7 @@ fn reads_work_as_long_as_the_ensemble_has_a_quorum() {
 
 /// Reads the candidates as the search for schedulers does: it retries while the ensemble elects its own leader.
 async fn candidates_of(zk: &Ensemble, path: &str) -> Result<Option<Vec<String>>, String> {
-    let until = std::time::Instant::now() + ensemble::PATIENCE;
+    let until = std::time::Instant::now() + ensemble::WAIT_MAX;
     loop {
         match candidates(&zk.connect(), None, path).await {
             Err(_) if std::time::Instant::now() < until => {}

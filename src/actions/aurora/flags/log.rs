@@ -9,22 +9,22 @@ use std::time::Duration;
 use crate::aurora::log_source;
 use aurora::flags::{Flag, Flags};
 use hosts::Host;
-use logs::logscan::{Clock, timed};
+use logs::logscan::{LogClock, unwrap_line};
 
 /// Number of bytes to read from the end of a log. A start prints about 20 kB.
 const TAIL_BYTES: u64 = 16 * 1024 * 1024;
 
 /// The classes that print the flags, depending on the release.
-const WRITERS: [&str; 2] = ["CommandLine", "ArgScanner"];
+const LOGGING_CLASSES: [&str; 2] = ["CommandLine", "ArgScanner"];
 /// The lines before the flags.
-const BEGINNINGS: [&str; 2] = ["Parameters:", "Command line argument values"];
+const HEADER_LINES: [&str; 2] = ["Parameters:", "Command line argument values"];
 
-pub(super) async fn newest_start(
+pub(super) async fn flags_of_newest_start(
     host: &dyn Host,
     path: &str,
     timeout: Duration,
 ) -> Result<Flags, String> {
-    let tail = log_source::end(host, path, TAIL_BYTES, timeout).await?;
+    let tail = log_source::read_tail(host, path, TAIL_BYTES, timeout).await?;
     let flags = parse(&String::from_utf8_lossy(&tail));
     if flags.is_empty() {
         return Err(format!("{path} contains no start with its flags"));
@@ -43,24 +43,27 @@ pub(super) async fn newest_start(
 
 /// Returns the flags of the newest start, without defaults of `null`.
 fn parse(text: &str) -> Vec<(String, String)> {
-    let clock = Clock::fixed(0, 0);
+    let clock = LogClock::fixed(0, 0);
     let mut flags = Vec::new();
     for line in text.lines() {
-        let (_, line) = timed(line, &clock);
+        let (_, line) = unwrap_line(line, &clock);
         let line = logs::logscan::parse(&line, &clock);
         if !line
             .origin
-            .is_some_and(|origin| WRITERS.iter().any(|writer| origin.contains(writer)))
+            .is_some_and(|origin| LOGGING_CLASSES.iter().any(|writer| origin.contains(writer)))
         {
             continue;
         }
         let message = line.message.trim();
-        if BEGINNINGS.iter().any(|begins| message.starts_with(begins)) {
+        if HEADER_LINES
+            .iter()
+            .any(|begins| message.starts_with(begins))
+        {
             flags.clear();
         } else if let Some((name, value)) = message.split_once(": ") {
             let name = name.strip_prefix('-').unwrap_or(name);
             if name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_') && value != "null" {
-                flags.push((name.to_owned(), as_given(value)));
+                flags.push((name.to_owned(), to_flag_value(value)));
             }
         }
     }
@@ -68,7 +71,7 @@ fn parse(text: &str) -> Vec<(String, String)> {
 }
 
 /// Converts a logged value to the form of a flag: `(360, mins)` to `360mins`.
-fn as_given(value: &str) -> String {
+fn to_flag_value(value: &str) -> String {
     let amount = value
         .strip_prefix('(')
         .and_then(|value| value.strip_suffix(')')?.split_once(", "));

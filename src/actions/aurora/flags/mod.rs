@@ -16,7 +16,7 @@ mod store;
 use std::collections::BTreeMap;
 
 use self::{
-    running::look_at_process,
+    running::check_process,
     store::{FlagsStore, ResolvedFlags},
 };
 use crate::prelude::*;
@@ -129,11 +129,11 @@ fields! {
 }
 
 /// Stands for the flags of a key that an action does not have.
-static NONE: BTreeMap<String, Text> = BTreeMap::new();
+static NO_FLAGS: BTreeMap<String, Text> = BTreeMap::new();
 
 /// The flags that an edit sets and removes, or that a check expects.
 #[derive(Debug, Clone, Copy)]
-pub struct Wanted<'a> {
+pub struct RequestedFlags<'a> {
     /// Flags and their values.
     pub set: &'a BTreeMap<String, Text>,
     /// As `set`, but only if this version has the flag.
@@ -146,19 +146,19 @@ pub struct Wanted<'a> {
     pub version: Option<&'a Text>,
 }
 
-impl Wanted<'_> {
+impl RequestedFlags<'_> {
     /// True if no flag is required or forbidden. Flags are then only compared if they are given.
-    pub(crate) fn only_compares(&self) -> bool {
+    pub(crate) fn is_compare_only(&self) -> bool {
         self.set.is_empty() && self.where_known.is_empty() && self.unset.is_empty()
     }
 }
 
 impl Flags {
     /// Returns the flags that this action sets or checks.
-    pub fn wanted(&self) -> Wanted<'_> {
+    pub fn requested(&self) -> RequestedFlags<'_> {
         let where_given = match self {
             Self::File { where_given, .. } | Self::Running { where_given, .. } => where_given,
-            _ => &NONE,
+            _ => &NO_FLAGS,
         };
         match self {
             Self::Edit {
@@ -188,7 +188,7 @@ impl Flags {
                 has_not: unset,
                 version,
                 ..
-            } => Wanted {
+            } => RequestedFlags {
                 set,
                 where_known,
                 where_given,
@@ -199,7 +199,7 @@ impl Flags {
     }
 
     /// The key of this action, then its keys for the flags that must be there and for those that must be missing.
-    const fn keys(&self) -> (&'static str, &'static str, &'static str) {
+    const fn yaml_keys(&self) -> (&'static str, &'static str, &'static str) {
         match self {
             Self::Edit { .. } => ("edit", "set", "unset"),
             Self::Restore { .. } => ("restore", "set", "unset"),
@@ -210,7 +210,7 @@ impl Flags {
 }
 
 impl Spec for Flags {
-    fn change(&self) -> Option<Change> {
+    fn change(&self) -> Option<ChangeSpec> {
         match self.clone() {
             Self::Edit {
                 file,
@@ -243,16 +243,16 @@ impl Spec for Flags {
                     form,
                     service,
                 });
-                Some(Change {
+                Some(ChangeSpec {
                     inverse: restore.map(Kind::from),
-                    happened: Some(edited.into()),
+                    happened_check: Some(edited.into()),
                     // The edit saves the original before it writes the file.
-                    may_leave_a_part: true,
-                    ..Change::new("edits flags")
+                    may_leave_partial: true,
+                    ..ChangeSpec::new("edits flags")
                 })
             }
             // Restoring deletes the saved original last, so that no check can tell afterwards whether it happened.
-            Self::Restore { .. } => Some(Change::new("restores flags")),
+            Self::Restore { .. } => Some(ChangeSpec::new("restores flags")),
             Self::File { .. } | Self::Running { .. } => None,
         }
     }
@@ -266,14 +266,14 @@ impl Spec for Flags {
         }
     }
 
-    fn formats(&self) -> Vec<(&Text, Format<'_>)> {
+    fn formats(&self) -> Vec<(&Text, ValueFormat<'_>)> {
         let mut formats = Vec::from_iter(
-            self.wanted()
+            self.requested()
                 .version
-                .map(|version| (version, Format::Release)),
+                .map(|version| (version, ValueFormat::Release)),
         );
         if let Self::Edit { file, .. } | Self::File { file, .. } = self {
-            formats.push((file, Format::FlagsFile));
+            formats.push((file, ValueFormat::FlagsFile));
         }
         formats
     }
@@ -282,24 +282,29 @@ impl Spec for Flags {
         match self {
             Self::Edit { file, keep, .. } => {
                 let keep = phrase("; the original is saved as ", keep, "");
-                format!("in {file}: {}{keep}", listed(&self.wanted(), "remove"))
+                format!(
+                    "in {file}: {}{keep}",
+                    describe_flags(&self.requested(), "remove")
+                )
             }
             Self::Restore { file, keep, .. } => format!("restore {file} from {keep}"),
-            Self::File { file, .. } => format!("{file} has {}", listed(&self.wanted(), "no")),
+            Self::File { file, .. } => {
+                format!("{file} has {}", describe_flags(&self.requested(), "no"))
+            }
             Self::Running { service, .. } => format!(
                 "{service} was started with {}",
-                listed(&self.wanted(), "no")
+                describe_flags(&self.requested(), "no")
             ),
         }
     }
 
-    fn settle_names(&mut self, tag: &str) {
+    fn assign_attempt_names(&mut self, tag: &str) {
         if let Self::Edit { file, keep, .. } = self {
             keep.get_or_insert(Text(format!("{file}.firstlight-{tag}")));
         }
     }
 
-    fn references<'a>(&'a self, give: &mut dyn FnMut(&[&str], Reference<'a>)) {
+    fn visit_references<'a>(&'a self, give: &mut dyn FnMut(&[&str], Reference<'a>)) {
         let service = match self {
             Self::Edit { service, .. }
             | Self::Restore { service, .. }
@@ -307,14 +312,17 @@ impl Spec for Flags {
             Self::Running { service, .. } => Some(service),
         };
         if let Some(service) = service {
-            give(&[self.keys().0, "service"], Reference::Service(service));
+            give(
+                &[self.yaml_keys().0, "service"],
+                Reference::Service(service),
+            );
         }
     }
 
     fn validate(&self, checker: &mut Checker<'_>, path: &DocPath) {
-        let (key_action, key_set, key_unset) = self.keys();
-        let (requested, path) = (self.wanted(), path.key(key_action));
-        if requested.only_compares() && requested.where_given.is_empty() {
+        let (key_action, key_set, key_unset) = self.yaml_keys();
+        let (requested, path) = (self.requested(), path.key(key_action));
+        if requested.is_compare_only() && requested.where_given.is_empty() {
             checker.report(
                 &path,
                 format!("there is no flag: add `{key_set}` or `{key_unset}`"),
@@ -364,7 +372,7 @@ impl Spec for Flags {
 }
 
 /// Lists flags in one line, with `without` before each flag that must be missing.
-fn listed(requested: &Wanted<'_>, without: &str) -> String {
+fn describe_flags(requested: &RequestedFlags<'_>, without: &str) -> String {
     let set = requested
         .set
         .iter()
@@ -385,22 +393,22 @@ fn listed(requested: &Wanted<'_>, without: &str) -> String {
 }
 
 /// The flag that keeps an isolated scheduler away from the real master.
-const MASTER: &str = "mesos_master_address";
+const MASTER_FLAG: &str = "mesos_master_address";
 
 #[async_trait]
-impl Action for Flags {
+impl ActionImpl for Flags {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         match self {
-            Self::File { .. } => look_at_file(&FlagsStore::of(context, self)?, self).await,
+            Self::File { .. } => check_file(&FlagsStore::new(context, self)?, self).await,
             Self::Running {
                 service, log, url, ..
-            } => look_at_process(context, service, (log.as_ref(), url.as_ref()), self).await,
+            } => check_process(context, service, (log.as_ref(), url.as_ref()), self).await,
             _ => not_a_check(),
         }
     }
 
     async fn act(&self, context: &Context<'_>) -> ActionResult {
-        let store = FlagsStore::of(context, self);
+        let store = FlagsStore::new(context, self);
         match self {
             Self::Edit {
                 keep: Some(keep), ..
@@ -413,10 +421,13 @@ impl Action for Flags {
         }
     }
 
-    async fn predict(&self, context: &Context<'_>) -> Result<Option<Prediction>, ActionError> {
+    async fn predict(
+        &self,
+        context: &Context<'_>,
+    ) -> Result<Option<ActionPrediction>, ActionError> {
         Ok(Some(match self {
             Self::Edit { .. } => {
-                edit::predict_edit(&FlagsStore::of(context, self).or_else(failed)?, self).await?
+                edit::predict_edit(&FlagsStore::new(context, self).or_else(failed)?, self).await?
             }
             Self::Restore { file, keep, .. } => {
                 feasible(match context.host.stat(keep.as_str()).await? {
@@ -432,45 +443,47 @@ impl Action for Flags {
         // Flags that are managed by commands have no file and no digest.
         match (self, report.outputs.get("sha256").and_then(Value::as_str)) {
             (Self::File { file, .. }, Some(digest)) => {
-                vec![Precondition::Holds(file.0.clone(), digest.to_owned())]
+                vec![Precondition::HasDigest(file.0.clone(), digest.to_owned())]
             }
             _ => Vec::new(),
         }
     }
 }
 
-async fn look_at_file(store: &FlagsStore<'_>, flags: &Flags) -> CheckResult {
+async fn check_file(store: &FlagsStore<'_>, flags: &Flags) -> CheckResult {
     let path = store.path;
     let current = store.read().await?;
     let current = current.ok_or_else(|| format!("{path} does not exist"))?;
-    let given = store.given(&current.bytes).await?;
-    let requested = flags.wanted();
-    let mut resolved = ResolvedFlags::of(requested, &given)?;
+    let given = store.effective_flags(&current.bytes).await?;
+    let requested = flags.requested();
+    let mut resolved = ResolvedFlags::new(requested, &given)?;
     let has_requirements = !resolved.set.is_empty() || !resolved.unset.is_empty();
     // A variable with an unknown value names no directory.
     let named = requested.where_given.iter().filter(|(flag, _)| {
-        values(&given, flag)
+        flag_values(&given, flag)
             .iter()
             .any(|value| !value.is_empty() && !value.contains(['$', '%']))
     });
     resolved
         .set
         .extend(named.map(|(flag, value)| (flag.clone(), value.0.clone())));
-    let mut report = compare(path, &given, &resolved);
+    let mut report = compare_flags(path, &given, &resolved);
     if let Some(sha256) = store.digest(&current.bytes) {
         report = report.with_outputs(json!({ "sha256": sha256 }));
     }
     // Only the flags of the next start matter, not who manages the file.
     if has_requirements
         && report.finding == Finding::Holds
-        && let Some(why) = store.not_in_force(&current.bytes, &resolved.set).await?
+        && let Some(why) = store
+            .why_not_in_effect(&current.bytes, &resolved.set)
+            .await?
     {
         return Ok(Report::fails(format!("{}, but {why}", report.seen)));
     }
     Ok(report)
 }
 
-fn values(given: &Given, flag: &str) -> Vec<String> {
+fn flag_values(given: &Given, flag: &str) -> Vec<String> {
     let matching = given
         .flags
         .iter()
@@ -485,10 +498,10 @@ fn is_same_path(one: &str, other: &str) -> bool {
     one.starts_with('/') && one.trim_end_matches('/') == other.trim_end_matches('/')
 }
 
-fn compare(source: &str, given: &Given, resolved: &ResolvedFlags) -> Report {
+fn compare_flags(source: &str, given: &Given, resolved: &ResolvedFlags) -> Report {
     let mut differences = Vec::new();
     for (flag, expected) in &resolved.set {
-        let values = values(given, flag);
+        let values = flag_values(given, flag);
         let shown: Vec<String> = values
             .iter()
             .map(|value| redact::masked_value(flag, value))
@@ -502,13 +515,13 @@ fn compare(source: &str, given: &Given, resolved: &ResolvedFlags) -> Report {
         });
     }
     for flag in &resolved.unset {
-        if let Some(value) = values(given, flag).first() {
+        if let Some(value) = flag_values(given, flag).first() {
             let value = redact::masked_value(flag, value);
             differences.push(format!("-{flag} is set to {value:?}, but must not be set"));
         }
     }
     if differences.is_empty() {
-        return Report::holds(format!("{source} has the required flags"));
+        return Report::passes(format!("{source} has the required flags"));
     }
     Report::fails(format!("{source}: {}", differences.join("; "))).with_details(differences)
 }

@@ -4,34 +4,34 @@ use crate::prelude::*;
 use ::text::clean::without_user;
 
 /// Maximum number of diff lines in a report.
-const DIFF_LINES: usize = 60;
+const DIFF_LINES_MAX: usize = 60;
 
 /// The flag whose value is never shown.
-const SECRET: &str = "zk_digest_credentials";
+const SECRET_FLAG: &str = "zk_digest_credentials";
 
 /// Returns the lines of a diff without secrets.
-pub(super) fn diff_lines(text: &str) -> Vec<String> {
+pub(super) fn redacted_diff_lines(text: &str) -> Vec<String> {
     text.lines()
-        .take(DIFF_LINES)
-        .map(|line| masked(&clean::line(line)))
+        .take(DIFF_LINES_MAX)
+        .map(|line| redact_credentials(&clean::line(line)))
         .collect()
 }
 
-pub(super) fn masked(line: &str) -> String {
-    without_digest(&without_user(line))
+pub(super) fn redact_credentials(line: &str) -> String {
+    redact_digest(&without_user(line))
 }
 
 /// Returns the value of a flag without secrets.
 pub(super) fn masked_value(flag: &str, value: &str) -> String {
-    if flag == SECRET {
+    if flag == SECRET_FLAG {
         "***".to_owned()
     } else {
         without_user(value)
     }
 }
 
-fn without_digest(line: &str) -> String {
-    let Some(at) = line.find(SECRET).map(|at| at + SECRET.len()) else {
+fn redact_digest(line: &str) -> String {
+    let Some(at) = line.find(SECRET_FLAG).map(|at| at + SECRET_FLAG.len()) else {
         return line.to_owned();
     };
     let (head, tail) = line.split_at(at);
@@ -52,7 +52,7 @@ fn without_digest(line: &str) -> String {
     format!(
         "{head}{}***{}",
         tail.get(..1).unwrap_or_default(),
-        without_digest(rest)
+        redact_digest(rest)
     )
 }
 
@@ -60,7 +60,7 @@ fn without_digest(line: &str) -> String {
 mod tests {
     #[test]
     fn values_that_differ_are_shown_without_credentials() {
-        assert_eq!(super::masked_value(super::SECRET, "a:b"), "***");
+        assert_eq!(super::masked_value(super::SECRET_FLAG, "a:b"), "***");
         let address = super::masked_value("mesos_master_address", "zk://a:b@h1/mesos");
         assert_eq!(address, "zk://***@h1/mesos");
     }
@@ -97,7 +97,7 @@ mod tests {
             ("X='zk://a:b@h1' http://h2/@", "X='zk://***@h1' http://h2/@"),
             ("-a=1", "-a=1"),
         ] {
-            assert_eq!(super::masked(line), expected);
+            assert_eq!(super::redact_credentials(line), expected);
         }
     }
 }

@@ -4,31 +4,34 @@ use std::collections::BTreeMap;
 
 use tokio::time::sleep;
 
-use super::{MASTER, compare, is_same_path, log, redact::masked, store::ResolvedFlags, values};
+use super::{
+    MASTER_FLAG, compare_flags, flag_values, is_same_path, log, redact::redact_credentials,
+    store::ResolvedFlags,
+};
 use crate::{
     aurora::vars,
     client::ClientError,
     kinds::{
         Flags,
-        process::processes_of,
-        service::signs::{AGAIN_AFTER, with_advice},
+        process::find_processes,
+        service::signs::{REREAD_DELAY, with_advice},
     },
     prelude::*,
-    restarts::without_restart,
+    restarts::retry_on_restart,
 };
 use aurora::{
     flags::{Flags as Given, MasterAddress},
     flags_file::FlagsFile,
 };
-use hosts::{Answer, Host, HostError};
+use hosts::{Host, HostError, PortState};
 use text::units::release;
 
 /// Flags that name a directory on the host.
-const DIRECTORIES: [&str; 2] = ["native_log_file_path", "backup_dir"];
+const DIRECTORY_FLAGS: [&str; 2] = ["native_log_file_path", "backup_dir"];
 /// The flag that contains only the port.
-const PORT: &str = "http_port";
+const PORT_FLAG: &str = "http_port";
 /// Flags and the inventory variables with the same meaning.
-const IN_INVENTORY: [(&str, &str); 8] = [
+const INVENTORY_VARS: [(&str, &str); 8] = [
     ("native_log_file_path", "log_dir"),
     ("native_log_quorum_size", "quorum"),
     ("native_log_zk_group_path", "log_group_path"),
@@ -36,67 +39,68 @@ const IN_INVENTORY: [(&str, &str); 8] = [
     ("mesos_master_address", "mesos_master_address"),
     ("serverset_path", "serverset_path"),
     ("backup_dir", "backup_dir"),
-    (PORT, "http_at"),
+    (PORT_FLAG, "http_at"),
 ];
 
 /// Other sources of the flags: the service's log and its address.
-type Shown<'a> = (Option<&'a Text>, Option<&'a Text>);
+type FallbackSources<'a> = (Option<&'a Text>, Option<&'a Text>);
 
-pub(super) async fn look_at_process(
+pub(super) async fn check_process(
     context: &Context<'_>,
     service: &Text,
-    fallbacks: Shown<'_>,
+    fallbacks: FallbackSources<'_>,
     flags: &Flags,
 ) -> CheckResult {
-    let requested = flags.wanted();
-    let only_compares = requested.only_compares();
-    let mut started = started_with(context, service, fallbacks).await;
+    let requested = flags.requested();
+    let only_compares = requested.is_compare_only();
+    let mut started = startup_flags(context, service, fallbacks).await;
     if only_compares && started.is_err() {
         // It may be about to start again after a crash.
-        sleep(AGAIN_AFTER.min(context.time_left())).await;
-        started = started_with(context, service, fallbacks).await;
+        sleep(REREAD_DELAY.min(context.time_left())).await;
+        started = startup_flags(context, service, fallbacks).await;
     }
     let (source, given) = match started {
         Ok(started) => started,
         // A stopped service contradicts nothing.
         Err(why) if only_compares => {
-            return Ok(Report::holds(format!(
+            return Ok(Report::passes(format!(
                 "nothing contradicts the inventory, but {service} does not show its flags: {why}"
             )));
         }
         Err(why) => return Err(why),
     };
-    let resolved = ResolvedFlags::of(requested, &given)?;
-    let report = compare(&source, &given, &resolved);
-    let mut differences = contradicted(&*context.host, &given, requested.where_given).await;
+    let resolved = ResolvedFlags::new(requested, &given)?;
+    let report = compare_flags(&source, &given, &resolved);
+    let mut differences =
+        differences_from_inventory(&*context.host, &given, requested.where_given).await;
     if only_compares {
         let (_, url) = fallbacks;
         let ask = || {
-            by_its_answer(
+            difference_in_answer(
                 context,
-                requested.where_given.get(PORT),
+                requested.where_given.get(PORT_FLAG),
                 url,
                 requested.version,
             )
         };
         if ask().await.is_some() {
-            differences.extend(without_restart(context, service, ask).await?);
+            differences.extend(retry_on_restart(context, service, ask).await?);
         }
     }
     if differences.is_empty() {
         return Ok(if only_compares {
-            Report::holds(format!("{source} runs with the values of the inventory"))
+            Report::passes(format!("{source} runs with the values of the inventory"))
         } else {
             report
         });
     }
     // During a restore, schedulers are isolated with this flag. Then the inventory is right, and the process
     // must be restarted.
-    let is_isolated = only_compares && requested.where_given.keys().all(|flag| flag == MASTER);
+    let is_isolated = only_compares && requested.where_given.keys().all(|flag| flag == MASTER_FLAG);
     let message = if is_isolated {
-        let started = values(&given, MASTER)
+        let started = flag_values(&given, MASTER_FLAG)
             .iter()
-            .map(|value| masked(&format!("-{MASTER}={value}")))
+            .map(|value| redact_credentials(&format!("-{MASTER_FLAG}={value}")))
             .joined(" ");
         format!(
             "{source} was started with {started}, and must be restarted with the real master's address"
@@ -120,28 +124,28 @@ fn is_same_master(one: &str, other: &str) -> bool {
 }
 
 /// Returns the flags of the running service that differ from the inventory.
-async fn contradicted(
+async fn differences_from_inventory(
     host: &dyn Host,
     given: &Given,
     inventory: &BTreeMap<String, Text>,
 ) -> Vec<String> {
     let mut differences = Vec::new();
     for (flag, expected) in inventory {
-        let all = values(given, flag);
+        let all = flag_values(given, flag);
         let [value] = all.as_slice() else { continue };
         let expected = expected.as_str().trim();
         let is_same = value == expected
-            || flag == MASTER && is_same_master(value, expected)
+            || flag == MASTER_FLAG && is_same_master(value, expected)
             || is_same_path(value, expected)
-            || flag == PORT && (value == "0" || expected.rsplit(':').next() == Some(value))
-            || DIRECTORIES.contains(&flag.as_str())
-                && !leads_elsewhere(host, value, expected).await;
+            || flag == PORT_FLAG && (value == "0" || expected.rsplit(':').next() == Some(value))
+            || DIRECTORY_FLAGS.contains(&flag.as_str())
+                && !is_other_directory(host, value, expected).await;
         if !is_same {
-            let var = IN_INVENTORY
+            let var = INVENTORY_VARS
                 .iter()
                 .find(|(known, _)| known == flag)
                 .map_or(flag.as_str(), |(_, var)| *var);
-            differences.push(masked(&format!(
+            differences.push(redact_credentials(&format!(
                 "-{flag}={value}, but the inventory has {expected} (correct {var})"
             )));
         }
@@ -151,7 +155,7 @@ async fn contradicted(
 
 /// Returns whether two directories are different after following links. If one is not visible on the host, it
 /// may belong to a container.
-async fn leads_elsewhere(host: &dyn Host, actual: &str, configured: &str) -> bool {
+async fn is_other_directory(host: &dyn Host, actual: &str, configured: &str) -> bool {
     match (inode(host, actual).await, inode(host, configured).await) {
         (Ok(Some(actual)), Ok(configured)) => configured != Some(actual),
         _ => false,
@@ -167,7 +171,7 @@ async fn inode(host: &dyn Host, directory: &str) -> Result<Option<(u64, u64)>, H
 }
 
 /// Describes how the service's `/vars` contradicts the inventory: in its release, or in the address that answers.
-async fn by_its_answer(
+async fn difference_in_answer(
     context: &Context<'_>,
     port: Option<&Text>,
     url: Option<&Text>,
@@ -176,9 +180,9 @@ async fn by_its_answer(
     let url = url?;
     match vars::fetch(context, url).await {
         Ok(vars) => {
-            if let Some(actual) = vars.build_version().as_deref().and_then(release::read)
+            if let Some(actual) = vars.build_version().as_deref().and_then(release::parse)
                 && let Some(configured) =
-                    version.and_then(|version| release::read(version.as_str()))
+                    version.and_then(|version| release::parse(version.as_str()))
                 && actual != configured
             {
                 return Some(format!(
@@ -187,14 +191,15 @@ async fn by_its_answer(
             }
             let address = port?.as_str().trim();
             let refused =
-                context.host.connect(address, context.time_left()).await == Answer::Refused;
+                context.host.probe_port(address, context.time_left()).await == PortState::Refused;
             refused.then(|| {
                 format!("{url} answers, but {address} refuses connections (correct http_at)")
             })
         }
         Err(error) if error.is_refused() => {
             let address = port?.as_str().trim();
-            let open = context.host.connect(address, context.time_left()).await == Answer::Open;
+            let open =
+                context.host.probe_port(address, context.time_left()).await == PortState::Open;
             open.then(|| {
                 format!("{address} accepts connections, but {url} refuses them (correct api_url)")
             })
@@ -213,17 +218,17 @@ async fn by_its_answer(
 }
 
 /// Returns the flags that the scheduler was started with, and where they were found.
-pub(super) async fn started_with(
+pub(super) async fn startup_flags(
     context: &Context<'_>,
     service: &Text,
-    (log, url): Shown<'_>,
+    (log, url): FallbackSources<'_>,
 ) -> Result<(String, Given), String> {
     let mut reasons = match flags_of_process(context, service).await {
         Ok(started) => return Ok(started),
         Err(why) => vec![why],
     };
     if let Some(url) = url {
-        match vars::flags_of(context, url).await {
+        match vars::fetch_flags(context, url).await {
             Ok(given) => return Ok((format!("/vars of {url}"), given)),
             Err(why) => reasons.push(why),
         }
@@ -231,7 +236,8 @@ pub(super) async fn started_with(
     let Some(log) = log else {
         return Err(reasons.join("; "));
     };
-    let given = log::newest_start(&*context.host, log.as_str(), context.time_left()).await?;
+    let given =
+        log::flags_of_newest_start(&*context.host, log.as_str(), context.time_left()).await?;
     Ok((format!("the newest start in {log}"), given))
 }
 
@@ -240,17 +246,17 @@ async fn flags_of_process(
     context: &Context<'_>,
     service: &Text,
 ) -> Result<(String, Given), String> {
-    let processes = processes_of(context, context.name, service).await?;
+    let processes = find_processes(context, context.host_name, service).await?;
     // A wrapper of the scheduler shows the flags as one word or not at all.
     let (given, process) = processes
         .alive
         .iter()
-        .map(|process| (FlagsFile::of_arguments(&process.args), process))
+        .map(|process| (FlagsFile::flags_from_argv(&process.args), process))
         .max_by_key(|(given, _)| given.flags.len())
         .filter(|(given, _)| !given.flags.is_empty())
         .ok_or_else(|| format!("no process of {service} shows flags"))?;
     let source = format!("{service} (process {})", process.pid);
-    if process.is_cut_off() {
+    if process.may_be_truncated() {
         return Err(format!(
             "the host shows only the beginning of the command line of {source}"
         ));

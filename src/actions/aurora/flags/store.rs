@@ -7,28 +7,30 @@ use tokio::sync::OnceCell;
 
 use super::{
     Flags,
-    handed::{handed, started},
+    handed::{evaluate_flags_file, evaluate_start_script},
 };
 use crate::{
     aurora::roster::string_var,
     kinds::{
-        Wanted,
+        RequestedFlags,
         files::{self, CONFIG_BYTES_MAX, with_mode},
-        service::{must_run, run},
+        service::{run_checked, run_command},
     },
     prelude::*,
 };
 use aurora::{
     flag_rules::{self, BadFlag, FlagSupport},
     flags::Flags as Given,
-    flags_file::{Edited, FlagsFile, Form, StartScript, evaluated_flags::Handed},
+    flags_file::{
+        EditedFlagsFile, FlagsFile, FlagsFileForm, StartScript, evaluated_flags::EvaluatedFlags,
+    },
     version::AuroraVersion,
 };
-use hosts::{Attributes, End, HostError, Quiet, Replacement, Run, above, lock};
-use runbook::inventory::{FlagCommands, Managed, STALE};
+use hosts::{Attributes, DiscardOutput, HostError, ProgramEnd, Replacement, Run, lock, parent_dir};
+use runbook::inventory::{FlagCommands, ManagedService, NEEDS_RELOAD};
 
 /// Mode of the saved copy if the flags are not in a file: it may contain credentials.
-const KEPT_MODE: u32 = 0o600;
+const SAVED_COPY_MODE: u32 = 0o600;
 /// Host variable with the format, if the kind does not name it.
 const FORM_VAR: &str = "flags_form";
 /// Host variable with the script that reads the flags file and starts the scheduler.
@@ -38,33 +40,33 @@ const NO_SCRIPT: &str = "none";
 /// Format name for flags that are managed by commands.
 const BY_COMMAND: &str = "command";
 /// Maximum number of problems in one message.
-const WRONG_MAX: usize = 5;
+const PROBLEMS_MAX: usize = 5;
 
 /// The place of the flags, and how to read and write them.
 pub(super) struct FlagsStore<'a> {
     pub context: &'a Context<'a>,
     pub path: &'a str,
-    how: How,
-    managed: Option<&'a Managed>,
+    backend: FlagsBackend,
+    managed: Option<&'a ManagedService>,
     /// Cache of the flags that each text results in. An evaluation needs a round trip to the host.
-    told: Mutex<Vec<(Vec<u8>, Handed)>>,
+    evaluated: Mutex<Vec<(Vec<u8>, EvaluatedFlags)>>,
     /// The script that reads the file at a start.
     script: OnceCell<Option<StartScript>>,
 }
 
-enum How {
-    File(Option<Form>),
+enum FlagsBackend {
+    File(Option<FlagsFileForm>),
     Command(FlagCommands),
 }
 
 /// The content of a flags file.
-pub(super) struct Content {
+pub(super) struct FlagsContent {
     pub bytes: Vec<u8>,
     pub attributes: Attributes,
 }
 
 impl<'a> FlagsStore<'a> {
-    pub fn of(context: &'a Context<'a>, flags: &'a Flags) -> Result<Self, String> {
+    pub fn new(context: &'a Context<'a>, flags: &'a Flags) -> Result<Self, String> {
         let (Flags::Edit {
             file: path,
             form,
@@ -88,51 +90,54 @@ impl<'a> FlagsStore<'a> {
         };
         let service = service
             .as_ref()
-            .map(|name| context.world.service(name))
+            .map(|name| context.env.service(name))
             .transpose()?;
         let form_name = form
             .as_ref()
             .map(Text::to_string)
-            .or_else(|| string_var(context.world, context.name, FORM_VAR));
+            .or_else(|| string_var(context.env, context.host_name, FORM_VAR));
         let how = match form_name.as_deref() {
-            None => How::File(None),
+            None => FlagsBackend::File(None),
             Some(BY_COMMAND) => {
                 let commands = service.and_then(|service| service.flags.clone());
-                How::Command(commands.ok_or(
+                FlagsBackend::Command(commands.ok_or(
                         "its flags are read and written by commands, but the inventory's service has no `flags`",
                     )?)
             }
-            Some(configured) => How::File(Some(Form::named(configured).map_err(error_text)?)),
+            Some(configured) => FlagsBackend::File(Some(
+                FlagsFileForm::from_name(configured).map_err(error_text)?,
+            )),
         };
         Ok(Self {
             context,
             path: path.as_str(),
-            how,
+            backend: how,
             managed: service.and_then(|service| service.managed.as_ref()),
-            told: Mutex::default(),
+            evaluated: Mutex::default(),
             script: OnceCell::new(),
         })
     }
 
-    pub async fn read(&self) -> Result<Option<Content>, ActionError> {
-        match &self.how {
-            How::File(_) => {
+    pub async fn read(&self) -> Result<Option<FlagsContent>, ActionError> {
+        match &self.backend {
+            FlagsBackend::File(_) => {
                 let [content] = read_files(self.context, [self.path]).await?;
                 Ok(content)
             }
-            How::Command(commands) => {
-                let (command, ran) = run(self.context, &commands.read, &Quiet).await?;
-                if ran.end != End::Exited(0) || ran.stdout_cut {
+            FlagsBackend::Command(commands) => {
+                let (command, ran) =
+                    run_command(self.context, &commands.read, &DiscardOutput).await?;
+                if ran.end != ProgramEnd::Exited(0) || ran.stdout_truncated {
                     return failed(format!(
                         "the flags could not be read: {}",
-                        ended_saying(&ran, &command)
+                        describe_exit_and_output(&ran, &command)
                     ));
                 }
-                let directory = above(self.path);
+                let directory = parent_dir(self.path);
                 let above = self.context.stat(directory).await?;
                 let above = above.ok_or_else(|| HostError::NotFound(directory.to_owned()))?;
-                let attributes = with_mode(above.attributes, KEPT_MODE);
-                Ok(Some(Content {
+                let attributes = with_mode(above.attributes, SAVED_COPY_MODE);
+                Ok(Some(FlagsContent {
                     bytes: ran.stdout,
                     attributes,
                 }))
@@ -141,10 +146,13 @@ impl<'a> FlagsStore<'a> {
     }
 
     /// Reads the flags and the saved copy.
-    pub async fn read_both(&self, keep: &str) -> Result<[Option<Content>; 2], ActionError> {
-        match &self.how {
-            How::File(_) => read_files(self.context, [self.path, keep]).await,
-            How::Command(_) => {
+    pub async fn read_with_original(
+        &self,
+        keep: &str,
+    ) -> Result<[Option<FlagsContent>; 2], ActionError> {
+        match &self.backend {
+            FlagsBackend::File(_) => read_files(self.context, [self.path, keep]).await,
+            FlagsBackend::Command(_) => {
                 let [kept] = read_files(self.context, [keep]).await?;
                 Ok([self.read().await?, kept])
             }
@@ -152,16 +160,16 @@ impl<'a> FlagsStore<'a> {
     }
 
     pub fn parse(&self, bytes: &[u8]) -> Result<FlagsFile, String> {
-        let form = match &self.how {
-            How::File(form) => *form,
-            How::Command(_) => Some(Form::Arguments),
+        let form = match &self.backend {
+            FlagsBackend::File(form) => *form,
+            FlagsBackend::Command(_) => Some(FlagsFileForm::Arguments),
         };
         FlagsFile::parse_as(bytes, form).map_err(|error| format!("{}: {error}", self.path))
     }
 
     /// Returns the flags that the start script would pass with this text.
-    pub async fn handed(&self, bytes: &[u8]) -> Result<Handed, String> {
-        if let Some((_, handed)) = lock(&self.told).iter().find(|(text, _)| text == bytes) {
+    pub async fn evaluate(&self, bytes: &[u8]) -> Result<EvaluatedFlags, String> {
+        if let Some((_, handed)) = lock(&self.evaluated).iter().find(|(text, _)| text == bytes) {
             return Ok(handed.clone());
         }
         let file = self.parse(bytes)?;
@@ -170,30 +178,36 @@ impl<'a> FlagsStore<'a> {
             .script
             .get_or_try_init(|| self.start_script(file.form()))
             .await?;
-        let file = script.iter().fold(file, |file, script| script.reads(file));
-        let mut flags = handed(host, self.path, &file, timeout).await?;
+        let file = script
+            .iter()
+            .fold(file, |file, script| script.with_same_shell(file));
+        let mut flags = evaluate_flags_file(host, self.path, &file, timeout).await?;
         if let Some(script) = script
-            && let Some(by_script) = started(host, script, (self.path, &file), timeout).await?
+            && let Some(by_script) =
+                evaluate_start_script(host, script, (self.path, &file), timeout).await?
         {
-            flags = flags.started_by(by_script);
+            flags = flags.with_script_flags(by_script);
         }
-        lock(&self.told).push((bytes.to_vec(), flags.clone()));
+        lock(&self.evaluated).push((bytes.to_vec(), flags.clone()));
         Ok(flags)
     }
 
     /// Returns the script that reads the file: the host's own, or else the one of the packages.
-    async fn start_script(&self, form: Form) -> Result<Option<StartScript>, String> {
+    async fn start_script(&self, form: FlagsFileForm) -> Result<Option<StartScript>, String> {
         if !matches!(
-            (&self.how, form),
-            (How::File(_), Form::Variables | Form::Array)
+            (&self.backend, form),
+            (
+                FlagsBackend::File(_),
+                FlagsFileForm::Variables | FlagsFileForm::Array
+            )
         ) {
             return Ok(None);
         }
-        let configured = string_var(self.context.world, self.context.name, SCRIPT_VAR);
+        let configured = string_var(self.context.env, self.context.host_name, SCRIPT_VAR);
         let paths = match &configured {
             Some(value) if value == NO_SCRIPT => return Ok(None),
             Some(path) => vec![path.clone()],
-            None => StartScript::places(self.path),
+            None => StartScript::possible_paths(self.path),
         };
         if paths.is_empty() {
             return Ok(None);
@@ -208,7 +222,7 @@ impl<'a> FlagsStore<'a> {
             .iter()
             .zip(content)
             .find_map(|(script_path, content)| {
-                StartScript::reading(self.path, script_path, &content?.bytes)
+                StartScript::for_settings(self.path, script_path, &content?.bytes)
             });
         match configured.filter(|_| script.is_none()) {
             Some(path) => Err(format!(
@@ -220,16 +234,16 @@ impl<'a> FlagsStore<'a> {
     }
 
     /// Returns the flags that a scheduler gets with this text.
-    pub async fn given(&self, bytes: &[u8]) -> Result<Given, String> {
-        Ok(self.handed(bytes).await?.flags)
+    pub async fn effective_flags(&self, bytes: &[u8]) -> Result<Given, String> {
+        Ok(self.evaluate(bytes).await?.flags)
     }
 
     /// Compares two texts: byte by byte for files, flag by flag for commands.
-    pub fn same(&self, one: &[u8], other: &[u8]) -> bool {
-        match &self.how {
-            How::File(_) => one == other,
-            How::Command(_) => match (self.parse(one), self.parse(other)) {
-                (Ok(one), Ok(other)) => sorted(&one) == sorted(&other),
+    pub fn is_same(&self, one: &[u8], other: &[u8]) -> bool {
+        match &self.backend {
+            FlagsBackend::File(_) => one == other,
+            FlagsBackend::Command(_) => match (self.parse(one), self.parse(other)) {
+                (Ok(one), Ok(other)) => sorted_flags(&one) == sorted_flags(&other),
                 _ => one == other,
             },
         }
@@ -238,21 +252,21 @@ impl<'a> FlagsStore<'a> {
     /// Writes new flags, but only if the old ones are still as they were read. Saves the original first if a
     /// path is given, checks the result, and reloads the service manager if necessary.
     pub async fn replace(&self, change: &Replacement<'_>) -> Result<(), ActionError> {
-        let bytes = change.with;
-        match &self.how {
-            How::File(_) => replace(self.context, self.path, change).await?,
-            How::Command(commands) => {
-                if let (Some(keep), Some(original)) = (change.keep, change.seen) {
+        let bytes = change.new_content;
+        match &self.backend {
+            FlagsBackend::File(_) => replace_file(self.context, self.path, change).await?,
+            FlagsBackend::Command(commands) => {
+                if let (Some(keep), Some(original)) = (change.backup_path, change.old_content) {
                     self.context
                         .host
-                        .write_atomic(keep, &mut &*original, change.like, None)
+                        .write_atomic(keep, &mut &*original, change.attributes, None)
                         .await?;
                 }
                 // The original is already saved at this point.
                 let read = self.read().await.or_else(failed)?;
                 let now = read.map(|current| current.bytes);
-                if let (Some(original), Some(now)) = (change.seen, now)
-                    && !self.same(&now, original)
+                if let (Some(original), Some(now)) = (change.old_content, now)
+                    && !self.is_same(&now, original)
                 {
                     return Err(HostError::Changed(self.path.to_owned()).into());
                 }
@@ -262,17 +276,20 @@ impl<'a> FlagsStore<'a> {
                     .map_err(ActionError::Failed)?;
                 let mut run = Run::new(argv, self.context.time_left());
                 run.stdin = Some(bytes.to_vec());
-                run.detached = self.context.detached();
+                run.detached = self.context.next_detached_id();
                 let ran = self.context.exec(&run, &self.context.sink).await?;
-                if ran.end != End::Exited(0) {
-                    return in_doubt(format!("writing the flags: {}", ended_saying(&ran, &run)));
+                if ran.end != ProgramEnd::Exited(0) {
+                    return in_doubt(format!(
+                        "writing the flags: {}",
+                        describe_exit_and_output(&ran, &run)
+                    ));
                 }
                 let written = self
                     .read()
                     .await?
                     .map(|current| current.bytes)
                     .unwrap_or_default();
-                if !self.same(&written, bytes) {
+                if !self.is_same(&written, bytes) {
                     return in_doubt(
                         "the command that reads the flags does not show the new flags",
                     );
@@ -284,11 +301,11 @@ impl<'a> FlagsStore<'a> {
 
     /// Returns the SHA-256 of the content, if it is a file.
     pub fn digest(&self, bytes: &[u8]) -> Option<String> {
-        matches!(self.how, How::File(_)).then(|| text::digest::sha256_hex(bytes))
+        matches!(self.backend, FlagsBackend::File(_)).then(|| text::digest::sha256_hex(bytes))
     }
 
     /// Describes how the written flags were checked.
-    pub fn proof(&self, written: &[u8]) -> String {
+    pub fn describe_verification(&self, written: &[u8]) -> String {
         let digest = self.digest(written);
         digest.map_or_else(
             || "compared flag by flag".to_owned(),
@@ -298,24 +315,24 @@ impl<'a> FlagsStore<'a> {
 
     /// Explains why a start would not use these flags although they are in the unit, according to the service
     /// manager.
-    pub async fn not_in_force(
+    pub async fn why_not_in_effect(
         &self,
         bytes: &[u8],
         set: &BTreeMap<String, String>,
     ) -> Result<Option<String>, String> {
         let is_unit = self
             .parse(bytes)
-            .is_ok_and(|file| file.form() == Form::Unit);
+            .is_ok_and(|file| file.form() == FlagsFileForm::Unit);
         let Some(argv) = self
             .managed
             .filter(|_| is_unit)
-            .and_then(Managed::read_since)
+            .and_then(ManagedService::needs_reload_command)
         else {
             return Ok(None);
         };
-        let (_, ran) = run(self.context, &argv, &Quiet).await?;
+        let (_, ran) = run_command(self.context, &argv, &DiscardOutput).await?;
         let stdout = String::from_utf8_lossy(&ran.stdout);
-        if stdout.lines().any(|line| line.trim() == STALE) {
+        if stdout.lines().any(|line| line.trim() == NEEDS_RELOAD) {
             return Ok(Some(
                 "systemd has not read it since: run daemon-reload".to_owned(),
             ));
@@ -337,15 +354,19 @@ impl<'a> FlagsStore<'a> {
     /// Reloads the service manager after a change of a unit or job. Repeating this does no harm.
     pub async fn reload(&self, bytes: &[u8]) -> Result<(), ActionError> {
         let argv = match (self.parse(bytes).map(|file| file.form()), self.managed) {
-            (Ok(Form::Unit | Form::Job), Some(managed)) => managed.reload(),
-            (Ok(Form::Unit), None) => ["systemctl", "daemon-reload"].map(Text::from).to_vec(),
+            (Ok(FlagsFileForm::Unit | FlagsFileForm::Job), Some(managed)) => {
+                managed.reload_command()
+            }
+            (Ok(FlagsFileForm::Unit), None) => {
+                ["systemctl", "daemon-reload"].map(Text::from).to_vec()
+            }
             // Upstart notices changed files itself, and no manager reads the other forms.
             _ => Vec::new(),
         };
         if argv.is_empty() {
             return Ok(());
         }
-        match must_run(self.context, "reload", &argv).await {
+        match run_checked(self.context, "reload", &argv).await {
             Ok(_) => Ok(()),
             Err(error) => failed(format!(
                 "{} is written, but the service manager was not told: {}",
@@ -357,7 +378,7 @@ impl<'a> FlagsStore<'a> {
 }
 
 /// Sorts the flags, because a command may return them in another order.
-fn sorted(file: &FlagsFile) -> Vec<(String, Option<String>)> {
+fn sorted_flags(file: &FlagsFile) -> Vec<(String, Option<String>)> {
     let mut flags: Vec<_> = file
         .flags()
         .flags
@@ -371,10 +392,10 @@ fn sorted(file: &FlagsFile) -> Vec<(String, Option<String>)> {
 async fn read_files<const N: usize>(
     context: &Context<'_>,
     paths: [&str; N],
-) -> Result<[Option<Content>; N], ActionError> {
+) -> Result<[Option<FlagsContent>; N], ActionError> {
     let files = files::read_files(context, paths).await?;
     Ok(files.map(|file| {
-        file.map(|file| Content {
+        file.map(|file| FlagsContent {
             bytes: file.bytes,
             attributes: file.stat.attributes,
         })
@@ -382,7 +403,7 @@ async fn read_files<const N: usize>(
 }
 
 /// Replaces a file. After a lost connection, reads it again to see whether it was written.
-async fn replace(
+async fn replace_file(
     context: &Context<'_>,
     path: &str,
     change: &Replacement<'_>,
@@ -390,12 +411,12 @@ async fn replace(
     let Err(error) = context.host.replace(path, change).await else {
         return Ok(());
     };
-    if matches!(error, HostError::Lost { .. })
+    if matches!(error, HostError::ConnectionLost { .. })
         && context
             .host
             .read_file(path, CONFIG_BYTES_MAX)
             .await
-            .is_ok_and(|written| written == change.with)
+            .is_ok_and(|written| written == change.new_content)
     {
         return Ok(());
     }
@@ -412,7 +433,7 @@ pub(super) struct ResolvedFlags {
 
 impl ResolvedFlags {
     /// Selects the flags. A flag that is already given proves that the release knows it.
-    pub fn of(requested: Wanted<'_>, given: &Given) -> Result<Self, String> {
+    pub fn new(requested: RequestedFlags<'_>, given: &Given) -> Result<Self, String> {
         let text = requested.version.map(Text::as_str).unwrap_or_default();
         let version = AuroraVersion::parse(text).unwrap_or_default();
         let mut set: BTreeMap<String, String> = requested
@@ -421,7 +442,7 @@ impl ResolvedFlags {
             .map(|(name, value)| (name.clone(), value.0.clone()))
             .collect();
         for (name, value) in requested.where_known {
-            match flag_rules::knows(&version, name) {
+            match flag_rules::flag_support(&version, name) {
                 FlagSupport::No => {}
                 FlagSupport::Unknown if !given.has(name) => {
                     return Err(format!(
@@ -436,7 +457,7 @@ impl ResolvedFlags {
         }
         // An unknown flag that is not present needs no check.
         let matters = |name: &&String| {
-            given.has(name) || flag_rules::knows(&version, name) != FlagSupport::No
+            given.has(name) || flag_rules::flag_support(&version, name) != FlagSupport::No
         };
         let unset = requested.unset.iter().filter(matters).cloned().collect();
         Ok(Self {
@@ -447,9 +468,9 @@ impl ResolvedFlags {
     }
 
     /// Refuses flags with which a scheduler of this release would not start.
-    pub fn check(&self) -> Result<(), String> {
+    pub fn validate(&self) -> Result<(), String> {
         for (name, value) in &self.set {
-            if flag_rules::knows(&self.version, name) == FlagSupport::No {
+            if flag_rules::flag_support(&self.version, name) == FlagSupport::No {
                 let (name, version) = (name.clone(), self.version.to_string());
                 return Err(BadFlag::UnknownName { name, version }.to_string());
             }
@@ -460,30 +481,38 @@ impl ResolvedFlags {
 
     /// Returns the edited file. Compares what the scheduler gets before and after, and refuses if it would not
     /// start with it.
-    pub async fn edit(&self, store: &FlagsStore<'_>, bytes: &[u8]) -> Result<Edited, ActionError> {
+    pub async fn edit(
+        &self,
+        store: &FlagsStore<'_>,
+        bytes: &[u8],
+    ) -> Result<EditedFlagsFile, ActionError> {
         let file = store.parse(bytes).map_err(ActionError::Failed)?;
-        let before = store.handed(bytes).await.map_err(ActionError::Failed)?;
+        let before = store.evaluate(bytes).await.map_err(ActionError::Failed)?;
         // First tries to edit the flags where they are, then with all variables expanded.
         let in_place = file.edit(&self.set, &self.unset);
         let mut why = in_place.as_ref().err().map(ToString::to_string);
-        for edited in [in_place, file.spelled_out(&before, &self.set, &self.unset)]
-            .into_iter()
-            .flatten()
+        for edited in [
+            in_place,
+            file.rewrite_expanded(&before, &self.set, &self.unset),
+        ]
+        .into_iter()
+        .flatten()
         {
-            match store.handed(&edited.bytes).await {
-                Ok(after) if before.becomes_whole(&after, &self.set, &self.unset) => {
-                    let checked = match after.still_holds(&before, &self.set) {
+            match store.evaluate(&edited.bytes).await {
+                Ok(after) if before.is_exact_edit(&after, &self.set, &self.unset) => {
+                    let checked = match after.stale_variable(&before, &self.set) {
                         Some((variable, value)) => Err(format!(
                             "{variable} would still have {value}, and it is unknown which of its variables a start \
                              reads: set `{SCRIPT_VAR}` to the script that reads it, or edit it by hand"
                         )),
-                        None => self.checked(edited, &after.flags),
+                        None => self.validate_edited(edited, &after.flags),
                     };
                     return checked
                         .map_err(|why| ActionError::Failed(format!("{}: {why}", store.path)));
                 }
                 Ok(after) => {
-                    let difference = Handed::difference(&after.flags, &self.set, &self.unset);
+                    let difference =
+                        EvaluatedFlags::describe_difference(&after.flags, &self.set, &self.unset);
                     why.get_or_insert(format!(
                         "it cannot be edited safely: {difference}; edit it by hand"
                     ));
@@ -497,16 +526,20 @@ impl ResolvedFlags {
         failed(format!("{}: {why}", store.path))
     }
 
-    fn checked(&self, edited: Edited, given: &Given) -> Result<Edited, String> {
+    fn validate_edited(
+        &self,
+        edited: EditedFlagsFile,
+        given: &Given,
+    ) -> Result<EditedFlagsFile, String> {
         let problems = flag_rules::check(&self.version, given);
         if problems.is_empty() {
             return Ok(edited);
         }
-        Err(problems.iter().take(WRONG_MAX).joined("; "))
+        Err(problems.iter().take(PROBLEMS_MAX).joined("; "))
     }
 
     /// Describes what could not be checked, if anything.
-    pub fn unchecked(&self) -> Option<String> {
+    pub fn unchecked_note(&self) -> Option<String> {
         self.version.is_unknown().then(|| {
             "the release is unknown, so only the rules for all releases were checked, but no flag names".to_owned()
         })

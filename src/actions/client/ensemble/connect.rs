@@ -23,22 +23,22 @@ use aurora::{
 /// Session timeout.
 const SESSION_TIMEOUT: Duration = Duration::from_secs(6);
 /// If a server has not accepted a session within this time, the next one is tried in parallel.
-const NEXT_AFTER: Duration = Duration::from_millis(700);
+const NEXT_SERVER_DELAY: Duration = Duration::from_millis(700);
 /// Share of the time that is reserved for asking each server for the reason.
-const ASKING_WHY: f32 = 0.25;
+const DIAGNOSIS_TIME_SHARE: f32 = 0.25;
 /// Longest time for that question.
-const ASKING_WHY_MAX: Duration = Duration::from_millis(800);
+const DIAGNOSIS_TIME_MAX: Duration = Duration::from_millis(800);
 /// Maximum size of a server's answer.
-const WORDS_BYTES_MAX: u64 = 2 * 1024;
+const ANSWER_BYTES_MAX: u64 = 2 * 1024;
 /// Maximum number of shown characters of an unknown answer.
-const WORDS_SHOWN: usize = 40;
+const ANSWER_CHARS_SHOWN: usize = 40;
 
 /// Opens a session with the first server that accepts one.
-pub(super) async fn session(
+pub(super) async fn open_session(
     access: &EnsembleAccess,
     within: Duration,
 ) -> Result<Client, EnsembleError> {
-    let diagnosis_time = within.mul_f32(ASKING_WHY).min(ASKING_WHY_MAX);
+    let diagnosis_time = within.mul_f32(DIAGNOSIS_TIME_SHARE).min(DIAGNOSIS_TIME_MAX);
     let deadline = Instant::now() + within.saturating_sub(diagnosis_time);
     let mut waiting: VecDeque<HostPort> = access.ensemble.servers.clone().into();
     let first = fastrand::usize(..waiting.len().max(1));
@@ -52,7 +52,7 @@ pub(super) async fn session(
                     servers: vec![server],
                     chroot: access.ensemble.chroot.clone(),
                 };
-                attempts.spawn(one_session(ensemble, access.digest.clone(), within));
+                attempts.spawn(connect_to_server(ensemble, access.digest.clone(), within));
             }
             None if attempts.is_empty() => break,
             None => {}
@@ -60,7 +60,7 @@ pub(super) async fn session(
         let next = if waiting.is_empty() {
             deadline
         } else {
-            deadline.min(Instant::now() + NEXT_AFTER)
+            deadline.min(Instant::now() + NEXT_SERVER_DELAY)
         };
         match timeout_at(next, attempts.join_next()).await {
             Ok(Some(Ok(Ok(client)))) => return Ok(client),
@@ -71,7 +71,7 @@ pub(super) async fn session(
     drop(attempts);
     let why = match refused {
         Some(why) => why,
-        None => reasons(&access.ensemble, diagnosis_time).await,
+        None => diagnose_servers(&access.ensemble, diagnosis_time).await,
     };
     Err(EnsembleError::Failed(format!(
         "cannot open a session with ZooKeeper at {}: {why}",
@@ -79,7 +79,7 @@ pub(super) async fn session(
     )))
 }
 
-async fn one_session(
+async fn connect_to_server(
     ensemble: Ensemble,
     digest: Option<Secret>,
     within: Duration,
@@ -95,15 +95,15 @@ async fn one_session(
 }
 
 /// Asks each server why it accepts no session.
-async fn reasons(ensemble: &Ensemble, within: Duration) -> String {
+async fn diagnose_servers(ensemble: &Ensemble, within: Duration) -> String {
     let questions = ensemble.servers.iter().map(|server| async move {
-        let why = timeout(within, reason(server)).await;
+        let why = timeout(within, diagnose_server(server)).await;
         format!("{server} {}", why.as_deref().unwrap_or("does not answer"))
     });
     join_all(questions).await.join("; ")
 }
 
-async fn reason(server: &HostPort) -> String {
+async fn diagnose_server(server: &HostPort) -> String {
     let mut stream = match TcpStream::connect((server.host.as_str(), server.port)).await {
         Ok(stream) => stream,
         Err(error) => return format!("cannot be reached ({error})"),
@@ -112,7 +112,7 @@ async fn reason(server: &HostPort) -> String {
     if let Err(error) = stream.write_all(b"srvr").await {
         return format!("closes the connection ({error})");
     }
-    let read = stream.take(WORDS_BYTES_MAX).read_to_end(&mut answer).await;
+    let read = stream.take(ANSWER_BYTES_MAX).read_to_end(&mut answer).await;
     explain(&answer, read.err().map(|error| error.to_string()))
 }
 
@@ -139,7 +139,7 @@ fn explain(answer: &[u8], error: Option<String>) -> String {
         }
     } else {
         // Quoted, so that no control characters reach the terminal.
-        let first: String = text.chars().take(WORDS_SHOWN).collect();
+        let first: String = text.chars().take(ANSWER_CHARS_SHOWN).collect();
         format!("is not a ZooKeeper: it answers {first:?}")
     }
 }
@@ -149,7 +149,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_words_of_a_server_say_why_there_is_no_session() {
+    fn srvr_answer_explains_a_refused_session() {
         for (answer, meaning) in [
             (
                 "This ZooKeeper instance is not currently serving requests\n",

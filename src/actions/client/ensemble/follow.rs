@@ -13,83 +13,83 @@ use tokio::{
 use zookeeper_client::{EventType, OneshotWatcher, SessionState, Stat, StateWatcher, WatchedEvent};
 
 use super::{
-    EnsembleAccess, EnsembleError, EnsembleReader, REQUEST_MAX, child_path, only_electoral,
+    EnsembleAccess, EnsembleError, EnsembleReader, REQUEST_TIMEOUT, child_path, election_nodes,
 };
-use aurora::leadership::Sighting;
+use aurora::leadership::ServersetReading;
 
 /// Time between confirmations while nothing changes.
-const CONFIRM_EVERY: Duration = Duration::from_secs(2);
+const CONFIRM_INTERVAL: Duration = Duration::from_secs(2);
 /// Longest time to open a session.
-const CONNECT_MAX: Duration = Duration::from_secs(5);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 /// Time between two attempts to open a session.
-const AGAIN_AFTER: Duration = Duration::from_secs(1);
+const RECONNECT_DELAY: Duration = Duration::from_secs(1);
 /// Minimum time between two reads: many quick changes are read together and counted.
-const CALM: Duration = Duration::from_millis(50);
+const READ_INTERVAL_MIN: Duration = Duration::from_millis(50);
 
 /// Follows the serverset at a path until the future is dropped.
 pub async fn follow(
     access: &EnsembleAccess,
     path: &str,
-    mut on_change: impl FnMut(Sighting),
+    mut on_change: impl FnMut(ServersetReading),
 ) -> Infallible {
     loop {
-        let ended = match EnsembleReader::open(access, CONNECT_MAX).await {
-            Ok(reader) => one_session(reader, path, &mut on_change).await,
+        let ended = match EnsembleReader::open(access, CONNECT_TIMEOUT).await {
+            Ok(reader) => follow_in_session(reader, path, &mut on_change).await,
             Err(error) => Err(error),
         };
-        on_change(Sighting::Blind(
+        on_change(ServersetReading::Failed(
             ended.map_or_else(String::from, str::to_owned),
         ));
-        sleep(AGAIN_AFTER).await;
+        sleep(RECONNECT_DELAY).await;
     }
 }
 
 /// Follows it in one session, and returns why the session ended.
-async fn one_session(
+async fn follow_in_session(
     mut reader: EnsembleReader,
     path: &str,
-    on_change: &mut impl FnMut(Sighting),
+    on_change: &mut impl FnMut(ServersetReading),
 ) -> Result<&'static str, EnsembleError> {
     let mut state = reader.client.state_watcher();
     loop {
         let mut changes = JoinSet::new();
         // The time limit applies to each read, not to the session.
-        reader.until = Instant::now() + REQUEST_MAX;
+        reader.deadline = Instant::now() + REQUEST_TIMEOUT;
         let (observation, version) = reader.read_and_watch(path, &mut changes).await?;
         on_change(observation);
         loop {
             let changed = tokio::select! {
                 biased;
-                why = lost(&mut state) => return Ok(why),
+                why = wait_for_disconnect(&mut state) => return Ok(why),
                 event = changes.join_next() => match event {
-                    Some(Ok(event)) if event.event_type == EventType::Session => return Ok(words(event.session_state)),
+                    Some(Ok(event)) if event.event_type == EventType::Session => return Ok(describe_disconnect(event.session_state)),
                     _ => true,
                 },
-                () = sleep(CONFIRM_EVERY) => {
-                    reader.until = Instant::now() + REQUEST_MAX;
+                () = sleep(CONFIRM_INTERVAL) => {
+                    reader.deadline = Instant::now() + REQUEST_TIMEOUT;
                     reader.version(path).await? != version
                 }
             };
             if changed {
                 break;
             }
-            on_change(Sighting::Same);
+            on_change(ServersetReading::Unchanged);
         }
-        sleep(CALM).await;
+        sleep(READ_INTERVAL_MIN).await;
     }
 }
 
 /// Returns the reason when the session has lost its server. No more states follow after that.
-async fn lost(state: &mut StateWatcher) -> &'static str {
+async fn wait_for_disconnect(state: &mut StateWatcher) -> &'static str {
     loop {
         match state.peek_state() {
             SessionState::SyncConnected => state.changed().await,
-            other => return words(other),
+            other => return describe_disconnect(other),
         };
     }
 }
 
-fn words(state: SessionState) -> &'static str {
+fn describe_disconnect(state: SessionState) -> &'static str {
     match state {
         SessionState::Disconnected | SessionState::SyncConnected => {
             "the connection to ZooKeeper was lost"
@@ -103,14 +103,14 @@ fn words(state: SessionState) -> &'static str {
 
 /// Shows whether the children changed: when the node was created, and its counter of created and deleted
 /// children.
-type Version = Option<(i64, i32)>;
+type ChildrenVersion = Option<(i64, i32)>;
 
 fn version(stat: &Stat) -> (i64, i32) {
     (stat.czxid, stat.cversion)
 }
 
 impl EnsembleReader {
-    async fn version(&self, path: &str) -> Result<Version, EnsembleError> {
+    async fn version(&self, path: &str) -> Result<ChildrenVersion, EnsembleError> {
         self.sync(path).await?;
         Ok(self.stat(path).await?.as_ref().map(version))
     }
@@ -120,26 +120,26 @@ impl EnsembleReader {
         &self,
         path: &str,
         changes: &mut JoinSet<WatchedEvent>,
-    ) -> Result<(Sighting, Version), EnsembleError> {
+    ) -> Result<(ServersetReading, ChildrenVersion), EnsembleError> {
         self.sync(path).await?;
         loop {
-            if !self.may_list(path).await? {
+            if !self.can_list(path).await? {
                 let (stat, watcher) = self.watch(path).await?;
                 // The node was created in between.
                 if stat.is_some() {
                     continue;
                 }
                 changes.spawn(watcher.changed());
-                return Ok((Sighting::Missing, None));
+                return Ok((ServersetReading::Missing, None));
             }
             let Some((names, stat, watcher)) = self
-                .in_time(path, self.client.get_and_watch_children(path))
+                .await_answer(path, self.client.get_and_watch_children(path))
                 .await?
             else {
                 continue;
             };
             changes.spawn(watcher.changed());
-            let nodes = self.with_data(path, only_electoral(names)).await?;
+            let nodes = self.read_children(path, election_nodes(names)).await?;
             // A member can change its status without leaving.
             for node in nodes.iter().filter(|node| node.is_member()) {
                 let (_, watcher) = self.watch(&child_path(path, &node.name)).await?;
@@ -147,9 +147,9 @@ impl EnsembleReader {
             }
             let version = version(&stat);
             return Ok((
-                Sighting::Nodes {
+                ServersetReading::Nodes {
                     nodes,
-                    path_born: version.0,
+                    path_created: version.0,
                     changes: version.1,
                 },
                 Some(version),
@@ -160,8 +160,8 @@ impl EnsembleReader {
     /// Sets a watch on a node that need not exist.
     async fn watch(&self, path: &str) -> Result<(Option<Stat>, OneshotWatcher), EnsembleError> {
         let watched = self
-            .in_time(path, self.client.check_and_watch_stat(path))
+            .await_answer(path, self.client.check_and_watch_stat(path))
             .await?;
-        watched.ok_or_else(|| self.cannot_read(path, "it does not exist"))
+        watched.ok_or_else(|| self.read_error(path, "it does not exist"))
     }
 }

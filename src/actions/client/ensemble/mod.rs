@@ -18,7 +18,7 @@ use zookeeper_client::{Client, Error as ZkError, Stat};
 
 use super::wait_message::with_wait_message;
 use aurora::{
-    ensemble::{Ensemble, EnsembleAddressError, path_fault},
+    ensemble::{Ensemble, EnsembleAddressError, path_problem},
     leader::Znode,
     secret::Secret,
 };
@@ -29,7 +29,7 @@ const CHILDREN_MAX: usize = 1_000;
 /// hundred bytes.
 const NODE_BYTES_MAX: usize = 64 * 1024;
 /// Longest time for one request.
-const REQUEST_MAX: Duration = Duration::from_secs(5);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// How to connect to an ensemble.
 #[derive(Clone, Debug)]
@@ -42,7 +42,7 @@ pub struct EnsembleAccess {
 
 impl EnsembleAccess {
     /// Returns access without credentials.
-    pub fn open(address: &str) -> Result<Self, EnsembleError> {
+    pub fn anonymous(address: &str) -> Result<Self, EnsembleError> {
         Ok(Self {
             ensemble: address.parse()?,
             digest: None,
@@ -51,8 +51,8 @@ impl EnsembleAccess {
 }
 
 /// Selects the names that take part in an election.
-fn only_electoral(mut names: Vec<String>) -> Vec<String> {
-    names.retain(|name| Znode::named(name).has_part());
+fn election_nodes(mut names: Vec<String>) -> Vec<String> {
+    names.retain(|name| Znode::without_data(name).is_ballot_or_member());
     names
 }
 
@@ -86,7 +86,7 @@ pub enum EnsembleError {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Node {
+pub struct NodeContent {
     pub data: Vec<u8>,
     /// Number of its children.
     pub children: usize,
@@ -96,9 +96,9 @@ pub struct Node {
 #[derive(Debug)]
 pub struct EnsembleReader {
     client: Client,
-    connect: String,
-    with_digest: bool,
-    until: Instant,
+    address: String,
+    has_credentials: bool,
+    deadline: Instant,
 }
 
 impl EnsembleReader {
@@ -109,26 +109,26 @@ impl EnsembleReader {
         let client = with_wait_message(
             &format!("ZooKeeper at {connect}"),
             timeout,
-            connect::session(access, timeout),
+            connect::open_session(access, timeout),
         )
         .await?;
         Ok(Self {
             client,
-            connect,
-            with_digest: access.digest.is_some(),
-            until,
+            address: connect,
+            has_credentials: access.digest.is_some(),
+            deadline: until,
         })
     }
 
     /// Reads a node; `None` if it does not exist.
-    pub async fn node(&self, path: &str) -> Result<Option<Node>, EnsembleError> {
+    pub async fn node(&self, path: &str) -> Result<Option<NodeContent>, EnsembleError> {
         self.sync(path).await?;
         let Some(stat) = self.stat(path).await? else {
             return Ok(None);
         };
-        self.small(path, &stat)?;
-        let data = self.in_time(path, self.client.get_data(path)).await?;
-        Ok(data.map(|(data, _)| Node {
+        self.check_size(path, &stat)?;
+        let data = self.await_answer(path, self.client.get_data(path)).await?;
+        Ok(data.map(|(data, _)| NodeContent {
             data,
             children: usize::try_from(stat.num_children).unwrap_or(0),
         }))
@@ -136,53 +136,59 @@ impl EnsembleReader {
 
     /// Reads the children that take part in the election, sorted by name; `None` if the node does not exist.
     pub async fn candidates(&self, path: &str) -> Result<Option<Vec<Znode>>, EnsembleError> {
-        match self.names(path).await? {
-            Some(names) => self.with_data(path, only_electoral(names)).await.map(Some),
+        match self.child_names(path).await? {
+            Some(names) => self
+                .read_children(path, election_nodes(names))
+                .await
+                .map(Some),
             None => Ok(None),
         }
     }
 
     /// Reads all children, sorted by name; `None` if the node does not exist.
     pub async fn children(&self, path: &str) -> Result<Option<Vec<Znode>>, EnsembleError> {
-        match self.names(path).await? {
-            Some(names) => self.with_data(path, names).await.map(Some),
+        match self.child_names(path).await? {
+            Some(names) => self.read_children(path, names).await.map(Some),
             None => Ok(None),
         }
     }
 
-    async fn names(&self, path: &str) -> Result<Option<Vec<String>>, EnsembleError> {
+    async fn child_names(&self, path: &str) -> Result<Option<Vec<String>>, EnsembleError> {
         self.sync(path).await?;
-        if !self.may_list(path).await? {
+        if !self.can_list(path).await? {
             return Ok(None);
         }
-        self.in_time(path, self.client.list_children(path)).await
+        self.await_answer(path, self.client.list_children(path))
+            .await
     }
 
     /// Makes sure that the next read sees all earlier writes.
     async fn sync(&self, path: &str) -> Result<(), EnsembleError> {
-        if let Some(why) = path_fault(path) {
+        if let Some(why) = path_problem(path) {
             return Err(EnsembleError::Failed(format!(
                 "{path:?} is not a path in ZooKeeper: {why}"
             )));
         }
-        self.in_time(path, self.client.sync(path)).await.map(drop)
+        self.await_answer(path, self.client.sync(path))
+            .await
+            .map(drop)
     }
 
     async fn stat(&self, path: &str) -> Result<Option<Stat>, EnsembleError> {
         Ok(self
-            .in_time(path, self.client.check_stat(path))
+            .await_answer(path, self.client.check_stat(path))
             .await?
             .flatten())
     }
 
     /// Returns false if the node does not exist, and an error if it has too many children.
-    async fn may_list(&self, path: &str) -> Result<bool, EnsembleError> {
+    async fn can_list(&self, path: &str) -> Result<bool, EnsembleError> {
         let Some(stat) = self.stat(path).await? else {
             return Ok(false);
         };
         let children = usize::try_from(stat.num_children).unwrap_or(usize::MAX);
         if children > CHILDREN_MAX {
-            return Err(self.cannot_read(
+            return Err(self.read_error(
                 path,
                 &format!("it has {children} children; the limit is {CHILDREN_MAX}"),
             ));
@@ -191,7 +197,7 @@ impl EnsembleReader {
     }
 
     /// Reads the data of the children, with all requests in parallel.
-    async fn with_data(
+    async fn read_children(
         &self,
         path: &str,
         mut names: Vec<String>,
@@ -206,38 +212,38 @@ impl EnsembleReader {
         for (name, stat) in names.into_iter().zip(stats) {
             let path = child_path(path, &name);
             // A child without a status was deleted in between.
-            if let Some(Some(stat)) = self.in_time(&path, stat).await? {
-                self.small(&path, &stat)?;
+            if let Some(Some(stat)) = self.await_answer(&path, stat).await? {
+                self.check_size(&path, &stat)?;
                 sized.push((name, self.client.get_data(&path)));
             }
         }
         let mut nodes = Vec::new();
         for (name, data) in sized {
-            if let Some((data, _)) = self.in_time(&child_path(path, &name), data).await? {
+            if let Some((data, _)) = self.await_answer(&child_path(path, &name), data).await? {
                 nodes.push(Znode { name, data });
             }
         }
         Ok(nodes)
     }
 
-    fn small(&self, path: &str, stat: &Stat) -> Result<(), EnsembleError> {
+    fn check_size(&self, path: &str, stat: &Stat) -> Result<(), EnsembleError> {
         match usize::try_from(stat.data_length) {
             Ok(bytes) if bytes <= NODE_BYTES_MAX => Ok(()),
-            _ => Err(self.cannot_read(path, &format!("it has more than {NODE_BYTES_MAX} bytes"))),
+            _ => Err(self.read_error(path, &format!("it has more than {NODE_BYTES_MAX} bytes"))),
         }
     }
 
     /// Waits for the answer to a request; `None` if the node does not exist.
-    async fn in_time<T>(
+    async fn await_answer<T>(
         &self,
         path: &str,
         request: impl Future<Output = Result<T, ZkError>>,
     ) -> Result<Option<T>, EnsembleError> {
-        let deadline = self.until.min(Instant::now() + REQUEST_MAX);
+        let deadline = self.deadline.min(Instant::now() + REQUEST_TIMEOUT);
         let why = match timeout_at(deadline, request).await {
             Ok(Ok(value)) => return Ok(Some(value)),
             Ok(Err(ZkError::NoNode)) => return Ok(None),
-            Ok(Err(ZkError::NoAuth)) if self.with_digest => {
+            Ok(Err(ZkError::NoAuth)) if self.has_credentials => {
                 "the credentials in cluster.zookeeper_auth are not allowed to read it"
             }
             Ok(Err(ZkError::NoAuth)) => {
@@ -246,13 +252,13 @@ impl EnsembleReader {
             Ok(Err(error)) => &error.to_string(),
             Err(_) => "no answer in time",
         };
-        Err(self.cannot_read(path, why))
+        Err(self.read_error(path, why))
     }
 
-    fn cannot_read(&self, path: &str, why: &str) -> EnsembleError {
+    fn read_error(&self, path: &str, why: &str) -> EnsembleError {
         EnsembleError::Failed(format!(
             "cannot read {path} from ZooKeeper at {}: {why}",
-            self.connect
+            self.address
         ))
     }
 }
@@ -262,7 +268,7 @@ fn child_path(path: &str, name: &str) -> String {
 }
 
 /// Returns the candidates and members of a serverset. A missing path is an error.
-pub async fn serverset(
+pub async fn read_serverset(
     access: &EnsembleAccess,
     path: &str,
     timeout: Duration,

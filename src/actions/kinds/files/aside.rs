@@ -11,17 +11,19 @@
 use std::{collections::BTreeMap, fmt::Write as _};
 
 use super::{
-    DETAIL_LINES, ENTRIES_MAX, amount, aside_within, check_path, file_lines, is_set_aside,
-    regular_files, with_mode,
+    DETAIL_LINES, ENTRIES_MAX, check_path, describe_size, file_lines, is_set_aside,
+    path_inside_mount_point, regular_files, with_mode,
 };
 use crate::{
-    left_behind::{self, Standing},
+    left_behind::{self, DataOwner},
     needs::{self, Need},
     prelude::*,
 };
-use hosts::{Aside, Entry, FileKind, Host, Site, Stat, above, bytes_of};
+use hosts::{
+    AsidePlan, Host, PathKind, RenameSurvey, Stat, TreeEntry, parent_dir, total_file_size,
+};
 use runbook::kind::file_name;
-use session::KEPT_AT;
+use session::REPLACED_PATH_PREFIX;
 
 /// Maximum number of bytes to digest for a manifest. More would turn a quick rename into minutes.
 const DIGEST_BYTES_MAX: u64 = 2 * 1024 * 1024 * 1024;
@@ -31,7 +33,7 @@ const MANIFEST_BYTES_MAX: u64 = 64 * 1024 * 1024;
 /// Marks in a manifest, and in outputs, that the path did not exist.
 const ABSENT: &str = "absent";
 
-fn manifest_of(to: &str) -> String {
+fn manifest_path(to: &str) -> String {
     format!("{to}.manifest")
 }
 
@@ -42,7 +44,7 @@ async fn survey(
     path: &str,
     to: &str,
     digest_limit: u64,
-) -> Result<(Site, String), ActionError> {
+) -> Result<(RenameSurvey, String), ActionError> {
     check_path(path, None)?;
     check_path(to, None)?;
     let mut site = context
@@ -52,8 +54,8 @@ async fn survey(
         .map_err(nothing_changed)?;
     let mut to = to.to_owned();
     if site.is_mount_point {
-        to = aside_within(path, &to);
-        site.beside = site
+        to = path_inside_mount_point(path, &to);
+        site.siblings = site
             .entries
             .iter()
             .filter(|entry| !entry.name.contains('/'))
@@ -62,13 +64,13 @@ async fn survey(
         site.entries.retain(|entry| !is_set_aside(entry));
         site.target = context.stat(&to).await?;
     }
-    check_path(path, site.found.as_ref())?;
+    check_path(path, site.stat.as_ref())?;
     Ok((site, to))
 }
 
 /// Returns the parent directory of a path that does not exist.
-async fn parent_of(context: &Context<'_>, path: &str) -> Result<Stat, ActionError> {
-    let parent = context.stat(above(path)).await?;
+async fn stat_parent(context: &Context<'_>, path: &str) -> Result<Stat, ActionError> {
+    let parent = context.stat(parent_dir(path)).await?;
     parent.ok_or_else(|| {
         ActionError::Refused(format!("neither {path} nor its parent directory exists"))
     })
@@ -81,47 +83,50 @@ pub(super) async fn move_aside(context: &Context<'_>, path: &str, to: &str) -> A
     if site.target.is_some() {
         return refused(format!("{to} already exists; nothing was renamed"));
     }
-    let Some(stat) = site.found else {
-        return note_absence(context, path, &to).await;
+    let Some(stat) = site.stat else {
+        return record_absence(context, path, &to).await;
     };
     context.cancel_if_stopped("stopped before anything was renamed")?;
-    let (manifest, text) = (manifest_of(&to), manifest(path, &to, &stat, &entries));
+    let (manifest, text) = (
+        manifest_path(&to),
+        build_manifest(path, &to, &stat, &entries),
+    );
     host.set_aside(
         path,
-        &Aside {
-            to: &to,
-            manifest: &manifest,
-            text: &text,
-            like: &stat.attributes,
+        &AsidePlan {
+            destination: &to,
+            manifest_path: &manifest,
+            manifest_text: &text,
+            attributes: &stat.attributes,
         },
     )
     .await?;
-    forget_moves_that_never_came(host, &to, &site.beside).await;
+    remove_stale_manifests(host, &to, &site.siblings).await;
     let undigested = text_if(
-        bytes_of(&entries) > DIGEST_BYTES_MAX,
+        total_file_size(&entries) > DIGEST_BYTES_MAX,
         "; too large for checksums in the manifest",
     );
     let what = text_if(site.is_mount_point, "the contents of ");
     let summary = format!(
         "renamed {what}{path} ({}) to {to}{undigested}",
-        amount(&entries)
+        describe_size(&entries)
     );
     // Without the inode of what replaced the moved path, only the contents tell who created it.
     let left_inode = host.stat(path).await.ok().flatten().map(|stat| stat.inode);
-    left_behind::begin(context, &to, path).await;
+    left_behind::start_tracking(context, &to, path).await;
     let outputs = json!({ "to": to, "manifest": manifest, "left": left_inode });
-    Ok(Report::holds(summary)
+    Ok(Report::passes(summary)
         .with_details(file_lines(&entries))
         .with_outputs(outputs))
 }
 
 /// Records that the path did not exist. It is not created, because it may later become a file or a
 /// directory. An empty directory is created at the destination, so that later steps find what they expect.
-async fn note_absence(context: &Context<'_>, path: &str, to: &str) -> ActionResult {
+async fn record_absence(context: &Context<'_>, path: &str, to: &str) -> ActionResult {
     let host = &*context.host;
-    let parent = parent_of(context, path).await?.attributes;
+    let parent = stat_parent(context, path).await?.attributes;
     let attributes = with_mode(parent, parent.mode);
-    let manifest = manifest_of(to);
+    let manifest = manifest_path(to);
     let text = json!({ "moved": path, "to": to, (ABSENT): true }).to_string() + "\n";
 
     host.write_atomic(
@@ -135,24 +140,24 @@ async fn note_absence(context: &Context<'_>, path: &str, to: &str) -> ActionResu
     host.make_dir(to, &attributes)
         .await
         .map_err(|error| partly_done(error, &format!("{manifest} was written")))?;
-    left_behind::begin(context, to, path).await;
+    left_behind::start_tracking(context, to, path).await;
     let summary = format!(
         "{path} does not exist, so nothing was renamed. If you undo this step, whatever is there by then is renamed"
     );
-    Ok(Report::holds(summary)
+    Ok(Report::passes(summary)
         .with_outputs(json!({ "to": to, "manifest": manifest, (ABSENT): true })))
 }
 
 /// Finds what was moved from `path` to `to`; `None` if it is in neither place. With `include_partial`, an interrupted
 /// move also counts.
-async fn place(
+async fn find_moved(
     context: &Context<'_>,
     path: &str,
     to: &str,
     include_partial: bool,
 ) -> Result<Option<String>, ActionError> {
-    let within = aside_within(path, to);
-    let partial = format!("{}/.{}.part", above(&within), file_name(&within));
+    let within = path_inside_mount_point(path, to);
+    let partial = format!("{}/.{}.part", parent_dir(&within), file_name(&within));
     for (candidate, place) in [(to, to), (&within, &within), (&partial, &within)] {
         if (include_partial || candidate != partial) && context.stat(candidate).await?.is_some() {
             return Ok(Some(place.to_owned()));
@@ -161,18 +166,18 @@ async fn place(
     Ok(None)
 }
 
-pub(super) async fn look_moved_aside(context: &Context<'_>, path: &str, to: &str) -> CheckResult {
-    Ok(match place(context, path, to, false).await? {
-        Some(place) => Report::holds(format!("the renamed original is at {place}"))
-            .with_outputs(json!({ "to": place, "manifest": manifest_of(&place) })),
+pub(super) async fn check_moved_aside(context: &Context<'_>, path: &str, to: &str) -> CheckResult {
+    Ok(match find_moved(context, path, to, false).await? {
+        Some(place) => Report::passes(format!("the renamed original is at {place}"))
+            .with_outputs(json!({ "to": place, "manifest": manifest_path(&place) })),
         None => Report::fails(format!("{to} does not exist")),
     })
 }
 
-pub(super) async fn look_moved_back(context: &Context<'_>, from: &str, to: &str) -> CheckResult {
-    Ok(match place(context, to, from, true).await? {
+pub(super) async fn check_moved_back(context: &Context<'_>, from: &str, to: &str) -> CheckResult {
+    Ok(match find_moved(context, to, from, true).await? {
         Some(place) => Report::fails(format!("{place} still exists")),
-        None => Report::holds(format!("{from} no longer exists")),
+        None => Report::passes(format!("{from} no longer exists")),
     })
 }
 
@@ -184,35 +189,36 @@ pub(super) async fn move_back(
 ) -> ActionResult {
     let host = &*context.host;
     check_path(from, None)?;
-    let Some(place) = place(context, to, from, true).await? else {
+    let Some(place) = find_moved(context, to, from, true).await? else {
         return Ok(
-            if left_behind::is_all_there_is(context, from, to, left_inode).await? {
+            if left_behind::is_unchanged(context, from, to, left_inode).await? {
                 Report::fails(format!(
                     "{from} IS GONE, someone has removed it: {to} stays as this session left it"
                 ))
             } else {
-                Report::holds(format!("{from} does not exist: nothing to restore"))
+                Report::passes(format!("{from} does not exist: nothing to restore"))
             },
         );
     };
-    let (from, manifest) = (place.as_str(), manifest_of(&place));
+    let (from, manifest) = (place.as_str(), manifest_path(&place));
     let (site, text) = tokio::join!(
         host.survey(from, to, ENTRIES_MAX, 0),
         host.read_file(&manifest, MANIFEST_BYTES_MAX)
     );
-    let Site {
-        found: original,
+    let RenameSurvey {
+        stat: original,
         entries,
         target,
-        beside: siblings,
+        siblings,
         ..
     } = site.map_err(nothing_changed)?;
     check_path(from, original.as_ref())?;
     check_path(to, target.as_ref())?;
-    let was_absent = text.as_ref().is_ok_and(|text| says_absent(text));
-    let status = left_behind::standing(context, from, to, target.as_ref(), left_inode).await?;
-    if let Standing::Restored(description) = &status {
-        return Ok(Report::fails(left_behind::words(
+    let was_absent = text.as_ref().is_ok_and(|text| records_absence(text));
+    let status =
+        left_behind::find_data_owner(context, from, to, target.as_ref(), left_inode).await?;
+    if let DataOwner::SomeoneElse(description) = &status {
+        return Ok(Report::fails(left_behind::explain_foreign_data(
             from,
             to,
             description,
@@ -230,7 +236,7 @@ pub(super) async fn move_back(
     let Some(replaced_path) = replaced_path else {
         return failed(format!("too many replaced copies next to {from} already"));
     };
-    if let Standing::RestoredBeside(description) = &status {
+    if let DataOwner::RestoredElsewhere(description) = &status {
         // A log that this session left there would vote without the restored data.
         if target.is_none()
             || !host
@@ -241,24 +247,24 @@ pub(super) async fn move_back(
         {
             move_aside(context, to, &replaced_path).await?;
         }
-        return Ok(Report::fails(left_behind::words_beside(
+        return Ok(Report::fails(left_behind::explain_restored_elsewhere(
             from,
             to,
             description,
         )));
     }
     if was_absent {
-        let report = vacate(host, from, to, target.as_ref(), &replaced_path).await?;
-        left_behind::end(context, from);
+        let report = restore_absence(host, from, to, target.as_ref(), &replaced_path).await?;
+        left_behind::stop_tracking(context, from);
         return Ok(report);
     }
     // Only complete directories are compared with their manifest.
     let differences = match text {
-        Ok(text) if original.is_some() => against_manifest(&text, &entries),
+        Ok(text) if original.is_some() => compare_with_manifest(&text, &entries),
         _ => Vec::new(),
     };
     let replaced = match host
-        .put_back(from, to, &replaced_path, &manifest)
+        .restore_aside(from, to, &replaced_path, &manifest)
         .await
         .map_err(ActionError::from)
     {
@@ -266,21 +272,24 @@ pub(super) async fn move_back(
             return in_doubt(format!("{why}; what was at {to} may be at {replaced_path}"));
         }
         Err(ActionError::Failed(why)) => return failed(format!("{why}; {from} was not touched")),
-        replaced => text_if(replaced?, format!("; {KEPT_AT}{replaced_path}")),
+        replaced => text_if(
+            replaced?,
+            format!("; {REPLACED_PATH_PREFIX}{replaced_path}"),
+        ),
     };
-    left_behind::end(context, from);
+    left_behind::stop_tracking(context, from);
     let changed = text_if(
         !differences.is_empty(),
         format!("; it has changed since: {} differences", differences.len()),
     );
     Ok(
-        Report::holds(format!("renamed {from} back to {to}{replaced}{changed}"))
+        Report::passes(format!("renamed {from} back to {to}{replaced}{changed}"))
             .with_details(differences),
     )
 }
 
 /// Moves away what was created since, because the path did not exist before.
-async fn vacate(
+async fn restore_absence(
     host: &dyn Host,
     from: &str,
     to: &str,
@@ -289,7 +298,7 @@ async fn vacate(
 ) -> ActionResult {
     let mut summary = format!("{to} did not exist before, and does not exist now");
     if let Some(stat) = stat {
-        let is_directory = stat.kind == FileKind::Directory;
+        let is_directory = stat.kind == PathKind::Directory;
         if is_directory
             && host
                 .lock_holder(&format!("{to}/LOCK"))
@@ -305,20 +314,20 @@ async fn vacate(
             host.remove(to).await?;
         } else {
             host.rename(to, replaced_path).await?;
-            let _ = write!(summary, "; {KEPT_AT}{replaced_path}");
+            let _ = write!(summary, "; {REPLACED_PATH_PREFIX}{replaced_path}");
         }
     }
     // The move back is not complete while the manifest exists.
-    for path in [&manifest_of(from), from] {
+    for path in [&manifest_path(from), from] {
         host.remove(path)
             .await
             .map_err(|error| partly_done(error, &summary))?;
     }
-    Ok(Report::holds(summary))
+    Ok(Report::passes(summary))
 }
 
 /// Returns whether a manifest says that the path did not exist.
-fn says_absent(manifest: &[u8]) -> bool {
+fn records_absence(manifest: &[u8]) -> bool {
     let first = manifest
         .split(|byte| *byte == b'\n')
         .next()
@@ -328,7 +337,7 @@ fn says_absent(manifest: &[u8]) -> bool {
 
 /// Removes the misleading manifests of this session's moves that were interrupted before anything was moved. If
 /// that fails, it does no harm.
-async fn forget_moves_that_never_came(host: &dyn Host, to: &str, siblings: &[Entry]) {
+async fn remove_stale_manifests(host: &dyn Host, to: &str, siblings: &[TreeEntry]) {
     let Some((dir, name)) = to.rsplit_once('/') else {
         return;
     };
@@ -342,13 +351,13 @@ async fn forget_moves_that_never_came(host: &dyn Host, to: &str, siblings: &[Ent
         };
         let is_moved = siblings.iter().any(|entry| entry.name == aside);
         if aside.starts_with(session) && aside != name && !is_moved {
-            let _ = host.remove(&manifest_of(&format!("{dir}/{aside}"))).await;
+            let _ = host.remove(&manifest_path(&format!("{dir}/{aside}"))).await;
         }
     }
 }
 
 /// Compares the entries with the manifest by name and size.
-fn against_manifest(text: &[u8], entries: &[Entry]) -> Vec<String> {
+fn compare_with_manifest(text: &[u8], entries: &[TreeEntry]) -> Vec<String> {
     let mut missing: BTreeMap<String, u64> = String::from_utf8_lossy(text)
         .lines()
         .skip(1)
@@ -378,20 +387,20 @@ fn against_manifest(text: &[u8], entries: &[Entry]) -> Vec<String> {
 }
 
 /// Returns a manifest: JSON with one entry per line, for `less` and `diff`.
-fn manifest(path: &str, to: &str, stat: &Stat, entries: &[Entry]) -> String {
+fn build_manifest(path: &str, to: &str, stat: &Stat, entries: &[TreeEntry]) -> String {
     let mut text = json!({
         "moved": path, "to": to, "owner": stat.owner, "mode": format!("{:04o}", stat.attributes.mode),
-        "entries": entries.len(), "bytes": bytes_of(entries),
+        "entries": entries.len(), "bytes": total_file_size(entries),
     })
     .to_string();
     for entry in entries {
         let line = json!({
             "name": entry.name,
             "kind": match entry.stat.kind {
-                FileKind::File => "file",
-                FileKind::Directory => "directory",
-                FileKind::Link => "link",
-                FileKind::Other => "other",
+                PathKind::File => "file",
+                PathKind::Directory => "directory",
+                PathKind::Link => "link",
+                PathKind::Other => "other",
             },
             "bytes": entry.stat.len,
             "sha256": entry.sha256,
@@ -405,11 +414,15 @@ fn manifest(path: &str, to: &str, stat: &Stat, entries: &[Entry]) -> String {
 }
 
 /// Predicts `move_aside`. The replacement of a directory is expected to need as much space.
-pub(super) async fn predict_aside(context: &Context<'_>, path: &str, to: &str) -> PredictResult {
+pub(super) async fn predict_move_aside(
+    context: &Context<'_>,
+    path: &str,
+    to: &str,
+) -> PredictResult {
     let (site, to) = survey(context, path, to, 0).await?;
     let (entries, is_emptied) = (site.entries, site.is_mount_point);
-    let Some(stat) = site.found else {
-        parent_of(context, path).await?;
+    let Some(stat) = site.stat else {
+        stat_parent(context, path).await?;
         return Ok(feasible(format!(
             "{path} does not exist: nothing to rename"
         )));
@@ -417,15 +430,15 @@ pub(super) async fn predict_aside(context: &Context<'_>, path: &str, to: &str) -
     if site.target.is_some() {
         return failed(format!("{to} already exists"));
     }
-    let (amount, lines) = (amount(&entries), file_lines(&entries));
-    if is_emptied && stat.kind != FileKind::Directory {
+    let (amount, lines) = (describe_size(&entries), file_lines(&entries));
+    if is_emptied && stat.kind != PathKind::Directory {
         return failed(format!(
             "{path} is a mount point, but not a directory that could be emptied"
         ));
     }
     if !is_emptied {
         let parent_stat = context
-            .stat(&format!("{}/", above(path).trim_end_matches('/')))
+            .stat(&format!("{}/", parent_dir(path).trim_end_matches('/')))
             .await?;
         if parent_stat.is_some_and(|above| above.device != stat.device) {
             return failed(format!(
@@ -433,19 +446,19 @@ pub(super) async fn predict_aside(context: &Context<'_>, path: &str, to: &str) -
             ));
         }
     }
-    let parent = if is_emptied { path } else { above(path) };
-    needs::met(
+    let parent = if is_emptied { path } else { parent_dir(path) };
+    needs::require(
         context,
-        &[Need::Write(parent), Need::Give(stat.attributes.uid)],
+        &[Need::Write(parent), Need::Chown(stat.attributes.uid)],
     )
     .await?;
-    if stat.kind == FileKind::Directory {
+    if stat.kind == PathKind::Directory {
         let free = context
             .host
             .free_bytes(path)
             .await
             .map_err(nothing_changed)?;
-        let size = bytes_of(&entries);
+        let size = total_file_size(&entries);
         if free < size {
             return failed(format!(
                 "{path} has {size} bytes, which are kept, and only {free} are free for the new data: free some space"
@@ -457,18 +470,18 @@ pub(super) async fn predict_aside(context: &Context<'_>, path: &str, to: &str) -
     } else {
         format!("would rename {path} ({amount}) to {to}")
     };
-    Ok(feasible(summary).with(lines))
+    Ok(feasible(summary).with_details(lines))
 }
 
 /// Predicts `move_back`.
-pub(super) async fn predict_back(
+pub(super) async fn predict_move_back(
     context: &Context<'_>,
     from: &str,
     to: &str,
     left_inode: Option<u64>,
 ) -> PredictResult {
     let host = &*context.host;
-    let Some(place) = place(context, to, from, true).await? else {
+    let Some(place) = find_moved(context, to, from, true).await? else {
         return Ok(feasible(format!(
             "{from} does not exist: nothing to restore"
         )));
@@ -476,17 +489,26 @@ pub(super) async fn predict_back(
     let (original, target) = (context.stat(&place).await?, context.stat(to).await?);
     check_path(&place, original.as_ref())?;
     let manifest = host
-        .read_file(&manifest_of(&place), MANIFEST_BYTES_MAX)
+        .read_file(&manifest_path(&place), MANIFEST_BYTES_MAX)
         .await;
-    let was_absent = manifest.is_ok_and(|text| says_absent(&text));
-    match left_behind::standing(context, &place, to, target.as_ref(), left_inode).await? {
-        Standing::Restored(description) => {
-            return failed(left_behind::words(&place, to, &description, was_absent));
+    let was_absent = manifest.is_ok_and(|text| records_absence(&text));
+    match left_behind::find_data_owner(context, &place, to, target.as_ref(), left_inode).await? {
+        DataOwner::SomeoneElse(description) => {
+            return failed(left_behind::explain_foreign_data(
+                &place,
+                to,
+                &description,
+                was_absent,
+            ));
         }
-        Standing::RestoredBeside(description) => {
-            return failed(left_behind::words_beside(&place, to, &description));
+        DataOwner::RestoredElsewhere(description) => {
+            return failed(left_behind::explain_restored_elsewhere(
+                &place,
+                to,
+                &description,
+            ));
         }
-        Standing::Own | Standing::Unknown => {}
+        DataOwner::ThisSession | DataOwner::Unknown => {}
     }
     if was_absent {
         return Ok(feasible(format!(
@@ -502,7 +524,7 @@ pub(super) async fn predict_back(
     };
     Ok(feasible(format!(
         "would rename {place} ({}) back to {to}",
-        amount(&entries)
+        describe_size(&entries)
     ))
-    .with(file_lines(&entries)))
+    .with_details(file_lines(&entries)))
 }

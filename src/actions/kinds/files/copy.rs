@@ -12,12 +12,12 @@ use std::{
 
 use tokio::io::{AsyncRead, ReadBuf};
 
-use super::{ENTRIES_MAX, amount, check_path, file_lines, own_digest, with_mode};
+use super::{ENTRIES_MAX, check_path, describe_size, file_digest, file_lines, with_mode};
 use crate::{
     needs::{self, Need},
     prelude::*,
 };
-use hosts::{Attributes, Entry, FileKind, Host, Stat, Stop, above, bytes_of};
+use hosts::{Attributes, Host, PathKind, Stat, StopSignal, TreeEntry, parent_dir, total_file_size};
 
 /// A copy from a host to the host of the context.
 pub(super) struct Transfer<'a> {
@@ -28,14 +28,14 @@ pub(super) struct Transfer<'a> {
 }
 
 /// The contents of a source directory, and what already exists at the destination.
-struct Directories {
+struct DirectoryCopy {
     source: Arc<dyn Host>,
-    entries: Vec<Entry>,
-    there: Vec<Entry>,
+    entries: Vec<TreeEntry>,
+    existing: Vec<TreeEntry>,
     /// Whether the destination exists.
-    is_there: bool,
+    target_exists: bool,
     /// Owner and mode of new files.
-    like: Attributes,
+    attributes: Attributes,
 }
 
 impl<'a> Transfer<'a> {
@@ -45,7 +45,7 @@ impl<'a> Transfer<'a> {
         from_host: Option<&Text>,
         to: &'a str,
     ) -> Self {
-        let from_host = HostName::from(from_host.map_or(context.name.as_str(), Text::as_str));
+        let from_host = HostName::from(from_host.map_or(context.host_name.as_str(), Text::as_str));
         Self {
             context,
             from,
@@ -54,7 +54,7 @@ impl<'a> Transfer<'a> {
         }
     }
 
-    pub async fn file(&self, expected: Option<&Text>) -> ActionResult {
+    pub async fn copy_file(&self, expected: Option<&Text>) -> ActionResult {
         let Self {
             context,
             from,
@@ -65,17 +65,17 @@ impl<'a> Transfer<'a> {
         let source = context
             .host_named(from_host)
             .map_err(ActionError::Refused)?;
-        let directory = above(to);
+        let directory = parent_dir(to);
         let (source_site, target_site) = tokio::join!(
             source.survey(from, from, ENTRIES_MAX, u64::MAX),
             context.host.survey(to, directory, ENTRIES_MAX, u64::MAX)
         );
         let source_site = source_site.map_err(nothing_changed)?;
         let target_site = target_site.map_err(nothing_changed)?;
-        let Some(original) = source_site.found else {
+        let Some(original) = source_site.stat else {
             return refused(format!("{from} does not exist on {from_host}"));
         };
-        let digest = match own_digest(&original, &source_site.entries) {
+        let digest = match file_digest(&original, &source_site.entries) {
             Some(digest) => digest.to_owned(),
             // Links are followed.
             None => source.sha256(from).await.map_err(nothing_changed)?,
@@ -87,23 +87,23 @@ impl<'a> Transfer<'a> {
                 "{from} on {from_host} has SHA-256 {digest}, not {expected}: it was not copied"
             ));
         }
-        let copied = yes_no(target_site.found.is_none());
+        let copied = yes_no(target_site.stat.is_none());
         let outputs =
             json!({ "to": to, "sha256": digest, "bytes": original.len, "copied": copied });
-        if let Some(existing) = &target_site.found {
-            if own_digest(existing, &target_site.entries) != Some(&digest) {
+        if let Some(existing) = &target_site.stat {
+            if file_digest(existing, &target_site.entries) != Some(&digest) {
                 return refused(format!(
                     "{to} already exists with other content: it was not replaced"
                 ));
             }
             return Ok(
-                Report::holds(format!("{to} already exists with the same content"))
+                Report::passes(format!("{to} already exists with the same content"))
                     .with_outputs(outputs),
             );
         }
-        let attributes = like_the_directory(directory, target_site.target, &original)?;
+        let attributes = new_file_attributes(directory, target_site.target, &original)?;
         let inner = source.reader(from).await.map_err(nothing_changed)?;
-        let mut reader = Stoppable {
+        let mut reader = StoppableReader {
             inner,
             stop: context.stop.clone(),
         };
@@ -120,7 +120,7 @@ impl<'a> Transfer<'a> {
             "copied {from} from {from_host} to {to} ({} bytes, SHA-256 {})",
             written.len, written.sha256
         );
-        Ok(Report::holds(summary).with_outputs(outputs))
+        Ok(Report::passes(summary).with_outputs(outputs))
     }
 
     pub async fn predict_file(&self, expected: Option<&Text>) -> PredictResult {
@@ -132,7 +132,7 @@ impl<'a> Transfer<'a> {
         } = *self;
         check_path(to, None)?;
         let source = context.host_named(from_host).map_err(ActionError::Failed)?;
-        let directory = above(to);
+        let directory = parent_dir(to);
         let (original, target_site, free) = tokio::join!(
             source.stat(from),
             context.host.survey(to, directory, ENTRIES_MAX, 0),
@@ -149,7 +149,7 @@ impl<'a> Transfer<'a> {
                 "{from} on {from_host} has SHA-256 {digest}, not the expected one"
             ));
         }
-        if target_site.found.is_some() {
+        if target_site.stat.is_some() {
             if context.host.sha256(to).await.map_err(nothing_changed)? != digest {
                 return failed(format!("{to} already exists with other content"));
             }
@@ -157,10 +157,10 @@ impl<'a> Transfer<'a> {
                 "{to} already exists with the same content"
             )));
         }
-        let attributes = like_the_directory(directory, target_site.target, &original)?;
-        needs::met(
+        let attributes = new_file_attributes(directory, target_site.target, &original)?;
+        needs::require(
             context,
-            &[Need::Write(directory), Need::Give(attributes.uid)],
+            &[Need::Write(directory), Need::Chown(attributes.uid)],
         )
         .await?;
         let (free, size) = (free.map_err(nothing_changed)?, original.len);
@@ -181,7 +181,7 @@ impl<'a> Transfer<'a> {
     }
 
     /// Reads both directories, and refuses if one cannot be copied into the other.
-    async fn directories(&self) -> Result<Directories, ActionError> {
+    async fn survey_directories(&self) -> Result<DirectoryCopy, ActionError> {
         let Self {
             context,
             from,
@@ -190,7 +190,7 @@ impl<'a> Transfer<'a> {
         } = *self;
         check_path(to, None)?;
         let source = context.host_named(from_host).or_else(not_copied)?;
-        if from_host == context.name && from == to {
+        if from_host == context.host_name && from == to {
             return not_copied(format!("{from} cannot be copied into itself"));
         }
         let (source_site, existing) = tokio::join!(
@@ -200,24 +200,24 @@ impl<'a> Transfer<'a> {
         let source_site = source_site.map_err(nothing_changed)?;
         let existing = existing.map_err(nothing_changed)?;
         if source_site
-            .found
-            .is_none_or(|stat| stat.kind != FileKind::Directory)
+            .stat
+            .is_none_or(|stat| stat.kind != PathKind::Directory)
         {
             return not_copied(format!("{from} is not a directory on {from_host}"));
         }
-        let target_exists = existing.found.is_some();
+        let target_exists = existing.stat.is_some();
         let target = if target_exists {
-            existing.found
+            existing.stat
         } else {
-            context.stat(above(to)).await?
+            context.stat(parent_dir(to)).await?
         };
-        let Some(target) = target.filter(|target| target.kind == FileKind::Directory) else {
+        let Some(target) = target.filter(|target| target.kind == PathKind::Directory) else {
             return not_copied(format!("{to} is not a directory"));
         };
         let (entries, existing) = (source_site.entries, existing.entries);
         if let Some(special) = entries
             .iter()
-            .find(|entry| !matches!(entry.stat.kind, FileKind::File | FileKind::Directory))
+            .find(|entry| !matches!(entry.stat.kind, PathKind::File | PathKind::Directory))
         {
             return not_copied(format!(
                 "{from}/{} is neither a file nor a directory",
@@ -226,36 +226,36 @@ impl<'a> Transfer<'a> {
         }
         if let Some(foreign) = existing
             .iter()
-            .find(|entry| entry.stat.kind != FileKind::Directory && !has_same(&entries, entry))
+            .find(|entry| entry.stat.kind != PathKind::Directory && !has_same(&entries, entry))
         {
             return not_copied(format!(
                 "{to} already has other contents ({})",
                 clean::line(&foreign.name)
             ));
         }
-        Ok(Directories {
+        Ok(DirectoryCopy {
             source,
             entries,
-            there: existing,
-            is_there: target_exists,
-            like: target.attributes,
+            existing,
+            target_exists,
+            attributes: target.attributes,
         })
     }
 
-    pub async fn directory(&self) -> ActionResult {
+    pub async fn copy_directory(&self) -> ActionResult {
         let Self {
             context,
             from,
             ref from_host,
             to,
         } = *self;
-        let Directories {
+        let DirectoryCopy {
             source,
             entries,
-            there: existing,
-            is_there: target_exists,
-            like: attributes,
-        } = self.directories().await?;
+            existing,
+            target_exists,
+            attributes,
+        } = self.survey_directories().await?;
         let host = &context.host;
         if !target_exists {
             host.make_dir(to, &with_mode(attributes, attributes.mode))
@@ -267,7 +267,7 @@ impl<'a> Transfer<'a> {
             context.cancel_if_stopped(&format!("stopped before {from} was copied completely"))?;
             let target = format!("{to}/{}", entry.name);
             let attributes = with_mode(attributes, entry.stat.attributes.mode);
-            if entry.stat.kind == FileKind::Directory {
+            if entry.stat.kind == PathKind::Directory {
                 host.make_dir(&target, &attributes).await.map_err(partly)?;
                 continue;
             }
@@ -281,9 +281,9 @@ impl<'a> Transfer<'a> {
         }
         let summary = format!(
             "copied {from} from {from_host} to {to} ({})",
-            amount(&entries)
+            describe_size(&entries)
         );
-        Ok(Report::holds(summary)
+        Ok(Report::passes(summary)
             .with_details(file_lines(&entries))
             .with_outputs(json!({ "to": to })))
     }
@@ -295,16 +295,16 @@ impl<'a> Transfer<'a> {
             ref from_host,
             to,
         } = *self;
-        let Directories {
+        let DirectoryCopy {
             entries,
-            is_there: target_exists,
-            like: attributes,
+            target_exists,
+            attributes,
             ..
-        } = self.directories().await?;
-        let directory = if target_exists { to } else { above(to) };
-        needs::met(
+        } = self.survey_directories().await?;
+        let directory = if target_exists { to } else { parent_dir(to) };
+        needs::require(
             context,
-            &[Need::Write(directory), Need::Give(attributes.uid)],
+            &[Need::Write(directory), Need::Chown(attributes.uid)],
         )
         .await?;
         let free = context
@@ -312,12 +312,12 @@ impl<'a> Transfer<'a> {
             .free_bytes(directory)
             .await
             .map_err(nothing_changed)?;
-        self.check_space(bytes_of(&entries), free, to)?;
+        self.check_space(total_file_size(&entries), free, to)?;
         let summary = format!(
             "would copy {from} from {from_host} to {to} ({})",
-            amount(&entries)
+            describe_size(&entries)
         );
-        Ok(feasible(summary).with(file_lines(&entries)))
+        Ok(feasible(summary).with_details(file_lines(&entries)))
     }
 }
 
@@ -326,7 +326,7 @@ fn not_copied<T>(why: String) -> Result<T, ActionError> {
 }
 
 /// Returns whether one of the entries has the same name and content.
-fn has_same(entries: &[Entry], wanted: &Entry) -> bool {
+fn has_same(entries: &[TreeEntry], wanted: &TreeEntry) -> bool {
     entries.iter().any(|entry| {
         entry.name == wanted.name
             && entry.stat.kind == wanted.stat.kind
@@ -335,13 +335,13 @@ fn has_same(entries: &[Entry], wanted: &Entry) -> bool {
 }
 
 /// Returns the attributes of a new file. It gets the owner of its directory, so that the service can read it.
-fn like_the_directory(
+fn new_file_attributes(
     directory: &str,
     directory_stat: Option<Stat>,
     original: &Stat,
 ) -> Result<Attributes, ActionError> {
     match directory_stat {
-        Some(stat) if matches!(stat.kind, FileKind::Directory | FileKind::Link) => {
+        Some(stat) if matches!(stat.kind, PathKind::Directory | PathKind::Link) => {
             Ok(with_mode(stat.attributes, original.attributes.mode))
         }
         Some(_) => refused(format!("{directory} is not a directory")),
@@ -350,12 +350,12 @@ fn like_the_directory(
 }
 
 /// A reader that fails after a stop request.
-struct Stoppable {
+struct StoppableReader {
     inner: Box<dyn AsyncRead + Send + Unpin>,
-    stop: Stop,
+    stop: StopSignal,
 }
 
-impl AsyncRead for Stoppable {
+impl AsyncRead for StoppableReader {
     fn poll_read(
         mut self: Pin<&mut Self>,
         context: &mut task::Context<'_>,

@@ -8,7 +8,8 @@ mod save_deleted;
 use self::copy::Transfer;
 use crate::prelude::*;
 use hosts::{
-    Attributes, Entry, FileContent, FileKind, Precondition, Site, Stat, bytes_of, is_beside,
+    Attributes, FileContent, PathKind, Precondition, RenameSurvey, Stat, TreeEntry,
+    is_aside_or_lost_found, total_file_size,
 };
 use runbook::{kind::file_name, model::Danger};
 
@@ -107,14 +108,14 @@ fields! {
 }
 
 impl Spec for Files {
-    fn change(&self) -> Option<Change> {
-        let mut change = Change {
+    fn change(&self) -> Option<ChangeSpec> {
+        let mut change = ChangeSpec {
             changes_files: true,
-            ..Change::new("changes files")
+            ..ChangeSpec::new("changes files")
         };
         let (inverse, happened) = match self.clone() {
             Self::MoveAside { path, to } => {
-                change.may_leave_a_part = true;
+                change.may_leave_partial = true;
                 let back = to.clone().map(|from| Self::MoveBack {
                     from,
                     to: path.clone(),
@@ -125,7 +126,7 @@ impl Spec for Files {
             }
             Self::MoveBack { from, to, .. } => (None, Some(Self::MovedBack { from, to })),
             Self::Remove { path, .. } => {
-                (change.danger, change.does) = (Danger::Destroys, "deletes something for good");
+                (change.danger, change.effect) = (Danger::Destroys, "deletes something for good");
                 (None, Some(Self::Absent { path }))
             }
             Self::Copy {
@@ -148,17 +149,17 @@ impl Spec for Files {
             | Self::MovedBack { .. }
             | Self::Same { .. } => return None,
         };
-        Some(Change {
+        Some(ChangeSpec {
             inverse: inverse.map(Kind::from),
-            happened: happened.map(Kind::from),
+            happened_check: happened.map(Kind::from),
             ..change
         })
     }
 
-    fn formats(&self) -> Vec<(&Text, Format<'_>)> {
+    fn formats(&self) -> Vec<(&Text, ValueFormat<'_>)> {
         match self {
-            Self::MoveAside { path, .. } => vec![(path, Format::OwnDirectory)],
-            Self::SaveDeleted { path, .. } => vec![(path, Format::Path)],
+            Self::MoveAside { path, .. } => vec![(path, ValueFormat::OwnDirectory)],
+            Self::SaveDeleted { path, .. } => vec![(path, ValueFormat::Path)],
             // The other values are only known later.
             _ => Vec::new(),
         }
@@ -239,7 +240,7 @@ impl Spec for Files {
         })
     }
 
-    fn may_bring(&self, program: &str) -> bool {
+    fn may_install_program(&self, program: &str) -> bool {
         match self {
             Self::Copy { to, .. } | Self::MoveBack { to, .. } => {
                 file_name(to.as_str()) == file_name(program)
@@ -249,7 +250,7 @@ impl Spec for Files {
         }
     }
 
-    fn settle_names(&mut self, tag: &str) {
+    fn assign_attempt_names(&mut self, tag: &str) {
         let (path, to, suffix) = match self {
             Self::MoveAside { path, to } => (path, to, "aside"),
             Self::SaveDeleted { path, to } => (path, to, "deleted"),
@@ -265,7 +266,7 @@ impl Spec for Files {
         matches!(self, Self::Copy { .. }) && outputs["copied"] == "no"
     }
 
-    fn foreseen(&self) -> Value {
+    fn predicted_outputs(&self) -> Value {
         match self {
             Self::MoveAside { to: Some(to), .. } => {
                 json!({ "to": to, "manifest": format!("{to}.manifest") })
@@ -296,7 +297,7 @@ impl Spec for Files {
 
 /// Returns the new path for the contents of a directory that cannot be renamed to `to`, such as a mount point: a
 /// directory inside it with the name of `to`.
-fn aside_within(path: &str, to: &str) -> String {
+fn path_inside_mount_point(path: &str, to: &str) -> String {
     format!(
         "{}/{}",
         path.trim_end_matches('/'),
@@ -313,7 +314,7 @@ const DETAIL_LINES: usize = 30;
 pub(crate) const CONFIG_BYTES_MAX: u64 = 1024 * 1024;
 
 #[async_trait]
-impl Action for Files {
+impl ActionImpl for Files {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let host = &*context.host;
         match self {
@@ -336,17 +337,17 @@ impl Action for Files {
                 }
                 let digest = host.sha256(path.as_str()).await?;
                 if digest.eq_ignore_ascii_case(sha256.as_str()) {
-                    return Ok(Report::holds(format!("{path} has the expected SHA-256")));
+                    return Ok(Report::passes(format!("{path} has the expected SHA-256")));
                 }
                 Ok(Report::fails(format!(
                     "{path} has SHA-256 {digest}, not {sha256}"
                 )))
             }
             Files::MovedAside { path, to } => {
-                aside::look_moved_aside(context, trim(path), trim(to)).await
+                aside::check_moved_aside(context, trim_slashes(path), trim_slashes(to)).await
             }
             Files::MovedBack { from, to } => {
-                aside::look_moved_back(context, trim(from), trim(to)).await
+                aside::check_moved_back(context, trim_slashes(from), trim_slashes(to)).await
             }
             _ => not_a_check(),
         }
@@ -355,16 +356,16 @@ impl Action for Files {
     async fn act(&self, context: &Context<'_>) -> ActionResult {
         match self {
             Self::MoveAside { path, to: Some(to) } => {
-                aside::move_aside(context, trim(path), trim(to)).await
+                aside::move_aside(context, trim_slashes(path), trim_slashes(to)).await
             }
             Self::MoveAside { to: None, .. } => failed("it is not defined where to move it"),
             Self::MoveBack { from, to, left, .. } => {
-                aside::move_back(context, trim(from), trim(to), *left).await
+                aside::move_back(context, trim_slashes(from), trim_slashes(to), *left).await
             }
             Self::Remove {
                 path,
                 only_if_sha256,
-            } => remove(context, trim(path), only_if_sha256.as_ref()).await,
+            } => remove(context, trim_slashes(path), only_if_sha256.as_ref()).await,
             Self::Copy {
                 from,
                 from_host,
@@ -372,7 +373,7 @@ impl Action for Files {
                 sha256,
             } => {
                 Transfer::new(context, &from.0, from_host.as_ref(), &to.0)
-                    .file(sha256.as_ref())
+                    .copy_file(sha256.as_ref())
                     .await
             }
             Self::CopyDir {
@@ -380,34 +381,42 @@ impl Action for Files {
                 from_host,
                 to,
             } => {
-                Transfer::new(context, trim(from), from_host.as_ref(), trim(to))
-                    .directory()
-                    .await
+                Transfer::new(
+                    context,
+                    trim_slashes(from),
+                    from_host.as_ref(),
+                    trim_slashes(to),
+                )
+                .copy_directory()
+                .await
             }
             Self::SaveDeleted { path, to: Some(to) } => {
-                save_deleted::save(context, trim(path), &to.0).await
+                save_deleted::save(context, trim_slashes(path), &to.0).await
             }
             Self::SaveDeleted { to: None, .. } => failed("it is not defined where to save it"),
             _ => not_an_action(),
         }
     }
 
-    async fn predict(&self, context: &Context<'_>) -> Result<Option<Prediction>, ActionError> {
+    async fn predict(
+        &self,
+        context: &Context<'_>,
+    ) -> Result<Option<ActionPrediction>, ActionError> {
         let predicted = match self {
             Self::MoveAside { path, to } => {
-                let path = trim(path);
+                let path = trim_slashes(path);
                 let to = to
                     .as_ref()
                     .map_or_else(|| format!("{path}.aside-\u{2026}"), |to| to.0.clone());
-                aside::predict_aside(context, path, &to).await
+                aside::predict_move_aside(context, path, &to).await
             }
             Self::MoveBack { from, to, left, .. } => {
-                aside::predict_back(context, trim(from), trim(to), *left).await
+                aside::predict_move_back(context, trim_slashes(from), trim_slashes(to), *left).await
             }
             Self::Remove {
                 path,
                 only_if_sha256,
-            } => predict_removal(context, trim(path), only_if_sha256.as_ref()).await,
+            } => predict_removal(context, trim_slashes(path), only_if_sha256.as_ref()).await,
             Self::Copy {
                 from,
                 from_host,
@@ -423,11 +432,18 @@ impl Action for Files {
                 from_host,
                 to,
             } => {
-                Transfer::new(context, trim(from), from_host.as_ref(), trim(to))
-                    .predict_directory()
-                    .await
+                Transfer::new(
+                    context,
+                    trim_slashes(from),
+                    from_host.as_ref(),
+                    trim_slashes(to),
+                )
+                .predict_directory()
+                .await
             }
-            Self::SaveDeleted { path, .. } => save_deleted::predict(context, trim(path)).await,
+            Self::SaveDeleted { path, .. } => {
+                save_deleted::predict(context, trim_slashes(path)).await
+            }
             _ => return Ok(None),
         };
         predicted.map(Some)
@@ -435,10 +451,10 @@ impl Action for Files {
 
     fn preconditions(&self, _: &Context<'_>, _: &Report) -> Vec<Precondition> {
         match self {
-            Files::Exists { path } => vec![Precondition::There(path.0.clone())],
+            Files::Exists { path } => vec![Precondition::Exists(path.0.clone())],
             Files::Absent { path } => vec![Precondition::Absent(path.0.clone())],
             Files::Same { path, sha256 } => {
-                vec![Precondition::Holds(path.0.clone(), sha256.0.clone())]
+                vec![Precondition::HasDigest(path.0.clone(), sha256.0.clone())]
             }
             _ => Vec::new(),
         }
@@ -446,7 +462,7 @@ impl Action for Files {
 }
 
 /// Removes the slashes at the end of a path, except for the root directory.
-fn trim(path: &Text) -> &str {
+fn trim_slashes(path: &Text) -> &str {
     let trimmed = path.0.trim_end_matches('/');
     if trimmed.is_empty() { &path.0 } else { trimmed }
 }
@@ -480,32 +496,32 @@ fn check_path(path: &str, stat: Option<&Stat>) -> Result<(), ActionError> {
         "the path contains `.` or `..`"
     } else {
         match stat.map(|stat| stat.kind) {
-            Some(FileKind::Link) => "it is a symbolic link; give the path of its target",
-            Some(FileKind::Other) => "it is a device, pipe or socket",
-            Some(FileKind::File | FileKind::Directory) | None => return Ok(()),
+            Some(PathKind::Link) => "it is a symbolic link; give the path of its target",
+            Some(PathKind::Other) => "it is a device, pipe or socket",
+            Some(PathKind::File | PathKind::Directory) | None => return Ok(()),
         }
     };
     refused(format!("refused to change {path:?}: {why}"))
 }
 
 /// Returns whether an entry below a mount point belongs to contents that were moved aside within it.
-pub(crate) fn is_set_aside(entry: &Entry) -> bool {
-    is_beside(entry.name.split('/').next().unwrap_or_default())
+pub(crate) fn is_set_aside(entry: &TreeEntry) -> bool {
+    is_aside_or_lost_found(entry.name.split('/').next().unwrap_or_default())
 }
 
-fn regular_files(entries: &[Entry]) -> impl Iterator<Item = &Entry> {
+fn regular_files(entries: &[TreeEntry]) -> impl Iterator<Item = &TreeEntry> {
     entries
         .iter()
-        .filter(|entry| entry.stat.kind == FileKind::File)
+        .filter(|entry| entry.stat.kind == PathKind::File)
 }
 
-fn amount(entries: &[Entry]) -> String {
+fn describe_size(entries: &[TreeEntry]) -> String {
     let files = regular_files(entries).count();
     let noun = if files == 1 { "file" } else { "files" };
-    format!("{files} {noun}, {} bytes", bytes_of(entries))
+    format!("{files} {noun}, {} bytes", total_file_size(entries))
 }
 
-fn file_lines(entries: &[Entry]) -> Vec<String> {
+fn file_lines(entries: &[TreeEntry]) -> Vec<String> {
     regular_files(entries)
         .take(DETAIL_LINES)
         .map(|entry| format!("{} bytes  {}", entry.stat.len, clean::line(&entry.name)))
@@ -520,11 +536,7 @@ async fn remove(context: &Context<'_>, path: &str, only_if_sha256: Option<&Text>
     } else {
         0
     };
-    let Site {
-        found: stat,
-        entries,
-        ..
-    } = host
+    let RenameSurvey { stat, entries, .. } = host
         .survey(path, path, ENTRIES_MAX, digest_limit)
         .await
         .map_err(nothing_changed)?;
@@ -532,12 +544,12 @@ async fn remove(context: &Context<'_>, path: &str, only_if_sha256: Option<&Text>
     let Some(stat) = stat else {
         // An interrupted copy left at most an incomplete file.
         host.remove(path).await?;
-        return Ok(Report::holds(format!(
+        return Ok(Report::passes(format!(
             "{path} does not exist: nothing to remove"
         )));
     };
     if let Some(expected) = only_if_sha256 {
-        let Some(digest) = own_digest(&stat, &entries) else {
+        let Some(digest) = file_digest(&stat, &entries) else {
             return refused(format!("{path} is not a file: it was not removed"));
         };
         if !digest.eq_ignore_ascii_case(&expected.0) {
@@ -549,11 +561,11 @@ async fn remove(context: &Context<'_>, path: &str, only_if_sha256: Option<&Text>
     }
     context.cancel_if_stopped("stopped before anything was removed")?;
     match host.remove(path).await {
-        Ok(_) => Ok(Report::holds(format!(
+        Ok(_) => Ok(Report::passes(format!(
             "removed {path} ({})",
-            amount(&entries)
+            describe_size(&entries)
         ))),
-        Err(error) if stat.kind == FileKind::Directory => Err(partly_done(
+        Err(error) if stat.kind == PathKind::Directory => Err(partly_done(
             error,
             &format!("a part of {path} may be removed"),
         )),
@@ -562,8 +574,8 @@ async fn remove(context: &Context<'_>, path: &str, only_if_sha256: Option<&Text>
 }
 
 /// Returns the digest of the surveyed path itself, if it is a file.
-fn own_digest<'a>(stat: &Stat, entries: &'a [Entry]) -> Option<&'a str> {
-    let entry = entries.first().filter(|_| stat.kind == FileKind::File)?;
+fn file_digest<'a>(stat: &Stat, entries: &'a [TreeEntry]) -> Option<&'a str> {
+    let entry = entries.first().filter(|_| stat.kind == PathKind::File)?;
     entry.sha256.as_deref()
 }
 
@@ -587,5 +599,8 @@ async fn predict_removal(
         ));
     }
     let entries = host.tree(path, ENTRIES_MAX, 0).await?;
-    Ok(feasible(format!("would remove {path} ({})", amount(&entries))).with(file_lines(&entries)))
+    Ok(
+        feasible(format!("would remove {path} ({})", describe_size(&entries)))
+            .with_details(file_lines(&entries)),
+    )
 }

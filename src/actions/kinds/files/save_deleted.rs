@@ -4,7 +4,7 @@
 //! deleted files. Nothing is written to the directory itself.
 
 use crate::{prelude::*, program::sh};
-use hosts::{End, Output, Quiet, Ran, Run};
+use hosts::{DiscardOutput, OutputSink, ProgramEnd, Run, RunResult};
 
 /// Lists the deleted files of `$1` that a process has open: path and name.
 const LIST: &str = r#"
@@ -38,11 +38,11 @@ fi
 "#;
 
 pub(super) async fn save(context: &Context<'_>, path: &str, to: &str) -> ActionResult {
-    let ran = run(context, &[LIST, SAVE], &[path, to], &context.sink).await?;
-    let (closed, names): (Vec<String>, Vec<String>) = lines(&ran)
+    let ran = run_script(context, &[LIST, SAVE], &[path, to], &context.sink).await?;
+    let (closed, names): (Vec<String>, Vec<String>) = stdout_lines(&ran)
         .into_iter()
         .partition(|name| name.starts_with('/'));
-    if ran.end != End::Exited(0) {
+    if ran.end != ProgramEnd::Exited(0) {
         let why = clean::lines(&ran.stderr, 3).join("; ");
         return failed(format!("deleted files of {path} could not be saved: {why}"));
     }
@@ -61,7 +61,7 @@ pub(super) async fn save(context: &Context<'_>, path: &str, to: &str) -> ActionR
             .joined(", ");
         summary = format!("{summary}; its process closed these before they were read: {names}");
     }
-    Ok(Report::holds(summary)
+    Ok(Report::passes(summary)
         .with_details(names)
         .with_outputs(json!({ "to": saved })))
 }
@@ -72,14 +72,14 @@ async fn is_root(context: &Context<'_>) -> bool {
 }
 
 pub(super) async fn predict(context: &Context<'_>, path: &str) -> PredictResult {
-    let ran = run(
+    let ran = run_script(
         context,
         &[LIST, "printf '%s\\n' \"$open\""],
         &[path],
-        &Quiet,
+        &DiscardOutput,
     )
     .await?;
-    Ok(feasible(match lines(&ran).len() {
+    Ok(feasible(match stdout_lines(&ran).len() {
         0 => format!("no running process has deleted files of {path} open: nothing to save"),
         count => {
             format!("would save {count} deleted files of {path} that a running process has open")
@@ -87,19 +87,19 @@ pub(super) async fn predict(context: &Context<'_>, path: &str) -> PredictResult 
     }))
 }
 
-async fn run(
+async fn run_script(
     context: &Context<'_>,
     program: &[&str],
     args: &[&str],
-    output: &dyn Output,
-) -> Result<Ran, ActionError> {
+    output: &dyn OutputSink,
+) -> Result<RunResult, ActionError> {
     let argv = sh(&program.concat(), &[&["firstlight"], args].concat());
     let mut run = Run::new(argv, context.time_left());
-    run.keep_bytes = 256 * 1024;
+    run.stdout_limit = 256 * 1024;
     Ok(context.exec(&run, output).await?)
 }
 
-fn lines(ran: &Ran) -> Vec<String> {
+fn stdout_lines(ran: &RunResult) -> Vec<String> {
     clean::lines(&ran.stdout, usize::MAX)
         .into_iter()
         .filter(|line| !line.is_empty())

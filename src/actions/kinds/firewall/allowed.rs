@@ -12,13 +12,13 @@ use std::{
 
 use tokio::net::{UdpSocket, lookup_host};
 
-use super::shell::{self, COMMON, Script};
+use super::shell::{self, COMMON, FirewallScript};
 use crate::prelude::*;
-use hosts::End;
+use hosts::ProgramEnd;
 use runbook::inventory::Reach;
 
 /// Prints the address of the operator and the addresses of all given names.
-const GATHER: &str = r#"
+const RESOLVE: &str = r#"
 echo "--- you $(client)"
 [ $# -eq 0 ] || need getent
 for name do
@@ -85,7 +85,7 @@ impl fmt::Display for Net {
 
 /// The addresses that may connect.
 #[derive(Default)]
-pub(super) struct Allowed {
+pub(super) struct AllowList {
     /// Without the host's loopback interface, which is allowed by its name.
     pub nets: BTreeSet<Net>,
     /// The operator's address as seen by the host; `None` on the operator's own machine.
@@ -94,14 +94,14 @@ pub(super) struct Allowed {
     pub reasons: Vec<String>,
 }
 
-impl Allowed {
+impl AllowList {
     fn add(&mut self, net: Net, origin: &str) {
         if !net.address.is_loopback() && self.nets.insert(net) {
             self.reasons.push(format!("allowed: {net} ({origin})"));
         }
     }
 
-    pub fn words(&self) -> String {
+    pub fn describe(&self) -> String {
         match self.nets.len() {
             0..=8 => self.nets.iter().joined_or(", ", "nobody else"),
             count => format!("{count} addresses"),
@@ -110,17 +110,17 @@ impl Allowed {
 }
 
 /// Determines who may connect to the row's host.
-pub(super) async fn allowed(
+pub(super) async fn build_allow_list(
     context: &Context<'_>,
     peers_var: &str,
     from_runbook: &[Text],
     from_inventory: &[String],
-) -> Result<Allowed, ActionError> {
-    let inventory = &context.world.inventory;
-    let Some((group_name, group, host)) = inventory.host(context.name) else {
+) -> Result<AllowList, ActionError> {
+    let inventory = &context.env.inventory;
+    let Some((group_name, group, host)) = inventory.host(context.host_name) else {
         return refused(format!(
             "{} is not in any group, so it is unknown who needs access",
-            context.name
+            context.host_name
         ));
     };
     let mut candidates: Vec<(String, String)> = Vec::new();
@@ -144,7 +144,7 @@ pub(super) async fn allowed(
             .map(|text| (text.trim().to_owned(), "from the inventory".to_owned())),
     );
 
-    let mut allowed = Allowed::default();
+    let mut allowed = AllowList::default();
     let mut names: BTreeMap<String, String> = BTreeMap::new();
     for (text, origin) in candidates {
         match Net::parse(&text) {
@@ -164,13 +164,13 @@ pub(super) async fn allowed(
     }
     let is_remote = host.reach != Reach::Local;
     if is_remote || !names.is_empty() {
-        gather(context, &names, is_remote, &mut allowed).await?;
+        resolve_on_host(context, &names, is_remote, &mut allowed).await?;
     }
     if is_remote {
         let host_address = inventory
-            .host_text(context.name, peers_var)
+            .host_text(context.host_name, peers_var)
             .unwrap_or_default();
-        if let Some(address) = own_address(&host_address).await {
+        if let Some(address) = local_address_towards(&host_address).await {
             allowed.add(Net::single(address), "this machine");
         }
         if allowed.client.is_none() && from_inventory.is_empty() {
@@ -189,23 +189,23 @@ fn is_name(text: &str) -> bool {
             .all(|byte| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte))
 }
 
-async fn gather(
+async fn resolve_on_host(
     context: &Context<'_>,
     names: &BTreeMap<String, String>,
     is_remote: bool,
-    allowed: &mut Allowed,
+    allowed: &mut AllowList,
 ) -> Result<(), ActionError> {
     let args: Vec<&str> = names.keys().map(String::as_str).collect();
-    let ran = Script::new(&[COMMON, GATHER], &args)
-        .run(context)
+    let ran = FirewallScript::new(&[COMMON, RESOLVE], &args)
+        .run_read_only(context)
         .await
         .map_err(nothing_changed)?;
     let stdout = String::from_utf8_lossy(&ran.stdout);
-    if ran.end != End::Exited(0) || !stdout.lines().any(|line| line == "--- end") {
+    if ran.end != ProgramEnd::Exited(0) || !stdout.lines().any(|line| line == "--- end") {
         let why = format!(
             "the host could not resolve names: {:?}: {}",
             ran.end,
-            shell::failure(&ran)
+            shell::error_message(&ran)
         );
         return refused(why);
     }
@@ -241,7 +241,7 @@ async fn gather(
 
 /// Returns the address that this machine uses to reach another one. Connecting a UDP socket finds it without
 /// sending a packet. It differs from what ssh shows if there is a jump host in between.
-async fn own_address(remote: &str) -> Option<IpAddr> {
+async fn local_address_towards(remote: &str) -> Option<IpAddr> {
     let to: SocketAddr = lookup_host(remote).await.ok()?.next()?;
     let any: IpAddr = if to.is_ipv4() {
         Ipv4Addr::UNSPECIFIED.into()
@@ -257,7 +257,7 @@ async fn own_address(remote: &str) -> Option<IpAddr> {
 mod tests {
     use std::process::Command;
 
-    use super::{COMMON, GATHER, Net, Script};
+    use super::{COMMON, FirewallScript, Net, RESOLVE};
 
     #[test]
     fn addresses_and_networks() {
@@ -287,7 +287,8 @@ mod tests {
     /// The operator's address is found where `sudo` has dropped the variable, and names are resolved.
     #[test]
     fn the_operator_and_names_are_seen_from_the_host() {
-        let gather = Script::new(&[COMMON, GATHER], &["localhost", "no-such-name.invalid"]);
+        let gather =
+            FirewallScript::new(&[COMMON, RESOLVE], &["localhost", "no-such-name.invalid"]);
         let run = |before: &[&str], ssh: Option<&str>| {
             let argv: Vec<&str> = before
                 .iter()

@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 
 use super::{
-    Inspection, RulesState,
-    allowed::Allowed,
-    shell::{self, Script},
+    InspectedRules, RulesState,
+    allowed::AllowList,
+    shell::{self, FirewallScript},
 };
 use crate::prelude::*;
-use hosts::End;
-use runbook::inventory::BlockName;
+use hosts::ProgramEnd;
+use runbook::inventory::FirewallRuleName;
 
 /// Exit code of the status command if the port is blocked.
 const BLOCKED: i32 = 0;
@@ -19,9 +19,9 @@ const OPEN: i32 = 3;
 pub(super) fn script(
     context: &Context<'_>,
     texts: &[Text],
-    name: &BlockName,
-    allowed: Option<&Allowed>,
-) -> Result<Script, String> {
+    name: &FirewallRuleName,
+    allowed: Option<&AllowList>,
+) -> Result<FirewallScript, String> {
     let argv = context.render_all(texts)?;
     let mut env = BTreeMap::from([
         ("FIRSTLIGHT_PORT".to_owned(), name.port.to_string()),
@@ -41,7 +41,7 @@ pub(super) fn script(
             .chain(argv.iter().map(|word| quoted(word)))
             .joined(" "),
     ];
-    Ok(Script {
+    Ok(FirewallScript {
         argv,
         env,
         stdin: None,
@@ -52,22 +52,24 @@ pub(super) fn script(
 pub(super) async fn inspect(
     context: &Context<'_>,
     status: &[Text],
-    name: &BlockName,
-) -> Result<Inspection, String> {
-    let ran = script(context, status, name, None)?.run(context).await?;
+    name: &FirewallRuleName,
+) -> Result<InspectedRules, String> {
+    let ran = script(context, status, name, None)?
+        .run_read_only(context)
+        .await?;
     let rules_state = match ran.end {
-        End::Exited(BLOCKED) => RulesState::InForce,
-        End::Exited(OPEN) => RulesState::Gone,
+        ProgramEnd::Exited(BLOCKED) => RulesState::Active,
+        ProgramEnd::Exited(OPEN) => RulesState::Absent,
         _ => {
-            let message = shell::failure(&ran);
+            let message = shell::error_message(&ran);
             return Err(format!(
                 "the firewall's status command does not say whether port {} is blocked: {:?}: {message}",
                 name.port, ran.end
             ));
         }
     };
-    Ok(Inspection {
+    Ok(InspectedRules {
         rules_state,
-        others: Vec::new(),
+        other_blocks: Vec::new(),
     })
 }

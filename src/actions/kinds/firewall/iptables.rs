@@ -1,4 +1,4 @@
-//! iptables and ip6tables: one chain per session with one jump to it, first in `INPUT`.
+//! iptables and ip6tables: one chain per session with one jump to it, first in `STDERR_PREFIX`.
 //!
 //! Each address family is changed by one `iptables-restore --noflush`, which applies all rules or none.
 //! firewalld applies them one by one; there the jump is added last and removed first, so that an incomplete
@@ -7,14 +7,14 @@
 use std::collections::BTreeSet;
 
 use super::{
-    Inspection, RulesState,
-    allowed::Allowed,
-    shell::{COMMON, LOOK, Script},
+    InspectedRules, RulesState,
+    allowed::AllowList,
+    shell::{COMMON, FirewallScript, INSPECT},
 };
-use runbook::inventory::{BlockName, FirewallManager, firewall::OWN_PREFIX};
+use runbook::inventory::{FirewallManager, FirewallRuleName, firewall::OWN_PREFIX};
 
-/// Only the beginning of `INPUT` is read, because our jump was added as the first rule.
-const SEE: &str = r#"
+/// Only the beginning of `STDERR_PREFIX` is read, because our jump was added as the first rule.
+const FUNCTIONS: &str = r#"
 chain=$1 port=$2 comment=$3
 families='4'
 [ ! -e /proc/net/if_inet6 ] || families='4 6'
@@ -118,14 +118,19 @@ see || exit 68
 ";
 
 /// Creates a script with the functions for this manager. `extra_args` follow the arguments that every script has.
-fn script(manager: &FirewallManager, main: &str, name: &BlockName, extra_args: &[&str]) -> Script {
+fn script(
+    manager: &FirewallManager,
+    main: &str,
+    name: &FirewallRuleName,
+    extra_args: &[&str],
+) -> FirewallScript {
     let functions = match manager {
         FirewallManager::Firewalld => FIREWALLD,
         _ => IPTABLES,
     };
     let (chain, port, comment) = (name.chain(), name.port.to_string(), name.comment());
-    Script::new(
-        &[COMMON, SEE, functions, main],
+    FirewallScript::new(
+        &[COMMON, FUNCTIONS, functions, main],
         &[&[&*chain, &port, &comment], extra_args].concat(),
     )
 }
@@ -134,7 +139,7 @@ fn script(manager: &FirewallManager, main: &str, name: &BlockName, extra_args: &
 const FAMILIES: [(&str, &str); 2] = [("iptables", "ipv4"), ("ip6tables", "ipv6")];
 
 /// Returns the rules of one family's chain.
-fn rules(name: &BlockName, allowed: &Allowed, is_ipv4: bool) -> Vec<String> {
+fn rules(name: &FirewallRuleName, allowed: &AllowList, is_ipv4: bool) -> Vec<String> {
     let chain = name.chain();
     let nets = allowed
         .nets
@@ -148,7 +153,7 @@ fn rules(name: &BlockName, allowed: &Allowed, is_ipv4: bool) -> Vec<String> {
         .collect()
 }
 
-fn jump(name: &BlockName) -> String {
+fn jump_rule(name: &FirewallRuleName) -> String {
     format!(
         "-p tcp -m tcp --dport {} -m comment --comment \"{}\" -j {}",
         name.port,
@@ -157,14 +162,18 @@ fn jump(name: &BlockName) -> String {
     )
 }
 
-pub(super) fn block(manager: &FirewallManager, name: &BlockName, allowed: &Allowed) -> Script {
+pub(super) fn block(
+    manager: &FirewallManager,
+    name: &FirewallRuleName,
+    allowed: &AllowList,
+) -> FirewallScript {
     let client = allowed.client.as_deref().unwrap_or_default();
     let bodies = [true, false].map(|four| rules(name, allowed, four));
     let [four, six] = bodies.each_ref().map(|body| body.join("\n"));
     let mut script = script(manager, BLOCK, name, &[client, &four, &six]);
     let chain = name.chain();
     for (mut rules, (program, ipv)) in bodies.into_iter().zip(FAMILIES) {
-        rules.push(format!("-I INPUT 1 {}", jump(name)));
+        rules.push(format!("-I INPUT 1 {}", jump_rule(name)));
         let lines = &mut script.by_hand;
         if matches!(manager, FirewallManager::Firewalld) {
             rules.insert(0, format!("-N {chain}"));
@@ -186,7 +195,7 @@ pub(super) fn block(manager: &FirewallManager, name: &BlockName, allowed: &Allow
     script
 }
 
-pub(super) fn unblock(manager: &FirewallManager, name: &BlockName) -> Script {
+pub(super) fn unblock(manager: &FirewallManager, name: &FirewallRuleName) -> FirewallScript {
     let (mut script, chain) = (script(manager, UNBLOCK, name, &[]), name.chain());
     for (program, ipv) in FAMILIES {
         let program = match manager {
@@ -194,7 +203,7 @@ pub(super) fn unblock(manager: &FirewallManager, name: &BlockName) -> Script {
             _ => program,
         };
         let rules = [
-            format!("-D INPUT {}", jump(name)),
+            format!("-D INPUT {}", jump_rule(name)),
             format!("-F {chain}"),
             format!("-X {chain}"),
         ];
@@ -205,8 +214,8 @@ pub(super) fn unblock(manager: &FirewallManager, name: &BlockName) -> Script {
     script
 }
 
-pub(super) fn inspect(manager: &FirewallManager, name: &BlockName) -> Script {
-    script(manager, LOOK, name, &[])
+pub(super) fn inspect(manager: &FirewallManager, name: &FirewallRuleName) -> FirewallScript {
+    script(manager, INSPECT, name, &[])
 }
 
 /// The relevant rules of one family.
@@ -218,7 +227,7 @@ struct Family<'a> {
 }
 
 /// Parses the output of a script.
-pub(super) fn read(name: &BlockName, text: &str) -> Result<Inspection, String> {
+pub(super) fn parse_rules(name: &FirewallRuleName, text: &str) -> Result<InspectedRules, String> {
     if !text.lines().any(|line| line == "--- end") {
         return Err("the host did not print all of its rules".to_owned());
     }
@@ -247,39 +256,39 @@ pub(super) fn read(name: &BlockName, text: &str) -> Result<Inspection, String> {
         .collect();
     let others: BTreeSet<String> = families
         .iter()
-        .flat_map(|family| others(name, family))
+        .flat_map(|family| other_blocks(name, family))
         .collect();
-    Ok(Inspection {
-        rules_state: worst(states),
-        others: others.into_iter().collect(),
+    Ok(InspectedRules {
+        rules_state: worst_state(states),
+        other_blocks: others.into_iter().collect(),
     })
 }
 
 /// Combines the states of the address families.
-fn worst(states: Vec<RulesState>) -> RulesState {
-    if states.iter().all(|state| *state == RulesState::Gone) {
-        return RulesState::Gone;
+fn worst_state(states: Vec<RulesState>) -> RulesState {
+    if states.iter().all(|state| *state == RulesState::Absent) {
+        return RulesState::Absent;
     }
-    match states.into_iter().max_by_key(rank) {
-        Some(RulesState::Gone) | None => {
-            RulesState::Partly("they are missing for IPv4 or for IPv6".to_owned())
+    match states.into_iter().max_by_key(severity) {
+        Some(RulesState::Absent) | None => {
+            RulesState::Incomplete("they are missing for IPv4 or for IPv6".to_owned())
         }
         Some(state) => state,
     }
 }
 
-fn rank(rules_state: &RulesState) -> u8 {
+fn severity(rules_state: &RulesState) -> u8 {
     match rules_state {
-        RulesState::InForce => 0,
-        RulesState::Behind(_) => 1,
-        RulesState::Partly(_) | RulesState::Gone => 2,
+        RulesState::Active => 0,
+        RulesState::Shadowed(_) => 1,
+        RulesState::Incomplete(_) | RulesState::Absent => 2,
     }
 }
 
-fn rules_state(name: &BlockName, family: &Family<'_>) -> RulesState {
+fn rules_state(name: &FirewallRuleName, family: &Family<'_>) -> RulesState {
     let chain = name.chain();
     if !family.own.iter().any(|line| line.contains(&chain)) {
-        return RulesState::Gone;
+        return RulesState::Absent;
     }
     let (chain_prefix, port) = (format!("-A {chain} "), format!("--dport {} ", name.port));
     let is_jump = |line: &str| line.ends_with(&format!(" -j {chain}")) && line.contains(&port);
@@ -287,23 +296,23 @@ fn rules_state(name: &BlockName, family: &Family<'_>) -> RulesState {
     if !rules.clone().any(|line| {
         line.starts_with(&chain_prefix) && line.ends_with("-j REJECT --reject-with tcp-reset")
     }) {
-        return RulesState::Partly(format!("IPv{number}: the rule that blocks is missing"));
+        return RulesState::Incomplete(format!("IPv{number}: the rule that blocks is missing"));
     }
     if !rules.any(|line| line.starts_with("-A INPUT ") && is_jump(line)) {
-        return RulesState::Partly(format!("IPv{number}: no traffic goes through the chain"));
+        return RulesState::Incomplete(format!("IPv{number}: no traffic goes through the chain"));
     }
     // The blocks of other sessions only reject, so they may come first.
     let mut earlier_rules = family.input.iter().take_while(|line| !is_jump(line));
     match earlier_rules.find(|line| !line.contains(&format!(" -j {OWN_PREFIX}-"))) {
-        None => RulesState::InForce,
-        Some(first) => RulesState::Behind(format!(
+        None => RulesState::Active,
+        Some(first) => RulesState::Shadowed(format!(
             "another rule of IPv{number} comes before them: {first}"
         )),
     }
 }
 
 /// Returns the jumps to other blocks of the same port.
-fn others(name: &BlockName, family: &Family<'_>) -> Vec<String> {
+fn other_blocks(name: &FirewallRuleName, family: &Family<'_>) -> Vec<String> {
     let (own_jump, port) = (
         format!(" -j {}", name.chain()),
         format!("--dport {} ", name.port),

@@ -15,12 +15,12 @@ mod iptables;
 mod nftables;
 mod shell;
 
-use self::{allowed::Allowed, shell::Script};
+use self::{allowed::AllowList, shell::FirewallScript};
 use crate::prelude::*;
-use hosts::{End, Ran};
+use hosts::{ProgramEnd, RunResult};
 use runbook::{
     describe::HostLookup,
-    inventory::{BlockName, FirewallManager, Inventory},
+    inventory::{FirewallManager, FirewallRuleName, Inventory},
 };
 
 fields! {
@@ -80,22 +80,22 @@ impl Firewall {
         (port, session)
     }
 
-    fn name(&self) -> Result<BlockName, String> {
+    fn block_name(&self) -> Result<FirewallRuleName, String> {
         let (port, session) = self.port_and_session();
-        BlockName::new(port.as_str(), session.as_str())
+        FirewallRuleName::new(port.as_str(), session.as_str())
     }
 
     /// Returns the script that makes the change and, for a block, who may still connect.
     async fn plan(
         &self,
         context: &Context<'_>,
-        name: &BlockName,
-    ) -> Result<(Script, Option<Allowed>), ActionError> {
-        let firewall = context.world.firewall().map_err(ActionError::Failed)?;
+        name: &FirewallRuleName,
+    ) -> Result<(FirewallScript, Option<AllowList>), ActionError> {
+        let firewall = context.env.firewall().map_err(ActionError::Failed)?;
         let allowed = match self {
             Self::Block {
                 peers_var, allow, ..
-            } => Some(allowed::allowed(context, peers_var, allow, &firewall.allow).await?),
+            } => Some(allowed::build_allow_list(context, peers_var, allow, &firewall.allow).await?),
             _ => None,
         };
         let script = match (&firewall.manager, &allowed) {
@@ -118,7 +118,7 @@ impl Firewall {
 }
 
 impl Spec for Firewall {
-    fn change(&self) -> Option<Change> {
+    fn change(&self) -> Option<ChangeSpec> {
         let (port, session) = self.port_and_session();
         let (port, session) = (port.clone(), session.clone());
         let (inverse, happened) = match self {
@@ -132,10 +132,10 @@ impl Spec for Firewall {
             Self::Unblock { .. } => (None, Self::Open { port, session }),
             Self::Blocked { .. } | Self::Open { .. } => return None,
         };
-        Some(Change {
+        Some(ChangeSpec {
             inverse,
-            happened: Some(happened.into()),
-            ..Change::new("changes which machines can connect")
+            happened_check: Some(happened.into()),
+            ..ChangeSpec::new("changes which machines can connect")
         })
     }
 
@@ -173,7 +173,7 @@ impl Spec for Firewall {
         // Before the session begins it has no id, but the port is already known.
         let (port, session) = self.port_and_session();
         let id_is_unknown = session.as_str().contains(['<', '{']);
-        let block_name = BlockName::new(
+        let block_name = FirewallRuleName::new(
             port.as_str(),
             if id_is_unknown {
                 "SESSION"
@@ -223,7 +223,7 @@ impl Spec for Firewall {
         format!("{description}: {how}")
     }
 
-    fn references<'a>(&'a self, visit: &mut dyn FnMut(&[&str], Reference<'a>)) {
+    fn visit_references<'a>(&'a self, visit: &mut dyn FnMut(&[&str], Reference<'a>)) {
         if let Self::Block { peers_var, .. } = self {
             visit(&["block", "peers_var"], Reference::RowVar(peers_var));
         }
@@ -231,9 +231,9 @@ impl Spec for Firewall {
 }
 
 #[async_trait]
-impl Action for Firewall {
+impl ActionImpl for Firewall {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
-        let name = self.name()?;
+        let name = self.block_name()?;
         let (inspection, lines) = inspect(context, &name).await?;
         let wants_open = match self {
             Firewall::Blocked { .. } => false,
@@ -242,11 +242,11 @@ impl Action for Firewall {
         };
         let port = name.port;
         let (result, description) = match &inspection.rules_state {
-            RulesState::InForce => (
-                finding(!wants_open),
+            RulesState::Active => (
+                finding_from_bool(!wants_open),
                 format!("this session blocks port {port} for outside traffic"),
             ),
-            RulesState::Behind(why) => (
+            RulesState::Shadowed(why) => (
                 if wants_open {
                     Finding::Fails
                 } else {
@@ -254,37 +254,38 @@ impl Action for Firewall {
                 },
                 format!("this session's rules for port {port} exist, but {why}"),
             ),
-            RulesState::Partly(why) => (
+            RulesState::Incomplete(why) => (
                 Finding::Fails,
                 format!("this session's rules for port {port} are incomplete: {why}"),
             ),
-            RulesState::Gone => (
-                finding(wants_open),
+            RulesState::Absent => (
+                finding_from_bool(wants_open),
                 format!("this session has no rules for port {port}"),
             ),
         };
-        Ok(
-            Report::new(result, format!("{description}{}", inspection.others()))
-                .with_details(lines),
+        Ok(Report::new(
+            result,
+            format!("{description}{}", inspection.other_blocks_note()),
         )
+        .with_details(lines))
     }
 
     async fn act(&self, context: &Context<'_>) -> ActionResult {
-        let name = self.name().map_err(ActionError::Refused)?;
+        let name = self.block_name().map_err(ActionError::Refused)?;
         if self.change().is_none() {
             return not_an_action();
         }
         let (script, allowed) = self.plan(context, &name).await?;
         let lines = script_lines(&script, allowed.as_ref());
         lines.iter().for_each(|line| context.sink.note(line));
-        let ran = script.change(context).await?;
+        let ran = script.run_change(context).await?;
         check_exit_code(&ran)?;
-        let firewall = context.world.firewall().map_err(ActionError::Failed)?;
+        let firewall = context.env.firewall().map_err(ActionError::Failed)?;
         let inspection = match &firewall.manager {
             FirewallManager::Custom(commands) => {
                 custom::inspect(context, &commands.status, &name).await
             }
-            manager => read(manager, &name, &ran),
+            manager => parse_rules(manager, &name, &ran),
         };
         let done = if allowed.is_some() { "set" } else { "removed" };
         let inspection =
@@ -294,56 +295,59 @@ impl Action for Firewall {
             .lines()
             .any(|line| line == shell::WAS_GONE);
         let summary = match (allowed, &inspection.rules_state) {
-            (Some(allowed), RulesState::InForce) => {
+            (Some(allowed), RulesState::Active) => {
                 format!(
                     "port {port} is blocked for everybody except the host itself and {}",
-                    allowed.words()
+                    allowed.describe()
                 )
             }
-            (Some(_), RulesState::Behind(why) | RulesState::Partly(why)) => {
+            (Some(_), RulesState::Shadowed(why) | RulesState::Incomplete(why)) => {
                 return failed(format!("the rules were set, but {why}"));
             }
-            (Some(_), RulesState::Gone) => {
+            (Some(_), RulesState::Absent) => {
                 return failed("the rules were set, but none of them exists now");
             }
-            (None, RulesState::Gone) if was_gone => {
+            (None, RulesState::Absent) if was_gone => {
                 format!(
                     "this session's rules for port {port} were already gone: someone has removed them"
                 )
             }
-            (None, RulesState::Gone) => format!("removed this session's rules for port {port}"),
+            (None, RulesState::Absent) => format!("removed this session's rules for port {port}"),
             (None, _) => {
                 return failed(format!(
                     "some of this session's rules for port {port} still exist"
                 ));
             }
         };
-        Ok(Report::holds(summary + &inspection.others()).with_details(lines))
+        Ok(Report::passes(summary + &inspection.other_blocks_note()).with_details(lines))
     }
 
-    async fn predict(&self, context: &Context<'_>) -> Result<Option<Prediction>, ActionError> {
+    async fn predict(
+        &self,
+        context: &Context<'_>,
+    ) -> Result<Option<ActionPrediction>, ActionError> {
         if self.change().is_none() {
             return Ok(None);
         }
-        let name = self.name().map_err(ActionError::Failed)?;
+        let name = self.block_name().map_err(ActionError::Failed)?;
         let (script, allowed) = self.plan(context, &name).await.or_else(failed)?;
         let port = name.port;
         let would = match &allowed {
             Some(allowed) => format!(
                 "would block port {port} for everybody except the host itself and {}",
-                allowed.words()
+                allowed.describe()
             ),
             None => format!("would remove this session's rules for port {port}"),
         };
         let prediction = match inspect(context, &name).await {
-            Ok((inspection, _)) if inspection.rules_state == RulesState::Gone => {
+            Ok((inspection, _)) if inspection.rules_state == RulesState::Absent => {
                 feasible(format!("{would}; they do not exist now"))
             }
             Ok(_) => feasible(format!("{would}; they exist now")),
-            Err(why) => Prediction::new(Finding::Unknown, format!("{would}; {why}")),
+            Err(why) => ActionPrediction::new(Finding::Unknown, format!("{would}; {why}")),
         };
         Ok(Some(
-            prediction.with(script_lines(&script, allowed.as_ref())),
+            prediction.with_details(script_lines(&script, allowed.as_ref())),
         ))
     }
 }
@@ -352,69 +356,73 @@ impl Action for Firewall {
 #[derive(PartialEq)]
 enum RulesState {
     /// All rules exist and come first.
-    InForce,
+    Active,
     /// All rules exist, but others before them may accept traffic.
-    Behind(String),
+    Shadowed(String),
     /// Only some rules exist.
-    Partly(String),
+    Incomplete(String),
     /// No rule exists.
-    Gone,
+    Absent,
 }
 
 /// The rules that were found.
-struct Inspection {
+struct InspectedRules {
     rules_state: RulesState,
     /// Blocks of the same port by other sessions.
-    others: Vec<String>,
+    other_blocks: Vec<String>,
 }
 
-impl Inspection {
-    fn others(&self) -> String {
+impl InspectedRules {
+    fn other_blocks_note(&self) -> String {
         let description = "; this port is also blocked by rules that are not from this session: ";
         text_if(
-            !self.others.is_empty(),
-            format!("{description}{}", self.others.join(", ")),
+            !self.other_blocks.is_empty(),
+            format!("{description}{}", self.other_blocks.join(", ")),
         )
     }
 }
 
 /// Returns the allowed addresses, and the commands that make the same change by hand.
-fn script_lines(script: &Script, allowed: Option<&Allowed>) -> Vec<String> {
+fn script_lines(script: &FirewallScript, allowed: Option<&AllowList>) -> Vec<String> {
     let reasons = allowed.into_iter().flat_map(|allowed| &allowed.reasons);
     reasons.chain(&script.by_hand).cloned().collect()
 }
 
 /// Converts the exit code of a script to a result.
-fn check_exit_code(ran: &Ran) -> Result<(), ActionError> {
-    let message = shell::failure(ran);
+fn check_exit_code(ran: &RunResult) -> Result<(), ActionError> {
+    let message = shell::error_message(ran);
     match ran.end {
-        End::Exited(0) => Ok(()),
-        End::Exited(shell::REFUSED) => refused(message),
-        End::Exited(shell::NOT_SEEN) => {
+        ProgramEnd::Exited(0) => Ok(()),
+        ProgramEnd::Exited(shell::REFUSED) => refused(message),
+        ProgramEnd::Exited(shell::RULES_UNREADABLE) => {
             in_doubt(format!("the resulting rules could not be read: {message}"))
         }
-        End::Exited(code) => failed(format!("exit code {code}: {message}")),
+        ProgramEnd::Exited(code) => failed(format!("exit code {code}: {message}")),
         _ => in_doubt(format!("{:?}, before it said what it did", ran.end)),
     }
 }
 
-fn read(manager: &FirewallManager, name: &BlockName, ran: &Ran) -> Result<Inspection, String> {
-    if ran.stdout_cut {
+fn parse_rules(
+    manager: &FirewallManager,
+    name: &FirewallRuleName,
+    ran: &RunResult,
+) -> Result<InspectedRules, String> {
+    if ran.stdout_truncated {
         return Err("the host printed more than can be read".to_owned());
     }
     let text = String::from_utf8_lossy(&ran.stdout);
     match manager {
-        FirewallManager::Nftables => nftables::read(name, &text),
-        _ => iptables::read(name, &text),
+        FirewallManager::Nftables => nftables::parse_rules(name, &text),
+        _ => iptables::parse_rules(name, &text),
     }
 }
 
 async fn inspect(
     context: &Context<'_>,
-    name: &BlockName,
-) -> Result<(Inspection, Vec<String>), String> {
-    let firewall = context.world.firewall()?;
-    let script: Script = match &firewall.manager {
+    name: &FirewallRuleName,
+) -> Result<(InspectedRules, Vec<String>), String> {
+    let firewall = context.env.firewall()?;
+    let script: FirewallScript = match &firewall.manager {
         FirewallManager::Nftables => nftables::inspect(name),
         FirewallManager::Custom(commands) => {
             return Ok((
@@ -424,13 +432,16 @@ async fn inspect(
         }
         manager => iptables::inspect(manager, name),
     };
-    let ran = script.run(context).await?;
-    if ran.end != End::Exited(0) {
+    let ran = script.run_read_only(context).await?;
+    if ran.end != ProgramEnd::Exited(0) {
         return Err(format!(
             "this host's firewall rules could not be read: {:?}: {}",
             ran.end,
-            shell::failure(&ran)
+            shell::error_message(&ran)
         ));
     }
-    Ok((read(&firewall.manager, name, &ran)?, output_lines(&ran)))
+    Ok((
+        parse_rules(&firewall.manager, name, &ran)?,
+        output_lines(&ran),
+    ))
 }

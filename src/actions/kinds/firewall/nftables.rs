@@ -1,17 +1,17 @@
 //! nftables: one table per session, created and replaced in a single transaction.
 
 use super::{
-    Inspection, RulesState,
-    allowed::Allowed,
-    shell::{COMMON, LOOK, RULES, Script, WAS_GONE},
+    InspectedRules, RulesState,
+    allowed::AllowList,
+    shell::{COMMON, FirewallScript, INSPECT, RULES, WAS_GONE},
 };
-use runbook::inventory::{BlockName, firewall::OWN_PREFIX};
+use runbook::inventory::{FirewallRuleName, firewall::OWN_PREFIX};
 
 /// Before the usual filters (0), so that a filter that drops packets does not suppress the reset. The order
 /// does not matter for filters that accept, because one rejection is enough.
 const PRIORITY: i32 = -10;
 
-const SEE: &str = r#"
+const FUNCTIONS: &str = r#"
 table=$1 earlier=$2
 need nft
 there() { printf '%s\n' "$tables" | grep -qxF "table inet $1"; }
@@ -40,7 +40,7 @@ see || exit 68
 "#;
 
 /// Returns the rules. The table is first created and then deleted, so that deleting never fails.
-fn rules(name: &BlockName, allowed: &Allowed) -> String {
+fn rules(name: &FirewallRuleName, allowed: &AllowList) -> String {
     let (table, port) = (name.table(), name.port);
     let allow = allowed.nets.iter().map(|net| {
         let family = if net.address.is_ipv4() { "ip" } else { "ip6" };
@@ -57,15 +57,15 @@ fn rules(name: &BlockName, allowed: &Allowed) -> String {
 }
 
 /// Creates a script. `extra_args` follow the arguments that every script has.
-fn script(main: &str, name: &BlockName, extra_args: &[&str]) -> Script {
-    let (table, earlier) = (name.table(), name.earlier_table());
-    Script::new(
-        &[COMMON, SEE, main],
+fn script(main: &str, name: &FirewallRuleName, extra_args: &[&str]) -> FirewallScript {
+    let (table, earlier) = (name.table(), name.legacy_table());
+    FirewallScript::new(
+        &[COMMON, FUNCTIONS, main],
         &[&[&*table, &earlier], extra_args].concat(),
     )
 }
 
-pub(super) fn block(name: &BlockName, allowed: &Allowed) -> Script {
+pub(super) fn block(name: &FirewallRuleName, allowed: &AllowList) -> FirewallScript {
     let client = allowed.client.as_deref().unwrap_or_default();
     let mut script = script(BLOCK, name, &[client]);
     let rules = rules(name, allowed);
@@ -78,18 +78,18 @@ pub(super) fn block(name: &BlockName, allowed: &Allowed) -> Script {
     script
 }
 
-pub(super) fn unblock(name: &BlockName) -> Script {
+pub(super) fn unblock(name: &FirewallRuleName) -> FirewallScript {
     let mut script = script(UNBLOCK, name, &[]);
     script.by_hand = vec![format!("nft delete table inet {}", name.table())];
     script
 }
 
-pub(super) fn inspect(name: &BlockName) -> Script {
-    script(LOOK, name, &[])
+pub(super) fn inspect(name: &FirewallRuleName) -> FirewallScript {
+    script(INSPECT, name, &[])
 }
 
 /// Parses the output of a script.
-pub(super) fn read(name: &BlockName, text: &str) -> Result<Inspection, String> {
+pub(super) fn parse_rules(name: &FirewallRuleName, text: &str) -> Result<InspectedRules, String> {
     let mut lines = text
         .lines()
         .skip_while(|line| *line != RULES)
@@ -100,7 +100,7 @@ pub(super) fn read(name: &BlockName, text: &str) -> Result<Inspection, String> {
     let (mut has_table, mut listed, mut others) = (false, Vec::new(), Vec::new());
     for line in lines.filter(|line| !line.is_empty() && *line != WAS_GONE) {
         match line.strip_prefix("table inet ") {
-            Some(table) if table == name.table() || table == name.earlier_table() => {
+            Some(table) if table == name.table() || table == name.legacy_table() => {
                 has_table = true;
             }
             Some(table)
@@ -113,21 +113,21 @@ pub(super) fn read(name: &BlockName, text: &str) -> Result<Inspection, String> {
     }
     let reject_rule = format!("tcp dport {} reject with tcp reset", name.port);
     let rules_state = if !has_table {
-        RulesState::Gone
+        RulesState::Absent
     } else if listed
         .iter()
         .any(|line| line.starts_with("flags") && line.contains("dormant"))
     {
-        RulesState::Partly("the table is disabled (dormant)".to_owned())
+        RulesState::Incomplete("the table is disabled (dormant)".to_owned())
     } else if !listed.iter().any(|line| line.contains("hook input")) {
-        RulesState::Partly("no traffic goes through the table".to_owned())
+        RulesState::Incomplete("no traffic goes through the table".to_owned())
     } else if !listed.iter().any(|line| line.starts_with(&reject_rule)) {
-        RulesState::Partly("the rule that blocks is missing".to_owned())
+        RulesState::Incomplete("the rule that blocks is missing".to_owned())
     } else {
-        RulesState::InForce
+        RulesState::Active
     };
-    Ok(Inspection {
+    Ok(InspectedRules {
         rules_state,
-        others,
+        other_blocks: others,
     })
 }

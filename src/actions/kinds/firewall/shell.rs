@@ -6,26 +6,26 @@ use std::collections::BTreeMap;
 
 use crate::{
     prelude::*,
-    program::{messages, sh},
+    program::{message_lines, sh},
 };
-use hosts::{DetachedId, HostError, Output, Quiet, Ran, Run};
+use hosts::{DetachedId, DiscardOutput, HostError, OutputSink, Run, RunResult};
 
 /// A condition was not met; nothing was done.
 pub(super) const REFUSED: i32 = 65;
 /// The change was made, but the resulting rules cannot be read.
-pub(super) const NOT_SEEN: i32 = 68;
+pub(super) const RULES_UNREADABLE: i32 = 68;
 /// Printed before the current rules.
 pub(super) const RULES: &str = "--- rules";
 /// Printed if there was nothing to remove.
 pub(super) const WAS_GONE: &str = "--- was gone";
 
 /// The main part of a script that only prints the rules.
-pub(super) const LOOK: &str = "see || exit 66\n";
+pub(super) const INSPECT: &str = "see || exit 66\n";
 
 /// Maximum size of the output; the rules of one port are far shorter.
 const KEEP_BYTES: usize = 256 * 1024;
 /// Maximum number of shown lines of an error.
-const SAID_LINES: usize = 4;
+const ERROR_LINES_MAX: usize = 4;
 
 /// Functions for all scripts. They add the system directories to the path, which some logins lack. `client`
 /// prints the operator's address for ssh. `sudo` removes that variable, so it is read from the environment of
@@ -51,14 +51,14 @@ same_client() {
 
 /// A script for a host, and the equivalent command for a person.
 #[derive(Default)]
-pub(super) struct Script {
+pub(super) struct FirewallScript {
     pub argv: Vec<String>,
     pub env: BTreeMap<String, String>,
     pub stdin: Option<String>,
     pub by_hand: Vec<String>,
 }
 
-impl Script {
+impl FirewallScript {
     /// Creates a shell script with its arguments.
     pub fn new(program: &[&str], args: &[&str]) -> Self {
         Self {
@@ -68,37 +68,37 @@ impl Script {
     }
 
     /// Runs a script that only reads.
-    pub async fn run(&self, context: &Context<'_>) -> Result<Ran, HostError> {
-        self.run_as(context, &Quiet, None).await
+    pub async fn run_read_only(&self, context: &Context<'_>) -> Result<RunResult, HostError> {
+        self.exec(context, &DiscardOutput, None).await
     }
 
     /// Runs a script that changes something. The host completes it even if the connection is lost.
-    pub async fn change(&self, context: &Context<'_>) -> Result<Ran, HostError> {
-        self.run_as(context, &context.sink, context.detached())
+    pub async fn run_change(&self, context: &Context<'_>) -> Result<RunResult, HostError> {
+        self.exec(context, &context.sink, context.next_detached_id())
             .await
     }
 
-    async fn run_as(
+    async fn exec(
         &self,
         context: &Context<'_>,
-        output: &dyn Output,
+        output: &dyn OutputSink,
         detached: Option<DetachedId>,
-    ) -> Result<Ran, HostError> {
+    ) -> Result<RunResult, HostError> {
         let mut run = Run::new(self.argv.clone(), context.time_left());
         run.env.clone_from(&self.env);
         run.stdin = self.stdin.clone().map(String::into_bytes);
-        run.keep_bytes = KEEP_BYTES;
+        run.stdout_limit = KEEP_BYTES;
         run.detached = detached;
         context.exec(&run, output).await
     }
 }
 
 /// Returns the error messages of a program, without lines that only point at a position.
-pub(super) fn failure(ran: &Ran) -> String {
-    messages(ran)
+pub(super) fn error_message(ran: &RunResult) -> String {
+    message_lines(ran)
         .iter()
         .map(|line| line.trim())
         .filter(|line| line.chars().any(char::is_alphanumeric) && !line.starts_with("# Warning"))
-        .take(SAID_LINES)
+        .take(ERROR_LINES_MAX)
         .joined_or("; ", "without a message")
 }

@@ -10,13 +10,13 @@
 //! --runtime` is not used, because a reboot removes it and a unit in `/etc` has priority over it.
 
 use super::{
-    current_state,
-    managers::{State, property},
-    mark_beside, must_run, run,
+    current_state, lock_file_path,
+    managers::{ServiceState, systemd_property},
+    run_checked, run_command,
 };
 use crate::{kinds::files::with_mode, prelude::*, program::command_line, session_lock::read_value};
-use hosts::{FileKind, Host, HostError, Quiet, Replacement, above};
-use runbook::inventory::{Managed, Manager, ServiceTemplates};
+use hosts::{DiscardOutput, Host, HostError, PathKind, Replacement, parent_dir};
+use runbook::inventory::{ManagedService, ServiceManager, ServiceTemplates};
 
 /// Maximum size of a lock file or a manager's file; both have a few lines.
 const FILE_BYTES_MAX: u64 = 64 * 1024;
@@ -25,7 +25,7 @@ const FILE_MODE: u32 = 0o644;
 /// Mode of a drop-in directory.
 const DIR_MODE: u32 = 0o755;
 /// The first release of Upstart that reads overrides.
-const OVERRIDES: (u32, u32) = (1, 3);
+const UPSTART_OVERRIDES_SINCE: (u32, u32) = (1, 3);
 /// A directive that systemd checks before each start. Releases before 218 silently ignore it.
 const ASSERTION: &str = "AssertPathExists=";
 const CONDITION: &str = "ConditionPathExists=";
@@ -36,27 +36,27 @@ const TITLE: &str = "held by firstlight";
 
 /// The session that blocks a service.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Mark {
+pub struct StartBlock {
     pub session: String,
     /// Since when, in UTC.
     pub since: String,
     /// Whether the start was already blocked by someone else.
-    found_held: bool,
+    was_blocked: bool,
     /// Whether the session ended and left the block on purpose. Another session may take it over.
     pub stays: bool,
 }
 
 /// Why a service is blocked.
-pub(super) struct Reason<'a> {
+pub(super) struct BlockReason<'a> {
     /// The reason, for people who find the lock file.
     pub because: &'a Text,
     /// Whether the block remains when the session ends.
     pub stays: bool,
 }
 
-impl Mark {
+impl StartBlock {
     /// Parses the lock file at a path.
-    fn at(path: &str, text: &str) -> Result<Self, String> {
+    fn parse(path: &str, text: &str) -> Result<Self, String> {
         let Some(session) = read_value(text, "session").filter(|_| text.starts_with(TITLE)) else {
             return Err(format!(
                 "{path} exists, but Firstlight did not write it: look at it"
@@ -65,12 +65,12 @@ impl Mark {
         Ok(Self {
             session: clean::line(session),
             since: clean::line(read_value(text, "since").unwrap_or_default()),
-            found_held: read_value(text, "held before") == Some("yes"),
+            was_blocked: read_value(text, "held before") == Some("yes"),
             stays: read_value(text, "stays") == Some("yes"),
         })
     }
 
-    pub fn words(&self) -> String {
+    pub fn describe(&self) -> String {
         if self.stays {
             return format!(
                 "session {} left its start blocked on purpose, at {}",
@@ -85,14 +85,17 @@ impl Mark {
 }
 
 /// Reads the lock file next to a directory; none if nobody blocks the service.
-pub async fn held_by(host: &dyn Host, protected_dir: &str) -> Result<Option<Mark>, String> {
-    let path = mark_beside(&Text::from(protected_dir));
+pub async fn read_start_block(
+    host: &dyn Host,
+    protected_dir: &str,
+) -> Result<Option<StartBlock>, String> {
+    let path = lock_file_path(&Text::from(protected_dir));
     let content = host.read_files(&[path.as_str()], FILE_BYTES_MAX).await?;
     content
         .into_iter()
         .next()
         .flatten()
-        .map(|content| Mark::at(&path, &String::from_utf8_lossy(&content.bytes)))
+        .map(|content| StartBlock::parse(&path, &String::from_utf8_lossy(&content.bytes)))
         .transpose()
 }
 
@@ -106,12 +109,12 @@ fn session_of(by: Option<&Text>) -> Result<&str, ActionError> {
 
 /// Replaces a file's text by the result of `change`, which gets `None` if there is no file. Links are followed.
 /// Changes that somebody else makes at the same time are not overwritten.
-async fn edit(
+async fn edit_file(
     host: &dyn Host,
     path: &str,
     change: impl FnOnce(Option<&str>) -> String,
 ) -> Result<(), ActionError> {
-    let directory = above(path);
+    let directory = parent_dir(path);
     let paths = [path];
     let (content, above) = tokio::try_join!(
         host.read_files(&paths, FILE_BYTES_MAX),
@@ -134,10 +137,10 @@ async fn edit(
     host.replace(
         path,
         &Replacement {
-            seen: old_bytes,
-            with: after.as_bytes(),
-            like: &attributes,
-            keep: None,
+            old_content: old_bytes,
+            new_content: after.as_bytes(),
+            attributes: &attributes,
+            backup_path: None,
         },
     )
     .await?;
@@ -145,56 +148,56 @@ async fn edit(
 }
 
 /// Returns the file that makes the manager block the start, with the names of this host.
-fn hold_file(
+fn manager_block_file(
     context: &Context<'_>,
     templates: &ServiceTemplates,
-) -> Result<Option<(Manager, String)>, String> {
+) -> Result<Option<(ServiceManager, String)>, String> {
     let Some(managed) = &templates.managed else {
         return Ok(None);
     };
     let file = managed
-        .hold_file()
+        .start_block_file()
         .map(|text| context.render(&text))
         .transpose()?;
     Ok(file.map(|file| (managed.manager, file)))
 }
 
 /// The state of a service's block.
-struct HoldState {
-    mark: Option<Mark>,
+struct BlockState {
+    block: Option<StartBlock>,
     /// Whether the manager blocks the start; `None` if that is not visible.
-    held: Option<bool>,
+    manager_blocks: Option<bool>,
     /// Whether this systemd supports assertions.
-    asserts: bool,
+    has_assertions: bool,
 }
 
 /// How a manager can block a start.
 #[derive(Default)]
-struct Means {
+struct ManagerSupport {
     /// Whether it has read the file that blocks the start; `None` if it does not say.
-    has_read: Option<bool>,
+    has_read_file: Option<bool>,
     /// Whether this systemd supports assertions.
-    asserts: bool,
+    has_assertions: bool,
     /// Whether this Upstart ignores overrides.
-    none: bool,
+    ignores_overrides: bool,
 }
 
 /// Reads the lock file and the manager's file, and asks the manager in parallel.
-async fn hold_state(
+async fn read_block_state(
     context: &Context<'_>,
     templates: &ServiceTemplates,
     lock_path: &str,
-) -> Result<HoldState, String> {
-    let (manager, file) = hold_file(context, templates)?.unzip();
+) -> Result<BlockState, String> {
+    let (manager, file) = manager_block_file(context, templates)?.unzip();
     let paths: Vec<&str> = std::iter::once(lock_path).chain(file.as_deref()).collect();
     let (contents, support_result) =
         tokio::join!(context.host.read_files(&paths, FILE_BYTES_MAX), async {
             match (manager, file.as_deref()) {
-                (Some(Manager::Systemd), Some(file)) => {
-                    systemd_means(context, templates, file).await
+                (Some(ServiceManager::Systemd), Some(file)) => {
+                    systemd_support(context, templates, file).await
                 }
-                (Some(Manager::Upstart), _) => upstart_means(context, templates).await,
-                _ => Ok(Means::default()),
+                (Some(ServiceManager::Upstart), _) => upstart_support(context, templates).await,
+                _ => Ok(ManagerSupport::default()),
             }
         });
     let mut texts = contents?
@@ -203,67 +206,71 @@ async fn hold_state(
     let block = texts
         .next()
         .flatten()
-        .map(|text| Mark::at(lock_path, &text))
+        .map(|text| StartBlock::parse(lock_path, &text))
         .transpose()?;
     let manager_file = texts.next().flatten();
     let support = support_result?;
     let held = match manager {
-        Some(Manager::Systemd) => {
-            let is_ignored = !support.asserts
+        Some(ServiceManager::Systemd) => {
+            let is_ignored = !support.has_assertions
                 && manager_file
                     .as_ref()
                     .is_some_and(|text| text.contains(TITLE) && !text.contains(CONDITION));
-            Some(support.has_read.unwrap_or(manager_file.is_some()) && !is_ignored)
+            Some(support.has_read_file.unwrap_or(manager_file.is_some()) && !is_ignored)
         }
-        Some(Manager::Upstart) if support.none => None,
-        Some(Manager::Upstart) => Some(manager_file.is_some_and(|text| {
+        Some(ServiceManager::Upstart) if support.ignores_overrides => None,
+        Some(ServiceManager::Upstart) => Some(manager_file.is_some_and(|text| {
             text.lines()
                 .any(|line| line.split('#').next().unwrap_or_default().trim() == "manual")
         })),
-        Some(Manager::Runit) => Some(manager_file.is_some()),
-        Some(Manager::Sysv | Manager::Supervisor) | None => None,
+        Some(ServiceManager::Runit) => Some(manager_file.is_some()),
+        Some(ServiceManager::Sysv | ServiceManager::Supervisor) | None => None,
     };
-    Ok(HoldState {
-        mark: block,
-        held,
-        asserts: support.asserts,
+    Ok(BlockState {
+        block,
+        manager_blocks: held,
+        has_assertions: support.has_assertions,
     })
 }
 
 /// Returns whether the unit is masked or systemd has read the drop-in, which has no effect before a reload.
 /// `None` if this release does not say what it has read.
-async fn systemd_means(
+async fn systemd_support(
     context: &Context<'_>,
     templates: &ServiceTemplates,
     file: &str,
-) -> Result<Means, String> {
-    let (_, ran) = run(context, &templates.status, &Quiet).await?;
+) -> Result<ManagerSupport, String> {
+    let (_, ran) = run_command(context, &templates.status, &DiscardOutput).await?;
     let text = String::from_utf8_lossy(&ran.stdout);
-    let has_read = match property(&text, "LoadState") {
+    let has_read = match systemd_property(&text, "LoadState") {
         None => return Err("systemd does not say whether the unit is masked".to_owned()),
         Some("masked") => Some(true),
-        Some(_) => property(&text, "DropInPaths").map(|paths| {
+        Some(_) => systemd_property(&text, "DropInPaths").map(|paths| {
             paths
                 .split(' ')
                 .any(|path| path.rsplit('/').next() == file.rsplit('/').next())
         }),
     };
-    Ok(Means {
-        has_read,
-        asserts: property(&text, "AssertResult").is_some(),
-        none: false,
+    Ok(ManagerSupport {
+        has_read_file: has_read,
+        has_assertions: systemd_property(&text, "AssertResult").is_some(),
+        ignores_overrides: false,
     })
 }
 
 /// `init (upstart 0.6.5)` of `CentOS` 6 ignores overrides.
-async fn upstart_means(
+async fn upstart_support(
     context: &Context<'_>,
     templates: &ServiceTemplates,
-) -> Result<Means, String> {
-    let Some(command) = templates.managed.as_ref().and_then(Managed::release) else {
-        return Ok(Means::default());
+) -> Result<ManagerSupport, String> {
+    let Some(command) = templates
+        .managed
+        .as_ref()
+        .and_then(ManagedService::version_command)
+    else {
+        return Ok(ManagerSupport::default());
     };
-    let (_, ran) = run(context, &command, &Quiet).await?;
+    let (_, ran) = run_command(context, &command, &DiscardOutput).await?;
     let text = String::from_utf8_lossy(&ran.stdout);
     let release = text.split_once("upstart ").and_then(|(_, rest)| {
         let mut numbers = rest
@@ -271,60 +278,62 @@ async fn upstart_means(
             .map(str::parse::<u32>);
         Some((numbers.next()?.ok()?, numbers.next()?.ok()?))
     });
-    Ok(Means {
-        none: release.is_some_and(|release| release < OVERRIDES),
-        ..Means::default()
+    Ok(ManagerSupport {
+        ignores_overrides: release.is_some_and(|release| release < UPSTART_OVERRIDES_SINCE),
+        ..ManagerSupport::default()
     })
 }
 
-pub(super) async fn hold(
+pub(super) async fn block_service(
     context: &Context<'_>,
     name: &Text,
     protected_dir: &Text,
-    reason: &Reason<'_>,
+    reason: &BlockReason<'_>,
     by: Option<&Text>,
 ) -> ActionResult {
     let host = &*context.host;
-    let path = &mark_beside(protected_dir);
-    let templates = context.world.service(name).map_err(ActionError::Failed)?;
+    let path = &lock_file_path(protected_dir);
+    let templates = context.env.service(name).map_err(ActionError::Failed)?;
     let session = session_of(by)?;
     if !path.starts_with('/') {
         return failed(format!("{path:?} is not an absolute path"));
     }
-    let before = hold_state(context, templates, path)
+    let before = read_block_state(context, templates, path)
         .await
         .map_err(ActionError::Failed)?;
-    let was_blocked = match before.mark {
+    let was_blocked = match before.block {
         Some(block) if block.session != session && !block.stays => {
-            return refused(format!("{path}: {}", block.words()));
+            return refused(format!("{path}: {}", block.describe()));
         }
-        Some(block) if block.session == session => block.found_held,
+        Some(block) if block.session == session => block.was_blocked,
         stale => {
             context.cancel_if_stopped("stopped before anything was changed")?;
             // If an ended session left the block, this session takes it over, including the manager's part.
-            let was_blocked = stale.map_or(before.held == Some(true), |block| block.found_held);
-            let text = mark_text(context, templates, name, path, reason, by, was_blocked)
+            let was_blocked = stale.map_or(before.manager_blocks == Some(true), |block| {
+                block.was_blocked
+            });
+            let text = lock_file_text(context, templates, name, path, reason, by, was_blocked)
                 .map_err(ActionError::Failed)?;
-            edit(host, path, |_| text).await?;
+            edit_file(host, path, |_| text).await?;
             was_blocked
         }
     };
     // Tell the manager even if the file exists: an earlier run may have been killed between the two.
     if !templates.hold.is_empty() || !was_blocked {
-        block_start(context, templates, path, before.asserts).await?;
+        block_in_manager(context, templates, path, before.has_assertions).await?;
     }
-    let after = hold_state(context, templates, path).await;
-    match after.map_err(ActionError::InDoubt)?.held {
-        Some(true) => Ok(Report::holds(format!(
+    let after = read_block_state(context, templates, path).await;
+    match after.map_err(ActionError::InDoubt)?.manager_blocks {
+        Some(true) => Ok(Report::passes(format!(
             "the start of {name} is blocked; {path} says why"
         ))),
         Some(false) => failed(format!(
             "{path} is written, but the service manager would still start {name}"
         )),
-        None if templates.hold.is_empty() => Ok(Report::holds(format!(
+        None if templates.hold.is_empty() => Ok(Report::passes(format!(
             "wrote {path}, but the service manager of {name} cannot block a start: tell everyone who could start it"
         ))),
-        None => Ok(Report::holds(format!(
+        None => Ok(Report::passes(format!(
             "told the service manager to block the start of {name}; {path} says why"
         ))),
     }
@@ -341,30 +350,34 @@ fn with_manual(before: Option<&str>) -> String {
 }
 
 /// Makes the manager block the start.
-async fn block_start(
+async fn block_in_manager(
     context: &Context<'_>,
     templates: &ServiceTemplates,
     lock_path: &str,
     asserts: bool,
 ) -> Result<(), ActionError> {
     let host = &*context.host;
-    let Some((manager, file)) = hold_file(context, templates).map_err(ActionError::Failed)? else {
+    let Some((manager, file)) =
+        manager_block_file(context, templates).map_err(ActionError::Failed)?
+    else {
         return run_if_given(context, "hold", &templates.hold).await;
     };
     match manager {
-        Manager::Upstart => edit(host, &file, with_manual).await?,
-        Manager::Runit => {
+        ServiceManager::Upstart => edit_file(host, &file, with_manual).await?,
+        ServiceManager::Runit => {
             // The file is written first, so that it counts if the supervisor starts at the same time.
-            edit(host, &file, |_| String::new()).await?;
-            must_run(context, "hold", &templates.hold).await?;
+            edit_file(host, &file, |_| String::new()).await?;
+            run_checked(context, "hold", &templates.hold).await?;
         }
-        Manager::Systemd => drop_in(context, templates, &file, lock_path, asserts).await?,
-        Manager::Sysv | Manager::Supervisor => {}
+        ServiceManager::Systemd => {
+            write_drop_in(context, templates, &file, lock_path, asserts).await?
+        }
+        ServiceManager::Sysv | ServiceManager::Supervisor => {}
     }
     Ok(())
 }
 
-async fn drop_in(
+async fn write_drop_in(
     context: &Context<'_>,
     templates: &ServiceTemplates,
     file: &str,
@@ -372,9 +385,9 @@ async fn drop_in(
     asserts: bool,
 ) -> Result<(), ActionError> {
     let host = &*context.host;
-    let directory = above(file);
+    let directory = parent_dir(file);
     if host.stat(directory).await?.is_none() {
-        let parent = above(directory);
+        let parent = parent_dir(directory);
         let parent_stat = host
             .stat(parent)
             .await?
@@ -388,7 +401,7 @@ async fn drop_in(
         "# {TITLE}\n[Unit]\n{directive}!{}\n",
         lock_path.replace('%', "%%")
     );
-    edit(host, file, |_| text).await?;
+    edit_file(host, file, |_| text).await?;
     run_if_given(context, "reload", &reload_command(templates)).await
 }
 
@@ -396,7 +409,7 @@ fn reload_command(templates: &ServiceTemplates) -> Vec<Text> {
     templates
         .managed
         .as_ref()
-        .map(Managed::reload)
+        .map(ManagedService::reload_command)
         .unwrap_or_default()
 }
 
@@ -406,42 +419,42 @@ async fn run_if_given(
     command: &[Text],
 ) -> Result<(), ActionError> {
     if !command.is_empty() {
-        must_run(context, label, command).await?;
+        run_checked(context, label, command).await?;
     }
     Ok(())
 }
 
-pub(super) async fn release(
+pub(super) async fn unblock_service(
     context: &Context<'_>,
     name: &Text,
     protected_dir: &Text,
     by: Option<&Text>,
 ) -> ActionResult {
     let host = &*context.host;
-    let path = &mark_beside(protected_dir);
-    let templates = context.world.service(name).map_err(ActionError::Failed)?;
+    let path = &lock_file_path(protected_dir);
+    let templates = context.env.service(name).map_err(ActionError::Failed)?;
     let session = session_of(by)?;
-    let before = hold_state(context, templates, path)
+    let before = read_block_state(context, templates, path)
         .await
         .map_err(ActionError::Failed)?;
-    let Some(block) = before.mark else {
+    let Some(block) = before.block else {
         // An interrupted block left at most an incomplete lock file.
         host.remove(path).await?;
         let remark = text_if(
-            before.held == Some(true),
+            before.manager_blocks == Some(true),
             "; its service manager still blocks the start: someone else has told it to",
         );
-        return Ok(Report::holds(format!(
+        return Ok(Report::passes(format!(
             "{path} does not exist: nothing to unblock{remark}"
         )));
     };
     if block.session != session {
-        return failed(format!("{path}: {}; it was not removed", block.words()));
+        return failed(format!("{path}: {}; it was not removed", block.describe()));
     }
-    if !block.found_held {
-        unblock_start(context, templates).await?;
-        let after = hold_state(context, templates, path).await;
-        if after.map_err(ActionError::InDoubt)?.held == Some(true) {
+    if !block.was_blocked {
+        unblock_in_manager(context, templates).await?;
+        let after = read_block_state(context, templates, path).await;
+        if after.map_err(ActionError::InDoubt)?.manager_blocks == Some(true) {
             return failed(format!(
                 "the service manager still blocks the start of {name}; {path} was not removed"
             ));
@@ -449,45 +462,47 @@ pub(super) async fn release(
     }
     host.remove(path).await?;
     let remark = text_if(
-        block.found_held,
+        block.was_blocked,
         "; its start was blocked before, and still is",
     );
-    Ok(Report::holds(format!(
+    Ok(Report::passes(format!(
         "unblocked the start of {name}; removed {path}{remark}"
     )))
 }
 
-async fn unblock_start(
+async fn unblock_in_manager(
     context: &Context<'_>,
     templates: &ServiceTemplates,
 ) -> Result<(), ActionError> {
     let host = &*context.host;
-    let Some((manager, file)) = hold_file(context, templates).map_err(ActionError::Failed)? else {
+    let Some((manager, file)) =
+        manager_block_file(context, templates).map_err(ActionError::Failed)?
+    else {
         return run_if_given(context, "release", &templates.release).await;
     };
     match manager {
-        Manager::Upstart => {
+        ServiceManager::Upstart => {
             let Some(stat) = host.stat(&file).await? else {
                 return Ok(());
             };
             let mut is_empty = false;
-            edit(host, &file, |before| {
+            edit_file(host, &file, |before| {
                 let lines = before.unwrap_or_default().split_inclusive('\n');
                 let rest: String = lines.filter(|line| line.trim_end() != MANUAL).collect();
                 is_empty = rest.is_empty();
                 rest
             })
             .await?;
-            if is_empty && stat.kind == FileKind::File {
+            if is_empty && stat.kind == PathKind::File {
                 host.remove(&file).await?;
             }
         }
-        Manager::Runit => {
+        ServiceManager::Runit => {
             host.remove(&file).await?;
         }
-        Manager::Systemd => {
+        ServiceManager::Systemd => {
             if host.remove(&file).await? {
-                let directory = above(&file);
+                let directory = parent_dir(&file);
                 if host
                     .list(directory, 1)
                     .await
@@ -498,18 +513,18 @@ async fn unblock_start(
                 run_if_given(context, "reload", &reload_command(templates)).await?;
             }
         }
-        Manager::Sysv | Manager::Supervisor => {}
+        ServiceManager::Sysv | ServiceManager::Supervisor => {}
     }
     Ok(())
 }
 
 /// Returns the text of the lock file, for people who do not know Firstlight.
-fn mark_text(
+fn lock_file_text(
     context: &Context<'_>,
     templates: &ServiceTemplates,
     name: &Text,
     path: &str,
-    reason: &Reason<'_>,
+    reason: &BlockReason<'_>,
     by: Option<&Text>,
     was_blocked: bool,
 ) -> Result<String, String> {
@@ -523,11 +538,11 @@ fn mark_text(
         None => name.to_string(),
     };
     let mut undo = Vec::new();
-    match hold_file(context, templates)? {
-        Some((Manager::Upstart, file)) => {
+    match manager_block_file(context, templates)? {
+        Some((ServiceManager::Upstart, file)) => {
             undo.push(format!("remove the line `{MANUAL}` from {file}"));
         }
-        Some((Manager::Systemd, file)) => {
+        Some((ServiceManager::Systemd, file)) => {
             let reload = command_line(&context.render_all(&reload_command(templates))?);
             undo.push(format!("rm -f {} && {reload}", quoted(&file)));
         }
@@ -564,7 +579,7 @@ fn mark_text(
         } else {
             "The session undoes this itself. Only if the session is lost and nobody resumes it, undo it by hand:"
         },
-        host = context.name,
+        host = context.host_name,
         since = jiff::Timestamp::now().strftime("%Y-%m-%dT%H:%M:%SZ"),
         was_blocked = yes_no(was_blocked),
         undo = undo.iter().map(|line| format!("  {line}")).joined("\n"),
@@ -572,40 +587,43 @@ fn mark_text(
 }
 
 /// Refuses if another session blocks the service, because it can neither be blocked nor unblocked then.
-pub(super) async fn not_by_others(
+pub(super) async fn refuse_if_blocked_by_others(
     context: &Context<'_>,
     protected_dir: &Text,
     by: Option<&Text>,
 ) -> Result<(), ActionError> {
     let session = session_of(by)?;
-    match held_by(&*context.host, protected_dir.as_str())
+    match read_start_block(&*context.host, protected_dir.as_str())
         .await
         .map_err(ActionError::Failed)?
     {
-        Some(block) if block.session != session && !block.stays => {
-            refused(format!("{}: {}", mark_beside(protected_dir), block.words()))
-        }
+        Some(block) if block.session != session && !block.stays => refused(format!(
+            "{}: {}",
+            lock_file_path(protected_dir),
+            block.describe()
+        )),
         _ => Ok(()),
     }
 }
 
-pub(super) async fn look_held(
+pub(super) async fn check_blocked(
     context: &Context<'_>,
     name: &Text,
     protected_dir: &Text,
 ) -> CheckResult {
-    let lock_path = &mark_beside(protected_dir);
-    let state = hold_state(context, context.world.service(name)?, lock_path).await?;
-    Ok(match (state.mark, state.held) {
-        (Some(_), Some(true)) if still_runs(context, name).await => Report::fails(format!(
+    let lock_path = &lock_file_path(protected_dir);
+    let state = read_block_state(context, context.env.service(name)?, lock_path).await?;
+    Ok(match (state.block, state.manager_blocks) {
+        (Some(_), Some(true)) if is_still_running(context, name).await => Report::fails(format!(
             "{lock_path} exists, but {name} runs: its service manager was not told"
         )),
         (Some(_), Some(false)) => Report::fails(format!(
             "{lock_path} exists, but the service manager would start {name}"
         )),
-        (Some(block), _) => {
-            Report::holds(format!("the start of {name} is blocked: {}", block.words()))
-        }
+        (Some(block), _) => Report::passes(format!(
+            "the start of {name} is blocked: {}",
+            block.describe()
+        )),
         (None, Some(true)) => Report::fails(format!(
             "the start of {name} is blocked, but {lock_path} does not exist"
         )),
@@ -615,30 +633,30 @@ pub(super) async fn look_held(
 
 /// Returns whether the service still runs, although its manager should have stopped it when it blocked the
 /// start. If that is unknown, the file that blocks the start is sufficient.
-async fn still_runs(context: &Context<'_>, name: &Text) -> bool {
-    let Ok(templates) = context.world.service(name) else {
+async fn is_still_running(context: &Context<'_>, name: &Text) -> bool {
+    let Ok(templates) = context.env.service(name) else {
         return false;
     };
     templates.managed.is_some()
         && !templates.hold.is_empty()
-        && current_state(context, templates).await == State::Running
+        && current_state(context, templates).await == ServiceState::Running
 }
 
-pub(super) async fn look_free(
+pub(super) async fn check_not_blocked(
     context: &Context<'_>,
     name: &Text,
     protected_dir: &Text,
 ) -> CheckResult {
-    let lock_path = &mark_beside(protected_dir);
-    let state = hold_state(context, context.world.service(name)?, lock_path).await?;
-    Ok(match (state.mark, state.held) {
+    let lock_path = &lock_file_path(protected_dir);
+    let state = read_block_state(context, context.env.service(name)?, lock_path).await?;
+    Ok(match (state.block, state.manager_blocks) {
         (Some(block), _) => Report::fails(format!(
             "{name} must not be started: {} (see {lock_path})",
-            block.words()
+            block.describe()
         )),
         (None, Some(true)) => Report::fails(format!(
             "the service manager blocks the start of {name}, but not because of Firstlight"
         )),
-        (None, _) => Report::holds(format!("the start of {name} is not blocked")),
+        (None, _) => Report::passes(format!("the start of {name} is not blocked")),
     })
 }

@@ -3,93 +3,99 @@
 //! A service that is starting, stopping or about to restart is neither running nor stopped, and is reported as
 //! such.
 
-use hosts::{End, Ran};
-use runbook::inventory::Manager;
+use hosts::{ProgramEnd, RunResult};
+use runbook::inventory::ServiceManager;
 
 /// Exit code of a status command for a running service (LSB).
-const RUNS: i32 = 0;
+const EXIT_RUNNING: i32 = 0;
 /// Exit code of a status command for a stopped service (LSB).
-const RUNS_NOT: i32 = 3;
+const EXIT_STOPPED: i32 = 3;
 
 /// State of a service.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum State {
+pub(super) enum ServiceState {
     Running,
     /// It is stopped and will not be restarted.
     Stopped,
     /// Starting, stopping or about to restart, with the manager's description.
-    Between(String),
+    Changing(String),
     /// The output shows no state.
     Unknown(String),
 }
 
 /// Interprets the output of a status command.
-pub(super) fn state(manager: Option<Manager>, ran: &Ran) -> State {
-    let End::Exited(code) = ran.end else {
-        return State::Unknown(format!("{:?}", ran.end));
+pub(super) fn parse_state(manager: Option<ServiceManager>, ran: &RunResult) -> ServiceState {
+    let ProgramEnd::Exited(code) = ran.end else {
+        return ServiceState::Unknown(format!("{:?}", ran.end));
     };
     let text = String::from_utf8_lossy(&ran.stdout);
     match manager {
-        None => by_code(code),
-        Some(Manager::Sysv) => sysv(&text, code),
-        Some(Manager::Systemd) => systemd(&text, code),
-        Some(Manager::Upstart) => upstart(&text, code),
-        Some(Manager::Runit) => runit(&text, code),
-        Some(Manager::Supervisor) => supervisor(&text, code),
+        None => state_from_exit_code(code),
+        Some(ServiceManager::Sysv) => parse_sysv(&text, code),
+        Some(ServiceManager::Systemd) => parse_systemd(&text, code),
+        Some(ServiceManager::Upstart) => parse_upstart(&text, code),
+        Some(ServiceManager::Runit) => parse_runit(&text, code),
+        Some(ServiceManager::Supervisor) => parse_supervisor(&text, code),
     }
 }
 
-fn by_code(code: i32) -> State {
+fn state_from_exit_code(code: i32) -> ServiceState {
     match code {
-        RUNS => State::Running,
-        RUNS_NOT => State::Stopped,
-        other => State::Unknown(format!("exit code {other}")),
+        EXIT_RUNNING => ServiceState::Running,
+        EXIT_STOPPED => ServiceState::Stopped,
+        other => ServiceState::Unknown(format!("exit code {other}")),
     }
 }
 
 /// In the LSB, 1 and 2 mean that the program is dead but left its pid file or lock, which some scripts never
 /// remove. Some scripts also use these codes for other errors, so the text must confirm it.
-fn sysv(text: &str, code: i32) -> State {
+fn parse_sysv(text: &str, code: i32) -> ServiceState {
     let died = matches!(code, 1 | 2)
         && ["dead", "not running"]
             .iter()
             .any(|words| text.contains(words));
-    if died { State::Stopped } else { by_code(code) }
+    if died {
+        ServiceState::Stopped
+    } else {
+        state_from_exit_code(code)
+    }
 }
 
-fn unsaid(text: &str, code: i32) -> State {
+fn unrecognized_output(text: &str, code: i32) -> ServiceState {
     let first = text.lines().next().unwrap_or_default();
-    State::Unknown(format!(
+    ServiceState::Unknown(format!(
         "exit code {code}: {:?}",
         first.chars().take(120).collect::<String>()
     ))
 }
 
 /// Returns the value of a property from `systemctl show`.
-pub(super) fn property<'a>(text: &'a str, name: &str) -> Option<&'a str> {
+pub(super) fn systemd_property<'a>(text: &'a str, name: &str) -> Option<&'a str> {
     text.lines()
         .find_map(|line| line.strip_prefix(name)?.strip_prefix('='))
         .map(str::trim)
 }
 
-fn systemd(text: &str, code: i32) -> State {
-    let (Some(active), Some(load)) = (property(text, "ActiveState"), property(text, "LoadState"))
-    else {
-        return unsaid(text, code);
+fn parse_systemd(text: &str, code: i32) -> ServiceState {
+    let (Some(active), Some(load)) = (
+        systemd_property(text, "ActiveState"),
+        systemd_property(text, "LoadState"),
+    ) else {
+        return unrecognized_output(text, code);
     };
-    let sub = property(text, "SubState").unwrap_or_default();
+    let sub = systemd_property(text, "SubState").unwrap_or_default();
     match (active, load) {
         (_, "not-found" | "bad-setting" | "error") if active != "active" => {
-            State::Unknown(format!("systemd has no such unit: it is {load}"))
+            ServiceState::Unknown(format!("systemd has no such unit: it is {load}"))
         }
-        ("active" | "reloading", _) => State::Running,
-        ("inactive" | "failed", _) => State::Stopped,
-        _ => State::Between(format!("{active} ({sub})")),
+        ("active" | "reloading", _) => ServiceState::Running,
+        ("inactive" | "failed", _) => ServiceState::Stopped,
+        _ => ServiceState::Changing(format!("{active} ({sub})")),
     }
 }
 
 /// Parses `aurora-scheduler start/running, process 812`: the goal and the state.
-fn upstart(text: &str, code: i32) -> State {
+fn parse_upstart(text: &str, code: i32) -> ServiceState {
     let first = text.lines().next().unwrap_or_default();
     let goal_and_state = first
         .split_whitespace()
@@ -97,19 +103,19 @@ fn upstart(text: &str, code: i32) -> State {
     let Some((goal, state)) =
         goal_and_state.and_then(|word| word.trim_end_matches(',').split_once('/'))
     else {
-        return unsaid(text, code);
+        return unrecognized_output(text, code);
     };
     match (goal, state) {
-        ("start", "running") => State::Running,
-        ("stop", "waiting") => State::Stopped,
-        ("start" | "stop", _) => State::Between(format!("{goal}/{state}")),
-        _ => unsaid(text, code),
+        ("start", "running") => ServiceState::Running,
+        ("stop", "waiting") => ServiceState::Stopped,
+        ("start" | "stop", _) => ServiceState::Changing(format!("{goal}/{state}")),
+        _ => unrecognized_output(text, code),
     }
 }
 
 /// Parses `run: /etc/service/x: (pid 812) 5s` and `down: …: 3s, normally up`, with `want down` or `want up`
 /// during a change.
-fn runit(text: &str, code: i32) -> State {
+fn parse_runit(text: &str, code: i32) -> ServiceState {
     let service_line = text
         .lines()
         .next()
@@ -122,20 +128,20 @@ fn runit(text: &str, code: i32) -> State {
     let notes: Vec<&str> = service_line.split(", ").map(str::trim).collect();
     match word {
         "run" if notes.contains(&"want down") => {
-            State::Between("it runs, but has been told to stop".to_owned())
+            ServiceState::Changing("it runs, but has been told to stop".to_owned())
         }
-        "run" => State::Running,
+        "run" => ServiceState::Running,
         "down" if notes.contains(&"want up") => {
-            State::Between("it is down, but is about to start again".to_owned())
+            ServiceState::Changing("it is down, but is about to start again".to_owned())
         }
-        "down" => State::Stopped,
-        "finish" => State::Between("it has ended, and its finish script runs".to_owned()),
-        _ => unsaid(text, code),
+        "down" => ServiceState::Stopped,
+        "finish" => ServiceState::Changing("it has ended, and its finish script runs".to_owned()),
+        _ => unrecognized_output(text, code),
     }
 }
 
 /// Parses `scheduler   RUNNING   pid 812, uptime 0:00:05`, one line per process of a group.
-fn supervisor(text: &str, code: i32) -> State {
+fn parse_supervisor(text: &str, code: i32) -> ServiceState {
     let lines = text.lines().filter(|line| !line.trim().is_empty());
     let states: Vec<&str> = lines
         .map(|line| line.split_whitespace().nth(1).unwrap_or_default())
@@ -144,7 +150,7 @@ fn supervisor(text: &str, code: i32) -> State {
         .iter()
         .find(|state| matches!(**state, "STARTING" | "BACKOFF" | "STOPPING"))
     {
-        return State::Between((*state).to_owned());
+        return ServiceState::Changing((*state).to_owned());
     }
     let running = states.iter().filter(|state| **state == "RUNNING").count();
     let stopped = states
@@ -152,10 +158,12 @@ fn supervisor(text: &str, code: i32) -> State {
         .filter(|state| matches!(**state, "STOPPED" | "EXITED" | "FATAL"))
         .count();
     match (running, stopped) {
-        _ if states.is_empty() || running + stopped < states.len() => unsaid(text, code),
-        (_, 0) => State::Running,
-        (0, _) => State::Stopped,
-        _ => State::Between(states.join(", ")),
+        _ if states.is_empty() || running + stopped < states.len() => {
+            unrecognized_output(text, code)
+        }
+        (_, 0) => ServiceState::Running,
+        (0, _) => ServiceState::Stopped,
+        _ => ServiceState::Changing(states.join(", ")),
     }
 }
 
@@ -163,24 +171,24 @@ fn supervisor(text: &str, code: i32) -> State {
 mod tests {
     use super::*;
 
-    fn ran(code: i32, stdout: &str) -> Ran {
+    fn ran(code: i32, stdout: &str) -> RunResult {
         let stdout = stdout.as_bytes().to_vec();
-        Ran {
-            end: End::Exited(code),
+        RunResult {
+            end: ProgramEnd::Exited(code),
             stdout,
-            stdout_cut: false,
+            stdout_truncated: false,
             stderr: Vec::new(),
-            held: false,
+            output_left_open: false,
         }
     }
 
     #[test]
     #[expect(clippy::too_many_lines, reason = "a table")]
     fn each_manager_is_understood_in_its_own_words() {
-        use Manager::{Runit, Supervisor, Systemd, Sysv, Upstart};
-        use State::{Running, Stopped};
-        let between = |words: &str| State::Between(words.to_owned());
-        let unknown = |code: i32| State::Unknown(format!("exit code {code}"));
+        use ServiceManager::{Runit, Supervisor, Systemd, Sysv, Upstart};
+        use ServiceState::{Running, Stopped};
+        let between = |words: &str| ServiceState::Changing(words.to_owned());
+        let unknown = |code: i32| ServiceState::Unknown(format!("exit code {code}"));
         let systemd = |load: &str, active: &str, sub: &str| {
             format!("LoadState={load}\nActiveState={active}\nSubState={sub}\n")
         };
@@ -308,7 +316,7 @@ mod tests {
             ),
         ] {
             assert_eq!(
-                state(manager, &ran(code, text)),
+                parse_state(manager, &ran(code, text)),
                 expected,
                 "{manager:?} {text:?}"
             );
@@ -330,14 +338,20 @@ mod tests {
             (Supervisor, 4, "unix:///x.sock no such file\n".to_owned()),
         ] {
             assert!(
-                matches!(state(Some(manager), &ran(code, &text)), State::Unknown(_)),
+                matches!(
+                    parse_state(Some(manager), &ran(code, &text)),
+                    ServiceState::Unknown(_)
+                ),
                 "{manager:?} {text:?}"
             );
         }
-        let killed = Ran {
-            end: End::TimedOut,
+        let killed = RunResult {
+            end: ProgramEnd::TimedOut,
             ..ran(0, "")
         };
-        assert!(matches!(state(None, &killed), State::Unknown(_)));
+        assert!(matches!(
+            parse_state(None, &killed),
+            ServiceState::Unknown(_)
+        ));
     }
 }

@@ -4,7 +4,7 @@
 //! waits until the service stays down, because a manager that restarts it (`Restart=always`, `respawn`) shows
 //! it as down for a moment. If a command reports an error, the state afterwards decides. Starts, stops and
 //! restarts can be taken over by a later process, because the host keeps their commands. Blocking a start, in
-//! `block_start`, also writes files and cannot be taken over.
+//! `block_in_manager`, also writes files and cannot be taken over.
 
 pub(crate) mod block_start;
 mod managers;
@@ -16,18 +16,20 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
 use self::{
-    managers::{State, state},
-    stopping::Stopping,
+    managers::{ServiceState, parse_state},
+    stopping::StopWatcher,
 };
 use crate::{
     needs::{self, Need},
     prelude::*,
     program::command_line,
 };
-use hosts::{DetachedId, End, Output, Precondition, Quiet, Ran, Run, above};
+use hosts::{
+    DetachedId, DiscardOutput, OutputSink, Precondition, ProgramEnd, Run, RunResult, parent_dir,
+};
 use runbook::{
     describe::HostLookup,
-    inventory::{OnHost, ServiceTemplates},
+    inventory::{HostVars, ServiceTemplates},
 };
 
 fields! {
@@ -91,7 +93,7 @@ fields! {
 }
 
 /// Returns the path of the file that explains why the start is blocked.
-fn mark_beside(protected_dir: &Text) -> String {
+fn lock_file_path(protected_dir: &Text) -> String {
     format!("{}.held", protected_dir.as_str().trim_end_matches('/'))
 }
 
@@ -113,7 +115,7 @@ impl Service {
 }
 
 impl Spec for Service {
-    fn change(&self) -> Option<Change> {
+    fn change(&self) -> Option<ChangeSpec> {
         let (does, inverse, happened) = match self.clone() {
             Self::Start(name) => (
                 "starts a service",
@@ -157,11 +159,11 @@ impl Spec for Service {
                 return None;
             }
         };
-        Some(Change {
+        Some(ChangeSpec {
             inverse: inverse.map(Kind::from),
-            happened: happened.map(Kind::from),
+            happened_check: happened.map(Kind::from),
             can_reattach: matches!(self, Self::Start(_) | Self::Stop(_) | Self::Restart(_)),
-            ..Change::new(does)
+            ..ChangeSpec::new(does)
         })
     }
 
@@ -187,19 +189,19 @@ impl Spec for Service {
             Self::Stopped(_) => format!("service {name} is stopped"),
             Self::Hold { beside, .. } => format!(
                 "block the start of service {name}, with the file {}",
-                mark_beside(beside)
+                lock_file_path(beside)
             ),
             Self::Release { beside, .. } => format!(
                 "unblock the start of service {name}, and remove the file {}",
-                mark_beside(beside)
+                lock_file_path(beside)
             ),
             Self::Held { beside, .. } => format!(
                 "the start of service {name} is blocked, with the file {}",
-                mark_beside(beside)
+                lock_file_path(beside)
             ),
             Self::Free { beside, .. } => format!(
                 "the start of service {name} is not blocked, and there is no file {}",
-                mark_beside(beside)
+                lock_file_path(beside)
             ),
         }
     }
@@ -222,13 +224,13 @@ impl Spec for Service {
             }
             Self::Running(_) => format!("{} (exits 0)", line(&templates.status)),
             Self::Stopped(_) => format!("{} (exits 3)", line(&templates.status)),
-            Self::Hold { beside, .. } => held(
+            Self::Hold { beside, .. } => describe_block_change(
                 &line(&templates.hold),
-                &format!("write {}", mark_beside(beside)),
+                &format!("write {}", lock_file_path(beside)),
             ),
-            Self::Release { beside, .. } => held(
+            Self::Release { beside, .. } => describe_block_change(
                 &line(&templates.release),
-                &format!("remove {}", mark_beside(beside)),
+                &format!("remove {}", lock_file_path(beside)),
             ),
             _ => self.describe(),
         }
@@ -243,17 +245,17 @@ impl Spec for Service {
             Self::Stop(_) | Self::Kill { .. } => Role::Stops(service),
             Self::Hold { stays, .. } => Role::Blocks {
                 service,
-                stays: *stays,
+                outlasts_session: *stays,
             },
             Self::Release { .. } => Role::Blocks {
                 service,
-                stays: false,
+                outlasts_session: false,
             },
             _ => return None,
         })
     }
 
-    fn forced(&self) -> Option<Kind> {
+    fn forced_variant(&self) -> Option<Kind> {
         let start = match self {
             Self::Stop(_) => false,
             Self::Restart(_) => true,
@@ -263,7 +265,7 @@ impl Spec for Service {
         Some(Self::Kill { service, start }.into())
     }
 
-    fn programs(&self, on: &OnHost<'_>) -> Vec<String> {
+    fn programs(&self, on: &HostVars<'_>) -> Vec<String> {
         let Some(templates) = on.inventory.services.get(self.service().as_str()) else {
             return Vec::new();
         };
@@ -279,19 +281,19 @@ impl Spec for Service {
             .collect()
     }
 
-    fn settle_names(&mut self, tag: &str) {
+    fn assign_attempt_names(&mut self, tag: &str) {
         if let Self::Hold { by, .. } | Self::Release { by, .. } = self {
             by.get_or_insert(tag.into());
         }
     }
 
-    fn references<'a>(&'a self, visit: &mut dyn FnMut(&[&str], Reference<'a>)) {
+    fn visit_references<'a>(&'a self, visit: &mut dyn FnMut(&[&str], Reference<'a>)) {
         visit(&[], Reference::Service(self.service()));
     }
 }
 
 /// Joins the manager's command, if there is one, and the change of the file.
-fn held(command: &str, lock_file: &str) -> String {
+fn describe_block_change(command: &str, lock_file: &str) -> String {
     if command.is_empty() {
         lock_file.to_owned()
     } else {
@@ -303,38 +305,38 @@ fn held(command: &str, lock_file: &str) -> String {
 /// and Upstart do not restart a service that was stopped through them.
 const STAYS_DOWN: Duration = Duration::from_secs(2);
 /// Time between checks of a service that is being stopped.
-const LOOK_EVERY: Duration = Duration::from_millis(250);
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// Time until a stopped service is checked again, because it may be about to restart.
-const DOWN_AGAIN: Duration = Duration::from_secs(1);
+const RECHECK_DELAY: Duration = Duration::from_secs(1);
 /// Part of the time that is reserved for reporting.
-const MARGIN: Duration = Duration::from_millis(500);
+const MARGIN_MIN: Duration = Duration::from_millis(500);
 
 #[async_trait]
-impl Action for Service {
+impl ActionImpl for Service {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let name = self.service();
         let should_run = match self {
             Service::Running(_) => true,
             Service::Stopped(_) => false,
             Service::Held { beside, .. } => {
-                return block_start::look_held(context, name, beside).await;
+                return block_start::check_blocked(context, name, beside).await;
             }
             Service::Free { beside, .. } => {
-                return block_start::look_free(context, name, beside).await;
+                return block_start::check_not_blocked(context, name, beside).await;
             }
             _ => return not_a_check(),
         };
-        let (state, ran) = status(context, context.world.service(name)?).await?;
+        let (state, ran) = read_status(context, context.env.service(name)?).await?;
         let report = match state {
-            State::Running => passes_if(should_run, format!("{name} runs")),
-            State::Stopped => passes_if(!should_run, format!("{name} does not run")),
+            ServiceState::Running => passes_if(should_run, format!("{name} runs")),
+            ServiceState::Stopped => passes_if(!should_run, format!("{name} does not run")),
             // This state is known, but neither running nor stopped.
-            State::Between(description) => Report::fails(format!(
+            ServiceState::Changing(description) => Report::fails(format!(
                 "{name} is neither running nor stopped: {description}"
             )),
-            State::Unknown(description) => Report::unknown(format!(
+            ServiceState::Unknown(description) => Report::unknown(format!(
                 "the status command of {name} does not say whether it runs: {description}{}",
-                last_words(&ran)
+                last_line_suffix(&ran)
             )),
         };
         Ok(report.with_details(output_lines(&ran)))
@@ -343,13 +345,13 @@ impl Action for Service {
     async fn act(&self, context: &Context<'_>) -> ActionResult {
         let name = self.service();
         match self {
-            Service::Start(_) => change_state(context, Verb::Start, name).await,
-            Service::Stop(_) => change_state(context, Verb::Stop, name).await,
+            Service::Start(_) => change_state(context, StartOrStop::Start, name).await,
+            Service::Stop(_) => change_state(context, StartOrStop::Stop, name).await,
             Service::Restart(_) => {
-                let stopped = change_state(context, Verb::Stop, name).await?;
-                match change_state(context, Verb::Start, name).await {
+                let stopped = change_state(context, StartOrStop::Stop, name).await?;
+                match change_state(context, StartOrStop::Start, name).await {
                     Err(ActionError::Failed(why)) => failed(format!("stopped it, but {why}")),
-                    started => Ok(Report::holds(format!(
+                    started => Ok(Report::passes(format!(
                         "{}; {}",
                         stopped.seen, started?.seen
                     ))),
@@ -358,14 +360,18 @@ impl Action for Service {
             Service::Kill { start, .. } => {
                 let killed = stopping::kill(context, name).await?;
                 // The manager was told to stop it, but may restart it anyway.
-                let verb = if *start { Verb::Start } else { Verb::Stop };
+                let verb = if *start {
+                    StartOrStop::Start
+                } else {
+                    StartOrStop::Stop
+                };
                 match change_state(context, verb, name).await {
                     Err(ActionError::Failed(_))
                         if !start && stopping::is_gone(context, name).await =>
                     {
-                        Ok(Report::holds(killed))
+                        Ok(Report::passes(killed))
                     }
-                    then => Ok(Report::holds(format!("{killed}; {}", then?.seen))),
+                    then => Ok(Report::passes(format!("{killed}; {}", then?.seen))),
                 }
             }
             Service::Hold {
@@ -375,22 +381,25 @@ impl Action for Service {
                 by,
                 ..
             } => {
-                let reason = block_start::Reason {
+                let reason = block_start::BlockReason {
                     because,
                     stays: *stays,
                 };
-                block_start::hold(context, name, beside, &reason, by.as_ref()).await
+                block_start::block_service(context, name, beside, &reason, by.as_ref()).await
             }
             Service::Release { beside, by, .. } => {
-                block_start::release(context, name, beside, by.as_ref()).await
+                block_start::unblock_service(context, name, beside, by.as_ref()).await
             }
             _ => not_an_action(),
         }
     }
 
-    async fn predict(&self, context: &Context<'_>) -> Result<Option<Prediction>, ActionError> {
+    async fn predict(
+        &self,
+        context: &Context<'_>,
+    ) -> Result<Option<ActionPrediction>, ActionError> {
         let name = self.service();
-        let templates = context.world.service(name).map_err(ActionError::Failed)?;
+        let templates = context.env.service(name).map_err(ActionError::Failed)?;
         let ServiceTemplates {
             start,
             stop,
@@ -414,7 +423,9 @@ impl Action for Service {
                 &context.render_all(command).map_err(ActionError::Failed)?,
             ));
         }
-        lines.extend(lock_file.map(|(verb, beside, _)| format!("{verb} {}", mark_beside(beside))));
+        lines.extend(
+            lock_file.map(|(verb, beside, _)| format!("{verb} {}", lock_file_path(beside))),
+        );
         // The undo of a stop is a start.
         let stops = matches!(self, Self::Stop(_) | Self::Restart(_));
         let needed = if stops { vec![stop, start] } else { commands };
@@ -424,19 +435,22 @@ impl Action for Service {
             lock_file.map(|(_, beside, by)| (beside, by.as_ref())),
         )
         .await?;
-        let now = match status(context, templates).await.map(|(state, _)| state) {
-            Ok(State::Running) => format!("at present {name} runs"),
-            Ok(State::Stopped) => format!("at present {name} does not run"),
-            Ok(State::Between(description)) => {
+        let now = match read_status(context, templates)
+            .await
+            .map(|(state, _)| state)
+        {
+            Ok(ServiceState::Running) => format!("at present {name} runs"),
+            Ok(ServiceState::Stopped) => format!("at present {name} does not run"),
+            Ok(ServiceState::Changing(description)) => {
                 format!("at present {name} is neither running nor stopped: {description}")
             }
             // Without a status, it would wait until the deadline.
-            Ok(State::Unknown(description)) if managed.is_some() => {
+            Ok(ServiceState::Unknown(description)) if managed.is_some() => {
                 let why =
                     format!("the service manager does not say whether {name} runs: {description}");
-                return Err(ActionError::Unseen(why));
+                return Err(ActionError::Unreadable(why));
             }
-            Ok(State::Unknown(_)) => {
+            Ok(ServiceState::Unknown(_)) => {
                 format!("its status command does not say whether {name} runs at present")
             }
             Err(why) => why,
@@ -449,14 +463,14 @@ impl Action for Service {
             ),
         );
         Ok(Some(
-            feasible(format!("would run {}{time}; {now}", lines.join(" && "))).with(lines),
+            feasible(format!("would run {}{time}; {now}", lines.join(" && "))).with_details(lines),
         ))
     }
 
     fn preconditions(&self, _: &Context<'_>, _: &Report) -> Vec<Precondition> {
         match self {
-            Service::Held { beside, .. } => vec![Precondition::There(mark_beside(beside))],
-            Service::Free { beside, .. } => vec![Precondition::Absent(mark_beside(beside))],
+            Service::Held { beside, .. } => vec![Precondition::Exists(lock_file_path(beside))],
+            Service::Free { beside, .. } => vec![Precondition::Absent(lock_file_path(beside))],
             // A short shell test cannot ask the manager.
             _ => Vec::new(),
         }
@@ -474,42 +488,42 @@ async fn check_needs(
     let programs = programs.map_err(ActionError::Failed)?;
     let mut needs = needs::programs(&programs);
     if let Some((protected_dir, by)) = lock_file {
-        block_start::not_by_others(context, protected_dir, by).await?;
-        let directory = above(protected_dir.as_str());
+        block_start::refuse_if_blocked_by_others(context, protected_dir, by).await?;
+        let directory = parent_dir(protected_dir.as_str());
         let Some(stat) = context.stat(directory).await? else {
             return failed(format!("{directory} does not exist"));
         };
-        needs.extend([Need::Write(directory), Need::Give(stat.attributes.uid)]);
+        needs.extend([Need::Write(directory), Need::Chown(stat.attributes.uid)]);
     }
-    needs::met(context, &needs).await
+    needs::require(context, &needs).await
 }
 
 #[derive(Clone, Copy, PartialEq)]
-enum Verb {
+enum StartOrStop {
     Start,
     Stop,
 }
 
 /// Runs a command of a service in the C locale, so that its messages can be parsed.
-pub(crate) async fn run(
+pub(crate) async fn run_command(
     context: &Context<'_>,
     texts: &[Text],
-    output: &dyn Output,
-) -> Result<(Run, Ran), ActionError> {
-    run_as(context, texts, output, None).await
+    output: &dyn OutputSink,
+) -> Result<(Run, RunResult), ActionError> {
+    exec_command(context, texts, output, None).await
 }
 
-async fn run_as(
+async fn exec_command(
     context: &Context<'_>,
     texts: &[Text],
-    output: &dyn Output,
+    output: &dyn OutputSink,
     detached: Option<DetachedId>,
-) -> Result<(Run, Ran), ActionError> {
+) -> Result<(Run, RunResult), ActionError> {
     let argv = context.render_all(texts).map_err(ActionError::Failed)?;
     // Some time is reserved for checking the result.
     let timeout = context
         .time_left()
-        .saturating_sub(stopping::margin(context));
+        .saturating_sub(stopping::reserved_time(context));
     let mut run = Run::new(argv, timeout);
     run.env.insert("LC_ALL".to_owned(), "C".to_owned());
     run.detached = detached;
@@ -518,11 +532,11 @@ async fn run_as(
 }
 
 /// Runs a command of a service that changes something and must succeed.
-pub(crate) async fn must_run(
+pub(crate) async fn run_checked(
     context: &Context<'_>,
     label: &str,
     texts: &[Text],
-) -> Result<Ran, ActionError> {
+) -> Result<RunResult, ActionError> {
     run_change(context, label, texts)
         .await?
         .map_err(ActionError::Failed)
@@ -534,25 +548,26 @@ async fn run_change(
     context: &Context<'_>,
     label: &str,
     texts: &[Text],
-) -> Result<Result<Ran, String>, ActionError> {
+) -> Result<Result<RunResult, String>, ActionError> {
     context.sink.note(&command_line(
         &context.render_all(texts).map_err(ActionError::Failed)?,
     ));
-    let (run, ran) = run_as(context, texts, &context.sink, context.detached()).await?;
-    let description = format!("{label}: {}", ended_saying(&ran, &run));
+    let (run, ran) =
+        exec_command(context, texts, &context.sink, context.next_detached_id()).await?;
+    let description = format!("{label}: {}", describe_exit_and_output(&ran, &run));
     match ran.end {
-        End::Exited(0) => Ok(Ok(ran)),
-        End::Exited(_) => Ok(Err(description)),
+        ProgramEnd::Exited(0) => Ok(Ok(ran)),
+        ProgramEnd::Exited(_) => Ok(Err(description)),
         _ => in_doubt(description),
     }
 }
 
-async fn change_state(context: &Context<'_>, verb: Verb, name: &Text) -> ActionResult {
-    let templates = context.world.service(name).map_err(ActionError::Failed)?;
+async fn change_state(context: &Context<'_>, verb: StartOrStop, name: &Text) -> ActionResult {
+    let templates = context.env.service(name).map_err(ActionError::Failed)?;
     let was = state_before(context, verb, templates).await;
     let report = match verb {
-        Verb::Start => start(context, templates, name, was).await?,
-        Verb::Stop => stop(context, templates, name).await?,
+        StartOrStop::Start => start(context, templates, name, was).await?,
+        StartOrStop::Stop => stop(context, templates, name).await?,
     };
     Ok(report.with_outputs(was.map_or(Value::Null, |was| json!({ "was": was }))))
 }
@@ -560,20 +575,20 @@ async fn change_state(context: &Context<'_>, verb: Verb, name: &Text) -> ActionR
 /// Returns whether the service ran before, because only real changes are undone. `None` if unknown.
 async fn state_before(
     context: &Context<'_>,
-    verb: Verb,
+    verb: StartOrStop,
     templates: &ServiceTemplates,
 ) -> Option<&'static str> {
-    if context.programs.begun {
+    if context.programs.is_reattached {
         return None;
     }
     match current_state(context, templates).await {
-        State::Running => Some("running"),
-        State::Stopped if verb == Verb::Start => Some("stopped"),
-        State::Stopped => {
-            sleep(DOWN_AGAIN.min(context.time_left())).await;
-            (current_state(context, templates).await == State::Stopped).then_some("stopped")
+        ServiceState::Running => Some("running"),
+        ServiceState::Stopped if verb == StartOrStop::Start => Some("stopped"),
+        ServiceState::Stopped => {
+            sleep(RECHECK_DELAY.min(context.time_left())).await;
+            (current_state(context, templates).await == ServiceState::Stopped).then_some("stopped")
         }
-        State::Between(_) | State::Unknown(_) => None,
+        ServiceState::Changing(_) | ServiceState::Unknown(_) => None,
     }
 }
 
@@ -587,31 +602,33 @@ async fn start(
     let why = match run_change(context, &format!("start {name}"), &templates.start).await? {
         Ok(ran) => {
             return Ok(
-                Report::holds(format!("start {name}: done")).with_details(output_lines(&ran))
+                Report::passes(format!("start {name}: done")).with_details(output_lines(&ran))
             );
         }
         Err(why) => why,
     };
     let runs = match templates.managed {
         None => was == Some("running"),
-        Some(_) => match status(context, templates)
+        Some(_) => match read_status(context, templates)
             .await
             .map_err(ActionError::Failed)?
             .0
         {
-            State::Between(description) => return in_doubt(format!("{why}; now {description}")),
-            state => state == State::Running,
+            ServiceState::Changing(description) => {
+                return in_doubt(format!("{why}; now {description}"));
+            }
+            state => state == ServiceState::Running,
         },
     };
     if !runs {
         return failed(why);
     }
-    Ok(Report::holds(format!("{name} already runs ({why})")))
+    Ok(Report::passes(format!("{name} already runs ({why})")))
 }
 
 /// With a manager, the state afterwards decides. Without one, the command must succeed and the processes must end.
 async fn stop(context: &Context<'_>, templates: &ServiceTemplates, name: &Text) -> ActionResult {
-    let mut stopping = Stopping::of(context, name).await;
+    let mut stopping = StopWatcher::begin(context, name).await;
     let ran = match run_change(context, &format!("stop {name}"), &templates.stop).await {
         // The stop command waited for the service, but it did not end.
         Err(ActionError::InDoubt(why)) if !context.stop.is_stopped() => {
@@ -623,10 +640,10 @@ async fn stop(context: &Context<'_>, templates: &ServiceTemplates, name: &Text) 
     let lines = ran.as_ref().map(output_lines).unwrap_or_default();
     let summary = match ran {
         _ if templates.managed.is_some() => {
-            stays_down(context, templates, name, ran.err(), stopping).await?
+            wait_until_down(context, templates, name, ran.err(), stopping).await?
         }
         Ok(_) => {
-            stopping.ended(context, name).await?;
+            stopping.wait_until_ended(context, name).await?;
             format!("stop {name}: done{}", stopping.unchecked_remark())
         }
         Err(why) => {
@@ -636,25 +653,25 @@ async fn stop(context: &Context<'_>, templates: &ServiceTemplates, name: &Text) 
             return failed(why);
         }
     };
-    Ok(Report::holds(summary).with_details(lines))
+    Ok(Report::passes(summary).with_details(lines))
 }
 
 /// Waits until the service stays down.
-async fn stays_down(
+async fn wait_until_down(
     context: &Context<'_>,
     templates: &ServiceTemplates,
     name: &Text,
     stop_error: Option<String>,
-    mut stopping: Stopping,
+    mut stopping: StopWatcher,
 ) -> Result<String, ActionError> {
-    let margin = stopping::margin(context);
+    let margin = stopping::reserved_time(context);
     let mut down_since: Option<Instant> = None;
     let remark = phrase(" (", stop_error, ")");
     loop {
         // If the connection fails, the check is repeated.
         let state = current_state(context, templates).await;
         let now = Instant::now();
-        down_since = (state == State::Stopped).then(|| down_since.unwrap_or(now));
+        down_since = (state == ServiceState::Stopped).then(|| down_since.unwrap_or(now));
         if down_since.is_some_and(|since| now.duration_since(since) >= STAYS_DOWN) {
             return Ok(format!("stop {name}: it is down and stays down{remark}"));
         }
@@ -662,35 +679,37 @@ async fn stays_down(
         if context.stop.is_stopped() {
             return in_doubt(format!("stopped while {name} was being stopped{remark}"));
         }
-        stopping.tell(context, name).await;
+        stopping.report_progress(context, name).await;
         if context.time_left() <= margin {
             stopping.fail_if_running(context, name).await?;
             let description = match state {
-                State::Running => "it runs".to_owned(),
-                State::Stopped => "it is down, but not for long enough".to_owned(),
-                State::Between(description) | State::Unknown(description) => description,
+                ServiceState::Running => "it runs".to_owned(),
+                ServiceState::Stopped => "it is down, but not for long enough".to_owned(),
+                ServiceState::Changing(description) | ServiceState::Unknown(description) => {
+                    description
+                }
             };
             return in_doubt(format!(
                 "stop {name}: it did not stay down in time: {description}{remark}"
             ));
         }
-        sleep(LOOK_EVERY.min(context.time_left())).await;
+        sleep(POLL_INTERVAL.min(context.time_left())).await;
     }
 }
 
 /// Returns the state of a service according to its status command.
-async fn status(
+async fn read_status(
     context: &Context<'_>,
     templates: &ServiceTemplates,
-) -> Result<(State, Ran), String> {
-    let (_, ran) = run(context, &templates.status, &Quiet).await?;
+) -> Result<(ServiceState, RunResult), String> {
+    let (_, ran) = run_command(context, &templates.status, &DiscardOutput).await?;
     let manager = templates.managed.as_ref().map(|managed| managed.manager);
-    Ok((state(manager, &ran), ran))
+    Ok((parse_state(manager, &ran), ran))
 }
 
 /// Returns the state of a service; unknown if its status command cannot be run.
-async fn current_state(context: &Context<'_>, templates: &ServiceTemplates) -> State {
-    status(context, templates)
+async fn current_state(context: &Context<'_>, templates: &ServiceTemplates) -> ServiceState {
+    read_status(context, templates)
         .await
-        .map_or_else(State::Unknown, |(state, _)| state)
+        .map_or_else(ServiceState::Unknown, |(state, _)| state)
 }

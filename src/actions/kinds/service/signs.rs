@@ -9,41 +9,41 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use tokio::time::sleep;
 
-use super::{current_state, managers::State};
+use super::{current_state, managers::ServiceState};
 use crate::{
-    aurora::replica::lock_of,
+    aurora::replica::lock_file_path,
     kinds::{
         Port, Process, Service, Typed,
-        process::{processes_of, shown},
+        process::{describe_process, find_processes},
         typed,
     },
     prelude::*,
-    restarts::without_restart,
-    slow_host::late_commands,
+    restarts::retry_on_restart,
+    slow_host::slow_start_warning,
 };
-use hosts::{Answer, Proc};
+use hosts::{PortState, ProcessInfo};
 use runbook::kind::LaterCheck;
 
 /// Time until a second reading: a service that is just starting or ending shows only some signs.
-pub(crate) const AGAIN_AFTER: Duration = Duration::from_secs(1);
+pub(crate) const REREAD_DELAY: Duration = Duration::from_secs(1);
 /// Longest time for one connection.
 const CONNECT_MAX: Duration = Duration::from_secs(5);
 
 /// The signs of a service.
 #[derive(Debug)]
-struct Signs {
+struct ServiceSigns {
     service: String,
     /// Its processes according to the inventory, or why they are unknown.
     processes: Result<Vec<i32>, String>,
     /// How they were searched for.
-    by: String,
-    status: Option<State>,
+    search_note: String,
+    status: Option<ServiceState>,
     /// Its addresses that accept connections.
-    open: Vec<String>,
+    open_ports: Vec<String>,
     /// Directories with the id of the process that locks them, and whether that process belongs to the service.
     locked: Vec<(String, i32, bool)>,
     /// Matching processes that are unrelated to the one that locks the directory.
-    strangers: Vec<String>,
+    unrelated: Vec<String>,
 }
 
 /// Adds what to do about a wrong value to a reason.
@@ -51,14 +51,14 @@ pub(crate) fn with_advice(context: &Context<'_>, why: &str) -> String {
     let full_stop = text_if(!why.ends_with('?'), ".");
     // Outside a session there is nothing to resume.
     let resume = text_if(
-        context.world.evidence.is_some(),
+        context.env.evidence.is_some(),
         ", then continue with `firstlight resume last --inventory FILE`",
     );
     format!("{why}{full_stop} Correct the inventory{resume}")
 }
 
 /// Returns what contradicts the inventory, for each step that stops a service.
-pub(crate) async fn contradictions(
+pub(crate) async fn find_contradictions(
     context: &Context<'_>,
     checks: &[LaterCheck],
 ) -> Vec<(String, Finding, String)> {
@@ -70,13 +70,13 @@ pub(crate) async fn contradictions(
             .filter(|check| check.step == title)
             .map(|check| &check.kind)
             .collect();
-        let (finding, why) = of_step(context, &kinds).await?;
+        let (finding, why) = step_contradiction(context, &kinds).await?;
         Some((title.to_owned(), finding, why))
     });
     join_all(comparisons).await.into_iter().flatten().collect()
 }
 
-async fn of_step(context: &Context<'_>, kinds: &[&Kind]) -> Option<(Finding, String)> {
+async fn step_contradiction(context: &Context<'_>, kinds: &[&Kind]) -> Option<(Finding, String)> {
     let mut services = kinds.iter().filter_map(|kind| match typed(kind) {
         Typed::Process(Process::Absent(name)) | Typed::Service(Service::Stopped(name)) => {
             Some(name)
@@ -88,37 +88,41 @@ async fn of_step(context: &Context<'_>, kinds: &[&Kind]) -> Option<(Finding, Str
     if services.any(|other| other != service) {
         return None;
     }
-    judged(&seen(context, service, kinds).await)?;
-    sleep(AGAIN_AFTER.min(context.time_left())).await;
-    let again = without_restart(context, service, || seen(context, service, kinds)).await;
+    find_contradiction(&read_signs(context, service, kinds).await)?;
+    sleep(REREAD_DELAY.min(context.time_left())).await;
+    let again = retry_on_restart(context, service, || read_signs(context, service, kinds)).await;
     let (finding, why) = match again {
-        Ok(signs) => judged(&signs)?,
+        Ok(signs) => find_contradiction(&signs)?,
         Err(why) => return Some((Finding::Unknown, why)),
     };
     // The process may have restarted between two commands.
-    if let Some(late) = late_commands(&*context.host).await {
+    if let Some(late) = slow_start_warning(&*context.host).await {
         return Some((Finding::Unknown, late));
     }
     Some((finding, with_advice(context, &why)))
 }
 
 /// Reads all signs at the same time, because the service may restart while a port does not answer.
-async fn seen(context: &Context<'_>, service: &Text, kinds: &[&Kind]) -> Signs {
+async fn read_signs(context: &Context<'_>, service: &Text, kinds: &[&Kind]) -> ServiceSigns {
     let (signs, status, open) = tokio::join!(
-        processes_and_locks(context, service, kinds),
-        status_of(context, service, kinds),
-        open_ports(context, kinds),
+        read_processes_and_locks(context, service, kinds),
+        read_status_if_checked(context, service, kinds),
+        find_open_ports(context, kinds),
     );
-    Signs {
+    ServiceSigns {
         status,
-        open,
+        open_ports: open,
         ..signs
     }
 }
 
-async fn processes_and_locks(context: &Context<'_>, service: &Text, kinds: &[&Kind]) -> Signs {
+async fn read_processes_and_locks(
+    context: &Context<'_>,
+    service: &Text,
+    kinds: &[&Kind],
+) -> ServiceSigns {
     let (search, all) = tokio::join!(
-        processes_of(context, context.name, service),
+        find_processes(context, context.host_name, service),
         context.host.processes()
     );
     let all = all.unwrap_or_default();
@@ -136,47 +140,52 @@ async fn processes_and_locks(context: &Context<'_>, service: &Text, kinds: &[&Ki
             && replica.unlocked
             && let Ok(Some(pid)) = context
                 .host
-                .lock_holder(&lock_of(replica.path.as_str()))
+                .lock_holder(&lock_file_path(replica.path.as_str()))
                 .await
         {
-            let (related, others): (Vec<&Proc>, Vec<&Proc>) = alive
+            let (related, others): (Vec<&ProcessInfo>, Vec<&ProcessInfo>) = alive
                 .iter()
                 .partition(|process| are_related(&all, process.pid, pid));
             locked.push((replica.path.0.clone(), pid, !related.is_empty()));
             if !related.is_empty() {
-                unrelated.extend(others.into_iter().map(shown));
+                unrelated.extend(others.into_iter().map(describe_process));
             }
         }
     }
-    Signs {
+    ServiceSigns {
         service: service.0.clone(),
         processes,
-        by: search_note,
+        search_note,
         status: None,
-        open: Vec::new(),
+        open_ports: Vec::new(),
         locked,
-        strangers: unrelated,
+        unrelated,
     }
 }
 
-async fn status_of(context: &Context<'_>, service: &Text, kinds: &[&Kind]) -> Option<State> {
+async fn read_status_if_checked(
+    context: &Context<'_>,
+    service: &Text,
+    kinds: &[&Kind],
+) -> Option<ServiceState> {
     let asks_status = kinds
         .iter()
         .any(|kind| matches!(typed(kind), Typed::Service(Service::Stopped(_))));
-    let templates = context
-        .world
-        .service(service)
-        .ok()
-        .filter(|_| asks_status)?;
+    let templates = context.env.service(service).ok().filter(|_| asks_status)?;
     Some(current_state(context, templates).await)
 }
 
-async fn open_ports(context: &Context<'_>, kinds: &[&Kind]) -> Vec<String> {
+async fn find_open_ports(context: &Context<'_>, kinds: &[&Kind]) -> Vec<String> {
     let mut open = Vec::new();
     for kind in kinds {
         if let Typed::Port(Port::Closed(at)) = typed(kind) {
             let at = at.as_str().trim();
-            if context.host.connect(at, context.at_most(CONNECT_MAX)).await == Answer::Open {
+            if context
+                .host
+                .probe_port(at, context.time_left_capped(CONNECT_MAX))
+                .await
+                == PortState::Open
+            {
                 open.push(at.to_owned());
             }
         }
@@ -184,7 +193,7 @@ async fn open_ports(context: &Context<'_>, kinds: &[&Kind]) -> Vec<String> {
     open
 }
 
-fn is_descendant(all: &[Proc], mut pid: i32, ancestor: i32) -> bool {
+fn is_descendant(all: &[ProcessInfo], mut pid: i32, ancestor: i32) -> bool {
     // The limit prevents an endless loop, because the list may change while it is read.
     for _ in 0..64 {
         if pid == ancestor {
@@ -199,26 +208,26 @@ fn is_descendant(all: &[Proc], mut pid: i32, ancestor: i32) -> bool {
 }
 
 /// Returns whether one process is a descendant of the other, or the same.
-fn are_related(all: &[Proc], first: i32, second: i32) -> bool {
+fn are_related(all: &[ProcessInfo], first: i32, second: i32) -> bool {
     is_descendant(all, first, second) || is_descendant(all, second, first)
 }
 
-fn contradict(what: String) -> Option<(Finding, String)> {
+fn inventory_mismatch(what: String) -> Option<(Finding, String)> {
     Some((
         Finding::Fails,
         format!("the inventory does not match what runs there: {what}"),
     ))
 }
 
-fn judged(signs: &Signs) -> Option<(Finding, String)> {
-    let Signs {
+fn find_contradiction(signs: &ServiceSigns) -> Option<(Finding, String)> {
+    let ServiceSigns {
         service,
         processes,
-        by: search_note,
+        search_note,
         status,
-        open,
+        open_ports: open,
         locked,
-        strangers: unrelated,
+        unrelated,
     } = signs;
     let processes = match processes {
         Ok(processes) => processes,
@@ -237,31 +246,31 @@ fn judged(signs: &Signs) -> Option<(Finding, String)> {
         } else {
             format!("the inventory finds process {processes:?} instead")
         };
-        return contradict(format!(
+        return inventory_mismatch(format!(
             "process {pid} has {path} open, and {detail}. Is {settings} wrong?"
         ));
     }
     match (processes.first(), status) {
-        (None, _) if !open.is_empty() => contradict(format!(
+        (None, _) if !open.is_empty() => inventory_mismatch(format!(
             "{} accepts connections, and {}. Is {settings} wrong, or the port?",
             open.join(", "),
             no_process
         )),
-        (None, Some(State::Running)) => contradict(format!(
+        (None, Some(ServiceState::Running)) => inventory_mismatch(format!(
             "its `status` command says that {service} runs, and {no_process}. Is {settings} wrong, or `status`?"
         )),
-        (Some(pid), Some(State::Stopped)) => contradict(format!(
+        (Some(pid), Some(ServiceState::Stopped)) => inventory_mismatch(format!(
             "{service} runs as process {pid}, but its `status` command says that it does not run. A stop may not \
              reach it. Is `status` wrong, or was {service} started by hand?"
         )),
-        (_, Some(State::Unknown(description))) => Some((
+        (_, Some(ServiceState::Unknown(description))) => Some((
             Finding::Unknown,
             format!(
                 "the `status` command of {service} does not say whether it runs ({description}): it must exit with 0 if it \
                  runs, and with 3 if it does not"
             ),
         )),
-        (Some(_), _) if !unrelated.is_empty() => contradict(format!(
+        (Some(_), _) if !unrelated.is_empty() => inventory_mismatch(format!(
             "it also takes another program for {service}, which does not end with it: {}. Is {settings} wrong?",
             unrelated.join("; ")
         )),
@@ -273,55 +282,65 @@ fn judged(signs: &Signs) -> Option<(Finding, String)> {
 mod tests {
     use super::*;
 
-    fn signs(processes: &[i32], status: State, open: &[&str], locked: &[(i32, bool)]) -> Signs {
-        Signs {
+    fn signs(
+        processes: &[i32],
+        status: ServiceState,
+        open: &[&str],
+        locked: &[(i32, bool)],
+    ) -> ServiceSigns {
+        ServiceSigns {
             service: "scheduler".to_owned(),
             processes: Ok(processes.to_vec()),
-            by: "no command line contains \u{2013}x".to_owned(),
+            search_note: "no command line contains \u{2013}x".to_owned(),
             status: Some(status),
-            open: open.iter().map(|at| (*at).to_owned()).collect(),
+            open_ports: open.iter().map(|at| (*at).to_owned()).collect(),
             locked: locked
                 .iter()
                 .map(|(pid, own)| ("/log".to_owned(), *pid, *own))
                 .collect(),
-            strangers: Vec::new(),
+            unrelated: Vec::new(),
         }
     }
 
     #[test]
     fn signs_that_contradict_each_other_are_said_and_a_dead_service_has_none() {
-        let between = || State::Between("it is about to be started again".to_owned());
+        let between = || ServiceState::Changing("it is about to be started again".to_owned());
         for (signs, wanted) in [
             (
-                signs(&[7], State::Running, &["s1:8081"], &[(7, true)]),
+                signs(&[7], ServiceState::Running, &["s1:8081"], &[(7, true)]),
                 None,
             ),
-            (signs(&[], State::Stopped, &[], &[]), None),
+            (signs(&[], ServiceState::Stopped, &[], &[]), None),
             (signs(&[], between(), &[], &[]), None),
             // It gave up, and lives on with its port shut.
-            (signs(&[7], State::Running, &[], &[(7, true)]), None),
+            (signs(&[7], ServiceState::Running, &[], &[(7, true)]), None),
             (
-                signs(&[], State::Stopped, &["s1:8081"], &[]),
+                signs(&[], ServiceState::Stopped, &["s1:8081"], &[]),
                 Some((Finding::Fails, "no command line contains")),
             ),
             (
-                signs(&[], State::Running, &[], &[]),
+                signs(&[], ServiceState::Running, &[], &[]),
                 Some((Finding::Fails, "`status`")),
             ),
             (
-                signs(&[], State::Stopped, &[], &[(9, false)]),
+                signs(&[], ServiceState::Stopped, &[], &[(9, false)]),
                 Some((Finding::Fails, "process 9 has /log open")),
             ),
             (
-                signs(&[7], State::Stopped, &[], &[(7, true)]),
+                signs(&[7], ServiceState::Stopped, &[], &[(7, true)]),
                 Some((Finding::Fails, "process 7")),
             ),
             (
-                signs(&[7], State::Unknown("exit code 1".to_owned()), &[], &[]),
+                signs(
+                    &[7],
+                    ServiceState::Unknown("exit code 1".to_owned()),
+                    &[],
+                    &[],
+                ),
                 Some((Finding::Unknown, "exit code 1")),
             ),
         ] {
-            let found = judged(&signs);
+            let found = find_contradiction(&signs);
             assert_eq!(
                 found.as_ref().map(|(finding, _)| *finding),
                 wanted.map(|(finding, _)| finding),

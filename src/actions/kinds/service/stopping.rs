@@ -8,27 +8,27 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
 
-use super::{LOOK_EVERY, MARGIN};
+use super::{MARGIN_MIN, POLL_INTERVAL};
 use crate::{
-    kinds::process::{processes_of, shown},
+    kinds::process::{describe_process, find_processes},
     prelude::*,
     program::sh,
 };
-use ::text::words::moment;
-use hosts::{End, Proc, Quiet, Run};
+use ::text::words::utc_time;
+use hosts::{DiscardOutput, ProcessInfo, ProgramEnd, Run};
 use session::IGNORES_STOP;
 
 /// Time between two messages that a service still runs.
-const SAID_EVERY: Duration = Duration::from_secs(10);
+const PROGRESS_INTERVAL: Duration = Duration::from_secs(10);
 /// Longest time that is reserved at the end of a stop.
 const MARGIN_MAX: Duration = Duration::from_secs(3);
 /// If a stop command took at least this long, it waited for the service to end.
 const WAITED_MIN: Duration = Duration::from_secs(3);
 /// Longest time until a process has ended after SIGKILL; the kernel must free its memory first.
-const GONE_WITHIN: Duration = Duration::from_secs(20);
+const KILL_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Prints the start time of process $1, in ticks since boot.
-const STARTED: &str =
+const START_TIME: &str =
     r#"read -r all < "/proc/$1/stat" || exit 3; set -- ${all##*) }; shift 19; printf %s "$1""#;
 /// Kills process $1 if it was started at $2 and its command line contains $3.
 const KILL: &str = r#"read -r all < "/proc/$1/stat" || exit 3
@@ -38,38 +38,38 @@ case $(tr '\0' ' ' < "/proc/$1/cmdline") in *"$3"*) ;; *) exit 4 ;; esac
 kill -KILL "$1""#;
 
 /// The processes that ran before a stop, and its start time.
-pub(super) struct Stopping {
-    before: Vec<Proc>,
+pub(super) struct StopWatcher {
+    processes: Vec<ProcessInfo>,
     /// Why the processes could not be listed.
     unlisted: Option<String>,
     since: Instant,
-    said: Instant,
+    last_report: Instant,
 }
 
-impl Stopping {
+impl StopWatcher {
     /// Lists the running processes; none if that fails, or if the inventory does not describe them.
-    pub(super) async fn of(context: &Context<'_>, name: &Text) -> Self {
-        let (before, unlisted) = match processes_of(context, context.name, name).await {
+    pub(super) async fn begin(context: &Context<'_>, name: &Text) -> Self {
+        let (before, unlisted) = match find_processes(context, context.host_name, name).await {
             Ok(processes) => (processes.alive, None),
             Err(why) => (Vec::new(), Some(why)),
         };
         Self {
-            before,
+            processes: before,
             unlisted,
             since: Instant::now(),
-            said: Instant::now(),
+            last_report: Instant::now(),
         }
     }
 
     /// Returns the listed processes that still run; `None` if that is unknown.
-    async fn left(&self, context: &Context<'_>) -> Option<Vec<Proc>> {
-        if self.before.is_empty() {
+    async fn remaining(&self, context: &Context<'_>) -> Option<Vec<ProcessInfo>> {
+        if self.processes.is_empty() {
             return Some(Vec::new());
         }
         let all = context.host.processes().await.ok()?;
         let remaining = all.into_iter().filter(|process| {
-            !process.zombie
-                && self.before.iter().any(|before| {
+            !process.is_zombie
+                && self.processes.iter().any(|before| {
                     before.pid == process.pid
                         && (before.started_ms - process.started_ms).abs() < 2_000
                 })
@@ -77,13 +77,13 @@ impl Stopping {
         Some(remaining.collect())
     }
 
-    async fn first_left(&self, context: &Context<'_>) -> Option<Proc> {
-        self.left(context).await?.into_iter().next()
+    async fn first_remaining(&self, context: &Context<'_>) -> Option<ProcessInfo> {
+        self.remaining(context).await?.into_iter().next()
     }
 
     /// Returns whether a listed process still runs, or that is unknown.
     async fn may_run(&self, context: &Context<'_>) -> bool {
-        self.left(context)
+        self.remaining(context)
             .await
             .is_none_or(|remaining| !remaining.is_empty())
     }
@@ -100,12 +100,12 @@ impl Stopping {
     }
 
     /// Reports from time to time that it still runs.
-    pub(super) async fn tell(&mut self, context: &Context<'_>, name: &Text) {
-        if self.said.elapsed() < SAID_EVERY {
+    pub(super) async fn report_progress(&mut self, context: &Context<'_>, name: &Text) {
+        if self.last_report.elapsed() < PROGRESS_INTERVAL {
             return;
         }
-        self.said = Instant::now();
-        if let Some(process) = self.first_left(context).await {
+        self.last_report = Instant::now();
+        if let Some(process) = self.first_remaining(context).await {
             let seconds = self.since.elapsed().as_secs();
             context.sink.note(&format!(
                 "{name} still runs {seconds}s after it was told to stop: process {}",
@@ -115,12 +115,12 @@ impl Stopping {
     }
 
     /// Waits until all listed processes have ended.
-    pub(super) async fn ended(
+    pub(super) async fn wait_until_ended(
         &mut self,
         context: &Context<'_>,
         name: &Text,
     ) -> Result<(), ActionError> {
-        let margin = margin(context);
+        let margin = reserved_time(context);
         while self.may_run(context).await {
             if context.stop.is_stopped() {
                 return in_doubt(format!("stopped while {name} was being stopped"));
@@ -129,8 +129,8 @@ impl Stopping {
                 self.fail_if_running(context, name).await?;
                 return in_doubt(format!("it is unknown whether {name} has ended"));
             }
-            self.tell(context, name).await;
-            sleep(LOOK_EVERY.min(context.time_left())).await;
+            self.report_progress(context, name).await;
+            sleep(POLL_INTERVAL.min(context.time_left())).await;
         }
         Ok(())
     }
@@ -141,7 +141,7 @@ impl Stopping {
         context: &Context<'_>,
         name: &Text,
     ) -> Result<(), ActionError> {
-        let Some(process) = self.first_left(context).await else {
+        let Some(process) = self.first_remaining(context).await else {
             return Ok(());
         };
         failed(format!(
@@ -149,37 +149,40 @@ impl Stopping {
              in a deadlock, which happens if a program is stopped while it starts. SIGKILL ends it at once; data \
              that it is writing at that moment may be incomplete",
             process.pid,
-            moment(process.started_ms),
+            utc_time(process.started_ms),
             self.since.elapsed().as_secs()
         ))
     }
 }
 
 /// Returns the time that is reserved at the end of a stop, to see what still runs.
-pub(super) fn margin(context: &Context<'_>) -> Duration {
-    context.time_left().mul_f32(0.05).clamp(MARGIN, MARGIN_MAX)
+pub(super) fn reserved_time(context: &Context<'_>) -> Duration {
+    context
+        .time_left()
+        .mul_f32(0.05)
+        .clamp(MARGIN_MIN, MARGIN_MAX)
 }
 
 /// Kills every process of a service with SIGKILL. The same command checks each process once more.
 pub(super) async fn kill(context: &Context<'_>, name: &Text) -> Result<String, ActionError> {
-    let templates = context.world.service(name).map_err(ActionError::Refused)?;
+    let templates = context.env.service(name).map_err(ActionError::Refused)?;
     let matches = templates.matches.as_ref().map(|text| context.render(text));
     let matches = matches
         .transpose()
         .map_err(ActionError::Refused)?
         .unwrap_or_default();
-    let stopping = Stopping::of(context, name).await;
+    let stopping = StopWatcher::begin(context, name).await;
     if let Some(why) = stopping.unlisted {
         return refused(format!("the processes of {name} cannot be listed: {why}"));
     }
-    if stopping.before.is_empty() {
+    if stopping.processes.is_empty() {
         return Ok(format!("{name} has no running process"));
     }
-    for process in &stopping.before {
+    for process in &stopping.processes {
         let pid = process.pid.to_string();
-        let started = run_script(context, STARTED, &[&pid]).await?;
+        let started = run_script(context, START_TIME, &[&pid]).await?;
         // In between, another process may have got the same id.
-        let current = processes_of(context, context.name, name)
+        let current = find_processes(context, context.host_name, name)
             .await
             .map_err(ActionError::Refused)?;
         let (Ok(started), true) = (
@@ -188,10 +191,12 @@ pub(super) async fn kill(context: &Context<'_>, name: &Text) -> Result<String, A
         ) else {
             continue;
         };
-        context.sink.note(&format!("kill -KILL {}", shown(process)));
+        context
+            .sink
+            .note(&format!("kill -KILL {}", describe_process(process)));
         if let Err(code) = run_script(context, KILL, &[&pid, &started, &matches]).await?
             && stopping
-                .left(context)
+                .remaining(context)
                 .await
                 .is_none_or(|remaining| remaining.iter().any(|other| other.pid == process.pid))
         {
@@ -203,17 +208,17 @@ pub(super) async fn kill(context: &Context<'_>, name: &Text) -> Result<String, A
             return refused(format!("process {pid} was not killed: {why}"));
         }
     }
-    let deadline = Instant::now() + GONE_WITHIN.min(context.time_left());
+    let deadline = Instant::now() + KILL_TIMEOUT.min(context.time_left());
     while stopping.may_run(context).await {
         if Instant::now() >= deadline {
             let why = "it still runs after SIGKILL: the kernel is waiting for something, for example a disk that \
                        does not answer";
             return failed(format!("{name}: {why}"));
         }
-        sleep(LOOK_EVERY).await;
+        sleep(POLL_INTERVAL).await;
     }
     let pids = stopping
-        .before
+        .processes
         .iter()
         .map(|process| process.pid)
         .joined(" and ");
@@ -222,7 +227,7 @@ pub(super) async fn kill(context: &Context<'_>, name: &Text) -> Result<String, A
 
 /// Returns whether no process of a service is left.
 pub(super) async fn is_gone(context: &Context<'_>, name: &Text) -> bool {
-    processes_of(context, context.name, name)
+    find_processes(context, context.host_name, name)
         .await
         .is_ok_and(|processes| processes.alive.is_empty())
 }
@@ -235,11 +240,11 @@ async fn run_script(
 ) -> Result<Result<String, i32>, ActionError> {
     let argv = sh(script, &[&["sh"], args].concat());
     let ran = context
-        .exec(&Run::new(argv, context.time_left()), &Quiet)
+        .exec(&Run::new(argv, context.time_left()), &DiscardOutput)
         .await?;
     match ran.end {
-        End::Exited(0) => Ok(Ok(String::from_utf8_lossy(&ran.stdout).trim().to_owned())),
-        End::Exited(code) => Ok(Err(code)),
+        ProgramEnd::Exited(0) => Ok(Ok(String::from_utf8_lossy(&ran.stdout).trim().to_owned())),
+        ProgramEnd::Exited(code) => Ok(Err(code)),
         end => in_doubt(format!("it is unknown whether SIGKILL was sent: {end:?}")),
     }
 }

@@ -9,7 +9,9 @@ use std::{
 use proptest::prelude::*;
 
 use super::{FlagsFile, data};
-use crate::flags_file::{Edited, FlagsFileError, Form, evaluated_flags::Handed};
+use crate::flags_file::{
+    EditedFlagsFile, FlagsFileError, FlagsFileForm, evaluated_flags::EvaluatedFlags,
+};
 
 /// The start scripts of the packages, in which `FILE` stands for the file of variables.
 const BY_THE_PACKAGE: &str = r#"set -- "$@" ${CLUSTER_NAME:+"-cluster_name=$CLUSTER_NAME"} ${HTTP_PORT:+"-http_port=$HTTP_PORT"}
@@ -33,10 +35,10 @@ fn bash(argv: &[String], input: &[u8]) -> Output {
     child.wait_with_output().unwrap()
 }
 
-fn handed(file: &FlagsFile) -> Result<Handed, FlagsFileError> {
-    let question = file.question("/etc/default/aurora-scheduler").unwrap();
+fn handed(file: &FlagsFile) -> Result<EvaluatedFlags, FlagsFileError> {
+    let question = file.probe("/etc/default/aurora-scheduler").unwrap();
     let output = bash(&question.argv, &question.input);
-    file.handed(&output.stdout, &output.stderr)
+    file.evaluate_probe(&output.stdout, &output.stderr)
 }
 
 /// The arguments that a scheduler really gets: the file is read as the packages read it, or run with an `exec` that prints.
@@ -67,19 +69,19 @@ fn set() -> BTreeMap<String, &'static str> {
 }
 
 /// The edit that the flags step would write.
-fn edited(text: &[u8]) -> Result<Edited, String> {
+fn edited(text: &[u8]) -> Result<EditedFlagsFile, String> {
     let file = FlagsFile::parse(text).map_err(|error| error.to_string())?;
     let before = handed(&file).map_err(|error| error.to_string())?;
     let unset = ["gc_executor_path".to_owned()];
     let ways = [
         file.edit(&set(), &unset),
-        file.spelled_out(&before, &set(), &unset),
+        file.rewrite_expanded(&before, &set(), &unset),
     ];
-    let good = |edited: &Edited| {
+    let good = |edited: &EditedFlagsFile| {
         let after = FlagsFile::parse_as(&edited.bytes, Some(file.form()))
             .ok()
             .and_then(|file| handed(&file).ok());
-        after.is_some_and(|after| before.becomes(&after.flags, &set(), &unset))
+        after.is_some_and(|after| before.differs_as_requested(&after.flags, &set(), &unset))
     };
     ways.into_iter()
         .flatten()
@@ -275,7 +277,7 @@ fn word() -> impl Strategy<Value = String> {
 }
 
 /// A file of one of the forms, put together in steps.
-fn program() -> impl Strategy<Value = (Form, String)> {
+fn program() -> impl Strategy<Value = (FlagsFileForm, String)> {
     let step = (prop::collection::vec(word(), 1..4), 0_usize..7).prop_map(|(words, how)| {
         let all = words.join(" ");
         match how {
@@ -291,13 +293,13 @@ fn program() -> impl Strategy<Value = (Form, String)> {
     (prop::collection::vec(step, 1..4), 0_usize..3).prop_map(|(steps, form)| {
         let steps = format!("V=v:1\nL=()\n{}", steps.concat());
         match form {
-            0 => (Form::Array, steps.replace('L', "AURORA_FLAGS")),
+            0 => (FlagsFileForm::Array, steps.replace('L', "AURORA_FLAGS")),
             1 => (
-                Form::Variables,
+                FlagsFileForm::Variables,
                 format!("CLUSTER_NAME=west\n{steps}EXTRA_SCHEDULER_ARGS=\"${{L[*]}}\"\nunset L\n"),
             ),
             _ => (
-                Form::Script,
+                FlagsFileForm::Script,
                 format!("#!/bin/bash\n{steps}exec /x/aurora-scheduler \"${{L[@]}}\" -z=1\n"),
             ),
         }
@@ -334,7 +336,7 @@ fn nothing_is_started_or_written_to_find_out() {
         format!("command touch {made}"),
     ] {
         let text = format!("#!/bin/bash\nset -e\n{line}\ncommand aurora-scheduler -a=1\n");
-        let file = FlagsFile::parse_as(text.as_bytes(), Some(Form::Script)).unwrap();
+        let file = FlagsFile::parse_as(text.as_bytes(), Some(FlagsFileForm::Script)).unwrap();
         let result = handed(&file);
         assert!(
             std::path::Path::new(&pid).exists() && !std::path::Path::new(&made).exists(),
@@ -343,7 +345,7 @@ fn nothing_is_started_or_written_to_find_out() {
         match result {
             Ok(result) => assert_eq!(result.flags.get("a"), Some("1"), "{line}"),
             Err(error) => assert!(
-                matches!(error, FlagsFileError::Untold(_)),
+                matches!(error, FlagsFileError::FlagsUnknown(_)),
                 "{line}: {error}"
             ),
         }
@@ -375,7 +377,8 @@ fn windows_and_typographic_characters_are_reported() {
 fn bashisms_in_sh_scripts_are_refused() {
     let flags = "#!/bin/sh\nFLAGS=-a=1\nFLAGS+=' -b=2'\nexec aurora-scheduler $FLAGS\n";
     let is_bash = std::fs::canonicalize("/bin/sh").unwrap().ends_with("bash");
-    let file = |text: &str| FlagsFile::parse_as(text.as_bytes(), Some(Form::Script)).unwrap();
+    let file =
+        |text: &str| FlagsFile::parse_as(text.as_bytes(), Some(FlagsFileForm::Script)).unwrap();
     assert_eq!(handed(&file(flags)).is_ok(), is_bash);
     let of_bash = handed(&file(&flags.replace("/bin/sh", "/bin/bash"))).unwrap();
     assert_eq!(

@@ -21,6 +21,8 @@ mod model;
 mod read;
 mod task_state;
 
-pub use model::{Agents, Counted, Framework, MasterState, Removal, Standing};
-pub use read::{StateError, TEXT_BYTES_MAX};
+pub use model::{
+    Agents, FrameworkRemoval, FrameworkStatus, MasterCounters, MasterState, MesosFramework,
+};
+pub use read::{MasterStateError, TEXT_BYTES_MAX};
 pub use task_state::TaskState;

@@ -30,14 +30,14 @@ pub struct MasterState {
     /// Whether anything runs on the agents, in any framework.
     pub agents_busy: bool,
     /// Frameworks in the order of the answer, then the removed ones.
-    pub frameworks: Vec<Framework>,
+    pub frameworks: Vec<MesosFramework>,
     /// The master's counters, if they were read. They include what this user is not allowed to see.
-    pub counted: Option<Counted>,
+    pub counters: Option<MasterCounters>,
 }
 
 /// Counters of a master.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Counted {
+pub struct MasterCounters {
     /// Frameworks that are not removed.
     pub frameworks: u64,
     /// Frameworks with a scheduler.
@@ -48,7 +48,7 @@ pub struct Counted {
 
 /// State of a framework at the master.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum Standing {
+pub enum FrameworkStatus {
     /// A scheduler is registered.
     Active,
     /// A scheduler is connected but takes no offers.
@@ -64,10 +64,10 @@ pub enum Standing {
 
 /// A framework.
 #[derive(Debug, Clone, Default, PartialEq)]
-pub struct Framework {
+pub struct MesosFramework {
     pub id: String,
     pub name: String,
-    pub standing: Standing,
+    pub status: FrameworkStatus,
     /// When it first registered, in milliseconds since the epoch.
     pub registered_ms: Option<i64>,
     /// When it last registered again.
@@ -79,23 +79,23 @@ pub struct Framework {
     /// Number of ended tasks that the master remembers.
     pub completed_tasks: u64,
     /// Whether one of them has a name like Aurora's tasks.
-    pub completed_of_aurora: bool,
+    pub has_completed_aurora_task: bool,
 }
 
 /// When the master removes a framework without a scheduler, and kills its tasks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Removal {
+pub struct FrameworkRemoval {
     /// Time after its scheduler was lost, in milliseconds.
     pub after_ms: u64,
     /// Earliest time, in milliseconds since the epoch.
     pub earliest_ms: Option<i64>,
 }
 
-impl Framework {
+impl MesosFramework {
     /// Returns whether it is Aurora's, by its name or its task names; `None` if both are unclear.
     pub fn is_aurora(&self) -> Option<bool> {
         if AURORA_NAMES.contains(&self.name.as_str())
-            || self.completed_of_aurora
+            || self.has_completed_aurora_task
             || self
                 .tasks
                 .iter()
@@ -112,8 +112,8 @@ impl Framework {
 
     /// Returns when the master removes it if no scheduler returns. `lost_ms` is when the scheduler was lost, if
     /// known. `None` if it has one, or if the timeout is unknown.
-    pub fn removal(&self, lost_ms: Option<i64>) -> Option<Removal> {
-        if self.standing != Standing::Disconnected {
+    pub fn removal(&self, lost_ms: Option<i64>) -> Option<FrameworkRemoval> {
+        if self.status != FrameworkStatus::Disconnected {
             return None;
         }
         let secs = self
@@ -124,7 +124,7 @@ impl Framework {
         let connected_ms = self.reregistered_ms.max(self.registered_ms).max(lost_ms);
         let earliest_ms =
             connected_ms.map(|ms| ms.saturating_add(i64::try_from(after_ms).unwrap_or(i64::MAX)));
-        Some(Removal {
+        Some(FrameworkRemoval {
             after_ms,
             earliest_ms,
         })
@@ -158,14 +158,14 @@ impl MasterState {
     }
 
     /// Returns the framework with this id.
-    pub fn framework(&self, id: &str) -> Option<&Framework> {
+    pub fn framework(&self, id: &str) -> Option<&MesosFramework> {
         self.frameworks.iter().find(|framework| framework.id == id)
     }
 
     /// Returns Aurora's frameworks that are not removed.
-    pub fn aurora(&self) -> impl Iterator<Item = &Framework> {
+    pub fn aurora_frameworks(&self) -> impl Iterator<Item = &MesosFramework> {
         self.frameworks.iter().filter(|framework| {
-            framework.is_aurora() == Some(true) && framework.standing != Standing::Removed
+            framework.is_aurora() == Some(true) && framework.status != FrameworkStatus::Removed
         })
     }
 
@@ -175,10 +175,10 @@ impl MasterState {
         !self.shows_aurora() || !self.shows_tasks()
     }
 
-    fn count(&self, is_counted: fn(Standing) -> bool) -> u64 {
+    fn count_frameworks(&self, is_counted: fn(FrameworkStatus) -> bool) -> u64 {
         self.frameworks
             .iter()
-            .filter(|framework| is_counted(framework.standing))
+            .filter(|framework| is_counted(framework.status))
             .count() as u64
     }
 
@@ -196,16 +196,16 @@ impl MasterState {
 
     /// Returns whether the answer lists all frameworks with a scheduler.
     pub fn shows_all_active(&self) -> bool {
-        let shown = self.count(|standing| standing == Standing::Active);
-        self.counted
+        let shown = self.count_frameworks(|standing| standing == FrameworkStatus::Active);
+        self.counters
             .is_some_and(|counters| counters.active <= shown)
     }
 
     /// Returns why the master may have more of Aurora than this answer shows. Since 1.0, a master can hide data
     /// from some users, and then answers as if it did not exist.
-    pub fn hides(&self) -> Option<String> {
-        let shown = self.count(|standing| standing != Standing::Removed);
-        match self.counted {
+    pub fn hidden_data_reason(&self) -> Option<String> {
+        let shown = self.count_frameworks(|standing| standing != FrameworkStatus::Removed);
+        match self.counters {
             Some(counters) if !self.shows_aurora() && counters.frameworks > shown => Some(format!(
                 "the master has {} frameworks, but shows only {shown} to this user: a hidden one may be Aurora's",
                 counters.frameworks

@@ -14,10 +14,10 @@ use serde::{
 };
 
 use super::{
-    model::{Agents, Framework, MasterState, Standing, is_named_by_aurora},
+    model::{Agents, FrameworkStatus, MasterState, MesosFramework, is_named_by_aurora},
     task_state::TaskState,
 };
-use crate::task_table::{MasterTasks, Task};
+use crate::task_table::{MasterTasks, TaskView};
 
 /// Maximum length of an id, a name or another text. Mesos itself rejects ids longer than 255.
 pub const TEXT_BYTES_MAX: usize = 4096;
@@ -33,7 +33,7 @@ const BUFFER_BYTES: usize = 64 << 10;
 
 /// Why an answer is not a state.
 #[derive(Debug, thiserror::Error)]
-pub enum StateError {
+pub enum MasterStateError {
     /// Not JSON, incomplete, or another structure.
     #[error("the master's state cannot be read: {0}")]
     Json(#[from] serde_json::Error),
@@ -44,49 +44,52 @@ pub enum StateError {
 
 impl MasterState {
     /// Parses a complete answer.
-    pub fn from_slice(bytes: &[u8]) -> Result<Self, StateError> {
-        serde_json::from_slice::<RawState>(bytes)?.checked()
+    pub fn from_slice(bytes: &[u8]) -> Result<Self, MasterStateError> {
+        serde_json::from_slice::<RawState>(bytes)?.into_state()
     }
 
     /// Parses an answer from a stream. The caller limits its size.
-    pub fn from_reader(mut reader: impl Read) -> Result<Self, StateError> {
+    pub fn from_reader(mut reader: impl Read) -> Result<Self, MasterStateError> {
         read(&mut reader)
     }
 }
 
 /// Not generic, so that the parser is compiled only once.
-fn read(reader: &mut dyn Read) -> Result<MasterState, StateError> {
+fn read(reader: &mut dyn Read) -> Result<MasterState, MasterStateError> {
     // The JSON parser reads single bytes.
     let reader = BufReader::with_capacity(BUFFER_BYTES, reader);
-    serde_json::from_reader::<_, RawState>(reader)?.checked()
+    serde_json::from_reader::<_, RawState>(reader)?.into_state()
 }
 
 #[derive(Deserialize)]
 struct RawState {
-    version: Option<Text>,
-    id: Option<Text>,
-    pid: Option<Text>,
-    leader: Option<Text>,
+    version: Option<LimitedText>,
+    id: Option<LimitedText>,
+    pid: Option<LimitedText>,
+    leader: Option<LimitedText>,
     elected_time: Option<f64>,
     #[serde(default, deserialize_with = "agents")]
     slaves: RawAgents,
     #[serde(default, deserialize_with = "count")]
     recovered_slaves: u32,
-    frameworks: Option<Several<RawFramework>>,
+    frameworks: Option<LimitedVec<RawFramework>>,
     #[serde(default)]
-    completed_frameworks: Several<RawFramework>,
+    completed_frameworks: LimitedVec<RawFramework>,
     /// Ids; up to 1.1 also frameworks without a scheduler after a failover of the master.
     #[serde(default)]
-    unregistered_frameworks: Several<Text>,
+    unregistered_frameworks: LimitedVec<LimitedText>,
     #[serde(default, deserialize_with = "orphans")]
     orphan_tasks: Orphans,
 }
 
 impl RawState {
-    fn checked(self) -> Result<MasterState, StateError> {
-        let listed = self.frameworks.ok_or(StateError::NoFrameworks)?;
-        let mut frameworks: Vec<Framework> =
-            listed.0.into_iter().map(RawFramework::framework).collect();
+    fn into_state(self) -> Result<MasterState, MasterStateError> {
+        let listed = self.frameworks.ok_or(MasterStateError::NoFrameworks)?;
+        let mut frameworks: Vec<MesosFramework> = listed
+            .0
+            .into_iter()
+            .map(RawFramework::into_framework)
+            .collect();
         let mut orphans = self.orphan_tasks;
         let listed_ids: BTreeSet<String> = frameworks
             .iter()
@@ -96,39 +99,39 @@ impl RawState {
             .unregistered_frameworks
             .0
             .into_iter()
-            .map(|Text(id)| id);
+            .map(|LimitedText(id)| id);
         let recovered_ids: BTreeSet<String> =
             recovered_ids.chain(orphans.keys().cloned()).collect();
         for id in recovered_ids.difference(&listed_ids) {
-            frameworks.push(Framework {
+            frameworks.push(MesosFramework {
                 id: id.clone(),
-                standing: Standing::Recovered,
+                status: FrameworkStatus::Recovered,
                 tasks: orphans.remove(id).unwrap_or_default(),
                 // The master does not know its name yet.
-                ..Framework::default()
+                ..MesosFramework::default()
             });
         }
         let removed = self
             .completed_frameworks
             .0
             .into_iter()
-            .map(|raw| Framework {
-                standing: Standing::Removed,
-                ..raw.framework()
+            .map(|raw| MesosFramework {
+                status: FrameworkStatus::Removed,
+                ..raw.into_framework()
             });
         // A framework that was removed, and then registered with the same id, counts as present.
         frameworks.extend(removed.filter(|framework| !listed_ids.contains(&framework.id)));
         Ok(MasterState {
-            version: text(self.version),
-            id: text(self.id),
-            pid: text(self.pid),
-            leader: text(self.leader),
+            version: non_empty(self.version),
+            id: non_empty(self.id),
+            pid: non_empty(self.pid),
+            leader: non_empty(self.leader),
             elected_ms: millis(self.elected_time),
             agents_busy: self.slaves.busy,
             agents: Agents(self.slaves.hosts),
             agents_missing: self.recovered_slaves,
             frameworks,
-            counted: None,
+            counters: None,
         })
     }
 }
@@ -136,9 +139,9 @@ impl RawState {
 #[derive(Deserialize)]
 struct RawFramework {
     #[serde(default)]
-    id: Text,
+    id: LimitedText,
     #[serde(default)]
-    name: Text,
+    name: LimitedText,
     active: Option<bool>,
     connected: Option<bool>,
     recovered: Option<bool>,
@@ -150,35 +153,35 @@ struct RawFramework {
     #[serde(default, deserialize_with = "tasks")]
     unreachable_tasks: MasterTasks,
     #[serde(default, deserialize_with = "completed")]
-    completed_tasks: Completed,
+    completed_tasks: CompletedTasks,
 }
 
 impl RawFramework {
-    fn framework(self) -> Framework {
+    fn into_framework(self) -> MesosFramework {
         let mut tasks = self.tasks;
         for task in self.unreachable_tasks.iter() {
             // Both lists respect the limits, so only their sum can exceed them.
             if tasks.add(&task).is_err() {
-                tasks.odd += 1;
+                tasks.ignored += 1;
             }
         }
-        tasks.odd += self.unreachable_tasks.odd;
+        tasks.ignored += self.unreachable_tasks.ignored;
         let standing = match (self.recovered, self.active, self.connected) {
-            (Some(true), ..) => Standing::Recovered,
-            (_, Some(true), None | Some(true)) => Standing::Active,
-            (_, Some(false), Some(true)) => Standing::Inactive,
-            _ => Standing::Disconnected,
+            (Some(true), ..) => FrameworkStatus::Recovered,
+            (_, Some(true), None | Some(true)) => FrameworkStatus::Active,
+            (_, Some(false), Some(true)) => FrameworkStatus::Inactive,
+            _ => FrameworkStatus::Disconnected,
         };
-        Framework {
+        MesosFramework {
             id: self.id.0,
             name: self.name.0,
-            standing,
+            status: standing,
             registered_ms: millis(self.registered_time),
             reregistered_ms: millis(self.reregistered_time),
             failover_timeout_secs: self.failover_timeout,
             tasks,
             completed_tasks: self.completed_tasks.count,
-            completed_of_aurora: self.completed_tasks.of_aurora,
+            has_completed_aurora_task: self.completed_tasks.has_aurora_task,
         }
     }
 }
@@ -190,17 +193,18 @@ fn millis(seconds: Option<f64>) -> Option<i64> {
         .map(|seconds| (seconds * 1000.0).round() as i64)
 }
 
-fn text(text: Option<Text>) -> Option<String> {
-    text.map(|Text(text)| text).filter(|text| !text.is_empty())
+fn non_empty(text: Option<LimitedText>) -> Option<String> {
+    text.map(|LimitedText(text)| text)
+        .filter(|text| !text.is_empty())
 }
 
 /// A text within the length limit.
 #[derive(Default)]
-struct Text(String);
+struct LimitedText(String);
 
-impl<'de> Deserialize<'de> for Text {
+impl<'de> Deserialize<'de> for LimitedText {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let text = Borrowed::<'de>::deserialize(deserializer)?.0;
+        let text = BorrowedText::<'de>::deserialize(deserializer)?.0;
         if text.len() > TEXT_BYTES_MAX {
             return Err(D::Error::custom(format!("a text of {} bytes", text.len())));
         }
@@ -210,31 +214,31 @@ impl<'de> Deserialize<'de> for Text {
 
 /// A text, copied only if necessary. `null` counts as empty.
 #[derive(Default)]
-struct Borrowed<'a>(Cow<'a, str>);
+struct BorrowedText<'a>(Cow<'a, str>);
 
-impl<'de: 'a, 'a> Deserialize<'de> for Borrowed<'a> {
+impl<'de: 'a, 'a> Deserialize<'de> for BorrowedText<'a> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        struct Taker;
-        impl<'de> Visitor<'de> for Taker {
-            type Value = Borrowed<'de>;
+        struct TextVisitor;
+        impl<'de> Visitor<'de> for TextVisitor {
+            type Value = BorrowedText<'de>;
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
                 f.write_str("a text")
             }
 
             fn visit_borrowed_str<E>(self, text: &'de str) -> Result<Self::Value, E> {
-                Ok(Borrowed(Cow::Borrowed(text)))
+                Ok(BorrowedText(Cow::Borrowed(text)))
             }
 
             fn visit_str<E>(self, text: &str) -> Result<Self::Value, E> {
-                Ok(Borrowed(Cow::Owned(text.to_owned())))
+                Ok(BorrowedText(Cow::Owned(text.to_owned())))
             }
 
             fn visit_unit<E>(self) -> Result<Self::Value, E> {
-                Ok(Borrowed::default())
+                Ok(BorrowedText::default())
             }
         }
-        deserializer.deserialize_any(Taker)
+        deserializer.deserialize_any(TextVisitor)
     }
 }
 
@@ -288,15 +292,15 @@ fn fold<'de, D: Deserializer<'de>, T: Deserialize<'de>, R: Default>(
     })
 }
 
-struct Several<T>(Vec<T>);
+struct LimitedVec<T>(Vec<T>);
 
-impl<T> Default for Several<T> {
+impl<T> Default for LimitedVec<T> {
     fn default() -> Self {
         Self(Vec::new())
     }
 }
 
-impl<'de, T: Deserialize<'de>> Deserialize<'de> for Several<T> {
+impl<'de, T: Deserialize<'de>> Deserialize<'de> for LimitedVec<T> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         fold(
             deserializer,
@@ -325,27 +329,28 @@ fn count<'de, D: Deserializer<'de>>(list: D) -> Result<u32, D::Error> {
 
 /// Ended tasks.
 #[derive(Default)]
-struct Completed {
+struct CompletedTasks {
     count: u64,
-    of_aurora: bool,
+    has_aurora_task: bool,
 }
 
 #[derive(Deserialize)]
 struct RawCompleted<'a> {
     #[serde(borrow, default)]
-    id: Borrowed<'a>,
+    id: BorrowedText<'a>,
     #[serde(borrow, default)]
-    name: Borrowed<'a>,
+    name: BorrowedText<'a>,
 }
 
-fn completed<'de, D: Deserializer<'de>>(list: D) -> Result<Completed, D::Error> {
+fn completed<'de, D: Deserializer<'de>>(list: D) -> Result<CompletedTasks, D::Error> {
     fold(
         list,
         "entries",
         usize::MAX,
-        |all: &mut Completed, task: RawCompleted<'_>| {
+        |all: &mut CompletedTasks, task: RawCompleted<'_>| {
             all.count += 1;
-            all.of_aurora = all.of_aurora || is_named_by_aurora(&task.id.0, &task.name.0);
+            all.has_aurora_task =
+                all.has_aurora_task || is_named_by_aurora(&task.id.0, &task.name.0);
             Ok(())
         },
     )
@@ -361,9 +366,9 @@ struct RawAgents {
 #[derive(Deserialize)]
 struct RawAgent {
     #[serde(default)]
-    id: Text,
+    id: LimitedText,
     #[serde(default)]
-    hostname: Text,
+    hostname: LimitedText,
     used_resources: Option<RawResources>,
 }
 
@@ -383,15 +388,15 @@ fn agents<'de, D: Deserializer<'de>>(list: D) -> Result<RawAgents, D::Error> {
 #[derive(Deserialize)]
 struct RawTask<'a> {
     #[serde(borrow, default)]
-    id: Borrowed<'a>,
+    id: BorrowedText<'a>,
     #[serde(borrow, default)]
-    name: Borrowed<'a>,
+    name: BorrowedText<'a>,
     #[serde(borrow, default)]
-    framework_id: Borrowed<'a>,
+    framework_id: BorrowedText<'a>,
     #[serde(borrow, default)]
-    slave_id: Borrowed<'a>,
+    slave_id: BorrowedText<'a>,
     #[serde(borrow, default)]
-    state: Borrowed<'a>,
+    state: BorrowedText<'a>,
     resources: Option<RawResources>,
     #[serde(default, deserialize_with = "newest")]
     statuses: Option<f64>,
@@ -408,20 +413,20 @@ impl RawTask<'_> {
     fn add_to(&self, tasks: &mut MasterTasks) -> Result<(), String> {
         let texts = [&self.id, &self.name, &self.slave_id];
         if self.id.0.is_empty() || texts.iter().any(|text| text.0.len() > TEXT_BYTES_MAX) {
-            tasks.odd += 1;
+            tasks.ignored += 1;
             return Ok(());
         }
         let resources = self.resources.as_ref();
-        let task = Task {
+        let task = TaskView {
             id: &self.id.0,
             name: &self.name.0,
-            state: TaskState::from_word(&self.state.0),
+            state: TaskState::from_name(&self.state.0),
             agent_id: &self.slave_id.0,
-            amount: resources
+            resources: resources
                 .map(|used| (used.cpus, used.mem, used.disk))
                 .unwrap_or_default(),
             newest_status_ms: millis(self.statuses),
-            ..Task::default()
+            ..TaskView::default()
         };
         tasks.add(&task).map_err(|full| full.to_string())
     }

@@ -34,7 +34,7 @@ pub enum TaskState {
 }
 
 impl TaskState {
-    const WORDS: [(&'static str, Self); 14] = [
+    const NAMES: [(&'static str, Self); 14] = [
         ("TASK_STAGING", Self::Staging),
         ("TASK_STARTING", Self::Starting),
         ("TASK_RUNNING", Self::Running),
@@ -52,16 +52,16 @@ impl TaskState {
     ];
 
     /// Parses the name of a state.
-    pub fn from_word(name: &str) -> Self {
-        Self::WORDS
+    pub fn from_name(name: &str) -> Self {
+        Self::NAMES
             .iter()
             .find(|(known, _)| *known == name)
             .map_or(Self::Other, |(_, state)| *state)
     }
 
     /// Returns the name; empty for an unknown one.
-    pub fn word(self) -> &'static str {
-        Self::WORDS
+    pub fn name(self) -> &'static str {
+        Self::NAMES
             .iter()
             .find(|(_, state)| *state == self)
             .map_or("", |(name, _)| name)

@@ -2,11 +2,11 @@
 
 /// Reads from a slice. Every method consumes its value, or returns `None`.
 #[derive(Clone, Copy)]
-pub(crate) struct Cursor<'a> {
+pub(crate) struct ByteCursor<'a> {
     pub rest: &'a [u8],
 }
 
-impl<'a> Cursor<'a> {
+impl<'a> ByteCursor<'a> {
     pub fn new(rest: &'a [u8]) -> Self {
         Self { rest }
     }
@@ -58,7 +58,7 @@ impl<'a> Cursor<'a> {
     }
 
     /// Reads a length, and then that many bytes.
-    pub fn prefixed(&mut self) -> Option<&'a [u8]> {
+    pub fn length_prefixed(&mut self) -> Option<&'a [u8]> {
         let mut probe = *self;
         let len = probe.varint32()?;
         let bytes = probe.take(len as usize)?;

@@ -6,18 +6,18 @@
 
 use std::sync::Arc;
 
-use super::manifest::{self, Version};
-use super::merge::{Each, compare, merge};
-use super::table::Handle;
-use super::table_runs::{costs, meta_span};
+use super::manifest::{self, Manifest};
+use super::merge::{EntryVisitor, compare_entries, merge};
+use super::table::BlockHandle;
+use super::table_runs::{describe_risk, table_positions};
 use super::wal::{self, LogReader, SEQUENCE_MAX};
 use crate::replog::digest::digest;
-use crate::replog::finding::{Finding, Findings, Severity};
-use crate::replog::record::{self, Record};
-use text::directory::{FileEntry, Source, SourceError};
+use crate::replog::finding::{FindingSeverity, Findings, LogFinding};
+use crate::replog::record::{self, MesosRecord};
+use text::directory::{DirError, DirSource, FileEntry};
 
 /// Numbers that may be in use although the manifest does not show them yet: one for a log, one for a table.
-const UNTOLD_NUMBERS: u64 = 2;
+const UNLISTED_FILE_NUMBERS: u64 = 2;
 /// Maximum number of tables and of logs per directory.
 pub(super) const FILES_MAX: usize = 100_000;
 /// Maximum number of entries per directory. This limits the time, not the memory.
@@ -27,7 +27,7 @@ const ENTRIES_MAX: u64 = 50_000_000;
 const WAL_ENTRIES_MAX: usize = 500_000;
 
 /// Finding for a file that was renamed, compressed or converted after the replica wrote it. Its content is unknown.
-const PACKED: &str = "file-packed";
+const FILE_PACKED: &str = "file-packed";
 
 /// Bytes of CURRENT that are read; paths on Linux are not longer.
 const CURRENT_BYTES_MAX: u64 = 4096;
@@ -36,7 +36,7 @@ const NAME_BYTES_MAX: usize = 255;
 
 /// The LevelDB version to imitate.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Profile {
+pub enum LevelDbVersion {
     /// LevelDB 1.4, part of Mesos up to 1.2; knows only `.sst`, and does not notice missing tables.
     Leveldb14,
     /// LevelDB 1.19 without snappy, bundled since Mesos 1.3.
@@ -45,12 +45,12 @@ pub enum Profile {
     Leveldb123,
 }
 
-impl Profile {
-    pub(super) fn snappy(self) -> bool {
+impl LevelDbVersion {
+    pub(super) fn has_snappy(self) -> bool {
         self == Self::Leveldb123
     }
 
-    fn strict_eof(self) -> bool {
+    fn has_strict_eof(self) -> bool {
         self == Self::Leveldb14
     }
 }
@@ -59,7 +59,11 @@ impl Profile {
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum ValuePlace {
     /// In a table's block.
-    Table { block: Handle, at: u32, len: u32 },
+    Table {
+        block: BlockHandle,
+        at: u32,
+        len: u32,
+    },
     /// In a record of a write-ahead log.
     Wal { record: u64, at: u32, len: u32 },
     /// The entry deletes its key.
@@ -67,14 +71,14 @@ pub(crate) enum ValuePlace {
 }
 
 /// One entry of a file.
-pub(crate) struct Stored {
+pub(crate) struct DbEntry {
     pub key: Box<[u8]>,
     /// Sort key, if a damaged table contains a key outside its range.
     pub sort_as: Option<Box<[u8]>>,
     pub sequence: u64,
     /// Whether the library returns it; entries in damaged or unlisted places are hidden.
-    pub shown: bool,
-    pub record: Option<Result<Record, record::BadRecord>>,
+    pub is_live: bool,
+    pub record: Option<Result<MesosRecord, record::BadRecord>>,
     /// Digest of an APPEND's bytes.
     pub digest: u64,
     pub place: ValuePlace,
@@ -82,7 +86,7 @@ pub(crate) struct Stored {
     pub offset: u64,
 }
 
-impl Stored {
+impl DbEntry {
     /// Returns the key by which it is sorted.
     pub fn sort_key(&self) -> &[u8] {
         self.sort_as.as_ref().unwrap_or(&self.key)
@@ -94,10 +98,12 @@ impl Stored {
     }
 
     /// Reads the record of a value.
-    pub fn read(value: Option<&[u8]>) -> (Option<Result<Record, record::BadRecord>>, u64) {
-        let record = value.map(record::decode);
+    pub fn decode_value(
+        value: Option<&[u8]>,
+    ) -> (Option<Result<MesosRecord, record::BadRecord>>, u64) {
+        let record = value.map(record::decode_record);
         let digest = match (&record, value) {
-            (Some(Ok(Record::Action(_, Some(bytes)))), Some(value)) => {
+            (Some(Ok(MesosRecord::Action(_, Some(bytes)))), Some(value)) => {
                 value.get(bytes.clone()).map_or(0, digest)
             }
             _ => 0,
@@ -107,94 +113,94 @@ impl Stored {
 }
 
 /// The result of opening a directory.
-pub(crate) struct Db {
+pub(crate) struct OpenedDb {
     /// Error message if the open fails.
     pub error: Option<String>,
     /// There is no CURRENT: LevelDB would create a new database.
-    pub created: bool,
+    pub is_new: bool,
     /// We could not read something that matters, so the result is uncertain.
-    pub uncertain: bool,
+    pub is_uncertain: bool,
     /// The last sequence number after the write-ahead logs.
     pub last_sequence: u64,
     /// The contents of the manifest.
-    pub version: Version,
+    pub version: Manifest,
 }
 
 /// Reads a directory. Calls `each` for every entry of every file, in the order of keys, newest first, with its
 /// visibility, and with its value if that needs no second reading.
 pub(crate) fn open(
-    source: &dyn Source,
+    source: &dyn DirSource,
     names: &[FileEntry],
-    profile: Profile,
+    profile: LevelDbVersion,
     findings: &mut Findings,
-    each: &mut Each<'_>,
-) -> Db {
-    let mut opener = Opener {
+    each: &mut EntryVisitor<'_>,
+) -> OpenedDb {
+    let mut opener = DbOpener {
         source,
-        names,
-        profile,
+        files: names,
+        library: profile,
         findings,
-        uncertain: false,
+        is_uncertain: false,
         entries_left: ENTRIES_MAX,
     };
     opener.run(each)
 }
 
-pub(super) struct Opener<'a> {
-    pub source: &'a dyn Source,
-    pub names: &'a [FileEntry],
-    pub profile: Profile,
+pub(super) struct DbOpener<'a> {
+    pub source: &'a dyn DirSource,
+    pub files: &'a [FileEntry],
+    pub library: LevelDbVersion,
     pub findings: &'a mut Findings,
-    pub uncertain: bool,
+    pub is_uncertain: bool,
     pub entries_left: u64,
 }
 
 /// Returns number and kind of a file name, as the library parses it.
-pub(crate) fn parse_name(name: &str) -> Option<(u64, FileKind)> {
+pub(crate) fn parse_file_name(name: &str) -> Option<(u64, DbFileKind)> {
     if matches!(name, "CURRENT" | "LOCK" | "LOG" | "LOG.old") {
-        return Some((0, FileKind::Other));
+        return Some((0, DbFileKind::Other));
     }
 
     if let Some(rest) = name.strip_prefix("MANIFEST-") {
-        return Some((record::parse_digits(rest.as_bytes())?, FileKind::Manifest));
+        return Some((record::parse_digits(rest.as_bytes())?, DbFileKind::Manifest));
     }
     let (stem, kind) = name.split_once('.')?;
     let kind = match kind {
-        "log" => FileKind::Wal,
-        "sst" | "ldb" => FileKind::Table,
-        "dbtmp" => FileKind::Other,
+        "log" => DbFileKind::Wal,
+        "sst" | "ldb" => DbFileKind::Table,
+        "dbtmp" => DbFileKind::Other,
         _ => return None,
     };
     Some((record::parse_digits(stem.as_bytes())?, kind))
 }
 
-pub(crate) fn is_kind(name: &str, kind: FileKind) -> bool {
-    parse_name(name).is_some_and(|(_, parsed)| parsed == kind)
+pub(crate) fn is_kind(name: &str, kind: DbFileKind) -> bool {
+    parse_file_name(name).is_some_and(|(_, parsed)| parsed == kind)
 }
 
 #[derive(Clone, Copy, PartialEq)]
-pub(crate) enum FileKind {
+pub(crate) enum DbFileKind {
     Manifest,
     Wal,
     Table,
     Other,
 }
 
-impl Opener<'_> {
-    fn run(&mut self, each: &mut Each<'_>) -> Db {
-        let current = self.current();
+impl DbOpener<'_> {
+    fn run(&mut self, each: &mut EntryVisitor<'_>) -> OpenedDb {
+        let current = self.read_current();
         // This includes a link without a target, because the library only checks whether the file exists.
-        let created = current == Err(SourceError::NotFound);
-        let mut version = Version::default();
+        let created = current == Err(DirError::NotFound);
+        let mut version = Manifest::default();
         let mut error = None;
         if created {
-            self.missing_current();
+            self.report_missing_current();
         } else {
             error = self.read_manifest(current, &mut version).err();
         }
-        self.foreign();
-        let missing = self.missing_tables(&version);
-        if self.profile != Profile::Leveldb14
+        self.report_foreign_files();
+        let missing = self.report_missing_tables(&version);
+        if self.library != LevelDbVersion::Leveldb14
             && error.is_none()
             && let Some(first) = missing.first()
         {
@@ -204,8 +210,8 @@ impl Opener<'_> {
                 self.source.path()
             ));
         }
-        let (run, last_sequence) = self.logs(&version, created);
-        let tables = self.tables(&version, &run, created, error.is_some());
+        let (run, last_sequence) = self.read_wals(&version, created);
+        let tables = self.plan_runs(&version, &run, created, error.is_some());
         let fails = error.is_some();
         merge(
             self,
@@ -214,18 +220,18 @@ impl Opener<'_> {
             last_sequence,
             &mut |entry, is_visible, value| each(entry, is_visible && !fails, value),
         );
-        Db {
+        OpenedDb {
             error,
-            created,
-            uncertain: self.uncertain,
+            is_new: created,
+            is_uncertain: self.is_uncertain,
             last_sequence,
             version,
         }
     }
 
-    fn missing_current(&mut self) {
-        let [tables, logs] = [FileKind::Table, FileKind::Wal].map(|kind| {
-            let files = self.names.iter().map(|file| file.name.as_str());
+    fn report_missing_current(&mut self) {
+        let [tables, logs] = [DbFileKind::Table, DbFileKind::Wal].map(|kind| {
+            let files = self.files.iter().map(|file| file.name.as_str());
             files.filter(|name| is_kind(name, kind)).collect::<Vec<_>>()
         });
         if tables.is_empty() && logs.is_empty() {
@@ -241,63 +247,64 @@ impl Opener<'_> {
                 logs.join(", ")
             }
         );
-        self.damage("current-missing", "CURRENT", &text);
+        self.report_damage("current-missing", "CURRENT", &text);
     }
 
     /// Reads the manifest that CURRENT names into `version`, as far as it is valid. An error has LevelDB's own text.
     fn read_manifest(
         &mut self,
-        current: Result<Vec<u8>, SourceError>,
-        version: &mut Version,
+        current: Result<Vec<u8>, DirError>,
+        version: &mut Manifest,
     ) -> Result<(), String> {
         let named = self.manifest_name(current)?;
         let name = up_to_zero(&named);
-        let mut reader = LogReader::new(self.source, name, self.profile.strict_eof());
-        let (scanned, error) = manifest::scan(&mut reader, self.profile == Profile::Leveldb123);
-        if reader.failed == Some(SourceError::NotFound) {
-            self.damage(
+        let mut reader = LogReader::new(self.source, name, self.library.has_strict_eof());
+        let (scanned, error) =
+            manifest::scan(&mut reader, self.library == LevelDbVersion::Leveldb123);
+        if reader.error == Some(DirError::NotFound) {
+            self.report_damage(
                 "manifest-missing",
                 name,
                 &format!("CURRENT names {name}, which does not exist"),
             );
             let io = format!("{}/{named}: No such file or directory", self.source.path());
-            return Err(if self.profile == Profile::Leveldb123 {
+            return Err(if self.library == LevelDbVersion::Leveldb123 {
                 format!("Corruption: CURRENT points to a non-existent file: NotFound: {io}")
             } else {
                 format!("IO error: {io}")
             });
         }
         *version = scanned;
-        if let Some(error) = &reader.failed {
-            return Err(self.unread(name, error, "manifest-unreadable", true));
+        if let Some(error) = &reader.error {
+            return Err(self.report_unreadable(name, error, "manifest-unreadable", true));
         }
-        if version.cut {
-            self.uncertain = true;
+        if version.has_too_many_tables {
+            self.is_uncertain = true;
             let text = "lists more tables than Firstlight reads";
             self.findings
-                .push(Finding::warning("limit-tables", text).in_file(name));
+                .push(LogFinding::warning("limit-tables", text).in_file(name));
         }
         for drop in &reader.drops {
-            let (code, severity) = if drop.torn {
-                ("manifest-torn", Severity::Warning)
+            let (code, severity) = if drop.is_torn {
+                ("manifest-torn", FindingSeverity::Warning)
             } else {
-                ("manifest-corrupt", Severity::Damage)
+                ("manifest-corrupt", FindingSeverity::Damage)
             };
             let message = format!(
                 "{} bytes of the manifest are ignored: {}",
                 drop.bytes, drop.reason
             );
             self.findings.push(
-                Finding::new(code, severity, message)
+                LogFinding::new(code, severity, message)
                     .in_file(name)
-                    .at(drop.offset),
+                    .at_offset(drop.offset),
             );
         }
         let Some(text) = error else {
             return Ok(());
         };
-        if reader.drops.iter().all(|drop| drop.torn) {
-            self.damage(
+        if reader.drops.iter().all(|drop| drop.is_torn) {
+            self.report_damage(
                 "manifest-corrupt",
                 name,
                 &format!("the manifest cannot be used: {text}"),
@@ -307,11 +314,12 @@ impl Opener<'_> {
     }
 
     /// Returns the name in CURRENT, or LevelDB's error if it cannot be the name of a file.
-    fn manifest_name(&mut self, current: Result<Vec<u8>, SourceError>) -> Result<String, String> {
-        let current =
-            current.map_err(|error| self.unread("CURRENT", &error, "current-unreadable", true))?;
+    fn manifest_name(&mut self, current: Result<Vec<u8>, DirError>) -> Result<String, String> {
+        let current = current.map_err(|error| {
+            self.report_unreadable("CURRENT", &error, "current-unreadable", true)
+        })?;
         let Some(name) = current.strip_suffix(b"\n") else {
-            self.damage(
+            self.report_damage(
                 "current-bad",
                 "CURRENT",
                 "CURRENT is empty or incomplete: it names no manifest, and no replica can open this log",
@@ -323,26 +331,26 @@ impl Opener<'_> {
         let path = self.source.path();
         if matches!(name, "" | "." | "..") {
             let text = "CURRENT names no file, and no replica can open this log";
-            self.damage("current-bad", "CURRENT", text);
+            self.report_damage("current-bad", "CURRENT", text);
             return Err(format!("IO error: {path}/{named}: Is a directory"));
         }
         if name.find('/').unwrap_or(name.len()) > NAME_BYTES_MAX {
             let text = "CURRENT names a file that cannot exist";
-            self.damage("current-bad", "CURRENT", text);
+            self.report_damage("current-bad", "CURRENT", text);
             return Err(format!("IO error: {path}/{named}: File name too long"));
         }
         if name.ends_with('\r') {
             let text = "changed when it was copied as text: copy the whole directory again, in binary mode";
-            self.damage(PACKED, "CURRENT", text);
+            self.report_damage(FILE_PACKED, "CURRENT", text);
         }
         Ok(named)
     }
 
     /// Reads CURRENT. If it is longer than any name, only the beginning and the last byte matter.
-    fn current(&self) -> Result<Vec<u8>, SourceError> {
+    fn read_current(&self) -> Result<Vec<u8>, DirError> {
         let mut bytes = self.source.read_at("CURRENT", 0, CURRENT_BYTES_MAX)?;
         let len = self
-            .names
+            .files
             .iter()
             .find(|file| file.name == "CURRENT")
             .map_or(0, |file| file.len);
@@ -352,50 +360,53 @@ impl Opener<'_> {
         Ok(bytes)
     }
 
-    fn damage(&mut self, code: &str, file: &str, message: &str) {
+    fn report_damage(&mut self, code: &str, file: &str, message: &str) {
         self.findings
-            .push(Finding::damage(code, message).in_file(file));
+            .push(LogFinding::damage(code, message).in_file(file));
     }
 
-    fn bad_batch(&mut self, name: &str, offset: u64, reason: &str) {
+    fn report_bad_batch(&mut self, name: &str, offset: u64, reason: &str) {
         let text = format!("a write batch is damaged: {reason}; the rest of it is ignored");
-        self.findings
-            .push(Finding::damage("wal-batch", text).in_file(name).at(offset));
+        self.findings.push(
+            LogFinding::damage("wal-batch", text)
+                .in_file(name)
+                .at_offset(offset),
+        );
     }
 
     /// Reports a file that we could not read, and returns the error that LevelDB would give. `is_needed` says whether a
     /// replica would read it.
-    pub fn unread(
+    pub fn report_unreadable(
         &mut self,
         name: &str,
-        error: &SourceError,
+        error: &DirError,
         code: &str,
         is_needed: bool,
     ) -> String {
-        self.uncertain |= is_needed;
+        self.is_uncertain |= is_needed;
         let text = format!("{name} could not be read: {error}; its content is unknown");
         self.findings
-            .push(Finding::warning(code, text).in_file(name));
-        let reason = error.reason();
+            .push(LogFinding::warning(code, text).in_file(name));
+        let reason = error.os_message();
         format!("IO error: {}/{name}: {reason}", self.source.path())
     }
 
-    fn foreign(&mut self) {
-        for file in self.names {
-            if parse_name(&file.name).is_none() {
+    fn report_foreign_files(&mut self) {
+        for file in self.files {
+            if parse_file_name(&file.name).is_none() {
                 self.findings.push(
-                    Finding::info("foreign-file", "not a LevelDB file; ignored")
+                    LogFinding::info("foreign-file", "not a LevelDB file; ignored")
                         .in_file(&file.name),
                 );
             }
         }
     }
 
-    fn missing_tables(&mut self, version: &Version) -> Vec<u64> {
+    fn report_missing_tables(&mut self, version: &Manifest) -> Vec<u64> {
         let present: std::collections::BTreeSet<u64> = self
-            .names
+            .files
             .iter()
-            .filter_map(|file| parse_name(&file.name))
+            .filter_map(|file| parse_file_name(&file.name))
             .map(|(number, _)| number)
             .collect();
         let mut missing: Vec<u64> = Vec::new();
@@ -406,15 +417,15 @@ impl Opener<'_> {
         {
             missing.push(meta.number);
             let name = format!("{:06}.ldb", meta.number);
-            let at_risk = Vec::from_iter(meta_span(meta));
+            let at_risk = Vec::from_iter(table_positions(meta));
             let text = format!(
                 "the manifest lists {name}, which does not exist{}",
-                costs(&at_risk)
+                describe_risk(&at_risk)
             );
             self.findings.push(
-                Finding::damage("table-missing", text)
+                LogFinding::damage("table-missing", text)
                     .in_file(&name)
-                    .over(&at_risk),
+                    .with_positions(&at_risk),
             );
         }
         missing.sort_unstable();
@@ -423,20 +434,20 @@ impl Opener<'_> {
 
     /// Returns the entries of all write-ahead logs that LevelDB would replay, sorted, and the last sequence
     /// number.
-    fn logs(&mut self, version: &Version, created: bool) -> (Vec<Stored>, u64) {
+    fn read_wals(&mut self, version: &Manifest, created: bool) -> (Vec<DbEntry>, u64) {
         let mut last_sequence = version.last_sequence;
         let mut logs: Vec<(u64, &FileEntry)> = self
-            .names
+            .files
             .iter()
-            .filter_map(|file| match parse_name(&file.name)? {
-                (number, FileKind::Wal) => Some((number, file)),
+            .filter_map(|file| match parse_file_name(&file.name)? {
+                (number, DbFileKind::Wal) => Some((number, file)),
                 _ => None,
             })
             .take(FILES_MAX)
             .collect();
-        for file in self.names {
-            if let Some(text) = hidden_by_its_name(&file.name, self.names) {
-                self.damage(PACKED, &file.name, text);
+        for file in self.files {
+            if let Some(text) = misnamed_file_advice(&file.name, self.files) {
+                self.report_damage(FILE_PACKED, &file.name, text);
             }
         }
         logs.sort_unstable_by_key(|(number, _)| *number);
@@ -452,16 +463,16 @@ impl Opener<'_> {
                 let text = format!(
                     "a replica expects the name {standard_name}, and opens the log without this file and without an error"
                 );
-                self.damage("wal-misnamed", &file.name, &text);
+                self.report_damage("wal-misnamed", &file.name, &text);
             }
-            if live && version.next_file > 0 && number > version.next_file + UNTOLD_NUMBERS {
+            if live && version.next_file > 0 && number > version.next_file + UNLISTED_FILE_NUMBERS {
                 let text = "this directory never used such a high number: the file may come from another one, but a \
                             replica reads it anyway";
                 self.findings
-                    .push(Finding::warning("wal-stray", text).in_file(&file.name));
+                    .push(LogFinding::warning("wal-stray", text).in_file(&file.name));
             }
             any_live |= live;
-            self.wal(file, live, &mut last_sequence, &mut run);
+            self.read_wal(file, live, &mut last_sequence, &mut run);
         }
         if !any_live && !created {
             let text = format!(
@@ -469,159 +480,165 @@ impl Opener<'_> {
                  log without an error",
                 version.log_number
             );
-            self.findings.push(Finding::damage("wal-missing", text));
+            self.findings.push(LogFinding::damage("wal-missing", text));
         }
-        run.sort_by(compare);
+        run.sort_by(compare_entries);
         if last_sequence >= SEQUENCE_MAX {
             // A damaged batch has the highest possible number, so the next compaction treats all other entries
             // as older.
-            run.iter_mut().for_each(|entry| entry.shown = false);
+            run.iter_mut().for_each(|entry| entry.is_live = false);
         }
         (run, last_sequence)
     }
 
-    fn wal(
+    fn read_wal(
         &mut self,
         file: &FileEntry,
         live: bool,
         last_sequence: &mut u64,
-        run: &mut Vec<Stored>,
+        run: &mut Vec<DbEntry>,
     ) {
         let name: Arc<str> = file.name.as_str().into();
-        let mut reader = LogReader::new(self.source, &name, self.profile.strict_eof());
+        let mut reader = LogReader::new(self.source, &name, self.library.has_strict_eof());
         while let Some(record) = reader.next_record() {
-            let Some(mut batch) = wal::batch(&record.bytes) else {
-                if !record.hidden {
-                    self.bad_batch(&name, record.offset, "log record too small");
+            let Some(mut batch) = wal::parse_batch(&record.bytes) else {
+                if !record.is_hidden {
+                    self.report_bad_batch(&name, record.offset, "log record too small");
                 }
                 continue;
             };
-            let shown = live && !record.hidden;
+            let shown = live && !record.is_hidden;
             for op in &mut batch {
-                if run.len() >= WAL_ENTRIES_MAX || !self.take_entry() {
-                    self.too_many(&name);
+                if run.len() >= WAL_ENTRIES_MAX || !self.try_count_entry() {
+                    self.report_entry_limit(&name);
                     return;
                 }
-                let (decoded, digest) = Stored::read(op.value);
-                run.push(Stored {
+                let (decoded, digest) = DbEntry::decode_value(op.value);
+                run.push(DbEntry {
                     key: op.key.into(),
                     sort_as: None,
                     sequence: op.sequence,
-                    shown,
+                    is_live: shown,
                     record: decoded,
                     digest,
                     place: op
                         .value
                         .map_or(ValuePlace::Deleted, |value| ValuePlace::Wal {
                             record: record.offset,
-                            at: op.at as u32,
+                            at: op.value_offset as u32,
                             len: value.len() as u32,
                         }),
                     file: Arc::clone(&name),
                     offset: record.offset,
                 });
             }
-            if record.hidden {
+            if record.is_hidden {
                 continue;
             }
             if let Some(reason) = batch.error {
-                self.bad_batch(&name, record.offset, reason);
+                self.report_bad_batch(&name, record.offset, reason);
             }
             if live {
                 *last_sequence = (*last_sequence).max(batch.last_sequence);
             }
         }
-        match &reader.failed {
-            Some(SourceError::NotFound) if live => {
+        match &reader.error {
+            Some(DirError::NotFound) if live => {
                 let text = "a link without a target: its content is lost, and a replica opens the log without an error";
-                self.damage("wal-missing", &name, text);
+                self.report_damage("wal-missing", &name, text);
             }
-            Some(error) => drop(self.unread(&file.name, error, "wal-unreadable", live)),
+            Some(error) => drop(self.report_unreadable(&file.name, error, "wal-unreadable", live)),
             None => {}
         }
-        self.dropped(&name, live, &reader.drops);
+        self.report_drops(&name, live, &reader.drops);
         if live {
-            self.zeros(&name, &reader);
+            self.report_zeros(&name, &reader);
         }
     }
 
     /// Reports zeros in place of records, which a file system may leave after a crash.
-    fn zeros(&mut self, name: &str, reader: &LogReader<'_>) {
+    fn report_zeros(&mut self, name: &str, reader: &LogReader<'_>) {
         for (offset, bytes) in &reader.zeros {
             let text = format!(
                 "{bytes} bytes of zeros between records: the data there is lost, and a replica reports no error"
             );
-            self.findings
-                .push(Finding::damage("wal-zeros", text).in_file(name).at(*offset));
+            self.findings.push(
+                LogFinding::damage("wal-zeros", text)
+                    .in_file(name)
+                    .at_offset(*offset),
+            );
         }
         let Some((offset, bytes)) = reader.zeros_at_end else {
             return;
         };
         let [has_sst, has_ldb] =
-            [".sst", ".ldb"].map(|end| self.names.iter().any(|file| file.name.ends_with(end)));
+            [".sst", ".ldb"].map(|end| self.files.iter().any(|file| file.name.ends_with(end)));
         // LevelDB 1.4 reserves space for its log in advance, and leaves it if it is killed.
-        let is_preallocated = self.profile == Profile::Leveldb14 || has_sst && !has_ldb;
+        let is_preallocated = self.library == LevelDbVersion::Leveldb14 || has_sst && !has_ldb;
         let (code, severity, text) = if is_preallocated {
             let text = "space that Mesos up to 1.2 reserves in advance";
-            ("wal-room", Severity::Info, text)
+            ("wal-room", FindingSeverity::Info, text)
         } else {
             let text = "the last entries were lost, perhaps when the machine crashed";
-            ("wal-torn", Severity::Warning, text)
+            ("wal-torn", FindingSeverity::Warning, text)
         };
         let text = format!("{bytes} bytes of zeros at the end: {text}");
-        self.findings
-            .push(Finding::new(code, severity, text).in_file(name).at(offset));
+        self.findings.push(
+            LogFinding::new(code, severity, text)
+                .in_file(name)
+                .at_offset(offset),
+        );
     }
 
-    fn dropped(&mut self, name: &str, live: bool, drops: &[wal::Drop]) {
+    fn report_drops(&mut self, name: &str, live: bool, drops: &[wal::DroppedRange]) {
         for drop in drops {
-            let (code, severity) = match (drop.torn, live) {
-                (true, true) => ("wal-torn", Severity::Warning),
-                (false, true) => ("wal-corrupt", Severity::Damage),
-                (_, false) => ("wal-old-damaged", Severity::Info),
+            let (code, severity) = match (drop.is_torn, live) {
+                (true, true) => ("wal-torn", FindingSeverity::Warning),
+                (false, true) => ("wal-corrupt", FindingSeverity::Damage),
+                (_, false) => ("wal-old-damaged", FindingSeverity::Info),
             };
             let what = if live {
                 "ignored without an error when a replica opens this log"
             } else {
                 "damaged, but no replica reads this old log any more"
             };
-            let at_risk = match (drop.torn, drop.positions.last()) {
+            let at_risk = match (drop.is_torn, drop.positions.last()) {
                 // Records after the end of the file left no trace.
                 (true, Some(last)) => format!(
                     "; position {} and everything after it may be lost",
                     last.last
                 ),
                 (_, None) => "; the last entries may be lost".to_owned(),
-                (false, Some(_)) => costs(&drop.positions),
+                (false, Some(_)) => describe_risk(&drop.positions),
             };
             let text = format!("{} bytes are {what}: {}{at_risk}", drop.bytes, drop.reason);
             self.findings.push(
-                Finding::new(code, severity, text)
+                LogFinding::new(code, severity, text)
                     .in_file(name)
-                    .at(drop.offset)
-                    .over(&drop.positions),
+                    .at_offset(drop.offset)
+                    .with_positions(&drop.positions),
             );
         }
     }
 
-    fn too_many(&mut self, name: &str) {
-        self.uncertain = true;
+    fn report_entry_limit(&mut self, name: &str) {
+        self.is_uncertain = true;
         let text = format!(
             "more than {WAL_ENTRIES_MAX} entries in write-ahead logs; the rest was not read"
         );
         self.findings
-            .push(Finding::warning("limit-entries", text).in_file(name));
+            .push(LogFinding::warning("limit-entries", text).in_file(name));
     }
 
-    pub fn take_entry(&mut self) -> bool {
+    pub fn try_count_entry(&mut self) -> bool {
         if self.entries_left == 0 {
-            if !self.uncertain {
-                self.findings.push(Finding::warning(
+            if !self.is_uncertain {
+                self.findings.push(LogFinding::warning(
                     "limit-entries",
                     format!("more than {ENTRIES_MAX} entries; the rest was not read"),
                 ));
             }
-            self.uncertain = true;
+            self.is_uncertain = true;
             return false;
         }
         self.entries_left -= 1;
@@ -635,12 +652,12 @@ fn up_to_zero(name: &str) -> &str {
 }
 
 /// Finds files that were renamed or compressed, so that a replica ignores them. Returns what to do.
-fn hidden_by_its_name(name: &str, all: &[FileEntry]) -> Option<&'static str> {
+fn misnamed_file_advice(name: &str, all: &[FileEntry]) -> Option<&'static str> {
     const RENAMED: &str = "renamed, so that replicas ignore it: restore its name in a copy of the directory, and inspect the copy";
     let packed = [".gz", ".bz2", ".xz", ".zst"]
         .iter()
-        .find_map(|ending| parse_name(name.strip_suffix(ending)?));
-    if matches!(packed, Some((_, FileKind::Wal | FileKind::Table))) {
+        .find_map(|ending| parse_file_name(name.strip_suffix(ending)?));
+    if matches!(packed, Some((_, DbFileKind::Wal | DbFileKind::Table))) {
         return Some(
             "compressed, so that replicas ignore it: uncompress it in a copy of the directory, and inspect the copy",
         );
@@ -653,7 +670,7 @@ fn hidden_by_its_name(name: &str, all: &[FileEntry]) -> Option<&'static str> {
         lowercase.starts_with(&prefix.to_ascii_lowercase())
             && !all
                 .iter()
-                .any(|file| file.name.starts_with(prefix) && parse_name(&file.name).is_some())
+                .any(|file| file.name.starts_with(prefix) && parse_file_name(&file.name).is_some())
     });
     if is_lost {
         return Some(RENAMED);
@@ -664,5 +681,5 @@ fn hidden_by_its_name(name: &str, all: &[FileEntry]) -> Option<&'static str> {
     let is_kind = [".ldb", ".sst", ".log", "_ldb", "_sst", "_log"]
         .iter()
         .any(|kind| lowercase.contains(kind));
-    (is_numbered && is_kind && parse_name(name).is_none()).then_some(RENAMED)
+    (is_numbered && is_kind && parse_file_name(name).is_none()).then_some(RENAMED)
 }

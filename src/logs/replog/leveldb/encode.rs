@@ -6,25 +6,25 @@
 use std::collections::BTreeMap;
 
 use super::manifest::TableMeta;
-use super::table::{RESTART, crc_masked};
-use super::wal::{BLOCK, FIRST, FULL, HEADER, LAST, MIDDLE};
+use super::table::{RESTART_INTERVAL, crc_masked};
+use super::wal::{BLOCK_BYTES, FIRST, FULL, HEADER_BYTES, LAST, MIDDLE};
 use crate::replog::record::{put_prefixed, put_varint};
 
 /// Size at which a table's block is closed, as the library's default.
-const TABLE_BLOCK: usize = 4096;
+const TABLE_BLOCK_BYTES: usize = 4096;
 
 /// Encodes a record in log framing, to be appended to a file that has `file_len` bytes.
-pub(crate) fn log_record(file_len: u64, record: &[u8]) -> Vec<u8> {
-    let mut out = Vec::with_capacity(record.len() + HEADER);
+pub(crate) fn encode_log_record(file_len: u64, record: &[u8]) -> Vec<u8> {
+    let mut out = Vec::with_capacity(record.len() + HEADER_BYTES);
     let mut rest = record;
     let mut first = true;
     loop {
-        let left = BLOCK - ((file_len + out.len() as u64) % BLOCK as u64) as usize;
-        if left < HEADER {
+        let left = BLOCK_BYTES - ((file_len + out.len() as u64) % BLOCK_BYTES as u64) as usize;
+        if left < HEADER_BYTES {
             out.resize(out.len() + left, 0);
             continue;
         }
-        let (fragment, after) = rest.split_at((left - HEADER).min(rest.len()));
+        let (fragment, after) = rest.split_at((left - HEADER_BYTES).min(rest.len()));
         let kind = match (first, after.is_empty()) {
             (true, true) => FULL,
             (true, false) => FIRST,
@@ -44,7 +44,7 @@ pub(crate) fn log_record(file_len: u64, record: &[u8]) -> Vec<u8> {
 }
 
 /// Encodes a write batch; `None` deletes its key.
-pub(crate) fn batch(sequence: u64, ops: &[(&[u8], Option<&[u8]>)]) -> Vec<u8> {
+pub(crate) fn encode_batch(sequence: u64, ops: &[(&[u8], Option<&[u8]>)]) -> Vec<u8> {
     let mut out = sequence.to_le_bytes().to_vec();
     out.extend_from_slice(&(ops.len() as u32).to_le_bytes());
     for (key, value) in ops {
@@ -58,7 +58,7 @@ pub(crate) fn batch(sequence: u64, ops: &[(&[u8], Option<&[u8]>)]) -> Vec<u8> {
 }
 
 /// Encodes a complete manifest as one edit.
-pub(crate) fn manifest<'t>(
+pub(crate) fn encode_manifest<'t>(
     log_number: u64,
     next_file: u64,
     last_sequence: u64,
@@ -78,25 +78,25 @@ pub(crate) fn manifest<'t>(
         put_prefixed(&mut edit, &table.smallest);
         put_prefixed(&mut edit, &table.largest);
     }
-    log_record(0, &edit)
+    encode_log_record(0, &edit)
 }
 
 #[derive(Default)]
-struct Block {
+struct BlockBuilder {
     bytes: Vec<u8>,
     restarts: Vec<u32>,
     entries: usize,
-    last: Vec<u8>,
+    last_key: Vec<u8>,
 }
 
-impl Block {
+impl BlockBuilder {
     fn add(&mut self, key: &[u8], value: &[u8]) {
-        let shared = if self.entries.is_multiple_of(RESTART) {
+        let shared = if self.entries.is_multiple_of(RESTART_INTERVAL) {
             self.restarts.push(self.bytes.len() as u32);
             0
         } else {
             key.iter()
-                .zip(&self.last)
+                .zip(&self.last_key)
                 .take_while(|(a, b)| a == b)
                 .count()
         };
@@ -107,7 +107,7 @@ impl Block {
             .extend_from_slice(key.get(shared..).unwrap_or_default());
         self.bytes.extend_from_slice(value);
         self.entries += 1;
-        self.last = key.to_vec();
+        self.last_key = key.to_vec();
     }
 
     /// Appends the block to the table and returns its handle.
@@ -132,7 +132,7 @@ impl Block {
 }
 
 /// User key to sequence and value; `None` is a deletion.
-pub(crate) type Entries = BTreeMap<Vec<u8>, (u64, Option<Vec<u8>>)>;
+pub(crate) type Memtable = BTreeMap<Vec<u8>, (u64, Option<Vec<u8>>)>;
 
 /// Returns a key with its sequence number and type.
 fn internal_key(key: &[u8], sequence: u64, is_put: bool) -> Vec<u8> {
@@ -142,17 +142,17 @@ fn internal_key(key: &[u8], sequence: u64, is_put: bool) -> Vec<u8> {
 }
 
 /// Encodes a table, and returns it with its smallest and largest internal key; `None` when there is nothing to write.
-pub(crate) fn table(entries: &Entries) -> Option<(Vec<u8>, Vec<u8>, Vec<u8>)> {
+pub(crate) fn encode_table(entries: &Memtable) -> Option<(Vec<u8>, Vec<u8>, Vec<u8>)> {
     let mut out = Vec::new();
-    let mut index = Block::default();
-    let mut block = Block::default();
+    let mut index = BlockBuilder::default();
+    let mut block = BlockBuilder::default();
     let (mut smallest, mut largest) = (None, Vec::new());
     for (key, (sequence, value)) in entries {
         let internal = internal_key(key, *sequence, value.is_some());
         block.add(&internal, value.as_deref().unwrap_or_default());
         smallest.get_or_insert_with(|| internal.clone());
         largest = internal;
-        if block.bytes.len() >= TABLE_BLOCK {
+        if block.bytes.len() >= TABLE_BLOCK_BYTES {
             let handle = std::mem::take(&mut block).finish(&mut out);
             index.add(&largest, &handle);
         }
@@ -162,7 +162,7 @@ pub(crate) fn table(entries: &Entries) -> Option<(Vec<u8>, Vec<u8>, Vec<u8>)> {
         let handle = block.finish(&mut out);
         index.add(&largest, &handle);
     }
-    let mut footer = Block::default().finish(&mut out);
+    let mut footer = BlockBuilder::default().finish(&mut out);
     footer.extend(index.finish(&mut out));
     footer.resize(40, 0);
     footer.extend_from_slice(&super::table::MAGIC.to_le_bytes());

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use super::bytes::Cursor;
+use super::bytes::ByteCursor;
 use super::wal::LogReader;
 
 /// Number of levels in the library; an edit with a higher one is corrupt.
@@ -11,7 +11,7 @@ const LEVELS: u32 = 7;
 /// The only comparator that Mesos uses.
 pub(crate) const COMPARATOR: &[u8] = b"leveldb.BytewiseComparator";
 /// Maximum number of live tables: a log of 250 MB has about a hundred.
-const MAX_TABLES: usize = 100_000;
+const TABLES_MAX: usize = 100_000;
 
 /// A table as the manifest knows it.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -26,7 +26,7 @@ pub(crate) struct TableMeta {
 
 /// Final state of the manifest.
 #[derive(Default)]
-pub(crate) struct Version {
+pub(crate) struct Manifest {
     pub tables: BTreeMap<(u32, u64), TableMeta>,
     pub log_number: u64,
     pub prev_log_number: u64,
@@ -35,7 +35,7 @@ pub(crate) struct Version {
     pub next_file: u64,
 
     /// The manifest lists more tables than we keep.
-    pub cut: bool,
+    pub has_too_many_tables: bool,
 }
 
 /// Fields that a manifest must have.
@@ -49,21 +49,21 @@ struct RequiredFields {
 /// Reads a manifest as far as it is valid. Also returns the error with which an open would fail.
 ///
 /// `nonempty_keys` is the check of LevelDB 1.22 and later: an empty internal key is corrupt.
-pub(crate) fn scan(reader: &mut LogReader<'_>, nonempty_keys: bool) -> (Version, Option<String>) {
-    let mut version = Version::default();
+pub(crate) fn scan(reader: &mut LogReader<'_>, nonempty_keys: bool) -> (Manifest, Option<String>) {
+    let mut version = Manifest::default();
     let mut present = RequiredFields::default();
     let mut error = None;
     while let Some(record) = reader.next_record() {
         // If a record was dropped before this one, the open fails before it uses this one.
-        if error.is_some() || reader.drops.iter().any(|drop| !drop.torn) {
+        if error.is_some() || reader.drops.iter().any(|drop| !drop.is_torn) {
             break;
         }
-        error = apply(&mut version, &mut present, &record.bytes, nonempty_keys).err();
+        error = apply_edit(&mut version, &mut present, &record.bytes, nonempty_keys).err();
     }
     let reported = reader
         .drops
         .iter()
-        .find(|drop| !drop.torn)
+        .find(|drop| !drop.is_torn)
         .map(|drop| format!("Corruption: {}", drop.reason));
     let error = error.or(reported).or_else(|| {
         let missing = match (present.next_file, present.log_number, present.last_sequence) {
@@ -77,13 +77,13 @@ pub(crate) fn scan(reader: &mut LogReader<'_>, nonempty_keys: bool) -> (Version,
     (version, error)
 }
 
-fn apply(
-    version: &mut Version,
+fn apply_edit(
+    version: &mut Manifest,
     present: &mut RequiredFields,
     record: &[u8],
     nonempty_keys: bool,
 ) -> Result<(), String> {
-    let edit = Edit::decode(record, nonempty_keys)
+    let edit = VersionEdit::decode(record, nonempty_keys)
         .map_err(|what| format!("Corruption: VersionEdit: {what}"))?;
     if let Some(name) = edit.comparator.filter(|name| name != COMPARATOR) {
         return Err(format!(
@@ -96,10 +96,10 @@ fn apply(
         version.tables.remove(&key);
     }
     for table in edit.added {
-        if version.tables.len() < MAX_TABLES {
+        if version.tables.len() < TABLES_MAX {
             version.tables.insert((table.level, table.number), table);
         } else {
-            version.cut = true;
+            version.has_too_many_tables = true;
         }
     }
     version.log_number = edit.log_number.unwrap_or(version.log_number);
@@ -113,7 +113,7 @@ fn apply(
 }
 
 #[derive(Default)]
-struct Edit {
+struct VersionEdit {
     comparator: Option<Vec<u8>>,
     log_number: Option<u64>,
     prev_log_number: Option<u64>,
@@ -123,29 +123,32 @@ struct Edit {
     added: Vec<TableMeta>,
 }
 
-impl Edit {
+impl VersionEdit {
     fn decode(record: &[u8], nonempty_keys: bool) -> Result<Self, &'static str> {
         let mut edit = Self::default();
-        let mut cursor = Cursor::new(record);
+        let mut cursor = ByteCursor::new(record);
         while let Some(tag) = cursor.varint32() {
             match tag {
-                1 => edit.comparator = Some(cursor.prefixed().ok_or("comparator name")?.to_vec()),
+                1 => {
+                    edit.comparator =
+                        Some(cursor.length_prefixed().ok_or("comparator name")?.to_vec())
+                }
                 2 => edit.log_number = Some(cursor.varint64().ok_or("log number")?),
                 9 => edit.prev_log_number = Some(cursor.varint64().ok_or("previous log number")?),
                 3 => edit.next_file = Some(cursor.varint64().ok_or("next file number")?),
                 4 => edit.last_sequence = Some(cursor.varint64().ok_or("last sequence number")?),
                 5 => {
-                    level(&mut cursor).ok_or("compaction pointer")?;
-                    key(&mut cursor, nonempty_keys).ok_or("compaction pointer")?;
+                    read_level(&mut cursor).ok_or("compaction pointer")?;
+                    read_key(&mut cursor, nonempty_keys).ok_or("compaction pointer")?;
                 }
                 6 => {
-                    let level = level(&mut cursor).ok_or("deleted file")?;
+                    let level = read_level(&mut cursor).ok_or("deleted file")?;
                     edit.deleted
                         .push((level, cursor.varint64().ok_or("deleted file")?));
                 }
                 7 => edit
                     .added
-                    .push(new_file(&mut cursor, nonempty_keys).ok_or("new-file entry")?),
+                    .push(read_new_file(&mut cursor, nonempty_keys).ok_or("new-file entry")?),
                 _ => return Err("unknown tag"),
             }
         }
@@ -153,23 +156,23 @@ impl Edit {
     }
 }
 
-fn level(cursor: &mut Cursor<'_>) -> Option<u32> {
+fn read_level(cursor: &mut ByteCursor<'_>) -> Option<u32> {
     cursor.varint32().filter(|level| *level < LEVELS)
 }
 
-fn key(cursor: &mut Cursor<'_>, nonempty: bool) -> Option<Vec<u8>> {
+fn read_key(cursor: &mut ByteCursor<'_>, nonempty: bool) -> Option<Vec<u8>> {
     cursor
-        .prefixed()
+        .length_prefixed()
         .filter(|key| !nonempty || !key.is_empty())
         .map(<[u8]>::to_vec)
 }
 
-fn new_file(cursor: &mut Cursor<'_>, nonempty_keys: bool) -> Option<TableMeta> {
+fn read_new_file(cursor: &mut ByteCursor<'_>, nonempty_keys: bool) -> Option<TableMeta> {
     Some(TableMeta {
-        level: level(cursor)?,
+        level: read_level(cursor)?,
         number: cursor.varint64()?,
         size: cursor.varint64()?,
-        smallest: key(cursor, nonempty_keys)?,
-        largest: key(cursor, nonempty_keys)?,
+        smallest: read_key(cursor, nonempty_keys)?,
+        largest: read_key(cursor, nonempty_keys)?,
     })
 }

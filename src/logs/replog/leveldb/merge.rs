@@ -4,11 +4,11 @@ use std::cmp::Ordering;
 use std::collections::BinaryHeap;
 use std::collections::binary_heap::PeekMut;
 
-use super::db::{Opener, Stored, ValuePlace};
-use super::table_runs::{Reading, Run};
+use super::db::{DbEntry, DbOpener, ValuePlace};
+use super::table_runs::{RunReader, TableRun};
 
 /// Order of internal keys: user key ascending, sequence descending.
-pub(super) fn compare(a: &Stored, b: &Stored) -> Ordering {
+pub(super) fn compare_entries(a: &DbEntry, b: &DbEntry) -> Ordering {
     a.sort_key()
         .cmp(b.sort_key())
         .then(b.sequence.cmp(&a.sequence))
@@ -16,44 +16,44 @@ pub(super) fn compare(a: &Stored, b: &Stored) -> Ordering {
 }
 
 /// First entry of a run. The heap returns the smallest first, and the first run if two are equal.
-struct Head {
-    stored: Stored,
+struct RunHead {
+    entry: DbEntry,
     run: usize,
 }
 
-impl PartialEq for Head {
+impl PartialEq for RunHead {
     fn eq(&self, other: &Self) -> bool {
         self.cmp(other) == Ordering::Equal
     }
 }
 
-impl Eq for Head {}
+impl Eq for RunHead {}
 
-impl PartialOrd for Head {
+impl PartialOrd for RunHead {
     fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
         Some(self.cmp(other))
     }
 }
 
-impl Ord for Head {
+impl Ord for RunHead {
     fn cmp(&self, other: &Self) -> Ordering {
-        compare(&other.stored, &self.stored).then(other.run.cmp(&self.run))
+        compare_entries(&other.entry, &self.entry).then(other.run.cmp(&self.run))
     }
 }
 
 /// Callback for each entry, with whether LevelDB would return it, and with its value if that is still in memory.
-pub(crate) type Each<'f> = dyn FnMut(&Stored, bool, Option<&[u8]>) + 'f;
+pub(crate) type EntryVisitor<'f> = dyn FnMut(&DbEntry, bool, Option<&[u8]>) + 'f;
 
 /// The runs to merge: first the entries of the write-ahead logs, then one run per group of tables.
 struct Runs<'s> {
-    logs: std::vec::IntoIter<Stored>,
-    tables: Vec<Reading<'s>>,
+    wal_entries: std::vec::IntoIter<DbEntry>,
+    tables: Vec<RunReader<'s>>,
 }
 
 impl Runs<'_> {
-    fn next(&mut self, run: usize, opener: &mut Opener<'_>) -> Option<Stored> {
+    fn next(&mut self, run: usize, opener: &mut DbOpener<'_>) -> Option<DbEntry> {
         match run.checked_sub(1) {
-            None => self.logs.next(),
+            None => self.wal_entries.next(),
             Some(table) => self.tables.get_mut(table)?.next(opener),
         }
     }
@@ -67,30 +67,27 @@ impl Runs<'_> {
 /// Passes every entry of every run to `each`. Like the library, it hides a key that does not sort after the
 /// previous one, which happens in damaged tables.
 pub(super) fn merge(
-    opener: &mut Opener<'_>,
-    logs: Vec<Stored>,
-    tables: Vec<Run>,
+    opener: &mut DbOpener<'_>,
+    logs: Vec<DbEntry>,
+    tables: Vec<TableRun>,
     last_sequence: u64,
-    each: &mut Each<'_>,
+    each: &mut EntryVisitor<'_>,
 ) {
     let count = tables.len();
-    let tables = Reading::all(opener.source, tables);
+    let tables = RunReader::for_runs(opener.source, tables);
     let mut runs = Runs {
-        logs: logs.into_iter(),
+        wal_entries: logs.into_iter(),
         tables,
     };
     let mut heap = BinaryHeap::new();
     for run in 0..=count {
-        heap.extend(
-            runs.next(run, opener)
-                .map(|entry| Head { stored: entry, run }),
-        );
+        heap.extend(runs.next(run, opener).map(|entry| RunHead { entry, run }));
     }
     let mut hidden_up_to: Option<Box<[u8]>> = None;
     while let Some(mut head) = heap.peek_mut() {
-        let Head { stored: entry, run } = &mut *head;
+        let RunHead { entry, run } = &mut *head;
         let mut is_visible = false;
-        if entry.shown && entry.sequence <= last_sequence {
+        if entry.is_live && entry.sequence <= last_sequence {
             let deleted = entry.is_deletion();
             is_visible = !deleted
                 && hidden_up_to

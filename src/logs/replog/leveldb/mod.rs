@@ -15,14 +15,14 @@ mod value_reader;
 mod wal;
 mod window;
 
-pub(crate) use bytes::Cursor;
-pub use db::Profile;
-pub(crate) use db::{Db, FileKind, Stored, ValuePlace, is_kind, open, parse_name};
-pub(crate) use encode::{Entries, batch, log_record, manifest, table};
+pub(crate) use bytes::ByteCursor;
+pub use db::LevelDbVersion;
+pub(crate) use db::{DbEntry, DbFileKind, OpenedDb, ValuePlace, is_kind, open, parse_file_name};
+pub(crate) use encode::{Memtable, encode_batch, encode_log_record, encode_manifest, encode_table};
 pub(crate) use manifest::TableMeta;
 
 pub use table::crc_masked;
-pub(crate) use value_reader::Recall;
+pub(crate) use value_reader::ValueReader;
 
 #[cfg(test)]
 mod tests;

@@ -4,15 +4,15 @@
 //! wrong checksum hides nothing, since Mesos does not check it. One block is in memory at a time, and its entries are
 //! returned one by one.
 
-use super::bytes::Cursor;
-use super::window::{Piece, Window};
-use text::directory::SourceError;
+use super::bytes::ByteCursor;
+use super::window::{FileWindow, SharedBytes};
+use text::directory::DirError;
 
 /// Footer: two handles padded to 40 bytes, then the magic number.
-const FOOTER: u64 = 48;
+const FOOTER_BYTES: u64 = 48;
 pub(crate) const MAGIC: u64 = 0xdb47_7524_8b80_fb57;
 /// Type byte and checksum after each block.
-pub(crate) const TRAILER: u64 = 5;
+pub(crate) const TRAILER_BYTES: u64 = 5;
 /// Maximum size of a block. Blocks have 4 KB plus one value, and Aurora's values are smaller than a megabyte by
 /// default.
 pub(crate) const BLOCK_BYTES_MAX: u64 = 64 << 20;
@@ -27,13 +27,13 @@ pub fn crc_masked(parts: &[&[u8]]) -> u32 {
 
 /// The place of a block in its file.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub(crate) struct Handle {
+pub(crate) struct BlockHandle {
     pub offset: u64,
     pub size: u64,
 }
 
-impl Handle {
-    pub fn decode(cursor: &mut Cursor<'_>) -> Option<Self> {
+impl BlockHandle {
+    pub fn decode(cursor: &mut ByteCursor<'_>) -> Option<Self> {
         Some(Self {
             offset: cursor.varint64()?,
             size: cursor.varint64()?,
@@ -49,53 +49,59 @@ pub(crate) enum BlockFault {
     BadType,
     BadSnappy,
     BadContents,
-    EntryCut,
+    TruncatedEntry,
     Checksum,
     /// Too large for us; the library may be able to read it.
     TooLarge,
     /// We could not read it.
-    Unread(SourceError),
+    Unread(DirError),
 }
 
-impl From<SourceError> for BlockFault {
-    fn from(error: SourceError) -> Self {
+impl From<DirError> for BlockFault {
+    fn from(error: DirError) -> Self {
         Self::Unread(error)
     }
 }
 
 impl BlockFault {
     /// Returns whether the library ignores the block, or the rest of it, because of this.
-    pub fn hides(&self) -> bool {
+    pub fn hides_data(&self) -> bool {
         !matches!(self, Self::Checksum | Self::TooLarge | Self::Unread(_))
     }
 }
 
 /// The uncompressed bytes of a block, and whether its checksum was right.
-pub(crate) struct Block {
-    pub bytes: Piece,
+pub(crate) struct TableBlock {
+    pub bytes: SharedBytes,
     pub checksum_ok: bool,
-    pub snappy: bool,
+    pub is_snappy: bool,
 }
 
 /// Reads the block at `handle`.
-pub(crate) fn block(file: &mut Window<'_>, handle: Handle) -> Result<Block, BlockFault> {
-    block_or_unchecked(file, handle, true)
+pub(crate) fn read_block(
+    file: &mut FileWindow<'_>,
+    handle: BlockHandle,
+) -> Result<TableBlock, BlockFault> {
+    load_block(file, handle, true)
 }
 
 /// Reads a block again whose values were already compared.
-pub(crate) fn block_again(file: &mut Window<'_>, handle: Handle) -> Result<Block, BlockFault> {
-    block_or_unchecked(file, handle, false)
+pub(crate) fn read_block_unchecked(
+    file: &mut FileWindow<'_>,
+    handle: BlockHandle,
+) -> Result<TableBlock, BlockFault> {
+    load_block(file, handle, false)
 }
 
-fn block_or_unchecked(
-    file: &mut Window<'_>,
-    handle: Handle,
+fn load_block(
+    file: &mut FileWindow<'_>,
+    handle: BlockHandle,
     check: bool,
-) -> Result<Block, BlockFault> {
+) -> Result<TableBlock, BlockFault> {
     let end = handle
         .offset
         .checked_add(handle.size)
-        .and_then(|end| end.checked_add(TRAILER))
+        .and_then(|end| end.checked_add(TRAILER_BYTES))
         .ok_or(BlockFault::Truncated)?;
     if handle.size > BLOCK_BYTES_MAX {
         // It is only too large for us if the file is long enough.
@@ -107,11 +113,14 @@ fn block_or_unchecked(
         });
     }
     let size = handle.size as usize;
-    let (data, kind, crc) = split_trailer(file.get(handle.offset, size + TRAILER as usize)?, size)
-        .ok_or(BlockFault::Truncated)?;
+    let (data, kind, crc) = split_trailer(
+        file.get(handle.offset, size + TRAILER_BYTES as usize)?,
+        size,
+    )
+    .ok_or(BlockFault::Truncated)?;
     let checksum_ok = !check || crc == crc_masked(&[data, &[kind]]);
     let bytes = match kind {
-        0 => file.piece(handle.offset, size)?,
+        0 => file.get_shared(handle.offset, size)?,
         1 => {
             let len = snap::raw::decompress_len(data).map_err(|_| BlockFault::BadSnappy)?;
             if len as u64 > BLOCK_BYTES_MAX {
@@ -124,55 +133,58 @@ fn block_or_unchecked(
         }
         _ => return Err(BlockFault::BadType),
     };
-    Ok(Block {
+    Ok(TableBlock {
         bytes,
         checksum_ok,
-        snappy: kind == 1,
+        is_snappy: kind == 1,
     })
 }
 
 /// Returns the data, the type and the checksum of a block of this size; `None` if the bytes end before that.
 fn split_trailer(bytes: &[u8], size: usize) -> Option<(&[u8], u8, u32)> {
-    let mut cursor = Cursor::new(bytes);
+    let mut cursor = ByteCursor::new(bytes);
     Some((cursor.take(size)?, cursor.byte()?, cursor.fixed32()?))
 }
 
 fn fixed32_at(bytes: &[u8], at: usize) -> Option<u32> {
-    Cursor::new(bytes.get(at..)?).fixed32()
+    ByteCursor::new(bytes.get(at..)?).fixed32()
 }
 
 /// Reads the block at `handle` as an uncompressed one, if its checksum matches that.
-pub(crate) fn block_as_plain(file: &mut Window<'_>, handle: Handle) -> Option<Block> {
-    let len = usize::try_from(handle.size.checked_add(TRAILER)?).ok()?;
+pub(crate) fn read_block_as_plain(
+    file: &mut FileWindow<'_>,
+    handle: BlockHandle,
+) -> Option<TableBlock> {
+    let len = usize::try_from(handle.size.checked_add(TRAILER_BYTES)?).ok()?;
     let (data, _, crc) = split_trailer(file.get(handle.offset, len).ok()?, handle.size as usize)?;
-    (crc == crc_masked(&[data, &[0]])).then(|| Block {
+    (crc == crc_masked(&[data, &[0]])).then(|| TableBlock {
         bytes: data.to_vec().into(),
         checksum_ok: true,
-        snappy: false,
+        is_snappy: false,
     })
 }
 
 /// How far to search for the end of a block if no index shows it: many times the size of an Aurora entry.
 const SCAN_BYTES_MAX: usize = 8 << 20;
 /// Entries between restart points, as the library's default.
-pub(super) const RESTART: usize = 16;
+pub(super) const RESTART_INTERVAL: usize = 16;
 
 /// Finds an uncompressed block that begins at `offset`, by its entries, restart points and checksum.
-pub(crate) fn scan_block(file: &mut Window<'_>, offset: u64) -> Option<Handle> {
+pub(crate) fn scan_block(file: &mut FileWindow<'_>, offset: u64) -> Option<BlockHandle> {
     let bytes = file.get(offset, SCAN_BYTES_MAX).ok()?;
-    let mut cursor = Cursor::new(bytes);
+    let mut cursor = ByteCursor::new(bytes);
     let mut entries: usize = 0;
     loop {
         let at = bytes.len() - cursor.rest.len();
-        let restarts = entries.div_ceil(RESTART).max(1);
+        let restarts = entries.div_ceil(RESTART_INTERVAL).max(1);
         let size = at + restarts * 4 + 4;
         if entries > 0
             && fixed32_at(bytes, at) == Some(0)
-            && Cursor::new(bytes.get(size - 4..)?).fixed32() == Some(restarts as u32)
+            && ByteCursor::new(bytes.get(size - 4..)?).fixed32() == Some(restarts as u32)
         {
             let (data, kind, crc) = split_trailer(bytes, size)?;
             if kind == 0 && crc == crc_masked(&[data, &[0]]) {
-                return Some(Handle {
+                return Some(BlockHandle {
                     offset,
                     size: size as u64,
                 });
@@ -186,9 +198,9 @@ pub(crate) fn scan_block(file: &mut Window<'_>, offset: u64) -> Option<Handle> {
 }
 
 /// Iterates over a block's entries in order.
-pub(crate) struct Entries {
-    bytes: Piece,
-    at: usize,
+pub(crate) struct BlockEntries {
+    bytes: SharedBytes,
+    offset: usize,
     end: usize,
     /// The key of the last entry.
     pub key: Vec<u8>,
@@ -198,17 +210,17 @@ pub(crate) struct Entries {
 
 /// The place of an entry's value in its block.
 #[derive(Clone, Copy)]
-pub(crate) struct ValueAt {
-    pub at: usize,
+pub(crate) struct ValueRange {
+    pub offset: usize,
     pub len: usize,
 }
 
-impl Entries {
-    pub fn new(bytes: Piece) -> Self {
+impl BlockEntries {
+    pub fn new(bytes: SharedBytes) -> Self {
         let (at, end) = Self::bounds(&bytes).unzip();
         Self {
             bytes,
-            at: at.unwrap_or(0),
+            offset: at.unwrap_or(0),
             end: end.unwrap_or(0),
             key: Vec::new(),
             fault: at.is_none().then_some(BlockFault::BadContents),
@@ -226,19 +238,19 @@ impl Entries {
     }
 
     /// Returns the value of the next entry; its key is in [`BlockEntries::key`].
-    pub fn next_entry(&mut self) -> Option<ValueAt> {
-        if self.at >= self.end || self.fault.is_some() {
+    pub fn next_entry(&mut self) -> Option<ValueRange> {
+        if self.offset >= self.end || self.fault.is_some() {
             return None;
         }
-        let value = self.step();
+        let value = self.decode_entry();
         if value.is_none() {
-            self.fault = Some(BlockFault::EntryCut);
+            self.fault = Some(BlockFault::TruncatedEntry);
         }
         value
     }
 
-    fn step(&mut self) -> Option<ValueAt> {
-        let mut cursor = Cursor::new(self.bytes.get(self.at..self.end)?);
+    fn decode_entry(&mut self) -> Option<ValueRange> {
+        let mut cursor = ByteCursor::new(self.bytes.get(self.offset..self.end)?);
         let (shared, unshared, len) = (cursor.varint32()?, cursor.varint32()?, cursor.varint32()?);
         if self.key.len() < shared as usize {
             return None;
@@ -246,71 +258,71 @@ impl Entries {
         let unshared = cursor.take(unshared as usize)?;
         let at = self.end - cursor.rest.len();
         cursor.take(len as usize)?;
-        self.at = self.end - cursor.rest.len();
+        self.offset = self.end - cursor.rest.len();
         self.key.truncate(shared as usize);
         self.key.extend_from_slice(unshared);
-        Some(ValueAt {
-            at,
+        Some(ValueRange {
+            offset: at,
             len: len as usize,
         })
     }
 
-    pub fn value(&self, value: ValueAt) -> &[u8] {
+    pub fn value(&self, value: ValueRange) -> &[u8] {
         self.bytes
-            .get(value.at..value.at + value.len)
+            .get(value.offset..value.offset + value.len)
             .unwrap_or_default()
     }
 }
 
 /// The index of a table: where its blocks are, with the separator key after each.
-pub(crate) struct Index {
-    pub entries: Entries,
+pub(crate) struct BlockIndex {
+    pub entries: BlockEntries,
     pub checksum_ok: bool,
-    pub snappy: bool,
-    pub handle: Handle,
+    pub is_snappy: bool,
+    pub handle: BlockHandle,
 }
 
 /// Why a table cannot be opened: LevelDB's error without the path, or our own limit.
 pub(crate) enum TableFault {
-    Text(&'static str),
-    Ours(BlockFault),
+    Library(&'static str),
+    Unread(BlockFault),
 }
 
 /// Opens a table. `size` is the size in the manifest.
-pub(crate) fn open(file: &mut Window<'_>, size: u64) -> Result<Index, TableFault> {
-    let footer = size.checked_sub(FOOTER).ok_or(TableFault::Text(
+pub(crate) fn open(file: &mut FileWindow<'_>, size: u64) -> Result<BlockIndex, TableFault> {
+    let footer = size.checked_sub(FOOTER_BYTES).ok_or(TableFault::Library(
         "Corruption: file is too short to be an sstable",
     ))?;
     // The library maps the file, and reads at the position that the manifest's size gives.
     let footer = file
-        .get(footer, FOOTER as usize)
+        .get(footer, FOOTER_BYTES as usize)
         .map_err(|error| match error {
-            SourceError::NotFound => TableFault::Text("IO error: No such file or directory"),
-            other => TableFault::Ours(BlockFault::Unread(other)),
+            DirError::NotFound => TableFault::Library("IO error: No such file or directory"),
+            other => TableFault::Unread(BlockFault::Unread(other)),
         })?;
-    if footer.len() < FOOTER as usize {
-        return Err(TableFault::Text("IO error: Invalid argument"));
+    if footer.len() < FOOTER_BYTES as usize {
+        return Err(TableFault::Library("IO error: Invalid argument"));
     }
     let (handles, magic) = footer.split_at(40);
     if magic != MAGIC.to_le_bytes() {
-        return Err(TableFault::Text(
+        return Err(TableFault::Library(
             "Corruption: not an sstable (bad magic number)",
         ));
     }
-    let mut cursor = Cursor::new(handles);
-    let handle = Handle::decode(&mut cursor)
-        .and_then(|_metaindex| Handle::decode(&mut cursor))
-        .ok_or(TableFault::Text("Corruption: bad block handle"))?;
-    let index = block(file, handle).map_err(|fault| match fault {
-        BlockFault::Truncated => TableFault::Text("IO error: Invalid argument"),
-        BlockFault::BadType => TableFault::Text("Corruption: bad block type"),
-        BlockFault::TooLarge | BlockFault::Unread(_) => TableFault::Ours(fault),
-        _ => TableFault::Text("Corruption: corrupted compressed block contents"),
+    let mut cursor = ByteCursor::new(handles);
+    let handle = BlockHandle::decode(&mut cursor)
+        .and_then(|_metaindex| BlockHandle::decode(&mut cursor))
+        .ok_or(TableFault::Library("Corruption: bad block handle"))?;
+    let index = read_block(file, handle).map_err(|fault| match fault {
+        BlockFault::Truncated => TableFault::Library("IO error: Invalid argument"),
+        BlockFault::BadType => TableFault::Library("Corruption: bad block type"),
+        BlockFault::TooLarge | BlockFault::Unread(_) => TableFault::Unread(fault),
+        _ => TableFault::Library("Corruption: corrupted compressed block contents"),
     })?;
-    Ok(Index {
-        entries: Entries::new(index.bytes),
+    Ok(BlockIndex {
+        entries: BlockEntries::new(index.bytes),
         checksum_ok: index.checksum_ok,
-        snappy: index.snappy,
+        is_snappy: index.is_snappy,
         handle,
     })
 }

@@ -4,39 +4,39 @@ use std::cmp::Reverse;
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
 
-use super::bytes::Cursor;
-use super::db::{FILES_MAX, FileKind, Opener, Profile, Stored, ValuePlace, is_kind};
-use super::manifest::{TableMeta, Version};
-use super::table::{self, BLOCK_BYTES_MAX, BlockFault, Handle, TableFault, ValueAt};
-use super::window::Window;
-use crate::replog::finding::{Finding, Severity};
-use crate::replog::positions::{Positions, Span, describe};
-use crate::replog::record::{self, Key, Record};
-use text::directory::{FileEntry, Source};
+use super::bytes::ByteCursor;
+use super::db::{DbEntry, DbFileKind, DbOpener, FILES_MAX, LevelDbVersion, ValuePlace, is_kind};
+use super::manifest::{Manifest, TableMeta};
+use super::table::{self, BLOCK_BYTES_MAX, BlockFault, BlockHandle, TableFault, ValueRange};
+use super::window::FileWindow;
+use crate::replog::finding::{FindingSeverity, LogFinding};
+use crate::replog::positions::{PositionSet, PositionSpan, describe_spans};
+use crate::replog::record::{self, MesosRecord, RecordKey};
+use text::directory::{DirSource, FileEntry};
 
 /// Bytes to read ahead for all open tables together, and for one table.
-const AHEAD_TOTAL: usize = 4 << 20;
-const AHEAD_MIN: usize = 8 << 10;
-const AHEAD_MAX: usize = 128 << 10;
+const READ_AHEAD_TOTAL: usize = 4 << 20;
+const READ_AHEAD_MIN: usize = 8 << 10;
+const READ_AHEAD_MAX: usize = 128 << 10;
 
 /// Tables that follow each other in the order of keys: one table of level 0, all tables of a deeper level, or
 /// one unlisted table. Only one table and one of its blocks are open at a time.
-pub(super) type Run = VecDeque<PlannedTable>;
+pub(super) type TableRun = VecDeque<PlannedTable>;
 
 /// A table that is to be read.
 pub(super) struct PlannedTable {
     file: FileEntry,
     meta: Option<TableMeta>,
-    fate: Fate,
-    range: Option<Arc<Range>>,
+    fate: TableFate,
+    range: Option<Arc<KeyRange>>,
 }
 
 /// First and last user key of files that overlap, according to the manifest. When a replica opens the log, it
 /// merges overlapping files, and reads the others one after another, even if their keys differ.
-type Range = (Box<[u8]>, Box<[u8]>);
+type KeyRange = (Box<[u8]>, Box<[u8]>);
 
 /// Joins overlapping ranges and sorts them.
-fn joined(mut ranges: Vec<Range>) -> Vec<Arc<Range>> {
+fn merge_ranges(mut ranges: Vec<KeyRange>) -> Vec<Arc<KeyRange>> {
     ranges.sort_unstable();
     ranges.dedup_by(|next, before| {
         let overlaps = next.0 <= before.1;
@@ -49,17 +49,17 @@ fn joined(mut ranges: Vec<Range>) -> Vec<Arc<Range>> {
 }
 
 /// Returns the range of a table's keys, according to the manifest.
-fn range(meta: &TableMeta) -> Option<Range> {
+fn key_range(meta: &TableMeta) -> Option<KeyRange> {
     let (first, last) = (
-        internal_key(&meta.smallest)?.0,
-        internal_key(&meta.largest)?.0,
+        split_internal_key(&meta.smallest)?.0,
+        split_internal_key(&meta.largest)?.0,
     );
     (first <= last).then(|| (first.into(), last.into()))
 }
 
 /// What happens to a table when a replica opens the directory.
 #[derive(Clone, Copy, PartialEq)]
-enum Fate {
+enum TableFate {
     Live,
     /// There is no CURRENT, so the library deletes everything.
     Doomed,
@@ -70,32 +70,32 @@ enum Fate {
     Unlisted,
 }
 
-impl Opener<'_> {
+impl DbOpener<'_> {
     /// Returns one run per table of level 0 and per deeper level, then one per unlisted table.
-    pub fn tables(
+    pub fn plan_runs(
         &mut self,
-        version: &Version,
-        logs: &[Stored],
+        version: &Manifest,
+        logs: &[DbEntry],
         created: bool,
         fails: bool,
-    ) -> Vec<Run> {
+    ) -> Vec<TableRun> {
         let mut shown = logs
             .iter()
-            .filter(|entry| entry.shown)
+            .filter(|entry| entry.is_live)
             .map(|entry| &entry.key);
         let first = shown.next();
         let logs = first.map(|first| (first.clone(), shown.next_back().unwrap_or(first).clone()));
-        let ranges = joined(
+        let ranges = merge_ranges(
             version
                 .tables
                 .values()
-                .filter_map(range)
+                .filter_map(key_range)
                 .chain(logs)
                 .collect(),
         );
-        let mut runs: Vec<Run> = Vec::new();
+        let mut runs: Vec<TableRun> = Vec::new();
         let mut live: Vec<&TableMeta> = version.tables.values().collect();
-        live.sort_by_key(|meta| (meta.level, smallest(meta), meta.number));
+        live.sort_by_key(|meta| (meta.level, smallest_key(meta), meta.number));
         let mut joined: Option<u32> = None;
         let mut used: BTreeSet<String> = BTreeSet::new();
         for meta in live {
@@ -103,7 +103,7 @@ impl Opener<'_> {
                 continue;
             };
             used.insert(file.name.clone());
-            let own = range(meta).and_then(|own| {
+            let own = key_range(meta).and_then(|own| {
                 ranges
                     .iter()
                     .find(|range| range.0 <= own.0 && own.1 <= range.1)
@@ -111,26 +111,26 @@ impl Opener<'_> {
             let planned = PlannedTable {
                 file,
                 meta: Some(meta.clone()),
-                fate: Fate::Live,
+                fate: TableFate::Live,
                 range: own.cloned(),
             };
             match runs.last_mut() {
                 Some(run) if meta.level > 0 && joined == Some(meta.level) => {
                     run.push_back(planned);
                 }
-                _ => runs.push(Run::from([planned])),
+                _ => runs.push(TableRun::from([planned])),
             }
             joined = Some(meta.level);
         }
         let fate = match (created, fails) {
-            (true, _) => Fate::Doomed,
-            (false, true) => Fate::Unlisted,
-            (false, false) => Fate::Stray,
+            (true, _) => TableFate::Doomed,
+            (false, true) => TableFate::Unlisted,
+            (false, false) => TableFate::Stray,
         };
         let stray = self
-            .names
+            .files
             .iter()
-            .filter(|file| is_kind(&file.name, FileKind::Table) && !used.contains(&file.name));
+            .filter(|file| is_kind(&file.name, DbFileKind::Table) && !used.contains(&file.name));
         for file in stray.take(FILES_MAX) {
             let planned = PlannedTable {
                 file: file.clone(),
@@ -138,120 +138,130 @@ impl Opener<'_> {
                 fate,
                 range: None,
             };
-            runs.push(Run::from([planned]));
+            runs.push(TableRun::from([planned]));
         }
         runs
     }
 
     fn table_file(&self, number: u64) -> Option<FileEntry> {
-        let endings = if self.profile == Profile::Leveldb14 {
+        let endings = if self.library == LevelDbVersion::Leveldb14 {
             ["sst", "ldb"]
         } else {
             ["ldb", "sst"]
         };
         endings.into_iter().find_map(|ending| {
             let name = format!("{number:06}.{ending}");
-            self.names.iter().find(|file| file.name == name).cloned()
+            self.files.iter().find(|file| file.name == name).cloned()
         })
     }
 
     /// LevelDB before 1.5 does not know the name `.ldb`.
-    fn name_known(&self, name: &str) -> bool {
-        self.profile != Profile::Leveldb14
+    fn knows_extension(&self, name: &str) -> bool {
+        self.library != LevelDbVersion::Leveldb14
             || name.rsplit_once('.').is_some_and(|(_, kind)| kind == "sst")
     }
 
     fn open_table<'s>(
         &mut self,
-        source: &'s dyn Source,
+        source: &'s dyn DirSource,
         planned: &PlannedTable,
         read_ahead: usize,
-    ) -> Option<OpenTable<'s>> {
+    ) -> Option<TableReader<'s>> {
         let (file, meta) = (&planned.file, planned.meta.as_ref());
-        let listed = meta.and_then(meta_span);
-        let mut window = Window::new(source, &file.name, read_ahead);
+        let listed = meta.and_then(table_positions);
+        let mut window = FileWindow::new(source, &file.name, read_ahead);
         let index = match table::open(&mut window, meta.map_or(file.len, |meta| meta.size)) {
             Ok(index) => index,
-            Err(TableFault::Ours(BlockFault::Unread(error))) => {
-                self.unread(
+            Err(TableFault::Unread(BlockFault::Unread(error))) => {
+                self.report_unreadable(
                     &file.name,
                     &error,
                     "table-unreadable",
-                    planned.fate == Fate::Live,
+                    planned.fate == TableFate::Live,
                 );
                 return None;
             }
-            Err(TableFault::Ours(_)) => {
-                self.limit(&file.name, 0, listed.as_slice());
+            Err(TableFault::Unread(_)) => {
+                self.report_block_limit(&file.name, 0, listed.as_slice());
                 return None;
             }
-            Err(TableFault::Text(text)) => {
-                if planned.fate != Fate::Stray {
+            Err(TableFault::Library(text)) => {
+                if planned.fate != TableFate::Stray {
                     let text = format!(
                         "the whole table is ignored without an error when a replica opens this log ({text}){}",
-                        costs(listed.as_slice())
+                        describe_risk(listed.as_slice())
                     );
                     self.findings.push(
-                        Finding::damage("table-damaged", text)
+                        LogFinding::damage("table-damaged", text)
                             .in_file(&file.name)
-                            .over(listed.as_slice()),
+                            .with_positions(listed.as_slice()),
                     );
                 }
-                return Some(OpenTable::scanned(window, planned.fate));
+                return Some(TableReader::without_index(window, planned.fate));
             }
         };
-        if !index.checksum_ok && planned.fate != Fate::Stray {
+        if !index.checksum_ok && planned.fate != TableFate::Stray {
             let message = "the table's index has a wrong checksum; Mesos does not check it";
             self.findings.push(
-                Finding::damage("index-checksum", message)
+                LogFinding::damage("index-checksum", message)
                     .in_file(&file.name)
-                    .at(index.handle.offset)
-                    .over(listed.as_slice()),
+                    .at_offset(index.handle.offset)
+                    .with_positions(listed.as_slice()),
             );
         }
-        let live = planned.fate == Fate::Live;
-        Some(OpenTable {
-            visible: live
-                && (!index.snappy || self.profile.snappy())
-                && self.name_known(&file.name),
-            snappy: index.snappy,
-            previous: listed.map(|span| span.first),
+        let live = planned.fate == TableFate::Live;
+        Some(TableReader {
+            is_visible: live
+                && (!index.is_snappy || self.library.has_snappy())
+                && self.knows_extension(&file.name),
+            has_snappy: index.is_snappy,
+            next_position: listed.map(|span| span.first),
             range: planned.range.clone(),
-            index_at: index.handle.offset,
+            index_offset: index.handle.offset,
             index: Some(index.entries),
-            known: listed,
-            ..OpenTable::scanned(window, planned.fate)
+            listed_positions: listed,
+            ..TableReader::without_index(window, planned.fate)
         })
     }
 
-    fn limit(&mut self, name: &str, offset: u64, at_risk: &[Span]) {
-        self.uncertain = true;
+    fn report_block_limit(&mut self, name: &str, offset: u64, at_risk: &[PositionSpan]) {
+        self.is_uncertain = true;
         let text = format!(
             "a block of more than {BLOCK_BYTES_MAX} bytes was not read; its content is unknown"
         );
         self.findings.push(
-            Finding::warning("limit-block", text)
+            LogFinding::warning("limit-block", text)
                 .in_file(name)
-                .at(offset)
-                .over(at_risk),
+                .at_offset(offset)
+                .with_positions(at_risk),
         );
     }
 
     /// Reports an entry without a complete key: the library sorts it by the memory that happens to follow the
     /// key.
-    fn keyless(&mut self, name: &str, offset: u64) {
+    fn report_keyless_entry(&mut self, name: &str, offset: u64) {
         let text = "an entry of a block has no complete key: a replica that opens this log sorts it at random, and \
                     may miss any position that is in a table";
-        self.findings
-            .push(Finding::damage("block-key", text).in_file(name).at(offset));
+        self.findings.push(
+            LogFinding::damage("block-key", text)
+                .in_file(name)
+                .at_offset(offset),
+        );
     }
 
-    fn fault(&mut self, name: &str, fate: Fate, offset: u64, fault: &BlockFault, at_risk: &[Span]) {
+    fn report_fault(
+        &mut self,
+        name: &str,
+        fate: TableFate,
+        offset: u64,
+        fault: &BlockFault,
+        at_risk: &[PositionSpan],
+    ) {
         let (code, what) = match fault {
-            _ if fate == Fate::Stray => return,
-            BlockFault::TooLarge => return self.limit(name, offset, at_risk),
+            _ if fate == TableFate::Stray => return,
+            BlockFault::TooLarge => return self.report_block_limit(name, offset, at_risk),
             BlockFault::Unread(error) => {
-                self.unread(name, error, "table-unreadable", true);
+                self.report_unreadable(name, error, "table-unreadable", true);
                 return;
             }
             BlockFault::BadHandle => (
@@ -274,7 +284,7 @@ impl Opener<'_> {
                 "block-contents",
                 "a block has impossible restart points; it is ignored without an error",
             ),
-            BlockFault::EntryCut => (
+            BlockFault::TruncatedEntry => (
                 "block-entry",
                 "an entry of a block is impossible; it and the rest of the block are ignored without an error",
             ),
@@ -283,43 +293,48 @@ impl Opener<'_> {
                 "a block has a wrong checksum; Mesos does not check it, and uses the changed data",
             ),
         };
-        let costs = costs(if fault.hides() { at_risk } else { &[] });
-        let finding = Finding::damage(code, format!("{what}{costs}"));
-        self.findings
-            .push(finding.in_file(name).at(offset).over(at_risk));
+        let costs = describe_risk(if fault.hides_data() { at_risk } else { &[] });
+        let finding = LogFinding::damage(code, format!("{what}{costs}"));
+        self.findings.push(
+            finding
+                .in_file(name)
+                .at_offset(offset)
+                .with_positions(at_risk),
+        );
     }
 }
 
 /// Returns a table's smallest key, by which a level is sorted. If it is equal, the newest comes first.
-fn smallest(meta: &TableMeta) -> Option<(&[u8], Reverse<u64>)> {
-    let (key, tag) = internal_key(&meta.smallest)?;
+fn smallest_key(meta: &TableMeta) -> Option<(&[u8], Reverse<u64>)> {
+    let (key, tag) = split_internal_key(&meta.smallest)?;
     Some((key, Reverse(tag)))
 }
 
 /// A run that is being read.
-pub(super) struct Reading<'s> {
-    source: &'s dyn Source,
-    run: Run,
-    ahead: usize,
-    open: Option<OpenTable<'s>>,
+pub(super) struct RunReader<'s> {
+    source: &'s dyn DirSource,
+    run: TableRun,
+    read_ahead: usize,
+    open: Option<TableReader<'s>>,
 }
 
-impl<'s> Reading<'s> {
+impl<'s> RunReader<'s> {
     /// Prepares all runs. They share the memory for reading ahead.
-    pub fn all(source: &'s dyn Source, runs: Vec<Run>) -> Vec<Self> {
-        let read_ahead = (AHEAD_TOTAL / runs.len().max(1)).clamp(AHEAD_MIN, AHEAD_MAX);
+    pub fn for_runs(source: &'s dyn DirSource, runs: Vec<TableRun>) -> Vec<Self> {
+        let read_ahead =
+            (READ_AHEAD_TOTAL / runs.len().max(1)).clamp(READ_AHEAD_MIN, READ_AHEAD_MAX);
         runs.into_iter()
             .map(|run| Self {
                 source,
                 run,
-                ahead: read_ahead,
+                read_ahead,
                 open: None,
             })
             .collect()
     }
 
     /// Returns the next entry, in the order of the files.
-    pub fn next(&mut self, opener: &mut Opener<'_>) -> Option<Stored> {
+    pub fn next(&mut self, opener: &mut DbOpener<'_>) -> Option<DbEntry> {
         loop {
             if let Some(table) = &mut self.open {
                 if let Some(entry) = table.next(opener) {
@@ -329,7 +344,7 @@ impl<'s> Reading<'s> {
                 self.open = None;
             }
             let planned = self.run.pop_front()?;
-            self.open = opener.open_table(self.source, &planned, self.ahead);
+            self.open = opener.open_table(self.source, &planned, self.read_ahead);
         }
     }
 
@@ -344,100 +359,106 @@ impl<'s> Reading<'s> {
             .block
             .as_ref()
             .filter(|open| open.handle == block)?;
-        Some(open.entries.value(ValueAt {
-            at: at as usize,
+        Some(open.entries.value(ValueRange {
+            offset: at as usize,
             len: len as usize,
         }))
     }
 }
 
-struct OpenTable<'s> {
-    window: Window<'s>,
+struct TableReader<'s> {
+    window: FileWindow<'s>,
     /// The places of the blocks. Without an index, blocks are searched from the start, and the library sees none of
     /// them.
-    index: Option<table::Entries>,
-    index_at: u64,
+    index: Option<table::BlockEntries>,
+    index_offset: u64,
     /// The place at which to search for the next block.
-    scan: u64,
+    scan_offset: u64,
     block: Option<OpenBlock>,
-    fate: Fate,
-    range: Option<Arc<Range>>,
-    visible: bool,
-    snappy: bool,
+    fate: TableFate,
+    range: Option<Arc<KeyRange>>,
+    is_visible: bool,
+    has_snappy: bool,
     /// First position that the next block can contain, if known.
-    previous: Option<u64>,
+    next_position: Option<u64>,
     /// The positions of the table, according to the manifest.
-    known: Option<Span>,
+    listed_positions: Option<PositionSpan>,
     /// Positions that were found, for tables that need a finding.
-    positions: Positions,
+    positions: PositionSet,
 }
 
 struct OpenBlock {
-    handle: Handle,
-    entries: table::Entries,
-    shown: bool,
+    handle: BlockHandle,
+    entries: table::BlockEntries,
+    is_live: bool,
     checksum_ok: bool,
     /// An entry has no complete key.
-    keyless: bool,
-    cost: Option<Span>,
+    has_keyless_entry: bool,
+    at_risk: Option<PositionSpan>,
 }
 
 impl OpenBlock {
-    fn new(handle: Handle, block: table::Block, shown: bool, at_risk: Option<Span>) -> Self {
+    fn new(
+        handle: BlockHandle,
+        block: table::TableBlock,
+        shown: bool,
+        at_risk: Option<PositionSpan>,
+    ) -> Self {
         Self {
             handle,
-            entries: table::Entries::new(block.bytes),
-            shown,
+            entries: table::BlockEntries::new(block.bytes),
+            is_live: shown,
             checksum_ok: block.checksum_ok,
-            keyless: false,
-            cost: at_risk,
+            has_keyless_entry: false,
+            at_risk,
         }
     }
 }
 
-impl<'s> OpenTable<'s> {
+impl<'s> TableReader<'s> {
     /// Prepares a table without a usable index.
-    fn scanned(window: Window<'s>, fate: Fate) -> Self {
+    fn without_index(window: FileWindow<'s>, fate: TableFate) -> Self {
         Self {
             window,
             index: None,
-            index_at: 0,
-            scan: 0,
+            index_offset: 0,
+            scan_offset: 0,
             block: None,
             fate,
             range: None,
-            visible: false,
-            snappy: false,
-            previous: None,
-            known: None,
-            positions: Positions::default(),
+            is_visible: false,
+            has_snappy: false,
+            next_position: None,
+            listed_positions: None,
+            positions: PositionSet::default(),
         }
     }
 
-    fn next(&mut self, opener: &mut Opener<'_>) -> Option<Stored> {
+    fn next(&mut self, opener: &mut DbOpener<'_>) -> Option<DbEntry> {
         loop {
             if let Some(block) = &mut self.block {
                 while let Some(value) = block.entries.next_entry() {
-                    let Some((key, tag)) = internal_key(&block.entries.key) else {
-                        block.keyless = true;
+                    let Some((key, tag)) = split_internal_key(&block.entries.key) else {
+                        block.has_keyless_entry = true;
                         continue;
                     };
                     if tag & 0xff > 1 {
                         continue;
                     }
-                    if !opener.take_entry() {
+                    if !opener.try_count_entry() {
                         return None;
                     }
                     let put = tag & 0xff == 1;
-                    let (record, digest) = Stored::read(put.then(|| block.entries.value(value)));
-                    if let Some(Ok(Record::Action(action, _))) = &record
-                        && (self.fate != Fate::Live || self.snappy)
+                    let (record, digest) =
+                        DbEntry::decode_value(put.then(|| block.entries.value(value)));
+                    if let Some(Ok(MesosRecord::Action(action, _))) = &record
+                        && (self.fate != TableFate::Live || self.has_snappy)
                     {
                         self.positions.add(action.position);
                     }
                     let place = ValuePlace::Table {
                         block: block.handle,
-                        at: value.at as u32,
+                        at: value.offset as u32,
                         len: value.len as u32,
                     };
                     let sort_as = self.range.as_ref().and_then(|range| match key {
@@ -445,11 +466,11 @@ impl<'s> OpenTable<'s> {
                         key if *key > *range.1 => Some(range.1.clone()),
                         _ => None,
                     });
-                    return Some(Stored {
+                    return Some(DbEntry {
                         key: key.into(),
                         sort_as,
                         sequence: tag >> 8,
-                        shown: block.shown,
+                        is_live: block.is_live,
                         record,
                         digest,
                         place: if put { place } else { ValuePlace::Deleted },
@@ -460,56 +481,57 @@ impl<'s> OpenTable<'s> {
                 let fault = block.entries.fault.clone();
                 let fault = fault.or_else(|| (!block.checksum_ok).then_some(BlockFault::Checksum));
                 if let Some(fault) = fault {
-                    opener.fault(
+                    opener.report_fault(
                         &self.window.name,
                         self.fate,
                         block.handle.offset,
                         &fault,
-                        block.cost.as_slice(),
+                        block.at_risk.as_slice(),
                     );
                 }
-                if block.shown && block.keyless {
-                    opener.keyless(&self.window.name, block.handle.offset);
+                if block.is_live && block.has_keyless_entry {
+                    opener.report_keyless_entry(&self.window.name, block.handle.offset);
                 }
                 // Free the block before the next one is read, so that its memory can be used again.
                 self.block = None;
             }
-            self.load(opener)?;
+            self.open_next_block(opener)?;
         }
     }
 
     /// Opens the next readable block.
-    fn load(&mut self, opener: &mut Opener<'_>) -> Option<()> {
+    fn open_next_block(&mut self, opener: &mut DbOpener<'_>) -> Option<()> {
         loop {
             let Some(index) = &mut self.index else {
-                let handle = table::scan_block(&mut self.window, self.scan)?;
-                self.scan = handle
+                let handle = table::scan_block(&mut self.window, self.scan_offset)?;
+                self.scan_offset = handle
                     .offset
                     .checked_add(handle.size)?
-                    .checked_add(table::TRAILER)?;
-                let block = table::block(&mut self.window, handle).ok()?;
+                    .checked_add(table::TRAILER_BYTES)?;
+                let block = table::read_block(&mut self.window, handle).ok()?;
                 self.block = Some(OpenBlock::new(handle, block, false, None));
                 return Some(());
             };
             let value = index.next_entry()?;
-            let handle = Handle::decode(&mut Cursor::new(index.value(value)));
+            let handle = BlockHandle::decode(&mut ByteCursor::new(index.value(value)));
             let upper = separator_position(&index.key);
-            let at_risk = self.cost(upper);
+            let at_risk = self.next_block_positions(upper);
             let valid_handle = handle.ok_or(BlockFault::BadHandle);
             match valid_handle
-                .and_then(|handle| Ok((handle, table::block(&mut self.window, handle)?)))
+                .and_then(|handle| Ok((handle, table::read_block(&mut self.window, handle)?)))
             {
                 // A half-written block may contain anything.
-                Ok((_, block)) if self.fate == Fate::Stray && !block.checksum_ok => {}
+                Ok((_, block)) if self.fate == TableFate::Stray && !block.checksum_ok => {}
                 Ok((handle, block)) => {
-                    self.snappy |= block.snappy;
-                    let shown = self.visible && (!block.snappy || opener.profile.snappy());
+                    self.has_snappy |= block.is_snappy;
+                    let shown =
+                        self.is_visible && (!block.is_snappy || opener.library.has_snappy());
                     self.block = Some(OpenBlock::new(handle, block, shown, at_risk));
                     return Some(());
                 }
                 Err(fault) => {
-                    let offset = handle.map_or(self.index_at, |handle| handle.offset);
-                    opener.fault(
+                    let offset = handle.map_or(self.index_offset, |handle| handle.offset);
+                    opener.report_fault(
                         &self.window.name,
                         self.fate,
                         offset,
@@ -518,7 +540,7 @@ impl<'s> OpenTable<'s> {
                     );
                     if fault == BlockFault::BadType
                         && let Some(handle) = handle
-                        && let Some(block) = table::block_as_plain(&mut self.window, handle)
+                        && let Some(block) = table::read_block_as_plain(&mut self.window, handle)
                     {
                         self.block = Some(OpenBlock::new(handle, block, false, at_risk));
                         return Some(());
@@ -529,16 +551,16 @@ impl<'s> OpenTable<'s> {
     }
 
     /// Returns the positions that a block up to this key can contain.
-    fn cost(&mut self, upper: Option<u64>) -> Option<Span> {
-        let last = upper?.min(self.known.unwrap_or(Span::ALL).last);
-        let first = self.previous.replace(last.saturating_add(1))?;
-        (first <= last).then_some(Span { first, last })
+    fn next_block_positions(&mut self, upper: Option<u64>) -> Option<PositionSpan> {
+        let last = upper?.min(self.listed_positions.unwrap_or(PositionSpan::ALL).last);
+        let first = self.next_position.replace(last.saturating_add(1))?;
+        (first <= last).then_some(PositionSpan { first, last })
     }
 
     /// Adds the findings about the table as a whole.
-    fn finish(&mut self, opener: &mut Opener<'_>) {
+    fn finish(&mut self, opener: &mut DbOpener<'_>) {
         let name = &*self.window.name;
-        if self.fate != Fate::Stray
+        if self.fate != TableFate::Stray
             && self
                 .index
                 .as_ref()
@@ -546,88 +568,88 @@ impl<'s> OpenTable<'s> {
         {
             let message = "the table's index ends early: the blocks after that place are ignored without an error";
             opener.findings.push(
-                Finding::damage("index-damaged", message)
+                LogFinding::damage("index-damaged", message)
                     .in_file(name)
-                    .at(self.index_at)
-                    .over(self.known.as_slice()),
+                    .at_offset(self.index_offset)
+                    .with_positions(self.listed_positions.as_slice()),
             );
         }
         let spans = std::mem::take(&mut self.positions).finish();
-        if self.fate == Fate::Live && self.snappy && !opener.profile.snappy() {
+        if self.fate == TableFate::Live && self.has_snappy && !opener.library.has_snappy() {
             let text = "has blocks compressed with snappy, which Mesos's own LevelDB ignores without an error; only \
                         a Mesos that is linked to a LevelDB with snappy reads them";
             opener.findings.push(
-                Finding::damage("table-snappy", text)
+                LogFinding::damage("table-snappy", text)
                     .in_file(name)
-                    .over(&spans),
+                    .with_positions(&spans),
             );
         }
         let contents = if spans.is_empty() {
             "no positions".to_owned()
         } else {
-            format!("positions {}", describe(&spans))
+            format!("positions {}", describe_spans(&spans))
         };
         let (code, severity, what) = match self.fate {
-            Fate::Live => return,
-            Fate::Doomed => (
+            TableFate::Live => return,
+            TableFate::Doomed => (
                 "table-doomed",
-                Severity::Damage,
+                FindingSeverity::Damage,
                 "a replica that opens this directory deletes it",
             ),
-            Fate::Stray => (
+            TableFate::Stray => (
                 "table-unreferenced",
-                Severity::Info,
+                FindingSeverity::Info,
                 "the manifest does not list it, because a flush or compaction was interrupted; a replica that opens \
                  this directory deletes it",
             ),
-            Fate::Unlisted => (
+            TableFate::Unlisted => (
                 "table-unlisted",
-                Severity::Info,
+                FindingSeverity::Info,
                 "no usable manifest lists it; it is not deleted as long as no replica can open the log",
             ),
         };
         let text = format!("contains {contents}; {what}");
         opener.findings.push(
-            Finding::new(code, severity, text)
+            LogFinding::new(code, severity, text)
                 .in_file(name)
-                .over(&spans),
+                .with_positions(&spans),
         );
     }
 }
 
-pub(super) fn costs(spans: &[Span]) -> String {
+pub(super) fn describe_risk(spans: &[PositionSpan]) -> String {
     if spans.is_empty() {
         String::new()
     } else {
-        format!("; this may lose positions {}", describe(spans))
+        format!("; this may lose positions {}", describe_spans(spans))
     }
 }
 
 /// User key and tag of an internal key.
-fn internal_key(internal: &[u8]) -> Option<(&[u8], u64)> {
+fn split_internal_key(internal: &[u8]) -> Option<(&[u8], u64)> {
     let (key, tag) = internal.split_last_chunk()?;
     Some((key, u64::from_le_bytes(*tag)))
 }
 
 /// The positions between a table's smallest and largest key.
-pub(super) fn meta_span(meta: &TableMeta) -> Option<Span> {
+pub(super) fn table_positions(meta: &TableMeta) -> Option<PositionSpan> {
     let first = separator_position(&meta.smallest)?;
     let last = separator_position(&meta.largest)?;
-    (first <= last).then_some(Span { first, last })
+    (first <= last).then_some(PositionSpan { first, last })
 }
 
 /// Returns the last position before a separator key. The metadata key counts as position 0, and a shortened key
 /// as the first position after it.
 fn separator_position(internal: &[u8]) -> Option<u64> {
-    let (key, _) = internal_key(internal)?;
-    match record::key(key) {
-        Key::Metadata => Some(0),
-        Key::Position(position) | Key::Wrapped(position) => Some(position),
-        Key::Foreign if key.len() < 10 && key.iter().all(u8::is_ascii_digit) => {
+    let (key, _) = split_internal_key(internal)?;
+    match record::parse_key(key) {
+        RecordKey::Metadata => Some(0),
+        RecordKey::Position(position) | RecordKey::Wrapped(position) => Some(position),
+        RecordKey::Foreign if key.len() < 10 && key.iter().all(u8::is_ascii_digit) => {
             let mut padded = key.to_vec();
             padded.resize(10, b'0');
-            Some(record::key(&padded).position().unwrap_or(0))
+            Some(record::parse_key(&padded).position().unwrap_or(0))
         }
-        Key::Foreign => None,
+        RecordKey::Foreign => None,
     }
 }

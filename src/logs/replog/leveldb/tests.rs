@@ -2,18 +2,19 @@
 
 use std::collections::BTreeMap;
 
-use super::encode::{Entries, batch, log_record, manifest, table};
+use super::encode::{Memtable, encode_batch, encode_log_record, encode_manifest, encode_table};
 use super::manifest::TableMeta;
 use super::table::{MAGIC, crc_masked};
-use super::{Profile, wal};
+use super::{LevelDbVersion, wal};
 use crate::replog::{
-    Action, ActionKind, ComparedReplica, Files, Inspection, METADATA_KEY, ReplicaGroup, Severity,
-    Span, Status, compare, encode_action, encode_metadata, inspect_as, key_of, record::put_varint,
+    ActionKind, ComparedReplica, FindingSeverity, LogAction, METADATA_KEY, MemoryDir, PositionSpan,
+    ReplicaGroup, ReplicaInspection, VotingStatus, compare, encode_action, encode_key,
+    encode_metadata, inspect_as, record::put_varint,
 };
 use aurora::log_entry::{LogEntry, Transaction, split_into_frames};
 
 fn nop(position: u64, tombstone: bool, learned: bool) -> Vec<u8> {
-    let mut action = Action::learned(position, 1, ActionKind::Nop { tombstone });
+    let mut action = LogAction::learned(position, 1, ActionKind::Nop { tombstone });
     action.learned = Some(learned);
     encode_action(&action, &[])
 }
@@ -21,7 +22,7 @@ fn nop(position: u64, tombstone: bool, learned: bool) -> Vec<u8> {
 fn entry(position: u64, payload: &[u8]) -> Vec<u8> {
     let len = payload.len() as u64;
     encode_action(
-        &Action::learned(position, 1, ActionKind::Append { len }),
+        &LogAction::learned(position, 1, ActionKind::Append { len }),
         payload,
     )
 }
@@ -33,7 +34,7 @@ fn append(position: u64, len: usize) -> Vec<u8> {
 
 fn truncate(position: u64, to: u64) -> Vec<u8> {
     encode_action(
-        &Action::learned(position, 1, ActionKind::Truncate { to }),
+        &LogAction::learned(position, 1, ActionKind::Truncate { to }),
         &[],
     )
 }
@@ -68,11 +69,11 @@ impl DirectoryBuilder {
         suffix: &str,
         entries: &[NumberedEntry<'_>],
     ) {
-        let entries: Entries = entries
+        let entries: Memtable = entries
             .iter()
             .map(|(sequence, key, value)| (key.to_vec(), (*sequence, value.clone())))
             .collect();
-        let (bytes, smallest, largest) = table(&entries).unwrap();
+        let (bytes, smallest, largest) = encode_table(&entries).unwrap();
         let size = bytes.len() as u64;
         self.files.insert(format!("{number:06}.{suffix}"), bytes);
         if let Some(level) = level {
@@ -93,33 +94,33 @@ impl DirectoryBuilder {
                 .iter()
                 .map(|(key, value)| (key.as_slice(), value.as_deref()))
                 .collect();
-            let record = log_record(file.len() as u64, &batch(*sequence, &ops));
+            let record = encode_log_record(file.len() as u64, &encode_batch(*sequence, &ops));
             file.extend(record);
         }
         self.files.insert(format!("{number:06}.log"), file);
     }
 
-    fn files(mut self) -> Files {
-        let bytes = manifest(self.log_number, 100, self.last_sequence, self.tables.iter());
+    fn files(mut self) -> MemoryDir {
+        let bytes = encode_manifest(self.log_number, 100, self.last_sequence, self.tables.iter());
         self.files.insert("MANIFEST-000001".to_owned(), bytes);
         self.files
             .insert("CURRENT".to_owned(), b"MANIFEST-000001\n".to_vec());
-        Files::new("/log", self.files)
+        MemoryDir::new("/log", self.files)
     }
 }
 
 fn voting() -> Op {
     (
         METADATA_KEY.to_vec(),
-        Some(encode_metadata(Status::Voting, 1)),
+        Some(encode_metadata(VotingStatus::Voting, 1)),
     )
 }
 
 fn put(position: u64, value: Vec<u8>) -> Op {
-    (key_of(position), Some(value))
+    (encode_key(position), Some(value))
 }
 
-fn seen(inspection: &Inspection) -> Vec<u64> {
+fn visible_positions(inspection: &ReplicaInspection) -> Vec<u64> {
     inspection
         .actions()
         .iter()
@@ -127,8 +128,8 @@ fn seen(inspection: &Inspection) -> Vec<u64> {
         .collect()
 }
 
-fn look(files: &Files) -> Inspection {
-    inspect_as(files, Profile::Leveldb119)
+fn inspect_bundled(files: &MemoryDir) -> ReplicaInspection {
+    inspect_as(files, LevelDbVersion::Leveldb119)
 }
 
 #[test]
@@ -152,13 +153,13 @@ fn records_cross_blocks_and_padding() {
         let mut files = builder.files();
         // Space that was reserved and never written follows.
         files.get_mut("000009.log").unwrap().extend(vec![0; 40_000]);
-        let inspection = look(&files);
-        assert_eq!(seen(&inspection), [1, 2, 3, 4, 5, 6], "{tail}");
-        assert_eq!(inspection.mesos_view.status, Some(Status::Voting));
+        let inspection = inspect_bundled(&files);
+        assert_eq!(visible_positions(&inspection), [1, 2, 3, 4, 5, 6], "{tail}");
+        assert_eq!(inspection.mesos_view.status, Some(VotingStatus::Voting));
         assert!(
             inspection
-                .worst()
-                .is_none_or(|worst| worst < Severity::Damage),
+                .worst_severity()
+                .is_none_or(|worst| worst < FindingSeverity::Damage),
             "{:?}",
             inspection.findings
         );
@@ -180,10 +181,10 @@ fn a_bad_byte_costs_the_rest_of_its_block_and_what_follows_is_salvaged() {
     let log = files.get_mut("000009.log").unwrap();
     let at = log
         .windows(10)
-        .position(|bytes| bytes == key_of(10))
+        .position(|bytes| bytes == encode_key(10))
         .unwrap();
     log[at + 40] ^= 1;
-    let inspection = look(&files);
+    let inspection = inspect_bundled(&files);
     let lost = inspection.finding("wal-corrupt").unwrap();
     assert_eq!(
         lost.positions.first().map(|span| span.first),
@@ -192,7 +193,9 @@ fn a_bad_byte_costs_the_rest_of_its_block_and_what_follows_is_salvaged() {
     );
     let last = lost.positions[0].last;
     assert!(
-        last > 50 && !seen(&inspection).contains(&11) && seen(&inspection).contains(&(last + 2))
+        last > 50
+            && !visible_positions(&inspection).contains(&11)
+            && visible_positions(&inspection).contains(&(last + 2))
     );
     // All but the changed record can be read from the file.
     let hidden = &inspection.salvage.hidden_spans;
@@ -212,10 +215,13 @@ fn zeros_in_place_of_records_are_said() {
         .chain((2..=200).map(|n| (n, vec![put(n, append(n, 500))])))
         .collect();
     builder.wal(9, &batches);
-    let found = |files: &Files, code: &str| {
-        let inspection = look(files);
+    let found = |files: &MemoryDir, code: &str| {
+        let inspection = inspect_bundled(files);
         let finding = inspection.finding(code).cloned();
-        (finding.unwrap(), seen(&inspection).last().copied())
+        (
+            finding.unwrap(),
+            visible_positions(&inspection).last().copied(),
+        )
     };
     let complete = builder.files();
     let mut tail = complete.clone();
@@ -226,7 +232,7 @@ fn zeros_in_place_of_records_are_said() {
     let (finding, last) = found(&tail, "wal-torn");
     assert_eq!(
         (finding.severity, finding.offset),
-        (Severity::Warning, Some(65_536))
+        (FindingSeverity::Warning, Some(65_536))
     );
     assert!(
         last < Some(80)
@@ -247,11 +253,11 @@ fn zeros_in_place_of_records_are_said() {
         "{finding:?}"
     );
     // An old replica reserves space in advance, and was only killed.
-    assert!(!inspect_as(&tail, Profile::Leveldb14).has("wal-torn"));
+    assert!(!inspect_as(&tail, LevelDbVersion::Leveldb14).has_finding("wal-torn"));
     let mut middle = complete;
     middle.get_mut("000009.log").unwrap()[32_768..65_536].fill(0);
     let (finding, last) = found(&middle, "wal-zeros");
-    assert_eq!(finding.severity, Severity::Damage);
+    assert_eq!(finding.severity, FindingSeverity::Damage);
     assert_eq!((finding.offset, last), (Some(32_768), Some(200)));
 }
 
@@ -272,10 +278,10 @@ fn what_is_cut_off_may_differ() {
                 .chain(batches)
                 .collect::<Vec<_>>(),
         );
-        look(&builder.files())
+        inspect_bundled(&builder.files())
     };
     let (written, blank) = (made(&|n| append(n, 50)), made(&|n| nop(n, n > 3, true)));
-    let differing = |one: &Inspection, other: &Inspection| {
+    let differing = |one: &ReplicaInspection, other: &ReplicaInspection| {
         let replica = |name, inspection| ComparedReplica {
             name,
             inspection: Some(inspection),
@@ -291,11 +297,11 @@ fn what_is_cut_off_may_differ() {
     let longer = |value: Vec<u8>| {
         let mut builder = DirectoryBuilder::new();
         builder.wal(9, &[(1, vec![voting()]), (2, vec![put(1, value)])]);
-        look(&builder.files())
+        inspect_bundled(&builder.files())
     };
     assert_eq!(
         differing(&longer(append(1, 50)), &longer(nop(1, false, true))),
-        [Span { first: 1, last: 1 }]
+        [PositionSpan { first: 1, last: 1 }]
     );
 }
 
@@ -309,7 +315,10 @@ fn a_table_that_was_not_finished_is_no_damage() {
             3,
             Some(1),
             "ldb",
-            &[(1, &key, value), (2, &key_of(1), Some(append(1, 5_000)))],
+            &[
+                (1, &key, value),
+                (2, &encode_key(1), Some(append(1, 5_000))),
+            ],
         );
         builder.last_sequence = 2;
         builder.wal(
@@ -324,7 +333,7 @@ fn a_table_that_was_not_finished_is_no_damage() {
         builder.files()
     };
     let mut flushed = DirectoryBuilder::new();
-    let values: Vec<(u64, Vec<u8>)> = (2..60).map(|n| (n, key_of(n))).collect();
+    let values: Vec<(u64, Vec<u8>)> = (2..60).map(|n| (n, encode_key(n))).collect();
     let entries: Vec<NumberedEntry<'_>> = values
         .iter()
         .map(|(n, key)| (n + 1, key.as_slice(), Some(append(*n, 500))))
@@ -339,15 +348,18 @@ fn a_table_that_was_not_finished_is_no_damage() {
     torn[100] ^= 1;
     zeros[4_000..].fill(0);
     for unfinished in [Vec::new(), half, torn, zeros, vec![7; 5_000], complete] {
-        let found = look(&made(Some(unfinished)));
-        assert_eq!(seen(&found), (1..60).collect::<Vec<_>>());
+        let found = inspect_bundled(&made(Some(unfinished)));
+        assert_eq!(visible_positions(&found), (1..60).collect::<Vec<_>>());
         assert!(
-            found.worst() < Some(Severity::Damage),
+            found.worst_severity() < Some(FindingSeverity::Damage),
             "{:?}",
             found.findings
         );
         assert_eq!(
-            (found.salvage.hidden, found.has("table-unreferenced")),
+            (
+                found.salvage.hidden,
+                found.has_finding("table-unreferenced")
+            ),
             (0, true),
             "{:?}",
             found.findings
@@ -364,56 +376,69 @@ fn names_of_tables_and_what_is_not_listed() {
             3,
             Some(1),
             suffix,
-            &[(1, &key, value), (2, &key_of(1), Some(nop(1, false, true)))],
+            &[
+                (1, &key, value),
+                (2, &encode_key(1), Some(nop(1, false, true))),
+            ],
         );
         builder.table(
             4,
             Some(1),
             "ldb",
-            &[(3, &key_of(2), Some(nop(2, false, true)))],
+            &[(3, &encode_key(2), Some(nop(2, false, true)))],
         );
         builder.table(
             5,
             None,
             "ldb",
-            &[(4, &key_of(3), Some(nop(3, false, true)))],
+            &[(4, &encode_key(3), Some(nop(3, false, true)))],
         );
         builder.last_sequence = 9;
         builder.wal(9, &[]);
         builder
     };
-    let mixed = look(&made("sst").files());
-    assert_eq!(seen(&mixed), [1, 2]);
+    let mixed = inspect_bundled(&made("sst").files());
+    assert_eq!(visible_positions(&mixed), [1, 2]);
     let stray = mixed.finding("table-unreferenced").unwrap();
     assert_eq!(
         (stray.file.as_deref(), stray.positions.as_slice()),
-        (Some("000005.ldb"), [Span { first: 3, last: 3 }].as_slice())
+        (
+            Some("000005.ldb"),
+            [PositionSpan { first: 3, last: 3 }].as_slice()
+        )
     );
-    assert_eq!(mixed.salvage.hidden_spans, [Span { first: 3, last: 3 }]);
-    // Before 1.5 the library knew `.sst` only, and missed no missing table.
-    let old = inspect_as(&made("sst").files(), Profile::Leveldb14);
     assert_eq!(
-        (old.mesos_view.status, seen(&old)),
-        (Some(Status::Voting), vec![1])
+        mixed.salvage.hidden_spans,
+        [PositionSpan { first: 3, last: 3 }]
     );
-    let downgraded = inspect_as(&made("ldb").files(), Profile::Leveldb14);
-    assert_eq!(downgraded.mesos_view.status, Some(Status::Empty));
-    assert!(downgraded.has("positions-lost"));
+    // Before 1.5 the library knew `.sst` only, and missed no missing table.
+    let old = inspect_as(&made("sst").files(), LevelDbVersion::Leveldb14);
+    assert_eq!(
+        (old.mesos_view.status, visible_positions(&old)),
+        (Some(VotingStatus::Voting), vec![1])
+    );
+    let downgraded = inspect_as(&made("ldb").files(), LevelDbVersion::Leveldb14);
+    assert_eq!(downgraded.mesos_view.status, Some(VotingStatus::Empty));
+    assert!(downgraded.has_finding("positions-lost"));
     // Both names for one number: the newer one counts.
     let mut both = made("ldb");
     both.files
         .insert("000004.sst".to_owned(), b"no table".to_vec());
-    assert_eq!(seen(&look(&both.files())), [1, 2]);
+    assert_eq!(visible_positions(&inspect_bundled(&both.files())), [1, 2]);
     let mut missing = made("ldb");
     missing.files.remove("000003.ldb");
     missing.files.remove("000004.ldb");
     let files = missing.files();
-    let error = look(&files).mesos_view.error.clone();
+    let error = inspect_bundled(&files).mesos_view.error.clone();
     assert_eq!(
         error.as_deref(),
         Some("Corruption: 2 missing files; e.g.: /log/000003.ldb")
     );
-    assert!(inspect_as(&files, Profile::Leveldb14).mesos_view.opens);
+    assert!(
+        inspect_as(&files, LevelDbVersion::Leveldb14)
+            .mesos_view
+            .opens
+    );
 }
 
 #[test]
@@ -427,14 +452,14 @@ fn which_logs_are_replayed() {
         let mut files = builder.files();
         // Another edit: the previous log's number.
         let current = files.get_mut("MANIFEST-000001").unwrap();
-        let edit = log_record(current.len() as u64, &[9, prev as u8]);
+        let edit = encode_log_record(current.len() as u64, &[9, prev as u8]);
         current.extend(edit);
         files
     };
-    assert_eq!(seen(&look(&with(0))), [3, 4]);
-    assert_eq!(seen(&look(&with(8))), [2, 3, 4]);
-    let hidden = look(&with(0)).salvage.hidden_spans.clone();
-    assert_eq!(hidden, [Span { first: 1, last: 2 }]);
+    assert_eq!(visible_positions(&inspect_bundled(&with(0))), [3, 4]);
+    assert_eq!(visible_positions(&inspect_bundled(&with(8))), [2, 3, 4]);
+    let hidden = inspect_bundled(&with(0)).salvage.hidden_spans.clone();
+    assert_eq!(hidden, [PositionSpan { first: 1, last: 2 }]);
 }
 
 #[test]
@@ -447,9 +472,9 @@ fn newer_entries_hide_older_ones_across_levels() {
         "ldb",
         &[
             (1, &key, value),
-            (2, &key_of(1), Some(nop(1, false, true))),
-            (3, &key_of(2), Some(nop(2, false, false))),
-            (4, &key_of(5), Some(nop(5, false, true))),
+            (2, &encode_key(1), Some(nop(1, false, true))),
+            (3, &encode_key(2), Some(nop(2, false, false))),
+            (4, &encode_key(5), Some(nop(5, false, true))),
         ],
     );
     builder.table(
@@ -457,8 +482,8 @@ fn newer_entries_hide_older_ones_across_levels() {
         Some(0),
         "ldb",
         &[
-            (10, &key_of(2), Some(nop(2, false, true))),
-            (11, &key_of(5), None),
+            (10, &encode_key(2), Some(nop(2, false, true))),
+            (11, &encode_key(5), None),
         ],
     );
     builder.table(
@@ -466,8 +491,8 @@ fn newer_entries_hide_older_ones_across_levels() {
         Some(0),
         "ldb",
         &[
-            (12, &key_of(1), None),
-            (13, &key_of(3), Some(nop(3, false, false))),
+            (12, &encode_key(1), None),
+            (13, &encode_key(3), Some(nop(3, false, false))),
         ],
     );
     // Beyond the last sequence that the manifest and the log know: hidden from a reader.
@@ -475,15 +500,15 @@ fn newer_entries_hide_older_ones_across_levels() {
         5,
         Some(0),
         "ldb",
-        &[(99, &key_of(4), Some(nop(4, false, true)))],
+        &[(99, &encode_key(4), Some(nop(4, false, true)))],
     );
     builder.last_sequence = 13;
     builder.wal(
         9,
-        &[(14, vec![put(6, nop(6, false, true)), (key_of(3), None)])],
+        &[(14, vec![put(6, nop(6, false, true)), (encode_key(3), None)])],
     );
-    let inspection = look(&builder.files());
-    assert_eq!(seen(&inspection), [2, 6]);
+    let inspection = inspect_bundled(&builder.files());
+    assert_eq!(visible_positions(&inspection), [2, 6]);
     let view = &inspection.mesos_view;
     assert_eq!(
         (view.end, view.holes, view.unlearned),
@@ -515,9 +540,9 @@ fn manifests_that_cannot_be_used() {
         files
     };
     for (edit, error) in rows {
-        let manifest = [base.clone(), log_record(base.len() as u64, edit)].concat();
+        let manifest = [base.clone(), encode_log_record(base.len() as u64, edit)].concat();
         assert_eq!(
-            look(&with(manifest)).mesos_view.error.as_deref(),
+            inspect_bundled(&with(manifest)).mesos_view.error.as_deref(),
             Some(error)
         );
     }
@@ -532,24 +557,30 @@ fn manifests_that_cannot_be_used() {
         ),
     ] {
         assert_eq!(
-            look(&with(log_record(0, edit))).mesos_view.error.as_deref(),
+            inspect_bundled(&with(encode_log_record(0, edit)))
+                .mesos_view
+                .error
+                .as_deref(),
             Some(error)
         );
     }
     // The last edit is cut off: only 1.4 says so.
-    let mut torn = [base.clone(), log_record(base.len() as u64, &[2, 9])].concat();
+    let mut torn = [base.clone(), encode_log_record(base.len() as u64, &[2, 9])].concat();
     torn.pop();
     let files = with(torn);
-    assert!(look(&files).mesos_view.opens && look(&files).has("manifest-torn"));
-    let error = inspect_as(&files, Profile::Leveldb14)
+    assert!(
+        inspect_bundled(&files).mesos_view.opens
+            && inspect_bundled(&files).has_finding("manifest-torn")
+    );
+    let error = inspect_as(&files, LevelDbVersion::Leveldb14)
         .mesos_view
         .error
         .clone();
     assert_eq!(error.as_deref(), Some("Corruption: bad record length"));
     // Of several manifests, CURRENT decides.
     let mut two = DirectoryBuilder::new().files();
-    let other = log_record(0, &[99]);
-    two = Files::new(
+    let other = encode_log_record(0, &[99]);
+    two = MemoryDir::new(
         "/log",
         two.files()
             .clone()
@@ -557,7 +588,7 @@ fn manifests_that_cannot_be_used() {
             .chain([("MANIFEST-000005".to_owned(), other)])
             .collect(),
     );
-    assert!(look(&two).mesos_view.opens);
+    assert!(inspect_bundled(&two).mesos_view.opens);
     for (current, error) in [
         (
             &b"MANIFEST-000005"[..],
@@ -571,7 +602,10 @@ fn manifests_that_cannot_be_used() {
         (b"\n", "IO error: /log/: Is a directory"),
     ] {
         *two.get_mut("CURRENT").unwrap() = current.to_vec();
-        assert_eq!(look(&two).mesos_view.error.as_deref(), Some(error));
+        assert_eq!(
+            inspect_bundled(&two).mesos_view.error.as_deref(),
+            Some(error)
+        );
     }
 }
 
@@ -582,17 +616,17 @@ fn positions_at_the_edges() {
         // A learned tombstone drops all before itself.
         (
             vec![
-                (key_of(5), nop(5, true, true)),
-                (key_of(6), nop(6, false, true)),
+                (encode_key(5), nop(5, true, true)),
+                (encode_key(6), nop(6, false, true)),
             ],
             (6, 6, 0),
         ),
-        (vec![(key_of(5), nop(5, true, false))], (0, 5, 5)),
+        (vec![(encode_key(5), nop(5, true, false))], (0, 5, 5)),
         // Truncated beyond the end.
-        (vec![(key_of(3), truncate(3, 10))], (10, 3, 0)),
+        (vec![(encode_key(3), truncate(3, 10))], (10, 3, 0)),
         // Keys above ten digits.
         (
-            vec![(key_of(10_000_000_000), nop(10_000_000_000, false, true))],
+            vec![(encode_key(10_000_000_000), nop(10_000_000_000, false, true))],
             (0, 10_000_000_000, 10_000_000_000),
         ),
         // Releases up to 1.11 gave this position the key of the metadata.
@@ -608,7 +642,7 @@ fn positions_at_the_edges() {
             .map(|(key, value)| (key, Some(value)))
             .collect();
         builder.wal(9, &[(1, ops)]);
-        let view = look(&builder.files()).summary.mesos_view;
+        let view = inspect_bundled(&builder.files()).summary.mesos_view;
         assert_eq!(
             (view.begin, view.end, view.holes),
             (Some(begin), Some(end), Some(holes))
@@ -622,41 +656,47 @@ fn positions_at_the_edges() {
             1,
             vec![
                 (b"-5".to_vec(), Some(nop(7, false, true))),
-                (key_of(7), Some(nop(7, false, false))),
+                (encode_key(7), Some(nop(7, false, false))),
             ],
         )],
     );
-    let view = look(&builder.files()).summary.mesos_view;
+    let view = inspect_bundled(&builder.files()).summary.mesos_view;
     assert_eq!((view.actions, view.unlearned), (1, Some(1)));
 }
 
 #[test]
 fn batches_that_do_not_keep_their_word() {
-    let mut long = batch(
+    let mut long = encode_batch(
         1,
-        &[(METADATA_KEY, Some(&encode_metadata(Status::Voting, 1)))],
+        &[(
+            METADATA_KEY,
+            Some(&encode_metadata(VotingStatus::Voting, 1)),
+        )],
     );
     long[8] = 7;
     let cut = {
         let value = nop(1, false, true);
-        let mut cut = batch(
+        let mut cut = encode_batch(
             20,
-            &[(&key_of(1), Some(&value)), (&key_of(2), Some(&value))],
+            &[
+                (&encode_key(1), Some(&value)),
+                (&encode_key(2), Some(&value)),
+            ],
         );
         cut.truncate(cut.len() - 4);
         cut
     };
     let mut builder = DirectoryBuilder::new();
-    let mut file = log_record(0, &long);
+    let mut file = encode_log_record(0, &long);
     for record in [cut, vec![1, 2, 3]] {
-        file.extend(log_record(file.len() as u64, &record));
+        file.extend(encode_log_record(file.len() as u64, &record));
     }
     builder.files.insert("000009.log".to_owned(), file);
-    let inspection = look(&builder.files());
+    let inspection = inspect_bundled(&builder.files());
     // Everything before the error counts.
     assert_eq!(
-        (inspection.mesos_view.status, seen(&inspection)),
-        (Some(Status::Voting), vec![1])
+        (inspection.mesos_view.status, visible_positions(&inspection)),
+        (Some(VotingStatus::Voting), vec![1])
     );
     assert_eq!(
         inspection
@@ -666,7 +706,7 @@ fn batches_that_do_not_keep_their_word() {
             .count(),
         3
     );
-    assert!(wal::batch(&[1, 2, 3]).is_none());
+    assert!(wal::parse_batch(&[1, 2, 3]).is_none());
 }
 
 /// A table of one block that is stored as given, with an index that points at it.
@@ -700,13 +740,19 @@ fn varint(n: u64) -> Vec<u8> {
 
 #[test]
 fn blocks_of_all_kinds() {
-    type Case<'c> = (&'static str, &'c [u8], u8, Option<Status>, Option<Status>);
+    type Case<'c> = (
+        &'static str,
+        &'c [u8],
+        u8,
+        Option<VotingStatus>,
+        Option<VotingStatus>,
+    );
     // The only block of a table that our encoder wrote.
-    let entries = Entries::from([(
+    let entries = Memtable::from([(
         METADATA_KEY.to_vec(),
-        (1, Some(encode_metadata(Status::Voting, 3))),
+        (1, Some(encode_metadata(VotingStatus::Voting, 3))),
     )]);
-    let (complete, smallest, largest) = table(&entries).unwrap();
+    let (complete, smallest, largest) = encode_table(&entries).unwrap();
     let block = complete
         .get(
             ..complete
@@ -723,36 +769,36 @@ fn blocks_of_all_kinds() {
             "plain",
             block,
             0,
-            Some(Status::Voting),
-            Some(Status::Voting),
+            Some(VotingStatus::Voting),
+            Some(VotingStatus::Voting),
         ),
         (
             "snappy",
             &snappy,
             1,
-            Some(Status::Empty),
-            Some(Status::Voting),
+            Some(VotingStatus::Empty),
+            Some(VotingStatus::Voting),
         ),
         (
             "no snappy",
             block,
             1,
-            Some(Status::Empty),
-            Some(Status::Empty),
+            Some(VotingStatus::Empty),
+            Some(VotingStatus::Empty),
         ),
         (
             "no end to it",
             &huge,
             1,
-            Some(Status::Empty),
-            Some(Status::Empty),
+            Some(VotingStatus::Empty),
+            Some(VotingStatus::Empty),
         ),
         (
             "unknown",
             block,
             5,
-            Some(Status::Empty),
-            Some(Status::Empty),
+            Some(VotingStatus::Empty),
+            Some(VotingStatus::Empty),
         ),
     ];
     for (name, bytes, kind, bundled, distribution) in rows {
@@ -771,8 +817,8 @@ fn blocks_of_all_kinds() {
         builder.last_sequence = 5;
         builder.wal(9, &[]);
         let files = builder.files();
-        assert_eq!(look(&files).mesos_view.status, bundled, "{name}");
-        let other = inspect_as(&files, Profile::Leveldb123);
+        assert_eq!(inspect_bundled(&files).mesos_view.status, bundled, "{name}");
+        let other = inspect_as(&files, LevelDbVersion::Leveldb123);
         assert_eq!(
             other.mesos_view.status, distribution,
             "{name}: {:?}",
@@ -797,10 +843,10 @@ fn an_index_that_points_outside_is_named() {
         .unwrap()
         - 2;
     table[handle] = 0x7f;
-    let inspection = look(&files);
-    assert_eq!(inspection.mesos_view.status, Some(Status::Empty));
+    let inspection = inspect_bundled(&files);
+    assert_eq!(inspection.mesos_view.status, Some(VotingStatus::Empty));
     for code in ["index-checksum", "block-outside"] {
-        assert!(inspection.has(code), "{:?}", inspection.findings);
+        assert!(inspection.has_finding(code), "{:?}", inspection.findings);
     }
 }
 
@@ -812,7 +858,10 @@ type Case = (&'static str, Vec<Vec<u8>>, [u64; 5]);
 #[test]
 fn content_is_in_the_order_of_positions_whatever_the_keys() {
     let noop = LogEntry::Noop.encode();
-    let frames = split_into_frames(&LogEntry::Transaction(Transaction::of(&[])).encode(), 12);
+    let frames = split_into_frames(
+        &LogEntry::Transaction(Transaction::from_ops(&[])).encode(),
+        12,
+    );
     let [header, one, two] = frames.as_slice() else {
         panic!("{} frames", frames.len())
     };
@@ -870,7 +919,7 @@ fn content_is_in_the_order_of_positions_whatever_the_keys() {
         ),
     ];
     for (name, records, expected) in cases {
-        let keys: Vec<Vec<u8>> = (1..).map(key_of).take(records.len()).collect();
+        let keys: Vec<Vec<u8>> = (1..).map(encode_key).take(records.len()).collect();
         let (mut table, mut wal) = (DirectoryBuilder::new(), DirectoryBuilder::new());
         let rows: Vec<NumberedEntry<'_>> = (1..)
             .zip(&keys)
@@ -886,7 +935,7 @@ fn content_is_in_the_order_of_positions_whatever_the_keys() {
             .map(|(key, record)| (key.clone(), Some(record.clone())));
         wal.wal(9, &[(1, puts.chain([voting()]).collect())]);
         for (place, builder) in [("table", table), ("log", wal)] {
-            let content = &look(&builder.files()).summary.content;
+            let content = &inspect_bundled(&builder.files()).summary.content;
             let found = [
                 content.entries,
                 content.noops,

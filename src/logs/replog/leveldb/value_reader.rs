@@ -5,26 +5,26 @@ use std::sync::Arc;
 use super::db::ValuePlace;
 use super::table;
 use super::wal::LogReader;
-use super::window::{Piece, Window};
-use text::directory::Source;
+use super::window::{FileWindow, SharedBytes};
+use text::directory::DirSource;
 
 /// Bytes to read ahead: most callers read values in the order of the file.
-const AHEAD: usize = 128 << 10;
+const READ_AHEAD: usize = 128 << 10;
 
 /// Reads values again. Caches the last block or record, which often has the next value too.
-pub(crate) struct Recall<'s> {
-    source: &'s dyn Source,
-    window: Option<Window<'s>>,
+pub(crate) struct ValueReader<'s> {
+    source: &'s dyn DirSource,
+    window: Option<FileWindow<'s>>,
     /// The file and the offset of the last block or record, and its bytes.
-    held: Option<(Arc<str>, u64, Piece)>,
+    cached: Option<(Arc<str>, u64, SharedBytes)>,
 }
 
-impl<'s> Recall<'s> {
-    pub fn new(source: &'s dyn Source) -> Self {
+impl<'s> ValueReader<'s> {
+    pub fn new(source: &'s dyn DirSource) -> Self {
         Self {
             source,
             window: None,
-            held: None,
+            cached: None,
         }
     }
 
@@ -43,17 +43,17 @@ impl<'s> Recall<'s> {
                 len,
             } => (block.offset, start, len),
         };
-        if !matches!(&self.held, Some((name, from, _)) if *from == offset && name == file) {
-            self.held = None;
-            self.held = Some((Arc::clone(file), offset, self.load(file, place)?));
+        if !matches!(&self.cached, Some((name, from, _)) if *from == offset && name == file) {
+            self.cached = None;
+            self.cached = Some((Arc::clone(file), offset, self.load(file, place)?));
         }
-        let (_, _, bytes) = self.held.as_ref()?;
+        let (_, _, bytes) = self.cached.as_ref()?;
         bytes.get(start as usize..(start as usize).checked_add(len as usize)?)
     }
 
-    fn load(&mut self, file: &Arc<str>, place: ValuePlace) -> Option<Piece> {
+    fn load(&mut self, file: &Arc<str>, place: ValuePlace) -> Option<SharedBytes> {
         let window = self.window.take().filter(|window| window.name == *file);
-        let window = window.unwrap_or_else(|| Window::new(self.source, file, AHEAD));
+        let window = window.unwrap_or_else(|| FileWindow::new(self.source, file, READ_AHEAD));
         match place {
             ValuePlace::Deleted => None,
             ValuePlace::Wal { record, .. } => {
@@ -62,7 +62,7 @@ impl<'s> Recall<'s> {
                 Some(loaded?.bytes.into())
             }
             ValuePlace::Table { block, .. } => Some(
-                table::block_again(self.window.insert(window), block)
+                table::read_block_unchecked(self.window.insert(window), block)
                     .ok()?
                     .bytes,
             ),

@@ -1,12 +1,17 @@
 //! Compares the engineer's answers with the evidence.
 
-use super::judge::{BAD, Weighing, host_list};
-use super::model::{Answer, AnswerCheck, Leadership, Pointer, Question};
-use super::replica_state::{ReplicaState, no_log};
-use crate::replog::positions::{counted, describe};
+use super::judge::{BAD_STATES, VerdictBuilder, host_list};
+use super::model::{AnswerCheck, EvidencePointer, LeaderStability, TriageAnswer, TriageQuestion};
+use super::replica_state::{ReplicaState, not_aurora_log_reason};
+use crate::replog::positions::{describe_counted, describe_spans};
 
 impl AnswerCheck {
-    fn new(question: Question, answered: Answer, evidence: Answer, description: &str) -> Self {
+    fn new(
+        question: TriageQuestion,
+        answered: TriageAnswer,
+        evidence: TriageAnswer,
+        description: &str,
+    ) -> Self {
         Self {
             question,
             asked: question.text().to_owned(),
@@ -15,52 +20,52 @@ impl AnswerCheck {
             says: description.to_owned(),
             contradicts: matches!(
                 (answered, evidence),
-                (Answer::Yes, Answer::No) | (Answer::No, Answer::Yes)
+                (TriageAnswer::Yes, TriageAnswer::No) | (TriageAnswer::No, TriageAnswer::Yes)
             ),
         }
     }
 }
 
-impl Weighing<'_> {
+impl VerdictBuilder<'_> {
     /// Returns the three questions, with the engineer's answer and the evidence for each.
     pub fn check_answers(&self) -> Vec<AnswerCheck> {
         let answers = self.evidence.answers;
         let leader_changes = match self.evidence.leadership {
-            Leadership::Stable => Answer::No,
-            Leadership::Flapping | Leadership::NotRegistering => Answer::Yes,
-            Leadership::Unknown => Answer::Unsure,
+            LeaderStability::Stable => TriageAnswer::No,
+            LeaderStability::Flapping | LeaderStability::NotRegistering => TriageAnswer::Yes,
+            LeaderStability::Unknown => TriageAnswer::Unsure,
         };
         let messages = &self.evidence.messages;
-        let description = if messages.says.is_empty() {
+        let description = if messages.description.is_empty() {
             "unknown"
         } else {
-            &messages.says
+            &messages.description
         };
-        let (corrupt, damage) = self.corrupt();
+        let (corrupt, damage) = self.corruption_evidence();
         vec![
             AnswerCheck::new(
-                Question::A1,
+                TriageQuestion::A1,
                 answers.failing_over,
                 leader_changes,
-                self.leading(),
+                self.describe_leadership(),
             ),
             AnswerCheck::new(
-                Question::A2,
+                TriageQuestion::A2,
                 answers.unusual_messages,
                 messages.unusual,
                 description,
             ),
-            AnswerCheck::new(Question::A3, answers.log_corrupt, corrupt, &damage),
+            AnswerCheck::new(TriageQuestion::A3, answers.log_corrupt, corrupt, &damage),
         ]
     }
 
     /// Returns whether the log is missing or corrupt on any replica, and why.
-    fn corrupt(&self) -> (Answer, String) {
-        let bad = self.replicas_in(&BAD);
+    fn corruption_evidence(&self) -> (TriageAnswer, String) {
+        let bad = self.replicas_in(&BAD_STATES);
         let unknown = self.count(ReplicaState::Unknown);
         if !bad.is_empty() {
             return (
-                Answer::Yes,
+                TriageAnswer::Yes,
                 format!("missing, damaged or empty on {}", host_list(&bad)),
             );
         }
@@ -68,14 +73,20 @@ impl Weighing<'_> {
             let are_foreign = self
                 .replicas_in(&[ReplicaState::Unknown])
                 .iter()
-                .all(|replica| replica.summary.as_ref().and_then(no_log).is_some());
+                .all(|replica| {
+                    replica
+                        .summary
+                        .as_ref()
+                        .and_then(not_aurora_log_reason)
+                        .is_some()
+                });
             let what = if are_foreign {
                 "have no log of Aurora"
             } else {
                 "could not be read"
             };
             return (
-                Answer::Unsure,
+                TriageAnswer::Unsure,
                 format!(
                     "{unknown} of {} directories {what}",
                     self.replica_states.len()
@@ -83,31 +94,36 @@ impl Weighing<'_> {
             );
         }
         // A log that opens may still have lost values.
-        if let Some((replica, spans)) = self.only_here(self.evidence.left_out.len()) {
+        if let Some((replica, spans)) =
+            self.replica_with_unique_positions(self.evidence.excluded.len())
+        {
             let lost = format!(
                 "positions {} are only on {}: the others lost them",
-                describe(&spans),
+                describe_spans(&spans),
                 replica.host
             );
-            return (Answer::Yes, lost);
+            return (TriageAnswer::Yes, lost);
         }
         let lost_everywhere = self.positions_lost_everywhere();
         if !lost_everywhere.is_empty() {
             return (
-                Answer::Yes,
-                format!("{} missing on every replica", counted(&lost_everywhere)),
+                TriageAnswer::Yes,
+                format!(
+                    "{} missing on every replica",
+                    describe_counted(&lost_everywhere)
+                ),
             );
         }
-        let mut torn = self.good();
+        let mut torn = self.good_replicas();
         torn.retain(|replica| replica.finding("wal-torn").is_some());
         if !torn.is_empty() {
             return (
-                Answer::Unsure,
+                TriageAnswer::Unsure,
                 format!("the last entries on {} may be lost", host_list(&torn)),
             );
         }
         (
-            Answer::No,
+            TriageAnswer::No,
             "no damage in any directory that was read".to_owned(),
         )
     }
@@ -117,17 +133,17 @@ impl Weighing<'_> {
         for answer in answers.iter().filter(|answer| answer.contradicts) {
             let text = format!(
                 "you answered {} to \u{201c}{}?\u{201d}, but the evidence says {}: {}",
-                answer.answered.word(),
+                answer.answered.as_str(),
                 answer.asked,
-                answer.evidence.word(),
+                answer.evidence.as_str(),
                 answer.says
             );
             let code = match answer.question {
-                Question::A1 => "leadership",
-                Question::A2 => "messages",
-                Question::A3 => "replicas",
+                TriageQuestion::A1 => "leadership",
+                TriageQuestion::A2 => "messages",
+                TriageQuestion::A3 => "replicas",
             };
-            self.add_reason(text, vec![Pointer::of(code)]);
+            self.add_reason(text, vec![EvidencePointer::new(code)]);
         }
     }
 }

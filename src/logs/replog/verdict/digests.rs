@@ -5,7 +5,7 @@
 
 use thiserror::Error;
 
-use crate::replog::{ActionKind, Inspection, Span, spans_of};
+use crate::replog::{ActionKind, PositionSpan, ReplicaInspection, spans_of};
 
 /// Maximum number of positions: about ten times as many as in a log of 250 MB.
 const POSITIONS_MAX: usize = 1_000_000;
@@ -14,7 +14,7 @@ const VALUE_BYTES: usize = 17;
 
 /// One position of one replica.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-struct Value {
+struct ValueDigest {
     position: u64,
     digest: u64,
     learned: bool,
@@ -22,11 +22,11 @@ struct Value {
 
 /// All positions of one replica, ascending.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Values(Vec<Value>);
+pub struct ValueDigests(Vec<ValueDigest>);
 
 /// Why bytes are no valid list.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Error)]
-pub enum ValuesError {
+pub enum ValueDigestsError {
     /// The length does not fit.
     #[error("{0} bytes are not a list of values")]
     Length(usize),
@@ -35,13 +35,13 @@ pub enum ValuesError {
     Order(u64),
 }
 
-impl Values {
+impl ValueDigests {
     /// Creates the list for a directory; `None` if it has too many positions.
-    pub fn of(inspection: &Inspection) -> Option<Self> {
+    pub fn from_inspection(inspection: &ReplicaInspection) -> Option<Self> {
         if inspection.actions().len() > POSITIONS_MAX {
             return None;
         }
-        let values = inspection.actions().iter().map(|at| Value {
+        let values = inspection.actions().iter().map(|at| ValueDigest {
             position: at.position(),
             digest: at.digest ^ kind_digest(at.action.kind),
             learned: at.action.is_learned(),
@@ -62,12 +62,12 @@ impl Values {
     }
 
     /// Reads the result of [`Self::to_bytes`].
-    pub fn from_bytes(bytes: &[u8]) -> Result<Self, ValuesError> {
+    pub fn from_bytes(bytes: &[u8]) -> Result<Self, ValueDigestsError> {
         let (parts, rest) = bytes.as_chunks::<VALUE_BYTES>();
         if !rest.is_empty() || parts.len() > POSITIONS_MAX {
-            return Err(ValuesError::Length(bytes.len()));
+            return Err(ValueDigestsError::Length(bytes.len()));
         }
-        let mut values: Vec<Value> = Vec::with_capacity(parts.len());
+        let mut values: Vec<ValueDigest> = Vec::with_capacity(parts.len());
         for part in parts {
             let (numbers, _) = part.as_chunks::<8>();
             let [position, digest] = numbers else {
@@ -75,9 +75,9 @@ impl Values {
             };
             let [position, digest] = [*position, *digest].map(u64::from_le_bytes);
             if values.last().is_some_and(|last| last.position >= position) {
-                return Err(ValuesError::Order(position));
+                return Err(ValueDigestsError::Order(position));
             }
-            values.push(Value {
+            values.push(ValueDigest {
                 position,
                 digest,
                 learned: part.last() == Some(&1),
@@ -87,12 +87,12 @@ impl Values {
     }
 
     /// Returns whether this replica has the same values as `other` at all of these positions.
-    pub(super) fn holds_as(&self, other: &Self, spans: &[Span]) -> bool {
+    pub(super) fn matches_at(&self, other: &Self, spans: &[PositionSpan]) -> bool {
         !spans.is_empty() && self.digests_at(spans).eq(other.digests_at(spans))
     }
 
     /// Returns the positions in these ranges, with their digests.
-    fn digests_at(&self, spans: &[Span]) -> impl Iterator<Item = (u64, u64)> {
+    fn digests_at(&self, spans: &[PositionSpan]) -> impl Iterator<Item = (u64, u64)> {
         self.0
             .iter()
             .filter(|value| spans.iter().any(|span| span.contains(value.position)))
@@ -101,7 +101,7 @@ impl Values {
 
     /// Returns positions from `begin` on with different learned values. Earlier positions are truncated on one
     /// side, which returns blanks for them.
-    pub(super) fn differing(&self, other: &Self, begin: u64) -> Vec<Span> {
+    pub(super) fn differing_positions(&self, other: &Self, begin: u64) -> Vec<PositionSpan> {
         let mut theirs = other.0.as_slice();
         let different = self.learned_from(begin).filter(|mine| {
             advance_to(&mut theirs, mine.position)
@@ -110,7 +110,7 @@ impl Values {
         spans_of(different.map(|value| value.position))
     }
 
-    fn learned_from(&self, begin: u64) -> impl Iterator<Item = &Value> {
+    fn learned_from(&self, begin: u64) -> impl Iterator<Item = &ValueDigest> {
         self.0
             .iter()
             .filter(move |value| value.learned && value.position >= begin)
@@ -118,7 +118,7 @@ impl Values {
 }
 
 /// Skips the values before a position, and returns the value at that position.
-fn advance_to(rest: &mut &[Value], position: u64) -> Option<Value> {
+fn advance_to(rest: &mut &[ValueDigest], position: u64) -> Option<ValueDigest> {
     while rest.first()?.position < position {
         rest.split_off_first();
     }
@@ -129,14 +129,14 @@ fn advance_to(rest: &mut &[Value], position: u64) -> Option<Value> {
 
 /// Returns learned positions of `own`, from `begin` on, that fewer than `quorum` of `all` have, even if `unknown` more
 /// have them.
-pub(super) fn below_quorum(
-    own: &Values,
-    all: &[&Values],
+pub(super) fn positions_below_quorum(
+    own: &ValueDigests,
+    all: &[&ValueDigests],
     unknown: usize,
     quorum: usize,
     begin: u64,
-) -> Vec<Span> {
-    let mut rest: Vec<&[Value]> = all.iter().map(|values| values.0.as_slice()).collect();
+) -> Vec<PositionSpan> {
+    let mut rest: Vec<&[ValueDigest]> = all.iter().map(|values| values.0.as_slice()).collect();
     let positions = own.learned_from(begin).map(|value| value.position);
     spans_of(positions.filter(|position| {
         let holders = rest
@@ -165,10 +165,10 @@ fn kind_digest(kind: Option<ActionKind>) -> u64 {
 mod tests {
     use super::*;
 
-    fn values(list: &[(u64, u64, bool)]) -> Values {
-        Values(
+    fn values(list: &[(u64, u64, bool)]) -> ValueDigests {
+        ValueDigests(
             list.iter()
-                .map(|&(position, digest, learned)| Value {
+                .map(|&(position, digest, learned)| ValueDigest {
                     position,
                     digest,
                     learned,
@@ -193,13 +193,22 @@ mod tests {
             (6, 9, true),
             (7, 7, true),
         ]);
-        let spans = vec![Span { first: 2, last: 2 }, Span { first: 5, last: 6 }];
+        let spans = vec![
+            PositionSpan { first: 2, last: 2 },
+            PositionSpan { first: 5, last: 6 },
+        ];
         assert_eq!(
-            (one.differing(&other, 0), other.differing(&one, 2)),
+            (
+                one.differing_positions(&other, 0),
+                other.differing_positions(&one, 2)
+            ),
             (spans.clone(), spans)
         );
-        assert_eq!(one.differing(&other, 3), [Span { first: 5, last: 6 }]);
-        assert_eq!(one.differing(&one, 0), []);
+        assert_eq!(
+            one.differing_positions(&other, 3),
+            [PositionSpan { first: 5, last: 6 }]
+        );
+        assert_eq!(one.differing_positions(&one, 0), []);
     }
 
     #[test]
@@ -212,18 +221,28 @@ mod tests {
             (5, 5, false),
         ]);
         let short = values(&[(1, 1, true), (2, 2, false)]);
-        let spans = |unknown| below_quorum(&long, &[&long, &short, &short], unknown, 2, 1);
-        assert_eq!(spans(0), [Span { first: 3, last: 4 }]);
+        let spans =
+            |unknown| positions_below_quorum(&long, &[&long, &short, &short], unknown, 2, 1);
+        assert_eq!(spans(0), [PositionSpan { first: 3, last: 4 }]);
         assert_eq!(spans(1), []);
-        assert_eq!(below_quorum(&short, &[&long, &short], 0, 2, 0), []);
+        assert_eq!(
+            positions_below_quorum(&short, &[&long, &short], 0, 2, 0),
+            []
+        );
     }
 
     #[test]
     fn bytes_round_trip_and_nonsense_is_refused() {
         let some = values(&[(1, 7, true), (9, 8, false)]);
-        assert_eq!(Values::from_bytes(&some.to_bytes()), Ok(some.clone()));
-        assert_eq!(Values::from_bytes(&[0; 5]), Err(ValuesError::Length(5)));
+        assert_eq!(ValueDigests::from_bytes(&some.to_bytes()), Ok(some.clone()));
+        assert_eq!(
+            ValueDigests::from_bytes(&[0; 5]),
+            Err(ValueDigestsError::Length(5))
+        );
         let twice = [some.to_bytes(), some.to_bytes()].concat();
-        assert_eq!(Values::from_bytes(&twice), Err(ValuesError::Order(1)));
+        assert_eq!(
+            ValueDigests::from_bytes(&twice),
+            Err(ValueDigestsError::Order(1))
+        );
     }
 }

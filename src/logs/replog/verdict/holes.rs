@@ -1,26 +1,26 @@
 //! Finds positions that every replica has lost.
 
-use super::Replica;
-use super::judge::{Weighing, pointers};
-use super::model::{Decision, Pointer};
+use super::ReplicaEvidence;
+use super::judge::{VerdictBuilder, pointers};
+use super::model::{EvidencePointer, LogDecision};
 use super::replica_state::ReplicaState;
-use crate::replog::positions::{Span, counted, subtract_from_all, union};
+use crate::replog::positions::{PositionSpan, describe_counted, subtract_from_all, union};
 
 /// No leader writes position 0.
-const NEVER_WRITTEN: Span = Span::at(0);
+const NEVER_WRITTEN: PositionSpan = PositionSpan::single(0);
 
-impl Weighing<'_> {
+impl VerdictBuilder<'_> {
     /// Reports positions that the last good copy lacks, although a quorum once had them.
-    pub fn report_gaps(&mut self, survivor: &Replica) {
+    pub fn report_gaps(&mut self, survivor: &ReplicaEvidence) {
         let Some(summary) = &survivor.summary else {
             return;
         };
         let holes = subtract_from_all(&summary.mesos_view.hole_spans, &[NEVER_WRITTEN]);
-        let lost = self.unreadable(&holes);
+        let lost = self.unreadable_positions(&holes);
         if holes.is_empty() {
             return;
         }
-        let (host, spans) = (&survivor.host, counted(&holes));
+        let (host, spans) = (&survivor.host, describe_counted(&holes));
         let text = match lost.as_slice() {
             [] => format!(
                 "{host} lacks {spans}, but the files of another replica still have this data"
@@ -28,17 +28,17 @@ impl Weighing<'_> {
             lost => {
                 format!(
                     "{host} lacks {spans}, and no replica has {}: this data is lost",
-                    counted(lost)
+                    describe_counted(lost)
                 )
             }
         };
-        self.add_reason(text, vec![Pointer::on(host, "holes", &holes)]);
-        self.lacks = union(self.lacks.drain(..).chain(lost).collect());
+        self.add_reason(text, vec![EvidencePointer::on_host(host, "holes", &holes)]);
+        self.lost_positions = union(self.lost_positions.drain(..).chain(lost).collect());
     }
 
     /// Returns positions that no replica has, although all have later ones. A leader writes positions in order,
     /// each to a quorum, so these were written and then lost.
-    pub fn positions_lost_everywhere(&self) -> Vec<Span> {
+    pub fn positions_lost_everywhere(&self) -> Vec<PositionSpan> {
         if self.count(ReplicaState::Unknown) > 0 {
             return Vec::new();
         }
@@ -52,7 +52,7 @@ impl Weighing<'_> {
             common = subtract_from_all(&common, &subtract_from_all(&common, other));
         }
         let mut not_lost = vec![NEVER_WRITTEN];
-        not_lost.extend(&self.evidence.given_up);
+        not_lost.extend(&self.evidence.accepted_losses);
         for summary in self
             .evidence
             .replicas
@@ -65,16 +65,16 @@ impl Weighing<'_> {
     }
 
     /// Decides what to do if every replica opens, but all lost the same positions.
-    pub fn lost_everywhere(&mut self, lost: &[Span]) -> Decision {
+    pub fn decide_lost_everywhere(&mut self, lost: &[PositionSpan]) -> LogDecision {
         let text = format!(
             "{} missing on every replica, although all have later ones: this data is lost. A scheduler starts \
              without it and reports no error. Back up the log directories first: the rest may be newer than the \
              backup",
-            counted(lost)
+            describe_counted(lost)
         );
-        let good = self.good();
+        let good = self.good_replicas();
         self.add_decisive_reason(text, pointers(&good, "holes", lost));
-        self.back_up(&good);
-        Decision::Reinitialize
+        self.require_backup(&good);
+        LogDecision::Reinitialize
     }
 }

@@ -1,32 +1,36 @@
 //! Judges all evidence, and returns one decision with its reasons.
 
-use super::digests::below_quorum;
+use super::digests::positions_below_quorum;
 use super::model::{
-    Answer, Answers, Decision, Evidence, Leadership, Mode, Pointer, Reason, Verdict,
+    EvidencePointer, LeaderStability, LogDecision, LogVerdict, TriageAnswer, TriageAnswers,
+    VerdictInput, VerdictMode, VerdictReason,
 };
-use super::replica_state::{PACKED, ReplicaState, no_log, not_copied, one_line, replica_states};
-use super::stale_replicas::aged;
-use super::{Replica, Values};
-use crate::replog::content::Replay;
-use crate::replog::positions::{counted, subtract_from_all};
-use crate::replog::{Severity, Span, Summary, count, group_size};
+use super::replica_state::{
+    FILE_PACKED, ReplicaState, describe_replica, essential_missing_files, not_aurora_log_reason,
+    replica_states,
+};
+use super::stale_replicas::stale_replicas;
+use super::{ReplicaEvidence, ValueDigests};
+use crate::replog::content::ReplayOutcome;
+use crate::replog::positions::{describe_counted, subtract_from_all};
+use crate::replog::{FindingSeverity, PositionSpan, ReplicaSummary, count_positions, group_size};
 
 /// Maximum number of findings per reason; the most serious come first.
-const POINTERS: usize = 6;
+const POINTERS_MAX: usize = 6;
 
-const ALL_NO: Answers = Answers {
-    failing_over: Answer::No,
-    unusual_messages: Answer::No,
-    log_corrupt: Answer::No,
+const ALL_NO: TriageAnswers = TriageAnswers {
+    failing_over: TriageAnswer::No,
+    unusual_messages: TriageAnswer::No,
+    log_corrupt: TriageAnswer::No,
 };
 
 /// The states of replicas whose log is missing or corrupt.
-pub(super) const BAD: [ReplicaState; 5] = [
+pub(super) const BAD_STATES: [ReplicaState; 5] = [
     ReplicaState::Damaged,
-    ReplicaState::Poisoned,
+    ReplicaState::Unreplayable,
     ReplicaState::Blank,
-    ReplicaState::Idle,
-    ReplicaState::Astray,
+    ReplicaState::Empty,
+    ReplicaState::Diverged,
 ];
 
 /// How to recover the log by hand.
@@ -35,42 +39,42 @@ const WITHOUT_BACKUP: &str = "To recover the log without a backup: stop every sc
                               host, and start the schedulers";
 
 /// Returns the verdict for this evidence.
-pub fn judge(evidence: &Evidence) -> Verdict {
+pub fn judge(evidence: &VerdictInput) -> LogVerdict {
     let (replica_states, reasons) = replica_states(evidence);
-    let mut weighing = Weighing {
+    let mut weighing = VerdictBuilder {
         evidence,
         replica_states,
         reasons,
         missing: Vec::new(),
         copy_first: Vec::new(),
-        lacks: Vec::new(),
+        lost_positions: Vec::new(),
     };
     weighing.list_missing();
-    weighing.exclude_old();
-    weighing.find_differing();
-    let has_two_logs = weighing.two_logs();
+    weighing.mark_stale();
+    weighing.mark_diverged();
+    let has_two_logs = weighing.detect_two_logs();
     let decision = weighing.decide(has_two_logs);
     let answers = weighing.check_answers();
     weighing.report_contradictions(&answers);
-    weighing.describe();
+    weighing.describe_replicas();
     let replicas = weighing
         .replica_states
         .iter()
-        .map(|(replica, state)| state.judged(replica))
+        .map(|(replica, state)| state.to_row(replica))
         .collect();
-    Verdict {
+    LogVerdict {
         decision,
         reasons: weighing.reasons,
         missing: weighing.missing,
         answers,
         copy_first: weighing.copy_first,
         replicas,
-        lacks: weighing.lacks,
+        lacks: weighing.lost_positions,
     }
 }
 
 /// Returns the hosts of these replicas, as a list for a sentence.
-pub(super) fn host_list(replicas: &[&Replica]) -> String {
+pub(super) fn host_list(replicas: &[&ReplicaEvidence]) -> String {
     let hosts: Vec<&str> = replicas
         .iter()
         .map(|replica| replica.host.as_str())
@@ -79,46 +83,50 @@ pub(super) fn host_list(replicas: &[&Replica]) -> String {
 }
 
 /// Returns a pointer to each of these replicas.
-pub(super) fn pointers(replicas: &[&Replica], code: &str, spans: &[Span]) -> Vec<Pointer> {
+pub(super) fn pointers(
+    replicas: &[&ReplicaEvidence],
+    code: &str,
+    spans: &[PositionSpan],
+) -> Vec<EvidencePointer> {
     replicas
         .iter()
-        .map(|replica| Pointer::on(&replica.host, code, spans))
+        .map(|replica| EvidencePointer::on_host(&replica.host, code, spans))
         .collect()
 }
 
 /// Returns the positions at which both replicas have learned values that differ.
-fn differing_positions(replica: &Replica, other: &Replica) -> Vec<Span> {
-    match (&replica.values, &other.values) {
+fn differing_positions(replica: &ReplicaEvidence, other: &ReplicaEvidence) -> Vec<PositionSpan> {
+    match (&replica.digests, &other.digests) {
         (Some(mine), Some(theirs)) => {
-            mine.differing(theirs, replica.begin().max(other.begin()).unwrap_or(0))
+            mine.differing_positions(theirs, replica.begin().max(other.begin()).unwrap_or(0))
         }
         _ => Vec::new(),
     }
 }
 
-fn starts_from_snapshot(replica: &Replica) -> bool {
+fn starts_from_snapshot(replica: &ReplicaEvidence) -> bool {
     replica
         .summary
         .as_ref()
-        .is_some_and(|summary| summary.content.replay == Replay::FromSnapshot)
+        .is_some_and(|summary| summary.content.replay == ReplayOutcome::FromSnapshot)
 }
 
 /// The state of a verdict while the evidence is judged.
-pub(super) struct Weighing<'e> {
-    pub evidence: &'e Evidence,
-    pub replica_states: Vec<(&'e Replica, ReplicaState)>,
-    pub reasons: Vec<Reason>,
+pub(super) struct VerdictBuilder<'e> {
+    pub evidence: &'e VerdictInput,
+    pub replica_states: Vec<(&'e ReplicaEvidence, ReplicaState)>,
+    pub reasons: Vec<VerdictReason>,
     pub missing: Vec<String>,
     copy_first: Vec<String>,
-    pub lacks: Vec<Span>,
+    pub lost_positions: Vec<PositionSpan>,
 }
 
-impl<'e> Weighing<'e> {
+impl<'e> VerdictBuilder<'e> {
     pub fn count(&self, state: ReplicaState) -> usize {
         self.replicas_in(&[state]).len()
     }
 
-    pub fn replicas_in(&self, states: &[ReplicaState]) -> Vec<&'e Replica> {
+    pub fn replicas_in(&self, states: &[ReplicaState]) -> Vec<&'e ReplicaEvidence> {
         self.replica_states
             .iter()
             .filter(|(_, state)| states.contains(state))
@@ -126,12 +134,12 @@ impl<'e> Weighing<'e> {
             .collect()
     }
 
-    pub fn good(&self) -> Vec<&'e Replica> {
+    pub fn good_replicas(&self) -> Vec<&'e ReplicaEvidence> {
         self.replicas_in(&[ReplicaState::Good])
     }
 
     /// Returns the summaries of the replicas in this state.
-    pub fn summaries(&self, state: ReplicaState) -> impl Iterator<Item = &'e Summary> {
+    pub fn summaries(&self, state: ReplicaState) -> impl Iterator<Item = &'e ReplicaSummary> {
         self.replicas_in(&[state])
             .into_iter()
             .filter_map(|replica| replica.summary.as_ref())
@@ -141,8 +149,8 @@ impl<'e> Weighing<'e> {
         (self.evidence.quorum as usize).max(1)
     }
 
-    pub fn add_reason(&mut self, text: impl Into<String>, evidence: Vec<Pointer>) {
-        self.reasons.push(Reason {
+    pub fn add_reason(&mut self, text: impl Into<String>, evidence: Vec<EvidencePointer>) {
+        self.reasons.push(VerdictReason {
             text: text.into(),
             evidence,
         });
@@ -154,13 +162,13 @@ impl<'e> Weighing<'e> {
     }
 
     /// Adds the decisive reason, which comes first.
-    pub fn add_decisive_reason(&mut self, text: impl Into<String>, evidence: Vec<Pointer>) {
+    pub fn add_decisive_reason(&mut self, text: impl Into<String>, evidence: Vec<EvidencePointer>) {
         let text = text.into();
-        self.reasons.insert(0, Reason { text, evidence });
+        self.reasons.insert(0, VerdictReason { text, evidence });
     }
 
     /// Notes that the log directories of these replicas must be backed up first.
-    pub fn back_up(&mut self, replicas: &[&Replica]) {
+    pub fn require_backup(&mut self, replicas: &[&ReplicaEvidence]) {
         for replica in replicas {
             if !self.copy_first.contains(&replica.host) {
                 self.copy_first.push(replica.host.clone());
@@ -171,25 +179,25 @@ impl<'e> Weighing<'e> {
     /// Lists missing information and contradictions in the input.
     fn list_missing(&mut self) {
         for replica in self.replicas_in(&[ReplicaState::Unknown]) {
-            if let Some(finding) = replica.finding(PACKED) {
+            if let Some(finding) = replica.finding(FILE_PACKED) {
                 let name = finding.file.as_deref().unwrap_or_default();
                 self.missing
                     .push(format!("{}: {name} is {}", replica.host, finding.message));
                 continue;
             }
-            if let Some(files) = not_copied(self.evidence) {
+            if let Some(files) = essential_missing_files(self.evidence) {
                 self.missing.push(format!(
                     "{files}: missing in every directory. Copy the complete directories"
                 ));
                 break;
             }
-            let what = match replica.summary.as_ref().and_then(no_log) {
+            let what = match replica.summary.as_ref().and_then(not_aurora_log_reason) {
                 Some(expected) => format!("give the path of {expected}"),
                 None => "read its log directory as root or as the scheduler's user".to_owned(),
             };
             self.missing.push(format!("{}: {what}", replica.host));
         }
-        let excluded = &self.evidence.left_out;
+        let excluded = &self.evidence.excluded;
         let (total, quorum) = (
             self.replica_states.len() + excluded.len(),
             self.evidence.quorum as usize,
@@ -209,7 +217,7 @@ impl<'e> Weighing<'e> {
                 group_size(quorum)
             ));
         }
-        if self.evidence.leadership == Leadership::Unknown {
+        if self.evidence.leadership == LeaderStability::Unknown {
             self.missing.push(
                 "whether the leader keeps changing: see ZooKeeper and the scheduler logs"
                     .to_owned(),
@@ -218,52 +226,56 @@ impl<'e> Weighing<'e> {
     }
 
     /// Adds one reason per replica, with its findings.
-    fn describe(&mut self) {
+    fn describe_replicas(&mut self) {
         for replica in &self.evidence.replicas {
             let host = replica.host.as_str();
             let Some(summary) = &replica.summary else {
                 self.add_reason(
                     format!("{host}: could not be read"),
-                    vec![Pointer::on(host, "not-looked-at", &[])],
+                    vec![EvidencePointer::on_host(host, "not-looked-at", &[])],
                 );
                 continue;
             };
             let serious = summary
                 .findings
                 .iter()
-                .filter(|finding| finding.severity != Severity::Info);
-            let mut evidence: Vec<Pointer> = serious
-                .take(POINTERS)
-                .map(|finding| Pointer::finding(host, finding))
+                .filter(|finding| finding.severity != FindingSeverity::Info);
+            let mut evidence: Vec<EvidencePointer> = serious
+                .take(POINTERS_MAX)
+                .map(|finding| EvidencePointer::to_finding(host, finding))
                 .collect();
             if evidence.is_empty() {
-                evidence.push(Pointer::on(host, "mesos-view", &[]));
+                evidence.push(EvidencePointer::on_host(host, "mesos-view", &[]));
             }
-            self.add_reason(format!("{host}: {}", one_line(summary)), evidence);
+            self.add_reason(format!("{host}: {}", describe_replica(summary)), evidence);
         }
     }
 
     /// Ignores replicas that were down when the others were restored.
-    fn exclude_old(&mut self) {
-        for old in aged(&self.replica_states, self.quorum())
+    fn mark_stale(&mut self) {
+        for old in stale_replicas(&self.replica_states, self.quorum())
             .into_iter()
             .filter(|old| !old.may_catch_up)
         {
             for (replica, state) in &mut self.replica_states {
                 if replica.host == old.host {
-                    *state = ReplicaState::Old;
+                    *state = ReplicaState::Stale;
                 }
             }
             self.add_reason(
-                format!("{}. {}", old.is, old.remedy),
-                vec![Pointer::on(&old.host, Reason::OLDER, &[])],
+                format!("{}. {}", old.description, old.advice),
+                vec![EvidencePointer::on_host(
+                    &old.host,
+                    VerdictReason::OLDER_THAN_RESTORE,
+                    &[],
+                )],
             );
         }
     }
 
     /// Finds good replicas whose values differ from those of most others.
-    fn find_differing(&mut self) {
-        let good = self.good();
+    fn mark_diverged(&mut self) {
+        let good = self.good_replicas();
         // If the groups are equal in size, the one with the highest end counts as the group. This only changes
         // the wording.
         let Some(reference) = good.iter().copied().max_by_key(|candidate| {
@@ -282,44 +294,44 @@ impl<'e> Weighing<'e> {
             if spans.is_empty() {
                 continue;
             }
-            *state = ReplicaState::Astray;
+            *state = ReplicaState::Diverged;
             let text = format!(
                 "{} and {} have different entries at {}: the log has split, or an entry was damaged and its checksum \
                  recomputed",
                 reference.host,
                 replica.host,
-                counted(&spans)
+                describe_counted(&spans)
             );
-            let evidence = pointers(&[reference, replica], Reason::DIFFER, &spans);
-            self.reasons.push(Reason { text, evidence });
+            let evidence = pointers(&[reference, replica], VerdictReason::VALUES_DIFFER, &spans);
+            self.reasons.push(VerdictReason { text, evidence });
         }
     }
 
     /// With two logs, the replicas cannot show which state is right.
-    fn decide(&mut self, has_two_logs: bool) -> Decision {
+    fn decide(&mut self, has_two_logs: bool) -> LogDecision {
         if self.replica_states.is_empty() {
             self.missing.push("at least one replica".to_owned());
-            return Decision::CannotTell;
+            return LogDecision::CannotTell;
         }
         if self.quorum() > self.replica_states.len() || has_two_logs {
-            return Decision::CannotTell;
+            return LogDecision::CannotTell;
         }
         let unknown = self.count(ReplicaState::Unknown);
         let good = self.count(ReplicaState::Good);
         if unknown == self.replica_states.len() {
-            return self.none_readable();
+            return self.decide_none_readable();
         }
         let special = self
-            .quorum_disagrees(good)
-            .or_else(|| self.restored_by_few())
-            .or_else(|| self.begun_anew())
+            .detect_disagreement(good)
+            .or_else(|| self.detect_minority_restore())
+            .or_else(|| self.detect_uncommitted_restore())
             // The only good copy among empty replicas counts, even if the answers disagree.
-            .or_else(|| self.only_good_copy(good, unknown));
+            .or_else(|| self.detect_only_good_copy(good, unknown));
         if let Some(decision) = special {
             return decision;
         }
         if good >= self.quorum() {
-            return self.good_quorum(unknown);
+            return self.decide_with_quorum(unknown);
         }
         if unknown > 0 {
             let text = format!(
@@ -330,20 +342,20 @@ impl<'e> Weighing<'e> {
             self.add_remark(
                 "before you initialize any log, read these replicas, or rename and keep their log directories",
             );
-            return Decision::CannotTell;
+            return LogDecision::CannotTell;
         }
-        self.no_good_quorum()
+        self.decide_without_quorum()
     }
 
     /// Detects that a quorum begins beyond all entries of the others. A restore has begun there, but is not committed,
     /// and the old state must not return.
-    fn begun_anew(&mut self) -> Option<Decision> {
+    fn detect_uncommitted_restore(&mut self) -> Option<LogDecision> {
         let blank = self.replicas_in(&[ReplicaState::Blank]).into_iter();
-        let (begun, positions): (Vec<&Replica>, Vec<u64>) = blank
+        let (begun, positions): (Vec<&ReplicaEvidence>, Vec<u64>) = blank
             .filter_map(|replica| Some((replica, replica.summary.as_ref()?.mesos_view.begun_at?)))
             .unzip();
         let first_position = positions.into_iter().min()?;
-        let good = self.good();
+        let good = self.good_replicas();
         let are_behind = good
             .iter()
             .all(|replica| replica.end().is_some_and(|end| end < first_position));
@@ -357,12 +369,12 @@ impl<'e> Weighing<'e> {
              against the new log"
         );
         self.add_decisive_reason(text, pointers(&begun, "mesos-view", &[]));
-        self.back_up(&good);
-        Some(Decision::Reinitialize)
+        self.require_backup(&good);
+        Some(LogDecision::Reinitialize)
     }
 
     /// Handles the case that no replica could be read, so that only the engineer's answers are left.
-    fn none_readable(&mut self) -> Decision {
+    fn decide_none_readable(&mut self) -> LogDecision {
         if self.evidence.answers == ALL_NO {
             self.add_remark(
                 "no replica could be read, and you answered all three questions with no",
@@ -372,16 +384,16 @@ impl<'e> Weighing<'e> {
             "the log of at least one replica: if you initialize without reading it, you may destroy the only good copy"
                 .to_owned(),
         );
-        Decision::CannotTell
+        LogDecision::CannotTell
     }
 
     /// Handles good replicas with different values.
-    fn quorum_disagrees(&mut self, good: usize) -> Option<Decision> {
-        let diverged = self.replicas_in(&[ReplicaState::Astray]);
+    fn detect_disagreement(&mut self, good: usize) -> Option<LogDecision> {
+        let diverged = self.replicas_in(&[ReplicaState::Diverged]);
         if diverged.is_empty() {
             return None;
         }
-        let agreeing = self.good();
+        let agreeing = self.good_replicas();
         let alone = diverged
             .iter()
             .find(|replica| starts_from_snapshot(replica))
@@ -392,14 +404,14 @@ impl<'e> Weighing<'e> {
                  replace it",
                 replica.host
             );
-            return Some(self.keep_copy(replica, text, "snapshot-only-here", &[]));
+            return Some(self.decide_survivor(replica, text, "snapshot-only-here", &[]));
         }
         if good >= self.quorum() {
             // The others outvote them: `decide_with_quorum` then names the first one to replace.
             return None;
         }
-        self.back_up(&agreeing);
-        self.back_up(&diverged);
+        self.require_backup(&agreeing);
+        self.require_backup(&diverged);
         let unread = self.replicas_in(&[ReplicaState::Unknown]);
         if !unread.is_empty() {
             let text = format!(
@@ -408,25 +420,28 @@ impl<'e> Weighing<'e> {
                 host_list(&unread)
             );
             self.add_decisive_reason(text, Vec::new());
-            return Some(Decision::CannotTell);
+            return Some(LogDecision::CannotTell);
         }
         self.add_remark(
             "no quorum of replicas agrees. Only the backups can show which one is right. Back up every log directory \
              first",
         );
-        Some(Decision::Reinitialize)
+        Some(LogDecision::Reinitialize)
     }
 
     /// Decides to keep a copy that nothing else can replace.
-    pub fn keep_copy(
+    pub fn decide_survivor(
         &mut self,
-        replica: &Replica,
+        replica: &ReplicaEvidence,
         text: String,
         code: &str,
-        spans: &[Span],
-    ) -> Decision {
-        self.add_decisive_reason(text, vec![Pointer::on(&replica.host, code, spans)]);
-        self.back_up(&[replica]);
+        spans: &[PositionSpan],
+    ) -> LogDecision {
+        self.add_decisive_reason(
+            text,
+            vec![EvidencePointer::on_host(&replica.host, code, spans)],
+        );
+        self.require_backup(&[replica]);
         self.report_gaps(replica);
         if let Some(stray) = replica.finding("wal-stray") {
             let file = stray.file.as_deref().unwrap_or_default();
@@ -435,35 +450,41 @@ impl<'e> Weighing<'e> {
                  Inspect a copy of the directory on {0} without that file",
                 replica.host
             );
-            self.add_decisive_reason(text, vec![Pointer::finding(&replica.host, stray)]);
-            return Decision::CannotTell;
+            self.add_decisive_reason(
+                text,
+                vec![EvidencePointer::to_finding(&replica.host, stray)],
+            );
+            return LogDecision::CannotTell;
         }
-        if let Some(other) = self.restored_without(replica) {
+        if let Some(other) = self.replica_with_other_restore(replica) {
             let text = format!(
                 "a backup was restored on {1}, but not on {0}. If {0} was down at that time, its state is old, \
                  and copying its log would undo the restore. Find out what was restored when. Back up both log \
                  directories before you change anything",
                 replica.host, other.host
             );
-            self.back_up(&[other]);
-            self.add_decisive_reason(text, pointers(&[other], Reason::OLDER, &[]));
-            return Decision::CannotTell;
+            self.require_backup(&[other]);
+            self.add_decisive_reason(
+                text,
+                pointers(&[other], VerdictReason::OLDER_THAN_RESTORE, &[]),
+            );
+            return LogDecision::CannotTell;
         }
-        if self.evidence.mode == Mode::Rollback {
+        if self.evidence.mode == VerdictMode::Rollback {
             self.add_remark(
                 "you want to roll back to a backup: once this log directory is backed up, you may initialize the log",
             );
-            return Decision::Reinitialize;
+            return LogDecision::Reinitialize;
         }
         if code != "salvage-ahead" {
             self.add_remark(WITHOUT_BACKUP);
         }
-        Decision::DoNotTouchSurvivor {
+        LogDecision::DoNotTouchSurvivor {
             host: replica.host.clone(),
         }
     }
 
-    fn only_good_copy(&mut self, good: usize, unknown: usize) -> Option<Decision> {
+    fn detect_only_good_copy(&mut self, good: usize, unknown: usize) -> Option<LogDecision> {
         let total = self.replica_states.len();
         if good == 0
             || total == 1
@@ -473,7 +494,7 @@ impl<'e> Weighing<'e> {
             return None;
         }
         let best = self
-            .good()
+            .good_replicas()
             .into_iter()
             .max_by_key(|replica| replica.end())?;
         let text = format!(
@@ -482,21 +503,21 @@ impl<'e> Weighing<'e> {
             self.quorum(),
             best.host
         );
-        self.back_up(&self.good());
+        self.require_backup(&self.good_replicas());
         let last = best.end().unwrap_or_default();
-        if self.is_newer_damaged(last) {
-            return self.rebuildable();
+        if self.has_damaged_state_after(last) {
+            return self.decide_rebuild();
         }
-        let text = match self.beyond(last) {
+        let text = match self.report_positions_after(last) {
             Some(beyond) => format!("{text}. {beyond}"),
             None => text,
         };
-        Some(self.keep_copy(best, text, "only-good-copy", &[]))
+        Some(self.decide_survivor(best, text, "only-good-copy", &[]))
     }
 
     /// Decides what to do if a quorum is good.
-    fn good_quorum(&mut self, unknown: usize) -> Decision {
-        for replica in self.replicas_in(&[ReplicaState::CatchesUp]) {
+    fn decide_with_quorum(&mut self, unknown: usize) -> LogDecision {
+        for replica in self.replicas_in(&[ReplicaState::CatchingUp]) {
             let text = format!(
                 "{} stopped while it was copying the log from the others. Start its scheduler: it continues. Delete \
                  nothing there",
@@ -504,44 +525,50 @@ impl<'e> Weighing<'e> {
             );
             self.add_reason(
                 text,
-                vec![Pointer::on(&replica.host, Reason::CATCHES_UP, &[])],
+                vec![EvidencePointer::on_host(
+                    &replica.host,
+                    VerdictReason::CATCHES_UP,
+                    &[],
+                )],
             );
         }
         // An excluded replica may have what another one lacks.
-        if let Some((replica, spans)) = self.only_here(unknown + self.evidence.left_out.len()) {
-            if let Some(decision) = self.old_one_led(replica, &spans) {
+        if let Some((replica, spans)) =
+            self.replica_with_unique_positions(unknown + self.evidence.excluded.len())
+        {
+            if let Some(decision) = self.detect_stale_leader(replica, &spans) {
                 return decision;
             }
             let text = format!(
                 "{} found on {}, but on fewer than {} replicas: the others lost this data, and if one of them is \
                  elected leader, it overwrites this data. Back up the log directory on {} first",
-                counted(&spans),
+                describe_counted(&spans),
                 replica.host,
                 self.quorum(),
                 replica.host
             );
-            return self.keep_copy(replica, text, "below-quorum", &spans);
+            return self.decide_survivor(replica, text, "below-quorum", &spans);
         }
-        if let Some((replica, spans)) = self.newer_damaged() {
+        if let Some((replica, spans)) = self.damaged_replica_ahead() {
             let text = format!(
                 "{} is damaged, but its files contain {} after the end of every good replica: the others lost this \
                  data. Back up the log directory on {} first",
                 replica.host,
-                counted(&spans),
+                describe_counted(&spans),
                 replica.host
             );
-            return self.keep_copy(replica, text, "salvage-ahead", &spans);
+            return self.decide_survivor(replica, text, "salvage-ahead", &spans);
         }
         let lost = self.positions_lost_everywhere();
         if !lost.is_empty() {
-            return self.lost_everywhere(&lost);
+            return self.decide_lost_everywhere(&lost);
         }
         // Old replicas come first, because they can undo the restore.
-        let old = self.replicas_in(&[ReplicaState::Old]);
-        let bad = [old.clone(), self.replicas_in(&BAD)].concat();
+        let old = self.replicas_in(&[ReplicaState::Stale]);
+        let bad = [old.clone(), self.replicas_in(&BAD_STATES)].concat();
         let mut hosts = bad.iter().map(|replica| replica.host.clone());
         let Some(host) = hosts.next() else {
-            return self.all_good();
+            return self.decide_all_good();
         };
         let then: Vec<String> = hosts.collect();
         let text = if !then.is_empty() {
@@ -556,27 +583,35 @@ impl<'e> Weighing<'e> {
             )
         } else {
             // The reason about the old replica already says what to do.
-            return Decision::OneReplicaOnly { host, then };
+            return LogDecision::OneReplicaOnly { host, then };
         };
-        self.add_decisive_reason(text, vec![Pointer::on(&host, "not-good", &[])]);
-        Decision::OneReplicaOnly { host, then }
+        self.add_decisive_reason(text, vec![EvidencePointer::on_host(&host, "not-good", &[])]);
+        LogDecision::OneReplicaOnly { host, then }
     }
 
     /// Returns the good replica with learned positions that fewer than a quorum have. `None` if a replica was
     /// running while it was read.
-    pub fn only_here(&self, unknown: usize) -> Option<(&'e Replica, Vec<Span>)> {
-        if self.evidence.replicas.iter().any(|replica| replica.live) {
+    pub fn replica_with_unique_positions(
+        &self,
+        unknown: usize,
+    ) -> Option<(&'e ReplicaEvidence, Vec<PositionSpan>)> {
+        if self
+            .evidence
+            .replicas
+            .iter()
+            .any(|replica| replica.is_running)
+        {
             return None;
         }
-        let current: Vec<&Replica> = self
+        let current: Vec<&ReplicaEvidence> = self
             .replica_states
             .iter()
-            .filter(|(_, state)| *state != ReplicaState::Old)
+            .filter(|(_, state)| *state != ReplicaState::Stale)
             .map(|(replica, _)| *replica)
             .collect();
-        let all: Vec<&Values> = current
+        let all: Vec<&ValueDigests> = current
             .iter()
-            .filter_map(|replica| replica.values.as_ref())
+            .filter_map(|replica| replica.digests.as_ref())
             .collect();
         if all.len() + unknown < current.len() {
             return None;
@@ -586,73 +621,84 @@ impl<'e> Weighing<'e> {
             .filter_map(|replica| Some(&replica.summary.as_ref()?.mesos_view));
         // A new log did not truncate anything.
         let begin = views
-            .filter(|view| view.written() > 0)
+            .filter(|view| view.written_actions() > 0)
             .filter_map(|view| view.begin)
             .max()
             .unwrap_or(0);
-        let good = self.good().into_iter();
+        let good = self.good_replicas().into_iter();
         let candidates = good.filter_map(|replica| {
-            let values = replica.values.as_ref()?;
-            let spans = below_quorum(values, &all, unknown, self.quorum(), begin);
+            let values = replica.digests.as_ref()?;
+            let spans = positions_below_quorum(values, &all, unknown, self.quorum(), begin);
             (!spans.is_empty()).then_some((replica, spans))
         });
-        candidates.max_by_key(|(_, spans)| count(spans))
+        candidates.max_by_key(|(_, spans)| count_positions(spans))
     }
 
     /// Returns the damaged replica whose files have learned positions after the end of every good one. `None`
     /// if a replica was running while it was read.
-    fn newer_damaged(&self) -> Option<(&'e Replica, Vec<Span>)> {
-        if self.evidence.replicas.iter().any(|replica| replica.live) {
+    fn damaged_replica_ahead(&self) -> Option<(&'e ReplicaEvidence, Vec<PositionSpan>)> {
+        if self
+            .evidence
+            .replicas
+            .iter()
+            .any(|replica| replica.is_running)
+        {
             return None;
         }
-        let reached = self.good().into_iter().filter_map(Replica::end).max()?;
+        let reached = self
+            .good_replicas()
+            .into_iter()
+            .filter_map(ReplicaEvidence::end)
+            .max()?;
         let bad = self.replicas_in(&[
             ReplicaState::Damaged,
-            ReplicaState::Idle,
-            ReplicaState::CatchesUp,
+            ReplicaState::Empty,
+            ReplicaState::CatchingUp,
         ]);
         let candidates = bad.into_iter().filter_map(|replica| {
             let learned = &replica.summary.as_ref()?.salvage.learned_spans;
-            let spans = subtract_from_all(learned, &[Span::new(0, reached)]);
+            let spans = subtract_from_all(learned, &[PositionSpan::new(0, reached)]);
             (!spans.is_empty()).then_some((replica, spans))
         });
-        candidates.max_by_key(|(_, spans)| count(spans))
+        candidates.max_by_key(|(_, spans)| count_positions(spans))
     }
 
-    fn all_good(&mut self) -> Decision {
+    fn decide_all_good(&mut self) -> LogDecision {
         let network = "Check ZooKeeper, Mesos, the hosts, and the network between the schedulers";
         let (problem, advice) = match self.evidence.leadership {
-            Leadership::NotRegistering => (
-                self.leading(),
+            LeaderStability::NotRegistering => (
+                self.describe_leadership(),
                 "Check the Mesos master, its address in the flags, and the registration",
             ),
-            Leadership::Flapping => (self.leading(), network),
-            Leadership::Unknown if self.evidence.answers.failing_over == Answer::Yes => {
+            LeaderStability::Flapping => (self.describe_leadership(), network),
+            LeaderStability::Unknown if self.evidence.answers.failing_over == TriageAnswer::Yes => {
                 ("you say that the leader keeps changing", network)
             }
-            Leadership::Stable | Leadership::Unknown => return self.healthy(),
+            LeaderStability::Stable | LeaderStability::Unknown => return self.decide_healthy(),
         };
         let text = format!("every replica that was read is healthy, but {problem}. {advice}");
-        self.add_reason(text, vec![Pointer::of("leadership")]);
-        Decision::NotTheLog
+        self.add_reason(text, vec![EvidencePointer::new("leadership")]);
+        LogDecision::NotTheLog
     }
 
     /// Decides if nothing is wrong with the log, except perhaps replica messages.
-    fn healthy(&mut self) -> Decision {
+    fn decide_healthy(&mut self) -> LogDecision {
         let messages = &self.evidence.messages;
-        if self.evidence.answers.unusual_messages == Answer::Yes && messages.unusual != Answer::No {
+        if self.evidence.answers.unusual_messages == TriageAnswer::Yes
+            && messages.unusual != TriageAnswer::No
+        {
             self.add_reason(
                 "you saw unusual replica messages in the scheduler logs, and no log directory shows the cause",
-                vec![Pointer::of("messages")],
+                vec![EvidencePointer::new("messages")],
             );
             self.missing.push(
                 "whether the schedulers use these directories (-native_log_file_path), can reach each other, and \
                  have the same quorum size"
                     .to_owned(),
             );
-            return Decision::CannotTell;
+            return LogDecision::CannotTell;
         }
-        let all = if self.count(ReplicaState::CatchesUp) > 0 {
+        let all = if self.count(ReplicaState::CatchingUp) > 0 {
             "every other replica"
         } else {
             "every replica"
@@ -660,38 +706,42 @@ impl<'e> Weighing<'e> {
         self.add_remark(format!(
             "{all} that was read votes, opens without loss and can be replayed"
         ));
-        if messages.unusual == Answer::Yes {
+        if messages.unusual == TriageAnswer::Yes {
             let text = format!(
                 "the scheduler logs show unusual replica messages ({}): they are old, or the schedulers use other \
                  directories",
-                messages.says
+                messages.description
             );
-            self.add_reason(text, vec![Pointer::of("messages")]);
+            self.add_reason(text, vec![EvidencePointer::new("messages")]);
         }
-        Decision::Healthy
+        LogDecision::Healthy
     }
 
     /// Describes the leadership.
-    pub fn leading(&self) -> &'e str {
+    pub fn describe_leadership(&self) -> &'e str {
         match self.evidence.leadership {
-            _ if !self.evidence.leading.is_empty() => &self.evidence.leading,
-            Leadership::Stable => "logs and ZooKeeper show one stable leader",
-            Leadership::Flapping => "the leader keeps changing",
-            Leadership::NotRegistering => "leaders stop because they cannot register with Mesos",
-            Leadership::Unknown => "unknown",
+            _ if !self.evidence.leadership_description.is_empty() => {
+                &self.evidence.leadership_description
+            }
+            LeaderStability::Stable => "logs and ZooKeeper show one stable leader",
+            LeaderStability::Flapping => "the leader keeps changing",
+            LeaderStability::NotRegistering => {
+                "leaders stop because they cannot register with Mesos"
+            }
+            LeaderStability::Unknown => "unknown",
         }
     }
 
     /// Decides if no quorum is good, and none can be.
-    fn no_good_quorum(&mut self) -> Decision {
-        if let Some(decision) = self.rebuildable() {
+    fn decide_without_quorum(&mut self) -> LogDecision {
+        if let Some(decision) = self.decide_rebuild() {
             return decision;
         }
         let total = self.replica_states.len();
-        let poisoned = self.count(ReplicaState::Poisoned);
-        let empty = self.count(ReplicaState::Blank) + self.count(ReplicaState::Idle);
-        let excluded = self.evidence.left_out.join(", ");
-        let unnamed = self.evidence.unnamed();
+        let poisoned = self.count(ReplicaState::Unreplayable);
+        let empty = self.count(ReplicaState::Blank) + self.count(ReplicaState::Empty);
+        let excluded = self.evidence.excluded.join(", ");
+        let unnamed = self.evidence.unlisted_replicas();
         let text = if !excluded.is_empty() {
             format!(
                 "no quorum of the other replicas is good, and {excluded} (excluded) MAY STILL HAVE THE LOG. Power it on \
@@ -724,11 +774,11 @@ impl<'e> Weighing<'e> {
             evidence.extend(
                 damage
                     .take(2)
-                    .map(|finding| Pointer::finding(&replica.host, finding)),
+                    .map(|finding| EvidencePointer::to_finding(&replica.host, finding)),
             );
         }
         self.add_reason(text, evidence);
-        let with_entries: Vec<&Replica> = self
+        let with_entries: Vec<&ReplicaEvidence> = self
             .evidence
             .replicas
             .iter()
@@ -740,8 +790,8 @@ impl<'e> Weighing<'e> {
                 host_list(&with_entries)
             );
             self.add_reason(text, pointers(&with_entries, "salvage", &[]));
-            self.back_up(&with_entries);
+            self.require_backup(&with_entries);
         }
-        Decision::Reinitialize
+        LogDecision::Reinitialize
     }
 }

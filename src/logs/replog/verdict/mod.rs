@@ -15,11 +15,12 @@ mod replica_state;
 mod stale_replicas;
 mod two_logs;
 
-pub use digests::Values;
+pub use digests::ValueDigests;
 pub use judge::judge;
 pub use model::{
-    Answer, AnswerCheck, Answers, Decision, Evidence, Judged, Leadership, Messages, Mode, Pointer,
-    Question, Reason, Replica, Verdict,
+    AnswerCheck, EvidencePointer, LeaderStability, LogDecision, LogVerdict, ReplicaEvidence,
+    ReplicaVerdict, TriageAnswer, TriageAnswers, TriageQuestion, UnusualMessages, VerdictInput,
+    VerdictMode, VerdictReason,
 };
-pub use replica_state::one_line;
-pub use stale_replicas::{OLD_REMEDY, older_than_restore};
+pub use replica_state::describe_replica;
+pub use stale_replicas::{STALE_ADVICE, find_stale_replicas};

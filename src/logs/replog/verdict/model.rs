@@ -3,14 +3,17 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{Values, replica_state::POISONED};
-use crate::replog::content::SnapshotAt;
-use crate::replog::{Finding, Span, Summary, group_size, positions::counted};
+use super::{ValueDigests, replica_state::UNREPLAYABLE};
+use crate::replog::content::LogSnapshot;
+use crate::replog::{
+    LogFinding, PositionSpan, ReplicaSummary, group_size, positions::describe_counted,
+};
 
 /// An answer of the engineer, or of the evidence.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
-pub enum Answer {
+#[schemars(rename = "Answer")]
+pub enum TriageAnswer {
     /// Yes.
     Yes,
     /// No.
@@ -20,9 +23,9 @@ pub enum Answer {
     Unsure,
 }
 
-impl Answer {
+impl TriageAnswer {
     /// Returns the answer as one word.
-    pub fn word(self) -> &'static str {
+    pub fn as_str(self) -> &'static str {
         match self {
             Self::Yes => "yes",
             Self::No => "no",
@@ -33,19 +36,20 @@ impl Answer {
 
 /// The engineer's three answers.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct Answers {
+pub struct TriageAnswers {
     /// Does the scheduler keep failing over?
-    pub failing_over: Answer,
+    pub failing_over: TriageAnswer,
     /// Do the logs show unusual replica messages?
-    pub unusual_messages: Answer,
+    pub unusual_messages: TriageAnswer,
     /// Is the log missing or corrupt on any replica?
-    pub log_corrupt: Answer,
+    pub log_corrupt: TriageAnswer,
 }
 
 /// The leadership, according to logs and ZooKeeper.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
-pub enum Leadership {
+#[schemars(rename = "Leadership")]
+pub enum LeaderStability {
     /// One stable leader.
     Stable,
     /// The leader keeps changing, and Mesos is not the cause.
@@ -59,17 +63,18 @@ pub enum Leadership {
 
 /// Unusual replica messages in the scheduler logs.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Messages {
+pub struct UnusualMessages {
     /// Whether there are such messages; unsure if no log was read.
-    pub unusual: Answer,
+    pub unusual: TriageAnswer,
     /// How many of which kind, as text.
-    pub says: String,
+    pub description: String,
 }
 
 /// Purpose of the verdict.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
-pub enum Mode {
+#[schemars(rename = "Mode")]
+pub enum VerdictMode {
     /// Something is wrong: is it the log?
     #[default]
     Damage,
@@ -79,24 +84,24 @@ pub enum Mode {
 
 /// One replica.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Replica {
+pub struct ReplicaEvidence {
     pub host: String,
     /// The contents of its directory; `None` if it could not be read.
-    pub summary: Option<Summary>,
+    pub summary: Option<ReplicaSummary>,
     /// Digests of its values, if known. Without them, replicas cannot be compared position by position.
-    pub values: Option<Values>,
+    pub digests: Option<ValueDigests>,
     /// A process held its lock while it was read, so its end may have moved.
-    pub live: bool,
+    pub is_running: bool,
 }
 
-impl Replica {
+impl ReplicaEvidence {
     /// Creates a replica of which only the summary is known.
-    pub fn new(host: impl Into<String>, summary: Option<Summary>) -> Self {
+    pub fn new(host: impl Into<String>, summary: Option<ReplicaSummary>) -> Self {
         Self {
             host: host.into(),
             summary,
-            values: None,
-            live: false,
+            digests: None,
+            is_running: false,
         }
     }
 
@@ -108,12 +113,12 @@ impl Replica {
     }
 
     /// Returns its findings; none if it could not be read.
-    pub(super) fn findings(&self) -> impl Iterator<Item = &Finding> {
+    pub(super) fn findings(&self) -> impl Iterator<Item = &LogFinding> {
         self.summary.iter().flat_map(|summary| &summary.findings)
     }
 
     /// Returns its first finding with this code.
-    pub(super) fn finding(&self, code: &str) -> Option<&Finding> {
+    pub(super) fn finding(&self, code: &str) -> Option<&LogFinding> {
         self.summary.as_ref()?.finding(code)
     }
 
@@ -128,7 +133,7 @@ impl Replica {
     }
 
     /// Returns the newest complete snapshot.
-    pub(super) fn newest_snapshot(&self) -> Option<&SnapshotAt> {
+    pub(super) fn newest_snapshot(&self) -> Option<&LogSnapshot> {
         self.summary.as_ref()?.content.newest_snapshot()
     }
 }
@@ -136,7 +141,8 @@ impl Replica {
 /// The recommended action.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case", tag = "decision")]
-pub enum Decision {
+#[schemars(rename = "Decision")]
+pub enum LogDecision {
     /// The log is healthy.
     Healthy,
     /// Initialize a new log on all replicas, and restore a backup into it.
@@ -161,9 +167,9 @@ pub enum Decision {
     CannotTell,
 }
 
-impl Decision {
+impl LogDecision {
     /// Returns the decision as one word, the same in runbooks and in JSON.
-    pub fn word(&self) -> &'static str {
+    pub fn as_str(&self) -> &'static str {
         match self {
             Self::Healthy => "healthy",
             Self::Reinitialize => "reinitialize",
@@ -215,7 +221,8 @@ impl Decision {
 
 /// The place at which to see a reason.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct Pointer {
+#[schemars(rename = "Pointer")]
+pub struct EvidencePointer {
     /// The replica; absent for the scheduler logs.
     pub replica: Option<String>,
     /// Code of the finding, or type of evidence.
@@ -225,53 +232,54 @@ pub struct Pointer {
     /// Byte offset in that file.
     pub offset: Option<u64>,
     /// The positions.
-    pub positions: Vec<Span>,
+    pub positions: Vec<PositionSpan>,
 }
 
-impl Pointer {
+impl EvidencePointer {
     /// Maximum number of spans: this only shows where to look, and the finding has all of them.
-    const SPANS: usize = 4;
+    const SPANS_MAX: usize = 4;
 
-    pub(super) fn finding(host: &str, finding: &Finding) -> Self {
+    pub(super) fn to_finding(host: &str, finding: &LogFinding) -> Self {
         Self {
             file: finding.file.clone(),
             offset: finding.offset,
-            ..Self::on(host, &finding.code, &finding.positions)
+            ..Self::on_host(host, &finding.code, &finding.positions)
         }
     }
 
-    pub(super) fn of(code: &str) -> Self {
+    pub(super) fn new(code: &str) -> Self {
         Self {
             code: code.to_owned(),
             ..Self::default()
         }
     }
 
-    pub(super) fn on(host: &str, code: &str, spans: &[Span]) -> Self {
-        let positions = spans.iter().copied().take(Self::SPANS).collect();
+    pub(super) fn on_host(host: &str, code: &str, spans: &[PositionSpan]) -> Self {
+        let positions = spans.iter().copied().take(Self::SPANS_MAX).collect();
         Self {
             replica: Some(host.to_owned()),
             positions,
-            ..Self::of(code)
+            ..Self::new(code)
         }
     }
 }
 
 /// A sentence and its evidence.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct Reason {
+#[schemars(rename = "Reason")]
+pub struct VerdictReason {
     /// The sentence.
     pub text: String,
     /// The places at which to see it.
-    pub evidence: Vec<Pointer>,
+    pub evidence: Vec<EvidencePointer>,
 }
 
-impl Reason {
+impl VerdictReason {
     /// Evidence code for a replica that was down when the others were restored.
-    pub(super) const OLDER: &str = "older-than-restore";
+    pub(super) const OLDER_THAN_RESTORE: &str = "older-than-restore";
 
     /// Evidence code for replicas with other values than the rest.
-    pub(super) const DIFFER: &str = "values-differ";
+    pub(super) const VALUES_DIFFER: &str = "values-differ";
 
     /// Evidence code for a replica that stopped while it copied from the others.
     pub(super) const CATCHES_UP: &str = "catches-up";
@@ -282,7 +290,8 @@ impl Reason {
 
 /// One of the three questions.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub enum Question {
+#[schemars(rename = "Question")]
+pub enum TriageQuestion {
     /// Does the scheduler keep failing over?
     A1,
     /// Do the logs show unusual replica messages?
@@ -291,9 +300,9 @@ pub enum Question {
     A3,
 }
 
-impl Question {
+impl TriageQuestion {
     /// Returns the finding that the question asks about, to follow "Seen:" or "no".
-    pub fn short(self) -> &'static str {
+    pub fn label(self) -> &'static str {
         match self {
             Self::A1 => "changing leaders",
             Self::A2 => "unusual messages",
@@ -317,13 +326,13 @@ impl Question {
 #[schemars(rename = "Beside")]
 pub struct AnswerCheck {
     /// The question.
-    pub question: Question,
+    pub question: TriageQuestion,
     /// Its text.
     pub asked: String,
     /// The engineer's answer.
-    pub answered: Answer,
+    pub answered: TriageAnswer,
     /// The answer of the evidence.
-    pub evidence: Answer,
+    pub evidence: TriageAnswer,
     /// The evidence in words.
     pub says: String,
     /// One is yes and the other no.
@@ -332,39 +341,40 @@ pub struct AnswerCheck {
 
 /// Input of the verdict.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Evidence {
+pub struct VerdictInput {
     /// One per scheduler.
-    pub replicas: Vec<Replica>,
+    pub replicas: Vec<ReplicaEvidence>,
     /// `-native_log_quorum_size`.
     pub quorum: u32,
     /// The engineer's answers.
-    pub answers: Answers,
+    pub answers: TriageAnswers,
     /// The leadership, according to logs and ZooKeeper.
-    pub leadership: Leadership,
+    pub leadership: LeaderStability,
     /// The reason for that, as text.
-    pub leading: String,
+    pub leadership_description: String,
     /// Unusual replica messages in the scheduler logs.
-    pub messages: Messages,
+    pub messages: UnusualMessages,
     /// Purpose of the verdict.
-    pub mode: Mode,
+    pub mode: VerdictMode,
     /// Excluded schedulers, whose replicas are not read.
-    pub left_out: Vec<String>,
+    pub excluded: Vec<String>,
     /// Number of running tasks, according to the Mesos master; `None` if it was not asked.
-    pub running: Option<u64>,
+    pub running_tasks: Option<u64>,
     /// Positions that a recovered log lacks knowingly: they count as no damage.
-    pub given_up: Vec<Span>,
+    pub accepted_losses: Vec<PositionSpan>,
 }
 
-impl Evidence {
+impl VerdictInput {
     /// Returns how many replicas belong to the quorum, but are not listed here.
-    pub fn unnamed(&self) -> usize {
-        group_size(self.quorum as usize).saturating_sub(self.replicas.len() + self.left_out.len())
+    pub fn unlisted_replicas(&self) -> usize {
+        group_size(self.quorum as usize).saturating_sub(self.replicas.len() + self.excluded.len())
     }
 }
 
 /// One replica, judged, as a table row.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct Judged {
+#[schemars(rename = "Judged")]
+pub struct ReplicaVerdict {
     /// Its host.
     pub host: String,
     /// State of its log, in a few words.
@@ -372,16 +382,17 @@ pub struct Judged {
     /// Its positions.
     pub holds: String,
     /// Whether a cluster can use it.
-    pub fit: Answer,
+    pub fit: TriageAnswer,
 }
 
 /// The decision and its reasons.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct Verdict {
+#[schemars(rename = "Verdict")]
+pub struct LogVerdict {
     /// The recommended action.
-    pub decision: Decision,
+    pub decision: LogDecision,
     /// Reasons: first the decisive one, then one per replica.
-    pub reasons: Vec<Reason>,
+    pub reasons: Vec<VerdictReason>,
     /// Missing information that would make the verdict better.
     pub missing: Vec<String>,
     /// The engineer's answers, compared with the evidence.
@@ -389,15 +400,15 @@ pub struct Verdict {
     /// Hosts whose log directory must be backed up first.
     pub copy_first: Vec<String>,
     /// All replicas.
-    pub replicas: Vec<Judged>,
+    pub replicas: Vec<ReplicaVerdict>,
     /// Positions that were written, but that the last good copy lacks. They are lost.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub lacks: Vec<Span>,
+    pub lacks: Vec<PositionSpan>,
 }
 
-impl Verdict {
+impl LogVerdict {
     /// Returns the reasons that have evidence with this code.
-    fn reasons_with(&self, code: &'static str) -> impl Iterator<Item = &Reason> {
+    fn reasons_with(&self, code: &'static str) -> impl Iterator<Item = &VerdictReason> {
         self.reasons
             .iter()
             .filter(move |reason| reason.evidence.iter().any(|pointer| pointer.code == code))
@@ -412,57 +423,62 @@ impl Verdict {
         let any_good = self
             .replicas
             .iter()
-            .any(|replica| replica.fit == Answer::Yes);
+            .any(|replica| replica.fit == TriageAnswer::Yes);
         match &self.decision {
-            Decision::Healthy => "The replicated log is healthy".to_owned(),
-            Decision::Reinitialize if any_good => "The replicated log cannot be trusted".to_owned(),
-            Decision::Reinitialize
-                if self.replicas.iter().all(|replica| replica.log == POISONED) =>
+            LogDecision::Healthy => "The replicated log is healthy".to_owned(),
+            LogDecision::Reinitialize if any_good => {
+                "The replicated log cannot be trusted".to_owned()
+            }
+            LogDecision::Reinitialize
+                if self
+                    .replicas
+                    .iter()
+                    .all(|replica| replica.log == UNREPLAYABLE) =>
             {
                 "The replicated log cannot be replayed".to_owned()
             }
-            Decision::Reinitialize => "The replicated log is lost".to_owned(),
-            Decision::DoNotTouchSurvivor { .. } if self.is_rebuilt() => {
+            LogDecision::Reinitialize => "The replicated log is lost".to_owned(),
+            LogDecision::DoNotTouchSurvivor { .. } if self.needs_rebuild() => {
                 "The replicated log is damaged, but can be rebuilt".to_owned()
             }
-            Decision::DoNotTouchSurvivor { host } if self.copy_first.len() < 2 => {
+            LogDecision::DoNotTouchSurvivor { host } if self.copy_first.len() < 2 => {
                 format!("{host} HAS THE ONLY GOOD COPY OF THE LOG")
             }
-            Decision::DoNotTouchSurvivor { .. } => {
+            LogDecision::DoNotTouchSurvivor { .. } => {
                 format!("{} HAVE GOOD COPIES OF THE LOG", self.copy_first.join(", "))
             }
-            Decision::OneReplicaOnly { host, then } if then.is_empty() => {
+            LogDecision::OneReplicaOnly { host, then } if then.is_empty() => {
                 format!("Only the log of {host} is bad")
             }
-            Decision::OneReplicaOnly { host, then } => {
+            LogDecision::OneReplicaOnly { host, then } => {
                 format!("The logs of {host}, {} are bad", then.join(", "))
             }
-            Decision::NotTheLog => "The replicated log is not the problem".to_owned(),
-            Decision::CannotTell => "The state of the replicated log is UNKNOWN".to_owned(),
+            LogDecision::NotTheLog => "The replicated log is not the problem".to_owned(),
+            LogDecision::CannotTell => "The state of the replicated log is UNKNOWN".to_owned(),
         }
     }
 
     /// Returns what to do, in one line, with all good copies.
     pub fn headline(&self) -> String {
         match (&self.decision, self.copy_first.as_slice()) {
-            (Decision::DoNotTouchSurvivor { .. }, several) if self.is_rebuilt() => format!(
+            (LogDecision::DoNotTouchSurvivor { .. }, several) if self.needs_rebuild() => format!(
                 "the log can be rebuilt from what is left on {}: initialize no replica, and back up these log directories first",
                 several.join(", ")
             ),
-            (Decision::DoNotTouchSurvivor { .. }, several @ [_, _, ..]) => format!(
+            (LogDecision::DoNotTouchSurvivor { .. }, several @ [_, _, ..]) => format!(
                 "{} have good copies of the log: initialize no replica, and back up their log directories first",
                 several.join(", ")
             ),
-            (Decision::OneReplicaOnly { host, then }, _)
-                if then.is_empty() && self.has_reason(Reason::OLDER) =>
+            (LogDecision::OneReplicaOnly { host, then }, _)
+                if then.is_empty() && self.has_reason(VerdictReason::OLDER_THAN_RESTORE) =>
             {
                 format!(
                     "{host} is OLDER THAN THE RESTORE: rename its log directory, do not initialize a new one, start its scheduler"
                 )
             }
-            (Decision::Healthy, _) if self.has_reason(Reason::CATCHES_UP) => {
+            (LogDecision::Healthy, _) if self.has_reason(VerdictReason::CATCHES_UP) => {
                 let hosts: Vec<&str> = self
-                    .reasons_with(Reason::CATCHES_UP)
+                    .reasons_with(VerdictReason::CATCHES_UP)
                     .flat_map(|reason| &reason.evidence)
                     .filter_map(|pointer| pointer.replica.as_deref())
                     .collect();
@@ -477,36 +493,36 @@ impl Verdict {
     }
 
     /// Returns how the state can be restored, and what that costs.
-    pub fn way_back(&self) -> String {
+    pub fn describe_recovery(&self) -> String {
         match &self.decision {
-            Decision::DoNotTouchSurvivor { host } => {
-                let from = if self.is_rebuilt() {
+            LogDecision::DoNotTouchSurvivor { host } => {
+                let from = if self.needs_rebuild() {
                     "what is left"
                 } else {
                     host
                 };
-                format!("from {from}; loses {}", self.copy_loses())
+                format!("from {from}; loses {}", self.describe_copy_loss())
             }
             _ => "kills tasks started after the backup".to_owned(),
         }
     }
 
     /// Returns whether no replica can start, but a new log can be built from the files.
-    pub fn is_rebuilt(&self) -> bool {
-        self.has_reason(Reason::REBUILD)
+    pub fn needs_rebuild(&self) -> bool {
+        self.has_reason(VerdictReason::REBUILD)
     }
 
     /// Returns what is lost if the last good copy is used on every host.
-    pub fn copy_loses(&self) -> String {
+    pub fn describe_copy_loss(&self) -> String {
         if self.lacks.is_empty() {
             return "nothing, as far as is known".to_owned();
         }
-        format!("the entries at {}", counted(&self.lacks))
+        format!("the entries at {}", describe_counted(&self.lacks))
     }
 
     /// Returns what happens to the cluster if the session is aborted.
-    pub fn if_left(&self) -> &'static str {
-        if self.lets_start() {
+    pub fn describe_abort(&self) -> &'static str {
+        if self.allows_start() {
             "is started again with the log that it had"
         } else {
             "STAYS DOWN: with this log, its schedulers could lose the rest of the data, or orphan every task. If \
@@ -516,46 +532,52 @@ impl Verdict {
 
     /// Returns hosts outside a good quorum whose log has another state and votes. With an election it could
     /// replace the quorum's state, so their schedulers must not start.
-    pub fn contrary(&self) -> Vec<&str> {
-        let Decision::OneReplicaOnly { host, then } = &self.decision else {
+    pub fn conflicting_hosts(&self) -> Vec<&str> {
+        let LogDecision::OneReplicaOnly { host, then } = &self.decision else {
             return Vec::new();
         };
         let hosts = std::iter::once(host).chain(then).map(String::as_str);
         hosts
             .filter(|host| {
-                self.other_states()
+                self.conflict_evidence()
                     .any(|pointer| pointer.replica.as_deref() == Some(host))
             })
             .collect()
     }
 
     /// Returns the reason if replicas have different values.
-    pub fn differs(&self) -> Option<&str> {
-        Some(&self.reasons_with(Reason::DIFFER).next()?.text)
+    pub fn difference_reason(&self) -> Option<&str> {
+        Some(&self.reasons_with(VerdictReason::VALUES_DIFFER).next()?.text)
     }
 
     /// Returns the evidence for more than one state.
-    fn other_states(&self) -> impl Iterator<Item = &Pointer> {
+    fn conflict_evidence(&self) -> impl Iterator<Item = &EvidencePointer> {
         let pointers = self.reasons.iter().flat_map(|reason| &reason.evidence);
-        pointers.filter(|pointer| [Reason::OLDER, Reason::DIFFER].contains(&pointer.code.as_str()))
+        pointers.filter(|pointer| {
+            [
+                VerdictReason::OLDER_THAN_RESTORE,
+                VerdictReason::VALUES_DIFFER,
+            ]
+            .contains(&pointer.code.as_str())
+        })
     }
 
     /// Returns whether the replicas have more than one state.
-    pub fn tells_states_apart(&self) -> bool {
-        self.other_states().next().is_some()
+    pub fn has_conflicting_states(&self) -> bool {
+        self.conflict_evidence().next().is_some()
     }
 
     /// Returns whether schedulers may start, except on the hosts in [`Self::conflicting_hosts`]: a quorum has one
     /// state.
-    pub fn lets_start(&self) -> bool {
+    pub fn allows_start(&self) -> bool {
         matches!(
             self.decision,
-            Decision::Healthy | Decision::NotTheLog | Decision::OneReplicaOnly { .. }
+            LogDecision::Healthy | LogDecision::NotTheLog | LogDecision::OneReplicaOnly { .. }
         )
     }
 
     /// Returns the answers that the evidence contradicts.
-    pub fn contradicted(&self) -> impl Iterator<Item = &AnswerCheck> {
+    pub fn contradicted_answers(&self) -> impl Iterator<Item = &AnswerCheck> {
         self.answers.iter().filter(|answer| answer.contradicts)
     }
 }

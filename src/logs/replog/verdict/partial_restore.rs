@@ -1,26 +1,27 @@
 //! Detects that a backup was restored on some replicas only.
 
-use super::Replica;
-use super::judge::{Weighing, host_list, pointers};
-use super::model::{Decision, Pointer, Reason};
+use super::ReplicaEvidence;
+use super::judge::{VerdictBuilder, host_list, pointers};
+use super::model::{EvidencePointer, LogDecision, VerdictReason};
 use super::replica_state::ReplicaState;
-use crate::replog::{Span, positions::counted};
+use crate::replog::{PositionSpan, positions::describe_counted};
 
-impl<'e> Weighing<'e> {
+impl<'e> VerdictBuilder<'e> {
     /// Detects a restore that fewer than a quorum have: the others are older, and can outvote it.
-    pub fn restored_by_few(&mut self) -> Option<Decision> {
-        let mut stopped = self.good();
-        stopped.retain(|replica| !replica.live);
+    pub fn detect_minority_restore(&mut self) -> Option<LogDecision> {
+        let mut stopped = self.good_replicas();
+        stopped.retain(|replica| !replica.is_running);
         let restored = stopped
             .iter()
             .filter_map(|replica| replica.newest_snapshot())
             .find(|newest| newest.restored)?;
-        let (with, without): (Vec<&Replica>, Vec<&Replica>) = stopped.iter().partition(|replica| {
-            replica
-                .summary
-                .as_ref()
-                .is_some_and(|summary| summary.may_have_had(restored))
-        });
+        let (with, without): (Vec<&ReplicaEvidence>, Vec<&ReplicaEvidence>) =
+            stopped.iter().partition(|replica| {
+                replica
+                    .summary
+                    .as_ref()
+                    .is_some_and(|summary| summary.may_have_had_snapshot(restored))
+            });
         if with.len() >= self.quorum() || without.len() < self.quorum() {
             return None;
         }
@@ -48,22 +49,29 @@ impl<'e> Weighing<'e> {
                  directory, and start no scheduler before all have the same log"
             )
         };
-        self.back_up(&stopped);
-        self.add_decisive_reason(text, pointers(&without, Reason::OLDER, &[]));
-        Some(Decision::CannotTell)
+        self.require_backup(&stopped);
+        self.add_decisive_reason(
+            text,
+            pointers(&without, VerdictReason::OLDER_THAN_RESTORE, &[]),
+        );
+        Some(LogDecision::CannotTell)
     }
 
     /// Detects that a replica with an old log was elected after the restore, and wrote its old state: another
     /// replica then has the same entries.
-    pub fn old_one_led(&mut self, replica: &Replica, spans: &[Span]) -> Option<Decision> {
-        let values = replica.values.as_ref()?;
+    pub fn detect_stale_leader(
+        &mut self,
+        replica: &ReplicaEvidence,
+        spans: &[PositionSpan],
+    ) -> Option<LogDecision> {
+        let values = replica.digests.as_ref()?;
         let old = &self
-            .replicas_in(&[ReplicaState::Old])
+            .replicas_in(&[ReplicaState::Stale])
             .into_iter()
             .find(|old| {
-                old.values
+                old.digests
                     .as_ref()
-                    .is_some_and(|theirs| theirs.holds_as(values, spans))
+                    .is_some_and(|theirs| theirs.matches_at(values, spans))
             })?
             .host;
         let text = format!(
@@ -71,23 +79,33 @@ impl<'e> Weighing<'e> {
              restored state. Find out which state is right: see the scheduler logs and the running tasks. Back up \
              every log directory, and start no scheduler before you have decided. To get the restored state back for \
              sure, restore the backup again",
-            counted(spans),
+            describe_counted(spans),
             replica.host
         );
-        self.back_up(&Vec::from_iter(&self.evidence.replicas));
-        self.add_decisive_reason(text, vec![Pointer::on(old, Reason::OLDER, spans)]);
-        Some(Decision::CannotTell)
+        self.require_backup(&Vec::from_iter(&self.evidence.replicas));
+        self.add_decisive_reason(
+            text,
+            vec![EvidencePointer::on_host(
+                old,
+                VerdictReason::OLDER_THAN_RESTORE,
+                spans,
+            )],
+        );
+        Some(LogDecision::CannotTell)
     }
 
     /// Returns another good replica whose newest snapshot is a restored backup that this one never had.
-    pub fn restored_without(&self, replica: &Replica) -> Option<&'e Replica> {
+    pub fn replica_with_other_restore(
+        &self,
+        replica: &ReplicaEvidence,
+    ) -> Option<&'e ReplicaEvidence> {
         let own = replica.summary.as_ref()?;
-        self.replicas_in(&[ReplicaState::Good, ReplicaState::Astray])
+        self.replicas_in(&[ReplicaState::Good, ReplicaState::Diverged])
             .into_iter()
             .find(|other| {
                 other
                     .newest_snapshot()
-                    .is_some_and(|newest| newest.restored && !own.may_have_had(newest))
+                    .is_some_and(|newest| newest.restored && !own.may_have_had_snapshot(newest))
             })
     }
 }

@@ -1,8 +1,10 @@
 //! Judges one replica without the others, and describes it in one line.
 
-use super::{Answer, Evidence, Judged, Pointer, Reason, Replica};
-use crate::replog::content::Replay;
-use crate::replog::{Finding, NOT_A_LOG, Status, Summary};
+use super::{
+    EvidencePointer, ReplicaEvidence, ReplicaVerdict, TriageAnswer, VerdictInput, VerdictReason,
+};
+use crate::replog::content::ReplayOutcome;
+use crate::replog::{LogFinding, NOT_A_LOG, ReplicaSummary, VotingStatus};
 
 /// State of one replica.
 #[derive(Clone, Copy, PartialEq)]
@@ -10,17 +12,17 @@ pub(super) enum ReplicaState {
     /// Votes, opens, and can be replayed.
     Good,
     /// Good, but with other values than the rest.
-    Astray,
+    Diverged,
     /// Good, but it was down when the others were restored.
-    Old,
+    Stale,
     /// Votes and opens, but has no entries of Aurora.
     Blank,
     /// Votes and opens, but its entries crash every leader, or their state is lost.
-    Poisoned,
+    Unreplayable,
     /// It stopped while it copied from a quorum, and continues when it starts.
-    CatchesUp,
+    CatchingUp,
     /// Opens, but does not vote, and has no entries.
-    Idle,
+    Empty,
     /// Does not open, or loses data when it opens.
     Damaged,
     /// It could not be read, or not completely.
@@ -29,43 +31,43 @@ pub(super) enum ReplicaState {
 
 impl ReplicaState {
     /// Returns the replica as a table row.
-    pub fn judged(self, replica: &Replica) -> Judged {
-        Judged {
+    pub fn to_row(self, replica: &ReplicaEvidence) -> ReplicaVerdict {
+        ReplicaVerdict {
             host: replica.host.clone(),
-            log: self.word().to_owned(),
+            log: self.label().to_owned(),
             holds: replica
                 .summary
                 .as_ref()
-                .map_or_else(|| "not read".to_owned(), holds_in_short),
+                .map_or_else(|| "not read".to_owned(), describe_range),
             fit: match self {
-                Self::Good => Answer::Yes,
-                Self::Unknown => Answer::Unsure,
-                _ => Answer::No,
+                Self::Good => TriageAnswer::Yes,
+                Self::Unknown => TriageAnswer::Unsure,
+                _ => TriageAnswer::No,
             },
         }
     }
 
-    fn word(self) -> &'static str {
+    fn label(self) -> &'static str {
         match self {
             Self::Good => "good",
-            Self::Astray => "differs from the others",
-            Self::Old => "older than the restore",
+            Self::Diverged => "differs from the others",
+            Self::Stale => "older than the restore",
             Self::Blank => "blank",
-            Self::Poisoned => POISONED,
-            Self::Idle => "empty",
+            Self::Unreplayable => UNREPLAYABLE,
+            Self::Empty => "empty",
             Self::Damaged => "damaged",
-            Self::CatchesUp => "half copied, cannot vote",
+            Self::CatchingUp => "half copied, cannot vote",
             Self::Unknown => "unknown",
         }
     }
 }
 
 /// Shown for a log that crashes every leader, or that lost its state.
-pub(super) const POISONED: &str = "cannot be replayed";
+pub(super) const UNREPLAYABLE: &str = "cannot be replayed";
 /// Findings that are damage on disk, but do not change the replayed state.
-const HARMLESS: [&str; 3] = ["frame-aborted", "table-unreferenced", "wal-torn"];
+const HARMLESS_CODES: [&str; 3] = ["frame-aborted", "table-unreferenced", "wal-torn"];
 /// Findings about Aurora's entries, which are judged separately.
-const CONTENT: [&str; 5] = [
+const CONTENT_CODES: [&str; 5] = [
     "frame-md5",
     "entry-undecodable",
     "operation-unreadable",
@@ -75,48 +77,56 @@ const CONTENT: [&str; 5] = [
 /// Finding for a log without the snapshot that its beginning requires.
 const SNAPSHOT_MISSING: &str = "snapshot-missing";
 /// Finding for a renamed or compressed file, which was not read.
-pub(super) const PACKED: &str = "file-packed";
+pub(super) const FILE_PACKED: &str = "file-packed";
 /// Findings that only mean that there is nothing.
-const ABSENT: [&str; 2] = ["directory-missing", "directory-empty"];
+const ABSENT_CODES: [&str; 2] = ["directory-missing", "directory-empty"];
 
-fn on_disk(finding: &Finding) -> bool {
+fn is_disk_damage(finding: &LogFinding) -> bool {
     let code = finding.code.as_str();
     finding.is_damage()
-        && !HARMLESS.contains(&code)
-        && !CONTENT.contains(&code)
-        && !ABSENT.contains(&code)
+        && !HARMLESS_CODES.contains(&code)
+        && !CONTENT_CODES.contains(&code)
+        && !ABSENT_CODES.contains(&code)
 }
 
-pub(super) fn state_of(replica: &Replica) -> ReplicaState {
+pub(super) fn state_of(replica: &ReplicaEvidence) -> ReplicaState {
     let Some(summary) = &replica.summary else {
         return ReplicaState::Unknown;
     };
     let view = &summary.mesos_view;
-    if !view.certain || summary.content.unread > 0 || no_directory(summary) || summary.has(PACKED) {
+    if !view.certain
+        || summary.content.unread > 0
+        || is_wrong_path(summary)
+        || summary.has_finding(FILE_PACKED)
+    {
         return ReplicaState::Unknown;
     }
-    if !view.opens || summary.findings.iter().any(on_disk) {
+    if !view.opens || summary.findings.iter().any(is_disk_damage) {
         return ReplicaState::Damaged;
     }
     let holds = match summary.content.replay {
-        _ if summary.has(SNAPSHOT_MISSING) => ReplicaState::Poisoned,
-        Replay::Blank | Replay::NoopsOnly => ReplicaState::Blank,
-        Replay::Fatal | Replay::EmptyByLoss => ReplicaState::Poisoned,
-        Replay::FromSnapshot | Replay::TransactionsOnly => ReplicaState::Good,
+        _ if summary.has_finding(SNAPSHOT_MISSING) => ReplicaState::Unreplayable,
+        ReplayOutcome::Blank | ReplayOutcome::NoopsOnly => ReplicaState::Blank,
+        ReplayOutcome::Fatal | ReplayOutcome::EmptyByLoss => ReplicaState::Unreplayable,
+        ReplayOutcome::FromSnapshot | ReplayOutcome::TransactionsOnly => ReplicaState::Good,
     };
     match view.status {
-        Some(Status::Voting) if no_log(summary).is_some() => ReplicaState::Unknown,
-        Some(Status::Voting) => holds,
-        Some(Status::Recovering) => ReplicaState::CatchesUp,
-        _ if view.written() == 0 => ReplicaState::Idle,
+        Some(VotingStatus::Voting) if not_aurora_log_reason(summary).is_some() => {
+            ReplicaState::Unknown
+        }
+        Some(VotingStatus::Voting) => holds,
+        Some(VotingStatus::Recovering) => ReplicaState::CatchingUp,
+        _ if view.written_actions() == 0 => ReplicaState::Empty,
         _ => ReplicaState::Damaged,
     }
 }
 
 /// Judges each replica without the others. If a complete log has no task although tasks are running, schedulers
 /// started with an empty log: it counts as blank, with a reason.
-pub(super) fn replica_states(evidence: &Evidence) -> (Vec<(&Replica, ReplicaState)>, Vec<Reason>) {
-    let is_incomplete = not_copied(evidence).is_some();
+pub(super) fn replica_states(
+    evidence: &VerdictInput,
+) -> (Vec<(&ReplicaEvidence, ReplicaState)>, Vec<VerdictReason>) {
+    let is_incomplete = essential_missing_files(evidence).is_some();
     let (mut replica_states, mut reasons) = (Vec::new(), Vec::new());
     for replica in &evidence.replicas {
         let mut state = if is_incomplete {
@@ -125,7 +135,7 @@ pub(super) fn replica_states(evidence: &Evidence) -> (Vec<(&Replica, ReplicaStat
             state_of(replica)
         };
         if state == ReplicaState::Good
-            && let Some(running @ 1..) = evidence.running
+            && let Some(running @ 1..) = evidence.running_tasks
             && let Some(summary) = &replica.summary
             && summary.content.held.complete
             && summary.content.held.tasks == 0
@@ -134,9 +144,9 @@ pub(super) fn replica_states(evidence: &Evidence) -> (Vec<(&Replica, ReplicaStat
                 "{} has no task in its log, but {running} are running: its log was lost and started empty",
                 replica.host
             );
-            reasons.push(Reason {
+            reasons.push(VerdictReason {
                 text,
-                evidence: vec![Pointer::on(&replica.host, "mesos-view", &[])],
+                evidence: vec![EvidencePointer::on_host(&replica.host, "mesos-view", &[])],
             });
             state = ReplicaState::Blank;
         }
@@ -154,19 +164,20 @@ const NOT_COPIED: [(&str, &str); 4] = [
 ];
 
 /// Returns the files that every replica lacks, if nothing can be judged without them.
-pub(super) fn not_copied(evidence: &Evidence) -> Option<&'static str> {
+pub(super) fn essential_missing_files(evidence: &VerdictInput) -> Option<&'static str> {
     // If the state can be read anyway, the files that list the tables are not needed.
     let is_readable = evidence
         .replicas
         .iter()
         .filter_map(|replica| replica.summary.as_ref())
-        .any(|summary| summary.salvage.holds_state());
-    lacking(evidence).filter(|files| !(is_readable && ["CURRENT", "MANIFEST-*"].contains(files)))
+        .any(|summary| summary.salvage.has_state());
+    files_missing_everywhere(evidence)
+        .filter(|files| !(is_readable && ["CURRENT", "MANIFEST-*"].contains(files)))
 }
 
 /// Returns the files that every replica lacks. Several hosts do not lose the same files at once, so the copies
 /// are incomplete.
-pub(super) fn lacking(evidence: &Evidence) -> Option<&'static str> {
+pub(super) fn files_missing_everywhere(evidence: &VerdictInput) -> Option<&'static str> {
     if evidence.replicas.len() < 2 {
         return None;
     }
@@ -180,14 +191,14 @@ pub(super) fn lacking(evidence: &Evidence) -> Option<&'static str> {
 }
 
 /// Returns whether the path is wrong: that does not mean that the log was wiped.
-fn no_directory(summary: &Summary) -> bool {
-    summary.has("directory-unreadable") || summary.has(NOT_A_LOG)
+fn is_wrong_path(summary: &ReplicaSummary) -> bool {
+    summary.has_finding("directory-unreadable") || summary.has_finding(NOT_A_LOG)
 }
 
 /// Returns why this is not a log of Aurora. The log of another program is not blank.
-pub(super) fn no_log(summary: &Summary) -> Option<&'static str> {
+pub(super) fn not_aurora_log_reason(summary: &ReplicaSummary) -> Option<&'static str> {
     let mut findings = summary.findings.iter();
-    if no_directory(summary) {
+    if is_wrong_path(summary) {
         Some("the log directory: this path is no directory, cannot be listed, or has no log files")
     } else if findings.any(|finding| finding.code == "entry-unknown" && !finding.is_damage()) {
         Some("Aurora's log: this one belongs to another program, such as a Mesos master")
@@ -197,32 +208,34 @@ pub(super) fn no_log(summary: &Summary) -> Option<&'static str> {
 }
 
 /// Describes what Aurora finds in the log.
-fn holds(replay: Replay) -> &'static str {
+fn describe_replay(replay: ReplayOutcome) -> &'static str {
     match replay {
-        Replay::Blank => "no Aurora entries",
-        Replay::NoopsOnly => "only noops",
-        Replay::FromSnapshot => "a snapshot",
-        Replay::TransactionsOnly => "transactions without a snapshot",
-        Replay::EmptyByLoss => "only an incomplete snapshot",
-        Replay::Fatal => "an entry that crashes every scheduler",
+        ReplayOutcome::Blank => "no Aurora entries",
+        ReplayOutcome::NoopsOnly => "only noops",
+        ReplayOutcome::FromSnapshot => "a snapshot",
+        ReplayOutcome::TransactionsOnly => "transactions without a snapshot",
+        ReplayOutcome::EmptyByLoss => "only an incomplete snapshot",
+        ReplayOutcome::Fatal => "an entry that crashes every scheduler",
     }
 }
 
 /// Describes the positions for a table.
-fn holds_in_short(summary: &Summary) -> String {
+fn describe_range(summary: &ReplicaSummary) -> String {
     let view = &summary.mesos_view;
     if let Some(error) = &view.error {
         return error.clone();
     }
     match (view.begin, view.end) {
         _ if !summary.exists => "no directory".to_owned(),
-        (Some(begin), Some(end)) if view.written() > 0 => format!("positions {begin} to {end}"),
+        (Some(begin), Some(end)) if view.written_actions() > 0 => {
+            format!("positions {begin} to {end}")
+        }
         _ => "nothing".to_owned(),
     }
 }
 
 /// Describes a replica in one line.
-pub fn one_line(summary: &Summary) -> String {
+pub fn describe_replica(summary: &ReplicaSummary) -> String {
     let view = &summary.mesos_view;
     if !summary.exists {
         return "has no log directory".to_owned();
@@ -239,16 +252,18 @@ pub fn one_line(summary: &Summary) -> String {
         .status
         .map_or_else(|| "unknown status".to_owned(), |status| status.to_string());
     let holds = match summary.content.replay {
-        Replay::EmptyByLoss if !view.certain => "parts of a snapshot",
-        Replay::Blank if view.written() == 0 => "blank",
-        replay => holds(replay),
+        ReplayOutcome::EmptyByLoss if !view.certain => "parts of a snapshot",
+        ReplayOutcome::Blank if view.written_actions() == 0 => "blank",
+        replay => describe_replay(replay),
     };
     let (begin, end) = (view.begin.unwrap_or_default(), view.end.unwrap_or_default());
     let line = match view.begun_at {
-        Some(at) if view.written() == 0 => format!("{status}, begins at position {at}, {holds}"),
+        Some(at) if view.written_actions() == 0 => {
+            format!("{status}, begins at position {at}, {holds}")
+        }
         _ => format!("{status}, positions {begin} to {end}, {holds}"),
     };
-    let Some(Finding { code, file, .. }) = summary.damage() else {
+    let Some(LogFinding { code, file, .. }) = summary.first_damage() else {
         return line;
     };
     match file {
