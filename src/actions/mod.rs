@@ -44,6 +44,7 @@ pub use self::aurora::{
     leader::advertised_scheduler,
     leadership::LeaderWatch,
     master::master_state,
+    replica::replica_evidence,
 };
 pub use environment::Environment;
 pub use evidence::{EvidenceError, EvidenceStore, EvidenceTag, SavedEvidence, write_atomically};

@@ -40,6 +40,13 @@ pub fn to_more_hosts(inventory: &Inventory, earlier: Option<&Hosts>) -> Result<H
     } else {
         LoginMode::Batch
     };
+    // A host that does not answer keeps the screen empty for many seconds.
+    if has_terminal() && earlier.is_none() {
+        tell!(
+            "connecting to the hosts of {}…",
+            clean::line(&inventory.cluster)
+        );
+    }
     let duplicates = runtime.block_on(async {
         let reached = hosts.connect(person, &print_progress).await;
         let duplicates = hosts.duplicate_warnings(&reached);

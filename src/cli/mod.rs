@@ -21,7 +21,7 @@ mod cluster;
 mod completions;
 mod discover;
 mod doctor;
-mod drills;
+pub mod drills;
 pub mod journal;
 mod lint;
 pub mod log;

@@ -10,6 +10,8 @@ pub enum SchemaName {
     Runbook,
     /// An inventory.
     Inventory,
+    /// An answers file.
+    Answers,
     /// The output of `backup impact --json`.
     Impact,
     /// The output of `backup inspect --json`.
@@ -30,6 +32,7 @@ pub fn run(of: SchemaName) -> anyhow::Result<()> {
     print_exact(match of {
         SchemaName::Runbook => include_str!("../../assets/runbook.schema.json"),
         SchemaName::Inventory => include_str!("../../assets/inventory.schema.json"),
+        SchemaName::Answers => crate::headless::ANSWERS_SCHEMA,
         SchemaName::Impact => include_str!("../../assets/impact.schema.json"),
         SchemaName::Backup => include_str!("../../assets/backup.schema.json"),
         SchemaName::BackupList => include_str!("../../assets/backup-list.schema.json"),

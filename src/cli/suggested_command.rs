@@ -6,6 +6,7 @@ use std::{
 };
 
 use aurora::snapshot::BACKUP_NAME_PREFIX;
+use text::SortList as _;
 use text::clean;
 
 /// Levels of directories to search.
@@ -97,7 +98,7 @@ fn scan_dir(dir: &Path, contents: DirContents) -> (bool, Vec<PathBuf>) {
             has_contents |= contents.matches_file(&entry.file_name().to_string_lossy());
         }
     }
-    dirs.sort();
+    dirs.sort_list();
     (has_contents, dirs)
 }
 

@@ -3,6 +3,7 @@
 use schemars::{JsonSchema, Schema, schema_for};
 use serde::Serialize;
 
+use ::text::SortList as _;
 use ::text::words;
 use session::Finding;
 
@@ -241,7 +242,7 @@ pub struct OutageHistory {
 impl OutageHistory {
     /// Summarises these outages, in milliseconds.
     pub fn from_outages(mut outages: Vec<u64>) -> Self {
-        outages.sort_unstable();
+        outages.sort_list();
         let lower = outages.get(outages.len().saturating_sub(1) / 2);
         let upper = outages.get(outages.len() / 2);
         Self {

@@ -2,6 +2,7 @@
 
 use std::{cmp::Reverse, collections::BTreeMap};
 
+use ::text::SortList as _;
 use runbook::inventory::scalar_text;
 use serde_json::Value;
 
@@ -139,7 +140,7 @@ fn normalize(value: &Value) -> String {
         return text;
     }
     let mut servers: Vec<&str> = servers.split(',').collect();
-    servers.sort_unstable();
+    servers.sort_list();
     format!("{scheme}://{}/{path}", servers.join(","))
 }
 

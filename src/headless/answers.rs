@@ -48,6 +48,8 @@ pub const PRACTICE_PLAN: &str = "practice";
 /// How the schema sees a map from ids to texts.
 type Texts = BTreeMap<String, String>;
 
+pub const ANSWERS_SCHEMA: &str = include_str!("../../assets/answers.schema.json");
+
 /// Everything that a person would type, prepared in a file.
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
@@ -152,6 +154,7 @@ pub fn load_answers(name: &str, bytes: &[u8]) -> Result<AnswersFile, Problems> {
         name,
         bytes,
         "an answers file",
+        ANSWERS_SCHEMA,
         |mut answers: AnswersFile, checker| {
             answers.check(checker);
             Some(answers)
@@ -161,13 +164,14 @@ pub fn load_answers(name: &str, bytes: &[u8]) -> Result<AnswersFile, Problems> {
 
 /// Reads a YAML file with the schema of `T`, and returns all its problems at once. `check` reports those that the schema
 /// cannot find. `what` names the kind of file in messages.
-pub fn load_yaml<T: DeserializeOwned + JsonSchema, U>(
+pub fn load_yaml<T: DeserializeOwned, U>(
     name: &str,
     bytes: &[u8],
     what: &str,
+    schema: &str,
     check: impl FnOnce(T, &mut Checker<'_>) -> Option<U>,
 ) -> Result<U, Problems> {
-    let schema = schemars::schema_for!(T).into();
+    let schema = runbook::schema::parse(schema);
     let Document { node, value, shape } = read_document(name, bytes, what, &schema)?;
     let mut checker = Checker::new(name, &node);
     let checked = match serde_json::from_value(value) {

@@ -11,7 +11,7 @@ mod event_line;
 mod validate;
 
 pub use answers::{
-    ANSWERS_HELP, AnswersFile, PRACTICE_PLAN, SecretSource, load_answers, load_yaml,
+    ANSWERS_HELP, ANSWERS_SCHEMA, AnswersFile, PRACTICE_PLAN, SecretSource, load_answers, load_yaml,
 };
 pub use answers_template::answers_template;
 pub use drive::{drive, final_exit};

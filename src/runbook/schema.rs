@@ -21,7 +21,8 @@ pub fn inventory_schema() -> &'static Value {
     &SCHEMA
 }
 
-fn parse(file: &str) -> Value {
+/// Parses a schema from `assets`.
+pub fn parse(file: &str) -> Value {
     serde_json::from_str(file)
         .unwrap_or_else(|error| unreachable!("a schema in `assets` is not JSON: {error}"))
 }

@@ -6,6 +6,7 @@ use serde_json::Value;
 use super::model;
 use runbook::model::{InputId, InputKind, StepId};
 use session::State;
+use text::SortList as _;
 
 /// How deep in an output files are searched.
 const DEPTH_MAX: usize = 4;
@@ -89,7 +90,7 @@ pub fn all(state: &State) -> Vec<SavedFile> {
         }
     }
     // Tables first, because the wizard can open them.
-    files.sort_by_key(|file| !file.is_table());
+    files.sort_list_by_key(|file| !file.is_table());
     files
 }
 

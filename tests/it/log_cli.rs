@@ -985,3 +985,15 @@ fn damage_from_copying_is_not_reported_as_a_lost_log() {
         );
     }
 }
+
+#[test]
+fn rebuild_refuses_a_directory_that_does_not_exist() {
+    let below = tempfile::tempdir().unwrap();
+    let replica = write_replica(below.path(), "aurora-log/aurora-healthy/r1");
+    let (mistyped, to) = (format!("{replica}x"), format!("{replica}-new"));
+    let refused = log(&["rebuild", &replica, &mistyped, "--to", &to]);
+    assert!(stderr(&refused).contains("does not exist"));
+    assert!(code(&refused) != 0 && !Path::new(&to).exists());
+    let rebuilt = log(&["rebuild", &replica, "--to", &to]);
+    assert_eq!(code(&rebuilt), 0, "{}", stderr(&rebuilt));
+}

@@ -470,3 +470,63 @@ fn doctor_runs_every_final_check_of_a_step() {
     let (code, said) = shop.firstlight(&["doctor", "./shop.yaml"]);
     assert_eq!(code, Some(0), "{said}");
 }
+
+/// Runs a runbook with one step in the simulation. `phase` has further keys of its phase.
+fn begin_one_step(phase: &str, step: &str) -> Sim<Healthy> {
+    let runbook = format!(
+        "{{ format: 1, id: own, title: Own, summary: s, needs: {{ groups: {{ schedulers: {{}} }} }}, phases: [{{ id: p, title: P, {phase} \
+         steps: [{{ id: s, title: S, why: w, expect: e, by_hand: b, on: schedulers, danger: reads, confirm: none, {step} }}] }}] }}"
+    );
+    let mut sim = Sim::new(&runbook, Mode::Recovery, Healthy);
+    sim.begin();
+    sim.settle(100);
+    sim
+}
+
+#[test]
+fn a_final_step_whose_gates_do_not_apply_does_not_show_that_the_cluster_is_up() {
+    for (mode, expected) in [
+        ("recovery", session::Availability::Up),
+        ("training", session::Availability::Unknown),
+    ] {
+        let gates = format!(
+            "gates: [{{ files: {{ exists: {{ path: /x }} }}, say: x, when: {{ mode: {mode} }} }}]"
+        );
+        let sim = begin_one_step("serves: true,", &gates);
+        assert!(sim.state.is_over());
+        assert_eq!(sim.state.cluster_health().unwrap().availability, expected);
+    }
+}
+
+#[test]
+fn a_pick_that_is_answered_with_first_renders_as_the_value_of_that_entry() {
+    let runbook = "{ format: 1, id: own, title: Own, summary: s, needs: { groups: { schedulers: {} } }, phases: [{ id: p, title: P, steps: [\
+        { id: list, title: L, why: w, expect: e, by_hand: b, on: schedulers, danger: reads, confirm: none, do: [{ backups: { dir: /b }, register: all }] }, \
+        { id: pick, title: K, why: w, expect: e, by_hand: b, danger: reads, confirm: key, \
+          inputs: [{ id: backup, title: B, type: pick, from: all, list: backups, value: path }] }] }] }";
+    let mut sim = Sim::new(runbook, Mode::Recovery, Healthy);
+    sim.begin();
+    sim.settle(100);
+    sim.answer_input("backup", "first").unwrap();
+    let rendered = session::RenderContext::local(&sim.state).render(&"{{ inputs.backup }}".into());
+    assert_eq!(rendered.unwrap(), "/s3/scheduler-backup-2026-03-01-03-00");
+}
+
+#[test]
+fn a_kill_is_refused_if_the_processes_cannot_be_listed() {
+    let shop = Shop::new();
+    let inventory = fs::read_to_string(shop.at("shop.yaml")).unwrap();
+    let pid_file = format!("pid_file: {}", shop.at("pid").display());
+    let unreadable = format!("pid_file: {}", shop.at("data").display());
+    fs::write(
+        shop.at("shop.yaml"),
+        inventory.replace(&pid_file, &unreadable),
+    )
+    .unwrap();
+    let (code, said) = shop.run_steps(&[("{ service: { kill: { service: search } } }", NONE)], &[]);
+    assert!(
+        code != Some(0) && said.contains("cannot be listed"),
+        "{said}"
+    );
+    assert!(shop.service("status"));
+}

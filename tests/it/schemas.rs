@@ -10,8 +10,14 @@ use schemars::{
 use serde_json::{Map, Value, json};
 
 use firstlight::{
-    actions::kinds, backups, cli::log, discovery::check_up_schema, impact,
-    inventory::raw::RawInventory, runbook::model::Runbook,
+    actions::kinds,
+    backups,
+    cli::{drills, log},
+    discovery::check_up_schema,
+    headless::AnswersFile,
+    impact,
+    inventory::raw::RawInventory,
+    runbook::model::Runbook,
 };
 
 #[test]
@@ -19,6 +25,8 @@ fn the_committed_schemas_match_the_types() {
     for (name, schema) in [
         ("runbook", runbook()),
         ("inventory", inventory()),
+        ("answers", schemars::schema_for!(AnswersFile).into()),
+        ("surprises", drills::surprises_schema().into()),
         ("impact", impact::schema().clone()),
         ("backup", backups::report_schema().into()),
         ("backup-list", backups::list_schema().into()),

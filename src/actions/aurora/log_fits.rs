@@ -20,7 +20,7 @@ use crate::{
     remote_check::{self, FileProbe},
 };
 use hosts::Host;
-use logs::replog::verdict::{self, TriageAnswer, TriageAnswers, ValueDigests, VerdictInput};
+use logs::replog::verdict::{self, TriageAnswer, TriageAnswers, VerdictInput};
 
 fields! {
     /// Checks whether a scheduler can be started with this host's replica. It passes if no replica of the group has changed
@@ -248,12 +248,8 @@ pub(super) async fn read_host_replica(
     name: &HostName,
     path_var: &str,
 ) -> verdict::ReplicaEvidence {
-    let unread = verdict::ReplicaEvidence {
-        host: name.0.clone(),
-        ..verdict::ReplicaEvidence::default()
-    };
     let Some((host, path)) = locate_replica(context, name, path_var) else {
-        return unread;
+        return verdict::ReplicaEvidence::new(name.0.clone(), None);
     };
     let mut remote = Context::new(
         context.env,
@@ -264,18 +260,5 @@ pub(super) async fn read_host_replica(
     );
     remote.stop = context.stop.clone();
     let result = remote_check::read(&remote, FileProbe::Replica(Replica::at(&path))).await;
-    let outputs = &result.report.outputs;
-    let summary = outputs
-        .get("summary")
-        .and_then(|summary| serde_json::from_value(summary.clone()).ok());
-    let values = result
-        .values
-        .and_then(|bytes| ValueDigests::from_bytes(&bytes).ok());
-    let live = !outputs["lock_holder"].is_null();
-    verdict::ReplicaEvidence {
-        summary,
-        digests: values,
-        is_running: live,
-        ..unread
-    }
+    replica::replica_evidence(name, &result.report.outputs, result.values)
 }

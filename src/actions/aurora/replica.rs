@@ -222,6 +222,20 @@ pub(crate) async fn check_with_values_on_host(
     Ok(FileReport { report, values })
 }
 
+/// Converts the outputs and the digests of a check for the verdict.
+pub fn replica_evidence(
+    host: &HostName,
+    outputs: &Value,
+    digests: Option<Vec<u8>>,
+) -> verdict::ReplicaEvidence {
+    let summary = ReplicaSummary::deserialize(&outputs["summary"]).ok();
+    verdict::ReplicaEvidence {
+        is_running: !outputs["lock_holder"].is_null(),
+        digests: digests.and_then(|bytes| ValueDigests::from_bytes(&bytes).ok()),
+        ..verdict::ReplicaEvidence::new(host.0.clone(), summary)
+    }
+}
+
 /// Describes a finding with its file and positions.
 fn describe_finding(finding: &logs::replog::LogFinding) -> String {
     let severity = match finding.severity {
@@ -405,7 +419,7 @@ async fn summarize_directory(host: &dyn Host, path: &str) -> Result<DirectorySum
             owners.push(entry.stat.owner);
         }
     }
-    owners.sort();
+    owners.sort_list();
     owners.dedup();
     Ok(DirectorySummary {
         owners,

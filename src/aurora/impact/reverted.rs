@@ -15,6 +15,7 @@ use crate::types::{
     JobConfiguration, JobUpdateStatus, MaintenanceMode, ResourceAggregate, ScheduleStatus,
     TaskConfig, locked_job,
 };
+use text::SortList as _;
 
 /// Maximum number of listed items per kind.
 const ITEMS_MAX: usize = 10_000;
@@ -105,7 +106,7 @@ impl RevertedSection {
     }
 
     fn finished(mut self) -> Self {
-        self.items.sort();
+        self.items.sort_list();
         self.more = self.items.len().saturating_sub(ITEMS_MAX) as u64;
         self.items.truncate(ITEMS_MAX);
         self

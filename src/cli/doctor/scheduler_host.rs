@@ -4,10 +4,7 @@ use std::{sync::Arc, time::Duration};
 
 use tokio::task::JoinSet;
 
-use super::{
-    CheckedHost, NOT_CHECKED, START, host::compare_clock, runbook_checks, scheduler_log,
-    stale_replicas,
-};
+use super::{CheckedHost, NOT_CHECKED, START, host::compare_clock, runbook_checks, scheduler_log};
 use crate::{
     cli::discover::command_stdout,
     discovery::{CheckKind, CheckRow, CheckState, SERVICE},
@@ -15,7 +12,7 @@ use crate::{
 use ::text::words::bytes;
 use actions::{
     kinds::{self, Flags, Port, ReplicaStatus},
-    read_replica_with_digests, slow_start_warning,
+    read_replica_with_digests, replica_evidence, slow_start_warning,
 };
 use hosts::{Host, PathKind, parent_dir};
 use logs::replog::verdict::ReplicaEvidence;
@@ -249,7 +246,8 @@ async fn replica(target: &CheckedHost) -> Option<(CheckRow, Option<ReplicaEviden
         LOG_READ_TIMEOUT,
     )
     .await;
-    let replica = stale_replicas::replica(&target.name, &report, values);
+    let replica = Some(replica_evidence(&target.name, &report.outputs, values))
+        .filter(|replica| replica.summary.is_some());
     let advice = format!(
         "judge all replicas with `{START}`, or copy {dir} to your machine for `firstlight log inspect`"
     );

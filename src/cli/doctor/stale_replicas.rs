@@ -4,33 +4,13 @@
 use super::{Doctor, START, Schedulers};
 use crate::discovery::{CheckKind, CheckRow, CheckState};
 use logs::replog::verdict::{
-    LogDecision, LogVerdict, ReplicaEvidence, STALE_ADVICE, ValueDigests, VerdictInput,
-    find_stale_replicas, judge,
+    LogDecision, LogVerdict, ReplicaEvidence, STALE_ADVICE, VerdictInput, find_stale_replicas,
+    judge,
 };
 use runbook::model::HostName;
-use session::Report;
 
 /// Shown for a log that may still catch up, or may be older than a restore. This cannot be told apart.
 pub(super) const BEHIND: &str = "; it ends before the others begin";
-
-/// Converts the result of a check for the comparison.
-pub(super) fn replica(
-    host: &HostName,
-    report: &Report,
-    values: Option<Vec<u8>>,
-) -> Option<ReplicaEvidence> {
-    let summary = serde_json::from_value(report.outputs.get("summary")?.clone()).ok()?;
-    let live = report
-        .outputs
-        .get("lock_holder")
-        .is_some_and(|holder| !holder.is_null());
-    let values = values.and_then(|bytes| ValueDigests::from_bytes(&bytes).ok());
-    Some(ReplicaEvidence {
-        is_running: live,
-        digests: values,
-        ..ReplicaEvidence::new(host.0.clone(), Some(summary))
-    })
-}
 
 /// Adds to the rows which logs are older than the others or differ from them, and whether a lost log can be recovered.
 pub(super) fn compare(

@@ -56,7 +56,7 @@ pub use report::build_report;
 use runbook::{Mode, model::HostName};
 
 use surprise::SurpriseKind;
-pub use surprise::{is_surprises_file, load_surprises, new_surprises};
+pub use surprise::{is_surprises_file, load_surprises, new_surprises, surprises_schema};
 use watch::{DrillCluster, SurpriseThread, spawn_watcher};
 
 /// Longest wait of a check if there are surprises and no person: a dead host never answers.

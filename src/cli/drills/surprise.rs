@@ -118,6 +118,11 @@ pub struct TriggeredSurprise {
     pub failed: Option<String>,
 }
 
+/// Generates the schema that is saved in `assets`.
+pub fn surprises_schema() -> schemars::Schema {
+    schemars::schema_for!(RawSurprises)
+}
+
 /// Surprises for a drill.
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
@@ -336,6 +341,7 @@ pub fn load_surprises(name: &str, bytes: &[u8]) -> Result<(DrillSystem, Vec<Surp
         name,
         bytes,
         "a file with surprises",
+        include_str!("../../../assets/surprises.schema.json"),
         |raw: RawSurprises, checker| {
             let names = ValidNames::for_system(Path::new(name), raw.system)
                 .map_err(|error| {

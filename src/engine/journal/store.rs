@@ -15,6 +15,7 @@ use super::{
 };
 use runbook::Mode;
 use session::{AttemptId, Event, SessionStart};
+use text::SortList as _;
 use text::units::Stamp;
 
 pub(super) const JOURNAL: &str = "journal.jsonl";
@@ -350,7 +351,7 @@ impl SessionStore {
                 ids.push(name);
             }
         }
-        ids.sort();
+        ids.sort_list();
         Ok(ids)
     }
 

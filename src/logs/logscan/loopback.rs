@@ -13,6 +13,7 @@ use std::{
 use foldhash::fast::FixedState;
 
 use super::summary::{Diagnosis, HostScans, LogScan};
+use text::SortList as _;
 
 /// Kinds of lines with a request to a quorum, and of lines that follow after an answer.
 const REQUEST_KINDS: [&str; 3] = ["promise-implicit", "promise-ignored", "recover-request"];
@@ -201,7 +202,7 @@ pub(super) fn loopback_diagnosis(hosts: &HostScans) -> Option<Diagnosis> {
         diagnosis.kinds.extend(own.kinds);
         diagnosis.evidence.extend(own.evidence.pop());
     }
-    diagnosis.kinds.sort();
+    diagnosis.kinds.sort_list();
     diagnosis.kinds.dedup();
     Some(diagnosis)
 }

@@ -17,6 +17,7 @@ use runbook::{
     model::{HostName, LOCAL, Register, StepId},
     template::render_known_kind,
 };
+use text::SortList as _;
 
 /// With more hosts than this, each host checks only its own programs.
 const PREFLIGHT_HOSTS_MAX: usize = 12;
@@ -105,7 +106,7 @@ impl DecisionDraft<'_> {
             hosts = vec![host.clone()];
         }
         hosts.push(HostName::from(LOCAL));
-        hosts.sort();
+        hosts.sort_list();
         hosts.dedup();
         let programs: Vec<_> = hosts
             .iter()

@@ -9,7 +9,7 @@ use crate::{
 };
 use runbook::{
     kind::{Kind, catalog},
-    model::{InDoubtRule, StepId},
+    model::InDoubtRule,
 };
 
 /// Time between two checks whether a host answers again, in milliseconds.

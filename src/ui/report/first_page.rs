@@ -19,6 +19,7 @@ use crate::{
 };
 use runbook::Mode;
 use session::{Availability, Finding};
+use text::SortList as _;
 use text::words::{capitalized, duration, utc_time};
 
 /// Most entries of one loss that are listed; the JSON report has all of them.
@@ -338,7 +339,7 @@ fn write_remaining_changes(report: &SessionReport, page: &mut ReportPage) {
 /// The directories that the session renamed or copied and keeps, or who has removed them since.
 fn directory_lines(remains: &Leftovers) -> Vec<ReportLine> {
     let mut kept = remains.kept_aside.clone();
-    kept.sort();
+    kept.sort_list();
     let mut lines = Vec::new();
     for (what, paths) in [
         ("Renamed and kept: ", &kept),

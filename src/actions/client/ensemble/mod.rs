@@ -22,6 +22,7 @@ use aurora::{
     leader::Znode,
     secret::Secret,
 };
+use text::SortList as _;
 
 /// Maximum number of children of a serverset; it has one per scheduler and candidate.
 const CHILDREN_MAX: usize = 1_000;
@@ -203,7 +204,7 @@ impl EnsembleReader {
         mut names: Vec<String>,
     ) -> Result<Vec<Znode>, EnsembleError> {
         names.truncate(CHILDREN_MAX);
-        names.sort();
+        names.sort_list();
         let stats: Vec<_> = names
             .iter()
             .map(|name| self.client.check_stat(&child_path(path, name)))
