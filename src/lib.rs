@@ -56,7 +56,7 @@
 //! |---|---|
 //! | row | one host of a step, with its state |
 //! | attempt | one run of an action on one host. It has a number, and is on disk before it begins |
-//! | check | a question about the cluster that changes nothing. It *holds* (passes), *fails* or is *unknown* |
+//! | check | a question about the cluster that changes nothing. It passes (`Finding::Holds`), fails or is unknown |
 //! | gate | a check that must pass before a row is done |
 //! | guard | a check right before an action. If it does not pass, the action does not run |
 //! | recheck | running the gates of earlier steps again, to find results that are outdated |
@@ -66,13 +66,17 @@
 //! | drift | differences between the record and the cluster when a session is resumed |
 //! | inverse | the action that undoes another one. It is known before that one begins |
 //! | abandon | abort the session and undo its changes |
-//! | left out | excluded: a host that does not take part in the session, or a step that is skipped |
+//! | excluded | a host that does not take part in the session. The journal and the runbooks say `left_out` |
 //! | detached program | a program that its host keeps running, with its output, if the connection breaks |
-//! | held down | a scheduler whose start is blocked, so that neither its manager nor a colleague starts it by accident |
+//! | start block | keeps a service manager or a colleague from starting a scheduler by accident. Runbooks say `hold` |
+//! | session lock | a directory on each host that keeps other sessions out, with a copy of the journal. Options say `mark` |
 //! | prepared | a scheduler that is isolated from the Mesos master by its flags, so that it kills no tasks |
 //! | staged | a backup that the leader has loaded into memory, but not committed |
 //! | survivor | the last good copy of the replicated log |
 //! | sweep | Aurora's first implicit reconciliation after a restore. It kills running tasks that Aurora does not know |
+//!
+//! Events, YAML keys and JSON members never change, so some have older words than the code around them, such as `seen`
+//! for a message, `look` for a check and `mend` for advice.
 //!
 //! # Packages
 //!
@@ -131,6 +135,9 @@
 //! - *The kinds are registered at link time.* `runbook` and `session` read kinds from YAML and from journals, but must
 //!   not depend on the code that runs them. `actions` therefore registers its list, and a `Kind` is a trait object.
 //!   Only `command`, `possible` and `undo` have their fields in `runbook`, because they are part of its language.
+//! - *This machine reads without a shell.* All hosts make changes with the same scripts, over ssh or in a local `sh`.
+//!   `LocalHost` adds direct reads of files and processes, because a session makes hundreds of them, and direct starts
+//!   of programs, which must end if Firstlight is killed. One contract test covers both.
 //! - *Schemas are files.* The program checks runbooks against the schemas in `assets`, and a test generates those from
 //!   the types. The binary then needs no code that generates them.
 //! - *The age of a result is not on disk.* If a check finds the same as before, only its time in memory changes, and
