@@ -102,7 +102,7 @@ impl Secrets {
     }
 
     /// Removes secrets from a part of a stream. A possible beginning of a secret at its end is left for the
-    /// next call. `entries_in_line` is false at the beginning of a line.
+    /// next call. `in_line` is false at the beginning of a line.
     pub(super) fn redact_part<'a>(&self, bytes: &'a [u8], in_line: bool) -> Redacted<'a> {
         self.known().matcher.redact(bytes, in_line, false)
     }

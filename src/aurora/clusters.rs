@@ -115,7 +115,7 @@ pub struct ClustersFile {
 }
 
 /// Returns the files to read, in order. If two entries have the same name, the one in the later file counts.
-/// `config_root` and `home` are the environment variables `AURORA_CONFIG_ROOT` and `HOME_MARKER`.
+/// `config_root` and `home` are the environment variables `AURORA_CONFIG_ROOT` and `HOME`.
 pub fn search_paths(config_root: Option<OsString>, home: Option<OsString>) -> Vec<PathBuf> {
     let site = dir_from_variable(config_root)
         .unwrap_or_else(|| PathBuf::from(CONFIG_ROOT))

@@ -138,7 +138,7 @@ pub fn with_hosts<T>(inventory: &Inventory, task: impl AsyncFnOnce(&Hosts) -> T)
     Ok(result)
 }
 
-/// Explains which machine asks for what, because ssh's own question may be only `PasswordSource:`.
+/// Explains which machine asks for what, because ssh's own question may be only `Password:`.
 fn login_prompt(login: &LoginPrompt<'_>) -> String {
     let LoginPrompt { hosts, why, .. } = login;
     let destination = login

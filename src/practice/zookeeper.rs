@@ -118,7 +118,7 @@ pub async fn read_children(client: &zk::Client, dir: &str, prefix: &str) -> Vec<
     nodes
 }
 
-/// Returns `HOST_PLACEHOLDER:PORT` from the JSON object at `pointer` in a node's data. `host` is the name of its member for the
+/// Returns `HOST:PORT` from the JSON object at `pointer` in a node's data. `host` is the name of its member for the
 /// host.
 pub fn address_in(data: &[u8], pointer: &str, host: &str) -> Option<String> {
     let data: serde_json::Value = serde_json::from_slice(data).ok()?;

@@ -505,7 +505,7 @@ fn no_verdict_discards_the_only_copy_of_the_state() {
         "{said}"
     );
 
-    // Two copies of one replica do not outvote a third host, even if LevelDB's `LOG_SUFFIX` files differ.
+    // Two copies of one replica do not outvote a third host, even if LevelDB's `LOG` files differ.
     fs::write(format!("{three}/LOG"), "another host's notes").unwrap();
     let empty = below.path().join("empty").display().to_string();
     fs::create_dir(&empty).unwrap();
@@ -737,7 +737,7 @@ fn init_only_writes_to_a_new_or_empty_directory() {
             mode,
             "{name}"
         );
-        // The files are identical to those of the real program, except for LevelDB's text file `LOG_SUFFIX`.
+        // The files are identical to those of the real program, except for LevelDB's text file `LOG`.
         for (file, bytes) in directory("replicated-log/initialized").files() {
             if file != "LOG" {
                 assert_eq!(
@@ -972,7 +972,7 @@ fn damage_from_copying_is_not_reported_as_a_lost_log() {
             each(&in_small_letters),
         ),
         (16, "*.log: missing in every directory", each(&without_logs)),
-        // The state can be read without `SVLOGD_CURRENT`.
+        // The state can be read without `CURRENT`.
         (
             19,
             "CURRENT: missing in every directory",

@@ -12,7 +12,7 @@ fields! {
     /// Shows who led when, and why each leadership ended, from every host's `log_lines`.
     ///
     /// Outputs:
-    /// - `leadership`: `stable`, `flapping`, `is_not_registering` or `unknown`
+    /// - `leadership`: `stable`, `flapping`, `not_registering` or `unknown`
     /// - `recent`: the number of elections in the last hour of the logs
     /// - `leader`: the host that was elected last
     /// - `story`: one line for each leadership
@@ -122,7 +122,7 @@ fn timeline_lines(elections: &[(&HostName, LeaderTerm)]) -> Vec<String> {
         .collect()
 }
 
-/// Describes one leadership; `strip_line_end` is the text if it has no end.
+/// Describes one leadership; `without_end` is the text if it has no end.
 fn election_line(host: &HostName, election: &LeaderTerm, without_end: &str) -> String {
     let started = election
         .started_ms

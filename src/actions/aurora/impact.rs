@@ -37,9 +37,9 @@ fields! {
     /// - `kills`, `starts`, `kept`, `unknown`, `running`: numbers of tasks. `kills` are those of the first implicit
     ///   reconciliation
     /// - `kills_text`: the tasks killed first, the tasks killed later, and the total
-    /// - `killed_jobs_output`: the jobs of these tasks, with `first`, `later` and `after` (`SCHEDULER_GONE` if the job itself is lost)
+    /// - `killed_jobs`: the jobs of these tasks, with `first`, `later` and `after` (`GONE` if the job itself is lost)
     /// - `counts`: tasks by what happens to them
-    /// - `roles`, `jobs`, `owners`, `join_owners`: the most affected ones
+    /// - `roles`, `jobs`, `owners`, `owners_text`: the most affected ones
     /// - `gone`, `gone_text`: jobs that are newer than the backup. Someone has to create them again
     /// - `goes_on`: updates and drains in the backup that continue and may kill more tasks
     /// - `reverted`: other changes that are lost
@@ -403,7 +403,7 @@ fn describe_lost_jobs(gone: &[String]) -> String {
     }
 }
 
-/// Converts the jobs with kills to the output `killed_jobs_output`. Lost jobs come first.
+/// Converts the jobs with kills to the output `killed_jobs`. Lost jobs come first.
 pub(super) fn killed_jobs_output(affected: &[(&JobGroup, u64)], gone: &[String]) -> Vec<Value> {
     let is_gone = |job: &JobGroup| gone.contains(&clean::line(&job.job));
     let mut affected = affected.to_vec();

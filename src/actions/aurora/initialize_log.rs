@@ -1,7 +1,7 @@
 //! `initialize_log`: creates an empty log that votes, with `mesos-log` or, if that is not installed, by writing
 //! the files.
 //!
-//! The files are byte for byte those of `mesos-log initialize`. `SVLOGD_CURRENT` is written last, so that an
+//! The files are byte for byte those of `mesos-log initialize`. `CURRENT` is written last, so that an
 //! interrupted write leaves a directory that still counts as empty. A log that begins after an older one, or
 //! that an earlier step recovered, is always written here, because `mesos-log` cannot create it.
 //!

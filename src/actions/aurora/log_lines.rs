@@ -2,7 +2,7 @@
 //! of the journal.
 //!
 //! Outputs: `count`, `lines`, `counts`, `samples`, `elections`, `from_ms` (from when leadership is judged),
-//! `count_bad_lines`, `diagnoses`, `page`.
+//! `bad_lines`, `diagnoses`, `page`.
 //!
 //! A time without a year belongs to the year in which the file was last written, a time without a zone to the
 //! zone of the host. The result says which parts were not read.

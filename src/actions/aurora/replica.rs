@@ -52,7 +52,7 @@ impl From<ReplicaStatus> for VotingStatus {
 
 fields! {
     /// Reads one replica of the log without changing it. Outputs `path`, `judgement`, `status`, `begin`, `end`, `holes`,
-    /// `findings`, `state` (identifies the files as they were read), `start_loses_data` (`yes` if a scheduler's start would
+    /// `findings`, `state` (identifies the files as they were read), `start_loses` (`yes` if a scheduler's start would
     /// delete readable data), and the values for `verdict` and `quorum`.
     pub struct Replica {
         /// The directory.

@@ -24,7 +24,7 @@ fields! {
     /// - `decision`: `healthy`, `reinitialize`, `survivor`, `one_replica`, `not_the_log` or `cannot_tell`
     /// - `headline`, `diagnosis`: the decision in words, and the situation in a few words
     /// - `reason`, `because`, `reasons`: the first reason, its beginning, and all reasons
-    /// - `way`, `describe_recovery`: `restore` or `recover the log`, and what that does
+    /// - `way`, `way_back`: `restore` or `recover the log`, and what that does
     /// - `copy_loses`: what is lost if the last good copy is written to the others
     /// - `if_left`: what happens to the cluster if nothing is done
     /// - `host`, `path`: the replica that the decision is about, and its log

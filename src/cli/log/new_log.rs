@@ -2,7 +2,7 @@
 //!
 //! A new directory is written under a temporary name next to its place, synced, read back, and then renamed. An empty
 //! directory is kept, because it may be a mount point: the files are created in it, and removed again if one fails. A
-//! directory that is not empty is refused, even if files appear while this runs. LevelDB's text file `LOG_SUFFIX` is not
+//! directory that is not empty is refused, even if files appear while this runs. LevelDB's text file `LOG` is not
 //! written; a replica creates it.
 
 use std::{

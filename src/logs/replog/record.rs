@@ -1,4 +1,4 @@
-//! Decodes Mesos's records: keys, and the protobuf message `MesosRecord` (proto2).
+//! Decodes Mesos's records: keys, and the protobuf message `Record` (proto2).
 //!
 //! This accepts and rejects the same input as protobuf's own parser: it skips unknown fields and unknown enum
 //! values, and requires the required fields. Payload bytes are not copied. The format is in

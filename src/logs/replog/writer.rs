@@ -104,7 +104,7 @@ impl LogBuilder {
         self.batch_bytes = 0;
     }
 
-    /// Returns all files, `SVLOGD_CURRENT` last: without it, LevelDB still reads the write-ahead log.
+    /// Returns all files, `CURRENT` last: without it, LevelDB still reads the write-ahead log.
     pub fn finish(mut self) -> Vec<NewFile> {
         if !self.batch.is_empty() {
             self.end_batch();

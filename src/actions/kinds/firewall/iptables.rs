@@ -1,4 +1,4 @@
-//! iptables and ip6tables: one chain per session with one jump to it, first in `STDERR_PREFIX`.
+//! iptables and ip6tables: one chain per session with one jump to it, first in `INPUT`.
 //!
 //! Each address family is changed by one `iptables-restore --noflush`, which applies all rules or none.
 //! firewalld applies them one by one; there the jump is added last and removed first, so that an incomplete
@@ -13,7 +13,7 @@ use super::{
 };
 use runbook::inventory::{FirewallManager, FirewallRuleName, firewall::OWN_PREFIX};
 
-/// Only the beginning of `STDERR_PREFIX` is read, because our jump was added as the first rule.
+/// Only the beginning of `INPUT` is read, because our jump was added as the first rule.
 const FUNCTIONS: &str = r#"
 chain=$1 port=$2 comment=$3
 families='4'

@@ -4,7 +4,7 @@
 //! waits until the service stays down, because a manager that restarts it (`Restart=always`, `respawn`) shows
 //! it as down for a moment. If a command reports an error, the state afterwards decides. Starts, stops and
 //! restarts can be taken over by a later process, because the host keeps their commands. Blocking a start, in
-//! `block_in_manager`, also writes files and cannot be taken over.
+//! `block_start`, also writes files and cannot be taken over.
 
 pub(crate) mod block_start;
 mod managers;
