@@ -305,7 +305,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_kept_can_be_read_again_and_is_private() {
+    fn saved_evidence_is_private_and_reads_back() {
         let dir = tempfile::tempdir().unwrap();
         let evidence = EvidenceStore::in_session(dir.path());
         let kept = evidence
@@ -341,7 +341,7 @@ mod tests {
     }
 
     #[test]
-    fn a_look_that_finds_something_else_leaves_what_it_found_before() {
+    fn a_repeated_check_does_not_overwrite_earlier_evidence() {
         let dir = tempfile::tempdir().unwrap();
         let evidence = EvidenceStore::in_session(dir.path());
         let check = EvidenceTag::Check("compare-local-g0".to_owned());
@@ -352,7 +352,7 @@ mod tests {
     }
 
     #[test]
-    fn a_changed_file_and_a_name_that_leads_elsewhere_are_refused() {
+    fn changed_files_and_paths_outside_the_store_are_refused() {
         let dir = tempfile::tempdir().unwrap();
         let evidence = EvidenceStore::in_session(dir.path());
         let kept = evidence.save(&attempt(1), "x", b"good").unwrap();
@@ -376,7 +376,7 @@ mod tests {
     }
 
     #[test]
-    fn names_are_plain_whatever_they_are_made_of() {
+    fn file_names_are_sanitized_and_shortened() {
         let dir = tempfile::tempdir().unwrap();
         let evidence = EvidenceStore::in_session(dir.path());
         let tag = EvidenceTag::Check(format!("../{}\n", "h".repeat(400)));

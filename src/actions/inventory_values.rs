@@ -626,7 +626,7 @@ mod tests {
     use super::always_succeeds;
 
     #[test]
-    fn a_status_that_always_succeeds_is_known_by_its_text() {
+    fn status_commands_that_always_succeed_are_detected() {
         for (argv, wanted) in [
             (&["true"][..], true),
             (&["/bin/true"], true),

@@ -426,7 +426,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn one_copy_is_enough_and_a_host_that_is_away_is_not_waited_for() {
+    fn the_wait_needs_one_copy_and_ignores_unreachable_hosts() {
         let has = |bytes| CopyState::Copied(bytes);
         let away = |waits| CopyState::Unreachable {
             why: "gone".to_owned(),

@@ -382,7 +382,7 @@ mod tests {
     }
 
     #[test]
-    fn a_secret_is_found_however_it_is_written() {
+    fn escaped_and_wrapped_secrets_are_redacted() {
         let at = "open@sesame/4711";
         let quote = r#"it's "a" \ $1"#;
         let accent = "caf\u{e9} \u{1f511}";
@@ -436,7 +436,7 @@ mod tests {
         }
     }
 
-    /// Encodes as programs do; with `width`, in lines.
+    /// Encodes as base64, in lines of `width` characters.
     fn encoded(text: &str, is_for_urls: bool, width: usize) -> String {
         let alphabet: Vec<char> = ('A'..='Z').chain('a'..='z').chain('0'..='9').collect();
         let other = if is_for_urls { ['-', '_'] } else { ['+', '/'] };
@@ -467,7 +467,7 @@ mod tests {
     }
 
     #[test]
-    fn a_secret_is_found_in_base64_wherever_it_begins_there() {
+    fn a_secret_in_base64_is_redacted_at_any_offset() {
         for secret in [
             "hunter2",
             "open@sesame/4711",
@@ -496,7 +496,7 @@ mod tests {
                 }
             }
         }
-        // Wherever the line ends.
+        // A line break may be at any position.
         for width in WRAP_WIDTH_MIN..40 {
             let text = encoded("me:open@sesame/4711", false, width);
             let cleaned = shown("open@sesame/4711", &text);
@@ -506,7 +506,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_secret_stays() {
+    fn text_that_only_resembles_a_secret_is_not_redacted() {
         for (secret, text) in [
             ("1", "exit code 1, 11 of 1"),
             ("ok", "ok, ok"),
@@ -521,9 +521,9 @@ mod tests {
         assert_eq!(shown("cat", "the cat, \"cat\""), "the ***, \"***\"");
     }
 
-    /// However a text is cut into parts, no part of a secret comes through.
+    /// No part of a secret leaks, at any chunk size.
     #[test]
-    fn a_secret_is_found_over_the_edge_of_a_buffer() {
+    fn a_secret_is_redacted_across_buffer_boundaries() {
         let known = known(&["open@sesame/4711", "open", "7"]);
         let text = "a open%40sesame%2F4711 b\nb3BlbkBzZXNhbWUvNDcxMQ== o\npen@sesame/4711 open@ses\\u0061me/47119 c op";
         let whole = known.redact(text.as_bytes(), false, true).text.into_owned();

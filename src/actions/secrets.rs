@@ -202,7 +202,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_secret_goes_in_and_never_comes_out() {
+    fn secrets_fill_placeholders_and_are_redacted_from_output() {
         let secrets = Secrets::default();
         secrets.insert(InputId::from("password"), "hun\"ter2".to_owned());
         secrets.insert(InputId::from("short"), "hun".to_owned());

@@ -652,7 +652,7 @@ mod tests {
     }
 
     #[test]
-    fn a_mark_reads_back() {
+    fn a_lock_owner_round_trips() {
         for claim in [
             "20260301-040506-west-abcd",
             "20260301-040506-west-abcd.1-00ff00ff",
@@ -675,7 +675,7 @@ mod tests {
     }
 
     #[test]
-    fn whoever_takes_over_has_the_higher_number() {
+    fn each_takeover_increments_the_generation() {
         let first = mark("s");
         let second = LockOwner::next_claim("s", ["s"].into_iter(), 1);
         let third = LockOwner::next_claim("s", ["s", &second].into_iter(), 0);
@@ -686,7 +686,7 @@ mod tests {
     }
 
     #[test]
-    fn a_mark_stands_beside_the_log_or_where_the_inventory_says() {
+    fn the_lock_is_next_to_the_log_unless_session_dir_is_set() {
         let of = |vars: &str| {
             let text = format!(
                 "format: 1\ncluster: {{ name: a/b }}\ngroups: {{ schedulers: {{ hosts: [{{ name: s, reach: local, vars: {vars} }}] }} }}\n"

@@ -32,7 +32,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_slow_host_is_named() {
+    fn only_a_slow_host_causes_a_warning() {
         assert_eq!(warning_if_slow("s2", Duration::from_secs(2)), None);
         let said = warning_if_slow("s2", Duration::from_millis(5300)).unwrap();
         assert!(

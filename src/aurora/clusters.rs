@@ -261,7 +261,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn both_shapes_are_read_and_a_nameless_entry_is_counted() {
+    fn lists_and_objects_are_parsed_and_nameless_entries_counted() {
         let list = br#"[{"name": "west", "zk": "a, b", "zk_port": 2182, "scheduler_zk_path": "/aurora/scheduler", "slave_root": "/x"},
             {"zk": "c"}, {"name": "east", "scheduler_uri": "http://east:8081", "auth_mechanism": "KERBEROS"}]"#;
         let object = br#"{"west": {"name": "west", "zk": "a,b", "zk_port": "2182", "scheduler_zk_path": "/aurora/scheduler"},
@@ -365,7 +365,7 @@ mod tests {
     }
 
     #[test]
-    fn a_path_may_have_slashes_too_many_or_too_few() {
+    fn slashes_in_the_zookeeper_path_are_normalized() {
         for path in [
             "aurora/scheduler",
             "/aurora/scheduler/",
@@ -388,7 +388,7 @@ mod tests {
     }
 
     #[test]
-    fn the_files_are_the_ones_that_aurora_reads_in_its_order() {
+    fn search_paths_match_those_of_the_aurora_client() {
         let paths = |root: Option<&str>, home: Option<&str>| -> Vec<String> {
             let parsed = search_paths(root.map(OsString::from), home.map(OsString::from));
             parsed

@@ -280,7 +280,7 @@ mod tests {
     }
 
     #[test]
-    fn names_follow_the_release() {
+    fn flag_support_depends_on_the_release() {
         for (name, release, expected) in [
             ("gc_executor_path", "0.8.0", FlagSupport::Yes),
             ("gc_executor_path", "0.9.0", FlagSupport::No),
@@ -313,7 +313,7 @@ mod tests {
     }
 
     #[test]
-    fn values_are_what_the_parser_takes() {
+    fn values_are_checked_by_the_rules_of_the_release() {
         // Flag, value, release, and a part of the error; `None` if the value is accepted.
         for (name, value, release, refused) in [
             ("max_registration_delay", Some("360mins"), "0.22.0", None),

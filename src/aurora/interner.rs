@@ -127,7 +127,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_text_is_kept_once_and_found_again() {
+    fn each_text_is_interned_once_and_can_be_looked_up() {
         let mut names = Interner::default();
         assert_eq!(names.find("x"), None);
         for _ in 0..2 {

@@ -576,7 +576,7 @@ mod tests {
     }
 
     #[test]
-    fn a_new_node_of_the_same_host_is_another_leadership() {
+    fn a_new_node_of_the_same_host_counts_as_an_election() {
         let mut history = LeaderHistory::new(roster(), "http");
         for number in 1..=4_u32 {
             let ballot = node(&format!("_c_f-lock-{number:010}"), "s1");

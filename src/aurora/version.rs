@@ -264,7 +264,7 @@ mod tests {
     }
 
     #[test]
-    fn every_feature_begins_and_ends_with_its_release() {
+    fn each_feature_is_supported_only_in_its_releases() {
         // Feature, the last release without it before it came, the first release with it, the last release with it.
         let table: [(Feature, Option<u16>, u16, Option<u16>); 5] = [
             (F::SessionKey, None, 5, Some(10)),
@@ -343,7 +343,7 @@ mod tests {
     }
 
     #[test]
-    fn a_role_is_asked_for_in_the_fields_that_the_release_reads() {
+    fn a_query_by_role_uses_the_fields_that_the_release_reads() {
         let by_role = TaskQuery {
             role: Some("www".to_owned()),
             ..TaskQuery::default()

@@ -70,13 +70,13 @@ mod tests {
     }
 
     #[test]
-    fn clusters_of_one_name_are_told_apart() {
+    fn clusters_with_the_same_name_are_compared_by_address() {
         let first = west("10.0.0.1:2181", "{ ssh: { to: root@s1.one } }");
         for (other, same) in [
             (west("10.0.0.1:2181", "{ ssh: { to: root@s1.one } }"), true),
             (west("10.9.9.9:2181", "{ ssh: { to: admin@s1.one } }"), true),
             (west("10.9.9.9:2181", "{ ssh: { to: root@s1.two } }"), false),
-            // It has no address to compare.
+            // This inventory has no address to compare.
             (west("none", "local"), true),
         ] {
             assert_eq!(may_be_same(&first, &other), same, "{}", describe(&other));

@@ -110,7 +110,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_first_page_has_every_command_in_80_columns() {
+    fn top_level_help_lists_every_command_within_80_columns() {
         let mut command = command();
         let help = command.render_help().to_string();
         let listed: Vec<&str> = GROUPS
@@ -132,7 +132,7 @@ mod tests {
     }
 
     #[test]
-    fn plain_is_shown_where_something_is_asked() {
+    fn only_interactive_commands_show_the_plain_option() {
         let mut command = command();
         command.build();
         for (path, shown) in [
@@ -156,7 +156,7 @@ mod tests {
     }
 
     #[test]
-    fn old_and_new_names_mean_the_same() {
+    fn old_command_and_option_names_work_as_aliases() {
         for (old, new) in [
             ("settle s3 --because x", "repaired s3 --reason x"),
             ("brief last", "status last"),

@@ -676,7 +676,7 @@ mod tests {
     const INVENTORY: &str = "format: 1\ncluster: { name: west }\ngroups: { schedulers: { hosts: [{ name: a, reach: local }] } }\n";
 
     #[test]
-    fn an_inventory_wins_then_the_later_clusters_file() {
+    fn lookup_prefers_an_inventory_and_then_the_last_clusters_file() {
         let dir = tempfile::tempdir().unwrap();
         let root = dir.path();
         write(
@@ -706,7 +706,7 @@ mod tests {
     }
 
     #[test]
-    fn an_unknown_name_lists_what_was_looked_at() {
+    fn an_unknown_name_lists_the_searched_files() {
         let dir = tempfile::tempdir().unwrap();
         write(
             &dir.path().join("home/.aurora/clusters.json"),

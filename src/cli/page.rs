@@ -142,7 +142,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn no_line_is_wider_and_nothing_is_lost() {
+    fn long_text_fits_the_page_width_and_wrapping_loses_nothing() {
         let mut page = TextPage::default();
         let long = "x".repeat(200);
         page.field(

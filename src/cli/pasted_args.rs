@@ -51,7 +51,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_pasted_option_is_divided_as_a_shell_would() {
+    fn a_pasted_option_is_split_as_a_shell_would_split_it() {
         for (pasted, expected) in [
             ("--cluster\u{a0}west", &["--cluster", "west"][..]),
             ("--because=it\u{a0}is", &["--because=it is"]),

@@ -292,7 +292,7 @@ mod tests {
     use runbook::inventory::Inventory;
 
     #[test]
-    fn a_practice_cluster_is_where_its_services_say() {
+    fn the_practice_directory_comes_from_the_service_commands() {
         let text = "format: 1\ncluster: { name: practice, practice: true }\nservices:\n  scheduler:\n    \
                     start: [firstlight, practice, service, start, s1, --dir, /drills/one]\n    stop: [x]\n    status: [x]\n    \
                     matches: x\ngroups: { schedulers: { hosts: [{ name: s1, reach: local }] } }\n";

@@ -42,7 +42,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_files_and_dns_are_safe() {
+    fn name_sources_other_than_files_and_dns_are_listed() {
         for (text, expected) in [
             ("passwd: files\nhosts: files dns\n", vec![]),
             (

@@ -352,7 +352,7 @@ mod tests {
     }
 
     #[test]
-    fn the_median_of_an_even_number_of_outages_is_between_two() {
+    fn the_median_of_an_even_count_averages_the_middle_outages() {
         let median = |outages: &[u64]| OutageHistory::from_outages(outages.to_vec()).median_ms;
         assert_eq!(median(&[]), None);
         assert_eq!(median(&[30, 10]), Some(20));

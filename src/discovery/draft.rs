@@ -540,7 +540,7 @@ mod tests {
             "a comment ended its line:\n{}",
             draft.yaml
         );
-        // A value without its source would have to be believed.
+        // A value needs a comment with its source, so that the reader can verify it.
         let vars = draft
             .yaml
             .lines()

@@ -423,7 +423,7 @@ mod tests {
                            ETCD_ADVERTISE_CLIENT_URLS=http://10.0.0.1:2379\nUNIT etcd.service\nPROGRAM /usr/bin/etcd\n";
 
     #[test]
-    fn a_member_is_known_by_its_command_line_its_environment_or_its_files() {
+    fn members_are_read_from_command_line_environment_or_files() {
         let pod = "MEMBER running process 7\nARG etcd\nARG --name=e2\nARG --data-dir=/var/lib/etcd\nARG \
                    --initial-advertise-peer-urls=https://10.0.0.2:2380\nARG --listen-client-urls=https://10.0.0.2:2379,x\nARG \
                    --cert-file=/pki/server.crt\nARG --initial-cluster=e2=https://10.0.0.2:2380,e3=https://10.0.0.3:2380\nENV \
@@ -462,7 +462,7 @@ mod tests {
     }
 
     #[test]
-    fn a_log_elsewhere_and_certificates_of_each_host_are_written_to_the_host() {
+    fn wal_dir_and_per_host_certificates_become_host_variables() {
         let member = |name: &str| {
             format!(
                 "MEMBER running process 7\nARG etcd\nARG --name={name}\nARG --data-dir=/data\nARG --wal-dir=/fast/wal\nARG \

@@ -207,7 +207,7 @@ mod tests {
     }
 
     #[test]
-    fn the_best_source_counts_then_the_most_hosts() {
+    fn values_are_chosen_by_source_rank_then_by_majority() {
         let (two, three) = (
             fact("2", "command line", SourceRank::Running),
             fact("3", "command line", SourceRank::Running),
@@ -249,7 +249,7 @@ mod tests {
     }
 
     #[test]
-    fn the_order_of_servers_means_nothing() {
+    fn the_order_of_servers_is_ignored() {
         for (one, other, same) in [
             ("zk://a:1,b:1/mesos", "zk://b:1,a:1/mesos", true),
             ("a:1,b:1", "b:1,a:1", true),

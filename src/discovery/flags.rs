@@ -204,7 +204,7 @@ mod tests {
     }
 
     #[test]
-    fn neither_a_password_nor_a_prepared_address_is_taken_for_the_real_one() {
+    fn secret_unexpanded_and_prepared_master_addresses_are_ignored() {
         let address = |line: &str| value(line, "mesos_master_address");
         assert_eq!(
             address("-mesos_master_address=zk://u:p@zk1:2181/mesos"),

@@ -262,7 +262,7 @@ mod tests {
     }
 
     #[test]
-    fn a_root_with_any_name_stays_one_word() {
+    fn the_script_quotes_the_root_directory() {
         let text = machine_facts_script("/a b'; reboot", &[(7, 1)]);
         assert!(
             text.contains("\"/a b'; reboot/etc/default/aurora-scheduler\""),

@@ -106,7 +106,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn releases_are_what_runbooks_compare() {
+    fn releases_are_normalized_for_runbooks() {
         for (text, expected) in [
             ("0.22.0", Some("0.22.0")),
             ("0.23.0-SNAPSHOT", Some("0.23.0")),
@@ -123,7 +123,7 @@ mod tests {
     }
 
     #[test]
-    fn names_that_could_be_options_or_commands_are_no_hosts() {
+    fn host_names_that_could_be_options_or_commands_are_unsafe() {
         for good in ["s1", "s1.example.com", "10.0.0.1", "a_b-c"] {
             assert!(is_safe_host_name(good), "{good}");
         }
@@ -174,7 +174,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_scheduler_names_its_class() {
+    fn the_main_class_must_be_a_complete_argument() {
         let args = |text: &str| text.split('|').map(str::to_owned).collect::<Vec<_>>();
         let line = "java|-cp|x|org.apache.aurora.scheduler.app.SchedulerMain|-http_port=1";
         assert_eq!(

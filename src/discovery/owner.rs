@@ -111,7 +111,7 @@ mod tests {
     }
 
     #[test]
-    fn only_root_can_have_named_a_scheduler_s_user() {
+    fn only_package_directories_and_scheduler_units_confirm_a_user() {
         let facts = MachineFacts::parse(
             "there /var/lib/aurora/scheduler/db\taurora\nthere /etc/init.d/aurora\tgames",
         );

@@ -352,7 +352,7 @@ mod tests {
     }
 
     #[test]
-    fn a_manager_is_seen_from_its_files() {
+    fn manager_is_found_from_its_files() {
         for (facts, manager, name) in [
             (
                 "first\tsystemd\nthere /lib/systemd/system/aurora-scheduler.service\troot",
@@ -382,7 +382,7 @@ mod tests {
     }
 
     #[test]
-    fn files_of_a_unit() {
+    fn the_files_of_a_unit_are_read_from_its_properties() {
         let properties = "FragmentPath=/lib/systemd/system/a.service\nDropInPaths=/etc/systemd/system/a.service.d/x.conf\n\
                      EnvironmentFiles=/etc/default/aurora-scheduler (ignore_errors=yes)\n";
         let expected = [
@@ -394,7 +394,7 @@ mod tests {
     }
 
     #[test]
-    fn supervisord_names_a_program_by_its_process() {
+    fn a_supervisor_program_is_found_by_its_pid() {
         let status = "web      RUNNING   pid 11, uptime 0:00:05\naurora:s RUNNING   pid 12, uptime 1 day\nold STOPPED Dec 17\n";
         assert_eq!(
             supervisor_program_name(status, &[99, 12]).as_deref(),

@@ -713,7 +713,7 @@ phases:
     }
 
     #[test]
-    fn the_answers_say_how_long_a_gate_is_waited_for() {
+    fn the_answers_file_sets_the_wait_for_a_gate() {
         assert_eq!(
             [2, 4].map(|second| gives_up(&answers(Some(3)), second)),
             [false, true]
@@ -729,7 +729,7 @@ phases:
     }
 
     #[test]
-    fn a_gate_has_its_whole_time_after_a_resume() {
+    fn the_wait_for_a_gate_restarts_after_a_resume() {
         let answers = answers(Some(20));
         let mut tried = RetryState::default();
         // Another process resumes the session an hour later. Each entry: the second at which it reads the state, the

@@ -193,7 +193,7 @@ mod tests {
     }
 
     #[test]
-    fn only_what_stands_between_the_marks_is_the_scripts_however_it_arrives() {
+    fn output_between_the_markers_is_extracted_at_any_chunk_size() {
         let markers = Markers::new(7);
         let (begin, end) = (markers.begin(), markers.end());
         let half = &end[..20];
@@ -253,7 +253,7 @@ mod tests {
     }
 
     #[test]
-    fn bytes_are_held_up_only_while_they_may_begin_a_mark() {
+    fn bytes_are_buffered_only_while_they_may_start_a_marker() {
         let markers = Markers::new(7);
         let mut frame = FrameParser::new(&markers);
         assert_eq!(frame.push(&markers.begin()), b"");
@@ -264,7 +264,7 @@ mod tests {
     }
 
     #[test]
-    fn endless_noise_is_not_kept() {
+    fn the_noise_buffer_is_bounded() {
         let mut frame = FrameParser::new(&Markers::new(7));
         for _ in 0..1000 {
             assert!(frame.push(&[b'x'; 1024]).is_empty());

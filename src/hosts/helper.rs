@@ -175,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn a_program_says_for_which_machine_it_is_and_whether_it_is_static() {
+    fn the_elf_header_gives_architecture_and_static_linking() {
         let program = |machine, is_static| Some(ElfHeader { machine, is_static });
         assert_eq!(
             ElfHeader::parse(&elf(62, &[6, 1, 1])),
@@ -195,7 +195,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn what_is_packed_is_the_file() {
+    async fn the_compressed_binary_unpacks_to_the_original() {
         let dir = tempfile::TempDir::new().unwrap();
         let (path, text) = (dir.path().join("firstlight"), "#!/bin/sh\n".repeat(100_000));
         std::fs::write(&path, &text).unwrap();

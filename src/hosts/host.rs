@@ -374,7 +374,7 @@ mod tests {
     use super::parent_dir;
 
     #[test]
-    fn a_path_stands_in_a_directory() {
+    fn parent_dir_handles_the_root_and_trailing_slashes() {
         for (path, directory) in [
             ("/a/b", "/a"),
             ("/a/b/", "/a"),

@@ -182,7 +182,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_cut_off_is_not_known() {
+    fn a_match_in_a_truncated_command_line_may_be_unknown() {
         let process = |program: &str, class: &str, len: usize| {
             let mut line = format!(
                 "{program}\0-Xmx4g\0-cp\0{}\0{class}\0-x=1\0",

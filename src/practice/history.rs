@@ -595,14 +595,14 @@ mod tests {
     const NOW: i64 = 1_795_363_857_000;
 
     #[test]
-    fn a_seed_makes_one_history() {
+    fn the_seed_determines_the_history() {
         let make = |seed| generate(Scenario::CorruptLog, seed, 60.0, 3, NOW);
         assert_eq!(make(7), make(7));
         assert_ne!(make(7).framework_id, make(8).framework_id);
     }
 
     #[test]
-    fn the_history_has_what_a_recovery_is_about() {
+    fn the_state_differs_from_the_newest_backup_in_typical_ways() {
         let generated = generate(Scenario::CorruptLog, 1, 60.0, 3, NOW);
         let newest = SchedulerStore::from_snapshot(&generated.backups.last().unwrap().snapshot);
         let running = |state: &SchedulerStore| {

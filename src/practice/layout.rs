@@ -208,7 +208,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_full_disk_is_that_of_one_scheduler() {
+    fn a_full_disk_affects_only_its_scheduler() {
         let dir = tempfile::tempdir().unwrap();
         let layout = Layout::new(dir.path());
         let (full, other) = (layout.home("s1"), layout.home("s2"));

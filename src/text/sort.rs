@@ -52,7 +52,7 @@ mod tests {
     use super::SortList as _;
 
     #[test]
-    fn the_order_is_that_of_the_standard_stable_sort() {
+    fn the_order_matches_the_standard_stable_sort() {
         for len in 0..200_usize {
             let items = (0..len).map(|index| (index * (len + 7) * 31 % 13, index));
             let mut expected: Vec<_> = items.collect();

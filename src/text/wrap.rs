@@ -162,7 +162,7 @@ mod tests {
     }
 
     #[test]
-    fn lines_hang_below_the_first() {
+    fn continuation_lines_get_a_hanging_indent() {
         for (text, lines) in [
             ("one two  three", vec!["- one two", "    three"]),
             ("one", vec!["- one"]),
@@ -192,7 +192,7 @@ mod tests {
 
     proptest::proptest! {
         #[test]
-        fn no_line_is_wider_and_no_letter_is_lost(text in "[a-d漢 ]{0,80}", width in 2usize..20) {
+        fn wrapping_keeps_the_width_and_every_letter(text in "[a-d漢 ]{0,80}", width in 2usize..20) {
             let lines = wrap(&text, width);
             proptest::prop_assert!(lines.iter().all(|line| line.width() <= width), "{lines:?}");
             let letters = |text: &str| text.chars().filter(|char| *char != ' ').collect::<String>();

@@ -113,7 +113,7 @@ mod tests {
     }
 
     #[test]
-    fn an_answer_in_pieces_is_no_key() {
+    fn a_split_terminal_reply_is_not_read_as_keys() {
         let light = filter_keys("x^]11;rgb:ffff/ffff/dddd^\\y");
         assert_eq!(light, ("x^y".to_owned(), Some(Colours::Light)));
         let dark = filter_keys("^]11;rgb:1/2/3^\\^]");

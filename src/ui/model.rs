@@ -457,7 +457,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_that_count_up_are_joined() {
+    fn consecutive_host_names_become_a_range() {
         for (given, expected) in [
             ("s1 s2 s3", "s1, s2, s3"),
             ("s1 s2 s3 s4", "s1 to s4"),

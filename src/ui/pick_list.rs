@@ -344,7 +344,7 @@ mod tests {
     use crate::theme::{Colours, SymbolSet};
 
     #[test]
-    fn a_list_fits_its_width_and_what_it_leaves_out_is_below() {
+    fn a_list_fits_its_width_and_details_show_shortened_cells() {
         let theme = Theme {
             symbols: SymbolSet::Ascii,
             colours: Colours::None,
@@ -395,7 +395,7 @@ mod tests {
     }
 
     #[test]
-    fn changes_are_said_in_words() {
+    fn changes_are_described_in_words() {
         for (given, expected) in [
             (
                 "+4 tasks, +2 -1 updates, ~1 hosts since the previous one",
@@ -416,7 +416,7 @@ mod tests {
     }
 
     #[test]
-    fn jobs_lose_what_they_share_before_owners_are_cut() {
+    fn common_job_prefixes_are_dropped_before_owners_are_truncated() {
         let theme = Theme {
             symbols: SymbolSet::Ascii,
             colours: Colours::None,
@@ -430,7 +430,7 @@ mod tests {
             layout.lines[0].0.contains("/ledger") && layout.lines[1].0.contains(long),
             "{layout:#?}"
         );
-        // It does not fit at this width, but its complete text is available.
+        // The owner does not fit at this width, but the complete text is available.
         let layout = lay_out(theme, &entries, &show, 40);
         assert!(!layout.lines[1].0.contains(long));
         assert!(

@@ -70,7 +70,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_become_words() {
+    fn fate_ids_are_replaced_with_labels() {
         let columns = ["job", COLUMN].map(|name| Column::groupable(name, name));
         let mut table = Table::new("tasks", columns.to_vec()).unwrap();
         let rows = [
@@ -93,7 +93,7 @@ mod tests {
     }
 
     #[test]
-    fn no_word_is_cut_at_80_columns() {
+    fn fate_labels_fit_at_80_columns() {
         assert!(FATES.iter().all(|(_, words)| words.len() <= 17));
     }
 

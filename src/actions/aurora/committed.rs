@@ -163,13 +163,13 @@ mod tests {
                 StagingStatus::Same,
                 Finding::Holds,
             ),
-            // One replica is no quorum: an election may pass it over.
+            // One replica is not a quorum: an election may ignore it.
             (
                 [HasSnapshot, Unchanged, Unchanged],
                 gone(),
                 Finding::Unknown,
             ),
-            // It was never sent.
+            // The commit was never sent.
             (
                 [Unchanged, Unchanged, Unchanged],
                 StagingStatus::Same,
@@ -178,7 +178,7 @@ mod tests {
             // The leader lost its power before it wrote anything.
             ([Unchanged, Unchanged, Unchanged], gone(), Finding::Fails),
             ([Grown, Grown, Grown], gone(), Finding::Fails),
-            // It may be on its way.
+            // The commit may still be in progress.
             (
                 [Grown, Unchanged, Unchanged],
                 StagingStatus::Same,

@@ -64,7 +64,7 @@ mod tests {
     use super::{encode, table};
 
     #[test]
-    fn a_list_becomes_a_table() {
+    fn impact_csv_becomes_a_table() {
         let csv = "id,role,fate,in_backup,cpus\nt1,www,killed,,1.5\nt2,\"a,b\",kept,RUNNING,\n";
         let table = table::read(&mut encode(csv).unwrap().as_slice()).unwrap();
         let titles: Vec<&str> = table

@@ -129,7 +129,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_host_of_a_url() {
+    fn a_url_is_split_into_host_and_port() {
         for (url, host, port) in [
             ("http://s1.example:8081/api", "s1.example", Some(8081)),
             ("https://s1", "s1", None),

@@ -60,7 +60,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn one_scheduler_may_be_named_in_several_ways() {
+    async fn a_member_matches_any_name_or_address_of_its_scheduler() {
         let advertised = |host: &str| {
             let data = format!(
                 "{{\"serviceEndpoint\":{{\"host\":\"{host}\",\"port\":8081}},\"status\":\"ALIVE\"}}"

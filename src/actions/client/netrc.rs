@@ -141,7 +141,7 @@ mod tests {
     }
 
     #[test]
-    fn a_host_has_its_entry_or_the_default() {
+    fn a_host_gets_its_own_login_or_the_default() {
         let text = "# ours\nmachine a login me password \"with space\"\nmacdef init\n cd /x\n machine b login no password no\n\n\
                     machine b\n\tlogin you\n\tpassword #hash\\\\x\ndefault login any password all # who else\n";
         let is = |host: &str, user: &str, password: &str| {

@@ -313,7 +313,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_line_is_changed_where_it_stands_and_added_where_there_is_none() {
+    fn a_line_is_replaced_in_place_or_added_if_missing() {
         let edit = |text: &str, prefix: &str, rest: &str| {
             apply_edits(
                 text,

@@ -375,7 +375,7 @@ mod tests {
     use super::parse_address;
 
     #[test]
-    fn addresses() {
+    fn a_port_or_a_host_with_port_is_parsed() {
         let cases = [
             ("8081", Some("127.0.0.1:8081")),
             (" 10.0.0.1:80 ", Some("10.0.0.1:80")),

@@ -300,7 +300,7 @@ mod tests {
     }
 
     #[test]
-    fn order_likeness_and_gaps() {
+    fn backups_are_sorted_and_duplicates_and_gaps_are_found() {
         let backups = vec![
             at("/b", "2", 4 * HOUR, true),
             at("/a", "1", HOUR, true),

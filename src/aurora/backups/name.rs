@@ -110,7 +110,7 @@ mod tests {
     const INSIDE: i64 = 1_795_363_493_636;
 
     #[test]
-    fn a_name_shows_the_zone_or_a_renamed_file() {
+    fn the_zone_is_derived_from_the_name_unless_the_file_was_renamed() {
         let table = [
             ("scheduler-backup-2026-11-22-16-04", Some(0), Some("UTC")),
             ("scheduler-backup-2026-11-22-16-07", Some(0), Some("UTC")),

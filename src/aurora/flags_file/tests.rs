@@ -198,7 +198,7 @@ fn values_are_followed_through_variables() {
         let file = FlagsFile::parse(data(name).as_bytes()).unwrap();
         assert_eq!(file.values(flag), [expected], "{name}");
     }
-    // A value that names itself does not grow without end.
+    // A value that refers to itself does not grow without limit.
     let wild = format!("MESOS_MASTER=\"{}\"\n", "${MESOS_MASTER}".repeat(2000));
     assert!(
         FlagsFile::parse(wild.as_bytes())
@@ -295,7 +295,7 @@ fn unsafe_edits_are_refused_with_the_reason() {
 }
 
 #[test]
-fn a_command_stays_one_command() {
+fn edits_keep_a_continued_command_line_intact() {
     let unit =
         |body: &str| format!("[Service]\nExecStart=/x/aurora-scheduler {body}\nRestart=always\n");
     for (before, set, unset, after) in [

@@ -77,7 +77,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_file_of_a_replica_is_known() {
+    fn each_kind_of_replica_file_is_recognized() {
         for (head, expected) in [
             (b"MANIFEST-000006\n".as_slice(), "CURRENT"),
             (
@@ -90,7 +90,7 @@ mod tests {
             ),
             (b"\0\x12\x080000000000\x01\x01\0\0\0\0\0\0", "a table"),
             (b"\0\x12\x93\x1a0000000097\x01\x01\0\0\0\0\0\0", "a table"),
-            // Behind the length and the mark of snappy.
+            // After snappy's length and tag.
             (
                 b"\x9e\x20\xf0\x3c\0\x12\x93\x1a0000000097\x01\x01\0\0\0\0\0\0",
                 "a table",

@@ -351,7 +351,7 @@ mod tests {
     }
 
     #[test]
-    fn two_names_of_one_machine_lead_to_one_scheduler() {
+    fn a_scheduler_is_recognized_under_another_host_name() {
         let first = ssh("a", 8081, Some(7));
         assert!(ssh("b", 8081, Some(7)).is_same(&first));
         assert!(

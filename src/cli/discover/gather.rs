@@ -279,7 +279,7 @@ mod tests {
     }
 
     #[test]
-    fn every_scheduler_gets_a_name_of_its_own() {
+    fn every_scheduler_gets_a_unique_name() {
         for (hosts, names) in [
             (["aurora.one", "aurora.two"], ["aurora.one", "aurora.two"]),
             (["s1.one", "s2.one"], ["s1", "s2"]),

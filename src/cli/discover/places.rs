@@ -324,7 +324,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn hosts_and_ports() {
+    fn host_and_port_are_split() {
         for (text, host, port) in [
             ("s1", "s1", None),
             ("s1:8081", "s1", Some(8081)),
@@ -337,7 +337,7 @@ mod tests {
     }
 
     #[test]
-    fn a_hostile_election_names_no_destination() {
+    fn unsafe_host_names_in_election_nodes_are_ignored() {
         let node = |name: &str, data: &str| Znode {
             name: name.to_owned(),
             data: data.as_bytes().to_vec(),

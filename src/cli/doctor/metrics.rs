@@ -161,7 +161,7 @@ mod tests {
     }
 
     #[test]
-    fn each_value_has_its_line() {
+    fn each_known_value_becomes_a_metric() {
         let mut check_up = CheckUp::new("west", Vec::new());
         check_up.readiness = Some(Readiness {
             backup: Some(UsableBackup {

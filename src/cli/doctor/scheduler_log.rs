@@ -80,7 +80,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_wrong_zone_shows_in_the_last_line() {
+    fn a_wrong_time_zone_is_detected_from_the_last_line() {
         let end = "I1122 15:35:34.175 [main, L] Said so\n\tat some.Trace\n";
         let found = |zone: &str, written: &str| {
             in_other_zone(

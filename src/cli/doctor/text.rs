@@ -123,7 +123,7 @@ mod tests {
     use crate::discovery::CheckKind;
 
     #[test]
-    fn what_has_to_be_mended_comes_first_and_equal_rows_are_one() {
+    fn problems_come_first_and_equal_rows_are_merged() {
         let row = |check, host: &str, state, summary: &str, advice: Option<&str>| CheckRow {
             check,
             host: Some(host.to_owned()),

@@ -595,7 +595,7 @@ mod tests {
     }
 
     #[test]
-    fn a_backup_instead_of_the_good_log_is_named() {
+    fn restoring_a_backup_despite_a_good_log_is_a_deviation() {
         let debrief = told(AGAINST, Scenario::LostQuorum, &[]);
         assert_eq!(debrief.lost, DrillLoss::Counted(7));
         assert_eq!(debrief.best_loss, Some(0));
@@ -633,7 +633,7 @@ mod tests {
     }
 
     #[test]
-    fn old_sessions_can_be_told() {
+    fn journals_of_an_earlier_release_get_a_debrief() {
         let debrief = told(RELEASED, Scenario::CorruptLog, &[]);
         assert_eq!(debrief.lost, DrillLoss::Counted(6));
         assert!(debrief.deviations.is_empty() && !debrief.decisions.is_empty());
@@ -645,7 +645,7 @@ mod tests {
     }
 
     #[test]
-    fn a_surprise_counts_until_someone_reacts() {
+    fn an_unnoticed_surprise_still_needs_a_reaction() {
         let records = records(AGAINST);
         let ended = ended_at(&records).unwrap().utc_ms;
         let died = TriggeredSurprise {

@@ -142,7 +142,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_first_files_and_newer_ones_can_be_read() {
+    fn records_with_missing_or_unknown_fields_are_read() {
         let dir = tempfile::tempdir().unwrap();
         assert_eq!(DrillRecord::read(dir.path()).unwrap(), None);
         let text = r#"{"format":1,"system":"aurora","seed":4711,"new":true,"result":{"scenario":"lost-quorum","took_ms":5}}"#;

@@ -491,7 +491,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_included_files_and_the_template_are_good() {
+    fn the_built_in_files_and_the_template_are_valid() {
         for (name, text) in BUILTIN.iter().copied().chain([("new", TEMPLATE)]) {
             let (_, surprises) = load_surprises(name, text.as_bytes()).unwrap();
             assert!(!surprises.is_empty(), "{name}");
@@ -500,7 +500,7 @@ mod tests {
     }
 
     #[test]
-    fn mistakes_are_named_with_their_place() {
+    fn mistakes_are_reported_with_file_and_line() {
         let text = "format: 1\nsurprises:\n  - { event: host-dies, after: stop-scheduler, host: s3 }\n  \
                     - { event: host-dies, at: 5min }\n  - { event: host-dies, host: s9, after: commit, at: 1min }\n  \
                     - { event: session-killed, at: 10 }\n  - { event: session-killed, after: zzz }\n";
@@ -521,7 +521,7 @@ mod tests {
     }
 
     #[test]
-    fn chance_is_repeatable() {
+    fn the_seed_determines_the_random_surprises() {
         let random = |system: &DrillSystem, seed| random_surprises(system, seed).unwrap();
         for seed in 1000..1020 {
             assert_eq!(

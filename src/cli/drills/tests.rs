@@ -39,12 +39,12 @@ struct Drill {
     actions: Vec<ActionRequest>,
     checks: Vec<CheckRequest>,
     record: DrillRecord,
-    /// Members with a leader. None has its data.
+    /// The number of members that have a leader. No member has its data.
     with_leader: u32,
 }
 
 impl Drill {
-    /// A drill of Ann on a cluster that is down, up to the first decision.
+    /// Runs Ann's drill on a cluster that is down, up to the first decision.
     fn new() -> Self {
         Self::with_leaders(0)
     }
@@ -153,7 +153,7 @@ impl Drill {
         });
     }
 
-    /// Confirms the current step, and lets nothing finish yet.
+    /// Confirms the current step, without finishing its actions or checks.
     fn confirm(&mut self, shown: &str) {
         let step = self.state.current_step().unwrap().id.clone();
         let (_, model) = self.state.phase_and_step(&step).unwrap();
@@ -240,7 +240,7 @@ fn times(debrief: &Debrief) -> Vec<(&str, u64)> {
 }
 
 #[test]
-fn a_cluster_without_any_process_is_up_again_at_the_end() {
+fn the_outage_of_a_stopped_cluster_ends_with_the_restore() {
     let mut drill = Drill::new();
     drill.wait(10);
     drill.up_to_the_backup();
@@ -271,7 +271,7 @@ fn a_damaged_backup_is_never_recommended() {
     assert_eq!(drill.debrief().deviations, []);
     assert!(!drill.page().contains("Restore the newest snapshot"));
 
-    // Nobody could know it yet.
+    // Nobody could know about the damage yet.
     let mut drill = Drill::new();
     drill.up_to_the_backup();
     drill.trigger(SurpriseKind::NewestBackupDamaged, None, Some("b3"));
@@ -290,7 +290,7 @@ fn a_damaged_backup_is_never_recommended() {
 }
 
 #[test]
-fn only_the_time_of_an_open_question_counts() {
+fn decision_time_counts_only_while_a_question_is_open() {
     let mut drill = Drill::new();
     drill.wait(4);
     drill.answer("course", GivenAnswer::Text("restore".to_owned()));
@@ -324,7 +324,7 @@ fn only_the_time_of_an_open_question_counts() {
 }
 
 #[test]
-fn waiting_without_a_person_is_no_decision() {
+fn unattended_waiting_is_not_decision_time() {
     let mut drill = Drill::new();
     drill.answer("course", GivenAnswer::Text("restore".to_owned()));
     drill.confirm("Choose what to do: Only a person can decide.");
@@ -342,7 +342,7 @@ fn waiting_without_a_person_is_no_decision() {
 }
 
 #[test]
-fn going_back_is_a_decision_of_its_own() {
+fn going_back_counts_as_a_separate_decision() {
     let mut drill = Drill::new();
     drill.wait(9);
     drill.send(&Command::GoBack {
@@ -380,7 +380,7 @@ fn the_diagnosis_ends_with_the_last_answer() {
 }
 
 #[test]
-fn the_person_who_continues_is_named() {
+fn the_debrief_names_the_person_who_resumes() {
     let mut drill = Drill::new();
     drill.up_to_the_backup();
     drill.leave_and_resume("bob", 50);
@@ -407,7 +407,7 @@ fn the_person_who_continues_is_named() {
 }
 
 #[test]
-fn each_person_has_only_their_own_time_at_a_question() {
+fn a_takeover_splits_the_decision_time_between_people() {
     let mut drill = Drill::new();
     drill.up_to_the_backup();
     drill.wait(30);
@@ -433,7 +433,7 @@ fn each_person_has_only_their_own_time_at_a_question() {
 }
 
 #[test]
-fn the_same_person_continues_unless_another_name_was_given() {
+fn a_resume_by_the_same_user_adds_no_person_unless_named() {
     let mut drill = Drill::new();
     drill.leave_and_resume("root", 50);
     assert_eq!(drill.debrief().people, ["Ann"]);
@@ -445,7 +445,7 @@ fn the_same_person_continues_unless_another_name_was_given() {
 }
 
 #[test]
-fn the_reaction_to_a_surprise_is_named() {
+fn the_debrief_shows_the_reaction_to_a_surprise() {
     let mut drill = Drill::new();
     drill.up_to_the_backup();
     drill.answer("backup", GivenAnswer::Pick("b3".to_owned()));
@@ -488,7 +488,7 @@ fn the_reaction_to_a_surprise_is_named() {
 }
 
 #[test]
-fn without_a_person_some_surprises_are_refused() {
+fn some_surprises_are_refused_in_unattended_drills() {
     let surprise = |what| Surprise {
         when: SurpriseTrigger::At(0),
         what,

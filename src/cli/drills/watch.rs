@@ -308,7 +308,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_surprise_comes_at_its_step_or_time() {
+    fn a_surprise_is_due_at_its_step_or_time() {
         let mut steps = StepProgress::default();
         steps.push_line(br#"{"event":{"step_ready":{"step":"commit"}}}"#);
         steps.push_line(br#"{"event":{"step_done":{"step":"stop-schedulers"}}}"#);
@@ -328,7 +328,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_newest_backup_is_cut() {
+    fn only_the_newest_backup_is_truncated() {
         let dir = tempfile::tempdir().unwrap();
         for (name, text) in [("backup-1", "older"), ("backup-2", "newest")] {
             fs::write(dir.path().join(name), text).unwrap();

@@ -174,7 +174,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn logs_that_only_begin_alike_are_no_copies() {
+    fn logs_that_share_only_their_beginning_are_not_copies() {
         let dir = tempfile::tempdir().unwrap();
         let begin_alike =
             "I1122 15:35:34.175 [main, L] a banner that every scheduler writes\n".repeat(50);

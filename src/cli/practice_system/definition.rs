@@ -450,7 +450,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn damages_are_described_in_comments() {
+    fn damages_are_parsed_from_script_comments() {
         let script = "#!/bin/sh\n# Breaks it.\n# damage old: The list is old. Better: copy\n#   the new one.\n# A remark.\n#   more\n\
                       # damage gone: It is gone.\ncase $1 in\ndamage x: y\nesac\n";
         let damages = parse_damages(script);
@@ -461,7 +461,7 @@ mod tests {
     }
 
     #[test]
-    fn a_practice_system_reaches_nothing_else() {
+    fn a_practice_inventory_must_be_isolated() {
         let dir = Path::new("/copy");
         let refused = |cluster: &str, reach: &str, start: &str| {
             let text = format!(

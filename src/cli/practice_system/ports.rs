@@ -68,7 +68,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_name_has_one_port() {
+    fn each_port_name_in_a_template_gets_one_port() {
         let mut ports = BTreeMap::from([("a".to_owned(), 4711)]);
         let template = "{{ practice.dir }}/x {{ practice.port.a }} {{ practice.port.b }} {{ practice.port.b }} {{ host.name }}";
         let text = fill_template(template, Path::new("/copy"), &mut ports).unwrap();

@@ -96,7 +96,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn pieces_are_taken_apart_however_they_arrive() {
+    fn chunks_are_parsed_at_any_read_size() {
         let stream = b"noise\n\x1ek1runs 7\n\x1ek1out 7\na\x1ek1o\nb\x1ek1err 1\nc\x1ek1out 0\n~\x1ek1what 3\n\x1ek1ended 0-held out\n";
         for size in [1, 2, 5, 13, stream.len()] {
             let mut parser = ChunkParser::new("k1");

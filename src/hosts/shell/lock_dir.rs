@@ -134,7 +134,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_claim_is_drafted_beside_its_place() {
+    fn the_temporary_path_is_next_to_the_lock_directory() {
         let lock_dir = |path: &str, owner: &str| LockDir {
             path: path.to_owned(),
             owner: owner.to_owned(),

@@ -252,7 +252,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn facts_of_find_and_of_stat_are_one() {
+    fn records_of_find_and_of_stat_are_parsed() {
         let find = "F f 4640 12 1001 33 1700000000.1234567890 2049 77 the owner";
         let by_stat = "S 89a0 12 1001 33 1700000000 2049 77 the owner";
         let expected = Stat {

@@ -97,7 +97,7 @@ mod tests {
 
     /// The script and `ProcessInfo` agree on the truncated command lines of an old kernel.
     #[test]
-    fn what_is_cut_off_may_hold_the_text() {
+    fn script_and_parser_agree_on_truncated_command_lines() {
         let dir = tempfile::TempDir::new().unwrap();
         let file = dir.path().join("cmdline");
         let service = "org.example.service.app.ServiceMain";

@@ -99,7 +99,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn scripts_of_ours_are_left_out_with_their_sessions_and_nobody_else() {
+    fn only_our_own_scripts_and_their_sessions_are_filtered_out() {
         let table = |rows: &[(i32, i32, i32, &str)]| {
             let rows = rows.iter().map(|(pid, parent, session, args)| {
                 let stat = format!(
@@ -120,10 +120,10 @@ mod tests {
             // An unknown program, and the command that it runs.
             (22, 20, 22, "sh stop"),
             (23, 22, 22, "sleep 1"),
-            // It has no separate session yet.
+            // This script has no session of its own yet.
             (30, 10, 10, "ssh a :firstlight-script"),
             (40, 1, 40, "sleep 5"),
-            // Started in the foreground by somebody who is gone.
+            // Started in the foreground by a parent that has exited.
             (50, 1, 50, "java service"),
         ]);
         let processes = parse(text.as_bytes(), &BTreeSet::from([40])).unwrap();

@@ -104,7 +104,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn words_are_one_word_each_and_never_an_option() {
+    fn a_quoted_path_is_one_word_and_never_an_option() {
         for (text, expected) in [
             ("/a/b", "/a/b"),
             ("/a b", "'/a b'"),

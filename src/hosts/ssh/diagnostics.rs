@@ -199,7 +199,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn troubles_are_told_apart() {
+    fn ssh_errors_are_classified() {
         for (stderr, expected) in [
             (
                 "No ED25519 host key is known for a and you have requested strict checking.\r\nHost key verification failed.\r\n",
@@ -233,7 +233,7 @@ mod tests {
     }
 
     #[test]
-    fn sudo_is_answered_with_the_line_that_is_missing() {
+    fn a_sudo_refusal_suggests_the_missing_sudoers_line() {
         let advice = sudo_refusal(b"sudo: a password is required\n", "service", "me").unwrap();
         assert!(
             advice.contains("me ALL=(service) NOPASSWD: ALL"),
@@ -261,7 +261,7 @@ mod tests {
     }
 
     #[test]
-    fn words_are_short_and_clean() {
+    fn ssh_messages_are_shortened_and_cleaned() {
         assert_eq!(
             last_messages(b"@@@@\nssh: no way\x1b[31m\r\n\n"),
             "ssh: no way"

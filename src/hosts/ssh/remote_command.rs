@@ -55,13 +55,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn scripts_survive_the_way() {
+    fn scripts_pass_unchanged_through_every_login_shell() {
         let hostile =
             "printf '%s' \"it's !$HOME `x` \\\\ \\n \u{e9}\"; echo \"a\n\tb\" # c\nexit 3";
         let long = format!("x='{}'; printf '%s\\n' \"$x\" $#", "\\ a!\n".repeat(4000));
         for script in [hostile, &long] {
             let command = command(script, None).unwrap();
-            // Nothing in it that shells read differently.
+            // The command contains nothing that shells interpret differently.
             assert!(!command.contains(['\n', '!', '\t']) && command.is_ascii());
             assert!(!command.contains("\\'") && !command.contains("\\\\"));
             let expected = std::process::Command::new("sh")
@@ -108,7 +108,7 @@ mod tests {
     }
 
     #[test]
-    fn scripts_begin_where_the_first_one_did_and_a_broken_one_is_the_last() {
+    fn the_loop_resets_the_directory_and_ends_at_a_syntax_error() {
         let mut tried = 0;
         for shell in ["sh", "dash", "bash --posix", "busybox sh"] {
             let dir = tempfile::tempdir().unwrap();
@@ -146,7 +146,7 @@ mod tests {
     }
 
     #[test]
-    fn another_user_is_asked_of_sudo_without_a_password() {
+    fn commands_for_another_user_use_non_interactive_sudo() {
         let command = command("true", Some("service")).unwrap();
         assert!(
             command.starts_with("exec env LC_ALL=C sudo -n -u service -- sh -c '"),

@@ -378,7 +378,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_log_that_was_begun_anew_repeats_its_first_words_alone() {
+    fn repeated_first_messages_of_a_reinitialized_log_give_no_offset() {
         const LATER: i64 = 35 * 60_000;
         let scan_of = |from_ms: i64, first: usize, own: &str| {
             let mut scan = LogScan::default();
@@ -404,7 +404,7 @@ mod tests {
 
     /// Most messages have a different number for each host, so equal ones are rare.
     #[test]
-    fn few_messages_tell_where_they_come_again_and_again_at_once() {
+    fn rare_shared_messages_give_an_offset_only_if_spread_over_time() {
         let scan_of = |from_ms: i64, own: &str, every: i64| {
             let mut scan = LogScan::default();
             for at in 0..240 {
@@ -429,7 +429,7 @@ mod tests {
     }
 
     #[test]
-    fn messages_of_one_moment_tell_how_clocks_go() {
+    fn clusters_of_time_differences_give_the_clock_offset() {
         const HOUR: i64 = 3_600_000;
         // The same text occurs again by chance, minutes apart.
         let chance = (0..20).map(|number| number * 100_000);

@@ -205,7 +205,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_day_is_no_host() {
+    fn dates_are_stripped_from_directory_names() {
         for day in [
             "2026-03-01",
             "20260301",
@@ -263,7 +263,7 @@ mod tests {
     }
 
     #[test]
-    fn hosts_keep_their_names() {
+    fn host_names_are_not_mistaken_for_dates() {
         for host in [
             "aurora1",
             "aurora-1",

@@ -328,7 +328,7 @@ fn is_log_object(line: &[u8]) -> bool {
 mod tests {
     use super::*;
 
-    /// Its host, its time, its text.
+    /// Host, time and text.
     type ExtractedEntry = (Option<String>, Option<i64>, String);
 
     /// Returns the entries and lines of a text that is read in portions of this size.
@@ -367,13 +367,13 @@ mod tests {
         "@timestamp;host;message\n2026-11-22 15:36:34;s1;\"b ]}\"\" b\"\n2026-11-22 15:35:34;s1;a",
         "_time\thost\t_raw\n2026-11-22T15:36:34Z\ts1\t\"b ]}\"\" b\"\n2026-11-22T15:35:34Z\ts1\ta\n",
         "Date,Time,Host,Message\n2026-11-22,15:36:34,s1,\"b ]}\"\" b\"\n2026-11-22,15:35:34,s1,a\n",
-        // Graylog's.
+        // Graylog.
         "\"timestamp\",\"source\",\"message\"\n\"2026-11-22T15:36:34.000Z\",\"s1\",\"b ]}\"\" b\"\n\"2026-11-22T15:35:34.000Z\",\"s1\",\"a\"\n",
         "\u{feff}time,host,line\n1795361794000,s1,\"b ]}\"\" b\"\n1795361734000,s1,a\n",
     ];
 
     #[test]
-    fn what_stores_give_out_comes_out_oldest_first() {
+    fn log_store_exports_are_read_oldest_first() {
         let entry = |text: &str, ms: i64| (Some("s1".to_owned()), Some(ms), text.to_owned());
         let expected = vec![
             entry("a", 1_795_361_734_000),
@@ -391,7 +391,7 @@ mod tests {
     }
 
     #[test]
-    fn a_table_without_a_head_is_known_by_its_lines() {
+    fn a_table_without_a_header_is_recognized_by_its_rows() {
         let text = "\"2026-11-22T15:35:33Z\",\"ERROR\",\"s1.test\",\"I1122 15:35:33.175 [main, L] a, b\"\n\"2026-11-22T15:35:34Z\",\"ERROR\",\"s1.test\",\"next\"\n";
         let (entries, lines) = extract(text, 10);
         assert_eq!((entries.len(), lines.as_str()), (2, ""));
@@ -429,7 +429,7 @@ mod tests {
     }
 
     #[test]
-    fn a_log_that_was_saved_newest_first_is_turned() {
+    fn a_log_that_was_saved_newest_first_is_reversed() {
         let line = |minute: u32| format!("I1122 15:{minute}:33.175 [main, L] {minute}");
         let old: Vec<String> = (10..40).map(line).collect();
         let new: Vec<String> = old.iter().rev().cloned().collect();
@@ -463,7 +463,7 @@ mod tests {
     }
 
     #[test]
-    fn a_log_goes_on_as_it_is() {
+    fn a_plain_log_passes_through_unchanged() {
         for text in [
             "I1122 15:35:33.175 [main, L] message, host, time\nmore\n",
             "[pod/a/b] I1122 15:35:33.175 [main, L] x\n",
@@ -500,7 +500,7 @@ mod tests {
             entries.len() == 2 && entries[1].2.contains("I11") && lines.is_empty(),
             "{entries:?} {lines}"
         );
-        // One of them contains a comma that somebody added.
+        // One object has a trailing comma that someone added.
         let invalid = "{\"time\":\"2026-11-22T15:35:34Z\",\"log\":\"a\"}\n{\"log\":\"I1122 15:36:34.175 [main, L] b\",}\n";
         let (entries, lines) = extract(invalid, 100);
         assert!(

@@ -75,7 +75,7 @@ mod tests {
     }
 
     #[test]
-    fn steps_of_one_process_follow_each_other() {
+    fn lifecycle_transitions_reveal_mixed_processes() {
         let start = [
             (0, "IDLE -> PREPARING_STORAGE"),
             (0, "PREPARING_STORAGE -> STORAGE_PREPARED"),
@@ -88,9 +88,9 @@ mod tests {
             (9, "DEAD -> DEAD"),
             (10, "IDLE -> PREPARING_STORAGE")
         ]));
-        // It was killed.
+        // The process was killed.
         assert!(then(&[leads, (9, "IDLE -> PREPARING_STORAGE")]));
-        // Another one starts while it leads.
+        // A second process starts while the first one leads.
         assert!(!then(&[
             leads,
             (9, "IDLE -> PREPARING_STORAGE"),
@@ -107,7 +107,7 @@ mod tests {
             (10, "IDLE -> PREPARING_STORAGE"),
             (20, "ACTIVE -> DEAD")
         ]));
-        // It begins in the middle, and two lines changed places.
+        // The log begins in the middle, and two lines are swapped.
         assert!(whole(&[
             (0, "ACTIVE -> DEAD"),
             (1, "PREPARING_STORAGE -> STORAGE_PREPARED"),

@@ -436,7 +436,7 @@ mod tests {
     }
 
     #[test]
-    fn tabs_and_semicolons_divide_a_line_as_blanks_do() {
+    fn tabs_and_semicolons_separate_fields_as_spaces_do() {
         let at = |line: &str| {
             (
                 classify_prefix(line.as_bytes()),
@@ -454,7 +454,7 @@ mod tests {
         );
     }
 
-    /// Checks that the fast ways and the slow way give the same result.
+    /// Checks the parsed line, and that the fast paths agree with the full parser.
     fn check(
         text: &str,
         level: Option<char>,
@@ -468,11 +468,11 @@ mod tests {
             (level, time_ms, origin, message),
             "{text}"
         );
-        // The fast ways agree with the slow one.
+        // The fast paths agree with the full parser.
         let bytes = text.as_bytes();
         if let LinePrefix::Levelled(at) = classify_prefix(bytes) {
             assert_eq!(text.get(at..).unwrap().trim_end(), message, "{text}");
-            // Only the slow way reads a year.
+            // Only the full parser reads a year.
             let quick = MinuteCache::default().time_ms(bytes, &clock());
             assert_eq!(
                 quick,
@@ -510,7 +510,7 @@ mod tests {
     }
 
     #[test]
-    fn formats() {
+    fn glog_syslog_and_container_lines_are_parsed() {
         check(
             "I1122 15:35:34.175158 19988 replica.cpp:795] Said so",
             Some('I'),
@@ -563,7 +563,7 @@ mod tests {
     }
 
     #[test]
-    fn what_stands_around_a_line_is_taken_away() {
+    fn text_around_a_log_line_is_stripped() {
         // Any text before a line with a level.
         for before in [
             "s1.log:",
@@ -585,7 +585,7 @@ mod tests {
                 "Said so",
             );
         }
-        // And around it.
+        // Text on both sides of the line.
         for (before, after) in [("`", "`"), ("\"a\",\"", "\",\"b\""), ("'", "'")] {
             check(
                 &format!("{before}W1122 15:35:34.175 [main, L] Said so{after}"),
@@ -693,7 +693,7 @@ mod tests {
     }
 
     #[test]
-    fn zones_and_years() {
+    fn times_get_the_right_zone_offset_and_year() {
         let zone = TimeZone::posix("CET-1CEST,M3.5.0,M10.5.0/3").unwrap();
         let clock = LogClock {
             now_ms: 1_795_374_000_000,

@@ -449,7 +449,7 @@ mod tests {
     }
 
     #[test]
-    fn every_store_has_its_wrapping() {
+    fn the_json_format_of_every_log_store_is_parsed() {
         let of = |host: Option<&str>, text: &str| StoreEntry {
             time_ms: Some(AT),
             host: host.map(str::to_owned),
@@ -466,7 +466,7 @@ mod tests {
                 r#"{"__REALTIME_TIMESTAMP":"1795361734175000","MESSAGE":[72,105,255]}"#,
                 of(None, "Hi\u{fffd}"),
             ),
-            // A container's file, and the same within Fluentd's.
+            // A container's log line, alone and wrapped by Fluentd.
             (
                 r#"{"log":"Said so\n","stream":"stderr","time":"2026-11-22T15:35:34.175158999Z"}"#,
                 of(None, "Said so\n"),

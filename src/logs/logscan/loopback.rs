@@ -259,7 +259,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_are_read_with_their_addresses() {
+    fn addresses_are_extracted_from_libprocess_pids() {
         let read = |message: &str| {
             addresses(message.as_bytes())
                 .map(|(_, address)| address.to_string())

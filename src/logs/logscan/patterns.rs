@@ -525,7 +525,7 @@ mod tests {
     }
 
     #[test]
-    fn own_rows_add_and_bad_ones_are_named() {
+    fn user_patterns_are_added_and_invalid_rows_are_reported() {
         let own = "# mine\nmine\town\tbad\t-\tReplica is in {}\tmine\ndead\town\tgood\t-\t{}THE END\tended\n";
         let (table, built_in) = (
             PatternTable::with_user_patterns(own).unwrap(),
@@ -568,7 +568,7 @@ mod tests {
     }
 
     #[test]
-    fn a_spreadsheet_may_have_saved_the_file() {
+    fn a_pattern_file_saved_by_a_spreadsheet_is_read() {
         let own = "\"# mine, all\"\t\t\t\t\t\r\nmine\town\tBad\t\t\"No \"\"room\"\", at all\"\tmine\t\t\r\n\t\t\t\t\t\r\n";
         let table = PatternTable::with_user_patterns(own).unwrap();
         let own = table
@@ -581,7 +581,7 @@ mod tests {
     }
 
     #[test]
-    fn a_message_is_found_behind_what_nobody_knows() {
+    fn a_message_is_found_after_an_unknown_prefix() {
         let table = PatternTable::built_in();
         let check = |line: &str, expected: EmbeddedMessage| {
             assert_eq!(table.find_embedded(line.as_bytes()), expected, "{line}");
@@ -606,7 +606,7 @@ mod tests {
     }
 
     #[test]
-    fn first_match_and_status() {
+    fn the_first_matching_pattern_gives_kind_and_status() {
         let table = PatternTable::built_in();
         let check = |message: &str, expected: Option<(&str, Option<&str>)>| {
             let found = table.find(message.as_bytes(), true);

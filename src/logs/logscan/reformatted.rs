@@ -164,7 +164,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn lines_get_their_ends_back() {
+    fn line_ends_of_a_reformatted_log_are_restored() {
         let plain: String = (10..16)
             .map(|minute| format!("I1122 15:{minute}:33.175 [main, L] a = \"{minute}\"\n"))
             .collect();

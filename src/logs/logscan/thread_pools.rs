@@ -92,7 +92,7 @@ mod tests {
     }
 
     #[test]
-    fn pools_that_write_in_turns_are_several_processes() {
+    fn alternating_thread_pools_reveal_several_processes() {
         assert!(whole(&[(0, 8_619), (1, 8_626), (2, 8_620), (3, 8_619)]));
         // A restart, and a number that is used again after days.
         assert!(whole(&[

@@ -270,7 +270,7 @@ mod tests {
 
     /// `syslog` writes no year, and the text after the time belongs to the line.
     #[test]
-    fn a_port_is_no_year() {
+    fn a_port_is_not_mistaken_for_a_year() {
         let clock = LogClock {
             now_ms: 1_795_374_000_000,
             zone: TimeZone::UTC,
@@ -285,7 +285,7 @@ mod tests {
     }
 
     #[test]
-    fn a_zone_beside_a_time_counts() {
+    fn a_zone_abbreviation_after_a_time_is_applied() {
         let check = |text: &str, zone: &str, at: &str, shared: Option<(&str, bool)>| {
             let clock = LogClock {
                 now_ms: 1_795_374_000_000,

@@ -186,7 +186,7 @@ mod tests {
         encoder.finish().unwrap()
     }
 
-    /// Returns the whole result for these bytes, which are read in portions of this size.
+    /// Unpacks the bytes in chunks of this size. Returns the output and the error, if any.
     fn unpacked(bytes: &[u8], portion: usize) -> (Vec<u8>, Option<String>) {
         let (mut unpack, mut all) = (LogUnpacker::default(), Vec::new());
         for piece in bytes.chunks(portion) {
@@ -199,7 +199,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_written_comes_out_in_any_portions() {
+    fn plain_and_gzip_input_is_read_at_any_chunk_size() {
         let text: Vec<u8> = (0..50_000_u32)
             .flat_map(|n| format!("line {}\n", n * n).into_bytes())
             .collect();
@@ -224,7 +224,7 @@ mod tests {
     }
 
     #[test]
-    fn damage_and_bombs_end_where_they_are() {
+    fn unpacking_stops_at_damage_and_at_gzip_bombs() {
         let text = "the same line\n".repeat(100_000);
         let complete = gzip(text.as_bytes());
         let (half, why) = unpacked(&complete[..complete.len() / 2], 100);

@@ -56,7 +56,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_bit_and_every_length_count() {
+    fn every_bit_and_every_length_changes_the_digest() {
         let base: Vec<u8> = (1..=100_u8).collect();
         let mut seen = std::collections::BTreeSet::from([digest(&base)]);
         for bit in 0..base.len() * 8 {

@@ -195,7 +195,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn positions_are_said_once() {
+    fn a_description_names_each_position_once() {
         let found = |message: &str, spans: &[PositionSpan]| {
             LogFinding::new("c", FindingSeverity::Damage, message)
                 .in_file("f")

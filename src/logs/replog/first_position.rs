@@ -158,7 +158,7 @@ mod tests {
             (old(None, 0, &[]), 1_001),
             (old(Some(200), 3, &[]), 1_201),
             (old(Some(200), 3, &["h3"]), 1_000_201),
-            // Failed elections count promises up and write nothing.
+            // Failed elections increment the promise and write nothing.
             (old(Some(200), 7_000_000, &[]), 7_001),
         ] {
             let begun = old.safe_first_position().unwrap();

@@ -489,7 +489,7 @@ mod tests {
     }
 
     #[test]
-    fn known_bytes() {
+    fn records_encode_to_and_decode_from_known_bytes() {
         for (status, text) in [
             (VotingStatus::Voting, "0803220408011000"),
             (VotingStatus::Starting, "0803220408031000"),
@@ -554,7 +554,7 @@ mod tests {
     }
 
     #[test]
-    fn keys() {
+    fn keys_are_parsed_and_round_trip() {
         for (text, meaning) in [
             ("0000000000", RecordKey::Metadata),
             ("0000000001", RecordKey::Position(0)),

@@ -70,7 +70,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_task_is_found_by_its_id_also_after_the_way() {
+    fn a_task_is_found_by_its_id_after_a_round_trip() {
         let ids = [
             "www-prod-hello-0-a",
             "www-prod-hello-1-b",

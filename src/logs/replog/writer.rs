@@ -356,7 +356,7 @@ mod tests {
 
     /// A real replica opened this log as `log positions 201 -> 201 with 0 holes and 0 unlearned`.
     #[test]
-    fn a_log_that_begins_later_is_one_that_was_accepted() {
+    fn a_log_that_begins_later_matches_bytes_that_mesos_accepted() {
         let accepted = concat!(
             "cbbcea70420001010000000000000002000000010a30303030303030303030080803220408011003010a30303030",
             "3030303230321408021a1008c9011003180320012803420308c901",

@@ -143,7 +143,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn sections_are_kept_apart() {
+    fn ini_values_are_looked_up_per_section() {
         let ini =
             "[users]\n root = secret, admin\n# no = one\n[roles]\nadmin = *\nroot = nothing\n";
         assert_eq!(ini_value(ini, "users", "root"), Some("secret, admin"));

@@ -134,7 +134,7 @@ const BLANK: [&str; 3] = ["returning/blank/r1", "returning/blank/r2", "returning
 const BEGUN: [&str; 3] = ["returning/begun/r1", "returning/begun/r2", "returning/old"];
 
 #[test]
-fn over_a_blank_log_the_old_state_comes_back_whoever_leads() {
+fn an_old_replica_overwrites_a_restore_into_a_blank_log() {
     run(async {
         for leader in [1, 2, 3] {
             let group = RecordedReplicas::new(BLANK);
@@ -149,7 +149,7 @@ fn over_a_blank_log_the_old_state_comes_back_whoever_leads() {
 }
 
 #[test]
-fn over_a_log_that_begins_later_the_restored_state_stays_whoever_leads() {
+fn a_restore_into_a_log_that_begins_later_survives_an_old_replica() {
     run(async {
         for (leader, other) in [(1, 3), (3, 2)] {
             let group = RecordedReplicas::new(BEGUN);

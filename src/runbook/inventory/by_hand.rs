@@ -171,7 +171,7 @@ mod tests {
     use crate::inventory::load_inventory;
 
     #[test]
-    fn commands_have_the_destinations_that_ssh_knows() {
+    fn host_names_in_commands_become_ssh_destinations() {
         let text = "format: 1\ncluster: { name: west }\nssh: { config: /etc/my config }\ngroups:\n  schedulers:\n    hosts:\n      - { \
                     name: s1, reach: { ssh: { to: ops@one.example, port: 2222 } } }\n      - { name: s2, reach: { ssh: { to: two } } \
                     }\n      - { name: s3, reach: local }\n";

@@ -153,7 +153,7 @@ mod tests {
     };
 
     #[test]
-    fn the_programs_of_a_shell_line_are_found_unless_it_copes_without_them() {
+    fn the_required_programs_of_a_shell_line_are_found() {
         for (line, programs) in [
             ("index-tool verify /data", &["index-tool"][..]),
             (
@@ -174,7 +174,7 @@ mod tests {
     }
 
     #[test]
-    fn a_command_may_bring_a_program_that_it_names_or_installs() {
+    fn commands_that_may_install_a_program_are_detected() {
         let texts = |argv: &[&str]| argv.iter().map(|word| Text::from(*word)).collect();
         for (argv, brings) in [
             (&["touch", "/data/compact"][..], false),

@@ -191,7 +191,7 @@ fn tables_round_trip() {
 }
 
 #[test]
-fn a_wrong_file_is_an_error_with_its_line() {
+fn an_invalid_file_is_refused_with_the_line_number() {
     let mut file = Vec::new();
     write(&staged(), &mut file).unwrap();
     let text = String::from_utf8(file).unwrap();
@@ -232,7 +232,7 @@ fn a_wrong_file_is_an_error_with_its_line() {
 }
 
 #[test]
-fn a_row_that_does_not_fit_leaves_nothing_behind() {
+fn a_refused_row_leaves_the_table_unchanged() {
     let mut table = staged();
     let before = table.clone();
     assert!(table.push("t-5", ["only one"], [""; 0]).is_err());
@@ -305,7 +305,7 @@ proptest! {
     #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn the_filter_is_the_naive_one(
+    fn the_filter_matches_a_naive_implementation(
         rows in prop::collection::vec(("[abÄİ\n ]{0,4}", "[ab:=]{0,3}", "[abc]{1,2}"), 0..90),
         typed in prop::collection::vec("(!|a:|b:|b=|\"){0,2}[abciäß̇ :=\"]{0,4}", 1..4),
     ) {
@@ -338,7 +338,7 @@ proptest! {
     }
 
     #[test]
-    fn no_bytes_make_it_panic(bytes in prop::collection::vec(any::<u8>(), 0..400)) {
+    fn reading_arbitrary_bytes_never_panics(bytes in prop::collection::vec(any::<u8>(), 0..400)) {
         drop(read(&mut bytes.as_slice()));
     }
 }

@@ -26,7 +26,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn units_are_known_in_any_case() {
+    fn units_are_parsed_case_insensitively() {
         for (text, seconds) in [
             ("90s", 90),
             (" 5m ", 300),

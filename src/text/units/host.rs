@@ -73,7 +73,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_host_and_its_port() {
+    fn host_and_port_are_parsed() {
         for (text, expected) in [
             ("s1:8081", Some("s1:8081")),
             (" 10.0.0.1:80 ", Some("10.0.0.1:80")),
@@ -101,7 +101,7 @@ mod tests {
     }
 
     #[test]
-    fn one_host_has_many_names() {
+    fn spellings_of_the_same_host_are_equal() {
         for (one, other, same) in [
             ("s1", "S1", true),
             ("s1.example", "s1.example.", true),

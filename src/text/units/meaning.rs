@@ -22,7 +22,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn spellings_do_not_count_and_meaning_does() {
+    fn releases_and_booleans_are_compared_by_meaning() {
         for (actual, expected, same) in [
             ("0.20.0-1", "0.20.0", true),
             ("v0.20.0", "0.20.0", true),

@@ -62,7 +62,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_release_has_many_spellings() {
+    fn every_spelling_of_a_release_is_parsed() {
         for text in [
             "0.20.0",
             "0.20.0-1",

@@ -17,7 +17,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn words_are_known_in_any_case() {
+    fn yes_and_no_are_parsed_case_insensitively() {
         for yes in ["yes", "Yes", "TRUE", "on", " true "] {
             assert_eq!(parse(yes), Some(true), "{yes}");
         }

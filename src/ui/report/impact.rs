@@ -634,7 +634,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_resumes_is_taken_out_of_the_outcome() {
+    fn the_warning_about_resumed_updates_is_split_from_the_outcome() {
         let warning = "3 updates and drains from the backup resume, and may kill more tasks: a, b";
         let impacts = [TaskImpact {
             step: "Predict".to_owned(),
@@ -655,7 +655,7 @@ mod tests {
     }
 
     #[test]
-    fn a_task_belongs_to_its_job() {
+    fn a_task_id_matches_only_its_own_job() {
         let id = "search-prod-indexer-3-2681cb9e-5d6b-4064-acea-ef845ec9533a";
         assert!(is_task_of_job(id, "search/prod/indexer"));
         assert!(

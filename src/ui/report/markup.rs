@@ -54,7 +54,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn nothing_becomes_markup() {
+    fn markdown_syntax_is_escaped() {
         for (text, expected) in [
             ("plain, with-dash.", "plain, with-dash."),
             ("a | b", "a \\| b"),
@@ -74,7 +74,7 @@ mod tests {
     }
 
     #[test]
-    fn code_holds_any_backticks() {
+    fn code_spans_can_contain_backticks() {
         assert_eq!(code("ls -l"), "`ls -l`");
         assert_eq!(code("a `b` c"), "``a `b` c``");
         assert_eq!(code("``x"), "``` ``x ```");
@@ -83,7 +83,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_becomes_an_element() {
+    fn html_syntax_is_escaped() {
         for (text, expected) in [
             (
                 "<script>alert(1)</script>",

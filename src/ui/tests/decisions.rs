@@ -20,7 +20,7 @@ pub fn plan() -> Fixture {
     fixture
 }
 
-/// At the choice of the way.
+/// At the step that asks how to recover.
 pub fn choice() -> Fixture {
     let mut fixture = plan();
     fixture.enter();
@@ -35,13 +35,13 @@ fn stop() -> Fixture {
     let mut fixture = choice();
     fixture.enter();
     assert_eq!(current(&fixture), "stop", "{}", fixture.screen());
-    // The question for the phrase is closed again.
+    // Close the phrase prompt.
     fixture.key(KeyCode::Esc);
     fixture
 }
 
 #[test]
-fn an_answer_leads_to_the_phrase_at_once() {
+fn an_answer_opens_the_phrase_prompt_at_once() {
     let mut fixture = choice();
     fixture.enter();
     fixture.assert_shows("type to confirm: stop west");
@@ -63,7 +63,7 @@ fn an_answer_leads_to_the_phrase_at_once() {
     );
 }
 
-/// While they are stopped.
+/// While the schedulers are being stopped.
 pub fn working() -> Fixture {
     let mut fixture = stop();
     fixture.enter();
@@ -82,7 +82,7 @@ fn current(fixture: &Fixture) -> String {
 }
 
 #[test]
-fn one_key_takes_what_is_advised() {
+fn enter_chooses_the_recommended_answer() {
     let mut fixture = choice();
     let screen = fixture.screen();
     for expected in [
@@ -99,7 +99,7 @@ fn one_key_takes_what_is_advised() {
         Some(&RecordedAnswer::Text("copy".to_owned()))
     );
     assert_eq!(current(&fixture), "stop");
-    // By its number another one is taken; one that is not offered is not.
+    // A number selects another answer, but only an answer that is offered.
     let mut fixture = choice();
     fixture.type_text("31");
     fixture.enter();
@@ -110,7 +110,7 @@ fn one_key_takes_what_is_advised() {
 }
 
 #[test]
-fn findings_say_how_old_they_are() {
+fn old_findings_show_their_age() {
     let mut fixture = choice();
     assert!(
         !fixture.screen().contains("all ages and numbers"),
@@ -122,7 +122,7 @@ fn findings_say_how_old_they_are() {
 }
 
 #[test]
-fn what_is_held_says_so_before_a_phrase_is_typed() {
+fn a_paused_session_does_not_ask_for_the_phrase() {
     let mut fixture = stop();
     fixture.char('p');
     fixture.enter();
@@ -137,7 +137,7 @@ fn what_is_held_says_so_before_a_phrase_is_typed() {
 }
 
 #[test]
-fn what_was_confirmed_together_goes_on_by_itself() {
+fn steps_that_were_confirmed_together_run_automatically() {
     let mut fixture = working();
     fixture.assert_shows("Stop the schedulers");
     fixture.settle();
@@ -148,7 +148,7 @@ fn what_was_confirmed_together_goes_on_by_itself() {
 }
 
 #[test]
-fn a_dialog_holds_up_what_was_confirmed_only_while_it_asks() {
+fn only_a_dialog_with_a_question_delays_confirmed_steps() {
     let mut fixture = working();
     fixture.char('B');
     fixture.settle();
@@ -168,7 +168,7 @@ fn a_dialog_holds_up_what_was_confirmed_only_while_it_asks() {
 }
 
 #[test]
-fn what_was_seen_is_corrected_at_the_decision() {
+fn a_finding_can_be_corrected_at_the_decision() {
     let mut fixture = choice();
     fixture.char('3');
     fixture.enter();
@@ -200,7 +200,7 @@ fn what_was_seen_is_corrected_at_the_decision() {
 }
 
 #[test]
-fn nobody_waited_before_a_resume() {
+fn a_resume_resets_the_waiting_time() {
     let mut fixture = working();
     let waited = |fixture: &Fixture| {
         let step = fixture.state.current_step().unwrap();
@@ -231,7 +231,7 @@ fn an_abort_that_undoes_nothing_says_so() {
 }
 
 #[test]
-fn a_wrong_correction_is_taken_back() {
+fn a_wrong_correction_can_be_reverted() {
     let mut fixture = choice();
     let corrected = |fixture: &mut Fixture, value: &str| {
         let step = correctable_step_of_input(&fixture.state, &"lost".into())
@@ -244,7 +244,7 @@ fn a_wrong_correction_is_taken_back() {
     corrected(&mut fixture, "no");
     fixture.run(&"judge".into());
     fixture.settle();
-    // The engineer can go back to the step that asked, although it was confirmed with the beginning.
+    // The engineer can go back to the step that asked, although it was confirmed at the start of the session.
     assert_eq!(
         session::last_answered_step(&fixture.state, &"way".into()),
         Some("judge".into())
@@ -257,7 +257,7 @@ fn a_wrong_correction_is_taken_back() {
 }
 
 #[test]
-fn the_page_of_a_step_proposes_the_same_answer() {
+fn the_step_page_recommends_the_same_answer_as_the_decision() {
     let mut fixture = choice();
     fixture.char('m');
     fixture.assert_shows("What now? copy  (recommended)");
@@ -271,7 +271,7 @@ fn the_page_of_a_step_proposes_the_same_answer() {
 }
 
 #[test]
-fn an_abort_is_one_decision() {
+fn an_abort_needs_only_one_confirmation() {
     let mut fixture = working();
     fixture.settle();
     assert_eq!(current(&fixture), "start");
@@ -289,7 +289,7 @@ fn an_abort_is_one_decision() {
 }
 
 #[test]
-fn the_unexpected_ends_what_goes_on_by_itself() {
+fn a_failure_stops_the_automatic_steps() {
     let mut fixture = working();
     fixture.finish_attempts(|_| Outcome::Done(Report::passes("exit 0")));
     fixture.finish_checks(|_| Report::passes("none"));
@@ -310,7 +310,7 @@ fn the_unexpected_ends_what_goes_on_by_itself() {
 }
 
 #[test]
-fn whoever_goes_back_or_takes_over_is_asked_again() {
+fn going_back_or_taking_over_requires_a_new_confirmation() {
     let mut fixture = working();
     // Another process does not know the confirmations of this one.
     fixture.ui = crate::ui_state::UiState::default();
@@ -331,7 +331,7 @@ fn whoever_goes_back_or_takes_over_is_asked_again() {
 }
 
 #[test]
-fn only_a_key_meant_for_the_decision_counts() {
+fn enter_is_ignored_if_early_held_down_or_text_is_unread() {
     let press = KeyEvent::new(KeyCode::Enter, KeyModifiers::NONE);
     let mut fixture = choice();
     let before = fixture.clock;
@@ -351,7 +351,7 @@ fn only_a_key_meant_for_the_decision_counts() {
             ("way", 0)
         );
     }
-    // Read to its end, it counts.
+    // Enter counts after the page was scrolled to its end.
     for _ in 0..9 {
         small.key(KeyCode::PageDown);
     }
@@ -360,7 +360,7 @@ fn only_a_key_meant_for_the_decision_counts() {
 }
 
 #[test]
-fn a_brief_says_where_it_stands_and_is_copied() {
+fn the_brief_shows_the_status_and_can_be_copied() {
     let mut fixture = stop();
     fixture.char('B');
     let screen = fixture.screen();
@@ -378,7 +378,7 @@ fn a_brief_says_where_it_stands_and_is_copied() {
 }
 
 #[test]
-fn nothing_goes_on_by_itself_while_it_is_only_read() {
+fn no_step_starts_automatically_in_a_read_only_session() {
     let mut fixture = working();
     fixture.health = WriteAccess::ReadOnly("ada drives it on ops1 (process 71)".to_owned());
     fixture.settle();

@@ -1,4 +1,4 @@
-//! A session without an engine: commands are decided and folded, results are given by the test.
+//! A session without an engine: the fixture decides commands and applies their events, and the test gives the results.
 
 use std::{sync::Arc, time::Duration};
 
@@ -81,9 +81,9 @@ pub struct Fixture {
     pub size: (u16, u16),
     pub clock: Duration,
     pub executed: Vec<UiRequest>,
-    /// The table to find when one is opened.
+    /// The table that a request to load a table returns.
     pub table: Option<Table>,
-    /// The last change of the session that the wizard knows.
+    /// The sequence number of the last change that the wizard was notified of.
     pub notified_seq: u64,
 }
 
@@ -344,7 +344,7 @@ impl Fixture {
         }
     }
 
-    /// A key as the terminal gave it.
+    /// Delivers a key event without drawing a frame first.
     pub fn raw_key(&mut self, event: KeyEvent, read: Duration, held: bool) {
         self.with_ui(|situation, ui| {
             handlers::handle_key(

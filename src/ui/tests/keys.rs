@@ -1,4 +1,4 @@
-//! Tests the effect of keys, and above all that they have no others.
+//! Tests what keys do, and above all that they have no unintended effects.
 
 use std::time::Duration;
 
@@ -25,7 +25,7 @@ fn press(code: KeyCode) -> KeyEvent {
 }
 
 #[test]
-fn a_whole_session_by_keys() {
+fn a_session_can_be_completed_with_the_keyboard() {
     let mut fixture = Fixture::recovery();
     // The selection moves to the next consequence automatically.
     fixture.char(' ');
@@ -45,7 +45,7 @@ fn a_whole_session_by_keys() {
     fixture.enter();
     fixture.enter();
     fixture.char('r');
-    // Answers that nobody gave are shown before they are taken.
+    // Default answers are shown before they are accepted.
     fixture.assert_shows("Which way? restore");
     fixture.enter();
     fixture.settle();
@@ -100,7 +100,7 @@ fn keys_read_before_the_dialog_was_drawn_do_not_confirm() {
     fixture.raw_key(press(KeyCode::Char('r')), read_at, false);
     fixture.raw_key(press(KeyCode::Enter), read_at, false);
     fixture.frame();
-    // Drawn by now, but the key was read before.
+    // The dialog is drawn now, but the key was read earlier.
     fixture.raw_key(press(KeyCode::Enter), read_at, false);
     assert_eq!(fixture.status("stop"), StepStatus::Ready);
     fixture.assert_shows(messages::NOT_DRAWN);
@@ -156,7 +156,7 @@ fn a_phrase_is_typed_not_pasted() {
 }
 
 #[test]
-fn whoever_types_fast_confirms_all_the_same() {
+fn a_quickly_typed_phrase_still_confirms() {
     let mut fixture = ready("initialize");
     fixture.char('r');
     fixture.frame();
@@ -193,7 +193,7 @@ fn nothing_is_confirmed_on_a_screen_too_small_to_read() {
 }
 
 #[test]
-fn interrupt_once_asks_twice_holds_and_leaves_after_the_action() {
+fn ctrl_c_asks_first_then_pauses_and_leaves_after_the_action() {
     let mut fixture = ready("stop");
     fixture.run(&"stop".into());
     fixture.ctrl('c');
@@ -304,7 +304,7 @@ fn the_next_page_says_that_an_action_with_a_lost_result_has_happened() {
 }
 
 #[test]
-fn by_hand_shows_the_twin_first() {
+fn by_hand_shows_the_manual_commands_first() {
     let mut fixture = ready("initialize");
     fixture.char('h');
     let screen = fixture.screen();
@@ -362,7 +362,7 @@ fn output_is_searched_and_followed() {
     assert_eq!(fixture.ui.output.as_ref().unwrap().matched_line, Some(509));
     fixture.char('f');
     fixture.assert_shows("entry 999");
-    // The end of a long line is reached, and nothing beyond it.
+    // Scrolling right reaches the end of a long line and stops there.
     assert!(!fixture.screen().contains("Right scroll"));
     fixture.push_output("s1", &format!("begin {} end", "\u{6f22}".repeat(200)));
     assert!(fixture.screen().contains("begin") && fixture.screen().contains("Right scroll"));
@@ -416,7 +416,7 @@ fn no_key_means_two_things() {
 }
 
 #[test]
-fn help_is_the_table() {
+fn help_lists_every_key_binding() {
     let mut fixture = ready("stop");
     fixture.char('?');
     fixture.size = (160, 200);
@@ -425,7 +425,7 @@ fn help_is_the_table() {
         let keys: Vec<String> = binding.keys.iter().map(|key| key.name()).collect();
         let line = screen.lines().find(|line| line.contains(binding.help));
         let line = line.unwrap_or_else(|| panic!("{} is not in the help", binding.help));
-        // Of a row of keys the ends are named.
+        // For a range of keys, the help names the first and the last.
         let row = binding.keys.len() > 3;
         let mut said = keys
             .iter()
@@ -458,7 +458,7 @@ fn a_step_opens_at_its_first_line_and_nothing_unseen_is_ticked() {
 }
 
 #[test]
-fn the_arrows_pass_over_no_text() {
+fn scrolling_with_arrow_keys_skips_no_text() {
     for step in ["decide", "initialize"] {
         let mut fixture = ready(step);
         fixture.size = (60, 14);

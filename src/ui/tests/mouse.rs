@@ -10,7 +10,7 @@ use crate::{dialog::DialogKind, window_title::title};
 use session::{RecordedAnswer, SessionLifecycle};
 
 #[test]
-fn a_click_selects_an_answer_and_the_hint_of_a_key_takes_it() {
+fn a_click_selects_an_answer_and_a_click_on_the_hint_chooses_it() {
     let mut fixture = choice();
     fixture.click("restore");
     assert!(fixture.state.answers.is_empty(), "a click answers nothing");
@@ -22,7 +22,7 @@ fn a_click_selects_an_answer_and_the_hint_of_a_key_takes_it() {
 }
 
 #[test]
-fn a_click_ticks_and_opens_and_what_is_below_a_dialog_is_out_of_reach() {
+fn clicks_tick_and_open_but_do_not_reach_behind_a_dialog() {
     let mut fixture = Fixture::recovery();
     fixture.click("[ ]");
     assert_eq!(fixture.state.acknowledged.len(), 1);
@@ -53,7 +53,7 @@ fn a_click_ticks_and_opens_and_what_is_below_a_dialog_is_out_of_reach() {
 }
 
 #[test]
-fn the_wheel_turns_the_page() {
+fn the_wheel_scrolls_the_page() {
     let mut fixture = Fixture::recovery();
     fixture.size = (60, 12);
     // A session is read from its first line.
@@ -66,7 +66,7 @@ fn the_wheel_turns_the_page() {
 }
 
 #[test]
-fn the_title_of_the_window_says_whether_somebody_is_wanted() {
+fn the_window_title_shows_that_an_answer_is_needed() {
     let mut fixture = plan();
     fixture.frame();
     assert!(title(fixture.situation(), &fixture.ui).starts_with("west RECOVERY"));

@@ -1,4 +1,4 @@
-//! The wizard on a real terminal: this very test program is run again on a pty, as [`child`].
+//! Tests the wizard on a real terminal, by running this test program again on a pty, as [`child`].
 
 use std::{
     io::{Read, Write},
@@ -24,7 +24,7 @@ use session::{
 };
 use text::units::Stamp;
 
-/// Gives the child its task.
+/// The environment variable that tells the child what to do.
 const ROLE: &str = "FIRSTLIGHT_TUI_CHILD";
 /// Longest wait for anything.
 const TIMEOUT: Duration = Duration::from_secs(20);
@@ -225,7 +225,7 @@ impl Pty {
             refused(screen) || !screen.contents().contains(prompt)
         });
         if refused(self.screen.lock().unwrap().screen()) {
-            // If the same key comes earlier, it counts as held.
+            // Without this pause, the key would count as held down.
             std::thread::sleep(NOT_HELD);
             self.send("\r");
         }
@@ -281,7 +281,7 @@ impl Drop for Pty {
 }
 
 #[test]
-fn a_session_is_walked_left_and_the_terminal_put_back() {
+fn leaving_a_running_session_restores_the_terminal() {
     let mut pty = Pty::start("walk", 24, 80);
     pty.wait_text("Enter accepts 2 consequences");
     pty.send("r");
@@ -320,7 +320,7 @@ fn a_session_is_walked_left_and_the_terminal_put_back() {
 }
 
 #[test]
-fn a_storm_of_sizes_ends_in_a_whole_frame() {
+fn rapid_resizes_end_with_a_complete_frame() {
     let mut pty = Pty::start("practice", 24, 80);
     pty.wait_text("PRACTICE");
     for round in 0..60u16 {
@@ -344,7 +344,7 @@ fn a_storm_of_sizes_ends_in_a_whole_frame() {
 }
 
 #[test]
-fn a_terminal_without_a_size_is_an_ordinary_one() {
+fn a_terminal_without_a_size_is_treated_as_80_by_24() {
     for (rows, cols) in [(0, 0), (0, 132)] {
         let mut pty = Pty::start("walk", rows, cols);
         pty.wait_for("a whole frame", |screen| {
@@ -359,7 +359,7 @@ fn a_terminal_without_a_size_is_an_ordinary_one() {
 }
 
 #[test]
-fn nothing_is_suspended_where_no_shell_could_continue_it() {
+fn suspend_is_refused_without_job_control() {
     let mut pty = Pty::start("walk", 24, 80);
     pty.wait_text("RECOVERY");
     // This test program leads the terminal's session: there is no shell with job control.
@@ -372,7 +372,7 @@ fn nothing_is_suspended_where_no_shell_could_continue_it() {
 }
 
 #[test]
-fn a_panic_puts_the_terminal_back_and_is_told() {
+fn a_panic_restores_the_terminal_and_is_printed() {
     let mut pty = Pty::start("panic", 24, 80);
     pty.wait_text("RECOVERY");
     pty.wait_text("asked to panic");
@@ -381,7 +381,7 @@ fn a_panic_puts_the_terminal_back_and_is_told() {
 }
 
 #[test]
-fn a_panic_elsewhere_does_not_touch_the_frame() {
+fn a_panic_in_another_thread_leaves_the_screen_intact() {
     let mut pty = Pty::start("panic-elsewhere", 24, 80);
     pty.wait_text("session 00:02");
     assert!(pty.screen.lock().unwrap().screen().alternate_screen());
@@ -393,14 +393,14 @@ fn a_panic_elsewhere_does_not_touch_the_frame() {
 }
 
 #[test]
-fn the_owner_ends_it() {
+fn a_quit_request_from_the_caller_ends_the_wizard() {
     let mut pty = Pty::start("quit", 24, 80);
     assert_eq!(pty.exit_code(), 40);
     pty.assert_restored();
 }
 
 #[test]
-fn a_terminal_that_goes_away_ends_it_at_once() {
+fn a_hangup_ends_the_wizard_at_once() {
     let mut pty = Pty::start("hangup", 24, 80);
     pty.wait_text("RECOVERY");
     // The reader closes the terminal with the next tick of the clock.

@@ -310,7 +310,7 @@ fn pick() -> Fixture {
 }
 
 #[test]
-fn every_screen_at_every_size() {
+fn every_screen_matches_its_snapshot_at_every_size() {
     for (name, make) in SCENES {
         let mut fixture = make();
         for size in SIZES {
@@ -337,9 +337,9 @@ fn swept_after(ms: i64) -> Fixture {
     fixture
 }
 
-/// Entries of several lines, more than fit.
+/// The entries have several lines each, and do not all fit on the screen.
 #[test]
-fn pages_of_a_list_move_what_is_selected() {
+fn paging_through_a_list_moves_the_selection() {
     let mut fixture = with(changed(), "u");
     let mut lines = Vec::new();
     for key in [
@@ -373,7 +373,7 @@ fn pages_of_a_list_move_what_is_selected() {
 }
 
 #[test]
-fn the_time_to_what_comes_is_in_the_top_line() {
+fn the_top_line_counts_down_to_the_sweep() {
     let mut fixture = swept_after(31 * 60_000);
     for (width, minutes, line) in [
         (
@@ -437,7 +437,7 @@ fn mode_is_on_every_frame() {
 }
 
 #[test]
-fn ascii_and_no_color_lose_nothing() {
+fn the_bare_theme_draws_only_ascii_without_colours() {
     for (name, make) in SCENES {
         let mut fixture = make();
         fixture.theme = BARE;
@@ -455,7 +455,7 @@ fn ascii_and_no_color_lose_nothing() {
 }
 
 #[test]
-fn reasons_stand_verbatim() {
+fn block_reasons_are_shown_verbatim() {
     let mut fixture = blocked();
     fixture.size = (200, 60);
     let reasons = session::block_reasons(&fixture.state, &"stop".into(), fixture.now);

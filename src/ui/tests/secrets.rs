@@ -66,7 +66,7 @@ fn no_letter_of_a_secret_is_a_command() {
 }
 
 #[test]
-fn a_secret_is_pasted_where_it_is_asked_for() {
+fn a_secret_can_be_pasted_into_its_prompt() {
     let mut fixture = plan();
     fixture.paste("n open-sesame\n");
     fixture.enter();

@@ -44,7 +44,7 @@ fn at(step: &str, found: &[(&str, &str, Value)]) -> Fixture {
         Arc::make_mut(hosts).insert((*host).into(), value.clone());
     }
     fixture.state = state;
-    // It takes a row, too.
+    // The leader display also needs a row.
     let (words, since) = ("s1 leads, advertised".to_owned(), fixture.now);
     let beside = Some("2 of 3 up, s3 DOWN, 44 tasks run".to_owned());
     let (tone, confirmed) = (LeaderPhase::Leading, since);
@@ -85,7 +85,7 @@ fn shows(fixture: &mut Fixture, expected: &[&str]) {
 }
 
 #[test]
-fn the_answers_of_a_diagnosis() {
+fn the_diagnosis_and_all_its_answers_are_visible() {
     let verdict = json!({
         "decision": "reinitialize", "diagnosis": "The replicated log is lost",
         "because": "none of 3 replicas is good, and a quorum of 2 is needed",
@@ -119,7 +119,7 @@ fn the_answers_of_a_diagnosis() {
 }
 
 #[test]
-fn the_newest_of_48_backups_on_each_of_three_hosts() {
+fn a_list_of_144_backups_starts_at_the_newest_and_scrolls() {
     let backup = |host: &str, hour: usize| {
         json!({
             "host": host, "name": format!("scheduler-backup-2026-12-{:02}-{:02}-00", 20 + hour / 24, hour % 24),
@@ -142,7 +142,7 @@ fn the_newest_of_48_backups_on_each_of_three_hosts() {
             "since the one before",
         ],
     );
-    // All of it can be reached, and the screen still holds what is selected.
+    // Every backup can be reached, and the selection stays visible.
     (0..40).for_each(|_| fixture.key(KeyCode::PageDown));
     shows(&mut fixture, &["The cluster goes back", "▸ 144", "47h 12m"]);
     (0..40).for_each(|_| fixture.key(KeyCode::PageUp));
@@ -158,7 +158,7 @@ fn the_newest_of_48_backups_on_each_of_three_hosts() {
 }
 
 #[test]
-fn what_a_commit_destroys_for_good() {
+fn the_permanent_losses_of_a_commit_are_visible() {
     let job = |at: usize| {
         let owner = format!("team{at}-oncall@example.com");
         json!({ "job": format!("team{at}/prod/service{at}"), "first": 3, "later": 0, "after": "goes on", "owners": owner })

@@ -14,7 +14,7 @@ use crate::{
 use session::{Command, GivenAnswer, RecordedAnswer};
 use text::table::{Column, Table, TableBrowser};
 
-/// At a step, with a table of so many rows to be opened.
+/// At a step, with a table of `rows` rows that is not open yet.
 fn at(step: &str, rows: usize) -> Fixture {
     let mut fixture = Fixture::recovery();
     fixture.run_to(step);
@@ -22,7 +22,7 @@ fn at(step: &str, rows: usize) -> Fixture {
     fixture
 }
 
-/// The table open, only to be read.
+/// With the table open read-only.
 fn open(rows: usize) -> Fixture {
     let mut fixture = at("stop", rows);
     fixture.char('t');
@@ -36,7 +36,7 @@ fn open(rows: usize) -> Fixture {
     fixture
 }
 
-/// The table open to answer a question.
+/// With the table open to answer a question.
 fn answering(rows: usize) -> Fixture {
     let mut fixture = at("decide", rows);
     answer_with(&mut fixture);
@@ -108,7 +108,7 @@ fn a_table_is_opened_filtered_and_left_without_change() {
 }
 
 #[test]
-fn a_filter_that_is_not_kept_is_the_one_before() {
+fn cancelling_a_filter_restores_the_previous_filter() {
     let mut fixture = open(50);
     fixture.char('/');
     fixture.type_text("ads");
@@ -131,7 +131,7 @@ fn a_filter_that_is_not_kept_is_the_one_before() {
 }
 
 #[test]
-fn groups_are_gone_into_and_come_back() {
+fn enter_opens_a_group_and_esc_returns_to_the_groups() {
     let mut fixture = open(200);
     fixture.char('g');
     fixture.assert_shows("3 groups by role");
@@ -166,7 +166,7 @@ fn groups_are_gone_into_and_come_back() {
 }
 
 #[test]
-fn a_row_is_shown_whole_and_the_next_after_it() {
+fn the_row_view_shows_details_and_moves_to_the_next_row() {
     let mut fixture = open(20);
     fixture.enter();
     let screen = fixture.screen();
@@ -186,7 +186,7 @@ fn a_row_is_shown_whole_and_the_next_after_it() {
 }
 
 #[test]
-fn a_file_that_cannot_be_read_says_why_and_where() {
+fn an_unreadable_table_shows_its_path_and_the_error() {
     let mut fixture = at("stop", 1);
     fixture.table = None;
     fixture.char('t');
@@ -224,7 +224,7 @@ fn marked_rows_become_the_answer_after_a_question() {
         "1300000000000-www-data-prod-0,1300000000001-ads-prod-1"
     );
     assert!(fixture.ui.table.is_none());
-    // Opened again, the answer is marked; without a mark, it is withdrawn.
+    // Reopening the table marks the rows of the answer. Submitting without marks withdraws the answer.
     answer_with(&mut fixture);
     assert_eq!(marked(&fixture), 2);
     fixture.char('u');
@@ -250,7 +250,7 @@ fn a_whole_group_becomes_a_query() {
 }
 
 #[test]
-fn what_has_no_query_and_is_too_much_is_refused() {
+fn too_many_marked_rows_without_a_query_are_refused() {
     let mut fixture = answering(3 * KEYS_MAX);
     fixture.char('/');
     fixture.type_text("!role=ads");
@@ -275,7 +275,7 @@ fn closing_keeps_the_marks_until_another_table_is_opened() {
 }
 
 #[test]
-fn an_answer_never_says_more_than_was_marked() {
+fn an_answer_never_selects_more_than_the_marked_rows() {
     let columns = vec![
         Column::groupable("role", "role"),
         Column::groupable("job", "job"),
@@ -303,7 +303,7 @@ fn an_answer_never_says_more_than_was_marked() {
 }
 
 #[test]
-fn every_table_screen_at_every_size() {
+fn every_table_screen_matches_its_snapshot_at_every_size() {
     let scenes: &[(&str, &str, bool)] = &[
         ("list", "", false),
         ("filter", "/role:ads pend", false),
@@ -378,7 +378,7 @@ fn an_answer_by_text_is_marked_when_the_table_opens() {
 }
 
 #[test]
-fn an_answer_in_another_form_is_marked_or_said_not_to_be() {
+fn a_typed_answer_is_marked_or_causes_a_warning() {
     for (given, marks, warns) in [
         ("role=ads,www-data env=prod", true, false),
         ("host=rack1* status=pending", true, false),
@@ -406,7 +406,7 @@ fn an_answer_in_another_form_is_marked_or_said_not_to_be() {
 }
 
 #[test]
-fn what_differs_by_case_or_holds_a_star_is_named_one_by_one() {
+fn values_with_a_star_or_mixed_case_are_listed_by_key() {
     for (values, expected) in [
         (["ads", "Ads"], "1,2"),
         (["ad*", "ad*"], "1,2"),

@@ -36,7 +36,7 @@ fn a_line_is_edited() {
 }
 
 #[test]
-fn texts_are_cleaned_and_cut_where_they_are_far_too_long() {
+fn texts_are_cleaned_and_very_long_texts_are_truncated() {
     assert_eq!(
         FINE.clean("\u{1b}[31mred\u{202e}\r\nnext \u{201c}ü\u{201d}"),
         "red<202e>\nnext \u{201c}ü\u{201d}"
@@ -59,7 +59,7 @@ fn texts_are_cleaned_and_cut_where_they_are_far_too_long() {
 }
 
 #[test]
-fn what_is_selected_is_scrolled_into_sight() {
+fn the_selection_is_scrolled_into_view() {
     for (from, height, range, expected) in [
         (0, 5, (2, 3), 0),
         (0, 5, (7, 8), 4),
@@ -72,7 +72,7 @@ fn what_is_selected_is_scrolled_into_sight() {
 }
 
 #[test]
-fn a_frame_becomes_a_picture() {
+fn a_frame_is_exported_as_svg() {
     let mut fixture = Fixture::recovery();
     fixture.run_to("stop");
     let svg = snapshot_svg(&fixture.frame(), "the wizard & <its> step");

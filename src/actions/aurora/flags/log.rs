@@ -84,7 +84,7 @@ fn to_flag_value(value: &str) -> String {
 #[cfg(test)]
 mod tests {
     #[test]
-    fn the_newest_start_counts() {
+    fn flags_come_from_the_newest_start() {
         let text = "\
 I1122 16:03:37.689 [main, CommandLine] Parameters: \n\
 I1122 16:03:37.693 [main, CommandLine] -mesos_master_address: old \n\
@@ -100,7 +100,7 @@ I1122 16:04:37.694 [main, CommandLine] -thermos_executor_flags: null \n";
     }
 
     #[test]
-    fn every_release_has_its_form() {
+    fn the_log_format_of_every_release_is_parsed() {
         let expected = vec![
             ("max_registration_delay".to_owned(), "360mins".to_owned()),
             (

@@ -114,7 +114,7 @@ mod tests {
 
     /// A process closes a file between the list and the copy, and keeps another.
     #[test]
-    fn what_was_closed_meanwhile_is_told_and_the_rest_is_saved() {
+    fn closed_files_are_reported_and_open_files_are_saved() {
         let dir = tempfile::tempdir().unwrap();
         let (log, to) = (dir.path().join("db"), dir.path().join("saved"));
         std::fs::create_dir(&log).unwrap();

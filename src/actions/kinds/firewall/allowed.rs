@@ -260,7 +260,7 @@ mod tests {
     use super::{COMMON, FirewallScript, Net, RESOLVE};
 
     #[test]
-    fn addresses_and_networks() {
+    fn addresses_and_networks_are_parsed() {
         let cases = [
             ("10.0.0.1", Some("10.0.0.1")),
             ("10.0.0.0/8", Some("10.0.0.0/8")),
@@ -284,9 +284,9 @@ mod tests {
         assert!(Net::parse("::/0").unwrap().is_everybody());
     }
 
-    /// The operator's address is found where `sudo` has dropped the variable, and names are resolved.
+    /// The address is found even if `sudo` has dropped `SSH_CONNECTION`.
     #[test]
-    fn the_operator_and_names_are_seen_from_the_host() {
+    fn the_script_finds_the_operator_address_and_resolves_names() {
         let gather =
             FirewallScript::new(&[COMMON, RESOLVE], &["localhost", "no-such-name.invalid"]);
         let run = |before: &[&str], ssh: Option<&str>| {

@@ -184,7 +184,7 @@ mod tests {
 
     #[test]
     #[expect(clippy::too_many_lines, reason = "a table")]
-    fn each_manager_is_understood_in_its_own_words() {
+    fn the_status_output_of_each_manager_is_parsed() {
         use ServiceManager::{Runit, Supervisor, Systemd, Sysv, Upstart};
         use ServiceState::{Running, Stopped};
         let between = |words: &str| ServiceState::Changing(words.to_owned());

@@ -303,7 +303,7 @@ mod tests {
     }
 
     #[test]
-    fn signs_that_contradict_each_other_are_said_and_a_dead_service_has_none() {
+    fn only_contradicting_signs_are_reported() {
         let between = || ServiceState::Changing("it is about to be started again".to_owned());
         for (signs, wanted) in [
             (
@@ -312,7 +312,7 @@ mod tests {
             ),
             (signs(&[], ServiceState::Stopped, &[], &[]), None),
             (signs(&[], between(), &[], &[]), None),
-            // It gave up, and lives on with its port shut.
+            // The scheduler gave up, but its process still runs with the port closed.
             (signs(&[7], ServiceState::Running, &[], &[(7, true)]), None),
             (
                 signs(&[], ServiceState::Stopped, &["s1:8081"], &[]),

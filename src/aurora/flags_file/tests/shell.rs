@@ -113,7 +113,7 @@ fn wanted(text: &[u8]) -> Vec<String> {
 }
 
 #[test]
-fn shell_programs_are_edited_by_their_result() {
+fn flags_that_shell_code_computes_are_edited() {
     let script = |body: &str| format!("#!/bin/bash\n{body}\n");
     for text in [
         "CLUSTER_NAME=west\nif [ -d / ]; then\n  MESOS_MASTER=zk://a:2181/m\nelse\n  MESOS_MASTER=zk://b:2181/m\nfi\n".to_owned(),
@@ -220,7 +220,7 @@ fn unknown_commands_are_reported_and_not_run() {
 
 /// For the packages' own files, the probe finds the flags that their start scripts pass.
 #[test]
-fn files_of_packages_come_out_as_their_scripts_read_them() {
+fn the_probe_finds_the_flags_in_the_files_of_packages() {
     for (name, count) in [
         ("debian", 11),
         ("rpm", 11),
@@ -321,7 +321,7 @@ proptest! {
 
 /// Commands that only read are run; commands that start or write something are not.
 #[test]
-fn nothing_is_started_or_written_to_find_out() {
+fn the_probe_starts_and_writes_nothing() {
     let dir = tempfile::TempDir::new().unwrap();
     let [pid, made] = ["pid", "made"].map(|name| dir.path().join(name).display().to_string());
     std::fs::write(&pid, "1").unwrap();

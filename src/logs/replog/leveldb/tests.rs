@@ -61,7 +61,7 @@ impl DirectoryBuilder {
         }
     }
 
-    /// A table of these keys and values; listed by the manifest in a level, or not at all.
+    /// Adds a table with these entries. The manifest lists it only if it has a level.
     fn table(
         &mut self,
         number: u64,
@@ -133,8 +133,8 @@ fn inspect_bundled(files: &MemoryDir) -> ReplicaInspection {
 }
 
 #[test]
-fn records_cross_blocks_and_padding() {
-    // Lengths around the end of a block leave every remainder that can be left, the ones too short for a head too.
+fn records_are_read_across_blocks_and_padding() {
+    // These lengths leave every possible remainder at the end of a block, including those too short for a header.
     for tail in 0..24_usize {
         let mut builder = DirectoryBuilder::new();
         let batches: Vec<_> = (1..=6_u64)
@@ -151,7 +151,7 @@ fn records_cross_blocks_and_padding() {
             .collect();
         builder.wal(9, &batches);
         let mut files = builder.files();
-        // Space that was reserved and never written follows.
+        // Append space that was reserved but never written.
         files.get_mut("000009.log").unwrap().extend(vec![0; 40_000]);
         let inspection = inspect_bundled(&files);
         assert_eq!(visible_positions(&inspection), [1, 2, 3, 4, 5, 6], "{tail}");
@@ -170,7 +170,7 @@ fn records_cross_blocks_and_padding() {
 }
 
 #[test]
-fn a_bad_byte_costs_the_rest_of_its_block_and_what_follows_is_salvaged() {
+fn a_bad_byte_hides_the_rest_of_its_block_which_is_salvaged() {
     let mut builder = DirectoryBuilder::new();
     let batches: Vec<_> = [(1, vec![voting()])]
         .into_iter()
@@ -208,7 +208,7 @@ fn a_bad_byte_costs_the_rest_of_its_block_and_what_follows_is_salvaged() {
 
 /// After a crash, a file system may return zeros for the last write. The library skips them.
 #[test]
-fn zeros_in_place_of_records_are_said() {
+fn zeros_in_place_of_records_are_reported() {
     let mut builder = DirectoryBuilder::new();
     let batches: Vec<_> = [(1, vec![voting()])]
         .into_iter()
@@ -228,7 +228,7 @@ fn zeros_in_place_of_records_are_said() {
     let log = tail.get_mut("000009.log").unwrap();
     let len = log.len();
     log[40_000..].fill(0);
-    // The record in which they begin has a wrong checksum, so its block is lost. Only zeros follow.
+    // The record in which the zeros begin has a wrong checksum, so its block is lost. Only zeros follow.
     let (finding, last) = found(&tail, "wal-torn");
     assert_eq!(
         (finding.severity, finding.offset),
@@ -242,7 +242,7 @@ fn zeros_in_place_of_records_are_said() {
                 .is_some_and(|at| at <= 40_000),
         "{last:?}"
     );
-    // The whole file, which holds the status as well.
+    // Zero the entire file, which also contains the status.
     tail.get_mut("000009.log").unwrap().fill(0);
     let (finding, last) = found(&tail, "wal-torn");
     assert_eq!((finding.offset, last), (Some(0), None));
@@ -263,7 +263,7 @@ fn zeros_in_place_of_records_are_said() {
 
 /// A replica answers with a blank for a position that it has truncated, and the other replica learns this blank.
 #[test]
-fn what_is_cut_off_may_differ() {
+fn replicas_may_differ_at_truncated_positions() {
     let made = |early: &dyn Fn(u64) -> Vec<u8>| {
         let mut builder = DirectoryBuilder::new();
         let values = (1..6)
@@ -293,7 +293,7 @@ fn what_is_cut_off_may_differ() {
         .different
     };
     assert_eq!(differing(&written, &blank), []);
-    // Without the truncation they are two logs.
+    // Without the truncation, the logs conflict.
     let longer = |value: Vec<u8>| {
         let mut builder = DirectoryBuilder::new();
         builder.wal(9, &[(1, vec![voting()]), (2, vec![put(1, value)])]);
@@ -305,9 +305,9 @@ fn what_is_cut_off_may_differ() {
     );
 }
 
-/// A flush or a compaction that is killed leaves a table which no manifest names, in any state, and loses nothing.
+/// A killed flush or compaction leaves a table in any state. No manifest lists that table, and no data is lost.
 #[test]
-fn a_table_that_was_not_finished_is_no_damage() {
+fn an_unfinished_table_does_not_count_as_damage() {
     let made = |unfinished: Option<Vec<u8>>| {
         let mut builder = DirectoryBuilder::new();
         let (key, value) = voting();
@@ -368,7 +368,7 @@ fn a_table_that_was_not_finished_is_no_damage() {
 }
 
 #[test]
-fn names_of_tables_and_what_is_not_listed() {
+fn tables_are_found_by_manifest_and_file_suffix() {
     let made = |suffix: &str| {
         let mut builder = DirectoryBuilder::new();
         let (key, value) = voting();
@@ -411,7 +411,7 @@ fn names_of_tables_and_what_is_not_listed() {
         mixed.salvage.hidden_spans,
         [PositionSpan { first: 3, last: 3 }]
     );
-    // Before 1.5 the library knew `.sst` only, and missed no missing table.
+    // Before 1.5, the library knew only `.sst` and did not notice missing tables.
     let old = inspect_as(&made("sst").files(), LevelDbVersion::Leveldb14);
     assert_eq!(
         (old.mesos_view.status, visible_positions(&old)),
@@ -420,7 +420,7 @@ fn names_of_tables_and_what_is_not_listed() {
     let downgraded = inspect_as(&made("ldb").files(), LevelDbVersion::Leveldb14);
     assert_eq!(downgraded.mesos_view.status, Some(VotingStatus::Empty));
     assert!(downgraded.has_finding("positions-lost"));
-    // Both names for one number: the newer one counts.
+    // If a number has both suffixes, the newer suffix wins.
     let mut both = made("ldb");
     both.files
         .insert("000004.sst".to_owned(), b"no table".to_vec());
@@ -442,7 +442,7 @@ fn names_of_tables_and_what_is_not_listed() {
 }
 
 #[test]
-fn which_logs_are_replayed() {
+fn the_manifest_decides_which_logs_are_replayed() {
     let with = |prev: u64| {
         let mut builder = DirectoryBuilder::new();
         builder.wal(7, &[(1, vec![put(1, nop(1, false, true))])]);
@@ -517,7 +517,7 @@ fn newer_entries_hide_older_ones_across_levels() {
 }
 
 #[test]
-fn manifests_that_cannot_be_used() {
+fn unusable_manifests_give_the_errors_of_leveldb() {
     let base = DirectoryBuilder::new().files().files()["MANIFEST-000001"].clone();
     let comparator = [&[1_u8, 5][..], b"other", &[2, 9, 3, 1, 4, 1]].concat();
     let rows: [(&[u8], &str); 6] = [
@@ -564,7 +564,7 @@ fn manifests_that_cannot_be_used() {
             Some(error)
         );
     }
-    // The last edit is cut off: only 1.4 says so.
+    // The last edit is truncated. Only LevelDB 1.4 reports an error.
     let mut torn = [base.clone(), encode_log_record(base.len() as u64, &[2, 9])].concat();
     torn.pop();
     let files = with(torn);
@@ -577,7 +577,7 @@ fn manifests_that_cannot_be_used() {
         .error
         .clone();
     assert_eq!(error.as_deref(), Some("Corruption: bad record length"));
-    // Of several manifests, CURRENT decides.
+    // If there are several manifests, CURRENT selects one.
     let mut two = DirectoryBuilder::new().files();
     let other = encode_log_record(0, &[99]);
     two = MemoryDir::new(
@@ -610,10 +610,10 @@ fn manifests_that_cannot_be_used() {
 }
 
 #[test]
-fn positions_at_the_edges() {
+fn begin_end_and_holes_are_right_in_edge_cases() {
     type Case = (Vec<(Vec<u8>, Vec<u8>)>, (u64, u64, u64));
     let rows: [Case; 5] = [
-        // A learned tombstone drops all before itself.
+        // A learned tombstone drops all earlier positions.
         (
             vec![
                 (encode_key(5), nop(5, true, true)),
@@ -665,7 +665,7 @@ fn positions_at_the_edges() {
 }
 
 #[test]
-fn batches_that_do_not_keep_their_word() {
+fn malformed_batches_are_reported_and_read_up_to_the_error() {
     let mut long = encode_batch(
         1,
         &[(
@@ -739,7 +739,7 @@ fn varint(n: u64) -> Vec<u8> {
 }
 
 #[test]
-fn blocks_of_all_kinds() {
+fn block_compression_is_read_as_each_leveldb_version_reads_it() {
     type Case<'c> = (
         &'static str,
         &'c [u8],
@@ -828,7 +828,7 @@ fn blocks_of_all_kinds() {
 }
 
 #[test]
-fn an_index_that_points_outside_is_named() {
+fn an_index_that_points_outside_its_table_is_reported() {
     let mut builder = DirectoryBuilder::new();
     let (key, value) = voting();
     builder.table(3, Some(1), "ldb", &[(1, &key, value)]);
@@ -850,13 +850,13 @@ fn an_index_that_points_outside_is_named() {
     }
 }
 
-/// A name, records by key, and what is expected of the content.
+/// A name, the records in key order, and the expected counts.
 type Case = (&'static str, Vec<Vec<u8>>, [u64; 5]);
 
-/// Entries of Aurora under keys that may not be their positions, in a table, whose values are read as they pass by, and
-/// in a write-ahead log, whose values are read again.
+/// Aurora entries whose keys may differ from their positions. Tests both a table, whose values are read in one pass,
+/// and a write-ahead log, whose values are read a second time.
 #[test]
-fn content_is_in_the_order_of_positions_whatever_the_keys() {
+fn content_is_ordered_by_position_and_not_by_key() {
     let noop = LogEntry::Noop.encode();
     let frames = split_into_frames(
         &LogEntry::Transaction(Transaction::from_ops(&[])).encode(),
@@ -865,7 +865,7 @@ fn content_is_in_the_order_of_positions_whatever_the_keys() {
     let [header, one, two] = frames.as_slice() else {
         panic!("{} frames", frames.len())
     };
-    // By key: the record. Then entries, noops, transactions, skipped actions, and aborted frames.
+    // The records in key order, then the counts of entries, noops, transactions, skipped actions and aborted frames.
     let cases: [Case; 6] = [
         (
             "in order",

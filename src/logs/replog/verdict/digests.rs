@@ -212,7 +212,7 @@ mod tests {
     }
 
     #[test]
-    fn what_fewer_than_a_quorum_hold() {
+    fn positions_on_fewer_replicas_than_a_quorum_are_found() {
         let long = values(&[
             (1, 1, true),
             (2, 2, true),
