@@ -10,25 +10,28 @@
 //! the effects. The wizard and the other views read the state and send commands.
 //!
 //! ```text
-//!  keys ──▶ keymap ──▶ Command ─┐                              ┌─▶ wizard (draws State)
-//!  answers file ─────▶ Command ─┤  decide(State, Stamp, Command)├─▶ headless driver
-//!  results ──────────▶ Command ─┘        │                     ├─▶ observers (read-only)
-//!                                        ├─ Refusal (a reason) │
-//!                                        └─ events + effects   │
-//!                          1 journal: append, sync             │
-//!                          2 apply, publish ───────────────────┘
-//!                          3 effects ─▶ actions on hosts ─▶ results
+//!  keys, typed lines, answers file ──▶ Command ◀───────────────────────────────┐
+//!                                        │                                     │
+//!                 decide(State, Stamp, Command) ──▶ Refusal (a reason)         │
+//!                                        │                                     │
+//!                         events, next State, effects                          │
+//!                                        ▼                                     │
+//!  Engine  1 writes and syncs the events (journal)                             │
+//!          2 publishes the next State ──▶ wizard, line mode, headless driver   │
+//!          3 before a change, waits until a host has a copy of the journal     │
+//!          4 starts the effects: Executor ──▶ kind ──▶ Host ──▶ result ────────┘
+//!                                                └──▶ live output ──▶ wizard
 //! ```
 //!
 //! # Rules
 //!
 //! 1. [`session`] has no clock, randomness, async code, I/O, paths or environment variables. Each command brings the
 //!    time, and ids are counted.
-//! 2. `State::apply` is the only function that changes the state. A live session, a resume, a replay and the tests all
+//! 2. `State::apply` is the only function that changes the state. `decide`, a resume, a replay and the tests all
 //!    use it. A resume only adds `Command::Resume`.
 //! 3. An effect starts only after its `AttemptStarted` is on disk. If it changes something, a host of the cluster must
-//!    have the record too, so that another machine can resume the session. Later steps wait until its `AttemptFinished`
-//!    is on disk. If the journal cannot be written, the session stops. A failed sync is not repeated.
+//!    have the record too, so that another machine can resume the session, unless no host can write a copy at all.
+//!    Later steps wait until its `AttemptFinished` is on disk. If the journal cannot be written, the session stops. A failed sync is not repeated.
 //! 4. An attempt without a result is *in doubt*: it neither failed nor succeeded, unless its host kept the result. A
 //!    check decides, or else the engineer. Firstlight repeats the attempt without asking only if the runbook declares
 //!    it idempotent. No host begins the same attempt twice.
@@ -42,10 +45,12 @@
 //!    in a file.
 //! 9. Data from hosts is not trusted. It is sanitised before a terminal shows it, and limited before it is read into
 //!    memory.
-//! 10. Secrets have a type that cannot be displayed. Texts contain a placeholder instead. The code that runs an action
+//! 10. Secrets are never part of a command, an event or the state. Texts contain a placeholder instead. The code that runs an action
 //!     inserts the secret, only into the environment, a header or a body.
 //! 11. [`session`], [`engine`], [`hosts`] and [`ui`] know no procedure, no system and no kind of action by name.
-//!     Procedures are runbooks. Kinds are in [`actions`], and tell the session what they do through `Spec`.
+//!     Procedures are runbooks. Kinds are in [`actions`], and tell the session what they do through `Spec`. There are
+//!     two exceptions: the session fills in `possible`, which is part of the runbook language, and the table and the
+//!     report of killed tasks (`task_fates.rs` and `report/impact.rs` in [`ui`]) know the outputs of Aurora's kinds.
 //! 12. `State::outdated` is the only function that decides whether the result of an earlier step is still valid.
 //! 13. Decoders are pure functions over bytes. They return errors and never panic, and they check every length before
 //!     they allocate memory for it.
@@ -63,7 +68,7 @@
 //! | precondition | the part of a guard that the host checks itself, in the command that makes the change |
 //! | register | the name of a step's results. Later steps use them as `outputs.NAME` |
 //! | in doubt | an attempt whose result nobody saw |
-//! | drift | differences between the record and the cluster when a session is resumed |
+//! | drift | a recheck that no longer passes, for example after a resume |
 //! | inverse | the action that undoes another one. It is known before that one begins |
 //! | abandon | abort the session and undo its changes |
 //! | excluded | a host that does not take part in the session. The journal and the runbooks say `left_out` |
@@ -87,7 +92,7 @@
 //! text ◀── runbook ◀── session ◀── engine ◀── ui
 //!   ▲                     ▲           ▲
 //!   │                   hosts ◀───── actions        an arrow points to a package that is used;
-//!   │                     ▲           │             the program uses all of them
+//!   │                     ▲           │             it may also use those behind it
 //!   │                  practice       │
 //!   │                     ▼           │
 //! aurora ◀────────────── logs ◀───────┘
@@ -103,14 +108,14 @@
 //! | [`runbook`] | reads and checks runbooks: texts, lint, plan, and the interface of a kind | no |
 //! | - [`inventory`] | hosts, groups, services, variables | no |
 //! | - [`shipped`] | the runbooks in the binary | no |
-//! | [`session`] | commands, events, effects, state, decisions, gates | no |
-//! | [`engine`] | the main loop, clocks, live output, observers | journal |
+//! | [`session`] | commands, events, effects, state, decisions, gates, live output | no |
+//! | [`engine`] | the main loop, clocks, observers | journal |
 //! | - [`journal`] | the record on disk: format, hash chain, lock, incomplete ends | disk |
 //! | [`aurora`] | Thrift, backups, log entries, flags, leader | no |
 //! | - [`backups`] | reports about backup files: one, a list, or differences | no |
 //! | - [`mesos`] | the state of the Mesos master | no |
 //! | - [`impact`] | predicts what restoring a backup does to the running tasks | no |
-//! | `logs` | | |
+//! | `logs` | the replicated log and log files | no |
 //! | - [`replog`] | reads LevelDB and the replicated log, and judges the replicas | no |
 //! | - [`logscan`] | reads logs of schedulers and Mesos: counts, elections | no |
 //! | [`hosts`] | access to machines: programs, files, processes | yes |
@@ -121,6 +126,7 @@
 //! | - [`report`] | the report of a session in Markdown, HTML and JSON, and a summary in ten lines | no |
 //! | `firstlight` | the program | |
 //! | - [`cli`] | the commands: from arguments to exit code | yes |
+//! | - [`exit`] | the exit codes | no |
 //! | - [`headless`] | runs a session with an answers file | no |
 //! | - [`plain`] | runs a session line by line, in any terminal | terminal |
 //! | - [`discovery`] | makes an inventory from what was found on a cluster | no |

@@ -4,7 +4,7 @@ use async_trait::async_trait;
 
 use super::{
     context::{ActionError, ActionResult, CheckResult, Context, failed},
-    left_behind::DataOwner,
+    foreign_data::DataOwner,
 };
 use hosts::Precondition;
 use session::{ActionPrediction, Report};

@@ -15,11 +15,11 @@ mod declare;
 mod environment;
 mod evidence;
 mod executor;
+mod foreign_data;
 mod http_client;
 mod inventory_values;
 mod journal_copies;
 pub mod kinds;
-mod left_behind;
 mod needs;
 mod predicted_host;
 mod prediction_copies;
@@ -40,7 +40,7 @@ mod wording;
 pub use self::aurora::{
     backups::{list_paths as backup_paths_in, read_and_digest, read_report as backup_report_of},
     cluster_watch::ClusterWatch,
-    flags::handed::evaluate_flags_file as handed_to_the_scheduler,
+    flags::handed::evaluate_flags_file,
     leader::advertised_scheduler,
     leadership::LeaderWatch,
     master::master_state,

@@ -6,7 +6,7 @@ use futures_util::future::pending;
 use tokio::time::{Instant, sleep, timeout_at};
 
 use super::{
-    Environment, EvidenceTag, Secrets, Sink, context::AttemptPrograms, left_behind,
+    Environment, EvidenceTag, Secrets, Sink, context::AttemptPrograms, foreign_data,
     predicted_host::EarlierActions, slow_host::slow_start_warning,
 };
 use crate::{
@@ -146,13 +146,13 @@ async fn run_action(
     if kind.is_read_only() {
         return run_check_as_action(&context, kind).await;
     }
-    left_behind::before_action(&context, kind).await;
+    foreign_data::before_action(&context, kind).await;
     let result = timeout_at(
         context.deadline + CLEANUP_GRACE,
         action_of(kind).act(&context),
     )
     .await;
-    left_behind::after_action(&context, kind).await;
+    foreign_data::after_action(&context, kind).await;
     match result {
         // The host has the result, but it was not read.
         Ok(Err(error)) if context.programs.is_reattached && context.programs.count() == 0 => {

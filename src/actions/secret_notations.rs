@@ -58,7 +58,7 @@ pub(super) fn match_notations(
     match first {
         b'+' => emit(Decoded::Value(' ', at + 1)),
         b'%' => {
-            (0..3).for_each(|depth| emit(decode_char(at, &|at| decode_percent(text, at, depth))))
+            (0..3).for_each(|depth| emit(decode_char(at, &|at| decode_percent(text, at, depth))));
         }
         b'&' => emit(decode_entity(text, at)),
         b'\\' => decode_backslash(text, at, &mut emit),

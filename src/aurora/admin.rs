@@ -162,7 +162,7 @@ pub fn parse_output(call: &AdminCall, output: &AdminOutput) -> Result<AdminReply
         _ if code != 0 => {}
         AdminCall::ListBackups => reply.names = parse_backup_names(&output.stdout)?,
         AdminCall::PrintTasks => {
-            reply.tasks = parse_tasks(lines.get(index + 1..).unwrap_or_default())?
+            reply.tasks = parse_tasks(lines.get(index + 1..).unwrap_or_default())?;
         }
         _ => {}
     }

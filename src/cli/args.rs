@@ -206,7 +206,7 @@ fn dispatch(cli: Cli) -> Result<u8> {
         }
         Command::Drill(args) => exit = drills::run_drill(&args)?,
         Command::Drills { id, format, reveal } => {
-            drills::run_drills(id.as_deref(), format, reveal)?
+            drills::run_drills(id.as_deref(), format, reveal)?;
         }
         Command::Plan(args) => plan::run(&args)?,
         Command::Run(args) => exit = run::run(&args)?,

@@ -48,7 +48,7 @@ pub fn dry_run(setup: SessionSetup, answers: &AnswersFile) -> anyhow::Result<Exi
         }
     }
     for (host, reason) in answers.leave_out.clone() {
-        state.apply(system_clock(), &Event::HostLeftOut { host, reason })?;
+        state.apply(system_clock(), &Event::HostExcluded { host, reason })?;
     }
     let secrets = read_secrets(answers)?;
     for input in answers.secrets.keys().cloned() {
@@ -57,7 +57,7 @@ pub fn dry_run(setup: SessionSetup, answers: &AnswersFile) -> anyhow::Result<Exi
     }
     let runtime = super::runtime()?;
     let hosts = connect::to_hosts(&setup.inventory)?;
-    let world = Environment::with_hosts(Arc::new(setup.inventory), secrets, hosts.clone());
+    let env = Environment::with_hosts(Arc::new(setup.inventory), secrets, hosts.clone());
     print(&format!(
         "DRY RUN of {}: nothing is changed.\n",
         runbook.title
@@ -75,7 +75,7 @@ pub fn dry_run(setup: SessionSetup, answers: &AnswersFile) -> anyhow::Result<Exi
         }
         answers_valid &= apply_picks(&mut state, step, answers)?;
         let (predicted, check_outputs) =
-            runtime.block_on(predict_step(&world, &state, step, &mut earlier));
+            runtime.block_on(predict_step(&env, &state, step, &mut earlier));
         for line in predicted.lines {
             print(&format!("  {line}\n"))?;
         }
@@ -143,7 +143,7 @@ type CheckOutputs = Vec<(HostName, Kind, Value)>;
 
 /// Predicts the actions of a step after those before it. Some checks really run, and their outputs are returned.
 async fn predict_step(
-    world: &Environment,
+    env: &Environment,
     state: &State,
     step: &Step,
     earlier: &mut PrecedingActions,
@@ -152,8 +152,7 @@ async fn predict_step(
     let predicted = predict::for_step(state, step, earlier, async |host, kind, earlier| {
         if !provides_outputs(kind) {
             let timeout = Duration::from_millis(step.timeout_ms);
-            return predict_within(world, host, kind, &EarlierOutputs::new(), earlier, timeout)
-                .await;
+            return predict_within(env, host, kind, &EarlierOutputs::new(), earlier, timeout).await;
         }
         let outputs = state.outputs.iter();
         let request = CheckRequest {
@@ -168,7 +167,7 @@ async fn predict_step(
             delay_ms: 0,
             timeout_ms: step.timeout_ms,
         };
-        let report = check(world, &request).await;
+        let report = check(env, &request).await;
         let description = format!("would check ({}); now: {}", kind.name(), report.seen);
         check_outputs
             .borrow_mut()

@@ -311,9 +311,9 @@ async fn run_engine(
             let hosts = hosts
                 .clone()
                 .unwrap_or_else(|| Hosts::new(&inventory, None));
-            let live_world = Environment::with_hosts(inventory, secrets.clone(), hosts)
+            let env = Environment::with_hosts(inventory, secrets.clone(), hosts)
                 .with_journal(journal.file());
-            let executor: Arc<dyn Executor> = Arc::new(HostExecutor::new(live_world, dir.clone()));
+            let executor: Arc<dyn Executor> = Arc::new(HostExecutor::new(env, dir.clone()));
             let (mut engine, handle) = Engine::new(state, journal, executor.clone(), system_clock);
             if let Some((copies, _)) = &locks {
                 engine = engine.with_mirror(copies.clone());
@@ -423,9 +423,9 @@ impl RunningSession {
     pub async fn finish_actions(&self) {
         drop(self.handle.send(Command::Pause).await);
         if !self.wait_until_idle(FINISH_TIMEOUT).await
-            && let Some(world) = &self.executor
+            && let Some(executor) = &self.executor
         {
-            world.stop();
+            executor.stop();
             self.wait_until_idle(STOP_TIMEOUT).await;
         }
     }

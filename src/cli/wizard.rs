@@ -89,16 +89,16 @@ const RECOUNT_INTERVAL_MIN: Duration = Duration::from_millis(500);
 /// inventory.
 pub fn watch_leader(running: &RunningSession) -> JoinHandle<()> {
     let inventory = Arc::new(running.state().inventory().clone());
-    let world = Environment::new(inventory, running.secrets.clone());
+    let env = Environment::new(inventory, running.secrets.clone());
     let board = running.handle.leader.clone();
     let mut snapshots = running.handle.snapshots.clone();
     tokio::spawn(async move {
         let changed = Notify::new();
         let counting = async {
-            if let Some(watch) = ClusterWatch::for_world(&world) {
+            if let Some(watch) = ClusterWatch::from_environment(&env) {
                 watch
                     .run(&changed, |description| {
-                        board.set_running_members(description)
+                        board.set_running_members(description);
                     })
                     .await;
             }
@@ -110,18 +110,14 @@ pub fn watch_leader(running: &RunningSession) -> JoinHandle<()> {
                 tokio::time::sleep(RECOUNT_INTERVAL_MIN).await;
             }
         };
-        tokio::join!(
-            counting,
-            notifying,
-            publish_leader(&world, &board, &changed)
-        );
+        tokio::join!(counting, notifying, publish_leader(&env, &board, &changed));
     })
 }
 
-async fn publish_leader(world: &Environment, board: &SharedLeader, changed: &Notify) {
-    match LeaderWatch::for_world(world) {
+async fn publish_leader(env: &Environment, board: &SharedLeader, changed: &Notify) {
+    match LeaderWatch::from_environment(env) {
         // The counts are shown without a leader, too.
-        None if ClusterWatch::for_world(world).is_some() => {
+        None if ClusterWatch::from_environment(env).is_some() => {
             board.set(placeholder_status(String::new(), LeaderPhase::Unwatched));
         }
         None => {}
@@ -190,11 +186,7 @@ fn leader_status(history: &LeaderHistory) -> Option<LeaderDisplay> {
 }
 
 fn wizard_options(running: &RunningSession, wakes: ui::Wakeups) -> TuiOptions {
-    let RunningSession {
-        executor: world,
-        dir,
-        ..
-    } = running;
+    let RunningSession { executor, dir, .. } = running;
     let state = running.state();
     let inventory = state.inventory();
     let secrets = running.secrets.clone();
@@ -202,8 +194,8 @@ fn wizard_options(running: &RunningSession, wakes: ui::Wakeups) -> TuiOptions {
     TuiOptions {
         resumed: running.resumed,
         warning: running.warning.clone(),
-        preview: world.as_ref().map(step_predictor),
-        reload_inventory: world.is_some().then(inventory_reloader),
+        preview: executor.as_ref().map(step_predictor),
+        reload_inventory: executor.is_some().then(inventory_reloader),
         remaining_repairs: Some(Arc::new(|state, host| {
             settle::check_repaired(state, host).err()
         })),
@@ -227,15 +219,15 @@ fn wizard_options(running: &RunningSession, wakes: ui::Wakeups) -> TuiOptions {
 }
 
 /// Returns a function that predicts what a step would do.
-fn step_predictor(world: &Arc<dyn Executor>) -> ui::PreviewFn {
-    let (world, runtime) = (Arc::clone(world), tokio::runtime::Handle::current());
+fn step_predictor(executor: &Arc<dyn Executor>) -> ui::PreviewFn {
+    let (executor, runtime) = (Arc::clone(executor), tokio::runtime::Handle::current());
     Arc::new(move |state, id| {
         let Some(step) = state.runbook_step(id) else {
             return Vec::new();
         };
         let mut before = Vec::new();
         let foreseen = predict::for_step(state, step, &mut before, async |host, kind, before| {
-            world.predict(host, kind, before).await
+            executor.predict(host, kind, before).await
         });
         runtime.block_on(foreseen).lines
     })

@@ -95,7 +95,7 @@ pub async fn drive(
         match next_move(&snapshot, answers, system_clock(), &mut tried) {
             DriverMove::End(exit, why) => return (exit, why),
             DriverMove::Wait => {
-                drop(tokio::time::timeout(POLL_INTERVAL, handle.snapshots.changed()).await)
+                drop(tokio::time::timeout(POLL_INTERVAL, handle.snapshots.changed()).await);
             }
             DriverMove::Send(command) => {
                 let what = command_name(&command);

@@ -9,7 +9,7 @@ use ui::report::{EventNames, describe_event, title};
 /// The line for an event; `None` if it tells a reader nothing new. `by` is who drives the session.
 pub fn event_line(state: &State, event: &Event, by: &str) -> Option<String> {
     let prefix = match event {
-        Event::HostBack {
+        Event::ExcludedHostObserved {
             finding: Finding::Fails,
             ..
         } if state.running_excluded_host().is_some() => {
@@ -24,16 +24,16 @@ pub fn event_line(state: &State, event: &Event, by: &str) -> Option<String> {
         | Event::WentBack { .. }
         | Event::EndedEarly { .. } => "-- ",
         Event::StepReopened { .. }
-        | Event::LookedBack {
+        | Event::Rechecked {
             finding: Finding::Fails | Finding::Unknown,
             ..
         }
-        | Event::HostLeftOut { .. }
-        | Event::HostTakenIn { .. }
-        | Event::HostBack { .. }
-        | Event::HostSeenTo { .. }
+        | Event::HostExcluded { .. }
+        | Event::HostIncluded { .. }
+        | Event::ExcludedHostObserved { .. }
+        | Event::HostRepaired { .. }
         | Event::Abandoned { .. }
-        | Event::InventoryTaken { .. }
+        | Event::InventoryReplaced { .. }
         | Event::ClockJumped { .. } => "!! ",
         Event::Confirmed { typed: Some(_), .. }
         | Event::AttemptStarted { .. }
@@ -41,7 +41,7 @@ pub fn event_line(state: &State, event: &Event, by: &str) -> Option<String> {
         | Event::AttemptDoubted { .. }
         | Event::DoubtSettled { .. }
         | Event::Observed { .. }
-        | Event::LooksBack { .. }
+        | Event::RecheckStarted { .. }
         | Event::Overridden { .. }
         | Event::RowStopped { .. }
         | Event::RowByHand { .. }

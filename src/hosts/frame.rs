@@ -98,14 +98,14 @@ impl FrameParser {
                     keep_last(&mut self.noise, &noise, NOISE_BYTES_MAX);
                 }
                 FrameSection::Inside => {
-                    output.extend(self.drain_to_marker(self.end.clone(), FrameSection::ExitCode))
+                    output.extend(self.drain_to_marker(self.end.clone(), FrameSection::ExitCode));
                 }
                 FrameSection::ExitCode => match drain_until(&mut self.pending, "\n") {
                     Some(line) => {
-                        (self.exit_code, self.section) = (parse_number(&line), FrameSection::After)
+                        (self.exit_code, self.section) = (parse_number(&line), FrameSection::After);
                     }
                     None if self.pending.len() > EXIT_CODE_BYTES_MAX => {
-                        self.section = FrameSection::After
+                        self.section = FrameSection::After;
                     }
                     None => {}
                 },

@@ -428,7 +428,7 @@ fn is_printed(event: &Event) -> bool {
         | Event::Abandoned { .. }
         | Event::EndedEarly { .. }
         | Event::ClockJumped { .. }
-        | Event::LookedBack {
+        | Event::Rechecked {
             finding: Finding::Fails | Finding::Unknown,
             ..
         } => true,

@@ -524,7 +524,7 @@ impl Checker<'_> {
             }
             UndoPolicy::None(reason) => self.require_literal(reason, &undo_path.key("none")),
             UndoPolicy::Unneeded(reason) => {
-                self.require_literal(reason, &undo_path.key("unneeded"))
+                self.require_literal(reason, &undo_path.key("unneeded"));
             }
         }
     }

@@ -169,10 +169,10 @@ impl<'a> NameChecker<'a, '_> {
             match &input.kind {
                 InputKind::Host(group) => self.check_group(&group.0, &path.key("group")),
                 InputKind::Pick { from, list, .. } => {
-                    self.check_list_source(from, list, "list", &path, &scope)
+                    self.check_list_source(from, list, "list", &path, &scope);
                 }
                 InputKind::Rows { from, table } => {
-                    self.check_list_source(from, table, "table", &path, &scope)
+                    self.check_list_source(from, table, "table", &path, &scope);
                 }
                 InputKind::Choice(choices) => {
                     for (path, choice) in path.list("choices", choices) {
@@ -613,7 +613,7 @@ impl<'a> NameChecker<'a, '_> {
             }
             ["inputs", id, ref members @ ..] => self.check_input(id, members.len(), path, scope),
             ["outputs", register, ref rest @ ..] => {
-                self.check_output(name, register, rest, path, scope)
+                self.check_output(name, register, rest, path, scope);
             }
             [root, ..] => self.checker.require_known(
                 root,

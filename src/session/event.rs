@@ -226,9 +226,11 @@ pub enum Event {
         hosts: Vec<HostName>,
     },
     /// A check takes too long, so results of earlier steps are checked again.
-    LooksBack { step: StepId, host: HostName },
+    #[serde(rename = "looks_back")]
+    RecheckStarted { step: StepId, host: HostName },
     /// The result of an earlier step was checked again.
-    LookedBack {
+    #[serde(rename = "looked_back")]
+    Rechecked {
         step: StepId,
         host: HostName,
         gate: usize,
@@ -248,22 +250,28 @@ pub enum Event {
     /// The session is over.
     Ended { outcome: String },
     /// A host was excluded.
-    HostLeftOut { host: HostName, reason: String },
+    #[serde(rename = "host_left_out")]
+    HostExcluded { host: HostName, reason: String },
     /// An excluded host was included again.
-    HostTakenIn { host: HostName, reason: String },
+    #[serde(rename = "host_taken_in")]
+    HostIncluded { host: HostName, reason: String },
     /// The state of an excluded host has changed: its service does not run (passes), it runs (fails), or the host does
     /// not answer (unknown).
-    HostBack {
+    #[serde(rename = "host_back")]
+    ExcludedHostObserved {
         host: HostName,
         finding: Finding,
         seen: String,
     },
     /// An excluded host is repaired. This event may follow the end of the session.
-    HostSeenTo { host: HostName, how: String },
+    #[serde(rename = "host_seen_to")]
+    HostRepaired { host: HostName, how: String },
     /// The session is paused.
-    Held,
+    #[serde(rename = "held")]
+    Paused,
     /// The session continues after a pause.
-    Released,
+    #[serde(rename = "released")]
+    Continued,
     /// The process ended in an orderly way.
     Left { why: String },
     /// Another process has resumed the session.
@@ -274,7 +282,8 @@ pub enum Event {
         pid: u32,
     },
     /// The session continues with a corrected inventory.
-    InventoryTaken {
+    #[serde(rename = "inventory_taken")]
+    InventoryReplaced {
         operator: String,
         name: String,
         inventory: Box<Inventory>,
@@ -292,8 +301,8 @@ impl Event {
             Self::Noted { .. }
                 | Self::Left { .. }
                 | Self::Resumed { .. }
-                | Self::HostBack { .. }
-                | Self::HostSeenTo { .. }
+                | Self::ExcludedHostObserved { .. }
+                | Self::HostRepaired { .. }
         )
     }
 

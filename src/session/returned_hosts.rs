@@ -189,7 +189,7 @@ impl DecisionDraft<'_> {
             && (1..ABSENT_CHECKS_MIN).contains(&absent_count);
         if excluded.last_finding() != report.finding && !may_restart {
             let (finding, message) = (report.finding, report.seen.clone());
-            self.emit(Event::HostBack {
+            self.emit(Event::ExcludedHostObserved {
                 host: host.clone(),
                 finding,
                 seen: message,

@@ -359,7 +359,7 @@ impl App {
                 });
             }
             Wakeup::Preview(request_id, lines) => {
-                Preview::handle_result(&mut self.ui, request_id, lines)
+                Preview::handle_result(&mut self.ui, request_id, lines);
             }
             Wakeup::NewInventory(request_id, result) => {
                 NewInventory::handle_result(&mut self.ui, request_id, result);

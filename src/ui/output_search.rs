@@ -42,7 +42,7 @@ pub fn handle_intent(situation: Situation<'_>, ui: &mut UiState, intent: Intent)
         Intent::ColumnsRight => {
             view.hidden_left = layout
                 .output_left_max
-                .min(view.hidden_left + SCROLL_COLUMNS)
+                .min(view.hidden_left + SCROLL_COLUMNS);
         }
         Intent::ColumnsLeft => {
             view.hidden_left = layout

@@ -69,7 +69,7 @@ pub fn run(situation: Situation<'_>, ui: &mut UiState) {
         view::question_text(state, &id, RECORD_WIDTH)
     } else {
         Doc::render_text(RECORD_WIDTH, |doc| {
-            view::write_confirmation(state, &id, doc)
+            view::write_confirmation(state, &id, doc);
         })
     };
     let seen_seq = state.seq;

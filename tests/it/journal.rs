@@ -100,7 +100,7 @@ fn decisions() -> Vec<Vec<Event>> {
                 details: vec![],
                 outputs: serde_json::Value::Null,
             },
-            Event::Held,
+            Event::Paused,
         ],
         vec![Event::Ended {
             outcome: "recovered".to_owned(),
@@ -180,7 +180,7 @@ fn the_byte_format_of_a_record_is_stable() {
         String::from_utf8(line.clone()).unwrap(),
         format!("{covered},\"crc\":\"{crc:08x}\"}}\n")
     );
-    let next = encode(2, at(0), LineHash::from_line(&line), &Event::Held).unwrap();
+    let next = encode(2, at(0), LineHash::from_line(&line), &Event::Paused).unwrap();
     let by_hand = firstlight::digest::sha256_hex(&line);
     assert!(
         String::from_utf8(next).unwrap().contains(&by_hand),

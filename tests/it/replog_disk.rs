@@ -71,7 +71,7 @@ fn inspection_changes_no_bytes_and_no_timestamps() {
         let inspection = inspect(&LocalDirectory::new(&dir));
         let mut lines = 0;
         inspection.describe_positions(&LocalDirectory::new(&dir), PositionSpan::ALL, &mut |_| {
-            lines += 1
+            lines += 1;
         });
         let around = read_directory_info(&dir, Some("root"));
         assert_eq!(times(&dir), before, "{name}");

@@ -32,12 +32,12 @@ pub struct ClusterWatch {
 
 impl ClusterWatch {
     /// Creates the watch of an inventory; `None` if the inventory names neither schedulers nor a master.
-    pub fn for_world(world: &Environment) -> Option<Self> {
-        let hosts = world.host_names();
+    pub fn from_environment(env: &Environment) -> Option<Self> {
+        let hosts = env.host_names();
         let ports: Vec<(String, String)> = hosts
-            .filter_map(|host| Some((host.to_string(), rendered_var(world, host, PORT_VAR)?)))
+            .filter_map(|host| Some((host.to_string(), rendered_var(env, host, PORT_VAR)?)))
             .collect();
-        let masters = world
+        let masters = env
             .inventory
             .cluster_var(MASTER_VAR)
             .and_then(|value| value.as_str().map(str::to_owned));

@@ -10,8 +10,8 @@
 
 use super::restored_log;
 use crate::{
+    foreign_data::DataOwner,
     kinds::{Files, Replica, ReplicaStatus, files::with_mode},
-    left_behind::DataOwner,
     needs::{self, Need},
     prelude::*,
     program::command_line,

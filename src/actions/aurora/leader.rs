@@ -380,13 +380,13 @@ async fn advertised_member(roster: &mut Roster, nodes: &[Znode]) -> LeaderObserv
 /// Returns which of these hosts the nodes advertise. A stranger matches neither their advertised addresses nor
 /// their URLs.
 pub async fn advertised_scheduler(
-    world: &Environment,
+    env: &Environment,
     hosts: &[HostName],
     nodes: &[Znode],
 ) -> LeaderObservation {
-    match advertised_member(&mut build_roster(world, hosts, "http_at").await, nodes).await {
+    match advertised_member(&mut build_roster(env, hosts, "http_at").await, nodes).await {
         LeaderObservation::NotInInventory(_) | LeaderObservation::Unknown(_) => {
-            advertised_member(&mut build_roster(world, hosts, "api_url").await, nodes).await
+            advertised_member(&mut build_roster(env, hosts, "api_url").await, nodes).await
         }
         observation => observation,
     }

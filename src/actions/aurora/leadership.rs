@@ -231,7 +231,7 @@ fn classify_period(history: &LeaderHistory, last: &LeaderStatus) -> &'static str
 pub struct LeaderWatch {
     access: EnsembleAccess,
     path: String,
-    world: Environment,
+    env: Environment,
 }
 
 /// Cluster variable with the ZooKeeper servers.
@@ -243,31 +243,31 @@ const URL_VAR: &str = "api_url";
 impl LeaderWatch {
     /// Creates the watch of an inventory; `None` if it names no ZooKeeper. The error says why ZooKeeper cannot
     /// be asked.
-    pub fn for_world(world: &Environment) -> Option<Result<Self, String>> {
+    pub fn from_environment(env: &Environment) -> Option<Result<Self, String>> {
         let [connect, path] = [CONNECT_VAR, PATH_VAR].map(|name| {
-            let value = world.inventory.cluster_var(name)?;
+            let value = env.inventory.cluster_var(name)?;
             Some(value.as_str()?.trim().to_owned())
         });
         let connect = connect.filter(|connect| !connect.is_empty() && connect != NO_ENSEMBLE)?;
         let path = path?;
-        let access = ensemble_access(&world.inventory, &connect).map_err(error_text);
+        let access = ensemble_access(&env.inventory, &connect).map_err(error_text);
         Some(access.map(|access| Self {
             access,
             path,
-            world: world.clone(),
+            env: env.clone(),
         }))
     }
 
     /// Watches until it is dropped, and passes the history after each observation.
     pub async fn run(&self, clock: fn() -> Stamp, on_change: impl FnMut(&LeaderHistory)) {
         let hosts: Vec<HostName> = self
-            .world
+            .env
             .host_names()
-            .filter(|host| rendered_var(&self.world, host, URL_VAR).is_some())
+            .filter(|host| rendered_var(&self.env, host, URL_VAR).is_some())
             .cloned()
             .collect();
         let history = LeaderHistory::new(
-            build_roster(&self.world, &hosts, URL_VAR).await,
+            build_roster(&self.env, &hosts, URL_VAR).await,
             DEFAULT_ENDPOINT,
         );
         let (sender, receiver) = unbounded_channel();

@@ -11,8 +11,8 @@ use serde::Deserialize as _;
 
 use super::roster::string_var;
 use crate::{
+    foreign_data::DataOwner,
     kinds::{Replica, files::ENTRIES_MAX},
-    left_behind::DataOwner,
     prelude::*,
     remote_check::{self, FileProbe},
 };
@@ -108,17 +108,17 @@ fn peer_hosts(context: &Context<'_>) -> Vec<HostName> {
 
 /// Returns the corresponding path on another host: the same inventory variable, or else the same path.
 fn corresponding_path(context: &Context<'_>, other: &HostName, path: &str) -> String {
-    let world = context.env;
-    let own = world.inventory.host(context.host_name);
+    let env = context.env;
+    let own = env.inventory.host(context.host_name);
     let names = own
         .into_iter()
         .flat_map(|(_, group, host)| host.vars.keys().chain(group.vars.keys()));
     names
         .filter(|name| {
-            string_var(world, context.host_name, name)
+            string_var(env, context.host_name, name)
                 .is_some_and(|value| value.trim_end_matches('/') == path)
         })
-        .find_map(|name| string_var(world, other, name))
+        .find_map(|name| string_var(env, other, name))
         .map_or_else(
             || path.to_owned(),
             |path| path.trim_end_matches('/').to_owned(),

@@ -20,36 +20,35 @@ const NAME_BYTES_MAX: usize = 253;
 const NODE_NAMES_MAX: usize = 4;
 
 /// Returns a host variable if it is a string, without rendering it.
-pub(super) fn string_var(world: &Environment, host: &HostName, name: &str) -> Option<String> {
-    let value = world.inventory.host_var(host, name)?;
+pub(super) fn string_var(env: &Environment, host: &HostName, name: &str) -> Option<String> {
+    let value = env.inventory.host_var(host, name)?;
     value.as_str().map(str::to_owned)
 }
 
 /// Returns a host variable with its placeholders rendered.
-pub(super) fn rendered_var(world: &Environment, host: &HostName, name: &str) -> Option<String> {
-    world
-        .render(host, &world.inventory.host_text(host, name)?.into())
+pub(super) fn rendered_var(env: &Environment, host: &HostName, name: &str) -> Option<String> {
+    env.render(host, &env.inventory.host_text(host, name)?.into())
         .ok()
 }
 
 /// Returns a rendered host variable; an error if the host does not have it.
 pub(super) fn required_var(
-    world: &Environment,
+    env: &Environment,
     host: &HostName,
     name: &str,
 ) -> Result<String, String> {
-    rendered_var(world, host, name).ok_or_else(|| format!("{host} has no variable {name}"))
+    rendered_var(env, host, name).ok_or_else(|| format!("{host} has no variable {name}"))
 }
 
 /// Returns all known names of these hosts.
-pub(super) async fn build_roster(world: &Environment, hosts: &[HostName], url_var: &str) -> Roster {
+pub(super) async fn build_roster(env: &Environment, hosts: &[HostName], url_var: &str) -> Roster {
     let mut entries = Vec::new();
     for host in hosts {
         let (url_host, http_port) =
-            url_host_and_port(&rendered_var(world, host, url_var).unwrap_or_default());
+            url_host_and_port(&rendered_var(env, host, url_var).unwrap_or_default());
         let mut aliases: Vec<String> = ALIAS_VARS
             .iter()
-            .filter_map(|name| rendered_var(world, host, name))
+            .filter_map(|name| rendered_var(env, host, name))
             .collect();
         aliases.push(url_host);
         aliases.retain(|alias| !alias.is_empty());

@@ -74,7 +74,7 @@ pub(super) fn regions(text: &str) -> Result<Vec<Region>, FlagsFileError> {
         match stanza {
             Stanza::Script(lines) => regions.extend(shell_regions(text, lines)),
             Stanza::Exec { command, .. } => {
-                regions.push(Region::unnamed(command, Quoting::Command))
+                regions.push(Region::unnamed(command, Quoting::Command));
             }
             Stanza::Env(statement) => regions.extend(parse_env(text, statement)),
         }

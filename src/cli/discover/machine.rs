@@ -16,7 +16,7 @@ use crate::discovery::{
     main_class, normalize_release, service_from_files, service_from_process,
     supervisor_program_name,
 };
-use actions::handed_to_the_scheduler;
+use actions::evaluate_flags_file;
 use aurora::{
     flags::Flags,
     flags_file::{FlagsFile, FlagsFileForm},
@@ -432,7 +432,7 @@ async fn flags_if_master_is_set(
     path: &str,
     file: &FlagsFile,
 ) -> Option<(FlagsFileForm, Flags)> {
-    let handed = handed_to_the_scheduler(host, path, file, COMMAND_TIMEOUT)
+    let handed = evaluate_flags_file(host, path, file, COMMAND_TIMEOUT)
         .await
         .ok()?;
     handed.flags.get(MASTER_FLAG)?;

@@ -12,7 +12,7 @@ use actions::LockLocations;
 
 /// Returns a row for each session that has locked the cluster, and whether one of them has begun to change the hosts.
 pub(super) async fn rows(doctor: &Doctor) -> (Vec<CheckRow>, bool) {
-    let places = LockLocations::from_inventory(doctor.inventory(), &doctor.world.hosts).await;
+    let places = LockLocations::from_inventory(doctor.inventory(), &doctor.env.hosts).await;
     // Another row reports a host that does not answer.
     let (lock, _) = places.find_locks().await;
     let mut rows: Vec<CheckRow> = Vec::new();

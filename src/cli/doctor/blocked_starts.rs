@@ -21,7 +21,7 @@ pub(super) fn may_be_changed_by_session(row: &CheckRow) -> bool {
 
 /// Reads the file that blocks the start of a host's scheduler.
 pub(super) async fn read(target: &CheckedHost) -> Result<Option<StartBlock>, String> {
-    let host = target.doctor.world.hosts.get(&target.name);
+    let host = target.doctor.env.hosts.get(&target.name);
     let host = host.ok_or("the host cannot be reached")?;
     read_start_block(&*host, &target.needed_var("log_dir")?).await
 }

@@ -108,7 +108,7 @@ async fn advertised_leader(
         Err(error) => return LeaderObservation::Unknown(error.to_string()),
     };
     match read_serverset(&access, path, CHECK_TIMEOUT / 2).await {
-        Ok(nodes) => advertised_scheduler(&doctor.world, names, &nodes).await,
+        Ok(nodes) => advertised_scheduler(&doctor.env, names, &nodes).await,
         Err(EnsembleError::NoPath { .. }) => LeaderObservation::Nobody,
         Err(error) => LeaderObservation::Unknown(error.to_string()),
     }
@@ -213,7 +213,7 @@ async fn backups(
             problems.push(format!("; {name}: the inventory has no backup_dir"));
             continue;
         };
-        let Some(host) = doctor.world.hosts.get(name) else {
+        let Some(host) = doctor.env.hosts.get(name) else {
             continue;
         };
         let paths = match backup_paths_in(&*host, dir.trim_end_matches('/')).await {

@@ -107,7 +107,7 @@ impl CheckedHost {
 
     /// Returns the connection and the user that runs commands. With `sudo`, a failure of sudo has its own row.
     pub async fn connect(&self, sudo: Option<&str>) -> Result<(Arc<dyn Host>, String), CheckRow> {
-        let Some(host) = self.doctor.world.hosts.get(&self.name) else {
+        let Some(host) = self.doctor.env.hosts.get(&self.name) else {
             return Err(CheckKind::Reach.unknown("the inventory does not say how to reach it"));
         };
         let why = match host.identity().await {

@@ -59,7 +59,7 @@ const NOT_CHECKED: &str = "not checked, because the host cannot be reached";
 
 /// The cluster to check, and how to reach it.
 struct Doctor {
-    world: Environment,
+    env: Environment,
     options: ClientOptions,
     /// The cluster as the user named it: its name, or the path of its inventory.
     cluster_arg: String,
@@ -76,7 +76,7 @@ impl Doctor {
     ) -> anyhow::Result<Arc<Self>> {
         let hosts = connect::to_hosts(&inventory)?;
         Ok(Arc::new(Self {
-            world: Environment::with_hosts(Arc::new(inventory), Secrets::default(), hosts),
+            env: Environment::with_hosts(Arc::new(inventory), Secrets::default(), hosts),
             options,
             cluster_arg: request.to_owned(),
             shipped,
@@ -84,7 +84,7 @@ impl Doctor {
     }
 
     fn inventory(&self) -> &Inventory {
-        &self.world.inventory
+        &self.env.inventory
     }
 
     fn cluster_var(&self, name: &str) -> Option<String> {
@@ -103,7 +103,7 @@ impl Doctor {
             delay_ms: 0,
             timeout_ms: within.as_millis() as u64,
         };
-        check(&self.world, &request).await
+        check(&self.env, &request).await
     }
 
     /// Runs one check on this machine.
@@ -134,7 +134,7 @@ pub fn doctor(cluster: &str, json: bool, metrics: Option<&Path>) -> anyhow::Resu
     } else {
         runtime.block_on(other_system::check_up(&doctor, &file, values))
     };
-    runtime.block_on(doctor.world.hosts.close());
+    runtime.block_on(doctor.env.hosts.close());
     if let Some(file) = metrics {
         metrics::write(file, &check_up)?;
     }
@@ -177,7 +177,7 @@ pub fn check_returned_host(
             log: Vec::new(),
         }
     };
-    runtime.block_on(doctor.world.hosts.close());
+    runtime.block_on(doctor.env.hosts.close());
     Ok(problems)
 }
 
@@ -268,7 +268,7 @@ fn missing_helper(helper: &HelperSource) -> Option<CheckRow> {
         return None;
     };
     let why = match std::fs::metadata(path) {
-        Ok(check_up) if check_up.is_file() => return None,
+        Ok(metadata) if metadata.is_file() => return None,
         Ok(_) => "it is not a file".to_owned(),
         Err(error) => error.to_string(),
     };

@@ -239,13 +239,9 @@ async fn replica(target: &CheckedHost) -> Option<(CheckRow, Option<ReplicaEviden
         sound: true,
         ..kinds::Replica::at(&dir)
     };
-    let (report, values) = read_replica_with_digests(
-        &target.doctor.world,
-        &target.name,
-        request,
-        LOG_READ_TIMEOUT,
-    )
-    .await;
+    let (report, values) =
+        read_replica_with_digests(&target.doctor.env, &target.name, request, LOG_READ_TIMEOUT)
+            .await;
     let replica = Some(replica_evidence(&target.name, &report.outputs, values))
         .filter(|replica| replica.summary.is_some());
     let advice = format!(

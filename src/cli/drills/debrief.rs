@@ -229,7 +229,7 @@ impl DebriefBuilder<'_> {
                     self.on_confirmed(&model.clone(), at);
                 }
             }
-            Event::HostLeftOut { host, .. } => {
+            Event::HostExcluded { host, .. } => {
                 self.add_reaction(current, at, format!("Exclude {host}"));
             }
             Event::WentBack { step, .. } => {

@@ -53,7 +53,7 @@ pub fn list_incidents(
     });
     let mut returned_hosts = Vec::new();
     let returned = records.iter().filter_map(|record| match &record.event {
-        Event::HostBack { host, finding, .. }
+        Event::ExcludedHostObserved { host, finding, .. }
             if *finding != Finding::Unknown && !returned_hosts.contains(&host) =>
         {
             returned_hosts.push(host);
@@ -151,7 +151,7 @@ fn reveals(event: &Event, happened: &TriggeredSurprise) -> bool {
             seen,
             ..
         }
-        | Event::LookedBack {
+        | Event::Rechecked {
             host,
             finding,
             seen,
@@ -162,7 +162,9 @@ fn reveals(event: &Event, happened: &TriggeredSurprise) -> bool {
             ..
         } => (&[][..], why.as_str()),
         Event::RowStopped { host, why, .. } => (from_ref(host), why.as_str()),
-        Event::HostLeftOut { host, .. } | Event::HostBack { host, .. } => (from_ref(host), ""),
+        Event::HostExcluded { host, .. } | Event::ExcludedHostObserved { host, .. } => {
+            (from_ref(host), "")
+        }
         Event::StepReopened { hosts, why, .. } => (hosts.as_slice(), why.as_str()),
         _ => return false,
     };
@@ -182,9 +184,9 @@ fn reveals(event: &Event, happened: &TriggeredSurprise) -> bool {
 /// Describes the event if it excludes, includes or repairs this host.
 fn describe_host_event(event: &Event, host: &str) -> Option<String> {
     let (verb, subject) = match event {
-        Event::HostLeftOut { host, .. } => ("Exclude", host),
-        Event::HostTakenIn { host, .. } => ("Include", host),
-        Event::HostSeenTo { host, .. } => ("Repair", host),
+        Event::HostExcluded { host, .. } => ("Exclude", host),
+        Event::HostIncluded { host, .. } => ("Include", host),
+        Event::HostRepaired { host, .. } => ("Repair", host),
         _ => return None,
     };
     (subject.as_str() == host).then(|| format!("{verb} {host}"))

@@ -416,7 +416,7 @@ fn list_log_files(path: &str, not_read: &mut Vec<UnreadFile>) -> Result<Vec<Path
         }
         match fs::metadata(&file) {
             Ok(metadata) if metadata.is_file() && not_a_log_reason(&file).is_some() => {
-                others.push(file)
+                others.push(file);
             }
             Ok(metadata) if metadata.is_file() => logs.push(file),
             Ok(metadata) if metadata.is_dir() => subdirs.push(file),

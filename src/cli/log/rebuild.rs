@@ -56,7 +56,7 @@ pub(super) fn run(args: &RebuildArgs) -> anyhow::Result<Exit> {
                 )));
             }
             LockStatus::Unknown { why } => {
-                tell!("firstlight: it is unknown whether a process has {dir} open: {why}")
+                tell!("firstlight: it is unknown whether a process has {dir} open: {why}");
             }
             _ => {}
         }

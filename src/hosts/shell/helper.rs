@@ -119,7 +119,7 @@ impl RemoteHelper {
                 }
                 ProgramEnd::Exited(0) => return Ok(Some(result.stdout)),
                 ProgramEnd::Exited(MISSING_OR_CHANGED) => {
-                    self.discard_copy(&*host.transport, dir).await
+                    self.discard_copy(&*host.transport, dir).await;
                 }
                 ProgramEnd::TimedOut | ProgramEnd::Stopped => {
                     return Err(helper_error("it was stopped before it answered"));

@@ -110,7 +110,7 @@ impl LeadershipTracker {
                 self.update_election(scan, |election| election.registered = true);
             }
             "framework-missing" => {
-                self.update_election(scan, |election| election.empty_state = true)
+                self.update_election(scan, |election| election.empty_state = true);
             }
             "snapshot-applied" => {
                 let date = message
@@ -162,7 +162,7 @@ impl LeadershipTracker {
             _ if is_open_error(kind) => scan.blocked = Some(sample.clone()),
             "promised" => note_status(scan, Some("VOTING"), false),
             _ if STATUS_KINDS.contains(&kind) => {
-                note_status(scan, status, kind == "replica-status")
+                note_status(scan, status, kind == "replica-status");
             }
             _ => self.note_cause(scan, kind, sample),
         }

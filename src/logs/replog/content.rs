@@ -284,7 +284,7 @@ impl<'s> ContentReader<'s> {
                     }
                     Ok(LogEntry::Frame(LogFrame::Chunk(data))) => self.add_chunk(stored, &data),
                     Ok(_) => {
-                        self.report_bad_entry(positions, &LogEntryError::WrongType("frame").into())
+                        self.report_bad_entry(positions, &LogEntryError::WrongType("frame").into());
                     }
                     Err(error) => self.report_bad_entry(positions, &error.into()),
                 }

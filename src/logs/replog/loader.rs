@@ -208,10 +208,10 @@ impl ReplicaLoader {
                 self.fail(entry, error, "record-part-missing", &what);
             }
             Ok(MesosRecord::Metadata { status, promised }) => {
-                self.loaded = Some((*status, *promised))
+                self.loaded = Some((*status, *promised));
             }
             Ok(MesosRecord::Promise { proposal }) => {
-                self.loaded = Some((VotingStatus::Voting, *proposal))
+                self.loaded = Some((VotingStatus::Voting, *proposal));
             }
             Ok(MesosRecord::Action(action, bytes)) => {
                 check_key(entry, action, &mut self.findings);

@@ -172,7 +172,7 @@ impl Spec for Command {
             }
             (Some(shell), None) => checker.require_non_empty(shell.as_str(), &path.key("shell")),
             (None, Some(program)) => {
-                checker.require_non_empty(program.as_str(), &path.key("argv").index(0))
+                checker.require_non_empty(program.as_str(), &path.key("argv").index(0));
             }
         }
         if !self.args.is_empty() {

@@ -177,7 +177,7 @@ impl State {
                 self.gate_overridden(step, host, *gate, reason, seen, at)?;
             }
             Event::RowByHand { step, host, reason } => {
-                self.row_done_by_hand(step, host, reason, at)?
+                self.row_done_by_hand(step, host, reason, at)?;
             }
             Event::RowStopped { step, host, why } => {
                 self.row_mut(step, host)?.status = RowStatus::Stopped {
@@ -221,11 +221,11 @@ impl State {
             }
             Event::StepReopened { step, why, hosts } => self.step_reopened(step, why, hosts)?,
             Event::WentBack { step, reason: _ } => self.went_back(step)?,
-            Event::LooksBack { step, host } => {
+            Event::RecheckStarted { step, host } => {
                 self.row_mut(step, host)?.rechecked_at = Some(at);
                 self.begin_recheck();
             }
-            Event::LookedBack {
+            Event::Rechecked {
                 step,
                 host,
                 gate,
@@ -272,16 +272,16 @@ impl State {
                     at,
                 };
             }
-            Event::HostLeftOut { host, reason } => self.host_excluded(host, reason, at)?,
-            Event::HostTakenIn { host, reason: _ } => self.host_included(host)?,
-            Event::HostBack {
+            Event::HostExcluded { host, reason } => self.host_excluded(host, reason, at)?,
+            Event::HostIncluded { host, reason: _ } => self.host_included(host)?,
+            Event::ExcludedHostObserved {
                 host,
                 finding,
                 seen,
             } => self.host_returned(host, *finding, seen)?,
-            Event::HostSeenTo { host, how } => self.host_repaired(host, how)?,
-            Event::Held => self.is_paused = true,
-            Event::Released => self.is_paused = false,
+            Event::HostRepaired { host, how } => self.host_repaired(host, how)?,
+            Event::Paused => self.is_paused = true,
+            Event::Continued => self.is_paused = false,
             Event::Left { why: _ } => {}
             Event::Resumed {
                 operator, machine, ..
@@ -300,7 +300,7 @@ impl State {
                 self.expire_phrases();
                 self.reset_doubt_counts();
             }
-            Event::InventoryTaken {
+            Event::InventoryReplaced {
                 name, inventory, ..
             } => {
                 let opened = &mut Arc::make_mut(&mut self.session).opened;

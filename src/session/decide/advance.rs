@@ -18,7 +18,7 @@ impl DecisionDraft<'_> {
             match self.state.lifecycle {
                 SessionLifecycle::Opening | SessionLifecycle::Ended { .. } => return Ok(()),
                 SessionLifecycle::Running | SessionLifecycle::Ending { .. } => {
-                    self.advance_once()?
+                    self.advance_once()?;
                 }
             }
             if self.events.len() == event_count {

@@ -10,7 +10,7 @@ impl DecisionDraft<'_> {
             .why_cannot_exclude(host)
             .map_or(Ok(()), not_yet)?;
         require_reason(reason)?;
-        self.emit(Event::HostLeftOut {
+        self.emit(Event::HostExcluded {
             host: host.clone(),
             reason: reason.to_owned(),
         })?;
@@ -28,7 +28,7 @@ impl DecisionDraft<'_> {
             .map_or(Ok(()), not_yet)?;
         require_reason(reason)?;
         self.redo_outdated(OutdatedCause::Included(host, reason))?;
-        self.emit(Event::HostTakenIn {
+        self.emit(Event::HostIncluded {
             host: host.clone(),
             reason: reason.to_owned(),
         })
@@ -78,7 +78,7 @@ impl DecisionDraft<'_> {
             let why = "its service runs with data that nobody has checked: stop it first, or abort (A) so that another session checks it";
             return not_yet(format!("{host}: {why}"));
         }
-        self.emit(Event::HostSeenTo {
+        self.emit(Event::HostRepaired {
             host: host.clone(),
             how: how.to_owned(),
         })

@@ -635,6 +635,6 @@ impl DecisionDraft<'_> {
             reason: reason.to_owned(),
         })?;
         // Without this, nothing could be undone.
-        self.emit_unless(!self.state.is_paused, Event::Released)
+        self.emit_unless(!self.state.is_paused, Event::Continued)
     }
 }

@@ -78,7 +78,7 @@ impl DecisionDraft<'_> {
         if !is_due {
             return Ok(());
         }
-        self.emit(Event::LooksBack {
+        self.emit(Event::RecheckStarted {
             step: id.clone(),
             host: host.clone(),
         })?;
@@ -119,7 +119,7 @@ impl DecisionDraft<'_> {
             finding = Finding::Fails;
             seen = format!("{seen}; {moved} ran on {from}, but belongs on {to} now");
         }
-        self.emit(Event::LookedBack {
+        self.emit(Event::Rechecked {
             step: step.clone(),
             host: host.clone(),
             gate,

@@ -124,7 +124,7 @@ impl DecisionDraft<'_> {
             return Ok(());
         }
         let old = self.state.inventory().clone();
-        self.emit(Event::InventoryTaken {
+        self.emit(Event::InventoryReplaced {
             operator: operator.to_owned(),
             name: name.to_owned(),
             inventory: Box::new(new.clone()),

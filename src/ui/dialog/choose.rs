@@ -402,7 +402,7 @@ impl DialogContent for Choose {
             EntryAction::Open(choices) => choices.open(ui, None),
             EntryAction::OpenFile(file) if file.is_table() => table_viewer::open(ui, file, None),
             EntryAction::OpenFile(file) => {
-                ui.refuse(&format!("not a table; the file is {}", file.path))
+                ui.refuse(&format!("not a table; the file is {}", file.path));
             }
             EntryAction::Retry(step, hosts) => secret::retry(situation, ui, &step, hosts),
             EntryAction::Correct(step, input, value) => {

@@ -37,7 +37,7 @@ pub fn gather(records: &[JournalRecord]) -> Vec<DecisionEntry> {
     let mut driver = &opened.operator;
     let mut last_driven = *at;
     for JournalRecord { at, event, .. } in rest {
-        if let Event::Resumed { operator, .. } | Event::InventoryTaken { operator, .. } = event {
+        if let Event::Resumed { operator, .. } | Event::InventoryReplaced { operator, .. } = event {
             driver = operator;
         }
         if let Some(decision) = decision_for_event(&state, event, at.since(last_driven)) {
@@ -193,10 +193,10 @@ fn decision_for_event(state: &State, event: &Event, away_ms: u64) -> Option<Deci
             )
         }
         Event::Abandoned { reason } => ("Aborted the session".to_owned(), reason),
-        Event::HostLeftOut { host, reason } => (format!("Excluded {host}"), reason),
-        Event::HostTakenIn { host, reason } => (format!("Included {host} again"), reason),
-        Event::HostSeenTo { host, how } => (format!("Repaired {host}"), how),
-        Event::InventoryTaken { name, differs, .. } => (
+        Event::HostExcluded { host, reason } => (format!("Excluded {host}"), reason),
+        Event::HostIncluded { host, reason } => (format!("Included {host} again"), reason),
+        Event::HostRepaired { host, how } => (format!("Repaired {host}"), how),
+        Event::InventoryReplaced { name, differs, .. } => (
             format!("Switched to the inventory {name}"),
             &differs.join("; "),
         ),

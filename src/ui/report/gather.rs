@@ -242,7 +242,7 @@ impl<'a> Gatherer<'a> {
                 self.report.reopened.push(self.remark(Some(step), &why));
             }
             Event::Noted { text } => self.report.notes.push(self.remark(None, text)),
-            Event::InventoryTaken {
+            Event::InventoryReplaced {
                 operator,
                 name,
                 differs,
@@ -466,7 +466,7 @@ impl<'a> Gatherer<'a> {
                     reason: reason.clone(),
                 });
             }
-            Event::LookedBack {
+            Event::Rechecked {
                 step,
                 host,
                 gate,

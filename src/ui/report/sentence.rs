@@ -141,7 +141,7 @@ fn describe_row_event(names: &dyn EventNames, event: &Event) -> Option<String> {
             seen,
             ..
         }
-        | Event::LookedBack {
+        | Event::Rechecked {
             step,
             host,
             gate,
@@ -149,7 +149,7 @@ fn describe_row_event(names: &dyn EventNames, event: &Event) -> Option<String> {
             seen,
         } => format!(
             "{}{}: {}: {}: {seen}",
-            only_if(matches!(event, Event::LookedBack { .. }), "checked again: "),
+            only_if(matches!(event, Event::Rechecked { .. }), "checked again: "),
             names.row(step, host),
             names.gate(step, host, *gate),
             finding_word(*finding)
@@ -178,7 +178,7 @@ fn describe_row_event(names: &dyn EventNames, event: &Event) -> Option<String> {
             format!("{} cannot continue: {why}", names.row(step, host))
         }
         Event::RowDone { step, host, .. } => names.row(step, host) + " is done",
-        Event::LooksBack { step, host } => {
+        Event::RecheckStarted { step, host } => {
             names.row(step, host)
                 + ": a check does not pass, so Firstlight checks earlier results again"
         }
@@ -215,17 +215,21 @@ fn describe_session_event(names: &dyn EventNames, event: &Event) -> String {
         ),
         Event::Abandoned { reason } => format!("{by} aborted the session: {reason}"),
         Event::Ended { outcome } => format!("the session ended: {outcome}"),
-        Event::HostLeftOut { host, reason } => format!("{by} excluded {host}: {reason}"),
-        Event::HostTakenIn { host, reason } => format!("{by} included {host} again: {reason}"),
-        Event::HostBack {
+        Event::HostExcluded { host, reason } => format!("{by} excluded {host}: {reason}"),
+        Event::HostIncluded { host, reason } => format!("{by} included {host} again: {reason}"),
+        Event::ExcludedHostObserved {
             host,
             finding: Finding::Unknown,
             seen,
         } => format!("{host}, which is excluded, no longer answers: {seen}"),
-        Event::HostBack { host, seen, .. } => format!("{host}, which is excluded, is back: {seen}"),
-        Event::HostSeenTo { host, how } => format!("{by} confirmed that {host} is repaired: {how}"),
-        Event::Held => format!("{by} paused: nothing new is started"),
-        Event::Released => format!("{by} continued"),
+        Event::ExcludedHostObserved { host, seen, .. } => {
+            format!("{host}, which is excluded, is back: {seen}")
+        }
+        Event::HostRepaired { host, how } => {
+            format!("{by} confirmed that {host} is repaired: {how}")
+        }
+        Event::Paused => format!("{by} paused: nothing new is started"),
+        Event::Continued => format!("{by} continued"),
         Event::Left { why } => format!("{by} left: {why}"),
         Event::Resumed {
             operator,
@@ -233,7 +237,7 @@ fn describe_session_event(names: &dyn EventNames, event: &Event) -> String {
             version,
             pid,
         } => format!("{operator} resumed on {machine} with version {version} (process {pid})"),
-        Event::InventoryTaken {
+        Event::InventoryReplaced {
             operator,
             name,
             differs,

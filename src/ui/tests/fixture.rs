@@ -355,7 +355,7 @@ impl Fixture {
                     read_at: read,
                     is_held: held,
                 },
-            )
+            );
         });
         self.follow();
     }
@@ -409,7 +409,7 @@ impl Fixture {
                     .ok_or_else(|| format!("opening {}: No such file", file.path));
                 let table = table.map(|table| Arc::new(LoadedTable::new(table)));
                 self.with_ui(|situation, ui| {
-                    table_viewer::handle_loaded(situation, ui, *number, table)
+                    table_viewer::handle_loaded(situation, ui, *number, table);
                 });
             }
             if let UiRequest::Preview(number, _) = &request {

@@ -308,6 +308,10 @@ fn leaving_a_running_session_restores_the_terminal() {
     pty.wait_text("> not needed");
     pty.send("\r");
     pty.wait_text("2.1 Stop every scheduler");
+    // The next step can appear before the dialog closes, and the dialog would get the key.
+    pty.wait_for("the closed dialog", |screen| {
+        !screen.contents().contains("> not needed")
+    });
     pty.send("r");
     pty.confirm("Run this step?");
     pty.wait_text("running");

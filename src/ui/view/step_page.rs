@@ -43,7 +43,7 @@ pub fn write_page(scene: Scene<'_>, doc: &mut Doc) {
                     doc.fact("undo   ", "Firstlight records each change and can undo it");
                 }
                 UndoPolicy::Actions(_) => {
-                    doc.fact("undo   ", "Firstlight can undo it once it is done")
+                    doc.fact("undo   ", "Firstlight can undo it once it is done");
                 }
                 other => write_missing_undo(doc, "undo   ", other),
             }

@@ -194,7 +194,7 @@ fn host_that_returns_early_blocks_the_normal_start() {
     comes("it is seen", &|event| {
         matches!(
             event,
-            Event::HostBack {
+            Event::ExcludedHostObserved {
                 finding: Finding::Fails,
                 ..
             }

@@ -15,7 +15,7 @@ use super::{
     path_inside_mount_point, regular_files, with_mode,
 };
 use crate::{
-    left_behind::{self, DataOwner},
+    foreign_data::{self, DataOwner},
     needs::{self, Need},
     prelude::*,
 };
@@ -113,7 +113,7 @@ pub(super) async fn move_aside(context: &Context<'_>, path: &str, to: &str) -> A
     );
     // Without the inode of what replaced the moved path, only the contents tell who created it.
     let left_inode = host.stat(path).await.ok().flatten().map(|stat| stat.inode);
-    left_behind::start_tracking(context, &to, path).await;
+    foreign_data::start_tracking(context, &to, path).await;
     let outputs = json!({ "to": to, "manifest": manifest, "left": left_inode });
     Ok(Report::passes(summary)
         .with_details(file_lines(&entries))
@@ -140,7 +140,7 @@ async fn record_absence(context: &Context<'_>, path: &str, to: &str) -> ActionRe
     host.make_dir(to, &attributes)
         .await
         .map_err(|error| partly_done(error, &format!("{manifest} was written")))?;
-    left_behind::start_tracking(context, to, path).await;
+    foreign_data::start_tracking(context, to, path).await;
     let summary = format!(
         "{path} does not exist, so nothing was renamed. If you undo this step, whatever is there by then is renamed"
     );
@@ -191,7 +191,7 @@ pub(super) async fn move_back(
     check_path(from, None)?;
     let Some(place) = find_moved(context, to, from, true).await? else {
         return Ok(
-            if left_behind::is_unchanged(context, from, to, left_inode).await? {
+            if foreign_data::is_unchanged(context, from, to, left_inode).await? {
                 Report::fails(format!(
                     "{from} IS GONE, someone has removed it: {to} stays as this session left it"
                 ))
@@ -216,9 +216,9 @@ pub(super) async fn move_back(
     check_path(to, target.as_ref())?;
     let was_absent = text.as_ref().is_ok_and(|text| records_absence(text));
     let status =
-        left_behind::find_data_owner(context, from, to, target.as_ref(), left_inode).await?;
+        foreign_data::find_data_owner(context, from, to, target.as_ref(), left_inode).await?;
     if let DataOwner::SomeoneElse(description) = &status {
-        return Ok(Report::fails(left_behind::explain_foreign_data(
+        return Ok(Report::fails(foreign_data::explain_foreign_data(
             from,
             to,
             description,
@@ -247,7 +247,7 @@ pub(super) async fn move_back(
         {
             move_aside(context, to, &replaced_path).await?;
         }
-        return Ok(Report::fails(left_behind::explain_restored_elsewhere(
+        return Ok(Report::fails(foreign_data::explain_restored_elsewhere(
             from,
             to,
             description,
@@ -255,7 +255,7 @@ pub(super) async fn move_back(
     }
     if was_absent {
         let report = restore_absence(host, from, to, target.as_ref(), &replaced_path).await?;
-        left_behind::stop_tracking(context, from);
+        foreign_data::stop_tracking(context, from);
         return Ok(report);
     }
     // Only complete directories are compared with their manifest.
@@ -277,7 +277,7 @@ pub(super) async fn move_back(
             format!("; {REPLACED_PATH_PREFIX}{replaced_path}"),
         ),
     };
-    left_behind::stop_tracking(context, from);
+    foreign_data::stop_tracking(context, from);
     let changed = text_if(
         !differences.is_empty(),
         format!("; it has changed since: {} differences", differences.len()),
@@ -492,9 +492,9 @@ pub(super) async fn predict_move_back(
         .read_file(&manifest_path(&place), MANIFEST_BYTES_MAX)
         .await;
     let was_absent = manifest.is_ok_and(|text| records_absence(&text));
-    match left_behind::find_data_owner(context, &place, to, target.as_ref(), left_inode).await? {
+    match foreign_data::find_data_owner(context, &place, to, target.as_ref(), left_inode).await? {
         DataOwner::SomeoneElse(description) => {
-            return failed(left_behind::explain_foreign_data(
+            return failed(foreign_data::explain_foreign_data(
                 &place,
                 to,
                 &description,
@@ -502,7 +502,7 @@ pub(super) async fn predict_move_back(
             ));
         }
         DataOwner::RestoredElsewhere(description) => {
-            return failed(left_behind::explain_restored_elsewhere(
+            return failed(foreign_data::explain_restored_elsewhere(
                 &place,
                 to,
                 &description,

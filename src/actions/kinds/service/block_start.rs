@@ -370,7 +370,7 @@ async fn block_in_manager(
             run_checked(context, "hold", &templates.hold).await?;
         }
         ServiceManager::Systemd => {
-            write_drop_in(context, templates, &file, lock_path, asserts).await?
+            write_drop_in(context, templates, &file, lock_path, asserts).await?;
         }
         ServiceManager::Sysv | ServiceManager::Supervisor => {}
     }

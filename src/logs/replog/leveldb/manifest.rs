@@ -131,7 +131,7 @@ impl VersionEdit {
             match tag {
                 1 => {
                     edit.comparator =
-                        Some(cursor.length_prefixed().ok_or("comparator name")?.to_vec())
+                        Some(cursor.length_prefixed().ok_or("comparator name")?.to_vec());
                 }
                 2 => edit.log_number = Some(cursor.varint64().ok_or("log number")?),
                 9 => edit.prev_log_number = Some(cursor.varint64().ok_or("previous log number")?),
