@@ -95,18 +95,20 @@ impl<'a> Walker<'a> {
     }
 
     fn resolve(&self, schema: &'a Value) -> &'a Value {
-        let reference = schema.get("$ref").and_then(Value::as_str);
+        let reference = keyword(schema, "$ref").and_then(Value::as_str);
         reference
-            .and_then(|to| self.root.get("$defs")?.get(to.strip_prefix("#/$defs/")?))
+            .and_then(|to| keyword(self.root, "$defs")?.get(to.strip_prefix("#/$defs/")?))
             .unwrap_or(schema)
     }
 
     /// Returns the forms that a value can have, if there are several.
     fn branches(&self, schema: &'a Value) -> Option<Vec<&'a Value>> {
-        if schema.get("properties").is_some() {
+        if keyword(schema, "properties").is_some() {
             return None;
         }
-        let list = schema.get("anyOf").or(schema.get("oneOf"))?.as_array()?;
+        let list = keyword(schema, "anyOf")
+            .or(keyword(schema, "oneOf"))?
+            .as_array()?;
         let all = (list.iter().map(|branch| self.resolve(branch)))
             .flat_map(|branch| self.branches(branch).unwrap_or_else(|| vec![branch]));
         Some(all.collect())
@@ -214,9 +216,8 @@ impl<'a> Walker<'a> {
             path,
         } = spot;
         let Value::Object(map) = value else { return };
-        let additional = schema
-            .get("additionalProperties")
-            .filter(|schema| schema.is_object());
+        let additional =
+            keyword(schema, "additionalProperties").filter(|schema| schema.is_object());
         let mut unknown = Vec::new();
         for YamlEntry {
             key,
@@ -321,7 +322,7 @@ impl<'a> Walker<'a> {
     }
 
     fn check_list(&mut self, spot: CheckedValue<'a, '_>) {
-        let items = spot.schema.get("items");
+        let items = keyword(spot.schema, "items");
         let YamlContent::List(nodes) = &spot.node.content else {
             let is_item = items.is_some_and(|items| accepts(self.resolve(items), spot.node));
             return self.refuse_type(
@@ -481,8 +482,14 @@ fn clip(text: &str) -> String {
     text.chars().take(CHARS_MAX).chain(['…']).collect()
 }
 
+/// Returns a keyword of a schema. A schema has only a few, so comparing them is faster than hashing.
+fn keyword<'a>(schema: &'a Value, name: &str) -> Option<&'a Value> {
+    let mut keywords = schema.as_object()?.iter();
+    keywords.find_map(|(key, value)| (key == name).then_some(value))
+}
+
 fn properties(schema: &Value) -> Option<&Map<String, Value>> {
-    schema.get("properties").and_then(Value::as_object)
+    keyword(schema, "properties").and_then(Value::as_object)
 }
 
 fn property<'a>(schema: &'a Value, key: &str) -> Option<&'a Value> {
@@ -492,8 +499,7 @@ fn property<'a>(schema: &'a Value, key: &str) -> Option<&'a Value> {
 /// Returns the sets of keys of which a map must have exactly one. A set is recognised by its first key.
 fn key_sets(schema: &Value) -> Option<Vec<Vec<&str>>> {
     properties(schema)?;
-    schema
-        .get("oneOf")?
+    keyword(schema, "oneOf")?
         .as_array()?
         .iter()
         .map(required)
@@ -502,7 +508,7 @@ fn key_sets(schema: &Value) -> Option<Vec<Vec<&str>>> {
 
 /// Returns the text, or the list of texts, at a key of a schema.
 fn strings_at<'a>(schema: &'a Value, key: &str) -> Option<Vec<&'a str>> {
-    match schema.get(key)? {
+    match keyword(schema, key)? {
         Value::String(text) => Some(vec![text]),
         list => Some(list.as_array()?.iter().filter_map(Value::as_str).collect()),
     }
@@ -545,12 +551,12 @@ fn describe_type(schema: &Value) -> &'static str {
 
 /// Returns the smallest and the largest value of an integer.
 fn bounds(schema: &Value) -> (i128, i128) {
-    let (min, max) = match schema.get("format").and_then(Value::as_str) {
+    let (min, max) = match keyword(schema, "format").and_then(Value::as_str) {
         Some("int32") => (i32::MIN.into(), i32::MAX.into()),
         Some("uint16") => (0, u16::MAX.into()),
         Some("uint64") => (0, u64::MAX.into()),
         _ => (i64::MIN, i64::MAX.into()),
     };
-    let minimum = schema.get("minimum").and_then(Value::as_i64);
+    let minimum = keyword(schema, "minimum").and_then(Value::as_i64);
     (min.max(minimum.unwrap_or(min)).into(), max)
 }

@@ -268,7 +268,7 @@ phases:
         danger: reads
         confirm: key
         inputs:
-          - { id: doomed, title: 'Which are left out?', type: rows, from: staged, table, optional: true }
+          - { id: doomed, title: 'Which are left out?', type: rows, from: staged, table: table, optional: true }
         gates:
           - files: { exists: { path: /bin/sh } }
             say: the shell is there

@@ -1431,7 +1431,7 @@ phases:
         danger: reads
         confirm: none
         do:
-          - elections: { logs }
+          - elections: { logs: logs }
             register: led
 "#;
 
