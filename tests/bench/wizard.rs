@@ -320,15 +320,9 @@ fn hold(place: &Path, pty: &mut Pty) -> Result<()> {
         let start = Instant::now();
         pty.send("p")?;
         let wanted = round % 2 == 0;
-        while pty
-            .screen()
-            .screen()
-            .contents()
-            .contains("it starts nothing new")
-            != wanted
-        {
-            pty.frame()?;
-        }
+        pty.until("change of the pause", |screen| {
+            screen.contains("nothing new is started") == wanted
+        })?;
         times.push(start.elapsed());
         let start = Instant::now();
         bare.write_all(&[b'x'; 300])?;
