@@ -162,7 +162,7 @@ pub fn load_answers(name: &str, bytes: &[u8]) -> Result<AnswersFile, Problems> {
     )
 }
 
-/// Reads a YAML file with the schema of `T`, and returns all its problems at once. `check` reports those that the schema
+/// Reads a YAML file, checks it against `schema`, and returns all its problems at once. `check` reports those that the schema
 /// cannot find. `what` names the kind of file in messages.
 pub fn load_yaml<T: DeserializeOwned, U>(
     name: &str,

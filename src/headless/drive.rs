@@ -108,7 +108,7 @@ pub async fn drive(
     }
 }
 
-/// Sends a command after a pause, unless the session continues by itself meanwhile. A refusal is no problem: the next
+/// Sends a command after a pause, unless the session has moved on in that time. A refusal is no problem: the next
 /// round reads the new state.
 async fn send_after(handle: &EngineHandle, pause: Duration, command: Command) {
     let mut snapshots = handle.snapshots.clone();

@@ -1,7 +1,7 @@
 //! `leadership`: watches the leader in ZooKeeper for some time, or while a session is open.
 //!
-//! Each change is reported with its time and duration. Gaps are reported as gaps. The result allows no step by
-//! itself, because it only describes this period.
+//! Each change is reported with its time and duration. Gaps are reported as gaps. The result describes only this
+//! period, so it is not enough to allow a step.
 
 use std::{convert::Infallible, time::Duration};
 

@@ -35,7 +35,7 @@
 //! # Errors
 //!
 //! A process may be killed, a machine may stop and a disk may fill up at any byte: the journal can then be read up to
-//! some record. An incomplete last line is moved into its own file, and users are told. If there is any other damage,
+//! some record. Firstlight moves an incomplete last line to a separate file, and reports that. If there is any other damage,
 //! or anything unknown, the whole journal is refused with the place of the problem, because a recovery must not
 //! continue with missing records.
 //!

@@ -20,7 +20,7 @@ pub const FILE_BYTES_MAX: u64 = 1 << 30;
 const TAIL_BYTES: u64 = 16 << 10;
 
 /// The end of a journal if it is not a complete record, after an interrupted write. Its action did not start.
-/// Users are told anyway, because a disk could also have damaged a complete record.
+/// Firstlight still reports it, because a disk could also have damaged a complete record.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TornTail {
     /// Its start in bytes, which is the length of the complete part.

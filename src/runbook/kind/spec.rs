@@ -257,8 +257,8 @@ pub struct ChangeSpec {
     /// The check that tells whether it happened; `None` if only a person can tell.
     pub happened_check: Option<Kind>,
     /// True if Firstlight can continue an interrupted attempt from the program and output that the host kept. This is
-    /// only possible for an action that does nothing but run programs and checks. One that writes files or sends
-    /// requests in between cannot be continued.
+    /// only possible for an action that does nothing but run programs and checks. An action that also writes files
+    /// or sends requests cannot be continued.
     pub can_reattach: bool,
     /// True if it can leave something behind although it did not happen, such as the original that it saves before an
     /// edit.

@@ -259,7 +259,7 @@ impl DecisionDraft<'_> {
         let step = self.step(id)?;
         // A step that was only marked as done by hand runs like a new one.
         let is_unconfirmed = step.is_unconfirmed(model);
-        // So does a step whose phrase was typed before the last resume.
+        // A phrase that was typed before the last resume has to be typed again.
         let needs_phrase_again = step.needs_phrase_again();
         if step.status != StepStatus::Ready && !is_unconfirmed && !needs_phrase_again {
             let why = block_reasons(&self.state, id, self.now)

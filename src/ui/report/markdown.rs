@@ -26,7 +26,7 @@ fn block(block: &ReportBlock, indent: &str) -> Option<String> {
         ReportBlock::Heading(text) => format!("## {}\n", inline(text)),
         ReportBlock::Subheading(text) => format!("### {}\n", inline(text)),
         ReportBlock::Text(text) => line(text) + "\n",
-        // The tone has no form of its own: the words already say it.
+        // Markdown has no colours, so only the text shows how serious a notice is.
         ReportBlock::Notice(_, text) => format!("> {}\n", line(text)),
         ReportBlock::List(items) => items
             .iter()
