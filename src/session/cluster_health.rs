@@ -173,9 +173,7 @@ impl State {
         for (model, step) in steps {
             match &step.status {
                 StepStatus::Closed(CloseReason::NotNeeded { .. }) => {}
-                StepStatus::Closed(CloseReason::Done)
-                    if !step.rows.is_empty()
-                        && step.rows.iter().all(|row| needs_no_check(model, row)) => {}
+                StepStatus::Closed(CloseReason::Done) if checked_nothing(model, step) => {}
                 StepStatus::Closed(CloseReason::Done) => {
                     step_results.push(step_availability(model, step));
                     checks.extend(step.rows.iter().flat_map(|row| health_checks(model, row)));
@@ -314,6 +312,13 @@ pub(super) fn step_availability(model: &Step, step: &StepState) -> Availability 
     } else {
         Availability::Unknown
     }
+}
+
+/// Returns whether no gate of a step applies to any included host.
+fn checked_nothing(model: &Step, step: &StepState) -> bool {
+    let included = step.rows.iter().filter(|row| !row.status.is_excluded());
+    let mut included = included.peekable();
+    included.peek().is_some() && included.all(|row| needs_no_check(model, row))
 }
 
 /// Returns whether a step has only gates, and none of them applies to this host. Such a row says nothing about the cluster.
