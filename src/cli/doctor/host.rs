@@ -94,7 +94,7 @@ impl CheckedHost {
 
     /// Runs the gate of this type from a step of the runbook, and returns its row.
     pub async fn check_gate<S: Spec + Clone>(&self, check: CheckKind, step_id: &str) -> CheckRow {
-        match runbook_checks::gate::<S>(&self.doctor, Some(&self.name), step_id) {
+        match runbook_checks::gate::<S>(&self.doctor, &self.name, step_id) {
             Ok(gate) => self.check(check, gate.into()).await,
             Err(why) => check.unknown(why),
         }

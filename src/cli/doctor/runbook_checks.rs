@@ -36,11 +36,11 @@ pub(super) async fn run(target: &CheckedHost, checks: Vec<RunbookCheck>) -> Vec<
     rows
 }
 
-/// Returns the last gate of this type in a step of a shipped runbook, with its texts rendered for a host or for the
-/// cluster. Fails if the inventory lacks one of its values.
+/// Returns the last gate of this type in a step of a shipped runbook, with its texts rendered for a host.
+/// Fails if the inventory lacks one of its values.
 pub(super) fn gate<S: Spec + Clone>(
     doctor: &Doctor,
-    host: Option<&HostName>,
+    host: &HostName,
     step_id: &str,
 ) -> Result<S, String> {
     let mut kind = (doctor.shipped.iter().flat_map(Runbook::steps_with_phases))
@@ -50,7 +50,7 @@ pub(super) fn gate<S: Spec + Clone>(
         .last()
         .map(|gate| gate.kind.clone());
     if let Some(kind) = &mut kind {
-        let inventory = doctor.inventory();
+        let (inventory, host) = (doctor.inventory(), Some(host));
         template::render_kind(kind, &HostLookup { inventory, host })
             .map_err(|error| format!("the inventory is incomplete: {error}"))?;
     }

@@ -152,7 +152,7 @@ async fn permissions(target: &CheckedHost, host: &dyn Host, user: &str) -> Check
 
 /// Checks that the flags file can be read, matches the inventory, and has the real master address.
 async fn flags_file(target: &CheckedHost) -> CheckRow {
-    let mut flags = match runbook_checks::gate(&target.doctor, Some(&target.name), "way-is-open") {
+    let mut flags = match runbook_checks::gate(&target.doctor, &target.name, "way-is-open") {
         Ok(flags) => flags,
         Err(why) => return CheckKind::Flags.unknown(why),
     };
