@@ -347,7 +347,7 @@ impl PredictedHost {
                 });
             }
         }
-        entries.sort_list_by(|a, b| a.name.cmp(&b.name));
+        entries.sort_by(|a, b| a.name.cmp(&b.name));
         Ok(entries)
     }
 

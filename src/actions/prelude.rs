@@ -1,6 +1,4 @@
 //! The names that nearly every kind needs. Its file begins with `use crate::prelude::*;`.
-
-pub(crate) use ::text::SortList as _;
 pub(crate) use async_trait::async_trait;
 pub(crate) use serde_json::{Map, Value, json};
 

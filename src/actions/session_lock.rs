@@ -18,7 +18,6 @@ use tokio::time::{sleep, timeout};
 use crate::environment::all_host_names;
 use hosts::{Attributes, Host, HostError, Hosts, LockDir, PARENT_WORLD_WRITABLE, PathKind, clean};
 use runbook::{inventory::Inventory, model::HostName};
-use text::SortList as _;
 use text::words;
 
 /// Variable with another directory for the lock.
@@ -394,7 +393,7 @@ impl LockLocations {
         });
         let mut all = join_all(identified).await;
         // Hosts that do not answer come last. Sorted by machine, because names differ between inventories.
-        all.sort_list_by(|(a_id, a), (b_id, b)| match (a_id, b_id) {
+        all.sort_by(|(a_id, a), (b_id, b)| match (a_id, b_id) {
             (Some(a_id), Some(b_id)) => (a_id, &a.path).cmp(&(b_id, &b.path)),
             (Some(_), None) => Ordering::Less,
             (None, Some(_)) => Ordering::Greater,
@@ -477,7 +476,7 @@ impl LockLocations {
                 Err(error) => errors.push(format!("{}: {error}", place.name)),
             }
         }
-        locks.sort_list_by(|a, b| a.host.cmp(&b.host));
+        locks.sort_by(|a, b| a.host.cmp(&b.host));
         (locks, errors)
     }
 

@@ -10,7 +10,6 @@
 use super::vars::{LifecycleUnknown, SchedulerLifecycle};
 use serde_json::Value as Json;
 use std::{collections::BTreeMap, fmt};
-use text::SortList as _;
 use text::units::host;
 
 /// A scheduler, with its other names.
@@ -226,7 +225,7 @@ pub enum ElectionLibrary {
 /// the end decide the order.
 pub fn ballots(nodes: &[Znode]) -> Vec<&Znode> {
     let mut ballots: Vec<_> = nodes.iter().filter(|node| node.is_ballot()).collect();
-    ballots.sort_list_by_key(|node| node.sequence());
+    ballots.sort_by_key(|node| node.sequence());
     ballots
 }
 

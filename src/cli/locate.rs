@@ -39,7 +39,6 @@ use runbook::{
     scripts,
     shipped::{RUNBOOKS, RunbookRef},
 };
-use text::SortList as _;
 
 /// Timeout for each scheduler that is asked whether it leads.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(3);
@@ -580,7 +579,7 @@ pub fn inventories() -> Vec<(String, Inventory)> {
             .extension()
             .is_some_and(|extension| extension == "yaml")
     });
-    files.sort_list();
+    files.sort();
     files
         .into_iter()
         .filter_map(|file| {

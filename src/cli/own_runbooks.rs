@@ -9,7 +9,6 @@ use std::{
 };
 
 use runbook::shipped::RUNBOOKS;
-use text::SortList as _;
 
 /// Returns the directories in the order of the search.
 pub fn search_dirs() -> Vec<PathBuf> {
@@ -40,7 +39,7 @@ fn in_directory(dir: &Path) -> Vec<(String, PathBuf)> {
             runbooks.push((name.to_owned(), path));
         }
     }
-    runbooks.sort_list();
+    runbooks.sort();
     runbooks
 }
 

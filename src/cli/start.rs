@@ -19,7 +19,6 @@ use super::{
 use crate::exit::Exit;
 use engine::journal::{SessionStore, StoredStatus, UnfinishedSession};
 use runbook::Mode;
-use text::SortList as _;
 use text::clean;
 
 /// Most sessions in the list to choose from.
@@ -147,7 +146,7 @@ pub fn choose_unfinished(
         .take(OFFERED_MAX)
         .collect();
     // Sessions that are in use come last.
-    offered.sort_list_by_key(|(_, listing)| listing.held_by.is_some());
+    offered.sort_by_key(|(_, listing)| listing.held_by.is_some());
     if offered.is_empty() {
         return Ok(None);
     }

@@ -6,7 +6,6 @@ use std::{
 };
 
 use aurora::snapshot::BACKUP_NAME_PREFIX;
-use text::SortList as _;
 use text::clean;
 
 /// Levels of directories to search.
@@ -98,7 +97,7 @@ fn scan_dir(dir: &Path, contents: DirContents) -> (bool, Vec<PathBuf>) {
             has_contents |= contents.matches_file(&entry.file_name().to_string_lossy());
         }
     }
-    dirs.sort_list();
+    dirs.sort();
     (has_contents, dirs)
 }
 

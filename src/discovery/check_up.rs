@@ -1,10 +1,8 @@
 //! The result of `firstlight doctor`: one row for each check.
 
+use ::text::words;
 use schemars::{JsonSchema, Schema, schema_for};
 use serde::Serialize;
-
-use ::text::SortList as _;
-use ::text::words;
 use session::Finding;
 
 /// The version of the JSON format.
@@ -242,7 +240,7 @@ pub struct OutageHistory {
 impl OutageHistory {
     /// Summarises these outages, in milliseconds.
     pub fn from_outages(mut outages: Vec<u64>) -> Self {
-        outages.sort_list();
+        outages.sort();
         let lower = outages.get(outages.len().saturating_sub(1) / 2);
         let upper = outages.get(outages.len() / 2);
         Self {

@@ -1,10 +1,8 @@
 //! Facts about a cluster, and how credible their sources are.
 
-use std::{cmp::Reverse, collections::BTreeMap};
-
-use ::text::SortList as _;
 use runbook::inventory::scalar_text;
 use serde_json::Value;
+use std::{cmp::Reverse, collections::BTreeMap};
 
 /// Longest value, in bytes; a path has 4096 at most.
 const VALUE_BYTES_MAX: usize = 4096;
@@ -140,7 +138,7 @@ fn normalize(value: &Value) -> String {
         return text;
     }
     let mut servers: Vec<&str> = servers.split(',').collect();
-    servers.sort_list();
+    servers.sort();
     format!("{scheme}://{}/{path}", servers.join(","))
 }
 

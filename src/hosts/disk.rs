@@ -11,7 +11,6 @@ use rustix::fs::{Timespec, Timestamps, UTIME_NOW, futimens};
 use text::digest::Sha256;
 
 use crate::{HostError, Result, bytes::split_line, host::NOT_A_FILE};
-use text::SortList as _;
 
 /// Size of one read.
 const READ_BYTES: usize = 256 * 1024;
@@ -271,7 +270,7 @@ fn sorted_entries(listing: Vec<(PathBuf, TreeEntry)>) -> Vec<TreeEntry> {
 }
 
 pub(super) fn sort_by_name(entries: &mut [TreeEntry]) {
-    entries.sort_list_by(|a, b| a.name.cmp(&b.name));
+    entries.sort_by(|a, b| a.name.cmp(&b.name));
 }
 
 pub(super) fn tree(root: &Path, limit: usize, digest_limit: u64) -> Result<Vec<TreeEntry>> {

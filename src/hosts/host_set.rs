@@ -23,7 +23,6 @@ use crate::{
     shell::ShellHost,
     ssh::{self, LoginMode, SshConnectError, SshErrorKind, SshMaster, SshTransport},
 };
-use text::SortList as _;
 
 /// Number of open files per host: the socket of the connection, the pipes of a command, its output file, and a
 /// parallel check.
@@ -383,7 +382,7 @@ impl Hosts {
 
 /// Returns the first names, and how many more there are.
 fn abbreviate_names(mut names: Vec<String>) -> String {
-    names.sort_list();
+    names.sort();
     let more = names.len().saturating_sub(LISTED_NAMES_MAX);
     names.truncate(LISTED_NAMES_MAX);
     let list = names.join(", ");
@@ -486,7 +485,7 @@ impl Connector<'_> {
             error,
             mut hosts,
         } = login;
-        hosts.sort_list_by_key(|(index, _)| *index);
+        hosts.sort_by_key(|(index, _)| *index);
         let names = hosts
             .iter()
             .map(|(_, reached)| reached.name.to_string())

@@ -23,7 +23,6 @@ use rustix::{
 use text::directory::{DirError, DirSource, FileEntry};
 
 use crate::lock;
-use text::SortList as _;
 
 /// Maximum number of names in one directory; a database of 250 MB has about a hundred.
 const NAMES_MAX: usize = 100_000;
@@ -220,7 +219,7 @@ impl DirSource for LocalDirectory {
                 Err(error) => return Err(source_error(error)),
             }
         }
-        files.sort_list_by(|a, b| a.name.cmp(&b.name));
+        files.sort_by(|a, b| a.name.cmp(&b.name));
         Ok(files)
     }
 

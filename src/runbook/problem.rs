@@ -7,7 +7,6 @@ use std::{
     fmt::{self, Display, Formatter},
     sync::Arc,
 };
-use text::SortList as _;
 
 /// The smallest similarity (Jaro-Winkler, 0 to 1) at which a known word is suggested. With less, a suggestion would
 /// mislead more often than help.
@@ -176,7 +175,7 @@ impl Problems {
     /// Sorts by position and removes duplicates.
     pub fn sort_and_dedup(&mut self) {
         self.0
-            .sort_list_by(|a, b| (a.position, &a.path).cmp(&(b.position, &b.path)));
+            .sort_by(|a, b| (a.position, &a.path).cmp(&(b.position, &b.path)));
         self.0.dedup();
     }
 }

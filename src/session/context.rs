@@ -18,7 +18,6 @@ use runbook::{
     template::{self, Lookup, LookupError, RenderError},
     text::Text,
 };
-use text::SortList as _;
 use text::units::meaning;
 
 /// Renders texts and evaluates conditions for one host.
@@ -340,7 +339,7 @@ impl<'a> RenderContext<'a> {
             .flatten()
             .cloned()
             .collect();
-        entries.sort_list_by_key(|entry| entry.get("rank").and_then(Value::as_i64).unwrap_or(0));
+        entries.sort_by_key(|entry| entry.get("rank").and_then(Value::as_i64).unwrap_or(0));
         entries
     }
 

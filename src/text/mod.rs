@@ -6,12 +6,10 @@ pub mod decode;
 pub mod digest;
 pub mod directory;
 pub mod phrase;
-mod sort;
 pub mod table;
 pub mod units;
 pub mod words;
 mod wrap;
 
 pub use archive_format::ArchiveFormat;
-pub use sort::SortList;
 pub use wrap::{truncate, truncate_start, wrap, wrap_hanging};

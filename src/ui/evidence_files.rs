@@ -6,7 +6,6 @@ use serde_json::Value;
 use super::model;
 use runbook::model::{InputId, InputKind, StepId};
 use session::State;
-use text::SortList as _;
 
 /// How deep in an output files are searched.
 const DEPTH_MAX: usize = 4;
@@ -90,7 +89,7 @@ pub fn all(state: &State) -> Vec<SavedFile> {
         }
     }
     // Tables first, because the wizard can open them.
-    files.sort_list_by_key(|file| !file.is_table());
+    files.sort_by_key(|file| !file.is_table());
     files
 }
 

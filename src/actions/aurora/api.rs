@@ -634,7 +634,7 @@ async fn check_staged(
     let tasks = &answer.value;
     let mut report = compare_task_count(tasks.len(), expected, "staged", "staged tasks")?;
     let mut ids: Vec<&str> = tasks.iter().map(ScheduledTask::id).collect();
-    ids.sort_list();
+    ids.sort();
     let mut outputs = StagedTasks {
         counts: count_tasks(tasks),
         ids: ids.into_iter().take(IDS_MAX).map(str::to_owned).collect(),
@@ -743,7 +743,7 @@ fn count_tasks(tasks: &[ScheduledTask]) -> TaskCounts {
         *by_job.entry(phrase("", task.job_key(), "")).or_default() += 1;
     }
     let mut largest = Vec::from_iter(by_job);
-    largest.sort_list_by_key(|(_, count)| std::cmp::Reverse(*count));
+    largest.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
     TaskCounts {
         tasks: tasks.len(),
         active: tasks.iter().filter(|task| task.status.is_active()).count(),

@@ -109,7 +109,7 @@ pub(crate) async fn check_on_host(context: &Context<'_>, backups: &Backups) -> C
             Err(error) => unread.push(clean::line(format!("not read: {error}"))),
         }
     }
-    reports.sort_list_by_key(|report| std::cmp::Reverse(report.timestamp_ms));
+    reports.sort_by_key(|report| std::cmp::Reverse(report.timestamp_ms));
     let usable_reports: Vec<&BackupReport> = reports.iter().filter(|report| report.fit).collect();
     let newest = phrase(
         ", newest ",

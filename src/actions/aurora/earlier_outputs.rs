@@ -67,7 +67,7 @@ pub(super) async fn load_replicas(
 /// Returns the hosts of a register and all other hosts of their groups.
 pub(super) fn sorted_hosts(context: &Context<'_>, register: &str) -> Vec<HostName> {
     let mut hosts = context.hosts_for_register(register);
-    hosts.sort_list();
+    hosts.sort();
     hosts.dedup();
     hosts
 }

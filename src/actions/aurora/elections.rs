@@ -67,7 +67,7 @@ impl Probe for Elections {
                 elections.push((host, election));
             }
         }
-        elections.sort_list_by_key(|(_, election)| election.started_ms);
+        elections.sort_by_key(|(_, election)| election.started_ms);
         let summaries = log_summaries(context, &self.logs);
         let (by_logs, _) = judge_leadership(&summaries);
         let leadership = combine_with_watched(by_logs, context, self.watched.as_deref());

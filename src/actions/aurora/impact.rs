@@ -298,13 +298,13 @@ fn build_outputs(impact: &Assessment) -> Outputs {
         .map(|(fate, count)| (fate.name(), count))
         .collect();
     let mut jobs: Vec<_> = impact.affected_jobs().collect();
-    jobs.sort_list_by_key(|job| Reverse(job.counts.kills()));
+    jobs.sort_by_key(|job| Reverse(job.counts.kills()));
     let mut roles: Vec<_> = impact
         .by_role
         .iter()
         .filter(|role| role.counts.kills() > 0)
         .collect();
-    roles.sort_list_by_key(|role| Reverse(role.counts.kills()));
+    roles.sort_by_key(|role| Reverse(role.counts.kills()));
     let affected = jobs_with_kills(impact);
     let reverted = serde_json::to_value(&impact.reverted)
         .map(truncate_sections)
@@ -372,7 +372,7 @@ pub(super) fn jobs_with_kills(impact: &Assessment) -> Vec<(&JobGroup, u64)> {
         })
         .filter(|(_, kills)| *kills > 0)
         .collect();
-    affected.sort_list_by_key(|&(job, kills)| (Reverse(kills), &job.job));
+    affected.sort_by_key(|&(job, kills)| (Reverse(kills), &job.job));
     affected
 }
 
@@ -407,7 +407,7 @@ fn describe_lost_jobs(gone: &[String]) -> String {
 pub(super) fn killed_jobs_output(affected: &[(&JobGroup, u64)], gone: &[String]) -> Vec<Value> {
     let is_gone = |job: &JobGroup| gone.contains(&clean::line(&job.job));
     let mut affected = affected.to_vec();
-    affected.sort_list_by_key(|(job, _)| !is_gone(job));
+    affected.sort_by_key(|(job, _)| !is_gone(job));
     let listed = affected.iter().take(GROUPS_MAX).map(|(job, kills)| {
         json!({
             "job": clean::line(&job.job),

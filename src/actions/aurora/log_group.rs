@@ -145,7 +145,7 @@ impl RegisteredReplicas {
                 _ => replicas.unrecognized.push(clean::line(&node.name)),
             }
         }
-        replicas.addresses.sort_list();
+        replicas.addresses.sort();
         replicas.addresses.dedup();
         replicas
     }

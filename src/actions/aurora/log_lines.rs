@@ -352,7 +352,7 @@ fn page_lines(scan: &LogScan) -> Vec<String> {
         .iter()
         .filter(|(_, kind)| kind.health != LineHealth::Normal)
         .collect();
-    kinds.sort_list_by_key(|(_, kind)| match kind.health {
+    kinds.sort_by_key(|(_, kind)| match kind.health {
         LineHealth::Bad => 0,
         LineHealth::Warn => 1,
         LineHealth::Change => 2,

@@ -138,7 +138,7 @@ fn select_files(directory: &str, entries: Vec<TreeEntry>) -> LogSources {
         .collect();
     files.sort_by_cached_key(|entry| parse_rotated_name(&entry.name));
     let mut newest: Vec<&TreeEntry> = files.iter().collect();
-    newest.sort_list_by_key(|entry| std::cmp::Reverse(entry.stat.modified_ms));
+    newest.sort_by_key(|entry| std::cmp::Reverse(entry.stat.modified_ms));
     let mut bytes: u64 = 0;
     let kept = newest
         .iter()

@@ -419,7 +419,7 @@ async fn summarize_directory(host: &dyn Host, path: &str) -> Result<DirectorySum
             owners.push(entry.stat.owner);
         }
     }
-    owners.sort_list();
+    owners.sort();
     owners.dedup();
     Ok(DirectorySummary {
         owners,

@@ -96,7 +96,7 @@ async fn fetch_log_tasks(
             );
         }
     }
-    voting.sort_list_by_key(|(end, ..)| std::cmp::Reverse(*end));
+    voting.sort_by_key(|(end, ..)| std::cmp::Reverse(*end));
     let mut why = "no replica votes".to_owned();
     for (_, name, path) in voting {
         let Some(host) = context.env.hosts.get(name) else {

@@ -154,7 +154,7 @@ pub(crate) async fn find_returned_host(
 ) -> Option<String> {
     let mut excluded = context.all_hosts_of(group);
     excluded.retain(|host| context.is_excluded(host));
-    excluded.sort_list();
+    excluded.sort();
     let checks = excluded.iter().map(async |host| {
         let result = tokio::time::timeout(
             EXCLUDED_HOST_TIMEOUT,

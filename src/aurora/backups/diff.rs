@@ -18,7 +18,6 @@ use crate::{
     task_table::{TaskTable, TaskView},
     types::ScheduleStatus,
 };
-use text::SortList as _;
 use text::words::grouped;
 
 /// Maximum number of listed ids per side.
@@ -383,7 +382,7 @@ impl TaskDiffer {
         }
         tasks
             .transitions
-            .sort_list_by(|a, b| (b.count, &a.from, &a.to).cmp(&(a.count, &b.from, &b.to)));
+            .sort_by(|a, b| (b.count, &a.from, &a.to).cmp(&(a.count, &b.from, &b.to)));
         tasks.added.ids.sort_unstable();
         tasks.removed.ids.sort_unstable();
         Ok((tasks, job_changes(self.jobs)))

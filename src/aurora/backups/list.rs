@@ -11,7 +11,6 @@ use serde::Serialize;
 
 use super::name::{NameTime, parse_name_time};
 use super::report::{BackupProblem, BackupReport, BackupVerdict, FORMAT, ReportCounts};
-use text::SortList as _;
 use text::words::{duration, utc_time};
 
 /// Number of intervals without a backup that count as a gap: a scheduler writes one with the first snapshot
@@ -117,7 +116,7 @@ pub struct NamedBackup {
 impl NamedBackup {
     /// Creates entries from a scheduler's list of names, in descending order.
     pub fn from_names(scheduler: &str, mut names: Vec<String>) -> Vec<Self> {
-        names.sort_list_by(|a, b| b.cmp(a));
+        names.sort_by(|a, b| b.cmp(a));
         names
             .into_iter()
             .map(|name| Self {
@@ -188,7 +187,7 @@ impl BackupList {
         now_ms: i64,
         interval_ms: u64,
     ) -> Self {
-        backups.sort_list_by_key(|backup| (Reverse(backup.timestamp_ms), backup.location()));
+        backups.sort_by_key(|backup| (Reverse(backup.timestamp_ms), backup.location()));
         let (mut by_bytes, mut by_content) = (BTreeMap::new(), BTreeMap::new());
         for backup in &mut backups {
             let location = backup.location();
@@ -242,7 +241,7 @@ fn find_gaps(backups: &[ListedBackup], now_ms: i64, interval_ms: u64) -> Vec<Bac
     let pairs = times.iter().skip(1).zip(&times);
     let inner = pairs.filter_map(|(from, to)| gap_between(*from, Some(*to), now_ms, min_ms));
     let mut inner: Vec<BackupGap> = inner.collect();
-    inner.sort_list_by_key(|gap| Reverse(gap.ms));
+    inner.sort_by_key(|gap| Reverse(gap.ms));
     inner.truncate(GAPS_MAX);
     last.into_iter().chain(inner).collect()
 }

@@ -9,7 +9,6 @@ use super::{
     outcome::RestoreOutcome,
     reverted::{RevertedChange, RevertedSection},
 };
-use text::SortList as _;
 use text::{
     clean,
     words::{capitalized, utc_time},
@@ -245,7 +244,7 @@ impl ImpactWriter {
             .iter()
             .filter(|job| job.counts.get(fate) > 0)
             .collect();
-        jobs.sort_list_by_key(|job| (Reverse(job.counts.get(fate)), &job.job));
+        jobs.sort_by_key(|job| (Reverse(job.counts.get(fate)), &job.job));
         for job in jobs.iter().take(JOBS_MAX) {
             let name = if job.job.is_empty() {
                 "(unknown job)"
@@ -324,7 +323,7 @@ impl ImpactWriter {
             if groups.is_empty() {
                 continue;
             }
-            groups.sort_list_by_key(|group| (Reverse(group.counts.kills()), &group.name));
+            groups.sort_by_key(|group| (Reverse(group.counts.kills()), &group.name));
             self.title(title);
             for group in groups.iter().take(GROUPS_MAX) {
                 let name = if group.name.is_empty() {

@@ -8,7 +8,6 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use super::{affected::AffectedTask, fate::TaskFate};
 use crate::brief::job_parts;
 use crate::interner::{Interner, InternerFull, Symbol, TaskResources};
-use text::SortList as _;
 
 /// Maximum number of listed owners per role, environment or job.
 const OWNERS_MAX: usize = 12;
@@ -337,7 +336,7 @@ impl FateTally {
             .iter()
             .map(|owner| self.owners.get(*owner).to_owned())
             .collect();
-        names.sort_list();
+        names.sort();
         names
     }
 }

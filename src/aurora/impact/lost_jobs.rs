@@ -8,7 +8,6 @@ use serde::{Deserialize, Serialize};
 
 use super::{assess::instance_from_id, fate::TaskFate, prediction::ImpactPrediction};
 use crate::task_table::MasterTasks;
-use text::SortList as _;
 
 /// Lost tasks of one job.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -84,7 +83,7 @@ impl LostTasks {
             .map(|(job, lost)| LostJob { job, ..lost })
             .collect();
         // Jobs with equal numbers stay in the order of their names.
-        jobs.sort_list_by_key(|job| Reverse(job.tasks));
+        jobs.sort_by_key(|job| Reverse(job.tasks));
         jobs
     }
 

@@ -15,7 +15,6 @@ use crate::types::{
     JobConfiguration, JobUpdateStatus, MaintenanceMode, ResourceAggregate, ScheduleStatus,
     TaskConfig, locked_job,
 };
-use text::SortList as _;
 
 /// Maximum number of listed items per kind.
 const ITEMS_MAX: usize = 10_000;
@@ -106,7 +105,7 @@ impl RevertedSection {
     }
 
     fn finished(mut self) -> Self {
-        self.items.sort_list();
+        self.items.sort();
         self.more = self.items.len().saturating_sub(ITEMS_MAX) as u64;
         self.items.truncate(ITEMS_MAX);
         self

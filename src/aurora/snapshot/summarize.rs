@@ -16,7 +16,6 @@ use crate::types::{
 use crate::value::{Struct, Value};
 use std::collections::BTreeMap;
 use std::io::Read;
-use text::SortList as _;
 
 /// Reads a backup file from a stream and judges it.
 pub fn read_backup_from(reader: impl Read) -> BackupSummary {
@@ -299,9 +298,7 @@ impl SnapshotTally {
     }
 
     fn lists(mut self) -> BackupLists {
-        self.quota_list
-            .items
-            .sort_list_by(|a, b| a.role.cmp(&b.role));
+        self.quota_list.items.sort_by(|a, b| a.role.cmp(&b.role));
         let mut by_status: BTreeMap<_, _> = self
             .by_status
             .into_iter()

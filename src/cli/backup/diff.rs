@@ -17,7 +17,6 @@ use crate::{
     },
     exit::Exit,
 };
-use ::text::SortList as _;
 use ::text::words;
 use aurora::backups::{BackupDiff, BackupReport, BackupVerdict, DiffBase, ItemKind, diff};
 
@@ -199,7 +198,7 @@ fn add_jobs(page: &mut TextPage, diff: &BackupDiff, rows: usize) {
         ),
     );
     let mut sorted: Vec<_> = jobs.list.iter().collect();
-    sorted.sort_list_by_key(|job| std::cmp::Reverse(job.added + job.removed + job.changed));
+    sorted.sort_by_key(|job| std::cmp::Reverse(job.added + job.removed + job.changed));
     let mut table = table_with_header(&["", "tasks A", "B", "+", "-", "~", "job"]);
     for job in sorted.iter().take(rows) {
         let sign = match (job.tasks_before, job.tasks_after) {

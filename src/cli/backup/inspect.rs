@@ -18,7 +18,6 @@ use crate::{
     },
     exit::Exit,
 };
-use ::text::SortList as _;
 use ::text::words;
 use aurora::backups::{BackupReport, BackupVerdict};
 use aurora::snapshot::{BackupCounts, JobCount};
@@ -182,7 +181,7 @@ fn add_statuses(page: &mut TextPage, report: &BackupReport) {
     }
     add_heading(page, "Tasks by state");
     let mut states: Vec<_> = report.lists.by_status.iter().collect();
-    states.sort_list_by_key(|(_, count)| Reverse(*count));
+    states.sort_by_key(|(_, count)| Reverse(*count));
     let counts: Vec<String> = states
         .iter()
         .map(|(name, count)| format!("{} {name}", words::grouped(**count)))
@@ -200,7 +199,7 @@ fn add_task_groups(
         return;
     }
     let mut sorted: Vec<_> = counts.iter().collect();
-    sorted.sort_list_by_key(|(_, count)| Reverse((count.active, count.total)));
+    sorted.sort_by_key(|(_, count)| Reverse((count.active, count.total)));
     let mut table = table_with_header(&["active", "all", ""]);
     for (name, count) in sorted.iter().take(rows) {
         let name = if name.is_empty() {

@@ -28,7 +28,6 @@ use crate::{
     },
     exit::Exit,
 };
-use ::text::SortList as _;
 use ::text::{truncate_start, words};
 use actions::{backup_paths_in, backup_report_of};
 use aurora::backups::{
@@ -169,7 +168,7 @@ fn scan_path(found: &mut FoundBackups, place: &str) {
     }
     let total = names.len();
     names.retain(|name| is_backup(name));
-    names.sort_list();
+    names.sort();
     found.other_files += (total - names.len()) as u64;
     let skipped = names.len().saturating_sub(BACKUPS_MAX);
     found.skipped_old += skipped as u64;

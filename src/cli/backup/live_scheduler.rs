@@ -12,7 +12,6 @@ use aurora::{
     types::{JobUpdateQuery, MaintenanceMode, ResourceAggregate, TaskQuery},
     version::AuroraVersion,
 };
-use text::SortList as _;
 
 /// Longest time for one call: a large cluster's tasks are some hundred megabytes.
 const CALL_TIMEOUT: Duration = Duration::from_mins(3);
@@ -114,7 +113,7 @@ async fn read_maintenance(
     if let MasterAnswer::Answered(state) = master {
         names.extend(state.agents.0.values().map(String::as_str));
     }
-    names.sort_list();
+    names.sort();
     names.dedup();
     names.truncate(HOSTS_MAX);
     let answer = client.maintenance_status(&names).await.ok()?;

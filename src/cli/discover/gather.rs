@@ -21,7 +21,6 @@ use actions::{
 use aurora::{flags::Flags, vars::Vars};
 use hosts::Hosts;
 use runbook::inventory::{Inventory, Reach};
-use text::SortList as _;
 
 /// Longest silence of a scheduler.
 const HTTP_TIMEOUT: Duration = Duration::from_secs(3);
@@ -101,7 +100,7 @@ async fn complete_survey(
     }
     survey
         .schedulers
-        .sort_list_by(|candidate, other| candidate.name.cmp(&other.name));
+        .sort_by(|candidate, other| candidate.name.cmp(&other.name));
     if survey.earlier.practice && survey.running_flags().is_empty() {
         survey.notes.insert(0, PRACTICE_STOPPED.to_owned());
     }

@@ -5,7 +5,6 @@ use std::fmt::Write as _;
 use super::NOT_CHECKED;
 use crate::cli::page::TextPage;
 use crate::discovery::{CheckRow, CheckState, CheckUp, Readiness};
-use ::text::SortList as _;
 use ::text::words;
 
 /// Columns of a check's name.
@@ -113,7 +112,7 @@ fn merged<'a>(rows: &[&'a CheckRow]) -> Vec<(&'a CheckRow, Vec<&'a str>)> {
             None => all.push((row, Vec::from_iter(row.host.as_deref()))),
         }
     }
-    all.sort_list_by_key(|(row, _)| row.check);
+    all.sort_by_key(|(row, _)| row.check);
     all
 }
 

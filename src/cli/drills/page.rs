@@ -9,7 +9,6 @@ use super::{
     record::DrillRecord,
     surprise::SurpriseKind,
 };
-use text::SortList as _;
 use text::words::{clock, count, duration, utc_time};
 
 /// Decisions on the page. The report has all of them.
@@ -106,9 +105,9 @@ fn add_decisions(page: &mut TextPage, debrief: &Debrief) {
         return;
     }
     let mut longest: Vec<&TimedDecision> = all.iter().collect();
-    longest.sort_list_by_key(|decision| std::cmp::Reverse(decision.took_ms));
+    longest.sort_by_key(|decision| std::cmp::Reverse(decision.took_ms));
     longest.truncate(DECISIONS_MAX);
-    longest.sort_list_by_key(|decision| decision.at_ms);
+    longest.sort_by_key(|decision| decision.at_ms);
     let took = duration(all.iter().map(|decision| decision.took_ms).sum());
     page.line(&if all.len() > DECISIONS_MAX {
         format!(

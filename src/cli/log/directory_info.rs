@@ -9,7 +9,6 @@ use hosts::file_locks::{device_numbers, find_lock_holder, mount_device};
 use rustix::fs::{AtFlags, CWD, FileType, Stat, StatVfsMountFlags, statat, statvfs};
 
 use logs::replog::{Account, DirEntryInfo, DirEntryKind, DirectoryInfo, LockStatus};
-use text::SortList as _;
 
 /// Maximum number of names in one directory.
 const NAMES_MAX: usize = 100_000;
@@ -69,7 +68,7 @@ pub fn read_directory_info(path: &Path, expected_user: Option<&str>) -> Director
         }
         Err(error) => info.problem = Some(format!("cannot be listed: {error}")),
     }
-    info.files.sort_list_by(|a, b| a.name.cmp(&b.name));
+    info.files.sort_by(|a, b| a.name.cmp(&b.name));
     let expected = expected_user.and_then(|user| find_account(user, &passwd));
     info.check(expected.as_ref());
     info

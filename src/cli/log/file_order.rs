@@ -15,7 +15,6 @@ use std::{
 use jiff::{Timestamp, tz::TimeZone};
 
 use super::log_files::{file_name, modified_ms};
-use ::text::SortList as _;
 use logs::logscan::{LogClock, LogScan, LogUnpacker, Scanner, glog_info_name, parse_rotated_name};
 use text::ArchiveFormat;
 
@@ -97,7 +96,7 @@ pub(super) fn overlap_in_time<'b>(logs: impl Iterator<Item = &'b FilePreview>) -
     let mut spans: Vec<(i64, i64)> = logs
         .filter_map(|log| Some((log.first_ms?, log.last_ms?)))
         .collect();
-    spans.sort_list();
+    spans.sort();
     spans.array_windows().any(|[(from, end), (next, last)]| {
         let (overlap, shorter) = (end.min(last) - next, (end - from).min(last - next));
         overlap > OVERLAP_MS_MAX || overlap > 0 && overlap * 2 > shorter

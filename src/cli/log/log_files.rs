@@ -27,7 +27,6 @@ use logs::logscan::{
     DateMatching, ExternalUnpacker, JOURNAL_ARGS, LogUnpacker, RotationAge, SVLOGD_CURRENT,
     Scanner, may_be_log, parse_rotated_name, strip_dates,
 };
-use text::SortList as _;
 use text::clean;
 
 /// Bytes to read at once.
@@ -239,7 +238,7 @@ impl HostNames {
 
 /// Returns the sources of one host, oldest first.
 fn sort_by_age(mut sources: Vec<FoundLog>, previews: &Previews) -> Vec<LogLocation> {
-    sources.sort_list_by(|a, b| {
+    sources.sort_by(|a, b| {
         (&a.dir, a.rotation_key(), &a.age).cmp(&(&b.dir, b.rotation_key(), &b.age))
     });
     sources.dedup_by(|a, b| a.location == b.location);
@@ -252,7 +251,7 @@ fn sort_by_age(mut sources: Vec<FoundLog>, previews: &Previews) -> Vec<LogLocati
             .iter()
             .all(|source| first_ms(source, previews).is_some())
     {
-        sources.sort_list_by_key(|source| first_ms(source, previews));
+        sources.sort_by_key(|source| first_ms(source, previews));
     }
     sources.into_iter().map(|source| source.location).collect()
 }
@@ -424,7 +423,7 @@ fn list_log_files(path: &str, not_read: &mut Vec<UnreadFile>) -> Result<Vec<Path
             Err(error) => not_read.push(UnreadFile::new(&file, &error)),
         }
     }
-    subdirs.sort_list();
+    subdirs.sort();
     if let Some(why) = others.iter().find_map(|file| not_a_log_reason(file)) {
         // Next to a replica's files, empty files belong to the replica.
         logs.retain(|file| fs::metadata(file).is_ok_and(|metadata| metadata.len() > 0));
@@ -509,7 +508,7 @@ fn find_logs(dir: &Path, levels: usize, not_read: &mut Vec<UnreadFile>) -> Vec<P
         }
     };
     let mut entries: Vec<PathBuf> = entries.map(|entry| entry.path()).collect();
-    entries.sort_list();
+    entries.sort();
     if entries
         .iter()
         .any(|path| file_name(path).starts_with("MANIFEST-"))

@@ -30,7 +30,6 @@ use crate::{
     },
     exit::Exit,
 };
-use ::text::SortList as _;
 use logs::logscan::{
     Diagnosis, HostLogSummary, INCONCLUSIVE, LeaderEnd, LeaderTerm, LineHealth, LogClock, LogScan,
     MatchedLine, PatternTable, Scanner, align_clocks, diagnose_cluster, is_open_error,
@@ -267,7 +266,7 @@ fn leaderships(scans: &BTreeMap<String, LogScan>) -> Vec<HostLeaderTerm> {
             election: election.clone(),
         }));
     }
-    all.sort_list_by_key(|leader| leader.election.started_ms);
+    all.sort_by_key(|leader| leader.election.started_ms);
     let starts: Vec<(i64, String)> = all
         .iter()
         .filter_map(|leader| Some((leader.election.started_ms?, leader.host.clone())))

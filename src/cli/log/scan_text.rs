@@ -14,7 +14,6 @@ use logs::logscan::{
     Diagnosis, LeaderEnd, LineHealth, LogClock, MatchedLine, SVLOGD_CURRENT, SampleLine, parse,
     unwrap_line,
 };
-use text::SortList as _;
 use text::{clean, truncate, words};
 
 /// Log lines to show for each conclusion.
@@ -334,7 +333,7 @@ fn add_host(page: &mut TextPage, name: &str, log: &HostLog, all: bool) {
         .iter()
         .filter(|(_, kind)| all || kind.own || kind.health != LineHealth::Normal)
         .collect();
-    kinds.sort_list_by_key(|(_, kind)| Reverse(kind.health));
+    kinds.sort_by_key(|(_, kind)| Reverse(kind.health));
     let rows: Vec<Vec<String>> = kinds
         .into_iter()
         .map(|(name, kind)| {

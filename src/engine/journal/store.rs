@@ -15,7 +15,6 @@ use super::{
 };
 use runbook::Mode;
 use session::{AttemptId, Event, SessionStart};
-use text::SortList as _;
 use text::units::Stamp;
 
 pub(super) const JOURNAL: &str = "journal.jsonl";
@@ -351,7 +350,7 @@ impl SessionStore {
                 ids.push(name);
             }
         }
-        ids.sort_list();
+        ids.sort();
         Ok(ids)
     }
 

@@ -8,7 +8,6 @@ use super::{
     summary::{Diagnosis, EndCause, HostScans, LeaderEnd, LeaderTerm, LogScan, plural},
 };
 use crate::replog::verdict::LeaderStability;
-use ::text::SortList as _;
 use ::text::words::duration;
 
 /// The number of positions by which a replica may be behind at its start, as after an ordinary crash.
@@ -190,7 +189,7 @@ fn pieces_of_one_log(hosts: &HostScans) -> Option<Diagnosis> {
         .iter()
         .filter_map(|(host, scan)| Some((scan.first_ms?, scan.last_ms?, host)))
         .collect();
-    spans.sort_list();
+    spans.sort();
     let are_long = hosts.values().all(|scan| scan.lines >= PIECE_LINES_MIN);
     let follow_each_other = spans
         .array_windows()
@@ -473,7 +472,7 @@ fn state_went_back(hosts: &HostScans) -> Option<Diagnosis> {
     let mut all: Vec<_> = leaders(hosts)
         .filter(|(.., election)| election.started_ms.is_some())
         .collect();
-    all.sort_list_by_key(|(.., election)| election.started_ms);
+    all.sort_by_key(|(.., election)| election.started_ms);
     let (mut before, mut regression) = (None, None);
     for (host, scan, election) in all {
         if let Some(text) = &election.snapshot

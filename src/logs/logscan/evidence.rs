@@ -7,7 +7,6 @@ use super::{
     summary::{EndCause, LeaderEnd, LeaderTerm, LogScan, WRITER_RETRIES_MIN, plural},
 };
 use crate::replog::verdict::{LeaderStability, TriageAnswer, UnusualMessages};
-use text::SortList as _;
 
 /// Elections of all hosts within the window that count as flapping.
 const FLAPPING_ELECTIONS: u64 = 3;
@@ -178,7 +177,7 @@ pub(super) fn elections_in_window(hosts: &[HostLogSummary]) -> Vec<&LeaderTerm> 
     let mut recent: Vec<&LeaderTerm> = all
         .filter(|election| election.started_ms >= from_ms)
         .collect();
-    recent.sort_list_by_key(|election| election.started_ms);
+    recent.sort_by_key(|election| election.started_ms);
     recent
 }
 

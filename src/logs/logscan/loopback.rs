@@ -13,7 +13,6 @@ use std::{
 use foldhash::fast::FixedState;
 
 use super::summary::{Diagnosis, HostScans, LogScan};
-use text::SortList as _;
 
 /// Kinds of lines with a request to a quorum, and of lines that follow after an answer.
 const REQUEST_KINDS: [&str; 3] = ["promise-implicit", "promise-ignored", "recover-request"];
@@ -202,7 +201,7 @@ pub(super) fn loopback_diagnosis(hosts: &HostScans) -> Option<Diagnosis> {
         diagnosis.kinds.extend(own.kinds);
         diagnosis.evidence.extend(own.evidence.pop());
     }
-    diagnosis.kinds.sort_list();
+    diagnosis.kinds.sort();
     diagnosis.kinds.dedup();
     Some(diagnosis)
 }

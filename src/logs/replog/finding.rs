@@ -4,7 +4,6 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::positions::{PositionSpan, describe_spans};
-use text::SortList as _;
 
 /// How serious a finding is.
 #[derive(
@@ -82,7 +81,7 @@ impl LogFinding {
 
     /// Sorts findings, the most serious first.
     pub fn sort(findings: &mut [Self]) {
-        findings.sort_list_by_key(|finding| std::cmp::Reverse(finding.severity));
+        findings.sort_by_key(|finding| std::cmp::Reverse(finding.severity));
     }
 
     /// Adds the file.

@@ -24,7 +24,6 @@ use super::{
     verdict::describe_replica,
     writer::{LogBuilder, NewFile},
 };
-use text::SortList as _;
 
 /// One replica to rebuild from: its directory, and its name for messages.
 pub struct RebuildInput<'s> {
@@ -139,9 +138,8 @@ pub fn rebuild(
     if let Some(begin) = begin {
         check_first_position(begin, &replicas)?;
     }
-    replicas.sort_list_by_key(|readable| {
-        std::cmp::Reverse((base == Some(readable.name), readable.rank()))
-    });
+    replicas
+        .sort_by_key(|readable| std::cmp::Reverse((base == Some(readable.name), readable.rank())));
     let mut merged = MergedLog::default();
     let rejections: Vec<_> = replicas
         .iter()

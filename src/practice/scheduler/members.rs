@@ -7,7 +7,6 @@ use tokio::time::Instant;
 
 use super::log_output::mesos_info;
 use crate::{error::Result, plan::PlannedScheduler, zookeeper};
-use text::SortList as _;
 
 /// The time for which an answer of `ZooKeeper` is reused. Members come and go with processes.
 const CACHE_TIME: Duration = Duration::from_millis(300);
@@ -70,7 +69,7 @@ impl Members {
                 peers.push(address.to_owned());
             }
         }
-        peers.sort_list();
+        peers.sort();
         // After a kill, the old process's node stays for a while, next to that of its successor.
         peers.dedup();
         let mut last = last.borrow_mut();

@@ -25,7 +25,6 @@ use super::{
     thrift::items_of,
 };
 use crate::{layout::check_space, plan::now_ms};
-use text::SortList as _;
 
 /// A length that no Java array can have. The real scheduler runs out of memory because of it.
 const LENGTH_TOO_LONG: i32 = i32::MAX;
@@ -321,7 +320,7 @@ pub fn file_name(at: &jiff::Zoned) -> String {
 fn prune(core: &Core) {
     let mut names = list(core);
     names.retain(|name| name.starts_with("scheduler-backup-"));
-    names.sort_list();
+    names.sort();
     let keep = core.flags.int("max_saved_backups");
     let outdated = names.len().saturating_sub(keep);
     let old: Vec<String> = names

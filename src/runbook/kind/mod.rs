@@ -33,7 +33,6 @@ use super::{
     model::Danger,
     text::{Text, TextSlot},
 };
-use text::SortList as _;
 
 /// An action or a check. It has all methods of [`Spec`].
 #[derive(Clone)]
@@ -129,8 +128,7 @@ impl Kind {
     pub fn visit_texts<'a>(&'a mut self, visit: &mut dyn FnMut(TextSlot<'a>)) {
         let (first, private) = (self.first_fields(), self.private_fields());
         let mut fields = self.make_mut().fields();
-        fields
-            .sort_list_by_key(|(name, _)| first.iter().take_while(|other| *other != name).count());
+        fields.sort_by_key(|(name, _)| first.iter().take_while(|other| *other != name).count());
         for (name, field) in fields {
             field.visit_texts(&mut |slot| match slot {
                 TextSlot::Plain(text) if private.contains(&name) => visit(TextSlot::Private(text)),

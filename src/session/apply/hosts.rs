@@ -9,7 +9,6 @@ use crate::{
     state::{RowStatus, SessionLifecycle, State, StepRow, UndoStatus},
 };
 use runbook::model::{HostName, StepId, Target};
-use text::SortList as _;
 
 impl State {
     /// Excludes a host, so that no step waits for it any more. Its running actions are remembered for its return.
@@ -90,7 +89,7 @@ impl State {
             }
         }
         step.rows
-            .sort_list_by_key(|row| group_hosts.iter().position(|host| host == &row.host));
+            .sort_by_key(|row| group_hosts.iter().position(|host| host == &row.host));
         Ok(())
     }
 

@@ -8,7 +8,6 @@ use crate::{
     step_status::not_ready_reasons,
 };
 use runbook::model::{Confirm, RowOrder, Step};
-use text::SortList as _;
 
 impl DecisionDraft<'_> {
     /// Advances until no more events follow.
@@ -139,7 +138,7 @@ impl DecisionDraft<'_> {
             .changes_left_as_found()
             .map(|entry| entry.host.as_str())
             .collect();
-        not_undone.sort_list();
+        not_undone.sort();
         not_undone.dedup();
         let to_repair: Vec<String> = self
             .state

@@ -17,7 +17,6 @@ use runbook::{
     model::{HostName, LOCAL, Register, StepId},
     template::render_known_kind,
 };
-use text::SortList as _;
 
 /// With more hosts than this, each host checks only its own programs.
 const PREFLIGHT_HOSTS_MAX: usize = 12;
@@ -106,7 +105,7 @@ impl DecisionDraft<'_> {
             hosts = vec![host.clone()];
         }
         hosts.push(HostName::from(LOCAL));
-        hosts.sort_list();
+        hosts.sort();
         hosts.dedup();
         let programs: Vec<_> = hosts
             .iter()

@@ -14,7 +14,6 @@ use crate::{
     ui_state::{UiState, page_context},
     view::Scene,
 };
-use text::SortList as _;
 
 /// Fixed height, so that the list does not move while the engineer types.
 const HEIGHT: u16 = 14;
@@ -46,7 +45,7 @@ impl Palette {
         let typed = self.editor.text();
         let mut matches = self.offered.clone();
         matches.retain(|binding| is_subsequence(&typed, binding.label));
-        matches.sort_list_by_key(|binding| !binding.label.starts_with(&typed));
+        matches.sort_by_key(|binding| !binding.label.starts_with(&typed));
         matches
     }
 }

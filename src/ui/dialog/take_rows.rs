@@ -8,7 +8,6 @@ use crate::{
 };
 use runbook::model::InputId;
 use session::{Command, GivenAnswer, RenderContext};
-use text::SortList as _;
 
 /// Most groups that are listed.
 const GROUPS_SHOWN: usize = 6;
@@ -33,7 +32,7 @@ fn marked_groups(scene: Scene<'_>) -> Option<String> {
         *counts.entry(table.cell(row, column)).or_default() += 1;
     }
     let mut counts = Vec::from_iter(counts);
-    counts.sort_list_by_key(|(_, count)| Reverse(*count));
+    counts.sort_by_key(|(_, count)| Reverse(*count));
     let more = counts.len().saturating_sub(GROUPS_SHOWN);
     counts.truncate(GROUPS_SHOWN);
     let mut groups: Vec<String> = counts

@@ -9,7 +9,6 @@ use super::{
 };
 use crate::compose::{grouped, non_empty, only_if, prefixed};
 use session::Finding;
-use text::SortList as _;
 use text::words::duration;
 
 /// Replaces the host name in texts, to find those that are the same on several hosts.
@@ -183,7 +182,7 @@ fn add_checks(evidence: &[&CheckEntry], lines: &mut Vec<ReportLine>) {
 
 /// Begins a line with the hosts and a colon; with nothing for the operator's own machine.
 fn on_hosts(mut hosts: Vec<&str>) -> ReportLine {
-    hosts.sort_list();
+    hosts.sort();
     hosts.dedup();
     plain(only_if(
         hosts != [runbook::model::LOCAL],
@@ -277,7 +276,7 @@ fn write_not_done(report: &SessionReport, page: &mut ReportPage) {
         .into_iter()
         .map(|((step, how, why), hosts)| {
             let mut hosts: Vec<_> = hosts.into_iter().flatten().collect();
-            hosts.sort_list();
+            hosts.sort();
             let on = prefixed(" on ", non_empty(&hosts.join(", ")));
             strong(how).plain(format!(": {step}{on}{}", prefixed(": ", non_empty(why))))
         });

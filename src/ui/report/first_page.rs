@@ -19,7 +19,6 @@ use crate::{
 };
 use runbook::Mode;
 use session::{Availability, Finding};
-use text::SortList as _;
 use text::words::{capitalized, duration, utc_time};
 
 /// Most entries of one loss that are listed; the JSON report has all of them.
@@ -339,7 +338,7 @@ fn write_remaining_changes(report: &SessionReport, page: &mut ReportPage) {
 /// The directories that the session renamed or copied and keeps, or who has removed them since.
 fn directory_lines(remains: &Leftovers) -> Vec<ReportLine> {
     let mut kept = remains.kept_aside.clone();
-    kept.sort_list();
+    kept.sort();
     let mut lines = Vec::new();
     for (what, paths) in [
         ("Renamed and kept: ", &kept),

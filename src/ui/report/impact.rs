@@ -12,7 +12,6 @@ use super::{
 use crate::compose::{JoinDisplay, grouped, non_empty, only_if, prefixed};
 use runbook::{kind::ReportRole, model::HostName};
 use session::State;
-use text::SortList as _;
 use text::words::{self, utc_time};
 
 /// Most jobs that are listed; the saved lists have all of them.
@@ -166,7 +165,7 @@ pub fn describe_by_owner(jobs: &[OwnerNotice]) -> String {
         }
     }
     let mut owners = Vec::from_iter(owners);
-    owners.sort_list_by_key(|(_, (_, gone, _))| Reverse(*gone));
+    owners.sort_by_key(|(_, (_, gone, _))| Reverse(*gone));
     let parts = owners.into_iter().map(|(owner, (tasks, gone, again))| {
         let fate = match gone {
             0 => only_if(again == tasks, ", running again"),
@@ -385,7 +384,7 @@ pub fn killed_jobs(happened: &Value, predicted: Option<&Value>) -> Vec<OwnerNoti
         (name, matching.pop())
     });
     let mut tasks = grouped(tasks);
-    tasks.sort_list_by_key(|(name, jobs)| (Reverse(jobs.len()), *name));
+    tasks.sort_by_key(|(name, jobs)| (Reverse(jobs.len()), *name));
     let losses = tasks.into_iter().map(|(name, jobs)| OwnerNotice {
         job: name.to_owned(),
         tasks: jobs.len() as u64,

@@ -15,7 +15,6 @@ use session::{
     EndReason, RenderContext, RowStatus, SessionLifecycle, State, StepDisplayStatus, StepState,
     StepStatus, block_reasons, display_status, steps_confirmed_with,
 };
-use text::SortList as _;
 use text::words::{count, duration};
 
 /// Most reasons that are shown if the step has many hosts.
@@ -129,7 +128,7 @@ fn write_blockers(scene: Scene<'_>, doc: &mut Doc, step: &StepState, model: &Ste
         .partition(|(progress, ..)| all_wait || *progress >= Some(HostProgress::Checking));
     let mut max_reasons = usize::MAX;
     if step.rows.len() > NAMED_HOSTS_MAX {
-        reasons.sort_list_by_key(|(progress, ..)| *progress);
+        reasons.sort_by_key(|(progress, ..)| *progress);
         max_reasons = REASONS_MAX;
     }
     let reasons = grouped(reasons.into_iter().map(|(_, why, host)| (why, host)));

@@ -12,7 +12,6 @@ use crate::{
 };
 use runbook::Mode;
 use session::{Countdown, active_countdowns};
-use text::SortList as _;
 use text::words::clock;
 
 /// With little space, the title of a clock is cut to this width.
@@ -60,7 +59,7 @@ fn clock_texts(scene: Scene<'_>, space: usize) -> Vec<ClockText> {
     let state = scene.state();
     let end = model::end_time(state).unwrap_or(scene.situation.now);
     let mut upcoming = active_countdowns(state);
-    upcoming.sort_list_by_key(|clock| clock.at_ms);
+    upcoming.sort_by_key(|clock| clock.at_ms);
     let incident = clock(end.since(state.session.opened_at));
     let step = scene.shown_step().and_then(|(step, _)| {
         let from = model::waiting_since(state, step)?;

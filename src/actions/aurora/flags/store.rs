@@ -385,7 +385,7 @@ fn sorted_flags(file: &FlagsFile) -> Vec<(String, Option<String>)> {
         .into_iter()
         .map(|flag| (flag.name, flag.value))
         .collect();
-    flags.sort_list();
+    flags.sort();
     flags
 }
 

@@ -22,7 +22,6 @@ use aurora::{
     leader::Znode,
     secret::Secret,
 };
-use text::SortList as _;
 
 /// Maximum number of children of a serverset; it has one per scheduler and candidate.
 const CHILDREN_MAX: usize = 1_000;
@@ -204,7 +203,7 @@ impl EnsembleReader {
         mut names: Vec<String>,
     ) -> Result<Vec<Znode>, EnsembleError> {
         names.truncate(CHILDREN_MAX);
-        names.sort_list();
+        names.sort();
         let stats: Vec<_> = names
             .iter()
             .map(|name| self.client.check_stat(&child_path(path, name)))

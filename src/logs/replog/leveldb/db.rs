@@ -14,7 +14,6 @@ use super::wal::{self, LogReader, SEQUENCE_MAX};
 use crate::replog::digest::digest;
 use crate::replog::finding::{FindingSeverity, Findings, LogFinding};
 use crate::replog::record::{self, MesosRecord};
-use ::text::SortList as _;
 use text::directory::{DirError, DirSource, FileEntry};
 
 /// Numbers that may be in use although the manifest does not show them yet: one for a log, one for a table.
@@ -451,7 +450,7 @@ impl DbOpener<'_> {
                 self.report_damage(FILE_PACKED, &file.name, text);
             }
         }
-        logs.sort_list_by_key(|(number, _)| *number);
+        logs.sort_by_key(|(number, _)| *number);
         let mut run = Vec::new();
         let mut any_live = false;
         for (number, file) in logs {

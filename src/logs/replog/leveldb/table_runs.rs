@@ -12,7 +12,6 @@ use super::window::FileWindow;
 use crate::replog::finding::{FindingSeverity, LogFinding};
 use crate::replog::positions::{PositionSet, PositionSpan, describe_spans};
 use crate::replog::record::{self, MesosRecord, RecordKey};
-use text::SortList as _;
 use text::directory::{DirSource, FileEntry};
 
 /// Bytes to read ahead for all open tables together, and for one table.
@@ -96,7 +95,7 @@ impl DbOpener<'_> {
         );
         let mut runs: Vec<TableRun> = Vec::new();
         let mut live: Vec<&TableMeta> = version.tables.values().collect();
-        live.sort_list_by_key(|meta| (meta.level, smallest_key(meta), meta.number));
+        live.sort_by_key(|meta| (meta.level, smallest_key(meta), meta.number));
         let mut joined: Option<u32> = None;
         let mut used: BTreeSet<String> = BTreeSet::new();
         for meta in live {
