@@ -425,7 +425,7 @@ impl From<ActionError> for String {
 impl From<ActionError> for Outcome {
     fn from(error: ActionError) -> Self {
         match error {
-            ActionError::Refused(why) | ActionError::Unreadable(why) => Self::Refused { why },
+            ActionError::Refused(why) | ActionError::Unreadable(why) => Self::refused(why),
             ActionError::Failed(why) => Self::Failed { why },
             ActionError::InDoubt(why) => Self::InDoubt { why },
             ActionError::Cancelled(why) => Self::Cancelled { why },

@@ -15,7 +15,7 @@ use crate::{
 };
 use hosts::{Host, StopSignal};
 use runbook::text::TextSlot;
-use session::{ActionRequest, CheckPurpose, CheckRequest, EarlierOutputs, Outcome};
+use session::{ActionRequest, CheckPurpose, CheckRequest, EarlierOutputs, Outcome, UNKNOWN_PREFIX};
 
 /// Longest time for one safety check, because it runs right before the action.
 const GUARD_MAX: Duration = Duration::from_secs(30);
@@ -35,7 +35,19 @@ pub async fn attempt(
     sink: &Sink,
     stop: &StopSignal,
 ) -> Outcome {
-    finish_attempt(env, sink, run_guarded(env, request, sink, stop).await)
+    match check_guards(env, request, sink, stop).await {
+        Ok(host) => {
+            let result = run_action(env, request, host, AttemptPrograms::default(), sink, stop);
+            finish_attempt(env, sink, result.await)
+        }
+        Err(Hindrance {
+            error,
+            unknown_guard,
+        }) => match finish_attempt(env, sink, Err(error)) {
+            Outcome::Refused { why, .. } => Outcome::Refused { why, unknown_guard },
+            other => other,
+        },
+    }
 }
 
 /// Takes over an action that an earlier process may have started. Follows the same steps as [`attempt`], but
@@ -77,12 +89,28 @@ fn finish_attempt(env: &Environment, sink: &Sink, result: ActionResult) -> Outco
         .redact_outcome(result.map_or_else(Outcome::from, Outcome::Done))
 }
 
-async fn run_guarded(
+/// Why an action does not start.
+struct Hindrance {
+    error: ActionError,
+    unknown_guard: Option<Kind>,
+}
+
+impl From<ActionError> for Hindrance {
+    fn from(error: ActionError) -> Self {
+        Self {
+            error,
+            unknown_guard: None,
+        }
+    }
+}
+
+/// Returns the host of an action that may start. It checks the guards' preconditions again with each change.
+async fn check_guards(
     env: &Environment,
     request: &ActionRequest,
     sink: &Sink,
     stop: &StopSignal,
-) -> ActionResult {
+) -> Result<Arc<dyn Host>, Hindrance> {
     check_secrets(&request.kind).map_err(ActionError::Failed)?;
     let host = env.host(&request.host).map_err(ActionError::Failed)?;
     let timeout = Duration::from_millis(request.timeout_ms).min(GUARD_MAX);
@@ -98,22 +126,23 @@ async fn run_guarded(
         context.stop = stop.clone();
         context.cancel_if_stopped(NOT_STARTED)?;
         let report = check_until_deadline(&context, guard).await;
-        match report.finding {
-            Finding::Holds => {
-                preconditions.extend(action_of(guard).preconditions(&context, &report));
-            }
-            Finding::Fails => return refused(report.seen),
-            Finding::Unknown => {
-                return refused(format!(
-                    "the result of its safety check ({}) is unknown: {}",
-                    guard.name(),
-                    report.seen
-                ));
-            }
+        if let Some(Outcome::Refused { why, unknown_guard }) =
+            Outcome::from_guard(request, guard, &report)
+        {
+            let error = ActionError::Refused(why);
+            return Err(Hindrance {
+                error,
+                unknown_guard,
+            });
         }
+        if report.finding == Finding::Unknown {
+            sink.note(&format!("continues without this check: {}", report.seen));
+        }
+        // Even without a result, the host checks its own part.
+        preconditions.extend(action_of(guard).preconditions(&context, &report));
     }
     if stop.is_stopped() {
-        return Err(ActionError::Cancelled(NOT_STARTED.to_owned()));
+        return Err(ActionError::Cancelled(NOT_STARTED.to_owned()).into());
     }
     if let Some(journal) = env
         .journal
@@ -121,10 +150,9 @@ async fn run_guarded(
         .filter(|_| !request.kind.is_read_only())
         && let Err(error) = journal.check()
     {
-        return refused(error.to_string());
+        return Err(ActionError::Refused(error.to_string()).into());
     }
-    let host = host.with_guard(preconditions).unwrap_or(host);
-    run_action(env, request, host, AttemptPrograms::default(), sink, stop).await
+    Ok(host.with_guard(preconditions).unwrap_or(host))
 }
 
 async fn run_action(
@@ -183,7 +211,7 @@ async fn run_check_as_action(context: &Context<'_>, kind: &Kind) -> ActionResult
     match report.finding {
         Finding::Holds => Ok(report),
         Finding::Fails => failed(report.seen),
-        Finding::Unknown => failed(format!("unknown: {}", report.seen)),
+        Finding::Unknown => failed(format!("{UNKNOWN_PREFIX}{}", report.seen)),
     }
 }
 

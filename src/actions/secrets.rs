@@ -186,7 +186,7 @@ impl Secrets {
     pub(super) fn redact_outcome(&self, mut outcome: Outcome) -> Outcome {
         match outcome {
             Outcome::Done(report) => return Outcome::Done(self.redact_report(report)),
-            Outcome::Refused { ref mut why }
+            Outcome::Refused { ref mut why, .. }
             | Outcome::Failed { ref mut why }
             | Outcome::InDoubt { ref mut why }
             | Outcome::Cancelled { ref mut why } => *why = self.redact(why),

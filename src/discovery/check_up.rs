@@ -240,7 +240,7 @@ pub struct OutageHistory {
 impl OutageHistory {
     /// Summarises these outages, in milliseconds.
     pub fn from_outages(mut outages: Vec<u64>) -> Self {
-        outages.sort();
+        outages.sort_unstable();
         let lower = outages.get(outages.len().saturating_sub(1) / 2);
         let upper = outages.get(outages.len() / 2);
         Self {

@@ -138,7 +138,7 @@ fn normalize(value: &Value) -> String {
         return text;
     }
     let mut servers: Vec<&str> = servers.split(',').collect();
-    servers.sort();
+    servers.sort_unstable();
     format!("{scheme}://{}/{path}", servers.join(","))
 }
 

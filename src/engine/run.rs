@@ -273,7 +273,7 @@ impl Engine {
             if let Some(mirror) = mirror
                 && let Err(why) = mirror.wait_until_copied(head).await
             {
-                return Outcome::Refused { why };
+                return Outcome::refused(why);
             }
             let why = "it did not end in time, and could not be stopped".to_owned();
             timeout(time_limit, action)

@@ -514,6 +514,14 @@ impl CurrentStep<'_> {
             format!(" (`kill: {{ {host}: WHY }}` in the answers file ends it with SIGKILL)")
         } else if tried.consume_retry(state, &key, answers) {
             return self.retry(key);
+        } else if state
+            .row(&model.id, host)
+            .is_some_and(|row| row.unknown_check().is_some() && !ui::seems_dead(row))
+        {
+            format!(
+                " (`retries: {}` in the answers file allows another run; in `firstlight resume`, a person can continue without this check)",
+                answers.retries.saturating_add(1)
+            )
         } else {
             let retries = answers.retries.saturating_add(1);
             let exclude_hint = match model.on {
@@ -672,20 +680,13 @@ phases:
             checked_at: at(seen),
         };
         let row = StepRow {
-            host: HostName::from(runbook::model::LOCAL),
             status: RowStatus::Verifying { since: at(0) },
-            next_action: 0,
-            report: None,
             gates: vec![GateState {
                 rendered: order.into(),
                 observation: Some(seen),
                 override_reason: None,
             }],
-            epoch: 0,
-            rechecked_at: None,
-            by_hand: None,
-            has_acted: false,
-            doubt_count: 0,
+            ..StepRow::new(HostName::from(runbook::model::LOCAL))
         };
         state.lifecycle = SessionLifecycle::Running;
         let step = Arc::make_mut(&mut state.steps[0]);

@@ -43,6 +43,8 @@ pub fn event_line(state: &State, event: &Event, by: &str) -> Option<String> {
         | Event::Observed { .. }
         | Event::RecheckStarted { .. }
         | Event::Overridden { .. }
+        | Event::Waived { .. }
+        | Event::ValueEntered { .. }
         | Event::RowStopped { .. }
         | Event::RowByHand { .. }
         | Event::UndoByHand { .. }

@@ -3,8 +3,8 @@
 use super::question::{self, ExpectedAnswer, LineQuestion};
 use runbook::model::{HostName, InputId, InputKind, StepId};
 use session::{
-    Command, GivenAnswer, RowStatus, State, begin_commands, last_answered_step, normalize_answer,
-    row_gates, why_cannot_go_back,
+    Command, GivenAnswer, MissingValue, RowStatus, State, StepState, begin_commands,
+    last_answered_step, normalize_answer, row_gates, why_cannot_go_back,
 };
 use text::{
     phrase,
@@ -25,6 +25,7 @@ const HELP: &str = "\
 :retry [HOST]    run again what failed
 :kill HOST WHY   end with SIGKILL a service that ignores its stop command
 :override WHY    count the first failed check as passed
+:value TEXT      enter a value that an earlier step did not find
 :happened WHY    an action with an unknown result has happened;  :not WHY  it has not
 :x HOST WHY      exclude a dead host; the same command includes it again
 :skip WHY        skip the step, if the runbook allows it
@@ -334,6 +335,18 @@ fn parse_step_command(
                 ParsedInput::AskSecrets(secrets, retries)
             }
         }
+        "value" => match state.missing_values(&id).into_iter().next() {
+            Some(MissingValue { name, host, .. }) => send(Command::EnterValue {
+                step: id,
+                host,
+                name,
+                value: reason,
+            }),
+            None => print("this step lacks no value"),
+        },
+        "o" | "override" if step.rows.iter().any(|row| row.unknown_check().is_some()) => {
+            waive(state, step, &reason)?
+        }
         "o" | "override" => {
             let failing = step.rows.iter().find_map(|row| {
                 let gate = row_gates(model, row, now)
@@ -353,6 +366,20 @@ fn parse_step_command(
         }
         "back" | "b" => go_back(state, &id, reason),
         _ => return None,
+    })
+}
+
+/// Continues without a check that has no result. The words are the phrase, a colon, and the reason.
+fn waive(state: &State, step: &StepState, words: &str) -> Option<ParsedInput> {
+    let row = step.rows.iter().find(|row| row.unknown_check().is_some())?;
+    Some(match words.split_once(':') {
+        Some((typed, reason)) => send(Command::Waive {
+            step: step.id.clone(),
+            host: row.host.clone(),
+            typed: typed.to_owned(),
+            reason: reason.trim().to_owned(),
+        }),
+        None => print(question::waiver_hint(state)),
     })
 }
 

@@ -26,9 +26,9 @@ use session::{
 };
 use text::{units::Stamp, words::duration, wrap_hanging};
 
-use answer::{ParsedInput, parse_line};
-pub use question::describe_not_undone;
-use question::{ExpectedAnswer, LineQuestion, current_question, secret_question};
+pub use answer::{ParsedInput, parse_line};
+use question::{ExpectedAnswer, LineQuestion, secret_question};
+pub use question::{current_question, describe_not_undone};
 use ui::{Activity, LONG_WAIT, OnActivity, awaited_check, cluster_text, question_text};
 
 /// How often the state is read if nothing changes, because checks can run out of time.
@@ -422,6 +422,8 @@ fn is_printed(event: &Event) -> bool {
         | Event::AttemptDoubted { .. }
         | Event::DoubtSettled { .. }
         | Event::Overridden { .. }
+        | Event::Waived { .. }
+        | Event::ValueEntered { .. }
         | Event::RowByHand { .. }
         | Event::UndoByHand { .. }
         | Event::Noted { .. }

@@ -94,6 +94,10 @@ pub fn current_question(state: &State, now: Stamp) -> Option<LineQuestion> {
             ),
         };
     }
+    if let Some(hint) = missing_value_hint(state, id) {
+        let text = format!("! {} is blocked:\n{}", model.title, hint.trim_end());
+        return step_question(id, ExpectedAnswer::Remedy, text);
+    }
     let context = RenderContext::local(state);
     if let Some(item) = state
         .checklist(model)
@@ -376,6 +380,11 @@ fn why_blocked(state: &State, step: &StepState, model: &Step, now: Stamp) -> Str
             text += &wrapped("", &hint);
         }
     }
+    text += &missing_value_hint(state, id).unwrap_or_default();
+    if stopped.iter().any(|row| row.unknown_check().is_some()) {
+        text += &waiver_hint(state);
+        text.push('\n');
+    }
     let is_stopped = !stopped.is_empty();
     for input in state.used_secrets(model) {
         // Checks are repeated automatically, so a new answer is enough.
@@ -396,6 +405,23 @@ fn why_blocked(state: &State, step: &StepState, model: &Step, now: Stamp) -> Str
         "Firstlight continues when the problem is gone. :help lists all commands."
     });
     text
+}
+
+/// How to continue without a check that has no result.
+pub fn waiver_hint(state: &State) -> String {
+    format!(
+        "To continue without this check, make it yourself, and type:\n  :override {}: WHY",
+        state.waiver_phrase()
+    )
+}
+
+fn missing_value_hint(state: &State, step: &StepId) -> Option<String> {
+    let mut missing = state.missing_values(step).into_iter();
+    let value = missing.find(|value| value.entered.is_none())?;
+    Some(wrapped(
+        "",
+        &format!(":value TEXT enters {}.", value.describe()),
+    ))
 }
 
 /// The last text of a session.

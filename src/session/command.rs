@@ -64,6 +64,21 @@ pub enum Command {
         gate: usize,
         reason: String,
     },
+    /// Continue without a check whose result is unknown, on this host and on all others that such a check stops.
+    Waive {
+        step: StepId,
+        host: HostName,
+        /// The typed phrase.
+        typed: String,
+        reason: String,
+    },
+    /// Enter one of [`super::State::missing_values`].
+    EnterValue {
+        step: StepId,
+        host: HostName,
+        name: String,
+        value: String,
+    },
     /// Write a note into the record.
     Note { text: String },
     /// Say whether an action with an unknown result has happened.

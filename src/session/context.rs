@@ -7,7 +7,7 @@ use serde_json::Value;
 use super::{
     Exclusion, RecordedAnswer, State,
     later_actions::{is_listed, later_actions, later_checks, needed_programs},
-    state::{EndReason, SessionLifecycle},
+    state::{CloseReason, EndReason, SessionLifecycle, StepStatus},
 };
 use runbook::{
     Mode, compare,
@@ -68,9 +68,14 @@ impl<'a> RenderContext<'a> {
         Ok(kind)
     }
 
-    /// Renders a text for display. An unknown value stays as its name in angle brackets.
+    /// Renders a text for display. A value that is still to come stays as its name in angle brackets.
     pub fn display(&self, text: &Text) -> String {
-        template::render_known(text, self)
+        template::render_known(text, &OrUnknown(*self))
+    }
+
+    /// Renders the phrase of a step. It can be typed even if an earlier step has not found a value.
+    pub fn render_phrase(&self, text: &Text) -> Result<String, RenderError> {
+        template::render(text, &OrUnknown(*self))
     }
 
     /// Renders an optional text for display. Returns `None` while one of its values is unknown.
@@ -386,6 +391,40 @@ impl<'a> RenderContext<'a> {
     }
 
     fn output_value(&self, register: &str, rest: &[&str]) -> Result<Value, LookupError> {
+        self.found_output(register, rest).or_else(|error| {
+            let entered = &self.state.entered_values;
+            if entered.is_empty() {
+                return Err(error);
+            }
+            let value = entered.get(&self.entered_key(register, rest));
+            value.cloned().map(Value::String).ok_or(error)
+        })
+    }
+
+    /// The name of an output, and the host for which a person enters it.
+    pub(super) fn entered_key(&self, register: &str, rest: &[&str]) -> (String, HostName) {
+        let host = if self.is_per_host_register(register) {
+            self.host.clone()
+        } else {
+            HostName::from(LOCAL)
+        };
+        ([&["outputs", register], rest].concat().join("."), host)
+    }
+
+    /// True if a step with this register is over, although it was needed, and the current step has none.
+    fn is_register_final(&self, register: &str) -> bool {
+        let reached = self.state.steps_with_models().filter(|(step, model)| {
+            model.has_register(register)
+                && !matches!(
+                    step.status,
+                    StepStatus::Locked | StepStatus::Closed(CloseReason::NotNeeded { .. })
+                )
+        });
+        reached.map(|(step, _)| step.is_closed()).next_back() == Some(true)
+    }
+
+    /// An output as its step has found it.
+    pub(super) fn found_output(&self, register: &str, rest: &[&str]) -> Result<Value, LookupError> {
         let by_host = self
             .state
             .outputs
@@ -500,6 +539,20 @@ impl Lookup for RenderContext<'_> {
             _ => None,
         };
         value.ok_or(LookupError::Undefined)
+    }
+}
+
+/// Says “unknown” for an output that its step has not found, for example because it was done by hand.
+struct OrUnknown<'a>(RenderContext<'a>);
+
+impl Lookup for OrUnknown<'_> {
+    fn get(&self, path: &[&str]) -> Result<Value, LookupError> {
+        match (self.0.get(path), path) {
+            (Err(_), ["outputs", register, ..]) if self.0.is_register_final(register) => {
+                Ok(Value::String("unknown".to_owned()))
+            }
+            (found, _) => found,
+        }
     }
 }
 

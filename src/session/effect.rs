@@ -49,6 +49,8 @@ pub struct ActionRequest {
     pub kind: Kind,
     /// The checks immediately before the action.
     pub guards: Vec<Kind>,
+    /// Those of the guards whose result may be unknown.
+    pub waived_guards: Vec<Kind>,
     /// Outputs of earlier steps that it needs in full.
     pub earlier_outputs: EarlierOutputs,
     /// Longest time in milliseconds. After that the result is unknown.

@@ -191,6 +191,22 @@ pub enum Event {
         reason: String,
         seen: String,
     },
+    /// A person continues without a check whose result is unknown.
+    Waived {
+        step: StepId,
+        host: HostName,
+        /// The check in words.
+        check: String,
+        seen: String,
+        reason: String,
+    },
+    /// A person entered an output that no step has found. `step` is the one that needs it.
+    ValueEntered {
+        step: StepId,
+        host: HostName,
+        name: String,
+        value: String,
+    },
     /// A person did the actions of a host.
     RowByHand {
         step: StepId,

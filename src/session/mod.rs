@@ -33,6 +33,7 @@ mod ids;
 mod inventory_change;
 mod irreversible;
 mod later_actions;
+mod missing_values;
 mod outdated;
 mod output;
 mod prediction;
@@ -43,6 +44,7 @@ mod service_changes;
 mod state;
 mod step_status;
 mod undo;
+mod waiver;
 
 pub use answer::normalize_answer;
 pub use apply::ApplyError;
@@ -66,6 +68,7 @@ pub use ids::{AttemptId, UndoId};
 pub use inventory_change::inventory_differences;
 pub use irreversible::IrreversibleChange;
 pub use later_actions::needed_programs;
+pub use missing_values::MissingValue;
 pub use output::{
     LINE_CHARS_MAX, LINES_MAX, OutputLine, OutputLineRef, OutputLines, OutputStore, Stream,
 };
@@ -82,7 +85,9 @@ pub use step_status::{
     block_reasons, countdowns_after_end, display_status, row_gates, why_cannot_go_back,
 };
 pub use text::units::Stamp;
+pub use waiver::UnknownCheck;
 
+use runbook::kind::Kind;
 use serde::{Deserialize, Serialize};
 
 /// The result of a check. Unknown is never treated as one of the others.
@@ -115,6 +120,9 @@ pub struct Report {
 /// Ends the reason of every action and check whose host could not be reached. The journal keeps only the text.
 pub const UNREACHABLE_SUFFIX: &str = "nothing was done there";
 
+/// Begins the reason of a failed action that only reads, if it has no result. The journal keeps only the text.
+pub const UNKNOWN_PREFIX: &str = "unknown: ";
+
 /// The result of an action.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -124,6 +132,9 @@ pub enum Outcome {
     Refused {
         /// The check, and the reason.
         why: String,
+        /// The guard, if it has not failed, but has no result. A person may continue without it.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        unknown_guard: Option<Kind>,
     },
     /// It failed, and it is known what it has changed.
     Failed {
@@ -138,6 +149,33 @@ pub enum Outcome {
     Cancelled {
         why: String,
     },
+}
+
+impl Outcome {
+    /// A refusal that nobody can overrule.
+    pub fn refused(why: impl Into<String>) -> Self {
+        Self::Refused {
+            why: why.into(),
+            unknown_guard: None,
+        }
+    }
+
+    /// The outcome if a guard with this report keeps the action from running; `None` if it may run.
+    pub fn from_guard(request: &ActionRequest, guard: &Kind, report: &Report) -> Option<Self> {
+        match report.finding {
+            Finding::Holds => None,
+            Finding::Fails => Some(Self::refused(&report.seen)),
+            Finding::Unknown if request.waived_guards.contains(guard) => None,
+            Finding::Unknown => Some(Self::Refused {
+                why: format!(
+                    "the result of its safety check ({}) is unknown: {}",
+                    guard.name(),
+                    report.seen
+                ),
+                unknown_guard: Some(guard.clone()),
+            }),
+        }
+    }
 }
 
 impl Report {

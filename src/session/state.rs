@@ -10,7 +10,7 @@ use serde_json::Value;
 
 use super::{
     AttemptId, Exclusion, Finding, RecordedAnswer, RecoveredResult, RenderedGate, ServiceChange,
-    SessionStart, Stamp, UndoId,
+    SessionStart, Stamp, UndoId, UnknownCheck,
 };
 use runbook::{
     inventory::{Inventory, Reach},
@@ -52,13 +52,15 @@ pub struct State {
     pub steps: Vec<Arc<StepState>>,
     /// Outputs of actions and checks, by register, host and member.
     pub outputs: Arc<BTreeMap<Register, Arc<BTreeMap<HostName, Value>>>>,
+    /// Outputs that a person has entered, by name and host. They count only while no step has found them.
+    pub(super) entered_values: Arc<BTreeMap<(String, HostName), String>>,
     /// Actions without a result: they are running, or their result is unknown.
     pub attempts: BTreeMap<AttemptId, Attempt>,
     /// The changes by this session, oldest first.
     pub undo: Arc<Vec<UndoEntry>>,
     /// Notes, oldest first.
     pub notes: Vec<OperatorNote>,
-    /// Checks that count as passed although they failed.
+    /// Checks that a person has overridden or waived, and values that a person has entered.
     pub overrides: Vec<GateOverride>,
     /// Results of earlier steps that have changed.
     pub drift: Vec<DriftedGate>,
@@ -194,6 +196,12 @@ pub struct StepRow {
     pub rechecked_at: Option<Stamp>,
     /// How a person did its actions, if nobody let Firstlight do them.
     pub by_hand: Option<String>,
+    /// After work by hand: the actions that still run, because they only read, and later steps use their outputs.
+    pub reads_left: Vec<usize>,
+    /// The check without a result, if one has stopped it.
+    pub stopped_by: Option<UnknownCheck>,
+    /// Guards whose result may be unknown, as a person has decided.
+    pub waived_guards: Vec<Kind>,
     /// True once an action may have changed the cluster. Refused actions have not.
     pub has_acted: bool,
     /// How often the result of an action was unknown since the last resume.

@@ -267,7 +267,7 @@ pub(super) fn not_ready_reasons(state: &State, step: &StepState, model: &Step) -
     {
         // The step that would have found the host was skipped, or did not pass its checks.
         missing.push(format!(
-            "it is unknown on which host this step runs: {error}"
+            "it is unknown on which host this step runs: {error}; o lets you enter it"
         ));
     }
     missing

@@ -6,7 +6,7 @@ use super::{
     keymap::{Intent, KeyContext},
     model::{self, PageItem},
     pending_decision, secret,
-    step_keys::failed_checks,
+    step_keys::{failed_checks, has_unknowns},
     ui_state::{UiState, page_context},
 };
 use session::{RowStatus, StepDisplayStatus, StepStatus, display_status};
@@ -41,6 +41,7 @@ pub fn is_available(
         match intent {
             // The page already reports a host that has returned.
             Intent::ExcludeHost if state.running_excluded_host().is_some() => {}
+            Intent::Override if has_unknowns(state, &step.id) => {}
             Intent::Activate
             | Intent::Retry
             | Intent::Override
@@ -91,7 +92,10 @@ pub fn is_available(
                 && !can_run_again
                 && rows.any(|row| model::is_stopped(row) || model::checks_started(row).is_some())
         }
-        Intent::Override => is_current && !failed_checks(situation, &step.id).is_empty(),
+        Intent::Override => {
+            is_current
+                && (!failed_checks(situation, &step.id).is_empty() || has_unknowns(state, &step.id))
+        }
         Intent::ByHand => in_steps && !step.is_closed(),
         Intent::Skip => is_current && model.may_skip,
         Intent::ExcludeHost => exclusion::is_available(situation, ui),

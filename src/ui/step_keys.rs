@@ -93,7 +93,7 @@ pub fn run(situation: Situation<'_>, ui: &mut UiState) {
         );
     }
     let phrase = match &model.confirm {
-        Confirm::Phrase(phrase) => match RenderContext::local(state).render(phrase) {
+        Confirm::Phrase(phrase) => match RenderContext::local(state).render_phrase(phrase) {
             Ok(phrase) => Some((phrase, Editor::default())),
             Err(error) => {
                 return ui.show_message(&format!(
@@ -234,7 +234,12 @@ pub fn choose_failed_check(situation: Situation<'_>, ui: &mut UiState) {
         return;
     };
     let failed = failed_checks(situation, &step.id);
-    if failed.is_empty() {
+    if failed.is_empty() && !has_unknowns(situation.state, &step.id) {
+        if !stopped_hosts(situation.state, &step.id).is_empty() {
+            return ui.show_message(
+                "this cannot be overridden: fix the cause and press R, or do the step by hand (h)",
+            );
+        }
         return ui.show_message("this step has no failed check");
     }
     let selected = failed.iter().position(|check| match &ui.selected {
@@ -243,6 +248,12 @@ pub fn choose_failed_check(situation: Situation<'_>, ui: &mut UiState) {
         _ => false,
     });
     Choices::FailedChecks(step.id.clone()).open(ui, selected);
+}
+
+/// True if a value or the result of a check is missing, and a person can continue all the same.
+pub fn has_unknowns(state: &State, id: &StepId) -> bool {
+    let mut rows = model::rows(state, id).iter();
+    rows.any(|row| row.unknown_check().is_some()) || !state.missing_values(id).is_empty()
 }
 
 pub fn open_manual(state: &State, ui: &mut UiState) {

@@ -86,6 +86,7 @@ impl Bench {
             host,
             kind,
             guards,
+            waived_guards: Vec::new(),
             earlier_outputs: EarlierOutputs::new(),
             timeout_ms,
         }
@@ -121,7 +122,7 @@ impl Bench {
 
     async fn failed(&self, kind: Kind) -> String {
         match self.attempt(kind).await {
-            Outcome::Refused { why } | Outcome::Failed { why } => why,
+            Outcome::Refused { why, .. } | Outcome::Failed { why } => why,
             other => panic!("{other:?}"),
         }
     }
@@ -421,7 +422,7 @@ async fn action_runs_only_if_its_guards_pass() {
         let order = bench.order(touch.clone(), vec![guard], 600);
         let outcome = attempt(&bench.world, &order, &bench.sink(), &StopSignal::never()).await;
         assert!(
-            matches!(&outcome, Outcome::Refused { why } if why.contains(word)),
+            matches!(&outcome, Outcome::Refused { why, .. } if why.contains(word)),
             "{outcome:?}"
         );
         assert!(!bench.path("done").exists());
@@ -433,6 +434,32 @@ async fn action_runs_only_if_its_guards_pass() {
         Outcome::Done(_)
     ));
     assert!(bench.path("done").exists());
+}
+
+#[tokio::test]
+async fn a_waived_guard_lets_the_action_run_only_while_it_has_no_result() {
+    let bench = Bench::new();
+    let touch = run(&format!("touch {}", bench.text("done")));
+    let failing = Kind::from(Files::Exists {
+        path: bench.text("here"),
+    });
+    let unknown = Kind::from(Process::AbsentEverywhere {
+        service: Text("scheduler".to_owned()),
+        group: "nobody".to_owned(),
+    });
+    for (guard, is_waived, runs) in [
+        (&failing, true, false),
+        (&unknown, false, false),
+        (&unknown, true, true),
+    ] {
+        let mut order = bench.order(touch.clone(), vec![guard.clone()], TIMEOUT_MS);
+        order.waived_guards.extend(is_waived.then(|| guard.clone()));
+        let outcome = attempt(&bench.world, &order, &bench.sink(), &StopSignal::never()).await;
+        assert_eq!(bench.path("done").exists(), runs, "{outcome:?}");
+        if let Outcome::Refused { unknown_guard, .. } = outcome {
+            assert_eq!(unknown_guard.as_ref(), (guard == &unknown).then_some(guard));
+        }
+    }
 }
 
 #[tokio::test]
@@ -917,7 +944,7 @@ async fn initialize_log_begins_at_the_given_position() {
     ] {
         let outcome = bench.attempt(kind(begin, user)).await;
         assert!(
-            matches!(&outcome, Outcome::Refused { why } if why.contains(says)),
+            matches!(&outcome, Outcome::Refused { why, .. } if why.contains(says)),
             "{outcome:?}"
         );
         assert!(!bench.path("log").exists());

@@ -233,6 +233,7 @@ async fn run(world: &Environment, value: Value) -> Outcome {
         host: HostName::from(LOCAL),
         kind: kind(value),
         guards: Vec::new(),
+        waived_guards: Vec::new(),
         earlier_outputs: EarlierOutputs::new(),
         timeout_ms: 10_000,
     };
@@ -308,7 +309,7 @@ async fn backup_is_staged_trimmed_and_committed_once() {
     assert!(matches!(run(&world, delete("a")).await, Outcome::Done(_)));
     let commit = |tasks: &str| json!({ "aurora": { "commit": at(json!({ "tasks": tasks })) } });
     assert!(
-        matches!(run(&world, commit("3")).await, Outcome::Refused { why } if why.contains("2 tasks are staged"))
+        matches!(run(&world, commit("3")).await, Outcome::Refused { why, .. } if why.contains("2 tasks are staged"))
     );
     assert!(!calls(&held).contains(&"commitRecovery".to_owned()));
     assert!(matches!(run(&world, commit("2")).await, Outcome::Done(_)));
@@ -358,7 +359,7 @@ async fn actions_refuse_another_cluster_and_storage_that_is_not_ready() {
         members["cluster"] = json!("east");
         let outcome = run(&world, json!({ "aurora": { what: members } })).await;
         assert!(
-            matches!(&outcome, Outcome::Refused { why } if why.contains("west")),
+            matches!(&outcome, Outcome::Refused { why, .. } if why.contains("west")),
             "{what}: {outcome:?}"
         );
     }

@@ -91,6 +91,7 @@ impl Bench {
             host,
             kind,
             guards,
+            waived_guards: Vec::new(),
             earlier_outputs: EarlierOutputs::new(),
             timeout_ms: TIMEOUT_MS,
         };
@@ -106,7 +107,7 @@ impl Bench {
 
     async fn failed(&self, kind: Kind) -> String {
         match self.attempt(kind).await {
-            Outcome::Refused { why } | Outcome::Failed { why } => why,
+            Outcome::Refused { why, .. } | Outcome::Failed { why } => why,
             other => panic!("{other:?}"),
         }
     }

@@ -135,6 +135,7 @@ async fn no_action_starts_after_the_journal_was_removed() {
             to: Some(Text(temp.path().join(to).display().to_string())),
         }),
         guards: Vec::new(),
+        waived_guards: Vec::new(),
         earlier_outputs: EarlierOutputs::new(),
         timeout_ms: 20_000,
     };
@@ -150,7 +151,7 @@ async fn no_action_starts_after_the_journal_was_removed() {
     )
     .await;
     assert!(
-        matches!(&refused, Outcome::Refused { why } if why.contains("someone removed or replaced the journal")),
+        matches!(&refused, Outcome::Refused { why, .. } if why.contains("someone removed or replaced the journal")),
         "{refused:?}"
     );
     assert!(log.exists() && !temp.path().join("second").exists());

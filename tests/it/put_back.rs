@@ -64,6 +64,7 @@ async fn done_on(world: &Environment, host: &str, kind: Kind) -> Report {
         host: HostName::from(host),
         kind,
         guards: Vec::new(),
+        waived_guards: Vec::new(),
         earlier_outputs: known,
         timeout_ms: 20_000,
     };
@@ -323,6 +324,7 @@ impl UndoFixture {
             host: HostName::from(LOCAL),
             kind: serde_json::from_value(kind).unwrap(),
             guards: Vec::new(),
+            waived_guards: Vec::new(),
             earlier_outputs: EarlierOutputs::new(),
             timeout_ms: 20_000,
         };

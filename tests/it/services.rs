@@ -64,6 +64,7 @@ impl Bench {
             host,
             kind,
             guards,
+            waived_guards: Vec::new(),
             earlier_outputs: EarlierOutputs::new(),
             timeout_ms: TIMEOUT_MS,
         };
@@ -79,7 +80,7 @@ impl Bench {
 
     async fn not_done(&self, kind: Kind) -> String {
         match self.attempt_with(kind, Vec::new()).await {
-            Outcome::Refused { why } | Outcome::Failed { why } => why,
+            Outcome::Refused { why, .. } | Outcome::Failed { why } => why,
             other => panic!("{other:?}"),
         }
     }
@@ -349,7 +350,7 @@ async fn runit_stops_blocks_and_starts_a_service() {
         .attempt_with(told("start", "scheduler"), vec![bench.free("scheduler")])
         .await;
     assert!(
-        matches!(&guarded, Outcome::Refused { why } if why.contains("must not be started")),
+        matches!(&guarded, Outcome::Refused { why, .. } if why.contains("must not be started")),
         "{guarded:?}"
     );
     assert!(

@@ -634,7 +634,7 @@ async fn check_staged(
     let tasks = &answer.value;
     let mut report = compare_task_count(tasks.len(), expected, "staged", "staged tasks")?;
     let mut ids: Vec<&str> = tasks.iter().map(ScheduledTask::id).collect();
-    ids.sort();
+    ids.sort_unstable();
     let mut outputs = StagedTasks {
         counts: count_tasks(tasks),
         ids: ids.into_iter().take(IDS_MAX).map(str::to_owned).collect(),

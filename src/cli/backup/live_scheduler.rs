@@ -113,7 +113,7 @@ async fn read_maintenance(
     if let MasterAnswer::Answered(state) = master {
         names.extend(state.agents.0.values().map(String::as_str));
     }
-    names.sort();
+    names.sort_unstable();
     names.dedup();
     names.truncate(HOSTS_MAX);
     let answer = client.maintenance_status(&names).await.ok()?;

@@ -239,7 +239,7 @@ impl DebriefBuilder<'_> {
                     format!("Go back to: {}", title(&self.state, step)),
                 );
             }
-            Event::Overridden { step, reason, .. } => {
+            Event::Overridden { step, reason, .. } | Event::Waived { step, reason, .. } => {
                 let title = title(&self.state, step);
                 self.add_reaction(Some(step), at, format!("Override a check: {title}"));
                 let description =

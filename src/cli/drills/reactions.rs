@@ -158,7 +158,8 @@ fn reveals(event: &Event, happened: &TriggeredSurprise) -> bool {
             ..
         } if *finding != Finding::Holds => (from_ref(host), seen.as_str()),
         Event::AttemptFinished {
-            outcome: Outcome::Refused { why } | Outcome::Failed { why } | Outcome::InDoubt { why },
+            outcome:
+                Outcome::Refused { why, .. } | Outcome::Failed { why } | Outcome::InDoubt { why },
             ..
         } => (&[][..], why.as_str()),
         Event::RowStopped { host, why, .. } => (from_ref(host), why.as_str()),

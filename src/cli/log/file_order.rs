@@ -96,7 +96,7 @@ pub(super) fn overlap_in_time<'b>(logs: impl Iterator<Item = &'b FilePreview>) -
     let mut spans: Vec<(i64, i64)> = logs
         .filter_map(|log| Some((log.first_ms?, log.last_ms?)))
         .collect();
-    spans.sort();
+    spans.sort_unstable();
     spans.array_windows().any(|[(from, end), (next, last)]| {
         let (overlap, shorter) = (end.min(last) - next, (end - from).min(last - next));
         overlap > OVERLAP_MS_MAX || overlap > 0 && overlap * 2 > shorter

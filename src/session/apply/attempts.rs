@@ -7,6 +7,7 @@ use serde_json::Value;
 use super::{ApplyError, ApplyResult};
 use crate::{
     AttemptId, Event, Finding, OPERATOR_SAYS_PREFIX, Outcome, Report, ServiceChange, Stamp,
+    UNKNOWN_PREFIX, UnknownCheck,
     state::{Attempt, RowStatus, State, UndoStatus},
 };
 use runbook::model::{HostName, Register, StepId};
@@ -41,6 +42,7 @@ impl State {
                 "a row starts an action while another is open",
             ));
         }
+        row.stopped_by = None;
         row.status = RowStatus::Running {
             attempt: *attempt,
             since: at,
@@ -86,9 +88,11 @@ impl State {
         let attempt = self.attempts.remove(&id).ok_or(ApplyError::Attempt(id))?;
         match outcome {
             Outcome::Done(report) => self.attempt_done(attempt, report, at)?,
-            Outcome::Refused { why } => {
+            Outcome::Refused { why, unknown_guard } => {
                 self.begin_recheck();
                 self.stop_row(&attempt, format!("refused, nothing was done: {why}"), false)?;
+                self.row_mut(&attempt.step, &attempt.row_host)?.stopped_by =
+                    unknown_guard.clone().map(UnknownCheck::Guard);
             }
             Outcome::Failed { why } => {
                 self.mark_acted(&attempt, &Value::Null)?;
@@ -96,6 +100,13 @@ impl State {
                 self.register_undo(&attempt, false);
                 self.begin_recheck();
                 self.stop_row(&attempt, why.clone(), false)?;
+                if attempt.kind.is_read_only()
+                    && attempt.undoes.is_none()
+                    && why.starts_with(UNKNOWN_PREFIX)
+                {
+                    self.row_mut(&attempt.step, &attempt.row_host)?.stopped_by =
+                        Some(UnknownCheck::Read(attempt.kind));
+                }
             }
             Outcome::Cancelled { why } => {
                 self.stop_row(&attempt, format!("not started: {why}"), true)?;
@@ -155,7 +166,7 @@ impl State {
         row.status = RowStatus::Waiting;
         row.report = Some(report.seen.clone());
         if attempt.undoes.is_none() {
-            row.next_action = attempt.action + 1;
+            row.pass_action(attempt.action);
         }
         Ok(())
     }
@@ -170,7 +181,16 @@ impl State {
     fn stop_row(&mut self, attempt: &Attempt, why: String, auto_retry: bool) -> ApplyResult {
         let row = self.row_mut(&attempt.step, &attempt.row_host)?;
         row.report = Some(why.clone());
-        row.status = RowStatus::Stopped { why, auto_retry };
+        row.stopped_by = None;
+        row.status = if row.reads_left.contains(&attempt.action) {
+            // The work was done by hand, so a read that fails only leaves its outputs unknown.
+            if !auto_retry {
+                row.pass_action(attempt.action);
+            }
+            RowStatus::Waiting
+        } else {
+            RowStatus::Stopped { why, auto_retry }
+        };
         Ok(())
     }
 
@@ -246,6 +266,16 @@ impl State {
             .map(|actions| actions.actions.as_slice())
             .unwrap_or_default();
         let action_count = actions.len();
+        // What is read before a change cannot be read afterwards.
+        let last_reads = actions
+            .iter()
+            .enumerate()
+            .rev()
+            .take_while(|(_, action)| action.kind.is_read_only());
+        let mut reads: Vec<usize> = last_reads
+            .filter_map(|(index, action)| action.register.is_some().then_some(index))
+            .collect();
+        reads.reverse();
         let service_changes = actions
             .iter()
             .filter_map(|action| ServiceChange::from_action(&action.kind, step, host, at, at));
@@ -256,6 +286,9 @@ impl State {
             RowStatus::InDoubt { attempt, .. } => Some(*attempt),
             _ => None,
         };
+        let first_untried = row.next_action + usize::from(row.status != RowStatus::Waiting);
+        reads.retain(|read| *read >= first_untried);
+        row.reads_left = reads;
         row.by_hand = Some(reason.to_owned());
         row.has_acted = true;
         row.next_action = action_count;

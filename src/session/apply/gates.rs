@@ -27,6 +27,7 @@ impl State {
         let epoch = self.new_epoch();
         let row = self.row_mut(step, host)?;
         row.epoch = epoch;
+        row.reads_left.clear();
         row.rechecked_at = None;
         row.gates = gates
             .iter()

@@ -12,7 +12,7 @@ impl State {
         step.map(Arc::make_mut).ok_or_else(|| unknown_step(id))
     }
 
-    pub(super) fn row_mut(
+    pub(crate) fn row_mut(
         &mut self,
         step: &StepId,
         host: &HostName,
@@ -44,7 +44,7 @@ pub(super) fn unknown_step(id: &StepId) -> ApplyError {
 }
 
 impl StepRow {
-    pub(super) fn new(host: HostName) -> Self {
+    pub fn new(host: HostName) -> Self {
         Self {
             host,
             status: RowStatus::Waiting,
@@ -54,9 +54,18 @@ impl StepRow {
             epoch: 0,
             rechecked_at: None,
             by_hand: None,
+            reads_left: Vec::new(),
+            stopped_by: None,
+            waived_guards: Vec::new(),
             has_acted: false,
             doubt_count: 0,
         }
+    }
+
+    /// Continues after this action.
+    pub(crate) fn pass_action(&mut self, action: usize) {
+        self.next_action = self.next_action.max(action + 1);
+        self.reads_left.retain(|read| *read > action);
     }
 
     pub(super) fn reset(&mut self) {

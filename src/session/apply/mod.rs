@@ -61,7 +61,7 @@ pub enum ApplyError {
 }
 
 impl ApplyError {
-    fn step(id: &StepId, what: &'static str) -> Self {
+    pub(crate) fn step(id: &StepId, what: &'static str) -> Self {
         Self::Step {
             step: id.clone(),
             what,
@@ -129,7 +129,7 @@ impl State {
             Event::StepStarted { step, hosts } => self.step_started(step, hosts, at)?,
             Event::AttemptStarted { .. } => self.attempt_started(event, at)?,
             Event::ActionNotNeeded { step, host, action } => {
-                self.row_mut(step, host)?.next_action = action + 1;
+                self.row_mut(step, host)?.pass_action(*action);
             }
             Event::AttemptFinished {
                 attempt,
@@ -176,11 +176,15 @@ impl State {
             } => {
                 self.gate_overridden(step, host, *gate, reason, seen, at)?;
             }
+            Event::Waived { .. } => self.check_waived(event, at)?,
+            Event::ValueEntered { .. } => self.value_entered(event, at),
             Event::RowByHand { step, host, reason } => {
                 self.row_done_by_hand(step, host, reason, at)?;
             }
             Event::RowStopped { step, host, why } => {
-                self.row_mut(step, host)?.status = RowStatus::Stopped {
+                let row = self.row_mut(step, host)?;
+                row.stopped_by = None;
+                row.status = RowStatus::Stopped {
                     why: why.clone(),
                     auto_retry: false,
                 };
@@ -191,6 +195,8 @@ impl State {
                 row.next_action = 0;
                 row.epoch = epoch;
                 row.by_hand = None;
+                row.reads_left.clear();
+                row.waived_guards.clear();
                 row.status = RowStatus::Waiting;
                 self.mark_service_changes_for_repeat(step, std::slice::from_ref(host));
                 self.begin_recheck();
@@ -298,6 +304,7 @@ impl State {
                 self.begin_recheck();
                 self.restart_gates(at);
                 self.expire_phrases();
+                self.expire_waivers();
                 self.reset_doubt_counts();
             }
             Event::InventoryReplaced {

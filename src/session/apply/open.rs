@@ -48,6 +48,7 @@ impl State {
             answers: Arc::default(),
             entered_secrets: Arc::default(),
             outputs: Arc::default(),
+            entered_values: Arc::default(),
             attempts: BTreeMap::new(),
             undo: Arc::default(),
             notes: Vec::new(),

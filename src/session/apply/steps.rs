@@ -42,6 +42,7 @@ impl State {
             }
         }
         self.mark_excluded_rows(id)?;
+        self.forget_entered_values(id);
         // Findings on the old host no longer count.
         let model = self
             .runbook_step(id)
@@ -136,6 +137,9 @@ impl State {
                 registers
                     .for_each(|register| drop(Arc::make_mut(&mut self.outputs).remove(register)));
             }
+        }
+        for step in runbook.all_steps().skip(position) {
+            self.forget_entered_values(&step.id);
         }
         for step in self.steps.iter_mut().skip(position) {
             *step = Arc::new(StepState::new(step.id.clone()));

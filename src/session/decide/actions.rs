@@ -4,8 +4,8 @@ use super::{
     DecideResult, DecisionDraft, Refusal, cannot_render, not_yet, operator::NOT_CONFIRMED,
 };
 use crate::{
-    ActionRequest, AttemptId, EarlierOutputs, Effect, Event, Outcome, RenderContext, RowStatus,
-    UndoEntry, UndoId, questions::lost_secret_message,
+    ActionRequest, AttemptId, EarlierOutputs, Effect, Event, Outcome, RenderContext, Report,
+    RowStatus, UndoEntry, UndoId, questions::lost_secret_message,
 };
 use runbook::{
     kind::Kind,
@@ -27,7 +27,11 @@ impl DecisionDraft<'_> {
         if let Some(why) = lost_secret {
             return self.stop_row(id, host, why);
         }
-        let next = self.state.row(id, host).map_or(0, |row| row.next_action);
+        let row = self.state.row(id, host);
+        if let Some(&read) = row.and_then(|row| row.reads_left.first()) {
+            return self.read_after_work_by_hand(model, host, read);
+        }
+        let next = row.map_or(0, |row| row.next_action);
         let Some(action) = model.actions.get(next) else {
             return self.begin_gates(id, model, host);
         };
@@ -55,6 +59,24 @@ impl DecisionDraft<'_> {
             };
         }
         self.start_attempt(model, host, next, action)
+    }
+
+    /// Finds the outputs that later steps use, if that is possible.
+    fn read_after_work_by_hand(
+        &mut self,
+        model: &Step,
+        host: &HostName,
+        index: usize,
+    ) -> DecideResult {
+        let context = RenderContext::new(&self.state, host);
+        let possible = model.actions.get(index).filter(|action| {
+            context.applies_if_known(action.when.as_ref()) == Some(true)
+                && context.render_kind(&action.kind).is_ok()
+        });
+        match possible {
+            Some(action) => self.start_attempt(model, host, index, action),
+            None => self.skip_action(&model.id, host, index),
+        }
     }
 
     /// Runs all actions of a host again, or its checks if there are none.
@@ -91,12 +113,9 @@ impl DecisionDraft<'_> {
     ) -> DecideResult {
         let request = match self.guarded_request(model, host, &action.kind) {
             Ok(request) => request,
-            Err(refusal) => {
-                return self.refuse_attempt(
-                    self.new_request(model, host, action.kind.clone()),
-                    action_index,
-                    &refusal,
-                );
+            Err(outcome) => {
+                let request = self.new_request(model, host, action.kind.clone());
+                return self.refuse_attempt(request, action_index, &outcome);
             }
         };
         self.record_start(
@@ -118,9 +137,21 @@ impl DecisionDraft<'_> {
             host: host.clone(),
             kind,
             guards: Vec::new(),
+            waived_guards: self.waived_guards(model, host),
             earlier_outputs: EarlierOutputs::new(),
             timeout_ms: model.timeout_ms,
         }
+    }
+
+    fn waived_guards(&self, model: &Step, host: &HostName) -> Vec<Kind> {
+        let rows = self
+            .state
+            .step(&model.id)
+            .into_iter()
+            .flat_map(|step| &step.rows);
+        // One row undoes the changes of all hosts.
+        let rows = rows.filter(|row| &row.host == host || model.runs_undo());
+        rows.flat_map(|row| row.waived_guards.clone()).collect()
     }
 
     /// Creates the next attempt with its values filled in, its safety checks, and the outputs that they need.
@@ -129,9 +160,12 @@ impl DecisionDraft<'_> {
         model: &Step,
         host: &HostName,
         kind: &Kind,
-    ) -> Result<ActionRequest, Refusal> {
+    ) -> Result<ActionRequest, Box<Outcome>> {
         let step = &model.id;
-        let mut request = self.new_request(model, host, self.render_kind(step, host, kind)?);
+        let kind = self
+            .render_kind(step, host, kind)
+            .map_err(|refusal| Outcome::refused(refusal.to_string()))?;
+        let mut request = self.new_request(model, host, kind);
         let session = &self.state.session.opened.session;
         request
             .kind
@@ -139,8 +173,17 @@ impl DecisionDraft<'_> {
         if !request.kind.is_read_only() {
             request.guards.extend(self.programs_guard(step, host));
             for guard in &model.guard {
-                if self.state.guard_applies(model, host, guard, &request.kind) {
-                    request.guards.push(self.render_kind(step, host, guard)?);
+                if !self.state.guard_applies(model, host, guard, &request.kind) {
+                    continue;
+                }
+                match self.render_kind(step, host, guard) {
+                    Ok(rendered) => request.guards.push(rendered),
+                    // A guard that lacks a value has no result.
+                    Err(refusal) => {
+                        let report = Report::unknown(refusal.to_string());
+                        Outcome::from_guard(&request, guard, &report)
+                            .map_or(Ok(()), |refused| Err(Box::new(refused)))?;
+                    }
                 }
             }
         }
@@ -156,16 +199,11 @@ impl DecisionDraft<'_> {
         &mut self,
         mut request: ActionRequest,
         action_index: usize,
-        refusal: &Refusal,
+        outcome: &Outcome,
     ) -> DecideResult {
         request.timeout_ms = 0;
         self.record_start(&request, action_index, None, None, None)?;
-        self.attempt_finished(
-            request.attempt,
-            &Outcome::Refused {
-                why: refusal.to_string(),
-            },
-        )
+        self.attempt_finished(request.attempt, outcome)
     }
 
     /// Undoes one change. The safety checks of the step run before it, on the host of the change.

@@ -138,7 +138,7 @@ impl DecisionDraft<'_> {
             .changes_left_as_found()
             .map(|entry| entry.host.as_str())
             .collect();
-        not_undone.sort();
+        not_undone.sort_unstable();
         not_undone.dedup();
         let to_repair: Vec<String> = self
             .state

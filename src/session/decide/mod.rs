@@ -153,7 +153,7 @@ impl<'a> DecisionDraft<'a> {
         self.effects.push(effect);
     }
 
-    fn step(&self, id: &StepId) -> Result<&StepState, Refusal> {
+    pub(super) fn step(&self, id: &StepId) -> Result<&StepState, Refusal> {
         self.state.step(id).ok_or_else(|| no_such_step(id))
     }
 
@@ -203,6 +203,18 @@ impl<'a> DecisionDraft<'a> {
                 gate,
                 reason,
             } => self.override_gate(step, host, *gate, reason),
+            Command::Waive {
+                step,
+                host,
+                typed,
+                reason,
+            } => self.waive(step, host, typed, reason),
+            Command::EnterValue {
+                step,
+                host,
+                name,
+                value,
+            } => self.enter_value(step, host, name, value),
             Command::Note { text } => {
                 require_reason(text)?;
                 self.emit(Event::Noted { text: text.clone() })

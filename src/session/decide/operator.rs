@@ -282,7 +282,7 @@ impl DecisionDraft<'_> {
         }
         if let Confirm::Phrase(phrase) = &model.confirm {
             let phrase = RenderContext::local(&self.state)
-                .render(phrase)
+                .render_phrase(phrase)
                 .map_err(cannot_render("the phrase"))?;
             if !typed.is_some_and(|typed| text::phrase::is_same(typed, &phrase)) {
                 return Err(Refusal::WrongPhrase { phrase });
@@ -334,7 +334,7 @@ impl DecisionDraft<'_> {
     }
 
     /// The hosts on which a step has to run.
-    pub(super) fn pending_hosts(&self, model: &Step) -> Result<Vec<HostName>, Refusal> {
+    pub(crate) fn pending_hosts(&self, model: &Step) -> Result<Vec<HostName>, Refusal> {
         let mut hosts = self.target_hosts(model)?;
         hosts.retain(|host| {
             let row = self.state.row(&model.id, host);
@@ -371,6 +371,8 @@ impl DecisionDraft<'_> {
         | Command::Kill { step: id, .. }
         | Command::Skip { step: id, .. }
         | Command::ByHand { step: id, .. }
+        | Command::Waive { step: id, .. }
+        | Command::EnterValue { step: id, .. }
         | Command::Override { step: id, .. }) = command
         else {
             return None;
@@ -393,7 +395,7 @@ impl DecisionDraft<'_> {
         why_not_current(&self.state, id).filter(|_| !settles_doubt)
     }
 
-    pub(super) fn retry(&mut self, id: &StepId, host: &HostName) -> DecideResult {
+    pub(crate) fn retry(&mut self, id: &StepId, host: &HostName) -> DecideResult {
         let step = self.step(id)?;
         let row = step.row(host).ok_or_else(|| no_such_row(id, host))?;
         let is_unconfirmed = step.is_unconfirmed(self.runbook_step(id)?);

@@ -10,7 +10,7 @@ use runbook::model::{HostName, StepId};
 
 impl DecisionDraft<'_> {
     /// Runs everything again that this cause has made invalid. Returns false if there is nothing.
-    pub(super) fn redo_outdated(&mut self, cause: OutdatedCause<'_>) -> Result<bool, Refusal> {
+    pub(crate) fn redo_outdated(&mut self, cause: OutdatedCause<'_>) -> Result<bool, Refusal> {
         let outdated = self.state.outdated(cause);
         let has_any = !outdated.is_empty();
         for OutdatedStep { step, why, redo } in outdated {

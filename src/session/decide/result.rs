@@ -202,6 +202,7 @@ impl DecisionDraft<'_> {
             host: attempt.host.clone(),
             kind: attempt.kind.clone(),
             guards: Vec::new(),
+            waived_guards: Vec::new(),
             earlier_outputs: self.earlier_outputs_on(&attempt.host, &attempt.kind),
             timeout_ms,
         };

@@ -1,6 +1,6 @@
 //! Lets the engineer choose from a list.
 
-use super::{DialogContent, DialogHeight, DialogOptions, ReasonFor, ask_reason};
+use super::{DialogContent, DialogHeight, DialogOptions, ReasonFor, Waive, ask_reason};
 use crate::{
     compose::{JoinDisplay, non_empty, only_if, prefixed},
     correction,
@@ -77,6 +77,7 @@ impl Choices {
                         )),
                     )
                 })
+                .chain(ways_past_unknowns(state, step))
                 .collect(),
             Self::Changes => state
                 .undo
@@ -168,6 +169,7 @@ impl Choices {
 enum EntryAction {
     Send(Command),
     AskReason(ReasonFor),
+    Waive(StepId, HostName),
     Refuse(String),
     Open(Choices),
     OpenFile(SavedFile),
@@ -234,6 +236,39 @@ fn numbered_title(state: &State, id: &StepId) -> String {
     )
 }
 
+/// Entries that enter a missing value, or continue without a check that has no result.
+fn ways_past_unknowns(state: &State, step: &StepId) -> Vec<(String, EntryAction)> {
+    let values = state.missing_values(step).into_iter().map(|value| {
+        let so_far = prefixed("; so far: ", value.entered.as_ref());
+        let line = format!("enter {}{so_far}", value.describe());
+        (
+            line,
+            EntryAction::AskReason(ReasonFor::EnterValue(step.clone(), value)),
+        )
+    });
+    let mut checks: Vec<(String, Vec<HostName>)> = Vec::new();
+    for row in model::rows(state, step) {
+        let Some(check) = row.unknown_check().map(|(check, _)| check.describe()) else {
+            continue;
+        };
+        match checks.iter_mut().find(|(known, _)| *known == check) {
+            Some((_, hosts)) => hosts.push(row.host.clone()),
+            None => checks.push((check, vec![row.host.clone()])),
+        }
+    }
+    let checks = checks.into_iter().filter_map(|(check, hosts)| {
+        let line = format!(
+            "{}: continue without {check}, whose result is unknown",
+            model::host_list(&hosts)
+        );
+        Some((
+            line,
+            EntryAction::Waive(step.clone(), hosts.first()?.clone()),
+        ))
+    });
+    values.chain(checks).collect()
+}
+
 fn hosts_to_retry(state: &State, step: &StepId) -> Vec<(String, EntryAction)> {
     let hosts = step_keys::stopped_hosts(state, step);
     let mut entries = Vec::new();
@@ -270,6 +305,9 @@ impl Choose {
     /// Writes what comes above the list, and returns the title.
     fn show_question(&self, state: &State, doc: &mut Doc) -> String {
         let title = match &self.choices {
+            Choices::FailedChecks(step) if step_keys::has_unknowns(state, step) => {
+                "How do you want to continue?"
+            }
             Choices::FailedChecks(_) => "Which check should count as passed?",
             Choices::Changes => {
                 for line in messages::unlisted_changes(state).lines() {
@@ -398,6 +436,7 @@ impl DialogContent for Choose {
         match effect {
             EntryAction::Send(command) => ui.send_and_wait(command),
             EntryAction::AskReason(reason) => ask_reason(situation, ui, reason),
+            EntryAction::Waive(step, host) => ui.open_dialog(Waive::new(step, host)),
             EntryAction::Refuse(why) => ui.refuse(&why),
             EntryAction::Open(choices) => choices.open(ui, None),
             EntryAction::OpenFile(file) if file.is_table() => table_viewer::open(ui, file, None),

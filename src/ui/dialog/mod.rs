@@ -21,6 +21,7 @@ mod reason;
 mod run;
 mod search;
 mod take_rows;
+mod waive;
 
 use std::time::Duration;
 
@@ -56,6 +57,7 @@ pub use reason::{ReasonFor, TypeReason, ask_reason};
 pub use run::Run;
 pub use search::Search;
 pub use take_rows::TakeRows;
+pub use waive::Waive;
 
 /// Makes the list of dialogs from the names of their types.
 macro_rules! dialogs {
@@ -90,7 +92,7 @@ macro_rules! dialogs {
 
 dialogs! {
     Abandon Answer Begin Brief Choose Drift Evidence Help Leave Manual NewInventory Palette Preview Run Search TakeRows
-    TypeReason
+    TypeReason Waive
 }
 
 /// The size of a dialog, its keys, and what it prevents.

@@ -9,7 +9,7 @@ use runbook::{
     model::{HostName, StepId},
     plan,
 };
-use session::{AttemptId, Command, UndoId};
+use session::{AttemptId, Command, MissingValue, UndoId};
 
 /// What the engineer types the text for.
 #[derive(Debug, Clone, PartialEq)]
@@ -23,6 +23,8 @@ pub enum ReasonFor {
     ByHand(StepId, Option<HostName>),
     /// Why a failed check counts as passed.
     Override(StepId, HostName, usize),
+    /// A value that a step needs.
+    EnterValue(StepId, MissingValue),
     /// How the engineer knows whether an action has happened.
     ResolveDoubt(AttemptId, bool),
     /// How a change was undone, or why it stays.
@@ -50,6 +52,12 @@ impl ReasonFor {
                 host,
                 gate,
                 reason,
+            },
+            Self::EnterValue(step, MissingValue { name, host, .. }) => Command::EnterValue {
+                step,
+                host,
+                name,
+                value: reason,
             },
             Self::ResolveDoubt(attempt, happened) => Command::ResolveDoubt {
                 attempt,
@@ -86,6 +94,10 @@ impl ReasonFor {
             Self::Override(..) => (
                 "Override a check",
                 "Why should it count as passed? The record and the report will mark it as overridden.",
+            ),
+            Self::EnterValue(..) => (
+                "Enter a missing value",
+                "Find it out by hand. Firstlight uses it without a check, and the report says that you entered it.",
             ),
             Self::ResolveDoubt(_, true) => (
                 "It has happened",
@@ -128,7 +140,8 @@ pub struct TypeReason {
 /// Opens the dialog for a reason, unless the session would refuse the command anyway.
 pub fn ask_reason(situation: Situation<'_>, ui: &mut UiState, reason: ReasonFor) {
     let command = reason.clone().into_command("any reason".to_owned());
-    if check_command(situation, ui, &command) {
+    // No made-up value can be tried in advance.
+    if matches!(reason, ReasonFor::EnterValue(..)) || check_command(situation, ui, &command) {
         ui.open_dialog(TypeReason {
             purpose: reason,
             editor: Editor::default(),
@@ -155,6 +168,9 @@ impl DialogContent for TypeReason {
                         doc.labelled("check  ", TextRole::Warn, &check.line);
                     }
                 }
+            }
+            ReasonFor::EnterValue(_, value) => {
+                doc.labelled("value  ", TextRole::Warn, &value.describe());
             }
             ReasonFor::ResolveDoubt(attempt, _) => {
                 if let Some(record) = state.attempts.get(attempt) {

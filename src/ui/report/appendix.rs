@@ -182,7 +182,7 @@ fn add_checks(evidence: &[&CheckEntry], lines: &mut Vec<ReportLine>) {
 
 /// Begins a line with the hosts and a colon; with nothing for the operator's own machine.
 fn on_hosts(mut hosts: Vec<&str>) -> ReportLine {
-    hosts.sort();
+    hosts.sort_unstable();
     hosts.dedup();
     plain(only_if(
         hosts != [runbook::model::LOCAL],
@@ -276,7 +276,7 @@ fn write_not_done(report: &SessionReport, page: &mut ReportPage) {
         .into_iter()
         .map(|((step, how, why), hosts)| {
             let mut hosts: Vec<_> = hosts.into_iter().flatten().collect();
-            hosts.sort();
+            hosts.sort_unstable();
             let on = prefixed(" on ", non_empty(&hosts.join(", ")));
             strong(how).plain(format!(": {step}{on}{}", prefixed(": ", non_empty(why))))
         });

@@ -128,6 +128,18 @@ fn decision_for_event(state: &State, event: &Event, away_ms: u64) -> Option<Deci
         Event::Confirmed { step, typed, .. } => {
             return decision_for_confirmation(state, step, typed.clone());
         }
+        Event::Waived {
+            step,
+            host,
+            check,
+            seen,
+            reason,
+        } => {
+            decision.on = vec![new_fact("found", seen.clone())];
+            let (title, host) = (title(state, step), on_host(host));
+            (format!("Continued without {check}, {title}{host}"), reason)
+        }
+        Event::ValueEntered { name, value, .. } => (format!("Entered {value} as `{name}`"), ""),
         Event::Overridden {
             step,
             host,

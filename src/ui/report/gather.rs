@@ -466,6 +466,20 @@ impl<'a> Gatherer<'a> {
                     reason: reason.clone(),
                 });
             }
+            Event::Waived { .. } | Event::ValueEntered { .. } => {
+                let entry = state.overrides.get(self.report.overrides.len());
+                self.report
+                    .overrides
+                    .extend(entry.map(|entry| OverrideEntry {
+                        at,
+                        by: self.driver.clone(),
+                        step: title(state, &entry.step),
+                        host: entry.host.to_string(),
+                        gate: entry.description.clone(),
+                        seen: entry.message.clone(),
+                        reason: entry.reason.clone(),
+                    }));
+            }
             Event::Rechecked {
                 step,
                 host,

@@ -168,6 +168,19 @@ fn describe_row_event(names: &dyn EventNames, event: &Event) -> Option<String> {
                 names.row(step, host)
             )
         }
+        Event::Waived {
+            step,
+            host,
+            check,
+            reason,
+            ..
+        } => format!(
+            "{operator} continued {} without {check}: {reason}",
+            names.row(step, host)
+        ),
+        Event::ValueEntered { name, value, .. } => {
+            format!("{operator} entered {value} as `{name}`")
+        }
         Event::RowByHand { step, host, reason } => {
             format!("{operator} did {} by hand: {reason}", names.row(step, host))
         }
@@ -326,7 +339,7 @@ pub(super) fn status_word(status: &str) -> &str {
 pub fn outcome_message(outcome: &Outcome) -> &str {
     match outcome {
         Outcome::Done(report) => &report.seen,
-        Outcome::Refused { why }
+        Outcome::Refused { why, .. }
         | Outcome::Failed { why }
         | Outcome::InDoubt { why }
         | Outcome::Cancelled { why } => why,

@@ -275,6 +275,29 @@ fn override_skip_doubt_undo_and_abandon_ask_for_a_reason() {
 }
 
 #[test]
+fn continuing_without_an_unknown_check_needs_a_reason_and_the_phrase() {
+    let mut fixture = ready("stop");
+    fixture.run(&"stop".into());
+    fixture.finish_attempts(|order| {
+        Outcome::from_guard(order, &order.kind, &Report::unknown("no answer")).unwrap()
+    });
+    fixture.assert_shows("o continues without");
+    fixture.char('o');
+    fixture.assert_shows("s1, s2");
+    fixture.enter();
+    fixture.enter();
+    fixture.assert_shows("say why");
+    fixture.type_text("seen on the console");
+    fixture.enter();
+    fixture.type_text("continue unchecked on");
+    fixture.enter();
+    assert!(fixture.state.overrides.is_empty(), "{}", fixture.screen());
+    fixture.type_text(" west");
+    fixture.enter();
+    assert_eq!(fixture.state.attempts.len(), 3, "{}", fixture.screen());
+}
+
+#[test]
 fn the_next_page_says_that_an_action_with_a_lost_result_has_happened() {
     let mut fixture = ready("stop");
     fixture.run(&"stop".into());

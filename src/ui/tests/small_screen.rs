@@ -63,16 +63,8 @@ fn at(step: &str, found: &[(&str, &str, Value)]) -> Fixture {
 
 fn row(host: &str, report: &str) -> StepRow {
     StepRow {
-        host: host.into(),
-        status: RowStatus::Waiting,
-        next_action: 0,
         report: Some(report.to_owned()),
-        gates: Vec::new(),
-        epoch: 0,
-        rechecked_at: None,
-        by_hand: None,
-        has_acted: false,
-        doubt_count: 0,
+        ..StepRow::new(host.into())
     }
 }
 

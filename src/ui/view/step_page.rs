@@ -395,6 +395,14 @@ pub fn row_text(
                 true => "Firstlight runs it again",
                 false if step.needs_phrase_again() => "r asks for its phrase, then runs it again",
                 false
+                    if state
+                        .missing_values(&step.id)
+                        .iter()
+                        .any(|value| value.entered.is_none()) =>
+                {
+                    "o lets you enter the missing value"
+                }
+                false
                     if exclusion::seems_dead(row)
                         && state.why_cannot_exclude(&row.host).is_none() =>
                 {
@@ -405,6 +413,9 @@ pub fn row_text(
                 }
                 false if state.used_secrets(model).next().is_some() => {
                     "R asks for its password and runs it again"
+                }
+                false if row.unknown_check().is_some() => {
+                    "R checks again, o continues without this check"
                 }
                 false => "R runs it again",
             };

@@ -10,7 +10,7 @@ use super::{
 };
 use firstlight::{
     actions::kinds::{Aurora, Files, Firewall, Flags as FlagsKind, Service, Typed, typed},
-    session::{ActionRequest, Finding, Outcome, Report},
+    session::{ActionRequest, Finding, Outcome, Report, UNKNOWN_PREFIX},
 };
 
 /// Suffix for the log that an undo replaced.
@@ -21,17 +21,18 @@ pub fn attempt(cluster: &mut Cluster, order: &ActionRequest) -> Outcome {
     let host = order.host.as_str();
     for guard in &order.guards {
         let report = run_check(cluster, guard, host, &order.earlier_outputs);
-        if report.finding != Finding::Holds {
-            return Outcome::Refused {
-                why: format!("{}: {}", guard.name(), report.seen),
-            };
+        if let Some(refused) = Outcome::from_guard(order, guard, &report) {
+            return refused;
         }
     }
     if order.kind.is_read_only() {
         let report = run_check(cluster, &order.kind, host, &order.earlier_outputs);
         return match report.finding {
             Finding::Holds => Outcome::Done(report),
-            Finding::Fails | Finding::Unknown => Outcome::Failed { why: report.seen },
+            Finding::Fails => Outcome::Failed { why: report.seen },
+            Finding::Unknown => Outcome::Failed {
+                why: format!("{UNKNOWN_PREFIX}{}", report.seen),
+            },
         };
     }
     let at = host_index(host)
@@ -82,9 +83,7 @@ pub fn act(cluster: &mut Cluster, at: usize, order: &ActionRequest) -> Outcome {
             if let Some(recovered) = recovered {
                 return match machine.log {
                     Some(there) if (there.holds, there.end) != (recovered.holds, recovered.end) => {
-                        Outcome::Refused {
-                            why: "there is another log already".to_owned(),
-                        }
+                        Outcome::refused("there is another log already".to_owned())
                     }
                     there => {
                         machine.log = there.or(Some(Log {
@@ -191,9 +190,7 @@ fn switch(cluster: &mut Cluster, at: usize, order: &ActionRequest, service: &Ser
                 .is_some_and(|by| *by != session)
                 && !machine.stays_blocked
             {
-                return Outcome::Refused {
-                    why: "another session holds it".to_owned(),
-                };
+                return Outcome::refused("another session holds it".to_owned());
             }
             (machine.start_blocked_by, machine.stays_blocked) = (Some(session), *stays);
         }
@@ -246,9 +243,9 @@ fn move_files(cluster: &mut Cluster, at: usize, order: &ActionRequest, files: &F
             (None, _) => Outcome::Failed {
                 why: "the source does not answer".to_owned(),
             },
-            (Some(source), Some(there)) if source != Some(there) => Outcome::Refused {
-                why: "something else is there already".to_owned(),
-            },
+            (Some(source), Some(there)) if source != Some(there) => {
+                Outcome::refused("something else is there already".to_owned())
+            }
             (Some(source), _) => {
                 cluster.machines[at].log = source;
                 done("copied")
@@ -350,9 +347,7 @@ fn call(cluster: &mut Cluster, at: usize, order: &ActionRequest, aurora: &Aurora
         Aurora::Stage { .. } => *staged = Some(TASKS_IN_BACKUP),
         Aurora::Unload { .. } => *staged = None,
         Aurora::Commit { .. } if !leads || staged.is_none() => {
-            return Outcome::Refused {
-                why: "nothing is staged on the leader".to_owned(),
-            };
+            return Outcome::refused("nothing is staged on the leader".to_owned());
         }
         Aurora::Commit { .. } => {
             let committed = cluster.commit(at).map(|tasks| (order.attempt, tasks));

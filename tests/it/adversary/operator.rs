@@ -75,7 +75,7 @@ impl Simulation<'_> {
         let typed = match &model.confirm {
             Confirm::Phrase(phrase) => {
                 RenderContext::new(&self.sim.state, &HostName::from("local"))
-                    .render(phrase)
+                    .render_phrase(phrase)
                     .ok()
             }
             Confirm::None | Confirm::Key => None,
@@ -357,6 +357,7 @@ impl Simulation<'_> {
             host,
             kind,
             guards: Vec::new(),
+            waived_guards: Vec::new(),
             earlier_outputs: known,
             timeout_ms: 0,
         };

@@ -105,6 +105,7 @@ impl Bench {
             host: HostName::from("s1"),
             kind: Kind::from(firewall),
             guards: Vec::new(),
+            waived_guards: Vec::new(),
             earlier_outputs: EarlierOutputs::new(),
             timeout_ms: 120_000,
         };
@@ -120,7 +121,7 @@ impl Bench {
 
     async fn refused(&self, firewall: Firewall) -> String {
         match self.act(firewall).await {
-            Outcome::Refused { why } => why,
+            Outcome::Refused { why, .. } => why,
             other => panic!("{other:?}"),
         }
     }
@@ -457,7 +458,7 @@ async fn foreign_rules(bench: &Bench) {
         (Finding::Unknown, Finding::Unknown)
     );
     let outcome = bench.act(unblock(SESSION)).await;
-    let (Outcome::Refused { why } | Outcome::Failed { why }) = outcome else {
+    let (Outcome::Refused { why, .. } | Outcome::Failed { why }) = outcome else {
         panic!("{outcome:?}")
     };
     assert!(why.contains("is incompatible"), "{why}");

@@ -224,12 +224,13 @@ async fn a_change_is_refused_if_its_guard_fails_at_the_last_moment() {
             host: HostName::from("a"),
             kind: serde_json::from_value(kind.clone()).unwrap(),
             guards: vec![serde_json::from_value(guard).unwrap()],
+            waived_guards: Vec::new(),
             earlier_outputs: EarlierOutputs::new(),
             timeout_ms: 30_000,
         };
         let outcome = attempt(&world, &order, &Sink::none(), &StopSignal::never()).await;
         assert!(
-            matches!(&outcome, Outcome::Refused { why: said } if said.contains(why)),
+            matches!(&outcome, Outcome::Refused { why: said, .. } if said.contains(why)),
             "{why}: {outcome:?}"
         );
         assert!(

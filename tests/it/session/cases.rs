@@ -193,9 +193,8 @@ fn a_gate_blocks_with_its_reason_until_it_is_overridden() {
 #[test]
 fn an_action_that_a_guard_refused_can_be_retried() {
     let attempt = |order: &ActionRequest| {
-        matches!(typed(&order.kind), Typed::Command(_)).then(|| Outcome::Refused {
-            why: "the port is open".to_owned(),
-        })
+        matches!(typed(&order.kind), Typed::Command(_))
+            .then(|| Outcome::refused("the port is open".to_owned()))
     };
     let mut sim = sim(Scripted {
         attempt: Some(attempt),
@@ -404,9 +403,8 @@ fn a_drift_check_is_repeated_until_the_host_answers() {
 /// Returns a session at the step `change`, whose guard refuses because a port is open. Running `stop` again fixes that.
 fn refused_change() -> Sim<Scripted> {
     let attempt = |order: &ActionRequest| {
-        matches!(typed(&order.kind), Typed::Command(_)).then(|| Outcome::Refused {
-            why: "the port is open".to_owned(),
-        })
+        matches!(typed(&order.kind), Typed::Command(_))
+            .then(|| Outcome::refused("the port is open".to_owned()))
     };
     let mut sim = sim(Scripted::default());
     sim.run().unwrap();
@@ -652,9 +650,7 @@ fn a_reopened_step_repeats_later_checks_and_questions() {
             });
         } else {
             sim.world.attempt = Some(|order| {
-                (order.step.0 == "change").then(|| Outcome::Refused {
-                    why: "the port is open".to_owned(),
-                })
+                (order.step.0 == "change").then(|| Outcome::refused("the port is open".to_owned()))
             });
         }
         sim.run().unwrap();

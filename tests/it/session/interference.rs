@@ -209,7 +209,7 @@ impl World for Replaced {
             .find(|seen| seen.finding != Finding::Holds)
         {
             self.refused += 1;
-            return Outcome::Refused { why: seen.seen };
+            return Outcome::refused(seen.seen);
         }
         if matches!(typed(&order.kind), Typed::Service(Service::Start(_))) {
             *self.files.entry(host.to_owned()).or_default() += 1;

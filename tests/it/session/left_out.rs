@@ -114,9 +114,7 @@ fn is_dead_host(host: &HostName) -> bool {
 /// A world in which s3 does not answer.
 fn dead() -> Scripted {
     let refused = |order: &ActionRequest| {
-        is_dead_host(&order.host).then(|| Outcome::Refused {
-            why: "s3 does not answer".to_owned(),
-        })
+        is_dead_host(&order.host).then(|| Outcome::refused("s3 does not answer".to_owned()))
     };
     let unseen = |check: &CheckRequest| {
         is_dead_host(&check.host).then(|| Report::unknown("s3 does not answer"))
@@ -546,9 +544,7 @@ fn an_answer_can_include_hosts_that_are_back() {
 fn reopening_a_step_reopens_the_step_that_settles_it() {
     let refused = |order: &ActionRequest| {
         let refused = is_dead_host(&order.host) && order.step.as_str() == "let-go";
-        refused.then(|| Outcome::Refused {
-            why: "not yet".to_owned(),
-        })
+        refused.then(|| Outcome::refused("not yet".to_owned()))
     };
     let mut sim = begun(Scripted {
         attempt: Some(refused),

@@ -10,6 +10,7 @@ mod mended;
 mod resume;
 mod serves;
 pub mod sim;
+mod unknown;
 mod walk;
 
 pub(crate) use self::walk::RUNBOOK;

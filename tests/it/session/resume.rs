@@ -116,7 +116,7 @@ impl World for Cluster {
             .map(|guard| self.seen(guard, host))
             .find(|seen| seen.finding != Finding::Holds);
         if let Some(seen) = refuses {
-            return Outcome::Refused { why: seen.seen };
+            return Outcome::refused(seen.seen);
         }
         if let Some(machine) = self.machines.get_mut(host) {
             match typed(&order.kind) {

@@ -152,9 +152,7 @@ impl World for StartedAgain {
             self.up = false;
         } else if self.up && order.guards.iter().any(requires_no_process) {
             self.refused += 1;
-            return Outcome::Refused {
-                why: "a scheduler runs".to_owned(),
-            };
+            return Outcome::refused("a scheduler runs".to_owned());
         }
         Outcome::Done(report(&order.kind, order.host.as_str()))
     }
@@ -296,7 +294,7 @@ impl World for Elects {
             .map(|guard| self.seen(guard, host))
             .find(|seen| seen.finding != Finding::Holds);
         if let Some(seen) = refuses {
-            return Outcome::Refused { why: seen.seen };
+            return Outcome::refused(seen.seen);
         }
         match typed(&order.kind) {
             Typed::Aurora(Aurora::Stage { .. }) => self.staged = true,

@@ -144,6 +144,7 @@ async fn check_cuts_on(rig: &Rig, run: &str, firewall: &str, case: Case<'_>) {
             host: HostName::from("a"),
             kind: kind.clone(),
             guards: Vec::new(),
+            waived_guards: Vec::new(),
             earlier_outputs: EarlierOutputs::new(),
             timeout_ms: 30_000,
         };
@@ -600,6 +601,7 @@ async fn renames_complete_after_the_connection_is_lost() {
             host: HostName::from("a"),
             kind: serde_json::from_value(kind.clone()).unwrap(),
             guards: Vec::new(),
+            waived_guards: Vec::new(),
             earlier_outputs: EarlierOutputs::new(),
             timeout_ms: 30_000,
         };

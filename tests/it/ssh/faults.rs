@@ -48,6 +48,7 @@ fn order(kind: Kind, timeout_ms: u64) -> ActionRequest {
         host: name(),
         kind,
         guards: Vec::new(),
+        waived_guards: Vec::new(),
         earlier_outputs: EarlierOutputs::new(),
         timeout_ms,
     }
@@ -439,7 +440,7 @@ async fn a_firewall_block_is_refused_if_the_users_address_is_unknown() {
         .await;
         match &outcome {
             Outcome::Done(_) => assert!(known && rule.exists(), "{reach} {allow}"),
-            Outcome::Refused { why } => {
+            Outcome::Refused { why, .. } => {
                 assert!(
                     !known && why.contains("add your address to `allow`"),
                     "{reach} {allow}: {why}"
