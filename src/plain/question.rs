@@ -2,8 +2,8 @@
 
 use runbook::model::{Confirm, Input, InputId, InputKind, ItemId, Step, StepId};
 use session::{
-    RenderContext, RowStatus, SessionLifecycle, State, StepDisplayStatus, StepRow, StepState,
-    StepStatus, UndoStatus, block_reasons, display_status,
+    Finding, RenderContext, RowStatus, SessionLifecycle, State, StepDisplayStatus, StepRow,
+    StepState, StepStatus, UndoStatus, block_reasons, display_status,
 };
 use text::{units::Stamp, wrap_hanging};
 use ui::{
@@ -379,6 +379,23 @@ fn why_blocked(state: &State, step: &StepState, model: &Step, now: Stamp) -> Str
             );
             text += &wrapped("", &hint);
         }
+    }
+    let mut gates = step
+        .rows
+        .iter()
+        .filter(|row| row.status.is_verifying())
+        .flat_map(|row| &row.gates);
+    if gates.any(|gate| {
+        gate.override_reason.is_none()
+            && gate
+                .observation
+                .as_ref()
+                .is_some_and(|seen| seen.finding == Finding::Unknown)
+    }) {
+        text += &wrapped(
+            "",
+            "If a result stays unknown, check it yourself. :override WHY then counts the first of these checks as passed.",
+        );
     }
     text += &missing_value_hint(state, id).unwrap_or_default();
     if stopped.iter().any(|row| row.unknown_check().is_some()) {

@@ -340,7 +340,7 @@ struct Ports {
 
 impl Ports {
     fn reserve(&mut self, address: &str) -> Result<u16> {
-        let bound = TcpListener::bind((address, 0))
+        let bound = crate::listen_on_free_port(address)
             .and_then(|listener| Ok((listener.local_addr()?.port(), listener)));
         let (port, listener) = bound.context("finding a port on", address)?;
         self.listeners.push(listener);

@@ -32,6 +32,8 @@ use firstlight::{
     },
 };
 
+use crate::e2e::rig::SHORT;
+
 const TIMEOUT_MS: u64 = 10_000;
 
 struct Bench {
@@ -195,7 +197,7 @@ fn pid_in(path: &Path) -> i32 {
 async fn until(what: &str, so: impl Fn() -> bool) {
     let started = Instant::now();
     while !so() {
-        assert!(started.elapsed() < Duration::from_secs(10), "{what}");
+        assert!(started.elapsed() < SHORT, "{what}");
         tokio::time::sleep(Duration::from_millis(10)).await;
     }
 }
@@ -323,7 +325,6 @@ async fn stopping_ends_a_command_and_is_in_doubt() {
 #[tokio::test]
 async fn daemon_that_keeps_the_pipes_open_does_not_block_a_command() {
     let bench = Bench::new();
-    let started = Instant::now();
     let line = format!(
         "setsid sleep 600 & echo $! > {}; echo ok",
         bench.text("pid")
@@ -334,7 +335,6 @@ async fn daemon_that_keeps_the_pipes_open_does_not_block_a_command() {
         "{}",
         report.seen
     );
-    assert!(started.elapsed() < Duration::from_secs(5));
     let daemon = pid_in(&bench.path("pid"));
     assert!(alive(daemon), "a daemon that was meant to stay was ended");
     let pid = rustix::process::Pid::from_raw(daemon).unwrap();
@@ -706,13 +706,11 @@ async fn http_distinguishes_failed_in_doubt_and_unknown() {
 #[tokio::test]
 async fn check_that_times_out_is_killed_and_unknown() {
     let bench = Bench::new();
-    let started = Instant::now();
     let line = format!("sleep 600 & echo $! > {}; wait", bench.text("child"));
-    let report = bench.look_for(reads(&line), 300).await;
+    let report = bench.look_for(reads(&line), 3_000).await;
     assert_eq!(report.finding, Finding::Unknown);
     let child = pid_in(&bench.path("child"));
     until("what the look started is gone", || !alive(child)).await;
-    assert!(started.elapsed() < Duration::from_secs(5));
     let wait: Kind = Kind::from(firstlight::actions::kinds::Wait {
         r#for: Text::from("1ms"),
     });

@@ -25,6 +25,8 @@ use firstlight::{
 use serde_json::json;
 use tempfile::TempDir;
 
+use crate::e2e::rig::SHORT;
+
 const TIMEOUT_MS: u64 = 40_000;
 const OURS: &str = "20261130-030405-west-abcd-a7";
 const OTHERS: &str = "20261129-111111-west-9999-a3";
@@ -114,10 +116,7 @@ impl Bench {
     async fn until(&self, verb: &str, service: &str) {
         let started = Instant::now();
         while !self.holds(verb, service).await {
-            assert!(
-                started.elapsed() < Duration::from_secs(20),
-                "{service} is never {verb}"
-            );
+            assert!(started.elapsed() < SHORT, "{service} is never {verb}");
             tokio::time::sleep(Duration::from_millis(20)).await;
         }
     }
@@ -234,10 +233,7 @@ fn wait_for_runsv_exit(dir: &Path) {
         rustix::fs::flock(&file, rustix::fs::FlockOperation::NonBlockingLockExclusive).is_ok()
     };
     while !free() {
-        assert!(
-            started.elapsed() < Duration::from_secs(10),
-            "runsv does not end"
-        );
+        assert!(started.elapsed() < SHORT, "runsv does not end");
         std::thread::sleep(Duration::from_millis(10));
     }
 }
@@ -261,10 +257,7 @@ async fn runit_stops_blocks_and_starts_a_service() {
     let crashing = bench.path("sv/crasher/supervise/ok");
     let started = Instant::now();
     while !up.exists() || !crashing.exists() {
-        assert!(
-            started.elapsed() < Duration::from_secs(10),
-            "runsvdir starts nothing"
-        );
+        assert!(started.elapsed() < SHORT, "runsvdir starts nothing");
         tokio::time::sleep(Duration::from_millis(10)).await;
     }
     bench.until("running", "scheduler").await;
@@ -283,10 +276,7 @@ async fn runit_stops_blocks_and_starts_a_service() {
             !bench.holds("stopped", "scheduler").await,
             "about to be started again is not stopped"
         );
-        assert!(
-            started.elapsed() < Duration::from_secs(10),
-            "it is not started again"
-        );
+        assert!(started.elapsed() < SHORT, "it is not started again");
     }
     // A service that is stopped between two restarts stays down.
     assert!(
@@ -371,10 +361,7 @@ async fn runit_stops_blocks_and_starts_a_service() {
     let mut manager = runit(bench.dir.path());
     let started = Instant::now();
     while bench.check(told("stopped", "scheduler")).await.finding != Finding::Holds {
-        assert!(
-            started.elapsed() < Duration::from_secs(10),
-            "runsvdir does not come back"
-        );
+        assert!(started.elapsed() < SHORT, "runsvdir does not come back");
     }
     assert!(!bench.holds("running", "scheduler").await);
 
@@ -437,10 +424,7 @@ async fn supervisord_stops_and_starts_a_service() {
     );
     let started = Instant::now();
     while bench.check(told("running", "scheduler")).await.finding != Finding::Holds {
-        assert!(
-            started.elapsed() < Duration::from_secs(20),
-            "supervisord does not come up"
-        );
+        assert!(started.elapsed() < SHORT, "supervisord does not come up");
         tokio::time::sleep(Duration::from_millis(20)).await;
     }
     assert!(

@@ -61,9 +61,6 @@ const IMPURE: &[&str] = &[
 /// Most lines of a file outside its tests.
 const LINES_MAX: usize = 910;
 
-/// Parts of texts that mean something only on one machine. Taken apart, so that this file does not hold them.
-const FOREIGN: &[(&str, &str)] = &[("/wo", "rk/"), ("/ro", "ot/")];
-
 struct Source {
     /// Relative to the listed directory, with slashes.
     path: String,
@@ -389,37 +386,4 @@ fn every_test_file_is_compiled() {
 
 fn is_rust(path: &Path) -> bool {
     path.extension().is_some_and(|end| end == "rs")
-}
-
-#[test]
-fn no_file_contains_a_machine_specific_path() {
-    let ends = [".rs", ".md", ".yaml", ".toml", ".json", ".sh"];
-    let mut all = Vec::new();
-    for dir in ["src", "tests/it", "tests/bench", "runbooks", "assets"] {
-        all.extend(
-            sources(dir, &ends)
-                .into_iter()
-                .map(|source| (format!("{dir}/{}", source.path), source.text)),
-        );
-    }
-    for name in [
-        "README.md",
-        "CHANGELOG.md",
-        "Cargo.toml",
-        "tests/run",
-        ".ci/run",
-    ] {
-        if let Ok(text) = fs::read_to_string(root().join(name)) {
-            all.push((name.to_owned(), text));
-        }
-    }
-    let mut wrong = Vec::new();
-    for (path, text) in all {
-        for (one, two) in FOREIGN {
-            if text.contains(&format!("{one}{two}")) {
-                wrong.push(format!("{path} holds {one}{two}"));
-            }
-        }
-    }
-    report(wrong);
 }

@@ -1,10 +1,6 @@
 //! Fills the directory and free ports into the inventory of a practice system.
 
-use std::{
-    collections::BTreeMap,
-    net::{Ipv4Addr, TcpListener},
-    path::Path,
-};
+use std::{collections::BTreeMap, path::Path};
 
 use anyhow::Context as _;
 
@@ -32,7 +28,7 @@ pub fn fill_template(
                 let port = match ports.get(name) {
                     Some(port) => *port,
                     None => {
-                        let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))
+                        let listener = practice::listen_on_free_port(practice::LOOPBACK)
                             .context("looking for a free port")?;
                         let port = listener.local_addr()?.port();
                         listeners.push(listener);

@@ -5,6 +5,7 @@ use std::{sync::Arc, time::Duration};
 use crossterm::event::{KeyCode, KeyEvent, KeyModifiers, MouseButton, MouseEvent, MouseEventKind};
 use ratatui::{buffer::Buffer, layout::Rect};
 
+pub(crate) use crate::scripted::text_of;
 use crate::{
     dialog::Preview,
     handlers::{self, KeyPress, Situation, UiRequest},
@@ -517,19 +518,4 @@ pub fn staged(rows: usize) -> Table {
         table.push(&key, cells, detail).unwrap();
     }
     table
-}
-
-/// A buffer as lines of text.
-pub fn text_of(buffer: &Buffer) -> String {
-    let area = buffer.area;
-    let mut out = String::new();
-    for y in area.top()..area.bottom() {
-        let mut line = String::new();
-        for x in area.left()..area.right() {
-            line.push_str(buffer[(x, y)].symbol());
-        }
-        out.push_str(line.trim_end());
-        out.push('\n');
-    }
-    out
 }
