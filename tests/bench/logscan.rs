@@ -1,17 +1,15 @@
 //! How fast a scheduler's log is scanned with all patterns, compared with a search tool that gets
 //! the same patterns.
 //!
-//! The benchmark writes `FIRSTLIGHT_BENCH_MB` megabytes (default 2048) of typical lines of a busy
-//! leader to disk. Half are replicated log traffic, which is counted, and half are Aurora's own
-//! lines, which match no pattern. The baseline is `rg`, or `grep -E` in the C locale if `rg` is
-//! missing; it counts the lines that match any pattern. Both read the same file from the page
-//! cache, in turns.
+//! The benchmark repeats the recorded logs of real schedulers until it has `FIRSTLIGHT_BENCH_MB`
+//! megabytes (default 512). The baseline is `rg`, or `grep -E` in the C locale if `rg` is missing;
+//! it counts the lines that match any pattern. Both read the same file from the page cache, in turns.
 
 use std::{
     error::Error,
     fmt::Write as _,
     fs::File,
-    io::{BufWriter, Read as _, Write as _},
+    io::{Read as _, Write as _},
     path::Path,
     process::{Command, Stdio},
     time::{Duration, Instant},
@@ -19,7 +17,7 @@ use std::{
 
 use firstlight::logscan::{LogClock, LogScan, PatternTable, Scanner};
 
-const MB: u64 = 2048;
+const MB: u64 = 512;
 const RUNS: usize = 5;
 /// 2026-11-22 23:00 UTC.
 const NOW_MS: i64 = 1_795_388_400_000;
@@ -120,59 +118,19 @@ fn alternation() -> String {
 }
 
 fn make(path: &Path, size: u64) -> Result<u64> {
-    let mut out = BufWriter::with_capacity(1 << 20, File::create(path)?);
-    let (mut written, mut n) = (0_u64, 0_u64);
-    let mut line = String::new();
-    while written < size {
-        line.clear();
-        let (minute, second, micro) = (n / 30_000 % 1440, n / 500 % 60, n * 37 % 1_000_000);
-        let at = format!("1122 {:02}:{:02}:{second:02}", minute / 60, minute % 60);
-        let _ = match n % 8 {
-            0 => writeln!(
-                line,
-                "I{at}.{micro:06} 48658 coordinator.cpp:348] Coordinator attempting to write APPEND action at position {n}"
-            ),
-            1 => writeln!(
-                line,
-                "I{at}.{micro:06} 48657 replica.cpp:540] Replica received write request for position {n} from __req_res__({n})@10.0.0.1:8083"
-            ),
-            2 => writeln!(
-                line,
-                "I{at}.{micro:06} 48657 replica.cpp:694] Replica received learned notice for position {n} from log-network(1)@10.0.0.1:8083"
-            ),
-            3 => writeln!(
-                line,
-                "I{at}.{micro:06} 48656 leveldb.cpp:341] Persisting action (1186 bytes) to leveldb took 11.8{n}ms"
-            ),
-            4 => writeln!(
-                line,
-                "I{at}.{:03} [TaskEventBatchWorker, StateMachine] www-data-prod-hello-{n}-5b1f8e0c-7a93-4b1e-a1c2-bb9e5c1d2f30 state machine transition ASSIGNED -> RUNNING",
-                micro / 1000
-            ),
-            5 => writeln!(
-                line,
-                "I{at}.{:03} [SchedulerImpl-0, MesosCallbackHandler$MesosCallbackHandlerImpl] Received notification of lost or updated offer with ID value: \"{n}-O{n}\"",
-                micro / 1000
-            ),
-            6 => writeln!(
-                line,
-                "I{at}.{:03} [AsyncProcessor-3, TaskAssignerImpl] Offer on agent agent-{n}.example.net (id {n}-S12) is being assigned task for www-data-prod-hello-{n}",
-                micro / 1000
-            ),
-            _ => writeln!(
-                line,
-                "I{at}.{:03} [qtp1286492034-{}, Slf4jRequestLog] 10.0.0.{} - - [22/Nov/2026:16:00:00 +0000] \"POST //scheduler.example.net/api HTTP/1.1\" 200 {n}",
-                micro / 1000,
-                n % 90,
-                n % 250
-            ),
-        };
-        out.write_all(line.as_bytes())?;
-        written += line.len() as u64;
-        n += 1;
+    let packed: &[u8] = include_bytes!("../data/logscan/logs.pack.gz");
+    let mut pack = Vec::new();
+    flate2::read::GzDecoder::new(packed).read_to_end(&mut pack)?;
+    // Each file in the pack follows a line with its name.
+    let lines = pack.split_inclusive(|byte| *byte == b'
+');
+    let logs: Vec<u8> = lines.filter(|line| !line.starts_with(b"@ ")).flatten().copied().collect();
+    let mut out = File::create(path)?;
+    let copies = size.div_ceil(logs.len() as u64);
+    for _ in 0..copies {
+        out.write_all(&logs)?;
     }
-    out.flush()?;
-    Ok(written)
+    Ok(copies * logs.len() as u64)
 }
 
 fn scan(path: &Path) -> Result<LogScan> {
