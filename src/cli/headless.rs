@@ -24,6 +24,8 @@ use session::State;
 
 /// Permissions of everybody but the file's owner.
 const GROUP_AND_OTHERS: u32 = 0o077;
+/// The largest file with a secret in its first line.
+const SECRET_FILE_BYTES_MAX: usize = 1024 * 1024;
 
 /// Runs a session with answers, and prints the path of its record.
 pub fn run_with_answers(
@@ -71,7 +73,8 @@ pub async fn run(running: &RunningSession, answers: &AnswersFile, json: bool) ->
 /// Reads an answers file.
 pub fn read_answers(path: &Path) -> Result<AnswersFile> {
     let name = path.display().to_string();
-    let bytes = fs::read(path).with_context(|| format!("reading the answers {name}"))?;
+    let bytes = super::input_file::read_yaml(path)
+        .with_context(|| format!("reading the answers {name}"))?;
     let answers = load_answers(&name, &bytes)?;
     // Read the secrets now, because a missing one would stop the session in the middle.
     read_secrets(&answers)?;
@@ -105,7 +108,8 @@ fn read_secret(source: &SecretSource) -> Result<String> {
                 mode & GROUP_AND_OTHERS == 0,
                 "other users can read {path}: chmod 600 {path}"
             );
-            let text = fs::read_to_string(path).with_context(|| format!("reading {path}"))?;
+            let text = super::input_file::read_text(path, SECRET_FILE_BYTES_MAX)
+                .with_context(|| format!("reading {path}"))?;
             text.lines().next().unwrap_or_default().to_owned()
         }
     };

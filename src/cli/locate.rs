@@ -12,7 +12,7 @@ use std::{
 
 use anyhow::{Context as _, Result};
 
-use super::{args::bad_input, cluster_identity, own_runbooks};
+use super::{args::bad_input, cluster_identity, input_file, own_runbooks};
 use crate::exit::Exit;
 use actions::{
     admin_tool,
@@ -107,7 +107,8 @@ pub fn runbook(name: &str) -> Result<RunbookSource> {
             bytes: embedded.with_scripts(),
         }),
         RunbookRef::Path(path) => {
-            let bytes = fs::read(path).with_context(|| format!("reading the runbook {path}"))?;
+            let bytes = input_file::read_yaml(path)
+                .with_context(|| format!("reading the runbook {path}"))?;
             // Distinguishes a file in this directory from the shipped runbook with the same name.
             let is_shipped = RUNBOOKS.iter().any(|shipped| shipped.file == name);
             let name = if is_shipped {
@@ -147,15 +148,15 @@ fn with_scripts(path: &Path, bytes: Vec<u8>) -> Result<Vec<u8>> {
         if !is_below || !file.is_file() {
             continue;
         }
-        let text = fs::read_to_string(&file)
-            .with_context(|| format!("reading the script {}", file.display()))?;
-        if text.len() > SCRIPT_BYTES_MAX {
-            let why = format!(
-                "{} is longer than {SCRIPT_BYTES_MAX} bytes: install it on the hosts",
-                file.display()
-            );
-            return Err(bad_input(why));
-        }
+        let text = match input_file::read_text(&file, SCRIPT_BYTES_MAX) {
+            Err(error) if error.kind() == ErrorKind::FileTooLarge => {
+                return Err(bad_input(format!(
+                    "{} is longer than {SCRIPT_BYTES_MAX} bytes: install it on the hosts",
+                    file.display()
+                )));
+            }
+            text => text.with_context(|| format!("reading the script {}", file.display()))?,
+        };
         texts.push((name, text));
     }
     Ok(if texts.is_empty() {
@@ -418,7 +419,7 @@ fn find_cluster(cluster: &str, env: ConfigEnv) -> Result<ClusterRef> {
     match env.inventory_path(cluster) {
         Some(path) if is_path(cluster) || path.exists() => {
             let file = path.display().to_string();
-            let bytes = fs::read(&path)
+            let bytes = input_file::read_yaml(&path)
                 .with_context(|| format!("reading the inventory of {cluster} from {file}"))?;
             let inventory = Box::new(load_inventory(&file, &bytes)?);
             return Ok(ClusterRef::Inventory { file, inventory });
@@ -509,7 +510,7 @@ pub fn known_cluster(cluster: &str) -> Result<KnownCluster> {
     let mut inventory = None;
     if let Some(path) = &file {
         let file = path.display().to_string();
-        if let Some(bytes) = if_exists(fs::read(path), &file, &mut searched)? {
+        if let Some(bytes) = if_exists(input_file::read_yaml(path), &file, &mut searched)? {
             inventory = Some(load_unfinished(&file, &bytes)?);
         }
     }
@@ -583,7 +584,7 @@ pub fn inventories() -> Vec<(String, Inventory)> {
     files
         .into_iter()
         .filter_map(|file| {
-            let inventory = load_inventory(&file, &fs::read(&file).ok()?).ok()?;
+            let inventory = load_inventory(&file, &input_file::read_regular_yaml(&file)?).ok()?;
             Some((file, inventory))
         })
         .collect()
@@ -632,8 +633,7 @@ pub fn unreadable_values(
     inventory: &Inventory,
     mode: Mode,
 ) -> Problems {
-    let places = fs::read(inventory_name)
-        .ok()
+    let places = input_file::read_regular_yaml(inventory_name)
         .and_then(|bytes| parse_structure(inventory_name, &bytes).ok());
     let problems = find_invalid_values(runbook, inventory, mode)
         .into_iter()

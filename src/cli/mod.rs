@@ -63,6 +63,7 @@ mod write_report;
 mod args;
 mod connect;
 mod help;
+mod input_file;
 mod locate;
 mod output;
 mod own_runbooks;

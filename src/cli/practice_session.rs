@@ -187,7 +187,8 @@ pub fn open_session(
     mode: Mode,
 ) -> Result<OpenSession> {
     let inventory_name = inventory.display().to_string();
-    let bytes = std::fs::read(inventory).with_context(|| format!("reading {inventory_name}"))?;
+    let bytes = super::input_file::read_yaml(inventory)
+        .with_context(|| format!("reading {inventory_name}"))?;
     let inventory = load_inventory(&inventory_name, &bytes)?;
     let setup = SessionSetup {
         source: runbook.clone(),

@@ -1,7 +1,5 @@
 //! `runbooks`: lists all runbooks with title and place.
 
-use std::fs;
-
 use super::{output::print, own_runbooks, page::TextPage};
 use runbook::{load_runbook, shipped::RUNBOOKS};
 
@@ -14,7 +12,7 @@ pub fn run() -> anyhow::Result<()> {
         (shipped.name.to_owned(), shipped.with_scripts(), place)
     });
     let own = own_runbooks::all().map(|(name, path)| {
-        let bytes = fs::read(&path).unwrap_or_default();
+        let bytes = super::input_file::read_regular_yaml(&path).unwrap_or_default();
         (name, bytes, path.display().to_string())
     });
     for (name, bytes, mut place) in shipped.chain(own) {

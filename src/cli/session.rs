@@ -443,8 +443,7 @@ impl RunningSession {
 fn warn_if_inventory_changed(state: &State) {
     let opened = &state.session.opened;
     let name = &opened.inventory_name;
-    let current = std::fs::read(name)
-        .ok()
+    let current = super::input_file::read_regular_yaml(name)
         .and_then(|bytes| load_inventory(name, &bytes).ok());
     if !state.is_over() && current.is_some_and(|current| current != opened.inventory) {
         tell!(

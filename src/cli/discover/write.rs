@@ -102,7 +102,8 @@ fn write_to_file(
         );
         return Ok(Exit::Done);
     }
-    let existing = fs::read(path).with_context(|| format!("reading {name}"))?;
+    let existing =
+        crate::cli::input_file::read_yaml(path).with_context(|| format!("reading {name}"))?;
     // Compares the values, without the comments on their sources.
     let both = load_unfinished("", &existing)
         .ok()

@@ -223,7 +223,7 @@ pub fn find(word: &str, system: &DrillSystem, seed: u64) -> anyhow::Result<Vec<S
     }
     let bytes = match BUILTIN.iter().find(|(name, _)| *name == word) {
         Some(&(_, text)) => text.into(),
-        None => std::fs::read(word).with_context(|| {
+        None => crate::cli::input_file::read_yaml(word).with_context(|| {
             let names = BUILTIN.map(|(name, _)| name).join(", ");
             format!("reading the surprises {word} (included are {names}, and {RANDOM} chooses one)")
         })?,

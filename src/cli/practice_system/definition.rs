@@ -148,7 +148,10 @@ impl PracticeSystem {
                 let file = ETCD_FILES.iter().find(|(known, _)| *known == name);
                 Ok(file.map(|(_, text)| (*text).to_owned()))
             }
-            Self::Own(dir) => match fs::read_to_string(dir.join(name)) {
+            Self::Own(dir) => match crate::cli::input_file::read_text(
+                dir.join(name),
+                runbook::locate::FILE_BYTES_MAX,
+            ) {
                 Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
                 other => other
                     .map(Some)

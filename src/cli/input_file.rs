@@ -1,0 +1,47 @@
+//! Reads the files that a user names, up to a limit. A wrong name may be a backup, a pipe or a device without an end.
+
+use std::{
+    fs::File,
+    io::{self, ErrorKind, Read as _},
+    path::Path,
+};
+
+use runbook::locate::FILE_BYTES_MAX;
+
+/// Reads a runbook, an inventory, answers or surprises.
+pub fn read_yaml(path: impl AsRef<Path>) -> io::Result<Vec<u8>> {
+    read(path.as_ref(), FILE_BYTES_MAX)
+}
+
+/// As [`read_yaml`], for a file that was read before or that nobody named: opening a pipe would wait for a writer.
+pub fn read_regular_yaml(path: impl AsRef<Path>) -> Option<Vec<u8>> {
+    let path = path.as_ref();
+    path.is_file().then(|| read_yaml(path).ok()).flatten()
+}
+
+/// Reads a file in UTF-8.
+pub fn read_text(path: impl AsRef<Path>, bytes_max: usize) -> io::Result<String> {
+    String::from_utf8(read(path.as_ref(), bytes_max)?)
+        .map_err(|_| io::Error::new(ErrorKind::InvalidData, "the file is not UTF-8"))
+}
+
+fn read(path: &Path, bytes_max: usize) -> io::Result<Vec<u8>> {
+    let too_large = |size: String| {
+        let message = format!(
+            "the file has {size} bytes, more than the {bytes_max} allowed: is it the right file?"
+        );
+        Err(io::Error::new(ErrorKind::FileTooLarge, message))
+    };
+    let (file, limit) = (File::open(path)?, bytes_max as u64);
+    let metadata = file.metadata()?;
+    if metadata.is_file() && metadata.len() > limit {
+        return too_large(metadata.len().to_string());
+    }
+    // Pipes and devices have no size, and a file can grow.
+    let mut bytes = Vec::new();
+    file.take(limit + 1).read_to_end(&mut bytes)?;
+    if bytes.len() > bytes_max {
+        return too_large(format!("at least {}", bytes.len()));
+    }
+    Ok(bytes)
+}
