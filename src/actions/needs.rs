@@ -6,9 +6,10 @@ use hosts::{DiscardOutput, ProgramEnd, Run};
 
 /// Prints a line for each unmet need. The arguments are pairs of type and value.
 const SCRIPT: &str = r#"while [ $# -gt 1 ]; do case $1 in
-program) [ ! -d "$2" ] && command -v "$2" > /dev/null 2>&1 || echo "there is no program $2";;
+program) case $2 in */*) [ ! -d "$2" ];; esac && command -v "$2" > /dev/null 2>&1 || echo "there is no program $2";;
 write) [ ! -e "$2" ] || [ -w "$2" ] || echo "this user ($(id -un)) may not write in $2";;
 give) [ "$(id -u)" = 0 ] || [ "$(id -u)" = "$2" ] || echo "this user ($(id -un)) may not give files to their owner, user $2";;
+replace) [ ! -e "$2" ] || [ "$(id -u)" = 0 ] || [ -O "$2" ] || echo "this user ($(id -un)) may not replace $2 without changing its owner";;
 as) [ "$(id -un)" = "$2" ] || sudo -n -u "$2" -- true 2> /dev/null || echo "this user ($(id -un)) may not run programs as $2 by sudo without a password";;
 esac; shift 2; done"#;
 
@@ -20,6 +21,8 @@ pub(super) enum Need<'a> {
     Write(&'a str),
     /// Files can be created for this user id.
     Chown(u32),
+    /// This file can be replaced by one with the same owner.
+    Replace(&'a str),
     /// Programs can run as this user.
     RunAs(&'a str),
 }
@@ -62,6 +65,7 @@ pub(super) async fn find_missing(
             Need::Program(name) => ("program", (*name).to_owned()),
             Need::Write(directory) => ("write", (*directory).to_owned()),
             Need::Chown(uid) => ("give", uid.to_string()),
+            Need::Replace(file) => ("replace", (*file).to_owned()),
             Need::RunAs(user) => ("as", (*user).to_owned()),
         };
         argv.extend([need_type.to_owned(), value]);

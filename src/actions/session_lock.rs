@@ -319,6 +319,7 @@ impl LockLocation {
         let attributes = lock.attributes.as_ref().ok_or_else(|| HostError::Denied {
             operation: "write",
             path: lock.path.clone(),
+            why: "the lock cannot be read".to_owned(),
         })?;
         self.host
             .write_atomic(

@@ -101,7 +101,11 @@ pub(super) fn io_error(operation: &'static str, path: &Path) -> impl Fn(io::Erro
         let path = path.display().to_string();
         match error.kind() {
             ErrorKind::NotFound => HostError::NotFound(path),
-            ErrorKind::PermissionDenied => HostError::Denied { operation, path },
+            ErrorKind::PermissionDenied => HostError::Denied {
+                operation,
+                path,
+                why: error.to_string(),
+            },
             ErrorKind::AlreadyExists => HostError::AlreadyExists(path),
             _ => HostError::io(operation, path, error),
         }

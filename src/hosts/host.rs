@@ -30,10 +30,12 @@ pub enum HostError {
     #[error("{0} does not exist")]
     NotFound(String),
     /// The user lacks the permission.
-    #[error("cannot {operation} {path}: permission denied for this user")]
+    #[error("cannot {operation} {path}: permission denied for this user ({why})")]
     Denied {
         operation: &'static str,
         path: String,
+        /// The message of the host, which says what was denied.
+        why: String,
     },
     /// The file is longer than the limit.
     #[error("{path} has {len} bytes; the limit is {limit}")]

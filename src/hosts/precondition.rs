@@ -6,8 +6,8 @@
 
 use std::fmt::{self, Display, Formatter};
 
-/// Maximum size of a pid file.
-pub const PID_FILE_BYTES_MAX: u64 = 64;
+/// Maximum size of a pid file. Some servers write their directory or command line after the id.
+pub const PID_FILE_BYTES_MAX: u64 = 16 * 1024;
 
 /// One condition.
 #[derive(Debug, Clone, PartialEq, Eq)]

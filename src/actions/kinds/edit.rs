@@ -6,9 +6,13 @@
 
 use std::collections::BTreeMap;
 
-use crate::{kinds::files::read_files, prelude::*};
+use crate::{
+    kinds::files::read_files,
+    needs::{self, Need},
+    prelude::*,
+};
 use aurora::flags_file::diff;
-use hosts::{FileContent, Replacement};
+use hosts::{FileContent, Replacement, parent_dir};
 
 fields! {
     /// Lines of a text file on the host.
@@ -160,7 +164,15 @@ impl ActionImpl for Edit {
     ) -> Result<Option<ActionPrediction>, ActionError> {
         Ok(Some(match self {
             Self::Set { file, lines, .. } => {
-                let (_, _, diff) = prepare_edit(context, file, lines).await?;
+                let (content, new_text, diff) = prepare_edit(context, file, lines).await?;
+                if new_text.as_bytes() != content.bytes {
+                    let path = file.as_str();
+                    needs::require(
+                        context,
+                        &[Need::Write(parent_dir(path)), Need::Replace(path)],
+                    )
+                    .await?;
+                }
                 feasible(format!("would edit {file}")).with_details(diff)
             }
             Self::Restore { file, .. } => feasible(format!("would restore the original {file}")),

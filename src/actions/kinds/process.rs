@@ -276,6 +276,15 @@ pub(crate) async fn find_processes(
     Ok(ServiceProcesses { alive, note })
 }
 
+/// Returns the ids at the beginning of a pid file, one per line. Some servers write more lines after the id.
+fn parse_pid_file(bytes: &[u8]) -> Vec<i32> {
+    let text = String::from_utf8_lossy(bytes);
+    let lines = text.lines().map(str::trim).filter(|line| !line.is_empty());
+    lines
+        .map_while(|line| line.parse().ok().filter(|pid| *pid > 0))
+        .collect()
+}
+
 async fn find_by_pid_file(
     host: &dyn Host,
     path: &str,
@@ -287,9 +296,15 @@ async fn find_by_pid_file(
         Err(HostError::NotFound(_)) => return Ok((None, format!("{path} does not exist"))),
         Err(error) => return Err(error.to_string()),
     };
-    let text = String::from_utf8_lossy(&bytes).trim().to_owned();
-    let Some(pid) = text.parse::<i32>().ok().filter(|pid| *pid > 0) else {
-        return Err(format!("{path} does not contain a process id"));
+    let pids = parse_pid_file(&bytes);
+    let is_running = |pid: &&i32| {
+        all.iter()
+            .any(|process| process.pid == **pid && !process.is_zombie)
+    };
+    let Some(&pid) = pids.iter().find(is_running).or(pids.first()) else {
+        return Err(format!(
+            "{path} does not contain a process id in its first line"
+        ));
     };
     let Some(process) = all.iter().find(|process| process.pid == pid) else {
         return Ok((None, format!("process {pid} of {path} has ended")));

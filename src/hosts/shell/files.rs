@@ -53,12 +53,39 @@ if [ -e \"$t\" ]; then o=$(LC_ALL=C cp --attributes-only --preserve=all --no-pre
 case $o in '' | *option* | *sage:*) ;; *) printf '%s\\n' \"$o\" >&2; exit 1;; esac; chmod -- 0600 \"$p\" || exit 1; fi
 ";
 
-/// Sets owner and mode of `$p`.
-pub(super) fn attributes_script(attributes: &Attributes) -> String {
+/// Says when a path may stay with the account that creates it, if that account cannot give it away.
+#[derive(Clone, Copy)]
+pub(super) enum OwnerRule {
+    /// Never: it stands for something that exists, and whose owner relies on it.
+    Required,
+    /// If it does not replace the file `$t`.
+    RequiredIfReplacing,
+    /// If it is meant for root, who can use it anyway.
+    RequiredUnlessRoot,
+}
+
+/// Sets owner, group and mode of `$p`.
+pub(super) fn attributes_script(attributes: &Attributes, owner: OwnerRule) -> String {
     let Attributes { uid, gid, mode } = attributes;
+    set_attributes_script(
+        [&uid.to_string(), &gid.to_string(), &format!("{mode:04o}")],
+        owner,
+    )
+}
+
+/// As [`attributes_script`], with words of a script. An account other than root can only give a file to its own groups.
+/// Like `cp -p`, the script then leaves the group as it is, and sets no bits that would lend the account's rights.
+pub(super) fn set_attributes_script([uid, gid, mode]: [&str; 3], owner: OwnerRule) -> String {
+    let may_keep = match owner {
+        OwnerRule::Required => String::new(),
+        OwnerRule::RequiredIfReplacing => " || [ ! -e \"$t\" ]".to_owned(),
+        OwnerRule::RequiredUnlessRoot => format!(" || [ {uid} = 0 ]"),
+    };
     format!(
-        "[ \"$(stat -c %u:%g -- \"$p\")\" = {uid}:{gid} ] || chown -- {uid}:{gid} \"$p\" || exit 1\n\
-         chmod -- {mode:04o} \"$p\" || exit 1"
+        "if [ \"$(stat -c %u:%g -- \"$p\")\" = {uid}:{gid} ] || o=$(chown -- {uid}:{gid} \"$p\" 2>&1); then chmod -- {mode} \"$p\" || exit 1\n\
+         elif u=$(id -u) && [ \"$u\" != 0 ] && {{ [ \"$u\" = {uid} ]{may_keep}; }}; then chown -- :{gid} \"$p\" 2> /dev/null\n\
+         chmod -- {mode} \"$p\" && {{ [ -d \"$p\" ] || chmod -- ug-s \"$p\"; }} || exit 1\n\
+         else printf '%s\\n' \"$o\" >&2; exit 1; fi"
     )
 }
 
@@ -137,7 +164,7 @@ pub(super) async fn set_aside(host: &ShellHost, path: &str, aside: &AsidePlan<'_
     let script = format!(
         "if [ -e {t} ] || [ -L {t} ]; then exit {ALREADY_EXISTS}; fi\n( {write} ) || exit 1\n( {rename} )\n\
          c=$?; [ \"$c\" = 0 ] || [ -e {t} ] || [ -L {t} ] || rm -f -- {manifest}; exit \"$c\"",
-        write = write_script(&manifest, &private, &digest, ""),
+        write = write_script(&manifest, &private, OwnerRule::Required, &digest, ""),
     );
     let input = ScriptInput::Bytes(aside.manifest_text.as_bytes());
     run_rename(host, &script, operation, input, to)
@@ -181,7 +208,7 @@ fn recreate_dir_script(attributes: &Attributes) -> String {
     format!(
         "p=$f\n[ ! -d \"$t\" ] || [ -L \"$t\" ] || ( ( umask 077; mkdir -- \"$p\" ) || exit 1\n{} ) || {{ rmdir -- \"$f\" 2> /dev/null\n\
          [ -e \"$f\" ] || mv -n -- \"$t\" \"$f\"; [ ! -e \"$t\" ] || echo \"what was there is at $t\" >&2; exit 1; }}\n",
-        attributes_script(attributes)
+        attributes_script(attributes, OwnerRule::Required)
     )
 }
 
@@ -213,7 +240,13 @@ pub(super) async fn write_atomic(
             (Some(bytes), digest)
         }
     };
-    let script = write_script(&quote_path(path)?, attributes, &quote_path(&sha256)?, "");
+    let script = write_script(
+        &quote_path(path)?,
+        attributes,
+        OwnerRule::RequiredIfReplacing,
+        &quote_path(&sha256)?,
+        "",
+    );
     let input = match &buffered {
         Some(bytes) => ScriptInput::Bytes(bytes),
         None => ScriptInput::Stream(source),
@@ -249,7 +282,13 @@ pub(super) async fn replace(
     let mut script = String::new();
     if let (Some(keep), Some(seen)) = (replacement.backup_path, &seen) {
         // The old content is copied on the host. If its digest differs, the file has changed since it was read.
-        let write = write_script(&quote_path(keep)?, replacement.attributes, seen, "");
+        let write = write_script(
+            &quote_path(keep)?,
+            replacement.attributes,
+            OwnerRule::Required,
+            seen,
+            "",
+        );
         script = format!(
             "[ -e {q} ] || exit {CHANGED}\n( {write} ) < {q} > /dev/null\n\
              case $? in 0) ;; {DIGEST_MISMATCH}) exit {CHANGED};; *) exit 1;; esac\n"
@@ -261,7 +300,13 @@ pub(super) async fn replace(
         }
         None => format!("[ ! -e \"$t\" ] || exit {CHANGED}\n"),
     };
-    script.push_str(&write_script(&q, replacement.attributes, &wanted, &still));
+    script.push_str(&write_script(
+        &q,
+        replacement.attributes,
+        OwnerRule::Required,
+        &wanted,
+        &still,
+    ));
     let back = format!(
         " || exit 1\nh=$(sha256sum < \"$t\") && [ \"${{h%% *}}\" = {wanted} ] || exit {OVERWRITTEN}"
     );
@@ -297,7 +342,13 @@ async fn read_into_memory(
 }
 
 /// Returns the script that writes a file. `before` contains commands right before the file gets its name `$t`.
-fn write_script(path: &str, attributes: &Attributes, wanted: &str, before: &str) -> String {
+fn write_script(
+    path: &str,
+    attributes: &Attributes,
+    owner: OwnerRule,
+    wanted: &str,
+    before: &str,
+) -> String {
     format!(
         "q={path}\ntool sha256sum; tool stat\n\
          if [ -L \"$q\" ]; then [ -e \"$q\" ] || {{ cat -- \"$q\" > /dev/null; exit 1; }}\n\
@@ -310,7 +361,7 @@ fn write_script(path: &str, attributes: &Attributes, wanted: &str, before: &str)
          ( cat > \"$p\" ) || exit 1\n\
          h=$(sha256sum < \"$p\") || exit 1; h=${{h%% *}}\n[ \"$h\" = {wanted} ] || {{ printf '%s\\n' \"$h\"; exit 95; }}\n\
          {give}\n{SYNC}sync_file \"$p\" || exit 1\n{before}mv -f -- \"$p\" \"$t\" || exit 1\ntrap - EXIT\nsync_dir_of \"$t\"",
-        give = attributes_script(attributes),
+        give = attributes_script(attributes, owner),
     )
 }
 

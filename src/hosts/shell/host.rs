@@ -16,7 +16,7 @@ use tokio::{io::AsyncRead, sync::OnceCell, time::timeout};
 use super::{
     copied_dir::CopiedDirectory,
     detached_scripts, exec,
-    files::{self, SYNC},
+    files::{self, OwnerRule, SYNC},
     helper::RemoteHelper,
     lock_dir, metadata, preconditions, process_table,
     runner::{
@@ -482,7 +482,7 @@ impl Host for ShellHost {
         let p = quote_path(path.trim_end_matches('/'))?;
         let script = format!(
             "{SYNC}p={p}\n( umask 077; mkdir -- \"$p\" ) || exit 1\n{}\nsync_dir_of \"$p\"",
-            files::attributes_script(attributes)
+            files::attributes_script(attributes, OwnerRule::RequiredUnlessRoot)
         );
         self.change(&script, operation).await.map(drop)
     }

@@ -4,7 +4,7 @@
 //! name only when it is complete, and a marker shows an interrupted move back, so that it can be continued.
 //! Contents that were moved there before, and files of the file system itself, stay where they are.
 
-use super::files::{EXIT_IF_LOCKED, SYNC};
+use super::files::{EXIT_IF_LOCKED, OwnerRule, SYNC, set_attributes_script};
 use crate::parent_dir;
 
 /// Part of the name of every directory that was moved away, and of its files.
@@ -43,9 +43,13 @@ pub(super) fn set_aside_script(path: &str, to: &str) -> String {
         "{parts}f={path}; t={to}\ntool stat\n[ -d \"$f\" ] || {{ ls -d -- \"$f\" > /dev/null; exit 1; }}\n\
          if [ -e \"$t\" ] || [ -L \"$t\" ]; then exit 94; fi\n{EXIT_IF_LOCKED}p=$f/.${{t##*/}}.part\n\
          [ -d \"$p\" ] || ( umask 077; mkdir -- \"$p\" ) || exit 1\na=$(stat -c '%u:%g %a' -- \"$f\") || exit 1\n\
-         [ \"$(stat -c %u:%g -- \"$p\")\" = \"${{a% *}}\" ] || chown -- \"${{a% *}}\" \"$p\" || exit 1\nchmod -- \"${{a#* }}\" \"$p\" || exit 1\n\
+         g=${{a% *}}\n{give}\n\
          each \"$f\" \"$p\" && mv -- \"$p\" \"$t\" || {{ each \"$p\" \"$f\" && rmdir -- \"$p\" || echo \"a part of what was there is in $p\" >&2; exit 1; }}\n\
          {SYNC}sync_dir_of \"$t\" && sync_dir_of \"$t/.\"",
+        give = set_attributes_script(
+            ["\"${g%:*}\"", "\"${g#*:}\"", "\"${a#* }\""],
+            OwnerRule::Required
+        ),
         parts = move_functions(),
     )
 }

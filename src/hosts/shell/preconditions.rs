@@ -27,9 +27,11 @@ IFS= read -r a; case ${a##*/} in *java* | jsvc) ;; *) exit 1;; esac
 while IFS= read -r a; do case $a in -cp | -classpath | --class-path | -p | --module-path | --add-modules) IFS= read -r a;; -*) ;; *.*) exit 1;; *) exit 0;; esac
 done; exit 0; }; }
 "#;
-/// `ended FILE` fails if the process in the pid file runs. A zombie has ended.
-const PID_FILE_TEST: &str = r#"ended() { [ -e "$1" ] || return 0; [ -r /proc/1/stat ] || exit 92; o=$(tr -d ' \t\r\n' < "$1"); case $o in '' | *[!0-9]*) return 1;; esac
-a=; [ ! -d "/proc/$o" ] || IFS= read -r a 2> /dev/null < "/proc/$o/stat"; case ${a##*) } in '' | Z* | X*) ;; *) return 1;; esac; }
+/// `ended FILE` fails if a process in the pid file runs, or if it names none. The ids end at the first line that is no
+/// number. A zombie has ended.
+const PID_FILE_TEST: &str = r#"ended() { [ -e "$1" ] || return 0; [ -r /proc/1/stat ] || exit 92; tr -d '\r' < "$1" | ( n=1
+while read -r o || [ -n "$o" ]; do case $o in '') continue;; *[!0-9]*) break;; esac; n=0
+a=; [ ! -d "/proc/$o" ] || IFS= read -r a 2> /dev/null < "/proc/$o/stat"; case ${a##*) } in '' | Z* | X*) ;; *) exit 1;; esac; done; exit $n ); }
 "#;
 
 /// Returns the script. At the first condition that is no longer met, it exits with [`PRECONDITION_FAILED`] and prints

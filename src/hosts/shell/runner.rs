@@ -109,6 +109,7 @@ impl<'a> Operation<'a> {
                 HostError::Denied {
                     operation: self.verb,
                     path,
+                    why: message,
                 }
             }
             _ if message.contains("File exists") => HostError::AlreadyExists(path),

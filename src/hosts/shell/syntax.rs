@@ -29,8 +29,10 @@ pub(super) const OTHER_MACHINE: i32 = 97;
 
 /// Text in every script, so that searches for processes can exclude them.
 pub(super) const SCRIPT_MARKER: &str = "firstlight-script";
-/// Start of every script. Not every user has the administrators' programs in the path.
-const PRELUDE: &str = ": firstlight-script; PATH=$PATH:/usr/local/sbin:/usr/sbin:/sbin:/usr/local/bin:/usr/bin:/bin; export PATH\n";
+/// Start of every script. Not every user has the administrators' programs in the path. After sudo, the user may have no
+/// access to the directory of the login, and `find` fails if it cannot return there.
+const PRELUDE: &str = ": firstlight-script; PATH=$PATH:/usr/local/sbin:/usr/sbin:/sbin:/usr/local/bin:/usr/bin:/bin; export PATH\n\
+                       [ -x . ] && { [ -r . ] || [ -x \"$PWD\" ]; } || cd /\n";
 
 /// Functions for scripts: `regular PATH` exits unless it is a regular file, after following links; `size PATH`
 /// prints its size; `tool NAME` exits unless the program exists.

@@ -117,7 +117,7 @@ pub struct RawService {
     pub release: Option<Vec<Text>>,
     /// Commands for flags that are not in a file (`flags_form: command`).
     pub flags: Option<FlagCommands>,
-    /// A file with the process's id.
+    /// A file with the process's id in its first line.
     pub pid_file: Option<Text>,
     /// A text in the process's command line, if there is no file with its id.
     pub matches: Option<Text>,

@@ -66,12 +66,27 @@ pub async fn guards(case: &Case<'_>) {
         case.put("zombie.pid", format!(" {is_gone}\r\n").as_bytes()),
         case.put("no.pid", b"x\n"),
     );
+    let pid_file =
+        |name: &str, text: String| Precondition::ProcessEnded(case.put(name, text.as_bytes()));
     let text = |text: &str| Precondition::NoProcessWith(text.to_owned());
     let all = [
         (text(&format!("{mark} it's two  words $(x) *")), false),
         (text("two  words"), false),
         (text(&format!("{mark} it's two words")), true),
         (text(&format!("{mark}-")), true),
+        (
+            pid_file("server.pid", format!("{}\n/data\n5432\n", running.0.id())),
+            false,
+        ),
+        (
+            pid_file("crashed.pid", format!("{is_gone}\n/data\n1\n")),
+            true,
+        ),
+        (
+            pid_file("workers.pid", format!("{is_gone}\n{}", running.0.id())),
+            false,
+        ),
+        (pid_file("empty.pid", String::new()), false),
         (Precondition::ProcessEnded(lives), false),
         (Precondition::ProcessEnded(no_number), false),
         (Precondition::ProcessEnded(zombie), true),

@@ -7,3 +7,4 @@ mod guarded;
 mod hidden;
 pub mod line;
 mod mounted;
+mod unprivileged;

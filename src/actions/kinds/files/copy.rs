@@ -157,12 +157,8 @@ impl<'a> Transfer<'a> {
                 "{to} already exists with the same content"
             )));
         }
-        let attributes = new_file_attributes(directory, target_site.target, &original)?;
-        needs::require(
-            context,
-            &[Need::Write(directory), Need::Chown(attributes.uid)],
-        )
-        .await?;
+        new_file_attributes(directory, target_site.target, &original)?;
+        needs::require(context, &[Need::Write(directory)]).await?;
         let (free, size) = (free.map_err(nothing_changed)?, original.len);
         self.check_space(size, free, directory)?;
         Ok(feasible(format!(
@@ -302,11 +298,10 @@ impl<'a> Transfer<'a> {
             ..
         } = self.survey_directories().await?;
         let directory = if target_exists { to } else { parent_dir(to) };
-        needs::require(
-            context,
-            &[Need::Write(directory), Need::Chown(attributes.uid)],
-        )
-        .await?;
+        let mut needed = vec![Need::Write(directory)];
+        // Root can use directories that stay with this account.
+        needed.extend((attributes.uid != 0).then_some(Need::Chown(attributes.uid)));
+        needs::require(context, &needed).await?;
         let free = context
             .host
             .free_bytes(directory)
@@ -334,7 +329,8 @@ fn has_same(entries: &[TreeEntry], wanted: &TreeEntry) -> bool {
     })
 }
 
-/// Returns the attributes of a new file. It gets the owner of its directory, so that the service can read it.
+/// Returns the attributes of a new file. It gets the owner of its directory, so that the service can read it, as
+/// far as the account may give it away.
 fn new_file_attributes(
     directory: &str,
     directory_stat: Option<Stat>,
