@@ -31,6 +31,8 @@ phases:
         do:
           - command:
               shell: df -P {{ host.dir }} | awk 'NR == 2 { print "{\"used\":", $5 + 0, ", \"seen\":", "\"" $5 " used\"}" }'
+              # Fails if any command fails. Without it, only the last one counts: here `awk`, not `df`.
+              strict: true
               reads: true
               capture: json
               prints: [used, seen]

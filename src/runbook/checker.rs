@@ -18,6 +18,9 @@ const ID_CHARS_MAX: usize = 48;
 /// The longest time in a runbook, in milliseconds: 30 days. A longer time is probably a wrong unit.
 const DURATION_MS_MAX: u64 = 30 * 24 * 3_600_000;
 
+/// The number of problems after which further errors of a file are dropped. Finding the place of each one takes time.
+const PROBLEMS_MAX: usize = 500;
+
 /// Collects problems with their positions.
 pub struct Checker<'a> {
     file: &'a str,
@@ -95,6 +98,12 @@ impl<'a> Checker<'a> {
         message: String,
         suggestion: Option<String>,
     ) {
+        if self.node.is_some()
+            && self.problems.0.len() >= PROBLEMS_MAX
+            && self.problems.has_errors()
+        {
+            return;
+        }
         let place = self.node.map(|node| node.nearest(path).position);
         self.problems.0.push(Problem {
             severity,

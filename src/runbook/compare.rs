@@ -1,6 +1,7 @@
 //! Compares two texts: whole numbers, decimals, versions or times.
 //!
-//! Values of different types cannot be compared, and that is an error: `unknown` is not less than 3.
+//! Values of different types cannot be compared, and that is an error: `unknown` is not less than 3. `10.11` can be
+//! a decimal or a version. If the answer depends on that, there is no answer.
 
 use std::cmp::Ordering;
 
@@ -44,8 +45,17 @@ pub fn compare_texts(
         template::render(right, lookup)?,
     );
     match compare_values(&left, &right) {
-        Some(order) => Ok(how.accepts(order)),
-        None => Err(RenderError::NotComparable {
+        Comparison::Ordered(order) => Ok(how.accepts(order)),
+        Comparison::Ambiguous { decimals, versions }
+            if how.accepts(decimals) == how.accepts(versions) =>
+        {
+            Ok(how.accepts(decimals))
+        }
+        Comparison::Ambiguous { .. } => Err(RenderError::Ambiguous {
+            found: left,
+            than: right,
+        }),
+        Comparison::Unordered => Err(RenderError::NotComparable {
             found: left,
             than: right,
         }),
@@ -61,27 +71,59 @@ pub fn has_value(text: &Text, lookup: &dyn Lookup) -> Result<bool, RenderError> 
     }
 }
 
-/// Returns the order of two values, or `None` if their types differ.
-pub fn compare_values(left: &str, right: &str) -> Option<Ordering> {
+/// The result of comparing two values.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Comparison {
+    Ordered(Ordering),
+    /// Both can be decimals or versions, and the two orders differ.
+    Ambiguous {
+        decimals: Ordering,
+        versions: Ordering,
+    },
+    /// Their types differ, or one has no order.
+    Unordered,
+}
+
+/// Compares two values.
+pub fn compare_values(left: &str, right: &str) -> Comparison {
     let (left, right) = (left.trim(), right.trim());
     if let (Ok(left), Ok(right)) = (left.parse::<i128>(), right.parse::<i128>()) {
-        return Some(left.cmp(&right));
+        return Comparison::Ordered(left.cmp(&right));
     }
-    if let (Some(left), Some(right)) = (parse_decimal(left), parse_decimal(right)) {
-        return left.partial_cmp(&right);
+    let versions = release::parse(left).zip(release::parse(right));
+    let versions = versions.map(|(left, right)| left.cmp(&right));
+    let decimals = parse_decimal(left).zip(parse_decimal(right));
+    if let Some(decimals) = decimals.and_then(|(left, right)| left.partial_cmp(&right)) {
+        let are_versions = is_decimal_or_version(left) && is_decimal_or_version(right);
+        return match versions.filter(|versions| are_versions && *versions != decimals) {
+            Some(versions) => Comparison::Ambiguous { decimals, versions },
+            None => Comparison::Ordered(decimals),
+        };
     }
-    // `3.10` is a decimal if the other value is one. A version is recognised by its third number or its `v`.
-    if let (Some(left), Some(right)) = (release::parse(left), release::parse(right)) {
-        return Some(left.cmp(&right));
+    // Times come first, because `1.5h` is also a version with a suffix.
+    if let (Ok(left), Ok(right)) = (duration::parse(left), duration::parse(right)) {
+        return Comparison::Ordered(left.cmp(&right));
     }
-    match (duration::parse(left), duration::parse(right)) {
-        (Ok(left), Ok(right)) => Some(left.cmp(&right)),
-        _ => None,
-    }
+    versions.map_or(Comparison::Unordered, Comparison::Ordered)
+}
+
+/// True for a text such as `10.6`. A sign makes it a decimal, and so does a zero as in `0.05`: versions that are
+/// written like that have a fixed width, and then both orders agree.
+pub(crate) fn is_decimal_or_version(text: &str) -> bool {
+    let is_padded = text
+        .split_once('.')
+        .is_some_and(|(_, fraction)| fraction.len() > 1 && fraction.starts_with('0'));
+    !is_padded && parse_decimal(text).is_some() && release::parse(text).is_some()
+}
+
+/// Says how to write a text such as `10.6` so that it has only one meaning.
+pub fn disambiguation_advice(text: &str) -> String {
+    let text = text.trim();
+    format!("write `{text}.0` for a version, or `+{text}` for a decimal number")
 }
 
 fn parse_decimal(text: &str) -> Option<f64> {
-    let digits = text.strip_prefix('-').unwrap_or(text);
+    let digits = text.strip_prefix(['-', '+']).unwrap_or(text);
     let is_plain = digits.starts_with(|char: char| char.is_ascii_digit())
         && digits
             .chars()

@@ -6,10 +6,12 @@
 
 use super::{
     checker::Checker,
-    kind::{Command, Role, file_name},
+    compare::{disambiguation_advice, is_decimal_or_version},
+    hidden_failure::{HiddenFailure, find_hidden_failure},
+    kind::{Command, Kind, Role, file_name},
     load::{CHANGES_NOTHING, has_inverse, load_runbook},
     locate::parse_structure,
-    model::{Confirm, Danger, Runbook, Step, UndoPolicy},
+    model::{Condition, Confirm, Danger, Runbook, Step, UNDO_STEP_ID, UndoPolicy},
     names::{is_secret, steps_with_paths},
     problem::{DocPath, ProblemSeverity, Problems},
     template,
@@ -48,12 +50,37 @@ fn lint(name: &str, bytes: &[u8], runbook: &Runbook) -> Problems {
         let mut kinds = path.list("guard", &step.guard);
         kinds.extend(path.list("do", step.action_kinds()));
         kinds.extend(path.list("gates", step.gates.iter().map(|gate| &gate.kind)));
-        for (path, kind) in kinds {
+        for (path, kind) in &kinds {
             if let Some(fields) = kind.get() {
                 lint_command(&mut checker, runbook, fields, &path.key("command"));
             }
         }
+        kinds.extend(path.list(
+            "undo",
+            step.undo.actions().iter().map(|action| &action.kind),
+        ));
+        if let Some(in_doubt) = &step.in_doubt {
+            let path = path.key("in_doubt");
+            kinds.push((path.key("happened"), &in_doubt.happened));
+            kinds.extend(
+                in_doubt
+                    .did_not
+                    .iter()
+                    .map(|kind| (path.key("did_not"), kind)),
+            );
+        }
+        for (path, kind) in kinds {
+            lint_hidden_failure(&mut checker, kind, &path.key("command"));
+        }
+        lint_conditions(&mut checker, step, &path);
+        if step.id.as_str() == UNDO_STEP_ID && runbook.cleanup_step().is_none() {
+            let message = format!(
+                "`{UNDO_STEP_ID}` is reserved for the step that undoes the changes after an abort"
+            );
+            checker.error_with_advice(&path.key("id"), message, "choose another id");
+        }
     }
+    lint_scripts(&mut checker, runbook);
     lint_serves_phase(&mut checker, runbook);
     lint_unsettled_changes(&mut checker, runbook);
     let mut problems = checker.problems;
@@ -133,25 +160,38 @@ fn lint_unsettled_changes(checker: &mut Checker<'_>, runbook: &Runbook) {
         .filter(|(_, step, _)| {
             step.undo.why_not_undone().is_none() && !runbook.is_settled(&step.id)
         });
-    if let Some((_, cleanup)) = runbook
-        .steps_with_phases()
-        .find(|(phase, step)| phase.always && step.runs_undo())
-    {
-        let message = format!(
-            "the renamed file replaces the new one at the end, because `{}` undoes everything",
-            cleanup.id
-        );
-        for (path, step, _) in undoable {
-            if step
+    if let Some(cleanup) = runbook.cleanup_step() {
+        // Changes before the last one that stays may only prepare it.
+        let last_lasting = (steps_with_paths(runbook).zip(runbook.steps_with_phases()))
+            .filter(|(_, (phase, step))| !phase.always && step.danger > Danger::Reads)
+            .filter(|(_, (_, step))| {
+                step.undo.why_not_undone().is_some() || runbook.is_settled(&step.id)
+            })
+            .map(|((path, _), _)| path)
+            .last();
+        for (path, step, always) in undoable {
+            let (effect, result) = if step
                 .action_kinds()
                 .any(|kind| kind.role() == Some(Role::SetsAside))
             {
-                let advice = format!(
-                    "write `settles: [{}]` in the step that makes the new file final",
-                    step.id
-                );
-                checker.warn(&path, &message, Some(&advice));
-            }
+                (
+                    "the renamed file replaces the new one at the end",
+                    "the new file",
+                )
+            } else if !always && last_lasting.as_ref().is_none_or(|last| *last < path) {
+                (
+                    "even a successful run does not keep this change",
+                    "the change",
+                )
+            } else {
+                continue;
+            };
+            let message = format!("{effect}, because `{}` undoes everything", cleanup.id);
+            let advice = format!(
+                "write `settles: [{}]` in the step that makes {result} final",
+                step.id
+            );
+            checker.warn(&path, &message, Some(&advice));
         }
         return;
     }
@@ -327,6 +367,117 @@ fn lint_command(checker: &mut Checker<'_>, runbook: &Runbook, command: &Command,
         let message =
             format!("`{word}` reads its arguments again, and then the value is no longer quoted");
         checker.warn(&path.key("shell"), message, None);
+    }
+}
+
+/// Warns if a shell line can succeed although one of its commands fails.
+fn lint_hidden_failure(checker: &mut Checker<'_>, kind: &Kind, path: &DocPath) {
+    let Some(command) = kind
+        .get::<Command>()
+        .filter(|command| command.strict != Some(false))
+    else {
+        return;
+    };
+    let (key, line, advice) = match (&command.shell, command.argv.as_slice()) {
+        (Some(line), _) => (
+            "shell",
+            line.as_str(),
+            "add `strict: true`, or `strict: false` if that is intended",
+        ),
+        (None, [shell, option, line, ..])
+            if command.script.is_none()
+                && SHELLS.contains(&file_name(&shell.0))
+                && option.0 == "-c" =>
+        {
+            ("argv", line.as_str(), "use `shell` with `strict: true`")
+        }
+        _ => return,
+    };
+    let (message, advice) = match find_hidden_failure(line, command.is_strict()) {
+        Some(HiddenFailure::InPipe(program)) => (
+            format!("a failure of `{program}` is not seen: only the last command of a pipe counts"),
+            advice,
+        ),
+        Some(HiddenFailure::BeforeNext(program)) => (
+            format!(
+                "a failure of `{program}` is not seen: the next command runs anyway, and only the last one counts"
+            ),
+            advice,
+        ),
+        Some(HiddenFailure::BeforeAnd(program)) => (
+            format!(
+                "a failure of `{program}` is not seen: even a strict shell continues if a command before `&&` fails"
+            ),
+            "write each command on its own line, or use `if`",
+        ),
+        None => return,
+    };
+    checker.warn(&path.key(key), message, Some(advice));
+}
+
+/// Warns about scripts that a host would read differently than their author.
+fn lint_scripts(checker: &mut Checker<'_>, runbook: &Runbook) {
+    for (name, script) in &runbook.scripts {
+        if script.lines().count() == script.matches("\r\n").count() && !script.is_empty() {
+            checker.warn(
+                &DocPath::root(),
+                format!("the lines of the script `{name}` end with a carriage return, which a shell takes as part of the last word"),
+                Some("save it with Unix line ends"),
+            );
+        }
+    }
+}
+
+fn lint_conditions(checker: &mut Checker<'_>, step: &Step, path: &DocPath) {
+    let mut conditions = vec![
+        (path.clone(), step.when.as_ref()),
+        (path.key("ends"), step.ends.as_ref().map(|end| &end.when)),
+    ];
+    conditions.extend(path.list("do", step.actions.iter().map(|action| action.when.as_ref())));
+    conditions.extend(path.list("gates", step.gates.iter().map(|gate| gate.when.as_ref())));
+    conditions.extend(
+        path.list(
+            "undo",
+            step.undo
+                .actions()
+                .iter()
+                .map(|action| action.when.as_ref()),
+        ),
+    );
+    conditions.extend(path.list(
+        "inputs",
+        step.inputs.iter().map(|input| input.when.as_ref()),
+    ));
+    conditions.extend(path.list(
+        "checklist",
+        step.checklist.iter().map(|item| item.when.as_ref()),
+    ));
+    for (path, condition) in conditions {
+        if let Some(condition) = condition {
+            lint_condition(checker, condition, &path.key("when"));
+        }
+    }
+}
+
+/// Warns about a limit such as `10.6`, because a session stops if it matters whether that is a decimal or a version.
+fn lint_condition(checker: &mut Checker<'_>, condition: &Condition, path: &DocPath) {
+    match condition {
+        // `.0` is the lowest value in both readings.
+        Condition::Compare { than, .. }
+            if is_decimal_or_version(than.0.trim()) && !than.0.ends_with(".0") =>
+        {
+            let message = format!(
+                "`{than}` can be a decimal number or a version, and the session stops if the answer depends on that"
+            );
+            checker.warn(path, message, Some(&disambiguation_advice(&than.0)));
+        }
+        Condition::All(parts) | Condition::Any(parts) => {
+            for part in parts {
+                lint_condition(checker, part, path);
+            }
+        }
+        Condition::Not(part) => lint_condition(checker, part, path),
+        _ => {}
     }
 }
 

@@ -14,12 +14,12 @@ use serde_json::Value;
 use super::{
     checker::Checker,
     kind::{Command, Kind},
-    locate::{YamlNode, parse_structure},
+    locate::{YamlNode, decode, parse_structure},
     model::{
         ChecklistItem, Condition, Confirm, Danger, Gate, Input, InputKind, Needs, Register,
         Runbook, Step, UndoPolicy,
     },
-    names,
+    names, pasted,
     problem::{DocPath, PathSegment, Problem, Problems, did_you_mean, one_of},
     raw::{self, FORMAT},
     schema::runbook_schema,
@@ -70,12 +70,29 @@ pub fn read_document(
     what: &str,
     schema: &Value,
 ) -> Result<Document, Problems> {
-    let bytes = &*::text::decode::to_utf8(bytes);
+    // `parse_structure` reports a file without a text.
+    let text = decode(bytes).unwrap_or_default();
+    let mut document = parse_document(file, bytes, &text, what, schema);
+    let problems = match &mut document {
+        Ok(document) => &mut document.shape.problems,
+        Err(problems) => problems,
+    };
+    pasted::name_causes(file, &text, problems);
+    document
+}
+
+fn parse_document(
+    file: &str,
+    bytes: &[u8],
+    text: &str,
+    what: &str,
+    schema: &Value,
+) -> Result<Document, Problems> {
     let node = parse_structure(file, bytes)?;
     let root = DocPath::root();
-    let mut value = raw::parse_values(str::from_utf8(bytes).unwrap_or_default(), &node).map_err(
-        |(place, message)| Problems(vec![Problem::new(file, Some(place), &root, message)]),
-    )?;
+    let mut value = raw::parse_values(text, &node).map_err(|(place, message)| {
+        Problems(vec![Problem::new(file, Some(place), &root, message)])
+    })?;
     let mut number = None;
     if let Some(format) = value.get_mut("format") {
         // A template may have quoted the number.

@@ -88,6 +88,21 @@ impl YamlNode {
     }
 }
 
+/// Returns the text of a file, or the reason why it has none. A carriage return without a line feed ends a line, as
+/// in the definition of YAML, but not every reader takes it so.
+pub(crate) fn decode(bytes: &[u8]) -> Result<String, String> {
+    let size = bytes.len();
+    if size > FILE_BYTES_MAX {
+        return Err(format!(
+            "the file has {size} bytes, more than the {FILE_BYTES_MAX} allowed"
+        ));
+    }
+    let bytes = text::decode::to_utf8(bytes);
+    let text = str::from_utf8(&bytes)
+        .map_err(|error| format!("the file is not UTF-8 after byte {}", error.valid_up_to()))?;
+    Ok(text.replace("\r\n", "\n").replace('\r', "\n"))
+}
+
 /// Reads the structure of a document.
 ///
 /// # Errors
@@ -160,21 +175,8 @@ impl Builder<'_> {
     }
 
     fn read(&mut self, bytes: &[u8]) -> Result<(), FatalProblem> {
-        let size = bytes.len();
-        if size > FILE_BYTES_MAX {
-            return Err((
-                None,
-                format!("the file has {size} bytes, more than the {FILE_BYTES_MAX} allowed"),
-            ));
-        }
-        let bytes = text::decode::to_utf8(bytes);
-        let text = std::str::from_utf8(&bytes).map_err(|error| {
-            (
-                None,
-                format!("the file is not UTF-8 after byte {}", error.valid_up_to()),
-            )
-        })?;
-        let mut parser = Parser::new_from_str(text);
+        let text = decode(bytes).map_err(|message| (None, message))?;
+        let mut parser = Parser::new_from_str(&text);
         while let Some(event) = parser.next_event() {
             let (event, span) = event.map_err(|error| {
                 (

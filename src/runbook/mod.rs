@@ -8,6 +8,7 @@
 pub mod checker;
 pub mod compare;
 pub mod describe;
+mod hidden_failure;
 pub mod inventory;
 pub mod kind;
 pub mod lint;
@@ -15,6 +16,7 @@ pub mod load;
 pub mod locate;
 pub mod model;
 mod names;
+mod pasted;
 pub mod plan;
 pub mod problem;
 pub mod raw;

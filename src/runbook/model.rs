@@ -78,6 +78,8 @@ id_type! {
 
 /// The engineer's own machine. A step without `on` runs there.
 pub const LOCAL: &str = "local";
+/// The id of the step that a session adds to a runbook without a cleanup.
+pub const UNDO_STEP_ID: &str = "put-back-changes";
 
 /// A runbook.
 #[derive(Debug, Clone, PartialEq, Deserialize, JsonSchema)]
@@ -270,7 +272,8 @@ pub struct Step {
     /// session continues there. For a step that asks, it can also be an earlier step. It has no effect if anything was
     /// changed since then, unless that was confirmed together with this step and is `idempotent`.
     pub again_from: Option<StepId>,
-    /// The ids of steps whose changes become final when this step is done. They are not undone any more.
+    /// The ids of steps whose changes become final when this step is done. They are not undone any more. After an
+    /// abort, a step that only reads makes nothing final.
     #[serde(default)]
     pub settles: Vec<StepId>,
     /// Instructions for a host that was excluded from this step, once it returns. They stay on the session's list of
@@ -767,6 +770,12 @@ impl Runbook {
     /// True if a later step makes the changes of this one final.
     pub(crate) fn is_settled(&self, id: &StepId) -> bool {
         self.all_steps().any(|step| step.settles.contains(id))
+    }
+
+    /// Returns the step that undoes everything, however the session ends, if the runbook has one.
+    pub fn cleanup_step(&self) -> Option<&Step> {
+        let mut steps = self.steps_with_phases();
+        steps.find_map(|(phase, step)| (phase.always && step.runs_undo()).then_some(step))
     }
 
     /// Returns every input: first those asked before the first step, then those of the steps.

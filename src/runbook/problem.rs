@@ -120,7 +120,7 @@ impl Problem {
             file: file.to_owned(),
             position: place,
             path: path.clone(),
-            message,
+            message: super::pasted::show_invisible(message),
             suggestion: None,
         }
     }

@@ -211,6 +211,7 @@ pub(crate) struct ConditionKeys {
     /// The values that `text` may have.
     is: Option<Values>,
     /// `text` is this or more. Numbers, versions and times can be compared. With anything else, the session stops.
+    /// Write a version with three numbers (`10.6.0`), and a decimal number with its sign (`+0.75`).
     at_least: Option<Text>,
     /// `text` is this or less.
     at_most: Option<Text>,

@@ -1,26 +1,30 @@
 //! Inserts the scripts next to a runbook into its text when a session begins. The record, a resumed session and
 //! another machine then have them, too, and a changed script gives the plan another digest.
 
-use std::{collections::BTreeSet, fmt::Write as _};
+use std::collections::BTreeSet;
 
 use serde_json::{Map, Value};
 
-use super::{checker::Checker, locate::parse_structure, problem::DocPath, raw};
+use super::{
+    checker::Checker,
+    locate::{YamlContent, decode, parse_structure},
+    problem::DocPath,
+    raw,
+};
 
 /// The number of arguments before those of the script: the shell, `-c`, its command, the name and the script.
 pub(crate) const RUNNER_ARGS: usize = 5;
 
 /// Returns the names of the scripts that are files next to the runbook. Empty if the runbook has `scripts`.
 pub fn external_names(bytes: &[u8]) -> Vec<String> {
-    let bytes = &*::text::decode::to_utf8(bytes);
-    let text = std::str::from_utf8(bytes).unwrap_or_default();
+    let text = decode(bytes).unwrap_or_default();
     // Few runbooks use scripts, so this saves parsing most of them twice.
     if !text.contains("script") {
         return Vec::new();
     }
     let mut script_names = BTreeSet::new();
     if let Ok(node) = parse_structure("", bytes)
-        && let Ok(value) = raw::parse_values(text, &node)
+        && let Ok(value) = raw::parse_values(&text, &node)
         && value.get("scripts").is_none()
     {
         collect_script_names(&value, &mut script_names);
@@ -44,18 +48,53 @@ fn collect_script_names(value: &Value, script_names: &mut BTreeSet<String>) {
 
 /// Returns the text of a runbook with these scripts. The runbook must not have `scripts` yet.
 pub fn embed(bytes: &[u8], scripts: &[(impl AsRef<str>, impl AsRef<str>)]) -> Vec<u8> {
-    let mut text = String::from_utf8_lossy(&::text::decode::to_utf8(bytes)).into_owned();
-    text.push_str("\n# These scripts were next to this file.\nscripts:\n");
-    for (name, script) in scripts {
-        // JSON strings are also valid YAML. Writing to a string cannot fail.
-        let _ = writeln!(
-            text,
-            "  {}: {}",
-            Value::from(name.as_ref()),
-            Value::from(script.as_ref())
-        );
+    let text = String::from_utf8_lossy(&::text::decode::to_utf8(bytes)).into_owned();
+    // JSON strings are also valid YAML.
+    let entries: Vec<String> = (scripts.iter())
+        .map(|(name, script)| {
+            [name.as_ref(), script.as_ref()]
+                .map(|text| Value::from(text).to_string())
+                .join(": ")
+        })
+        .collect();
+    let first_line = (text.split(['\n', '\r']))
+        .map(|line| line.strip_prefix("---").unwrap_or(line))
+        .find(|line| !line.trim().is_empty() && !line.trim_start().starts_with(['#', '%']))
+        .unwrap_or_default();
+    if first_line.trim_start().starts_with('{') {
+        return embed_in_braces(&text, &entries).into_bytes();
     }
-    text.into_bytes()
+    let indent = " ".repeat(first_line.len() - first_line.trim_start_matches(' ').len());
+    // Nothing of the document can follow the marker of its end.
+    let end = ["\n...", "\r..."]
+        .iter()
+        .find_map(|marker| text.find(marker));
+    let document = end.and_then(|end| text.get(..end)).unwrap_or(&text);
+    let entries = entries.join(&format!("\n{indent}  "));
+    format!("{document}\n# These scripts were next to this file.\n{indent}scripts:\n{indent}  {entries}\n")
+        .into_bytes()
+}
+
+/// Adds the scripts to a runbook in the style of JSON, before its last brace, so that everything else keeps its place.
+fn embed_in_braces(text: &str, entries: &[String]) -> String {
+    /// A comment after the document can have braces, too.
+    const BRACES_MAX: usize = 16;
+    let scripts = format!("\"scripts\": {{ {} }}", entries.join(", "));
+    let ends = text.rmatch_indices('}').take(BRACES_MAX);
+    let mut candidates = ends
+        .filter_map(|(end, _)| text.split_at_checked(end))
+        // The last entry may already have a comma.
+        .flat_map(|(before, after)| {
+            [", ", " "].map(|comma| format!("{before}{comma}{scripts} {after}"))
+        });
+    let has_scripts = |candidate: &String| {
+        parse_structure("", candidate.as_bytes()).is_ok_and(|node| {
+            matches!(&node.content, YamlContent::Map(keys) if keys.iter().any(|entry| entry.key == "scripts"))
+        })
+    };
+    candidates
+        .find(has_scripts)
+        .unwrap_or_else(|| text.to_owned())
 }
 
 /// Replaces the name of a script with the command that runs it.

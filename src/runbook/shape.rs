@@ -20,6 +20,9 @@ use text::units::yes_no;
 /// The depth at which a repair stops in a recursive schema. The deepest required part of a kind has three levels.
 const FILLER_DEPTH_MAX: usize = 8;
 
+/// The number of unknown keys of one map that are reported one by one. With more, it is another kind of file.
+const UNKNOWN_KEYS_MAX: usize = 50;
+
 /// The result of the check.
 #[derive(Debug, Default)]
 pub struct ShapeReport {
@@ -219,6 +222,7 @@ impl<'a> Walker<'a> {
         let additional =
             keyword(schema, "additionalProperties").filter(|schema| schema.is_object());
         let mut unknown = Vec::new();
+        let mut unlisted = Vec::new();
         for YamlEntry {
             key,
             key_position: key_place,
@@ -233,6 +237,10 @@ impl<'a> Walker<'a> {
                     path: path.key(key),
                 }),
                 (Some(_), None) => {}
+                (None, _) if unknown.len() == UNKNOWN_KEYS_MAX => {
+                    map.remove(key);
+                    unlisted.push(*key_place);
+                }
                 (None, _) => {
                     map.remove(key);
                     unknown.push(key);
@@ -240,7 +248,7 @@ impl<'a> Walker<'a> {
                         .into_iter()
                         .flat_map(Map::keys)
                         .map(String::as_str);
-                    let intended = most_similar(key, known.filter(|key| !has_key(entries, key)));
+                    let intended = most_similar(key, known.filter(|key| !map.contains_key(*key)));
                     // The key was misspelt, so it is not reported as missing, too.
                     self.shape
                         .repaired
@@ -254,6 +262,11 @@ impl<'a> Walker<'a> {
                     );
                 }
             }
+        }
+        if let Some(place) = unlisted.first() {
+            let message = format!("more unknown keys follow: {}", unlisted.len());
+            let problem = Problem::new(self.file, Some(*place), &path, message);
+            self.shape.problems.0.push(problem);
         }
         for key in required(schema).unwrap_or_default() {
             if !map.contains_key(key)

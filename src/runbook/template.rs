@@ -163,6 +163,12 @@ pub enum RenderError {
         /// The value to compare it with.
         than: String,
     },
+    /// The answer depends on whether two values are decimals or versions.
+    #[error(
+        "`{found}` and `{than}` have one order as decimal numbers and another as versions: {}",
+        compare::disambiguation_advice(than)
+    )]
+    Ambiguous { found: String, than: String },
     /// The value cannot be part of a command line.
     #[error("the value of `{name}` contains a NUL byte, which no command line can hold")]
     Nul { name: String },
@@ -191,6 +197,7 @@ impl RenderError {
                 why: LookupError::NotPrinted,
                 ..
             } | Self::NotComparable { .. }
+                | Self::Ambiguous { .. }
         )
     }
 }
@@ -351,15 +358,20 @@ fn evaluate_list(
     mode: Mode,
     lookup: &dyn Lookup,
 ) -> Result<bool, RenderError> {
-    let mut first_error = None;
+    let mut errors = Vec::new();
     for part in parts {
         match evaluate(part, mode, lookup) {
             Ok(value) if value == deciding_value => return Ok(deciding_value),
             Ok(_) => {}
-            Err(error) => first_error = first_error.or(Some(error)),
+            Err(error) => errors.push(error),
         }
     }
-    first_error.map_or(Ok(!deciding_value), Err)
+    if deciding_value {
+        // A session takes a value of a skipped step as "does not apply". In `any`, that must not hide a part that may
+        // be true.
+        errors.sort_by_key(RenderError::is_not_yet_known);
+    }
+    errors.into_iter().next().map_or(Ok(!deciding_value), Err)
 }
 
 /// Quotes a value as one word for a POSIX shell. Returns `None` if it contains a NUL byte.

@@ -10,7 +10,7 @@ use super::{
     state::{EndReason, SessionLifecycle},
 };
 use runbook::{
-    Mode, compare,
+    Mode,
     kind::{Kind, Possible},
     model::{
         Choice, Condition, HostName, Input, InputId, InputKind, LOCAL, Register, Step, Target,
@@ -18,7 +18,6 @@ use runbook::{
     template::{self, Lookup, LookupError, RenderError},
     text::Text,
 };
-use text::units::meaning;
 
 /// Renders texts and evaluates conditions for one host.
 #[derive(Debug, Clone, Copy)]
@@ -93,40 +92,9 @@ impl<'a> RenderContext<'a> {
         self.evaluate(condition).unwrap_or(false)
     }
 
-    /// Returns whether a condition is true. An unknown value is an error.
+    /// Returns whether a condition is true. An unknown value is an error, unless the other parts decide.
     pub fn evaluate(&self, condition: &Condition) -> Result<bool, RenderError> {
-        Ok(match condition {
-            Condition::Mode(mode) => self.state.session.opened.mode == *mode,
-            Condition::Is { text, values } => {
-                let actual = self.render(text)?;
-                let mut is_match = false;
-                for value in values {
-                    is_match |= meaning::is_same(&actual, &self.render(value)?);
-                }
-                is_match
-            }
-            Condition::Compare { text, how, than } => {
-                compare::compare_texts(text, *how, than, self)?
-            }
-            Condition::Known(text) => compare::has_value(text, self)?,
-            Condition::All(parts) => {
-                for part in parts {
-                    if !self.evaluate(part)? {
-                        return Ok(false);
-                    }
-                }
-                true
-            }
-            Condition::Any(parts) => {
-                for part in parts {
-                    if self.evaluate(part)? {
-                        return Ok(true);
-                    }
-                }
-                false
-            }
-            Condition::Not(part) => !self.evaluate(part)?,
-        })
+        template::evaluate(condition, self.state.session.opened.mode, self)
     }
 
     /// Explains why a condition is false, with the current values of the parts that make it false.

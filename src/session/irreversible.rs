@@ -3,7 +3,8 @@
 use std::fmt;
 
 use super::{
-    RenderContext, RowStatus, State, StepState, UndoStatus, state::StepRow, undo::UNDO_STEP_ID,
+    RenderContext, RowStatus, State, StepState, UndoStatus, state::StepRow,
+    undo::is_added_undo_step,
 };
 use runbook::{
     CHANGES_NOTHING,
@@ -111,8 +112,7 @@ impl State {
 
     /// True if a completed step makes the changes by this one permanent.
     fn is_made_permanent(&self, model: &Step) -> bool {
-        self.done_models()
-            .any(|done| done.settles.contains(&model.id))
+        self.done_models().any(|done| self.settles(done, &model.id))
     }
 
     /// True if nothing is left of a step's changes on a host: a later step has started or stopped the same services, or
@@ -161,7 +161,7 @@ impl State {
     fn has_own_cleanup(&self) -> bool {
         self.runbook()
             .steps_with_phases()
-            .any(|(phase, step)| phase.always && step.id.as_str() != UNDO_STEP_ID)
+            .any(|(phase, step)| phase.always && !is_added_undo_step(step))
     }
 
     /// True if a person has started a step without actions that changes something, according to the runbook.

@@ -4,23 +4,41 @@ use std::sync::Arc;
 
 use super::{
     ApplyError, UndoId,
-    state::{Attempt, State, UndoEntry, UndoStatus},
+    state::{Attempt, EndReason, State, UndoEntry, UndoStatus},
 };
 use runbook::{
     kind::Kind,
     model::{
         Action, Condition, Confirm, ConfirmedWith, Danger, HostName, Phase, PhaseId, RowOrder,
-        Runbook, Step, StepId, Target, UndoPolicy,
+        Runbook, Step, StepId, Target, UNDO_STEP_ID, UndoPolicy,
     },
     text::Text,
 };
 
-/// The id of the step that is added to a runbook without a cleanup.
-pub(super) const UNDO_STEP_ID: &str = "put-back-changes";
+/// The id of the added step if the runbook uses [`UNDO_STEP_ID`] itself. No runbook can have this one.
+const SPARE_UNDO_STEP_ID: &str = "_put-back-changes";
 /// Longest time for undoing one change, in milliseconds.
 const TIMEOUT_MS: u64 = 120_000;
 
 impl State {
+    /// True if a step, once it is complete, makes the changes of another one final.
+    ///
+    /// The last phases also run after an abort. Their checks then say nothing about the work that was aborted, so its
+    /// changes stay on the list. Only a step that changes something itself can have replaced them.
+    pub(super) fn settles(&self, step: &Step, changed_by: &StepId) -> bool {
+        let runs_always = |id: &StepId| {
+            let mut steps = self.runbook().steps_with_phases();
+            steps.any(|(phase, step)| phase.always && &step.id == id)
+        };
+        let is_aborted = matches!(self.end_reason(), Some(EndReason::Abandoned { .. }));
+        let replaces_nothing = step.danger == Danger::Reads || step.runs_undo();
+        step.settles.contains(changed_by)
+            && !(is_aborted
+                && replaces_nothing
+                && runs_always(&step.id)
+                && !runs_always(changed_by))
+    }
+
     pub(super) fn register_undo(&mut self, attempt: &Attempt, is_partial: bool) {
         let uses_inverse = self
             .runbook_step(&attempt.step)
@@ -72,19 +90,20 @@ impl UndoStatus {
 
 /// Adds a phase that undoes everything after an abort, if the runbook has none.
 pub(super) fn with_undo_phase(mut runbook: Runbook) -> Runbook {
-    if runbook
-        .phases
-        .iter()
-        .any(|phase| phase.always && phase.steps.iter().any(Step::runs_undo))
-    {
+    if runbook.cleanup_step().is_some() {
         return runbook;
     }
+    // `lint` objects to such a runbook, but its sessions must be able to end.
+    let id = match runbook.step(&StepId::from(UNDO_STEP_ID)) {
+        Some(_) => SPARE_UNDO_STEP_ID,
+        None => UNDO_STEP_ID,
+    };
     let undo_phase = Phase {
         id: PhaseId::from("put-back"),
         title: "Undo".to_owned(),
         always: true,
         serves: false,
-        steps: vec![undo_step()],
+        steps: vec![undo_step(id)],
     };
     // Before the phase that checks whether the cluster is up.
     let position = runbook
@@ -96,9 +115,14 @@ pub(super) fn with_undo_phase(mut runbook: Runbook) -> Runbook {
     runbook
 }
 
-fn undo_step() -> Step {
+/// True for the step that [`with_undo_phase`] adds.
+pub(super) fn is_added_undo_step(step: &Step) -> bool {
+    step.runs_undo() && [UNDO_STEP_ID, SPARE_UNDO_STEP_ID].contains(&step.id.as_str())
+}
+
+fn undo_step(id: &str) -> Step {
     Step {
-        id: StepId::from(UNDO_STEP_ID),
+        id: StepId::from(id),
         title: "Undo the changes of this session".to_owned(),
         why: Text::from("The session was aborted: Firstlight undoes its changes, newest first."),
         expect: Text::from("Each change is undone and checked. The list of changes is empty."),

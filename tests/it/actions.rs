@@ -11,7 +11,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use serde_json::json;
+use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use firstlight::{
@@ -1468,10 +1468,8 @@ async fn line_edit_is_undone_unless_someone_changed_the_file() {
     assert!(bench.failed(edit).await.contains("more than one line"));
 }
 
-/// A host without a result counts towards the total. A value that cannot be ordered is never the
-/// maximum.
-#[tokio::test]
-async fn tally_counts_and_ranks_the_results_of_all_hosts() {
+/// Runs a `tally` over three hosts with these revisions, and one without a result.
+async fn tally_of(revisions: [Value; 3]) -> Report {
     let mut bench = Bench::new();
     let hosts: Vec<_> = ["a", "b", "c", "d"]
         .map(|name| json!({ "name": name, "reach": "local" }))
@@ -1481,14 +1479,14 @@ async fn tally_counts_and_ranks_the_results_of_all_hosts() {
     )
     .unwrap();
     bench.world = Environment::with_stub(Arc::new(inventory), bench.secrets.clone(), None);
-    let found = [("a", json!("9")), ("b", json!(10)), ("c", json!("unknown"))];
+    let found = ["a", "b", "c"].into_iter().zip(revisions);
     let found = found.map(|(host, revision)| {
         (
             HostName::from(host),
             json!({ "revision": revision, "data": true }),
         )
     });
-    let known = EarlierOutputs::from([("member".into(), BTreeMap::from(found))]);
+    let known = EarlierOutputs::from([("member".into(), found.collect::<BTreeMap<_, _>>())]);
     let weigh =
         json!({ "found": "member", "count": { "full": { "data": "yes" } }, "most": "revision" });
     let purpose = CheckPurpose::Happened {
@@ -1502,7 +1500,43 @@ async fn tally_counts_and_ranks_the_results_of_all_hosts() {
         delay_ms: 0,
         timeout_ms: TIMEOUT_MS,
     };
-    let report = check(&bench.world, &asked).await;
+    check(&bench.world, &asked).await
+}
+
+#[tokio::test]
+async fn tally_names_no_host_if_another_may_have_a_higher_value() {
+    for (value, why) in [
+        (json!(""), "b gave no value"),
+        (Value::Null, "b gave no value"),
+        (json!("n/a"), "b gave `n/a`"),
+        (json!("90s"), "cannot be compared"),
+        (json!("10.11"), "another as versions"),
+    ] {
+        let report = tally_of([json!("10.6"), value, json!("9.1")]).await;
+        assert!(
+            report.finding == Finding::Unknown && report.seen.contains(why),
+            "{}",
+            report.seen
+        );
+    }
+    for (values, best, tied, silent) in [
+        (["9", "unknown", "7"], "unknown", "unknown", 2),
+        (["10.6", "10.11", "11.2"], "c", "no", 1),
+        (["9", "7", "9"], "a", "yes", 1),
+        (["none"; 3], "none", "no", 1),
+    ] {
+        let outputs = tally_of(values.map(Value::from)).await.outputs;
+        assert_eq!(
+            json!([outputs["best"], outputs["tied"], outputs["silent"]]),
+            json!([best, tied, silent])
+        );
+    }
+}
+
+/// A host without a result counts towards the total.
+#[tokio::test]
+async fn tally_counts_and_ranks_the_results_of_all_hosts() {
+    let report = tally_of([json!("9"), json!(10), json!("none")]).await;
     let mut outputs = report.outputs;
     assert_eq!(outputs["rows"].as_array().unwrap().len(), 4);
     outputs.as_object_mut().unwrap().remove("rows");

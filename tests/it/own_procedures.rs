@@ -530,3 +530,166 @@ fn a_kill_is_refused_if_the_processes_cannot_be_listed() {
     );
     assert!(shop.service("status"));
 }
+
+#[test]
+fn a_strict_shell_fails_at_any_failed_command() {
+    for (line, strict, succeeds) in [
+        ("false | cat", true, false),
+        ("false; true", true, false),
+        ("x=$(false; true)", true, false),
+        ("false || true; echo {{ host.dir }} | cat", true, true),
+        ("false | cat; false; true", false, true),
+    ] {
+        let shop = Shop::new();
+        let action = format!("{{ command: {{ shell: '{line}; touch DIR/x', strict: {strict} }} }}");
+        let (code, said) = shop.run_steps(&[(&action, NONE)], &[]);
+        assert_eq!(
+            (code == Some(0), shop.at("data/x").exists()),
+            (succeeds, succeeds),
+            "{line}: {said}"
+        );
+    }
+}
+
+#[test]
+fn a_sourced_file_and_a_directory_with_a_programs_name_are_no_missing_programs() {
+    let shop = Shop::new();
+    fs::write(shop.at("data/functions"), "mark() { touch \"$1\"; }\n").unwrap();
+    fs::create_dir(shop.at("date")).unwrap();
+    let action = "{ command: { shell: 'date; . DIR/functions; mark DIR/x', strict: true } }";
+    for more in [&["--dry-run"][..], &[]] {
+        let (code, said) = shop.run_steps(&[(action, NONE)], more);
+        assert_eq!(code, Some(0), "{said}");
+    }
+}
+
+#[test]
+fn a_pid_file_may_have_more_lines() {
+    let shop = Shop::new();
+    let pid = fs::read_to_string(shop.at("pid")).unwrap();
+    let more = "/var/lib/postgresql/15/main\n1700000000\n5432\n/var/run/postgresql\nlocalhost\n  5432001  32768\nready\n";
+    fs::write(shop.at("postmaster.pid"), pid + more).unwrap();
+    let inventory = fs::read_to_string(shop.at("shop.yaml")).unwrap();
+    fs::write(
+        shop.at("shop.yaml"),
+        inventory.replace("/pid ", "/postmaster.pid "),
+    )
+    .unwrap();
+    let guard = format!("{NONE}, guard: [{{ process: {{ present: search }} }}]");
+    let (code, said) = shop.run_steps(&[("{ command: { argv: [touch, DIR/x] } }", &guard)], &[]);
+    assert_eq!(code, Some(0), "{said}");
+}
+
+#[test]
+fn a_file_without_an_end_is_refused() {
+    let shop = Shop::new();
+    shop.run_steps(&[("{ command: { argv: [date] } }", NONE)], &["--dry-run"]);
+    fs::File::create(shop.at("large.yaml"))
+        .unwrap()
+        .set_len(1 << 36)
+        .unwrap();
+    for file in ["/dev/zero", "./large.yaml"] {
+        for args in [
+            &["lint", file][..],
+            &["plan", "./own.yaml", "--cluster", file],
+            &[
+                "run",
+                "./own.yaml",
+                "--cluster",
+                "./shop.yaml",
+                "--answers",
+                file,
+            ],
+        ] {
+            let (code, said) = shop.firstlight(args);
+            assert!(
+                code == Some(3) && said.contains("more than the 1048576 allowed"),
+                "{args:?}: {said}"
+            );
+        }
+    }
+}
+
+/// Runs the first two steps of a runbook like [`BY_PERSON`], and aborts.
+fn abort_after_two_steps(runbook: &str) -> Sim<Healthy> {
+    let mut sim = Sim::new(runbook, Mode::Recovery, Healthy);
+    sim.begin();
+    for _ in 0..2 {
+        sim.tick_all();
+        sim.run().unwrap();
+        sim.settle(10);
+    }
+    let reason = "too late today".to_owned();
+    sim.send(&session::Command::Abandon { reason }).unwrap();
+    for _ in 0..5 {
+        sim.settle(20);
+        if !sim.state.is_over() {
+            sim.run().unwrap();
+        }
+    }
+    assert!(sim.state.is_over());
+    sim
+}
+
+#[test]
+fn a_check_after_an_abort_settles_nothing() {
+    let with_undo = BY_PERSON.replace(
+        "undo: { none: call extension 4711 }",
+        "do: [{ command: { argv: [pause] } }]\n        undo: [{ command: { argv: [resume] } }]",
+    );
+    let last_phase = |phase: &str, step: &str| {
+        format!(
+            "  - {{ id: end, title: E, {phase}: true, steps: [{{ id: keep, title: K, why: w, expect: e, by_hand: b, \
+             gates: [{{ files: {{ exists: {{ path: /x }} }} }}], settles: [importer], {step} }}] }}\n"
+        )
+    };
+    for phase in ["serves", "always"] {
+        let check = last_phase(phase, "danger: reads");
+        let sim = abort_after_two_steps(&format!("{BY_PERSON}{check}"));
+        assert!(undo_text(&sim.state).contains("4711"), "{phase}");
+        let sim = abort_after_two_steps(&format!("{with_undo}{check}"));
+        assert!(
+            matches!(sim.state.undo[0].status, session::UndoStatus::Undone { .. }),
+            "{phase}"
+        );
+    }
+    let resumes = last_phase(
+        "always",
+        "danger: changes, confirm: key, do: [{ command: { argv: [resume] } }], undo: { unneeded: u }",
+    );
+    let sim = abort_after_two_steps(&format!("{BY_PERSON}{resumes}"));
+    assert!(sim.state.irreversible_changes().is_empty());
+}
+
+#[test]
+fn the_id_of_the_added_undo_is_reserved_but_no_dead_end() {
+    let runbook = BY_PERSON.replace("id: look", "id: put-back-changes");
+    let problems = firstlight::runbook::lint::lint_source("own.yaml", runbook.as_bytes());
+    assert!(
+        problems.has_errors()
+            && problems
+                .to_string()
+                .contains("`put-back-changes` is reserved")
+    );
+    abort_after_two_steps(&runbook);
+}
+
+#[test]
+fn a_later_part_of_a_condition_decides_if_the_first_is_unknown() {
+    let sim = begin_one_step("", "gates: [{ files: { exists: { path: /x } } }]");
+    let evaluate = |key: &str, mode: &str| {
+        let parts = serde_json::json!([{ "text": "{{ cluster.name }}", "at_least": "1" }, { "mode": mode }]);
+        let condition = serde_json::from_value(serde_json::json!({ key: parts })).unwrap();
+        session::RenderContext::local(&sim.state)
+            .evaluate(&condition)
+            .ok()
+    };
+    assert_eq!(
+        [evaluate("any", "recovery"), evaluate("all", "training")],
+        [Some(true), Some(false)]
+    );
+    assert_eq!(
+        [evaluate("any", "training"), evaluate("all", "recovery")],
+        [None, None]
+    );
+}

@@ -430,3 +430,184 @@ fn a_plan_names_the_last_step_that_found_a_value() {
         "{explained}"
     );
 }
+
+/// Returns what `lint` says about a step that only runs this command.
+fn lint_of_command(command: &Value) -> String {
+    let step = format!("danger: reads\ndo:\n  - command: {command}");
+    lint_source("x.yaml", one_step(&step).as_bytes()).to_string()
+}
+
+#[test]
+fn lint_warns_about_a_failure_that_a_shell_hides() {
+    for (line, strict, hidden) in [
+        ("dump | gzip >saved", None, Some("dump")),
+        ("cp a b\ndate >saved\n", None, Some("cp")),
+        ("cd /data; rm -r old", None, Some("cd")),
+        ("echo a >b; c", None, Some("echo")),
+        ("x=$(a b)\necho \"$x\"", None, Some("x=$(a b)")),
+        ("if a; then b; fi\nc", None, Some("b")),
+        ("for x in a b; do cp $x /; done; c", None, Some("cp")),
+        ("set -e\ndump |\n  gzip", None, Some("dump")),
+        ("a {{ host.port }} && b\nc", Some(true), Some("a")),
+        ("a | b\nc", Some(true), None),
+        ("a | b\nc", Some(false), None),
+        ("[ -e a ] && b\nc", Some(true), None),
+        ("a &&\n  b \\\n  c # d; e | f\n", None, None),
+        ("set -eu\na\nb", None, None),
+        ("a || exit 1\nb 2>&1", None, None),
+        ("X=1; echo \"a; $(b \"|\")\" | c 'd|e' f\\;g", None, None),
+        ("if a; then b; else c; fi", None, None),
+        ("until a; do sleep 1; done; b", None, None),
+        ("case $x in\n a|b) c\n ;;\n *) d;;\nesac", None, None),
+        ("psql <<'END'\na; b | c;\nEND\n", None, None),
+        ("a; [ $? = 3 ]", None, None),
+        ("f() { a; }\nf", None, None),
+    ] {
+        let mut command = json!({ "shell": line, "reads": true });
+        if let Some(strict) = strict {
+            command["strict"] = strict.into();
+        }
+        let found = lint_of_command(&command);
+        match hidden {
+            Some(program) => assert!(
+                found.contains("warning")
+                    && found.contains(&format!("a failure of `{program}` is not seen")),
+                "{line}: {found}"
+            ),
+            None => assert_eq!(found, "", "{line}"),
+        }
+    }
+    let found = lint_of_command(&json!({ "argv": ["sh", "-c", "a; b"], "reads": true }));
+    assert!(found.contains("use `shell` with `strict: true`"), "{found}");
+    let found = lint_of_command(&json!({ "argv": ["a"], "strict": true, "reads": true }));
+    assert!(found.contains("only `shell` can be strict"), "{found}");
+}
+
+#[test]
+fn lint_warns_about_a_limit_that_can_be_a_decimal_or_a_version() {
+    for (limit, warns) in [
+        ("10.6", true),
+        ("10.6.0", false),
+        ("+0.75", false),
+        ("10", false),
+    ] {
+        let step = format!(
+            "danger: reads\ndo:\n  - wait: {{ for: 1s }}\n    when: {{ not: {{ text: '{{{{ host.port }}}}', at_least: {limit} }} }}"
+        );
+        let found = lint_source("x.yaml", one_step(&step).as_bytes()).to_string();
+        assert!(
+            if warns {
+                found.contains("write `10.6.0`")
+            } else {
+                found.is_empty()
+            },
+            "{limit}: {found}"
+        );
+    }
+}
+
+#[test]
+fn lint_warns_if_a_cleanup_undoes_the_last_change() {
+    let step = |id: &str, keys: &str| {
+        format!(
+            "{{ id: {id}, title: T, why: w, expect: e, by_hand: b, danger: changes, confirm: key, idempotent: true, {keys} }}"
+        )
+    };
+    let change = "do: [{ command: { argv: [a] } }], gates: [{ wait: { for: 1s } }]";
+    let undoable = step(
+        "stop",
+        &format!("{change}, undo: [{{ command: {{ argv: [b] }} }}]"),
+    );
+    let lasting = step("work", &format!("{change}, undo: {{ none: n }}"));
+    let cleanup = step("put-back", "do: [{ undo: everything }], undo: { none: n }");
+    let found = |first: &str, second: &str| {
+        let runbook = format!(
+            "{{ format: 1, id: x, title: X, summary: s, phases: [{{ id: a, title: A, steps: [{first}, {second}] }}, \
+             {{ id: c, title: C, always: true, steps: [{cleanup}] }}] }}"
+        );
+        lint_source("x.yaml", runbook.as_bytes()).to_string()
+    };
+    assert_eq!(found(&undoable, &lasting), "");
+    let warning = found(&lasting, &undoable);
+    assert!(
+        warning.contains("`put-back` undoes everything (write `settles: [stop]`"),
+        "{warning}"
+    );
+}
+
+#[test]
+fn what_pasting_leaves_in_a_file_is_named() {
+    let good = "format: 1\ncluster:\n  name: shop\n  practice: true\ngroups:\n  all:\n    hosts:\n      - { name: a, reach: local }\n";
+    for (text, expected) in [
+        (
+            good.replace("name: shop", "name:\u{a0}shop"),
+            "i.yaml:3:8: an invisible character",
+        ),
+        (
+            good.replace("  name: shop", "\u{a0} name: shop"),
+            "no-break space U+00A0",
+        ),
+        (
+            good.replace("format: 1", "format:\u{a0}1"),
+            "i.yaml:1:8: an invisible character",
+        ),
+        (good.replace("- {", "-\u{2003}{"), "unusual space U+2003"),
+        (
+            good.replace("reach: ", "reach:\u{202f}"),
+            "no-break space U+202F",
+        ),
+        (
+            good.replace("local", "local\u{200b}"),
+            "zero-width character U+200B",
+        ),
+        (
+            format!("```yaml\n{good}```\n"),
+            "i.yaml:1:1: this line is the fence of a Markdown block",
+        ),
+        (
+            format!("{good}```\n"),
+            "i.yaml:9:1: this line is the fence of a Markdown block",
+        ),
+    ] {
+        let problems = load_inventory("i.yaml", text.as_bytes())
+            .unwrap_err()
+            .to_string();
+        assert!(problems.contains(expected), "{text}\n{problems}");
+    }
+    let with_spaces = ROLLING.replace("is there", "is\u{a0}there");
+    assert!(load_runbook("r.yaml", with_spaces.as_bytes()).is_ok());
+    let shipped = firstlight::shipped::RUNBOOKS.first().unwrap().yaml;
+    let runbook = load_runbook("r.yaml", shipped.as_bytes()).unwrap();
+    for end in ["\r", "\r\n"] {
+        assert!(load_runbook("r.yaml", shipped.replace('\n', end).as_bytes()).unwrap() == runbook);
+    }
+}
+
+#[test]
+fn a_file_with_thousands_of_errors_gets_a_short_answer() {
+    let keys = |prefix: &str| {
+        (0..20_000)
+            .map(|n| format!("{prefix}{n}: 1"))
+            .collect::<Vec<_>>()
+            .join(", ")
+    };
+    let unknown = format!("{{ format: 1, {} }}", keys("key"));
+    let problems = load_runbook("x.yaml", unknown.as_bytes()).unwrap_err();
+    assert!(
+        problems.0.len() < 100
+            && problems
+                .to_string()
+                .contains("more unknown keys follow: 19950")
+    );
+    let invalid = one_step(&format!(
+        "danger: reads\ndo:\n  - command: {{ argv: [a], reads: true, env: {{ {} }} }}",
+        keys("a=")
+    ));
+    assert!(
+        load_runbook("x.yaml", invalid.as_bytes())
+            .unwrap_err()
+            .0
+            .len()
+            <= 500
+    );
+}

@@ -9,7 +9,7 @@ use firstlight::{
     actions::kinds::{Typed, typed},
     runbook::{
         Mode,
-        compare::compare_values,
+        compare::{Comparison, compare_values},
         load_runbook,
         model::Condition,
         scripts,
@@ -258,7 +258,13 @@ fn only_values_of_the_same_kind_can_be_ordered() {
         ("2", "10", Some(Less)),
         ("9007199254740993", "9007199254740992", Some(Greater)),
         ("-1", "0", Some(Less)),
-        ("0.5", "0.45", Some(Greater)),
+        ("0.5", "+0.45", Some(Greater)),
+        ("0.05", "0.1", Some(Less)),
+        ("0.5", "0.75", Some(Less)),
+        ("22.04", "22.10", Some(Less)),
+        ("10.11", "10.6.0", Some(Greater)),
+        ("10.11-MariaDB", "10.6", Some(Greater)),
+        ("1.5h", "2.5m", Some(Greater)),
         ("1.0", "1", Some(Equal)),
         ("3.4.23", "3.5", Some(Less)),
         ("v3.10.0", "3.9.1", Some(Greater)),
@@ -269,7 +275,35 @@ fn only_values_of_the_same_kind_can_be_ordered() {
         ("nan", "1", None),
         ("3.4.23", "90s", None),
     ] {
+        let wanted = wanted.map_or(Comparison::Unordered, Comparison::Ordered);
         assert_eq!(compare_values(found, than), wanted, "{found} {than}");
+    }
+}
+
+#[test]
+fn a_comparison_has_no_answer_if_decimals_and_versions_give_different_ones() {
+    for (found, key, than, wanted) in [
+        ("10.11", "at_least", "10.6", None),
+        ("0.5", "less_than", "0.45", None),
+        ("1.10", "more_than", "1.1", None),
+        ("1.10", "at_least", "1.1", Some(true)),
+        ("11.2", "at_least", "10.6", Some(true)),
+    ] {
+        let condition: Condition =
+            serde_json::from_value(json!({ "text": "{{ a.b }}", key: than })).unwrap();
+        match evaluate(
+            &condition,
+            Mode::Recovery,
+            &values(&[("a.b", json!(found))]),
+        ) {
+            Ok(answer) => assert_eq!(Some(answer), wanted, "{found} {key} {than}"),
+            Err(error) => assert!(
+                wanted.is_none()
+                    && error.is_never_known()
+                    && error.to_string().contains(&format!("`{than}.0`")),
+                "{found} {key} {than}: {error}"
+            ),
+        }
     }
 }
 
@@ -323,4 +357,35 @@ fn a_header_may_be_called_checks() {
         panic!("not a request");
     };
     assert_eq!(http.headers["checks"].as_str(), "all");
+}
+
+#[test]
+fn scripts_are_embedded_in_every_style_of_yaml() {
+    let step = json!({ "id": "s", "title": "t", "why": "w", "expect": "e", "by_hand": "b", "danger": "reads",
+                       "do": [{ "command": { "script": "a.sh", "reads": true } }] });
+    let phases = json!([{ "id": "p", "title": "t", "steps": [step] }]);
+    let json = json!({ "format": 1, "id": "own", "title": "t", "summary": "s", "phases": phases });
+    let block = format!("format: 1\nid: own\ntitle: t\nsummary: s\nphases: {phases}\n");
+    for text in [
+        json.to_string(),
+        format!("{json:#}\n"),
+        format!("{json:#}\n").replace("  ", "\t"),
+        format!("# {{ a }}\n---\n{json} # {{ b }}\n"),
+        format!("{}, }}", json.to_string().strip_suffix('}').unwrap()),
+        format!("---\n{block}...\n"),
+        format!("  {}", block.replace('\n', "\n  ")),
+        block.replace('\n', "\r"),
+    ] {
+        assert_eq!(scripts::external_names(text.as_bytes()), ["a.sh"], "{text}");
+        let whole = scripts::embed(text.as_bytes(), &[("a.sh", "echo }\n")]);
+        let runbook = load_runbook("own.yaml", &whole)
+            .unwrap_or_else(|problems| panic!("{text}\n{problems}"));
+        assert_eq!(runbook.scripts["a.sh"], "echo }\n");
+    }
+    let from_windows = scripts::embed(block.as_bytes(), &[("a.sh", "cd /\r\nls\r\n")]);
+    let problems = firstlight::runbook::lint::lint_source("own.yaml", &from_windows).to_string();
+    assert!(
+        problems.contains("end with a carriage return"),
+        "{problems}"
+    );
 }

@@ -25,10 +25,11 @@ phases:
         do:
           - command:
               shell: |
-                runs=no; "$DIR/clock" status "$NAME" && runs=yes
-                every=$(sed -n 's/^every=\([1-9][0-9]*\)$/\1/p' "$DIR/$NAME/settings")
+                runs=yes; "$DIR/clock" status "$NAME" || runs=no
+                every=$(sed -n 's/^every=\([1-9][0-9]*\)$/\1/p' "$DIR/$NAME/settings") || every=
                 printf '{"runs": "%s", "every": "%s", "seen": "runs: %s, seconds between writes: %s"}\n' \
                   "$runs" "${every:-none}" "$runs" "${every:-none}"
+              strict: true
               env: { DIR: "{{ host.dir }}", NAME: "{{ host.name }}" }
               reads: true
               capture: json
@@ -90,8 +91,10 @@ phases:
         do:
           - command:
               shell: |
-                cd "$DIR/$NAME" && { [ -e old-settings ] || cp settings old-settings; } &&
-                  echo "every=$EVERY" >settings
+                cd "$DIR/$NAME"
+                [ -e old-settings ] || cp settings old-settings
+                echo "every=$EVERY" >settings
+              strict: true
               env:
                 DIR: "{{ host.dir }}"
                 NAME: "{{ host.name }}"

@@ -11,6 +11,11 @@ use runbook::kind::{CaptureMode, Command};
 const CAPTURE_BYTES_MAX: usize = 1024 * 1024;
 /// Exit codes of shells, and of our helper program, if the program could not be started.
 const NOT_STARTED_CODES: [i32; 2] = [126, 127];
+/// Runs `$1` so that any failed command ends it. Many releases of dash have no `pipefail`. Only with `--posix` does
+/// bash also stop within `$( )`.
+const STRICT_SHELL: &str = r#"if (set -o pipefail) 2> /dev/null; then exec /bin/sh -e -o pipefail -c "$1"; fi
+command -v bash > /dev/null 2>&1 && exec bash --posix -e -o pipefail -c "$1"
+echo 'a strict command needs bash, or a /bin/sh with pipefail: install bash' >&2; exit 127"#;
 
 #[async_trait]
 impl ActionImpl for Command {
@@ -103,6 +108,7 @@ fn may_leak_secret(context: &Context<'_>, command: &Command) -> bool {
 
 fn build_run(context: &Context<'_>, command: &Command) -> Result<Run, String> {
     let argv: Vec<String> = match (&command.shell, command.argv.as_slice()) {
+        (Some(line), []) if command.is_strict() => sh(STRICT_SHELL, &["sh", line.as_str()]),
         (Some(line), []) => sh(line.as_str(), &[]),
         (None, argv @ [_, ..]) => argv.iter().map(|text| text.0.clone()).collect(),
         (None, []) => return Err("neither a program nor a shell line is given".to_owned()),

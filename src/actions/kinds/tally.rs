@@ -3,7 +3,7 @@
 use std::{cmp::Ordering, collections::BTreeMap};
 
 use crate::prelude::*;
-use runbook::compare;
+use runbook::compare::{self, Comparison};
 use text::units::meaning;
 
 fields! {
@@ -11,21 +11,24 @@ fields! {
     ///
     /// Outputs:
     /// - `hosts`: the number of hosts in the group, excluded ones included; `majority` is more than half of them
-    /// - `silent`: the hosts without a result
+    /// - `silent`: the number of hosts without a result, and of those whose value for `most` is `unknown`
     /// - `rows`: an entry for each host, with `host` and the results
     /// - `NAME`, `NAME_on`: for each name in `count`, the number of hosts and their names
     /// - `best`, `most`, `tied`: with `most`, the host with the highest value (or `none`), the value, and `yes` if another
-    ///   host has the same
+    ///   host has the same. If a host's value is `unknown`, so are `best` and `tied`, and `most` is the highest known value
     pub struct Tally {
         /// The register.
         pub found: String,
         /// The hosts to count, by name: those on which each of these outputs has this value.
         pub count: BTreeMap<String, BTreeMap<String, Text>> = default,
-        /// The output to compare: a number, a version or a time. The highest wins.
+        /// The output to compare: a number, a version or a time. The highest wins. A host without such a value prints
+        /// `none`, and one that cannot tell prints `unknown`. With any other value, also an empty one, the step stops.
         pub most: Option<String> = default,
     }
 }
 
+/// The longest part of an unreadable value in a message.
+const SHOWN_CHARS_MAX: usize = 40;
 /// Outputs that always exist.
 const FIXED_OUTPUTS: [&str; 4] = ["hosts", "majority", "silent", "rows"];
 /// Outputs that exist with `most`.
@@ -85,7 +88,7 @@ impl Probe for Tally {
         };
         let hosts = context.hosts_for_register(&self.found);
         let results: Vec<_> = hosts.iter().map(|host| (host, by_host.get(host))).collect();
-        let silent = results
+        let mut silent = results
             .iter()
             .filter(|(_, outputs)| outputs.is_none())
             .count();
@@ -106,18 +109,23 @@ impl Probe for Tally {
             outputs.insert(name.clone(), matching.len().into());
             outputs.insert(format!("{name}_on"), matching.join(", ").into());
         }
-        if let Some(member) = &self.most {
-            let best = find_highest(&results, member);
-            parts.extend(
-                (best.host != NOBODY)
-                    .then(|| format!("{} has the highest {member}: {}", best.host, best.value)),
-            );
-            outputs.insert("best".to_owned(), best.host.into());
-            outputs.insert("most".to_owned(), best.value.into());
-            outputs.insert("tied".to_owned(), yes_no(best.is_tied).into());
-        }
         if silent > 0 {
             parts.push(format!("{silent} gave no result"));
+        }
+        if let Some(member) = &self.most {
+            let highest = find_highest(&results, member)
+                .map_err(|why| clean::line(format!("the highest {member} is unknown: {why}")))?;
+            parts.extend(highest.describe(member));
+            silent += highest.unknown_on.len();
+            let (host, value) = highest.best.unwrap_or((NONE, NONE.to_owned()));
+            let (host, tied) = if highest.unknown_on.is_empty() {
+                (host, yes_no(highest.is_tied))
+            } else {
+                (UNKNOWN, UNKNOWN)
+            };
+            outputs.insert("best".to_owned(), host.into());
+            outputs.insert("most".to_owned(), value.into());
+            outputs.insert("tied".to_owned(), tied.into());
         }
         let rows: Vec<Value> = results
             .iter()
@@ -134,49 +142,99 @@ impl Probe for Tally {
     }
 }
 
-/// Value if no host has a result.
-const NOBODY: &str = "none";
+/// The value of a host that has none, on purpose, and the result if no host has one.
+const NONE: &str = "none";
+/// The value of a host that says that it cannot tell.
+const UNKNOWN: &str = "unknown";
 
-struct Highest {
-    host: String,
-    value: String,
+struct Highest<'a> {
+    /// The first host with the highest known value, and that value.
+    best: Option<(&'a str, String)>,
     is_tied: bool,
+    /// The hosts that may have a higher value.
+    unknown_on: Vec<&'a str>,
 }
 
-/// Returns the host with the highest value of an output. Values without an order, such as `unknown`, are
-/// skipped.
-fn find_highest(results: &[(&HostName, Option<&Value>)], member: &str) -> Highest {
-    let mut best = Highest {
-        host: NOBODY.to_owned(),
-        value: NOBODY.to_owned(),
-        is_tied: false,
-    };
+impl Highest<'_> {
+    fn describe(&self, member: &str) -> Vec<String> {
+        let known = text_if(!self.unknown_on.is_empty(), "known ");
+        let best = (self.best.iter())
+            .map(|(host, value)| format!("{host} has the highest {known}{member}: {value}"));
+        let unknown = (!self.unknown_on.is_empty())
+            .then(|| format!("the {member} of {} is unknown", self.unknown_on.join(", ")));
+        best.chain(unknown).collect()
+    }
+}
+
+/// Finds the host with the highest value of an output. A value that cannot be compared is an error, because it may be
+/// the highest one.
+fn find_highest<'a>(
+    results: &[(&'a HostName, Option<&Value>)],
+    member: &str,
+) -> Result<Highest<'a>, String> {
+    let (mut values, mut unknown_on, mut unreadable) = (Vec::new(), Vec::new(), Vec::new());
     for (host, outputs) in results {
-        let Some(value) = outputs.and_then(|outputs| output_text(outputs, member)) else {
-            continue;
-        };
-        // Comparing a value with itself shows whether it has an order.
-        if compare::compare_values(&value, &value).is_none() {
-            continue;
-        }
-        let order = if best.host == NOBODY {
-            Some(Ordering::Greater)
-        } else {
-            compare::compare_values(&value, &best.value)
-        };
-        match order {
-            Some(Ordering::Greater) => {
-                best = Highest {
-                    host: host.0.clone(),
-                    value,
-                    is_tied: false,
-                }
+        let Some(outputs) = outputs else { continue };
+        let value = output_text(outputs, member).unwrap_or_default();
+        match value.trim() {
+            word if word.eq_ignore_ascii_case(NONE) => {}
+            word if word.eq_ignore_ascii_case(UNKNOWN) => unknown_on.push(host.as_str()),
+            "" => unreadable.push(format!("{host} gave no value")),
+            word if compare::compare_values(word, word) == Comparison::Unordered => {
+                unreadable.push(format!(
+                    "{host} gave `{}`, which is no number, version or time",
+                    text::truncate(word, SHOWN_CHARS_MAX, '…')
+                ));
             }
-            Some(Ordering::Equal) => best.is_tied = true,
-            Some(Ordering::Less) | None => {}
+            _ => values.push((host.as_str(), value)),
         }
     }
-    best
+    if !unreadable.is_empty() {
+        return Err(format!(
+            "{}. Find out why, then go back and run the step that reads it again. A command prints `{NONE}` for a host \
+             that has no {member}",
+            unreadable.join("; ")
+        ));
+    }
+    let best = values.iter().find(|(_, value)| {
+        values.iter().all(|(_, other)| {
+            matches!(compare::compare_values(value, other), Comparison::Ordered(order) if order.is_ge())
+        })
+    });
+    if best.is_none()
+        && let Some(why) = why_unordered(&values)
+    {
+        return Err(why);
+    }
+    let equal = values.iter().filter(|(_, other)| {
+        best.is_some_and(|(_, value)| {
+            compare::compare_values(value, other) == Comparison::Ordered(Ordering::Equal)
+        })
+    });
+    Ok(Highest {
+        is_tied: equal.count() > 1,
+        best: best.cloned(),
+        unknown_on,
+    })
+}
+
+/// Explains why none of these values is the highest. Returns `None` if there are no values.
+fn why_unordered(values: &[(&str, String)]) -> Option<String> {
+    let mut pairs = (values.iter()).flat_map(|left| values.iter().map(move |right| (left, right)));
+    let why = pairs.find_map(|((host, value), (other_host, other))| {
+        let why = match compare::compare_values(value, other) {
+            Comparison::Ordered(_) => return None,
+            Comparison::Unordered => "cannot be compared".to_owned(),
+            Comparison::Ambiguous { .. } => format!(
+                "have one order as decimal numbers and another as versions. In the command's output, {}",
+                compare::disambiguation_advice(value)
+            ),
+        };
+        Some(format!("`{value}` of {host} and `{other}` of {other_host} {why}"))
+    });
+    why.or_else(|| {
+        (!values.is_empty()).then(|| "decimal numbers and versions are mixed".to_owned())
+    })
 }
 
 fn has_values(outputs: &Value, expected: &BTreeMap<String, Text>) -> bool {

@@ -25,6 +25,11 @@ pub struct Command {
     /// A line for `/bin/sh -c`. Inserted values are quoted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub shell: Option<ShellText>,
+    /// With `shell`: `true` fails at the first command that fails, also within a pipe (`set -e -o pipefail`). The host
+    /// needs `bash` if its `/bin/sh` has no `pipefail`. Without it, only the exit code of the last command counts, and
+    /// `lint` warns if that can hide a failure. `false` says that this is intended.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub strict: Option<bool>,
     /// The name of a script next to the runbook. Firstlight copies it to the host, runs it with the program in its
     /// first line (`/bin/sh` if there is none), and removes it. Pass values in `args` and `env`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -71,6 +76,13 @@ pub enum CaptureMode {
     Lines,
     /// The members of a JSON object. The member `seen` is shown on the screen.
     Json,
+}
+
+impl Command {
+    /// True if any failed command of its shell line makes it fail.
+    pub fn is_strict(&self) -> bool {
+        self.strict == Some(true)
+    }
 }
 
 /// The `args` of a script are a part of `argv` once the runbook is loaded.
@@ -145,7 +157,11 @@ impl Spec for Command {
             (None, Some(script)) => command_line(once(script.as_str()).chain(args)),
             (None, None) => command_line(self.argv.iter().map(Text::as_str)),
         };
-        let line = if env.is_empty() {
+        let line = if self.is_strict() {
+            // `set -e` would end the shell of a person who pastes the line.
+            let line = format!("bash -e -o pipefail -c '{}'", line.replace('\'', r"'\''"));
+            format!("{env} {line}").trim_start().to_owned()
+        } else if env.is_empty() {
             line
         } else if self.shell.is_some() {
             // A shell expands a variable before it runs the assignments on the same line, so a second shell has to run
@@ -174,6 +190,13 @@ impl Spec for Command {
             (None, Some(program)) => {
                 checker.require_non_empty(program.as_str(), &path.key("argv").index(0));
             }
+        }
+        if self.strict.is_some() && self.shell.is_none() && !self.argv.is_empty() {
+            checker.error_with_advice(
+                &path.key("strict"),
+                "only `shell` can be strict",
+                "leave it out; a script can begin with `#!/bin/bash` and `set -e -o pipefail`",
+            );
         }
         if !self.args.is_empty() {
             checker.error_with_advice(

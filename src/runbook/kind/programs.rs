@@ -11,6 +11,8 @@ use crate::{
 
 /// Parts of a shell line that may handle a missing program, or that give a word another meaning.
 const FALLBACK_MARKERS: [&str; 7] = ["||", "<<", "()", "command -v", "which ", "case ", "type "];
+/// Words after which a name may be a function, or a program in another directory.
+const REDEFINING: [&str; 5] = [".", "source", "eval", "alias", "PATH="];
 /// Programs that run the program named after them.
 const WRAPPERS: [&str; 8] = [
     "sudo", "env", "nice", "timeout", "nohup", "setsid", "time", "chroot",
@@ -52,7 +54,8 @@ impl Command {
         };
         let programs = programs
             .into_iter()
-            .filter(|program| !program.is_empty() && !program.contains("{{"));
+            .filter(|program| !program.is_empty() && !program.contains("{{"))
+            .filter(|program| program.contains('/') || !self.env.contains_key("PATH"));
         programs
             .filter_map(|program| match cwd {
                 _ if program.starts_with('/') || !program.contains('/') => Some(program.to_owned()),
@@ -131,11 +134,27 @@ fn shell_programs(line: &str) -> Vec<&str> {
     }
     let word = line.get(start..).unwrap_or_default();
     programs.extend(command_word(word, &mut at_command_start));
+    without_redefined(programs)
+}
+
+/// Removes the programs that an earlier command of the line may provide, or that it makes the shell look for elsewhere.
+fn without_redefined(mut programs: Vec<&str>) -> Vec<&str> {
+    if let Some(first) = programs.iter().position(|word| REDEFINING.contains(word)) {
+        programs.truncate(first);
+    }
+    let mut has_moved = false;
+    programs.retain(|program| {
+        has_moved |= *program == "cd";
+        !has_moved || program.starts_with('/') || !program.contains('/')
+    });
     programs
 }
 
 /// Returns a word if it is the first one of a command, and written out.
 fn command_word<'a>(word: &'a str, at_command_start: &mut bool) -> Option<&'a str> {
+    if word.starts_with("PATH=") {
+        return Some("PATH=");
+    }
     // Assignments come before the command to which they apply.
     if word.is_empty() || !*at_command_start || word.contains('=') {
         return None;
@@ -166,6 +185,9 @@ mod tests {
                 &["echo", "c", "h"],
             ),
             ("a || true", &[]),
+            ("a; . /etc/default/b; b", &["a"]),
+            ("export PATH=/opt/b:$PATH; b", &["export"]),
+            ("./a; cd /opt && ./b && c", &["./a", "cd", "c"]),
             ("f() { b; }; f", &[]),
             ("$TOOL x; {{ host.tool }} y", &[]),
         ] {

@@ -187,7 +187,9 @@ impl DecisionDraft<'_> {
             .state
             .undo
             .iter()
-            .filter(|entry| entry.status == UndoStatus::Open && model.settles.contains(&entry.step))
+            .filter(|entry| {
+                entry.status == UndoStatus::Open && self.state.settles(model, &entry.step)
+            })
             .filter(|entry| {
                 let step = self.state.step(id);
                 !step.is_some_and(|step| step.excludes_host(&entry.host))

@@ -36,6 +36,7 @@ phases:
         do:
           - command:
               shell: sha256sum {{ cluster.releases }}/{{ inputs.release }} | cut -d ' ' -f 1
+              strict: false
               capture: text
               reads: true
             register: digest
