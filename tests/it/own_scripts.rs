@@ -56,9 +56,11 @@ fn scripts_are_sent_to_hosts_and_invalid_answers_are_refused() {
         let said = String::from_utf8_lossy(&ended.stdout) + String::from_utf8_lossy(&ended.stderr);
         (ended.status.code(), said.into_owned())
     };
-    assert_eq!(
-        run(&["lint", "drain.yaml"]),
-        (Some(0), "drain.yaml: good\n".to_owned())
+    // The only warning is about the cleanup, which this test wants to see at work.
+    let (code, said) = run(&["lint", "drain.yaml"]);
+    assert!(
+        code == Some(0) && said.lines().count() == 1 && said.contains("`back` undoes everything"),
+        "{said}"
     );
     let digest = || {
         run(&[
