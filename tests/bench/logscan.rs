@@ -122,9 +122,12 @@ fn make(path: &Path, size: u64) -> Result<u64> {
     let mut pack = Vec::new();
     flate2::read::GzDecoder::new(packed).read_to_end(&mut pack)?;
     // Each file in the pack follows a line with its name.
-    let lines = pack.split_inclusive(|byte| *byte == b'
-');
-    let logs: Vec<u8> = lines.filter(|line| !line.starts_with(b"@ ")).flatten().copied().collect();
+    let lines = pack.split_inclusive(|byte| *byte == b'\n');
+    let logs: Vec<u8> = lines
+        .filter(|line| !line.starts_with(b"@ "))
+        .flatten()
+        .copied()
+        .collect();
     let mut out = File::create(path)?;
     let copies = size.div_ceil(logs.len() as u64);
     for _ in 0..copies {
