@@ -450,6 +450,28 @@ impl ActionImpl for Flags {
     }
 }
 
+/// Returns the flags that the next start of a service gets from its file.
+pub(super) async fn flags_in_file(
+    context: &Context<'_>,
+    file: &Text,
+    service: Option<&Text>,
+) -> Result<Given, String> {
+    let flags = Flags::File {
+        file: file.clone(),
+        has: BTreeMap::new(),
+        where_known: BTreeMap::new(),
+        where_given: BTreeMap::new(),
+        has_not: Vec::new(),
+        version: None,
+        form: None,
+        service: service.cloned(),
+    };
+    let store = FlagsStore::new(context, &flags)?;
+    let content = store.read().await?;
+    let content = content.ok_or_else(|| format!("{file} does not exist"))?;
+    store.effective_flags(&content.bytes).await
+}
+
 async fn check_file(store: &FlagsStore<'_>, flags: &Flags) -> CheckResult {
     let path = store.path;
     let current = store.read().await?;
