@@ -542,6 +542,11 @@ async fn refusals(bench: &Bench) {
         world,
         before: String::new(),
     };
+    let predicted = other.predict(block(SESSION)).await;
+    assert!(
+        predicted.possible == Finding::Fails && predicted.summary.contains("`sudo: root`"),
+        "{predicted:?}"
+    );
     for firewall in [block(SESSION), unblock(SESSION)] {
         let why = other.refused(firewall).await;
         assert!(
@@ -575,6 +580,38 @@ fn inventory_exposes_the_firewall_manager_and_outside_host() {
         );
         let again = load_inventory("again.yaml", inventory_yaml(&found).as_bytes());
         assert_eq!(again.unwrap_or_else(|problems| panic!("{problems}")), found);
+    }
+}
+
+/// Through sudo, only a script that is still attached to the connection can see the operator's address.
+#[tokio::test]
+async fn a_block_is_refused_only_if_the_operator_address_is_seen_to_change() {
+    if !possible() {
+        return;
+    }
+    let mut bench = Bench::new("{ manager: nftables }");
+    let mut inventory = serde_json::to_value(&*bench.world.inventory).unwrap();
+    inventory["groups"]["schedulers"]["hosts"][0]["reach"] =
+        serde_json::json!({ "ssh": { "to": "s1" } });
+    bench.world.inventory = Arc::new(serde_json::from_value(inventory).unwrap());
+    for (later, is_set) in [("10.77.2.3", false), ("", true)] {
+        let mut host = bench.net.as_host("s1");
+        let connection = format!(
+            "case $* in *'--- you'*) SSH_CONNECTION=10.77.2.2;; *) SSH_CONNECTION={later};; esac; \
+             export SSH_CONNECTION; exec \"$@\""
+        );
+        // In its own PID namespace, a script has no parents to ask.
+        host.before = ["unshare", "--pid", "--fork", "sh", "-c", &connection, "sh"]
+            .map(str::to_owned)
+            .into();
+        bench.world.hosts = bench.world.hosts.with_host(Arc::new(host));
+        let outcome = bench.act(block(SESSION)).await;
+        match &outcome {
+            Outcome::Refused { why } => {
+                assert!(!is_set && why.contains("another address"), "{why}");
+            }
+            _ => assert!(is_set && matches!(outcome, Outcome::Done(_)), "{outcome:?}"),
+        }
     }
 }
 

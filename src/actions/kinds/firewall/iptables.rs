@@ -214,6 +214,11 @@ pub(super) fn unblock(manager: &FirewallManager, name: &FirewallRuleName) -> Fir
     script
 }
 
+/// Reading the rules needs the same programs and the same privilege as setting them.
+pub(super) fn rehearse_block(manager: &FirewallManager, name: &FirewallRuleName) -> FirewallScript {
+    script(manager, "readable\n", name, &[])
+}
+
 pub(super) fn inspect(manager: &FirewallManager, name: &FirewallRuleName) -> FirewallScript {
     script(manager, INSPECT, name, &[])
 }

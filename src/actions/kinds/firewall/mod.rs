@@ -16,7 +16,7 @@ mod nftables;
 mod shell;
 
 use self::{allowed::AllowList, shell::FirewallScript};
-use crate::prelude::*;
+use crate::{needs, prelude::*};
 use hosts::{ProgramEnd, RunResult};
 use runbook::{
     describe::HostLookup,
@@ -331,6 +331,9 @@ impl ActionImpl for Firewall {
         }
         let name = self.block_name().map_err(ActionError::Failed)?;
         let (script, allowed) = self.plan(context, &name).await.or_else(failed)?;
+        if let Some(allowed) = &allowed {
+            rehearse_block(context, &name, allowed).await?;
+        }
         let port = name.port;
         let would = match &allowed {
             Some(allowed) => format!(
@@ -350,6 +353,51 @@ impl ActionImpl for Firewall {
             prediction.with_details(script_lines(&script, allowed.as_ref())),
         ))
     }
+}
+
+/// Fails if the host would refuse a block. Changes nothing.
+async fn rehearse_block(
+    context: &Context<'_>,
+    name: &FirewallRuleName,
+    allowed: &AllowList,
+) -> Result<(), ActionError> {
+    let firewall = context.env.firewall().map_err(ActionError::Failed)?;
+    let (program, script) = match &firewall.manager {
+        FirewallManager::Custom(commands) => {
+            let first = [&commands.block, &commands.unblock].map(|command| command.first());
+            let first: Vec<Text> = first.into_iter().flatten().cloned().collect();
+            let mut programs = context.render_all(&first).map_err(ActionError::Failed)?;
+            programs.dedup();
+            return needs::require(context, &needs::programs(&programs)).await;
+        }
+        FirewallManager::Nftables => ("nft", nftables::rehearse_block(name, allowed)),
+        manager @ FirewallManager::Iptables => {
+            ("iptables", iptables::rehearse_block(manager, name))
+        }
+        manager @ FirewallManager::Firewalld => {
+            ("firewall-cmd", iptables::rehearse_block(manager, name))
+        }
+    };
+    let is_installed_later = context.earlier_actions.is_some_and(|earlier| {
+        earlier
+            .on_host(context.host_name)
+            .any(|kind| kind.may_install_program(program))
+    });
+    if is_installed_later {
+        return Ok(());
+    }
+    let ran = script
+        .run_read_only(context)
+        .await
+        .map_err(nothing_changed)?;
+    if ran.end != ProgramEnd::Exited(shell::REFUSED) {
+        return Ok(());
+    }
+    failed(format!(
+        "the firewall rules cannot be set: {}. If a permission is missing, set `sudo: root` for this host in the \
+         inventory. Otherwise correct or remove its `firewall`",
+        shell::error_message(&ran)
+    ))
 }
 
 /// State of a session's rules on a host.

@@ -31,6 +31,12 @@ if there "$earlier"; then nft delete table inet "$earlier"; fi
 see || exit 68
 "#;
 
+/// Lets the kernel check the rules without setting them. Old versions of `nft` cannot do that.
+const REHEARSE: &str = r"
+nft list tables >/dev/null || exit 65
+if nft --help 2>&1 | grep -q -e --check; then nft --check -f - || exit 65; fi
+";
+
 const UNBLOCK: &str = r#"
 tables=$(nft list tables) || exit 65
 gone=1
@@ -75,6 +81,12 @@ pub(super) fn block(name: &FirewallRuleName, allowed: &AllowList) -> FirewallScr
         .map(|line| line.replace('\t', "  "))
         .collect();
     script.stdin = Some(rules);
+    script
+}
+
+pub(super) fn rehearse_block(name: &FirewallRuleName, allowed: &AllowList) -> FirewallScript {
+    let mut script = script(REHEARSE, name, &[]);
+    script.stdin = Some(rules(name, allowed));
     script
 }
 

@@ -29,7 +29,8 @@ const ERROR_LINES_MAX: usize = 4;
 
 /// Functions for all scripts. They add the system directories to the path, which some logins lack. `client`
 /// prints the operator's address for ssh. `sudo` removes that variable, so it is read from the environment of
-/// the parent processes.
+/// the parent processes. A detached script has no such parents, so `same_client` refuses only an address that it can
+/// see.
 pub(super) const COMMON: &str = r#"
 PATH="${PATH:-/usr/bin:/bin}:/usr/local/sbin:/usr/sbin:/sbin"; LC_ALL=C; export PATH LC_ALL
 need() {
@@ -45,7 +46,8 @@ client() {
     done
 }
 same_client() {
-    [ -z "$1" ] || [ "$(client)" = "$1" ] || { echo "you reach this host from another address than a moment ago, $1" >&2; exit 65; }
+    now=$(client)
+    [ -z "$1" ] || [ -z "$now" ] || [ "$now" = "$1" ] || { echo "you reach this host from another address than a moment ago, $1" >&2; exit 65; }
 }
 "#;
 
