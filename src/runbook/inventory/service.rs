@@ -168,6 +168,12 @@ impl ManagedService {
         }
     }
 
+    /// Returns the command that makes the manager forget earlier crashes, if it refuses starts after too many.
+    pub fn reset_command(&self) -> Option<Vec<Text>> {
+        (self.manager == ServiceManager::Systemd)
+            .then(|| self.command(&["reset-failed", self.unit.as_str()]))
+    }
+
     /// Returns the command that shows the manager's version, if the way to block a start depends on it.
     pub fn version_command(&self) -> Option<Vec<Text>> {
         (self.manager == ServiceManager::Upstart).then(|| self.command(&["version"]))
