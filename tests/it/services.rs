@@ -503,7 +503,9 @@ case "$1" in
     printf 'LoadState=%s\nActiveState=%s\nSubState=%s\nDropInPaths=%s\n' "$load" "$active" "$sub" "$(cat "$home/read")"
     [ -e "$home/old" ] || echo AssertResult=yes ;;
   stop) echo inactive > "$home/active"; echo dead > "$home/sub" ;;
+  reset-failed) [ -e "$home/stubborn" ] || rm -f "$home/limit" ;;
   start)
+    if [ -e "$home/limit" ]; then cat "$home/limit" >&2; exit 1; fi
     if grep -q ^Condition "$home/asserts" 2> /dev/null; then exit 0; fi
     if [ -e "$home/asserts" ] && [ ! -e "$home/old" ]; then echo "Assertion failed on job for $2.service." >&2; exit 1; fi
     echo active > "$home/active"; echo running > "$home/sub" ;;
@@ -592,11 +594,30 @@ async fn systemd_gets_the_right_commands_and_drop_in() {
         "stop aurora-scheduler",
         "daemon-reload",
         "daemon-reload",
+        "reset-failed aurora-scheduler",
         "start aurora-scheduler",
         "daemon-reload",
+        "reset-failed aurora-scheduler",
         "start aurora-scheduler",
     ];
     assert_eq!(take_commands(&bench), wanted);
+}
+
+#[tokio::test]
+async fn the_start_limit_of_systemd_is_reset_or_else_explained() {
+    let message = "Job for aurora-scheduler.service failed because start of the service was attempted too often.\n\
+        See \"systemctl status aurora-scheduler.service\" and \"journalctl -xeu aurora-scheduler.service\" for details.\n\
+        To force a start use \"systemctl reset-failed aurora-scheduler.service\"\n\
+        followed by \"systemctl start aurora-scheduler.service\" again.\n";
+    let bench = systemd();
+    for (name, text) in [("active", "failed"), ("limit", message), ("stubborn", "")] {
+        fs::write(bench.path(name), text).unwrap();
+    }
+    let why = bench.not_done(told("start", "scheduler")).await;
+    assert!(message.lines().all(|line| why.contains(line)), "{why}");
+    fs::remove_file(bench.path("stubborn")).unwrap();
+    bench.done(told("start", "scheduler")).await;
+    assert!(bench.holds("running", "scheduler").await);
 }
 
 #[tokio::test]

@@ -22,14 +22,14 @@ use self::{
 use crate::{
     needs::{self, Need},
     prelude::*,
-    program::command_line,
+    program::{command_line, message_lines},
 };
 use hosts::{
     DetachedId, DiscardOutput, OutputSink, Precondition, ProgramEnd, Run, RunResult, parent_dir,
 };
 use runbook::{
     describe::HostLookup,
-    inventory::{HostVars, ServiceTemplates},
+    inventory::{HostVars, ManagedService, ServiceTemplates},
 };
 
 fields! {
@@ -310,6 +310,8 @@ const POLL_INTERVAL: Duration = Duration::from_millis(250);
 const RECHECK_DELAY: Duration = Duration::from_secs(1);
 /// Part of the time that is reserved for reporting.
 const MARGIN_MIN: Duration = Duration::from_millis(500);
+/// Maximum number of shown lines of a failed command. systemd explains a refused start in four.
+const MESSAGE_LINES_MAX: usize = 6;
 
 #[async_trait]
 impl ActionImpl for Service {
@@ -554,11 +556,40 @@ async fn run_change(
     ));
     let (run, ran) =
         exec_command(context, texts, &context.sink, context.next_detached_id()).await?;
-    let description = format!("{label}: {}", describe_exit_and_output(&ran, &run));
+    let description = format!(
+        "{label}: {}{}",
+        describe_exit(&ran, &run),
+        message_suffix(&ran)
+    );
     match ran.end {
         ProgramEnd::Exited(0) => Ok(Ok(ran)),
         ProgramEnd::Exited(_) => Ok(Err(description)),
         _ => in_doubt(description),
+    }
+}
+
+/// Returns the last lines that a command printed, after a colon. The reason is often in the first of them.
+fn message_suffix(ran: &RunResult) -> String {
+    let mut lines = message_lines(ran);
+    lines.retain(|line| !line.trim().is_empty());
+    let last = lines
+        .iter()
+        .skip(lines.len().saturating_sub(MESSAGE_LINES_MAX));
+    let message = last.map(|line| line.trim()).joined(" ");
+    text_if(!message.is_empty(), format!(": {message}"))
+}
+
+/// Clears systemd's count of starts, because a crash loop uses up the start limit. This comes before every start: a
+/// stopped unit does not show the count, and with `--no-block` a refused start reports no error.
+async fn reset_start_limit(context: &Context<'_>, templates: &ServiceTemplates) {
+    let managed = templates.managed.as_ref();
+    if let Some(command) = managed.and_then(ManagedService::reset_command)
+        && !context.programs.is_reattached
+        && let Ok(argv) = context.render_all(&command)
+    {
+        context.sink.note(&command_line(&argv));
+        // It fails for a unit that is not loaded, which has no count. Otherwise the start shows whether it matters.
+        let _ = run_command(context, &command, &DiscardOutput).await;
     }
 }
 
@@ -599,6 +630,9 @@ async fn start(
     name: &Text,
     was: Option<&str>,
 ) -> ActionResult {
+    if was != Some("running") {
+        reset_start_limit(context, templates).await;
+    }
     let why = match run_change(context, &format!("start {name}"), &templates.start).await? {
         Ok(ran) => {
             return Ok(
