@@ -18,6 +18,7 @@ pub(crate) mod log_fits;
 pub(crate) mod log_group;
 pub(crate) mod log_lines;
 pub(crate) mod log_source;
+pub(crate) mod login;
 pub(crate) mod master;
 pub(crate) mod newest_backup;
 pub(crate) mod outcome;

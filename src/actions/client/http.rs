@@ -74,6 +74,11 @@ impl HttpClient {
         url
     }
 
+    /// Returns the user whose password is sent.
+    pub fn user(&self) -> Option<&str> {
+        self.login.as_ref().map(|login| login.user.as_str())
+    }
+
     pub fn post(&self, path: &str) -> RequestBuilder {
         self.with_login(self.client.post(self.url(path)))
     }

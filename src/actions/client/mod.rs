@@ -23,5 +23,5 @@ pub use error::{ClientError, Sent};
 pub use hosts::tls::{CA_BYTES_MAX, ClientCertificate, Trust, http_builder, https_builder, tls};
 
 pub use options::{BODY_BYTES_MAX, BasicLogin, ClientOptions, Credentials, Protocol};
-pub use scheduler::{ApiReply, LeaderHealth, SchedulerClient};
+pub use scheduler::{AdminAccess, ApiReply, LeaderHealth, SchedulerClient};
 pub use wait_message::enable_wait_messages;

@@ -18,7 +18,7 @@ use super::{
 };
 use crate::wording::error_text;
 use aurora::{
-    admin::AdminCall,
+    admin::{AdminCall, AdminError, AdminReply},
     api::{
         self, ApiMethod, BYPASS_HEADER, CONTENT_TYPE_TBINARY, CONTENT_TYPE_TJSON, CommitOutcome,
     },
@@ -65,6 +65,34 @@ pub enum LeaderHealth {
     PageMissing,
 }
 
+/// Whether a scheduler allows the administrator's calls.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum AdminAccess {
+    Granted,
+    /// The login is missing or wrong.
+    NotLoggedIn,
+    /// The login is right, but lacks the permission; with the scheduler's text.
+    NotPermitted(String),
+    /// The scheduler wants a ticket, which only `aurora_admin` can present.
+    NeedsKerberos,
+    /// `aurora_admin` cannot be run.
+    ToolMissing(String),
+    /// The scheduler did not process the call, for this reason.
+    NotAsked(String),
+}
+
+impl From<Response> for AdminAccess {
+    /// The permission is checked before a method runs, so any other error proves it.
+    fn from(response: Response) -> Self {
+        match response.code {
+            ResponseCode::AuthFailed => {
+                Self::NotPermitted(printable_start(response.text().as_bytes()))
+            }
+            _ => Self::Granted,
+        }
+    }
+}
+
 /// The client of one scheduler.
 #[derive(Clone, Debug)]
 pub struct SchedulerClient {
@@ -85,6 +113,48 @@ impl SchedulerClient {
     /// Returns the base address.
     pub fn base_url(&self) -> &str {
         self.http.base.as_str()
+    }
+
+    /// Returns the host of the address, by which `~/.netrc` is searched.
+    pub fn host(&self) -> &str {
+        self.http.base.host_str().unwrap_or_default()
+    }
+
+    /// Returns the user whose password is sent over HTTP.
+    pub fn user(&self) -> Option<&str> {
+        self.http.user()
+    }
+
+    /// Finds out whether the administrator's calls are allowed. It changes nothing, and works on every scheduler, also
+    /// without a storage that is ready.
+    ///
+    /// Permissions can be given per method, so a login is tested with a call that a restore needs. A scheduler logs a
+    /// warning for that call if nothing is staged. Without a login all calls are alike, and a quiet one is enough.
+    pub async fn check_admin_access(&self) -> AdminAccess {
+        if let Some(tool) = &self.options.admin_tool {
+            return match self.run_admin_tool(tool, &AdminCall::PrintTasks).await {
+                Ok(reply) => reply.response.into(),
+                Err(AdminError::NotAllowed(_)) => AdminAccess::NotLoggedIn,
+                Err(error @ AdminError::NotRun(_)) => AdminAccess::ToolMissing(error.to_string()),
+                Err(error) => AdminAccess::NotAsked(error.to_string()),
+            };
+        }
+        let (method, args) = match self.user() {
+            Some(_) => (
+                ApiMethod::QueryRecovery,
+                self.query_args(&TaskQuery::ids(["firstlight-checks-its-login"])),
+            ),
+            None => (ApiMethod::ListBackups, Struct::new()),
+        };
+        match self.call(method, args).await {
+            Ok(response) => response.into(),
+            Err(ClientError::Status { status: 401, .. }) => AdminAccess::NotLoggedIn,
+            Err(error @ ClientError::Status { status: 403, .. }) => {
+                AdminAccess::NotPermitted(error.to_string())
+            }
+            Err(ClientError::Negotiate { .. }) => AdminAccess::NeedsKerberos,
+            Err(error) => AdminAccess::NotAsked(error.to_string()),
+        }
     }
 
     /// Returns what is known about the release.
@@ -390,19 +460,27 @@ impl SchedulerClient {
     ) -> Result<Response, ClientError> {
         let vars = self.vars().await.ok();
         let name = vars.and_then(|vars| Some(vars.flags()?.get("cluster_name")?.to_owned()));
-        let bypass = self
-            .options
-            .version
-            .supports(Feature::BypassHeader)
-            .is_possible();
-        let timeout = self.options.total_timeout;
-        let reply = tool.call(&self.http.base, call, bypass, timeout).await?;
+        let reply = self.run_admin_tool(tool, call).await?;
         let mut response = admin_tool::to_response(call, reply, query);
         response.server_info = Some(ServerInfo {
             cluster_name: name,
             ..ServerInfo::default()
         });
         Ok(response)
+    }
+
+    async fn run_admin_tool(
+        &self,
+        tool: &AdminTool,
+        call: &AdminCall,
+    ) -> Result<AdminReply, AdminError> {
+        let bypass = self
+            .options
+            .version
+            .supports(Feature::BypassHeader)
+            .is_possible();
+        let timeout = self.options.total_timeout;
+        tool.call(&self.http.base, call, bypass, timeout).await
     }
 
     async fn get(&self, path: &str) -> Result<RawResponse, ClientError> {

@@ -87,6 +87,7 @@ kinds! {
         "flags" = Flags in crate::aurora::flags: "Edit, restore or check a scheduler's flags.",
         "log_lines" = LogLines in crate::aurora::log_lines: "Count lines of a log by kind.",
         "aurora" = Aurora in crate::aurora::api: "Call the scheduler's API.",
+        "aurora_login" = AuroraLogin in crate::aurora::login: "Check the login that a restore needs.",
         "vars" = Vars in crate::aurora::vars: "Check a scheduler's `/vars`.",
         "serverset" = Serverset in crate::aurora::serverset: "Check which schedulers are advertised in ZooKeeper.",
         "leader" = Leader in crate::aurora::leader: "Find the leader in three ways.",

@@ -8,9 +8,9 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 
-use crate::{kinds::zookeeper, prelude::*};
+use crate::{client::EnsembleError, kinds::zookeeper, prelude::*};
 use aurora::{flags::MasterAddress, leader::Znode};
-use hosts::PortState;
+use hosts::{HostError, PortState};
 use runbook::{inventory::Reach, model::LOCAL};
 
 fields! {
@@ -37,11 +37,15 @@ fields! {
             /// closed. Without it, only a refusal does.
             open: Option<Text> = default,
         },
-        /// No address of this `-mesos_master_address` answers, as resolved on the host.
+        /// No address of this `-mesos_master_address` answers, as resolved on the host. A `file://` is read there.
         NoMasterAt(Text),
         /// A Mesos master leads at this `-mesos_master_address`, according to ZooKeeper. If ZooKeeper cannot be read from
-        /// here, it is enough that the address answers the host. Firstlight says so then.
+        /// here, it is enough that the address answers the host. Firstlight says so then. If ZooKeeper says that it has no
+        /// quorum, the result is unknown.
         MasterAt(Text),
+        /// This `-mesos_master_address` can be read: if it is a `file://`, the host has that file, with an address in it.
+        /// It connects to nothing.
+        MasterAddress(Text),
     }
 }
 
@@ -53,6 +57,7 @@ impl Port {
             | Self::Closed(at)
             | Self::NoMasterAt(at)
             | Self::MasterAt(at)
+            | Self::MasterAddress(at)
             | Self::OpenFrom { at, .. } => vec![at],
             Self::ShutFrom { at, open, .. } => std::iter::once(at).chain(open).collect(),
         }
@@ -62,7 +67,9 @@ impl Port {
 impl Spec for Port {
     fn formats(&self) -> Vec<(&Text, ValueFormat<'_>)> {
         let format = match self {
-            Self::NoMasterAt(_) | Self::MasterAt(_) => ValueFormat::MasterAddress,
+            Self::NoMasterAt(_) | Self::MasterAt(_) | Self::MasterAddress(_) => {
+                ValueFormat::MasterAddress
+            }
             _ => ValueFormat::Port,
         };
         self.addresses()
@@ -92,6 +99,7 @@ impl Spec for Port {
             }
             Self::NoMasterAt(at) => format!("nothing answers at {at}, as the host resolves it"),
             Self::MasterAt(at) => format!("a Mesos master leads at {at}"),
+            Self::MasterAddress(at) => format!("the host can read the master address {at}"),
         }
     }
 
@@ -106,6 +114,10 @@ impl Spec for Port {
 
 /// Longest time for one connection; a nearby machine answers in milliseconds.
 const CONNECT_MAX: Duration = Duration::from_secs(5);
+/// Maximum size of a file with a master address.
+const ADDRESS_BYTES_MAX: u64 = 64 << 10;
+/// Maximum number of files on the way to a master address: one file can name the next.
+const ADDRESS_FILES_MAX: usize = 4;
 
 #[async_trait]
 impl Probe for Port {
@@ -117,17 +129,71 @@ impl Probe for Port {
             Port::ShutFrom { at, from, open } => {
                 check_shut_from(context, at, from, open.as_ref()).await
             }
-            Port::NoMasterAt(at) | Port::MasterAt(at) => {
-                match MasterAddress::parse(at.as_str().trim()) {
-                    Ok(address) if matches!(self, Port::MasterAt(_)) => {
-                        check_master_at(context, &address).await
+            Port::NoMasterAt(at) | Port::MasterAt(at) | Port::MasterAddress(at) => {
+                let text = at.as_str().trim();
+                let address = match MasterAddress::parse(text) {
+                    Ok(address) => follow_files(context, address).await,
+                    Err(error) => return Ok(Report::fails(error.to_string())),
+                };
+                match (self, address) {
+                    (Port::MasterAt(_), Ok(address)) => check_master_at(context, &address).await,
+                    (Port::NoMasterAt(_), Ok(address)) => {
+                        check_no_master_at(context, &address).await
                     }
-                    Ok(address) => check_no_master_at(context, &address).await,
-                    Err(error) => Ok(Report::fails(error.to_string())),
+                    (_, Ok(address)) => Ok(Report::passes(format!("the address is {address}"))),
+                    // Somebody can still write the real master's address into such a file.
+                    (Port::NoMasterAt(_), Err(problem)) => Err(problem.seen),
+                    (_, Err(problem)) => Ok(problem),
                 }
             }
         }
     }
+}
+
+/// Reads an address that is in a file of the host, as the Mesos library does. Sites use such a file to hide a password,
+/// so no message quotes its content.
+async fn follow_files(
+    context: &Context<'_>,
+    mut address: MasterAddress,
+) -> Result<MasterAddress, Report> {
+    let mut files = 0;
+    while let MasterAddress::File(file) = &address {
+        let unusable = |problem: &str| {
+            Report::fails(format!(
+                "{file}, the file with the address of the Mesos master, {problem}, so the scheduler cannot start. Write \
+                 the address into it, such as zk://host:2181/mesos"
+            ))
+        };
+        files += 1;
+        if files > ADDRESS_FILES_MAX {
+            return Err(unusable("only names other files"));
+        }
+        if !file.starts_with('/') {
+            return Err(Report::unknown(format!(
+                "file://{file} depends on the scheduler's working directory: write an absolute path, as in file:///etc/mesos/zk"
+            )));
+        }
+        let bytes = match context.host.read_file(file, ADDRESS_BYTES_MAX).await {
+            Ok(bytes) => bytes,
+            Err(HostError::NotFound(_)) => return Err(unusable("does not exist")),
+            Err(error) => {
+                return Err(Report::unknown(format!(
+                    "the file with the address of the Mesos master cannot be read: {error}"
+                )));
+            }
+        };
+        address = parse_address_file(&bytes).ok_or_else(|| unusable("has no valid address"))?;
+    }
+    Ok(address)
+}
+
+fn parse_address_file(bytes: &[u8]) -> Option<MasterAddress> {
+    let text = str::from_utf8(bytes).ok()?.trim();
+    // A master may be written as a libprocess id.
+    let address = MasterAddress::parse(text.strip_prefix("master@").unwrap_or(text)).ok()?;
+    // After a slash in a password, the rest of it would count as the path, and be shown.
+    let is_valid = !text.contains(char::is_control) && !address.to_string().contains('@');
+    is_valid.then_some(address)
 }
 
 /// Returns slightly less than the remaining time, so that this check reports the timeout itself.
@@ -272,11 +338,7 @@ async fn connect_to_masters(
     let addresses: Vec<String> = match address {
         MasterAddress::ZooKeeper { hosts, .. } => hosts.iter().map(ToString::to_string).collect(),
         MasterAddress::Direct(host) => vec![host.to_string()],
-        MasterAddress::File(file) => {
-            return Err(format!(
-                "a master address in a file ({file}) is not supported here"
-            ));
-        }
+        MasterAddress::File(file) => return Err(format!("{file} was not read")),
     };
     let timeout = connect_timeout(context);
     let answers = join_all(
@@ -328,9 +390,10 @@ async fn check_master_at(context: &Context<'_>, address: &MasterAddress) -> Chec
         .any(|at| ["localhost", "127.0.0.1", "::1"].contains(&at.host.as_str()));
     let connect = hosts.iter().joined(",");
     let nodes = if is_remote && is_loopback {
-        Err("this address is only valid on that host".to_owned())
+        let why = "this address is only valid on that host";
+        Err(EnsembleError::Failed(why.to_owned()))
     } else {
-        zookeeper::read_replica_nodes(context, &connect, path).await
+        zookeeper::read_from_root(context, &connect, path).await
     };
     Ok(match nodes {
         Ok(nodes) if nodes.iter().flatten().any(is_master_node) => {
@@ -339,6 +402,10 @@ async fn check_master_at(context: &Context<'_>, address: &MasterAddress) -> Chec
         Ok(_) => Report::fails(format!(
             "no Mesos master leads: ZooKeeper at {connect} has no master node under {path}"
         )),
+        Err(EnsembleError::NoQuorum(why)) => Report::unknown(format!(
+            "no scheduler can find the Mesos master until ZooKeeper has a quorum again: {why}"
+        )),
+        // A firewall, TLS or an ACL may keep out only this machine, and must not prevent the start.
         Err(why) => {
             let lines = lines.join("; ");
             Report::passes(format!(

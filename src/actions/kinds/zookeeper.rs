@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use crate::{
-    client::{EnsembleAccess, EnsembleReader, NodeContent},
+    client::{EnsembleAccess, EnsembleError, EnsembleReader, NodeContent},
     prelude::*,
     reach::ensemble_access,
 };
@@ -86,9 +86,9 @@ pub(crate) fn access_to_ensemble(
 async fn open_reader(
     context: &Context<'_>,
     access: &EnsembleAccess,
-) -> Result<EnsembleReader, String> {
+) -> Result<EnsembleReader, EnsembleError> {
     let timeout = context.time_left_capped(CHECK_MAX).mul_f32(0.9);
-    Ok(EnsembleReader::open(access, timeout).await?)
+    EnsembleReader::open(access, timeout).await
 }
 
 /// Returns the candidates and members below a path; `None` if it does not exist.
@@ -108,8 +108,16 @@ pub(crate) async fn read_replica_nodes(
     connect: &str,
     path: &str,
 ) -> Result<Option<Vec<Znode>>, String> {
-    let mut access = access_to_ensemble(context, connect)?;
+    Ok(read_from_root(context, connect, path).await?)
+}
+
+/// Returns the children of a path, whatever the chroot is; `None` if it does not exist.
+pub(crate) async fn read_from_root(
+    context: &Context<'_>,
+    connect: &str,
+    path: &str,
+) -> Result<Option<Vec<Znode>>, EnsembleError> {
+    let mut access = access_to_ensemble(context, connect).map_err(EnsembleError::Failed)?;
     access.ensemble.chroot = None;
-    let reader = open_reader(context, &access).await?;
-    Ok(reader.children(path).await?)
+    open_reader(context, &access).await?.children(path).await
 }

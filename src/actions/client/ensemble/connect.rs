@@ -10,7 +10,7 @@ use tokio::{
     io::{AsyncReadExt as _, AsyncWriteExt as _},
     net::TcpStream,
     task::JoinSet,
-    time::{Instant, timeout, timeout_at},
+    time::{Instant, timeout_at},
 };
 use zookeeper_client::{Client, Error as ZkError};
 
@@ -32,6 +32,10 @@ const DIAGNOSIS_TIME_MAX: Duration = Duration::from_millis(800);
 const ANSWER_BYTES_MAX: u64 = 2 * 1024;
 /// Maximum number of shown characters of an unknown answer.
 const ANSWER_CHARS_SHOWN: usize = 40;
+/// The first bytes with which a server refuses something that is not TLS.
+const TLS_ALERT: &[u8] = &[0x15, 0x03];
+/// The end of a message about TLS.
+const NO_TLS: &str = "which Firstlight does not support for ZooKeeper (use its plain clientPort)";
 
 /// Opens a session with the first server that accepts one.
 pub(super) async fn open_session(
@@ -69,14 +73,18 @@ pub(super) async fn open_session(
         }
     }
     drop(attempts);
-    let why = match refused {
-        Some(why) => why,
+    let (state, why) = match refused {
+        Some(why) => (ServerState::Serves, why),
         None => diagnose_servers(&access.ensemble, diagnosis_time).await,
     };
-    Err(EnsembleError::Failed(format!(
+    let message = format!(
         "cannot open a session with ZooKeeper at {}: {why}",
         access.ensemble
-    )))
+    );
+    Err(match state {
+        ServerState::NoQuorum => EnsembleError::NoQuorum(message),
+        ServerState::Unknown | ServerState::Serves => EnsembleError::Failed(message),
+    })
 }
 
 async fn connect_to_server(
@@ -94,42 +102,72 @@ async fn connect_to_server(
     connector.connect(&ensemble.to_string()).await
 }
 
-/// Asks each server why it accepts no session.
-async fn diagnose_servers(ensemble: &Ensemble, within: Duration) -> String {
-    let questions = ensemble.servers.iter().map(|server| async move {
-        let why = timeout(within, diagnose_server(server)).await;
-        format!("{server} {}", why.as_deref().unwrap_or("does not answer"))
-    });
-    join_all(questions).await.join("; ")
+/// What a server says about itself. The greatest value of all servers counts for the ensemble: if one serves, the others
+/// are only cut off.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum ServerState {
+    Unknown,
+    NoQuorum,
+    Serves,
 }
 
-async fn diagnose_server(server: &HostPort) -> String {
-    let mut stream = match TcpStream::connect((server.host.as_str(), server.port)).await {
-        Ok(stream) => stream,
-        Err(error) => return format!("cannot be reached ({error})"),
+/// Asks each server why it accepts no session.
+async fn diagnose_servers(ensemble: &Ensemble, within: Duration) -> (ServerState, String) {
+    let deadline = Instant::now() + within;
+    let questions = ensemble.servers.iter().map(|server| async move {
+        let (state, why) = diagnose_server(server, deadline).await;
+        (state, format!("{server} {why}"))
+    });
+    let (states, reasons): (Vec<_>, Vec<_>) = join_all(questions).await.into_iter().unzip();
+    let state = states.into_iter().max().unwrap_or(ServerState::Unknown);
+    (state, reasons.join("; "))
+}
+
+async fn diagnose_server(server: &HostPort, deadline: Instant) -> (ServerState, String) {
+    let unknown = |why: String| (ServerState::Unknown, why);
+    let connect = TcpStream::connect((server.host.as_str(), server.port));
+    let mut stream = match timeout_at(deadline, connect).await {
+        Ok(Ok(stream)) => stream,
+        Ok(Err(error)) => return unknown(format!("cannot be reached ({error})")),
+        Err(_) => return unknown("does not answer".to_owned()),
     };
-    let mut answer = Vec::new();
     if let Err(error) = stream.write_all(b"srvr").await {
-        return format!("closes the connection ({error})");
+        return unknown(format!("closes the connection ({error})"));
     }
-    let read = stream.take(ANSWER_BYTES_MAX).read_to_end(&mut answer).await;
-    explain(&answer, read.err().map(|error| error.to_string()))
+    let (mut answer, mut stream) = (Vec::new(), stream.take(ANSWER_BYTES_MAX));
+    match timeout_at(deadline, stream.read_to_end(&mut answer)).await {
+        // A server with TLS waits for more than these four bytes.
+        Err(_) if answer.is_empty() => unknown(format!(
+            "does not answer, but accepts connections: it hangs, or it expects TLS, {NO_TLS}"
+        )),
+        Ok(Err(error)) => explain(&answer, Some(error.to_string())),
+        _ => explain(&answer, None),
+    }
 }
 
 /// Explains a server's answer to `srvr`.
-fn explain(answer: &[u8], error: Option<String>) -> String {
+fn explain(answer: &[u8], error: Option<String>) -> (ServerState, String) {
     let text = String::from_utf8_lossy(answer);
     if text.contains("not currently serving") {
-        "has no quorum".to_owned()
-    } else if text.contains("Zookeeper version") {
+        return (ServerState::NoQuorum, "has no quorum".to_owned());
+    }
+    if text.contains("Zookeeper version") {
         let mode = text
             .lines()
             .find_map(|line| line.strip_prefix("Mode: "))
             .unwrap_or("unknown mode");
+        if mode.starts_with("read-only") {
+            let why = "has no quorum, and is read-only";
+            return (ServerState::NoQuorum, why.to_owned());
+        }
         let mode: String = mode.chars().take_while(char::is_ascii_alphabetic).collect();
-        format!("works ({mode}), but opened no session")
-    } else if text.contains("not in the whitelist") {
+        let why = format!("works ({mode}), but opened no session");
+        return (ServerState::Serves, why);
+    }
+    let why = if text.contains("not in the whitelist") {
         "is a ZooKeeper that opened no session".to_owned()
+    } else if answer.starts_with(TLS_ALERT) {
+        format!("expects TLS, {NO_TLS}")
     } else if answer.is_empty() {
         match error {
             Some(error) => format!("closes the connection ({error})"),
@@ -141,7 +179,8 @@ fn explain(answer: &[u8], error: Option<String>) -> String {
         // Quoted, so that no control characters reach the terminal.
         let first: String = text.chars().take(ANSWER_CHARS_SHOWN).collect();
         format!("is not a ZooKeeper: it answers {first:?}")
-    }
+    };
+    (ServerState::Unknown, why)
 }
 
 #[cfg(test)]
@@ -169,12 +208,16 @@ mod tests {
                 "is not a ZooKeeper: it answers \"HTTP/1.1 400",
             ),
         ] {
-            let explanation = explain(answer.as_bytes(), None);
+            let (_, explanation) = explain(answer.as_bytes(), None);
             assert!(
                 explanation.starts_with(meaning) && !explanation.contains('\x1b'),
                 "{answer:?}: {explanation:?}"
             );
         }
-        assert!(super::explain(b"", Some("reset".to_owned())).contains("reset"));
+        assert!(
+            super::explain(b"", Some("reset".to_owned()))
+                .1
+                .contains("reset")
+        );
     }
 }

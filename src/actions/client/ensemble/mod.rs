@@ -80,6 +80,9 @@ pub enum EnsembleError {
         connect: String,
         path: String,
     },
+    /// No server accepted a session, and those that gave a reason have lost their quorum.
+    #[error("{0}")]
+    NoQuorum(String),
     /// The path is invalid or cannot be read, or no server accepted a session.
     #[error("{0}")]
     Failed(String),
