@@ -272,8 +272,8 @@ phases:
         title: Check that the later steps can run
         why: >-
           Problems that would stop you in the middle of the outage show up here, before anything is stopped. Examples
-          are flags that cannot be edited, a log that cannot be renamed, and a full disk. Firstlight also compares the
-          inventory with the schedulers.
+          are flags that cannot be edited, a log that cannot be renamed, a full disk, and a missing password. Firstlight
+          also compares the inventory with the schedulers.
         expect: >-
           No problem on any host. Otherwise each problem is listed with its step. If the inventory is wrong, correct it,
           and continue with firstlight resume last --inventory FILE. A scheduler that is down is no problem.
@@ -317,6 +317,14 @@ phases:
                   serverset_path: "{{ cluster.serverset_path }}"
                   backup_dir: "{{ host.backup_dir }}"
             say: the flags file matches the inventory, and has its mesos_master_address
+            every: 10s
+            within: 30s
+          - port: { master_address: "{{ cluster.mesos_master_address }}" }
+            say: the address of the Mesos master can be read
+            every: 10s
+            within: 30s
+          - aurora_login: { url: "{{ host.api_url }}", file: "{{ host.flags_file }}", service: scheduler }
+            say: no problem with the login to Aurora is known
             every: 10s
             within: 30s
 

@@ -412,7 +412,9 @@ fn run_check_on_host(
                 .is_some_and(|log| log.holds == ModelContent::Backup);
             is(lines.snapshot.is_none() || restored, "its log")
         }
-        Typed::Possible(_) => Report::passes("nothing stands in the way"),
+        Typed::Possible(_) | Typed::AuroraLogin(_) | Typed::Port(Port::MasterAddress(_)) => {
+            Report::passes("nothing stands in the way")
+        }
         Typed::LogFits(fits) => log_fits(cluster, fits, at, known),
         Typed::Replica(wanted) => replica(machine, wanted, cluster.had_snapshot),
         Typed::Process(Process::Present(_)) => {
