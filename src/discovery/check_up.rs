@@ -80,6 +80,8 @@ pub enum CheckKind {
     Ready,
     /// The cluster is up, by the final checks of its runbooks.
     Serves,
+    /// The scheduler lets this machine stage and commit a backup.
+    Login,
 }
 
 impl CheckKind {
@@ -139,6 +141,7 @@ impl CheckKind {
             Self::Session => "session",
             Self::Ready => "ready",
             Self::Serves => "is up",
+            Self::Login => "login",
         }
     }
 }

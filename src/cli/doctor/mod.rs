@@ -9,6 +9,7 @@ mod blocked_starts;
 mod cluster;
 mod excluded_hosts;
 mod host;
+mod login;
 mod metrics;
 mod other_system;
 mod readiness;
@@ -225,6 +226,7 @@ async fn check_aurora(doctor: &Arc<Doctor>, mut rows: Vec<CheckRow>) -> CheckUp 
     let backup = cluster::check(doctor, &names, &schedulers, &mut rows).await;
     rows.extend(missing_helper(&inventory.ssh.helper));
     rows.extend(of_hosts);
+    login::drop_untested(&mut rows);
     stale_replicas::compare(doctor, &names, &schedulers, &mut rows);
     if has_begun {
         active_session::explain(&mut rows);
@@ -252,7 +254,12 @@ async fn check_scheduler(target: CheckedHost) -> (Vec<CheckRow>, SchedulerFacts)
         .iter()
         .any(|row| row.check == CheckKind::Reach && row.state == CheckState::Well)
     {
-        rows.extend(scheduler::compare_with_inventory(&target).await);
+        let (of_inventory, login) = tokio::join!(
+            scheduler::compare_with_inventory(&target),
+            login::row(&target)
+        );
+        rows.extend(of_inventory);
+        rows.push(login);
     }
     let scheduler = SchedulerFacts {
         replica,

@@ -109,6 +109,10 @@ pub(super) fn before_first_stop(target: &CheckedHost) -> Vec<RunbookCheck> {
             gates.any(|gate| matches!(typed(&gate.kind), Typed::Possible(_)))
         });
         for LaterCheck { mut kind, .. } in preflight {
+            // The login has its own row.
+            if matches!(typed(&kind), Typed::AuroraLogin(_)) {
+                continue;
+            }
             if let Typed::Possible(possible) = typed(&kind) {
                 let later_checks =
                     checks_of(runbook, &names, &|step| possible.steps.contains(&step.id.0));
