@@ -9,6 +9,7 @@ mod answers_template;
 mod drive;
 mod event_line;
 mod validate;
+mod validate_selections;
 
 pub use answers::{
     ANSWERS_HELP, ANSWERS_SCHEMA, AnswersFile, PRACTICE_PLAN, SecretSource, load_answers, load_yaml,

@@ -45,6 +45,10 @@ pub fn validate_answers(state: &State, answers: &AnswersFile) -> AnswerProblems 
     let runbook = state.runbook();
     gaps.certain = invalid_entries(runbook, answers);
     gaps.certain.extend(exclusion_refusal(state, answers));
+    gaps.certain
+        .extend(super::validate_selections::invalid_selections(
+            runbook, answers,
+        ));
     let mut known = KnownAtStart::new(state);
     let is_opening = state.lifecycle == SessionLifecycle::Opening;
     for item in &runbook.consequences {

@@ -45,6 +45,30 @@ fn shipped_answers_are_complete() {
 }
 
 #[test]
+fn a_selection_of_tasks_that_cannot_be_read_is_refused_before_the_start() {
+    for (selection, problem) in [
+        ("role = media env=test", Some("is an id next to a query")),
+        ("owner=media", Some("there is no term")),
+        ("status=RUNING", Some("is not a status")),
+        ("instance=9-1", Some("is not an instance")),
+        (",", Some("it selects no task")),
+        ("role=media env=test", None),
+        ("task-1, task-2", None),
+        ("none", None),
+        ("", None),
+    ] {
+        let line = format!("inputs:\n  delete_tasks: \"{selection}\"\n");
+        let text = answers_text(Scenario::CorruptLog).replace("inputs:\n", &line);
+        let found = lacks(Mode::Recovery, &text).certain;
+        let is_right = match (problem, found.as_slice()) {
+            (Some(problem), [only]) => only.contains("`delete_tasks`") && only.contains(problem),
+            (problem, found) => problem.is_none() && found.is_empty(),
+        };
+        assert!(is_right, "{selection}: {found:?}");
+    }
+}
+
+#[test]
 fn gaps_in_answers_are_classified_as_certain_or_possible() {
     let whole = answers_text(Scenario::CorruptLog);
     // The change to the answers, whether the gap is certain or only in a step that may run, and the
