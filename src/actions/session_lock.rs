@@ -502,24 +502,28 @@ impl LockLocations {
         Ok(errors)
     }
 
-    /// Removes the locks of a session. Returns the hosts where that failed.
+    /// Removes the locks of a session. Returns a message for each host where that failed.
     pub async fn release(&self, owner: &LockOwner) -> Vec<String> {
-        let mut errors = Vec::new();
+        let failures = self.release_each(owner).await.into_iter();
+        failures
+            .map(|(host, why)| format!("{host}: the session's lock may still exist: {why}"))
+            .collect()
+    }
+
+    /// Removes the locks of a session. Returns the hosts where that failed, with the reasons.
+    pub async fn release_each(&self, owner: &LockOwner) -> Vec<(HostName, String)> {
         let results = on_each_host(self.all.iter(), |place| {
             timeout(ANSWER_MAX, place.release(owner))
         });
-        for (place, result) in results.await {
+        let failures = results.await.filter_map(|(place, result)| {
             let why = match result {
-                Ok(Ok(_)) => continue,
-                Ok(Err(error)) => &error.to_string(),
-                Err(_) => "the host does not answer",
+                Ok(Ok(_)) => return None,
+                Ok(Err(error)) => error.to_string(),
+                Err(_) => "the host does not answer".to_owned(),
             };
-            errors.push(format!(
-                "{}: the session's lock may still exist: {why}",
-                place.name
-            ));
-        }
-        errors
+            Some((place.name.clone(), why))
+        });
+        failures.collect()
     }
 }
 

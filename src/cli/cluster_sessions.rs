@@ -20,6 +20,7 @@ use engine::{
     journal::{RemoteSession, SessionStore},
     system_clock,
 };
+use runbook::model::HostName;
 use session::{Event, State};
 use text::clean;
 
@@ -158,15 +159,66 @@ pub fn unlock(
             locks.cluster
         );
         append_note(sessions, newest, &text)?;
-        let runtime = super::runtime()?;
+        let (kept, unasked): (Vec<_>, Vec<_>) = release_claims(locks, id)?
+            .into_iter()
+            .partition(|(host, _)| hosts.contains(&host.as_str()));
+        if !kept.is_empty() {
+            let stays = describe_kept(&hosts, &kept);
+            // The first note had to be written before the hosts' copies were deleted. If this one fails, the error below
+            // still matters more.
+            let _ = append_to_record(sessions, id, &format!("correction: {stays}"));
+            return Err(Exit::Failed.error(format!(
+                "session {id}: {stays}. It still keeps other sessions out. Fix the cause, and run this command again"
+            )));
+        }
         let mut out = format!("session {id}: {text}; hosts: {}\n", hosts.join(", "));
-        for lock in locks.held.iter().filter(|lock| lock.owner.session == id) {
-            for message in runtime.block_on(locks.places.release(&lock.owner)) {
-                writeln!(out, "{message}")?;
-            }
+        for (host, why) in unasked {
+            writeln!(
+                out,
+                "{host}: it is unknown whether it has the lock, too: {why}. Run this command again when {host} is back"
+            )?;
         }
         Ok(out)
     })
+}
+
+/// Removes every claim of a session: a host that missed a takeover has an earlier one. Returns the hosts where that
+/// failed, with the reasons.
+fn release_claims(locks: &LockSurvey, id: &str) -> Result<BTreeMap<HostName, String>> {
+    let owners = locks.held.iter().map(|lock| &lock.owner);
+    let by_claim: BTreeMap<_, _> = owners
+        .filter(|owner| owner.session == id)
+        .map(|owner| (&owner.claim, owner))
+        .collect();
+    let runtime = super::runtime()?;
+    let failures = by_claim
+        .into_values()
+        .flat_map(|owner| runtime.block_on(locks.places.release_each(owner)));
+    Ok(failures.collect())
+}
+
+/// Says which of the hosts with a lock still have it.
+fn describe_kept(hosts: &[&str], kept: &[(HostName, String)]) -> String {
+    let reasons: Vec<String> = kept
+        .iter()
+        .map(|(host, why)| format!("{host} ({why})"))
+        .collect();
+    let mut removed = hosts.to_vec();
+    removed.retain(|name| kept.iter().all(|(host, _)| host.as_str() != *name));
+    let only = (!removed.is_empty()).then(|| removed.join(", "));
+    format!(
+        "its lock could NOT be removed on {}{}",
+        reasons.join(", "),
+        prefixed("; it is gone on ", only)
+    )
+}
+
+/// Adds a note to a session's record on this machine.
+fn append_to_record(sessions: &SessionStore, id: &str, text: &str) -> Result<()> {
+    let (mut journal, ..) = sessions.open_for_writing(id, &locate::journal_holder())?;
+    let text = text.to_owned();
+    journal.append(system_clock(), &[Event::Noted { text }])?;
+    Ok(())
 }
 
 /// Writes a note into the session's record. Copies the record from the hosts if it is not on this machine.

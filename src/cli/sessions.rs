@@ -29,7 +29,7 @@ pub struct SessionsArgs {
     #[arg(long)]
     cluster: Option<String>,
     /// With --cluster: remove the lock of a session that is over or has changed nothing. Its record is kept on this
-    /// machine.
+    /// machine. The exit code is 7 if a host keeps the lock.
     #[arg(
         long,
         visible_alias = "unlock",
