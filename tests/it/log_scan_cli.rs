@@ -99,6 +99,38 @@ fn exit_codes_and_output_formats_are_right_for_recorded_logs() {
     assert_eq!(printed, committed);
 }
 
+#[test]
+fn the_headline_names_a_single_voter_only_if_the_logs_prove_it() {
+    let (voting, empty) = ("Replica is in VOTING status", "Replica is in EMPTY status");
+    let silent = "Elected as leading scheduler!";
+    for (lines, headline) in [
+        (&[voting, empty, empty] as &[_], "ONLY ONE REPLICA VOTES"),
+        (
+            &[voting, empty, empty, silent],
+            "ONLY ONE REPLICA IS KNOWN TO VOTE",
+        ),
+        (
+            &[empty, empty, silent],
+            "NO REPLICA IN THESE LOGS IS KNOWN TO VOTE",
+        ),
+    ] {
+        let dir = tempfile::tempdir().unwrap();
+        let files = lines.iter().enumerate().map(|(at, line)| {
+            let path = dir.path().join(format!("{at}.log"));
+            let text = format!("I1122 16:00:0{at}.000000 1 recover.cpp:1] {line}\n");
+            fs::write(&path, text).unwrap();
+            format!("s{at}={}", path.display())
+        });
+        let files: Vec<String> = files.collect();
+        let output = scan(&files.iter().map(String::as_str).collect::<Vec<_>>());
+        let text = String::from_utf8(output.stdout).unwrap();
+        assert!(
+            output.status.code() == Some(19) && text.contains(headline),
+            "{text}"
+        );
+    }
+}
+
 /// Each log of a group is a separate file. Its lines are one second apart.
 #[test]
 fn the_worst_finding_decides_the_exit_code() {

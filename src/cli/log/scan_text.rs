@@ -11,8 +11,8 @@ use crate::{
     exit::Exit,
 };
 use logs::logscan::{
-    Diagnosis, LeaderEnd, LineHealth, LogClock, MatchedLine, SVLOGD_CURRENT, SampleLine, parse,
-    unwrap_line,
+    Diagnosis, KnownVoters, LeaderEnd, LineHealth, LogClock, MatchedLine, SVLOGD_CURRENT,
+    SampleLine, parse, unwrap_line,
 };
 use text::{clean, truncate, words};
 
@@ -84,9 +84,17 @@ fn headline(report: &ScanReport) -> String {
         }
         Exit::QuorumIntact => "Only one replica is damaged or behind. Do not change the others.",
         Exit::Reinitialize => "No replica is initialized.",
-        Exit::Survivor => {
-            "ONLY ONE REPLICA VOTES: back up its directory, and do not initialize any replica."
-        }
+        Exit::Survivor => match report.across.iter().find_map(|diagnosis| diagnosis.voters) {
+            Some(KnownVoters::OnlyOne) => {
+                "ONLY ONE REPLICA VOTES: back up its directory, and do not initialize any replica."
+            }
+            Some(KnownVoters::AtLeastOne) => {
+                "ONLY ONE REPLICA IS KNOWN TO VOTE: back up its directory, and do not initialize any replica."
+            }
+            Some(KnownVoters::Nobody) | None => {
+                "NO REPLICA IN THESE LOGS IS KNOWN TO VOTE: back up every log directory, and do not initialize any replica."
+            }
+        },
         Exit::Unknown if report.is_inconclusive() => {
             "UNKNOWN: these lines do not show whether anything is wrong."
         }

@@ -5,7 +5,9 @@ use super::{
     java_date::JavaDate,
     loopback::loopback_diagnosis,
     patterns::LineHealth,
-    summary::{Diagnosis, EndCause, HostScans, LeaderEnd, LeaderTerm, LogScan, plural},
+    summary::{
+        Diagnosis, EndCause, HostScans, KnownVoters, LeaderEnd, LeaderTerm, LogScan, plural,
+    },
 };
 use crate::replog::verdict::LeaderStability;
 use ::text::words::duration;
@@ -254,15 +256,18 @@ fn voting_replicas(hosts: &HostScans) -> Option<Diagnosis> {
     let others = hosts_where(hosts, |scan| votes(scan) == Some(false));
     let unknown = hosts_where(hosts, |scan| votes(scan).is_none());
     let stuck = known.iter().any(|scan| scan.is_stuck());
+    let voters = match (voting.is_empty(), unknown.is_empty()) {
+        (true, _) => KnownVoters::Nobody,
+        (false, true) => KnownVoters::OnlyOne,
+        (false, false) => KnownVoters::AtLeastOne,
+    };
     let (code, bad, message) = match (voting.as_slice(), others.as_slice()) {
         ([], _) if known.iter().any(|scan| scan.has_answer_from_voter()) => {
-            let message = "the only replica that votes is one whose log was not read. It may have the last copy of the data: back it up before you initialize any replica";
-            return Some(diagnosis_with_samples(
-                "survivor",
-                message,
-                &known,
-                "recover-response",
-            ));
+            let message = "no replica in these logs is known to vote, but another one answers that it does. It may have the last copy of the data: back it up before you initialize any replica";
+            return Some(Diagnosis {
+                voters: Some(voters),
+                ..diagnosis_with_samples("survivor", message, &known, "recover-response")
+            });
         }
         ([], _) if known.iter().any(|scan| scan.has_kind("not-initialized")) => (
             "all-uninitialized",
@@ -283,9 +288,16 @@ fn voting_replicas(hosts: &HostScans) -> Option<Diagnosis> {
         ([host], [_, ..]) if stuck || known.len() > 2 => (
             "survivor",
             true,
-            format!(
-                "only {host} votes, and has the last copy of the data: back it up before you initialize any replica"
-            ),
+            if voters == KnownVoters::OnlyOne {
+                format!(
+                    "only {host} votes, and has the last copy of the data: back it up before you initialize any replica"
+                )
+            } else {
+                format!(
+                    "only {host} is known to vote, and the log of {} does not say whether it does. {host} may have the last copy of the data: back it up before you initialize any replica",
+                    unknown.join(", ")
+                )
+            },
         ),
         ([_, ..], []) if known.iter().any(|scan| scan.has_kind("quorum-ignored")) => return None,
         ([_, ..], []) => (
@@ -320,10 +332,11 @@ fn voting_replicas(hosts: &HostScans) -> Option<Diagnosis> {
     let evidence = known
         .iter()
         .filter_map(|scan| scan.unopened.as_ref().or_else(|| scan.last_status_line()));
-    Some(
-        Diagnosis::new(code, bad, &message)
-            .with_samples(&["replica-status", "status-persisted"], evidence),
-    )
+    Some(Diagnosis {
+        voters: (code == "survivor").then_some(voters),
+        ..Diagnosis::new(code, bad, &message)
+            .with_samples(&["replica-status", "status-persisted"], evidence)
+    })
 }
 
 /// Returns the hosts whose scans fulfil a condition.

@@ -216,6 +216,20 @@ pub struct Diagnosis {
     pub kinds: Vec<String>,
     /// Some of those lines.
     pub evidence: Vec<SampleLine>,
+    /// For `survivor`: how much the logs prove.
+    #[serde(skip)]
+    pub voters: Option<KnownVoters>,
+}
+
+/// The replicas that are known to vote, if they are too few.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum KnownVoters {
+    /// One votes, and the logs of the others show that they do not.
+    OnlyOne,
+    /// One votes, and another log does not say.
+    AtLeastOne,
+    /// None of the logs shows that its replica votes.
+    Nobody,
 }
 
 impl Diagnosis {
