@@ -64,9 +64,10 @@ l=; for b in "/var/tmp/firstlight-$u" "/var/tmp/firstlight-$u".?????? "/tmp/firs
 if own "$b"; then l="$l $b"; fi; done
 "#;
 /// `take` creates the attempt's file `$d` in the first usable directory; `$j` tells whether it already exists.
-/// `line TEXT` writes the line in its final length.
+/// `line TEXT` writes the line in its final length. The end of another session may just have removed the empty
+/// directory, and another user may have taken its name, so the owner is tested again.
 const CREATE_ATTEMPT_FILE: &str = r#"line() { printf '%-48s\n' "$1" 1<> "$d"; }
-put() { d=$1/$s/$i; [ -d "$1/$s" ] || ( umask 077; mkdir -p -- "$1/$s" ) || return
+put() { d=$1/$s/$i; [ -d "$1/$s" ] || ( umask 077; mkdir -p -- "$1/$s" ) && own "$1" || return
 j=; set -C; printf '' > "$d" || j=there; set +C; if [ -n "$j" ]; then [ -e "$d" ]; return; fi
 fill || { rm -f -- "$d" "$d.out" "$d.err"; return 1; }; }
 take() { for b in $l; do put "$b" && return; done
@@ -241,8 +242,8 @@ pub(super) fn other_sessions_script(session: &str) -> Result<String> {
     ))
 }
 
-/// Deletes the files of a session and old files. Prints programs that still run, and keeps them. Also keeps the
-/// user's directory, because another session may be about to use it.
+/// Deletes the files of a session and old files. Prints programs that still run, and keeps them. The user's
+/// directory is removed once it is empty.
 pub(super) fn cleanup_script(session: &str) -> Result<String> {
     Ok(format!(
         "{PROCESS_FUNCTIONS}{RUNS_FUNCTION}s={session}\n{FIND_DIRECTORIES}for b in $l; do s=$b/{session}\n\
@@ -251,7 +252,7 @@ pub(super) fn cleanup_script(session: &str) -> Result<String> {
          rmdir -- \"$s\"/* \"$s\" 2> /dev/null\n\
          find \"$b\" -mindepth 1 -maxdepth 1 -mtime +{RETENTION_DAYS} 2> /dev/null | while read -r s; do\n\
          for x in \"$s\"/*/*; do if runs \"$x\"; then continue 2; fi; done; rm -rf -- \"$s\"; done\n\
-         done; exit 0",
+         rmdir -- \"$b\" 2> /dev/null; done; exit 0",
         session = quote_path(session)?,
     ))
 }

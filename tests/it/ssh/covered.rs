@@ -15,9 +15,16 @@ use crate::{screen::ANYWAY, terminal::WorkDir};
 /// Creates the files of a program that another session has started. The rig's hosts are this machine.
 fn left_by_somebody() -> TempDir {
     let own = format!("/var/tmp/firstlight-{}", rustix::process::getuid().as_raw());
-    let made = DirBuilder::new().recursive(true).mode(0o700).create(&own);
-    made.unwrap();
-    let session = TempDir::with_prefix_in("20260101-000000-somebody-", Path::new(&own)).unwrap();
+    // The end of another test's session removes the directory while it is empty.
+    let created = (0..100).find_map(|_| {
+        DirBuilder::new()
+            .recursive(true)
+            .mode(0o700)
+            .create(&own)
+            .ok()?;
+        TempDir::with_prefix_in("20260101-000000-somebody-", Path::new(&own)).ok()
+    });
+    let session = created.unwrap();
     fs::create_dir(session.path().join("a")).unwrap();
     fs::write(session.path().join("a/1"), "").unwrap();
     session

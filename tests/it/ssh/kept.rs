@@ -689,6 +689,38 @@ async fn a_program_avoids_a_directory_that_others_control() {
 }
 
 #[tokio::test]
+async fn the_last_session_removes_the_directory_of_the_user() {
+    let Some(rig) = Rig::start(1, "ForceCommand wrapped") else {
+        return;
+    };
+    let other = rig.dir.path().join("other");
+    fs::create_dir(&other).unwrap();
+    fs::write(other.join("other"), "").unwrap();
+    let mount = format!("mount --bind {} /var/tmp", other.display());
+    let Some(a) = host_with_mounts(&rig, &mount).await else {
+        return;
+    };
+    let sessions =
+        ["first", "second"].map(|name| Session(format!("{}-{name}", Session::new(&rig).0)));
+    for session in &sessions {
+        let run = shell("true", session.detached("a1", false));
+        let ran = a.exec(&run, &DiscardOutput, &StopSignal::never()).await;
+        assert_eq!(ran.unwrap().end, ProgramEnd::Exited(0));
+    }
+    let (hosts, place) = (rig.reached(), other.join(user_dir().file_name().unwrap()));
+    hosts.get(&name()).unwrap().identity().await.unwrap();
+    for session in &sessions {
+        assert!(place.exists());
+        assert_eq!(
+            hosts.remove_session_files(&session.0).await,
+            Vec::<String>::new()
+        );
+    }
+    assert!(!place.exists());
+    hosts.close().await;
+}
+
+#[tokio::test]
 async fn a_program_starts_only_if_a_temporary_directory_has_space() {
     let Some(rig) = Rig::start(1, "ForceCommand wrapped") else {
         return;
