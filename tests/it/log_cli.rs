@@ -10,6 +10,10 @@ use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _, symlink};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
 
+use firstlight::{
+    hosts::LocalDirectory,
+    replog::{ActionKind, DbWriter, FileChanges, LogAction, encode_action, encode_key, inspect},
+};
 use serde_json::{Value, json};
 use unicode_width::UnicodeWidthStr as _;
 
@@ -996,4 +1000,63 @@ fn rebuild_refuses_a_directory_that_does_not_exist() {
     assert!(code(&refused) != 0 && !Path::new(&to).exists());
     let rebuilt = log(&["rebuild", &replica, "--to", &to]);
     assert_eq!(code(&rebuilt), 0, "{}", stderr(&rebuilt));
+}
+
+/// Returns the key and the record of a learned action.
+fn learned(position: u64, kind: ActionKind) -> (Vec<u8>, Vec<u8>) {
+    let action = LogAction {
+        position,
+        promised: 0,
+        performed: Some(0),
+        learned: Some(true),
+        kind: Some(kind),
+    };
+    (encode_key(position), encode_action(&action, &[]))
+}
+
+#[test]
+#[ignore = "long"]
+fn values_are_compared_in_a_log_with_more_than_a_million_positions() {
+    const HEALTHY: &str = "aurora-log/aurora-healthy/r1";
+    let end = inspect(&directory(HEALTHY)).summary.mesos_view.end.unwrap();
+    let new_end = end + 1_000_001;
+    let home = tempfile::tempdir().unwrap();
+    let nop = ActionKind::Nop { tombstone: false };
+    let mut records: Vec<_> = (end + 1..=new_end)
+        .map(|position| learned(position, nop))
+        .collect();
+    let dirs = [("a", nop), ("b", ActionKind::Truncate { to: 0 })].map(|(name, last)| {
+        let dir = home.path().join(name);
+        fs::create_dir(&dir).unwrap();
+        for (file, bytes) in directory(HEALTHY).files() {
+            fs::write(dir.join(file), bytes).unwrap();
+        }
+        let apply = |changes: FileChanges| {
+            for (file, bytes) in changes.write {
+                fs::write(dir.join(file), bytes).unwrap();
+            }
+            for file in changes.delete {
+                // The write-ahead logs are never written: all records go to tables.
+                let _ = fs::remove_file(dir.join(file));
+            }
+        };
+        let (mut db, _, changes) = DbWriter::open(&LocalDirectory::new(&dir)).unwrap();
+        apply(changes);
+        *records.last_mut().unwrap() = learned(new_end, last);
+        for batch in records.chunks(300_000) {
+            let puts = batch
+                .iter()
+                .map(|(key, value)| (key.as_slice(), Some(value.as_slice())));
+            db.append(&puts.collect::<Vec<_>>());
+            apply(db.flush());
+        }
+        dir.display().to_string()
+    });
+    let [a, b] = dirs.each_ref().map(String::as_str);
+    let output = log(&["inspect", "--json", a, b]);
+    let verdict = json_of(&output).get("verdict").unwrap().to_string();
+    assert!(
+        code(&output) != 0 && verdict.contains("the log has split"),
+        "{verdict}"
+    );
 }

@@ -249,7 +249,7 @@ fn verdict_input(
     let replicas = inspected.iter().map(|(inspection, info)| ReplicaEvidence {
         host: inspection.summary.path.clone(),
         summary: Some(inspection.summary.clone()),
-        digests: ValueDigests::from_inspection(inspection),
+        digests: Some(ValueDigests::without_limit(inspection)),
         is_running: matches!(info.lock, LockStatus::Held { .. }),
     });
     let (leadership, leading) = judge_leadership(options.logs);

@@ -7,7 +7,7 @@ use thiserror::Error;
 
 use crate::replog::{ActionKind, PositionSpan, ReplicaInspection, spans_of};
 
-/// Maximum number of positions: about ten times as many as in a log of 250 MB.
+/// Maximum number of positions that are sent from a host or saved: about ten times as many as in a log of 250 MB.
 const POSITIONS_MAX: usize = 1_000_000;
 /// Size of one position: position, digest, learned or not.
 const VALUE_BYTES: usize = 17;
@@ -36,17 +36,19 @@ pub enum ValueDigestsError {
 }
 
 impl ValueDigests {
-    /// Creates the list for a directory; `None` if it has too many positions.
+    /// Creates the list for a directory; `None` if it has too many positions to send or save it.
     pub fn from_inspection(inspection: &ReplicaInspection) -> Option<Self> {
-        if inspection.actions().len() > POSITIONS_MAX {
-            return None;
-        }
+        (inspection.actions().len() <= POSITIONS_MAX).then(|| Self::without_limit(inspection))
+    }
+
+    /// Creates the list for a directory of any size. It needs less memory than the inspection.
+    pub fn without_limit(inspection: &ReplicaInspection) -> Self {
         let values = inspection.actions().iter().map(|at| ValueDigest {
             position: at.position(),
             digest: at.digest ^ kind_digest(at.action.kind),
             learned: at.action.is_learned(),
         });
-        Some(Self(values.collect()))
+        Self(values.collect())
     }
 
     /// Serializes the list: 8 bytes of position, 8 bytes of digest (little endian), and one byte that is 1 if
