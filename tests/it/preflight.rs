@@ -7,6 +7,7 @@ use std::{
     net::TcpListener,
     os::unix::fs::PermissionsExt as _,
     path::Path,
+    process::Command,
     sync::Arc,
     time::Duration,
 };
@@ -15,6 +16,7 @@ use firstlight::{
     actions::{Environment, Secrets},
     client::{EnsembleAccess, EnsembleError, EnsembleReader},
     inventory::load_inventory,
+    practice::Scenario,
     session::{EarlierOutputs, Finding, Report},
 };
 use serde_json::{Value, json};
@@ -23,7 +25,7 @@ use tempfile::TempDir;
 use crate::{
     actions_aurora::run_check,
     aurora_client::{Script, Server, http, recording},
-    e2e::rig::wait_for,
+    e2e::rig::{Rig, wait_for},
     services::script,
     zk,
 };
@@ -161,6 +163,31 @@ fn a_scheduler_that_is_down_fails_the_login_check_only_by_its_flags() {
         assert_report(&report, finding, says);
         assert_eq!(report.outputs["tested"].as_str(), tested, "{report:?}");
     }
+}
+
+#[test]
+fn doctor_says_where_a_missing_password_belongs() {
+    let rig = Rig::created(Scenario::Healthy, 1);
+    let flags = rig.cluster().layout().home("s1").flags_file();
+    let extra = "EXTRA_SCHEDULER_ARGS=\"";
+    let with_login = format!("{extra}-http_authentication_mechanism=BASIC ");
+    let text = fs::read_to_string(&flags).unwrap();
+    fs::write(&flags, text.replace(extra, &with_login)).unwrap();
+    let ran = Command::new(env!("CARGO_BIN_EXE_firstlight"))
+        .args(["doctor", &rig.inventory(), "--json"])
+        .env("NETRC", rig.path("no-netrc"))
+        .env("XDG_STATE_HOME", rig.state())
+        .output()
+        .unwrap();
+    assert_eq!(ran.status.code(), Some(22));
+    let result: Value = serde_json::from_slice(&ran.stdout).unwrap();
+    let mut rows = result["rows"].as_array().unwrap().iter();
+    let row = rows.find(|row| row["check"] == "login").unwrap();
+    let seen = row["seen"].as_str().unwrap();
+    assert!(
+        row["state"] == "not_well" && seen.contains("~/.netrc"),
+        "{row}"
+    );
 }
 
 #[test]
