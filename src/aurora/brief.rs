@@ -5,6 +5,37 @@
 //! owner and the size.
 
 use super::types::{ScheduleStatus, ScheduledTask, TaskConfig};
+use super::value::{Struct, Value};
+
+/// The field of a task's configuration with its [`PartitionPolicy`].
+pub(crate) const PARTITION_POLICY_FIELD: i16 = 34;
+
+/// What Aurora does with a task on an unreachable agent, from 0.20.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct PartitionPolicy {
+    /// Whether it replaces the task.
+    pub reschedule: bool,
+    /// How long it waits before that, in seconds.
+    pub delay_secs: i64,
+}
+
+impl PartitionPolicy {
+    /// Aurora's rule for a task without a policy.
+    const IMPLICIT: Self = Self {
+        reschedule: true,
+        delay_secs: 0,
+    };
+
+    fn from_struct(policy: &Struct) -> Self {
+        Self {
+            reschedule: matches!(policy.get(1), Some(Value::Bool(true))),
+            delay_secs: match policy.get(2) {
+                Some(Value::I64(secs)) => *secs,
+                _ => 0,
+            },
+        }
+    }
+}
 
 /// The important fields of a task.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
@@ -38,6 +69,7 @@ pub struct TaskBrief<'a> {
     pub disk_mb: Option<i64>,
     /// Newest change of state, in milliseconds since the epoch.
     pub newest_event_ms: Option<i64>,
+    pub partition_policy: Option<PartitionPolicy>,
 }
 
 impl<'a> TaskBrief<'a> {
@@ -63,7 +95,18 @@ impl<'a> TaskBrief<'a> {
             ram_mb,
             disk_mb,
             newest_event_ms: task.last_event_ms(),
+            partition_policy: config
+                .and_then(|config| config.other.get_struct(PARTITION_POLICY_FIELD))
+                .map(PartitionPolicy::from_struct),
         }
+    }
+
+    /// Returns when Aurora replaces this task if it is PARTITIONED, in milliseconds since the epoch. The delay counts
+    /// from the newest event, also after a restore. `None` if Aurora never replaces it.
+    pub fn partition_deadline_ms(&self) -> Option<i64> {
+        let policy = self.partition_policy.unwrap_or(PartitionPolicy::IMPLICIT);
+        let since_ms = self.newest_event_ms.filter(|_| policy.reschedule)?;
+        Some(since_ms.saturating_add(policy.delay_secs.saturating_mul(1000)))
     }
 
     /// Returns the contact, otherwise the user who created the job. Empty if both are unknown.

@@ -9,9 +9,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use firstlight::{
     aurora::{
-        brief::TaskBrief,
+        brief::{PartitionPolicy, TaskBrief},
         snapshot,
-        types::{MaintenanceMode, ResourceAggregate, ScheduleStatus as S, Snapshot},
+        types::{MaintenanceMode, ResourceAggregate, ScheduleStatus as S, Snapshot, TaskEvent},
+        value::{Struct, Value as Thrift},
     },
     impact::{
         self, BackupSide, CsvRows, FrameworkFate, ImpactPrediction, ImpactVerdict, Instances,
@@ -1202,7 +1203,7 @@ fn the_outcome_is_compared_with_the_prediction() {
     let mut failed_over = state_json("1.6.1", vec![framework]);
     failed_over["recovered_slaves"] = json!([{ "id": "agent-1" }]);
     for (state, why) in [
-        (failed_over, "have not reconnected"),
+        (failed_over, "has not reconnected"),
         (state_json("1.6.1", Vec::new()), "to this user"),
     ] {
         let outcome = outcome::compare(&prediction, &LiveSide::from_master(parsed(&state)));
@@ -1371,6 +1372,243 @@ fn the_schedulers_tasks_are_used_if_the_master_is_unreachable() {
             .iter()
             .any(|note| note.code == "only-believed")
     );
+}
+
+/// The releases of which real states are recorded.
+const RECORDED: [&str; 3] = ["1.4.3", "1.7.3", "1.11"];
+
+/// A state that a real master returned.
+pub fn recorded_state(name: &str) -> Value {
+    let file = std::fs::File::open(data("mesos-master.json.gz")).unwrap();
+    let text = std::io::read_to_string(flate2::read::GzDecoder::new(file)).unwrap();
+    serde_json::from_str::<Value>(&text).unwrap()[name].take()
+}
+
+/// A master with this state, whose counters have so many frameworks and running tasks.
+fn with_counters(state: &Value, frameworks: u64, running: u64) -> LiveSide {
+    LiveSide::from_master(MasterState {
+        counters: Some(MasterCounters {
+            frameworks,
+            active: 0,
+            running,
+        }),
+        ..parsed(state)
+    })
+}
+
+/// A backup of the recorded framework with the first of its two tasks.
+fn recorded_backup() -> BackupSide {
+    BackupSide {
+        framework_id: Some("F-0000".to_owned()),
+        ..backup_side(&[("www-prod-web-0-aaaa", "www/prod/web", 0, S::Running)])
+    }
+}
+
+#[test]
+fn a_master_that_has_forgotten_the_framework_allows_the_restore() {
+    for release in RECORDED {
+        for situation in ["after-power-loss", "after-power-loss-no-agent"] {
+            let state = recorded_state(&format!("{release}/{situation}"));
+            let without_id = BackupSide {
+                framework_id: None,
+                ..recorded_backup()
+            };
+            for (backup, live) in [
+                (recorded_backup(), with_counters(&state, 0, 0)),
+                (recorded_backup(), LiveSide::from_master(parsed(&state))),
+                (without_id, with_counters(&state, 0, 0)),
+            ] {
+                let impact = impact::assess(&backup, &live);
+                let text = impact.to_text(200);
+                assert_eq!(impact.verdict, ImpactVerdict::KillsNone, "{text}");
+                assert_eq!(impact.counts.get(TaskFate::Restarted), 1);
+                assert!(impact.starts_every_job_again());
+                assert!(impact.headline().contains("every job starts again"));
+                assert!(text.contains("unreachable agents of which"), "{text}");
+            }
+        }
+    }
+}
+
+#[test]
+fn only_a_removed_id_or_running_tasks_of_another_framework_forbid_the_restore() {
+    let foreign = BackupSide {
+        framework_id: Some("G-0000".to_owned()),
+        ..recorded_backup()
+    };
+    for release in RECORDED {
+        for (backup, situation, counters, stop) in [
+            (
+                &recorded_backup(),
+                "torn-down",
+                (0, 0),
+                Some("framework-removed"),
+            ),
+            (
+                &foreign,
+                "plain-recovered",
+                (1, 2),
+                Some("framework-not-known"),
+            ),
+            (&foreign, "torn-down", (0, 0), None),
+            (&foreign, "registered-again", (1, 0), None),
+            (&foreign, "aware-unreachable", (1, 0), None),
+            // The backup's framework may be the hidden one.
+            (&foreign, "plain-recovered", (2, 2), None),
+        ] {
+            let state = recorded_state(&format!("{release}/{situation}"));
+            let impact = impact::assess(backup, &with_counters(&state, counters.0, counters.1));
+            let found = impact.stops.first().map(|note| note.code.as_str());
+            assert_eq!(found, stop, "{release}/{situation}");
+        }
+    }
+}
+
+#[test]
+fn tasks_of_unreachable_agents_are_named_whatever_their_state() {
+    for name in [
+        "1.4.3/aware-unreachable",
+        "1.7.3/aware-unreachable",
+        "1.7.3/plain-unreachable",
+        "1.11/aware-unreachable",
+        "1.11/plain-unreachable",
+    ] {
+        let live = with_counters(&recorded_state(name), 1, 0);
+        let impact = impact::assess(&recorded_backup(), &live);
+        assert_eq!(impact.verdict, ImpactVerdict::Unknown, "{name}");
+        assert_eq!(
+            Vec::from_iter(impact.tasks.ids_with(TaskFate::Unreachable)),
+            ["www-prod-web-0-aaaa", "www-prod-web-1-bbbb"]
+        );
+        assert!(impact.headline().contains("are back: www/prod/web."));
+        assert!(impact.describe_kills().contains("UNKNOWN"));
+    }
+
+    let before = with_counters(&recorded_state("1.11/plain-recovered"), 1, 2);
+    let (_, prediction) = impact::predict(&recorded_backup(), &before);
+    let after = with_counters(&recorded_state("1.11/plain-unreachable"), 1, 0);
+    let outcome = outcome::compare(&prediction, &after);
+    assert_eq!(
+        (outcome.kept, outcome.lost(), outcome.unreachable.count),
+        (0, 0, 1)
+    );
+}
+
+#[test]
+fn the_numbers_are_lower_limits_until_all_agents_are_back() {
+    let state = recorded_state("site/state-before-the-agent-is-back");
+    let impact = impact::assess(&recorded_backup(), &with_counters(&state, 0, 0));
+    assert_eq!(
+        (impact.verdict, impact.live.running),
+        (ImpactVerdict::Unknown, None)
+    );
+
+    let mut state = recorded_state("1.11/plain-recovered");
+    state["recovered_slaves"] = json!([{ "id": "A-S2" }]);
+    let impact = impact::assess(&recorded_backup(), &with_counters(&state, 1, 2));
+    assert_eq!(
+        (impact.verdict, impact.live.running, impact.is_complete()),
+        (ImpactVerdict::Kills, None, false)
+    );
+    assert!(impact.headline().starts_with("At least 1 task"));
+    assert!(
+        impact
+            .describe_kills()
+            .starts_with("At least 1 running task")
+    );
+}
+
+#[test]
+fn tasks_that_an_acl_hides_are_unknown() {
+    let mut backup = recorded_backup();
+    backup.add(&brief("www-prod-web-1-bbbb", "www/prod/web", 1, S::Running));
+    let whole = recorded_state("1.11/plain-recovered");
+    let mut partial = whole.clone();
+    partial["frameworks"][0]["tasks"]
+        .as_array_mut()
+        .unwrap()
+        .pop();
+    for (state, frameworks, running, verdict) in [
+        (&whole, 1, 2, ImpactVerdict::KillsNone),
+        (&whole, 1, 3, ImpactVerdict::Unknown),
+        (&partial, 1, 2, ImpactVerdict::Unknown),
+        (&partial, 2, 9, ImpactVerdict::Unknown),
+        // Aurora's cores are accounted for, so the hidden tasks are those of the other framework.
+        (&whole, 2, 9, ImpactVerdict::KillsNone),
+    ] {
+        let impact = impact::assess(&backup, &with_counters(state, frameworks, running));
+        assert_eq!(impact.verdict, verdict, "{frameworks} {running}");
+        assert_eq!(impact.counts.get(TaskFate::Restarted), 0);
+        assert_eq!(impact.live.running.is_some(), impact.is_complete());
+    }
+    let real = parsed(&recorded_state("site/state-on-a-normal-day"));
+    assert!(real.frameworks[0].lists_all_tasks);
+}
+
+#[test]
+fn a_partitioned_task_is_replaced_if_its_delay_is_over() {
+    let id = "www-prod-web-0-a";
+    let taken_ms = backup_side(&[]).timestamp_ms.unwrap();
+    let live = LiveSide {
+        at_ms: Some(taken_ms + 3_000_000),
+        ..live("1.6.1", &[(id, "www/prod/web", "TASK_RUNNING", "agent-0")])
+    };
+    for (policy, fate, warns) in [
+        (None, TaskFate::Replaced, false),
+        (Some((true, 3120)), TaskFate::Replaced, false),
+        (Some((true, 3121)), TaskFate::PartitionedBack, true),
+        (Some((true, i64::MAX)), TaskFate::PartitionedBack, true),
+        (Some((false, 0)), TaskFate::PartitionedBack, false),
+    ] {
+        let mut backup = backup_side(&[]);
+        backup.add(&TaskBrief {
+            newest_event_ms: Some(taken_ms - 120_000),
+            partition_policy: policy.map(|(reschedule, delay_secs)| PartitionPolicy {
+                reschedule,
+                delay_secs,
+            }),
+            ..brief(id, "www/prod/web", 0, S::Partitioned)
+        });
+        let impact = impact::assess(&backup, &live);
+        assert_eq!(impact.counts.get(fate), 1, "{policy:?}");
+        let codes = Vec::from_iter(impact.warnings.iter().map(|note| note.code.as_str()));
+        assert_eq!(codes.contains(&"partition-delay-runs"), warns, "{policy:?}");
+        assert_eq!(
+            impact.headline().contains("within about a minute"),
+            fate.is_killed()
+        );
+    }
+    let from_log =
+        BackupSide::from_log(Some(FRAMEWORK.to_owned()), &live, |_| Some(S::Partitioned));
+    assert_eq!(
+        impact::assess(&from_log, &live).verdict,
+        ImpactVerdict::Unknown
+    );
+}
+
+#[test]
+fn the_partition_policy_is_read_from_a_file_and_from_a_staged_task() {
+    let mut decoded: Snapshot =
+        snapshot::decode_snapshot(&backup("scheduler-backup-2026-11-22-16-04")).unwrap();
+    let task = decoded.tasks.as_mut().unwrap().iter_mut().next().unwrap();
+    task.status = S::Partitioned;
+    task.task_events = Some(vec![TaskEvent {
+        timestamp_ms: 5000,
+        ..TaskEvent::default()
+    }]);
+    let policy = Struct::new()
+        .with(1, Thrift::Bool(true))
+        .with(2, Thrift::I64(600));
+    let config = task.assigned_task.task.as_mut().unwrap();
+    config.other.fields.retain(|(id, _)| *id != 34);
+    config.other.fields.push((34, Thrift::Struct(policy)));
+    assert_eq!(
+        TaskBrief::from_task(task).partition_deadline_ms(),
+        Some(605_000)
+    );
+    let id = task.assigned_task.task_id.clone();
+    let side = BackupSide::read(snapshot::encode_snapshot(&decoded).as_slice()).unwrap();
+    assert_eq!(side.partition_deadlines[&id], 605_000);
 }
 
 /// A master on loopback that returns the same response to every request, until it is dropped.

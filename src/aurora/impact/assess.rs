@@ -102,6 +102,16 @@ impl<'a> LiveSource<'a> {
         }
     }
 
+    pub(super) fn is_running(self, id: &str) -> bool {
+        self.position(id)
+            .is_some_and(|position| self.status_at(position) == LiveStatus::Running)
+    }
+
+    /// Returns whether the master hides some running tasks.
+    fn hides_tasks(self) -> bool {
+        matches!(self, Self::Master(state, _) if state.hidden_tasks() > 0)
+    }
+
     /// Returns what is known about a task of the backup that is not in the list of running tasks.
     fn status_of_absent(self, agent_id: &str) -> LiveStatus {
         match self {
@@ -185,7 +195,7 @@ fn strip_job_prefix<'i>(id: &'i str, job: &str) -> Option<&'i str> {
 fn compare<'a>(backup: &BackupSide, live: &'a LiveSide) -> Assessment<'a> {
     let framework = framework::check(backup, live);
     let source = LiveSource::new(live, &framework);
-    let (backup_fates, live_fates) = fates(&backup.tasks, source);
+    let (backup_fates, live_fates) = fates(backup, live, source);
     let mut collector = FateCollector::default();
     for (task, fate) in backup.tasks.iter().zip(&backup_fates) {
         if let Some(fate) = *fate {
@@ -256,25 +266,31 @@ fn compare<'a>(backup: &BackupSide, live: &'a LiveSide) -> Assessment<'a> {
 }
 
 fn fates(
-    backup: &TaskTable,
+    backup: &BackupSide,
+    live: &LiveSide,
     source: LiveSource<'_>,
 ) -> (Vec<Option<TaskFate>>, Vec<Option<TaskFate>>) {
     let mut in_backup = vec![false; source.len()];
-    let mut backup_fates = Vec::with_capacity(backup.len());
-    for task in backup.iter() {
+    let mut backup_fates = Vec::with_capacity(backup.tasks.len());
+    let hides_tasks = source.hides_tasks();
+    for task in backup.tasks.iter() {
         let position = source.position(task.id);
         if let Some(in_backup) = position.and_then(|position| in_backup.get_mut(position)) {
             *in_backup = true;
         }
-        let live_status = position.map_or_else(
-            || source.status_of_absent(task.agent_id),
-            |position| source.status_at(position),
-        );
+        let live_status = match position {
+            Some(position) => source.status_at(position),
+            None if hides_tasks => LiveStatus::Unknown,
+            None => source.status_of_absent(task.agent_id),
+        };
         backup_fates.push(match fate(Some(task.state), live_status) {
             Some(fate)
                 if fate != TaskFate::History && matches!(source, LiveSource::FrameworkRemoved) =>
             {
                 Some(TaskFate::Stuck)
+            }
+            Some(TaskFate::PartitionedBack) if backup.is_partition_over(task.id, live) => {
+                Some(TaskFate::Replaced)
             }
             fate => fate,
         });
@@ -347,6 +363,7 @@ fn live_facts(live: &LiveSide, source: LiveSource<'_>) -> LiveFacts {
     let running = (0..source.len()).filter(|position| source.status_at(*position).is_alive());
     let running = match source {
         LiveSource::Unknown => None,
+        LiveSource::Master(state, _) if state.unlisted_tasks_reason().is_some() => None,
         _ => Some(running.count() as u64),
     };
     LiveFacts {

@@ -21,12 +21,14 @@ const WIDTH_MIN: usize = 40;
 const JOBS_MAX: usize = 40;
 /// Maximum number of listed items per kind.
 const ITEMS_MAX: usize = 20;
-/// Maximum number of updates and drains that are listed by name.
+/// Maximum number of jobs or hosts that a sentence names.
 const NAMED_MAX: usize = 3;
 /// Maximum number of listed roles and environments.
 const GROUPS_MAX: usize = 20;
 /// Maximum length of the list of instances of one job, in bytes.
 const INSTANCES_MAX: usize = 60;
+
+const UNKNOWN_JOB: &str = "(unknown job)";
 
 const MIB_PER_GIB: f64 = 1024.0;
 
@@ -88,59 +90,102 @@ impl RestoreImpact {
         (later, resumed)
     }
 
-    /// Returns how many running tasks are killed at the first implicit reconciliation and later. People confirm the first
-    /// number.
-    pub fn describe_kills(&self) -> String {
-        match (self.kills(), self.counts.get(TaskFate::PendingRuns)) {
-            (0, 0) => "No running task will be killed".to_owned(),
-            (first, 0) => format!(
-                "{} will be KILLED at the first implicit reconciliation",
-                counted(first, "running task")
+    /// Names the jobs with tasks on unreachable agents, in a sentence. Empty if there are none.
+    pub fn describe_unreachable(&self) -> String {
+        let jobs: Vec<&str> = self
+            .by_job
+            .iter()
+            .filter(|job| job.counts.get(TaskFate::Unreachable) > 0)
+            .map(|job| {
+                if job.job.is_empty() {
+                    UNKNOWN_JOB
+                } else {
+                    &job.job
+                }
+            })
+            .collect();
+        let Some(jobs) = first_names(&jobs) else {
+            return String::new();
+        };
+        match self.counts.get(TaskFate::Unreachable) {
+            1 => format!(
+                "1 task is on an unreachable agent, and may be killed when it is back: {jobs}."
             ),
+            tasks => format!(
+                "{tasks} tasks are on unreachable agents, and may be killed when these are back: {jobs}."
+            ),
+        }
+    }
+
+    /// Says when the tasks of [`Self::kills`] are killed.
+    fn kill_time(&self) -> &'static str {
+        match self.counts.sum(TaskFate::is_killed_early) {
+            0 => "at the first implicit reconciliation",
+            early if early == self.kills() => "within about a minute of the start",
+            _ => "between the start and the first implicit reconciliation",
+        }
+    }
+
+    /// Returns how many running tasks are killed up to the first implicit reconciliation and later. People confirm the
+    /// first number.
+    pub fn describe_kills(&self) -> String {
+        let when = self.kill_time();
+        let kills = match (self.kills(), self.counts.get(TaskFate::PendingRuns)) {
+            (0, 0) if self.is_complete() => return "No running task will be killed".to_owned(),
+            (0, 0) => return "The number of killed tasks is UNKNOWN".to_owned(),
+            (first, 0) => format!("{} will be KILLED {when}", counted(first, "running task")),
             (0, later) => format!(
                 "{} will be KILLED after the first implicit reconciliation",
                 counted(later, "running task")
             ),
-            (first, later) => {
-                format!(
-                    "{} will be KILLED: {first} at the first implicit reconciliation, {later} later",
-                    counted(first + later, "running task")
-                )
-            }
+            (first, later) => format!(
+                "{} will be KILLED: {first} {when}, {later} later",
+                counted(first + later, "running task")
+            ),
+        };
+        if self.is_complete() {
+            kills
+        } else {
+            format!("At least {kills}")
         }
     }
 
-    /// Returns the result in one or two sentences.
+    /// Returns the result in a few sentences.
     pub fn headline(&self) -> String {
-        let kills = self.kills();
         let jobs = self
             .by_job
             .iter()
             .filter(|job| job.counts.kills() > 0)
             .count();
         let killed = format!(
-            "{} of {} will be KILLED at the first implicit reconciliation ({})",
-            counted(kills, "task"),
+            "{} of {} will be KILLED {} ({})",
+            counted(self.kills(), "task"),
             counted(jobs as u64, "job"),
+            self.kill_time(),
             describe_resources(&self.killed_resources)
         );
         let (later, resumed) = self.describe_other_kills();
-        match self.verdict {
+        let first = match self.verdict {
+            ImpactVerdict::MustNotRestore => return "This backup MUST NOT be restored.".to_owned(),
             ImpactVerdict::KillsNone if later.is_empty() => {
-                format!("No running task will be killed.{resumed}")
+                "No running task will be killed.".to_owned()
             }
             ImpactVerdict::KillsNone => {
-                format!(
-                    "No running task will be killed at the first implicit reconciliation.{later}{resumed}"
-                )
+                "No running task will be killed at the first implicit reconciliation.".to_owned()
             }
-            ImpactVerdict::Kills => format!("{killed}.{later}{resumed}"),
-            ImpactVerdict::MustNotRestore => "This backup MUST NOT be restored.".to_owned(),
-            ImpactVerdict::Unknown if kills > 0 => {
-                format!("At least {killed}; the rest is unknown.")
-            }
-            ImpactVerdict::Unknown => "The number of killed tasks is UNKNOWN.".to_owned(),
+            ImpactVerdict::Kills if self.is_complete() => format!("{killed}."),
+            _ if self.kills() > 0 => format!("At least {killed}; the rest is unknown."),
+            _ => "The number of killed tasks is UNKNOWN.".to_owned(),
+        };
+        let mut text = format!("{first}{later}{resumed}");
+        if self.starts_every_job_again() {
+            text.push_str(" No task of the backup is running: every job starts again.");
         }
+        let unreachable = self.describe_unreachable();
+        if !unreachable.is_empty() {
+            let _ = write!(text, " {unreachable}");
+        }
+        text
     }
 }
 
@@ -206,9 +251,16 @@ impl ImpactWriter {
             .at_ms
             .map(|ms| format!(" at {}", utc_time(ms)))
             .unwrap_or_default();
-        let running = live
-            .running
-            .map_or("unknown".to_owned(), |count| count.to_string());
+        let running = match (live.running, impact.counts.get(TaskFate::Unreachable)) {
+            (None, _) => "unknown".to_owned(),
+            (Some(count), 0) => count.to_string(),
+            (Some(count), unreachable) => {
+                format!(
+                    "{}, and {unreachable} on unreachable agents",
+                    count.saturating_sub(unreachable)
+                )
+            }
+        };
         let active = backup.active_tasks;
         let source = match (live.master, live.scheduler) {
             (true, true) => "the Mesos master and a scheduler",
@@ -247,7 +299,7 @@ impl ImpactWriter {
         jobs.sort_by_key(|job| (Reverse(job.counts.get(fate)), &job.job));
         for job in jobs.iter().take(JOBS_MAX) {
             let name = if job.job.is_empty() {
-                "(unknown job)"
+                UNKNOWN_JOB
             } else {
                 &job.job
             };
@@ -405,6 +457,11 @@ fn resumed_names(section: &RevertedSection) -> Option<String> {
         .filter(|item| item.change == RevertedChange::Resumes)
         .filter_map(|item| item.name.split(' ').next())
         .collect();
+    first_names(&all)
+}
+
+/// Joins the first names, and counts the rest. `None` if there are none.
+fn first_names(all: &[&str]) -> Option<String> {
     let (names, more) = all.split_at(all.len().min(NAMED_MAX));
     match more.len() {
         _ if names.is_empty() => None,

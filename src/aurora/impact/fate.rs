@@ -19,7 +19,8 @@ pub enum TaskFate {
     EndedInBackup,
     /// Running, but KILLING in the backup: killed and not restarted.
     Killing,
-    /// Running, but RESTARTING, PREEMPTING or DRAINING in the backup: killed and restarted.
+    /// Running, but RESTARTING, PREEMPTING, DRAINING or for too long PARTITIONED in the backup: killed and
+    /// restarted.
     Replaced,
     /// Running, but ASSIGNED in the backup: kept if its status arrives in time.
     Assigned,
@@ -111,10 +112,12 @@ impl TaskFate {
         match self {
             Self::Killed => "running, but not in the backup: will be KILLED",
             Self::EndedInBackup => "running, but ended in the backup: will be KILLED",
-            Self::Killing => "running, but KILLING in the backup: will be KILLED and not restarted",
+            Self::Killing => {
+                "running, but KILLING in the backup: will be KILLED about 15 seconds after the start, and not restarted"
+            }
             Self::Replaced => {
-                "running, but RESTARTING, PREEMPTING or DRAINING in the backup: after 5 minutes marked as LOST, \
-                 KILLED, and replaced by a new task"
+                "running, but RESTARTING, PREEMPTING, DRAINING or for too long PARTITIONED in the backup: KILLED at the \
+                 first explicit reconciliation (by default 1 minute after the start), and replaced by a new task"
             }
             Self::Assigned => {
                 "running, but ASSIGNED in the backup: kept if their status arrives within 5 minutes of the start \
@@ -144,7 +147,10 @@ impl TaskFate {
             }
             Self::Ending => "already being killed",
             Self::KillingGone => "KILLING in the backup, and gone: marked as LOST, not restarted",
-            Self::Unreachable => "on unreachable agents: unknown until the agents are back",
+            Self::Unreachable => {
+                "on unreachable agents: may still run. When an agent is back, Aurora kills those that it does not \
+                 know or has replaced"
+            }
             Self::Unknown => "unknown",
             Self::Starting => "STARTING in the backup, and running: kept",
             Self::PartitionedBack => "PARTITIONED in the backup, and running: kept",
@@ -159,6 +165,11 @@ impl TaskFate {
             self,
             Self::Killed | Self::EndedInBackup | Self::Killing | Self::Replaced
         )
+    }
+
+    /// Returns whether it is killed soon after the start, without waiting for an implicit reconciliation.
+    pub fn is_killed_early(self) -> bool {
+        matches!(self, Self::Killing | Self::Replaced)
     }
 
     /// Returns whether a new task starts because of the restore.

@@ -19,7 +19,8 @@ pub enum FrameworkFate {
     Recovered,
     /// Removed by the master: a restored scheduler is rejected, and exits each time.
     Removed,
-    /// Unknown to the master: no running task can be adopted.
+    /// Unknown to the master, as after a power cut. It accepts the id, and every job starts again. No running task
+    /// is adopted.
     NotListed,
     /// The backup has no framework id: a restored scheduler registers as a new framework and adopts nothing.
     NotInBackup,
@@ -28,9 +29,14 @@ pub enum FrameworkFate {
 }
 
 impl FrameworkFate {
-    /// Returns whether a restore would adopt no task.
+    /// Returns whether this state alone forbids a restore. The verdict also considers other frameworks.
     pub fn forbids_restore(self) -> bool {
-        matches!(self, Self::Removed | Self::NotListed | Self::NotInBackup)
+        self == Self::Removed
+    }
+
+    /// Returns whether a restored scheduler registers, but gets no running task.
+    pub fn adopts_nothing(self) -> bool {
+        matches!(self, Self::NotListed | Self::NotInBackup)
     }
 }
 
@@ -78,6 +84,12 @@ pub(super) fn check(backup: &BackupSide, live: &LiveSide) -> FrameworkCheck {
     let state = live.master.state();
     let listed_framework = id.as_deref().and_then(|id| state?.framework(id));
     let (fate, description) = match (&id, &live.master) {
+        (None, _) if state.is_some_and(|state| is_vacant(backup, state)) => (
+            FrameworkFate::NotInBackup,
+            "the backup has no framework id: a restored scheduler registers as a new framework, and starts every job \
+             again"
+                .to_owned(),
+        ),
         (None, _) => (
             FrameworkFate::NotInBackup,
             "the backup has no framework id: a restored scheduler registers as a new framework, adopts no running \
@@ -89,7 +101,7 @@ pub(super) fn check(backup: &BackupSide, live: &LiveSide) -> FrameworkCheck {
             format!("it is unknown whether the master still knows framework {id}: {why}"),
         ),
         (Some(id), MasterAnswer::Answered(state)) => match (listed_framework, state.hidden_data_reason()) {
-            (None, _) => check_absent(id, state),
+            (None, _) => check_absent(id, backup, state),
             // Otherwise its tasks would count as gone.
             (Some(framework), Some(hidden)) if framework.status != FrameworkStatus::Removed => (
                 FrameworkFate::Unknown,
@@ -172,29 +184,58 @@ fn check_listed(framework: &MesosFramework) -> (FrameworkFate, String) {
             FrameworkFate::Removed,
             format!(
                 "the master has REMOVED framework {id}, and its tasks are gone. It refuses every scheduler that is \
-                 restored from this backup (\"Framework has been removed\"), and the scheduler exits each time"
+                 restored from this backup (\"Framework has been removed\"), and the scheduler exits each time. A \
+                 master forgets this when it restarts: restart the leading Mesos master, and try again"
             ),
         ),
     }
 }
 
-fn check_absent(id: &str, state: &MasterState) -> (FrameworkFate, String) {
-    let why = if state.is_leading() == Some(false) {
-        "the one that answered is not the leader".to_owned()
-    } else if let Some(hidden) = state.hidden_data_reason() {
-        hidden
-    } else if state.agents_missing > 0 {
-        format!(
-            "{} agents have not reconnected to it yet",
-            state.agents_missing
-        )
-    } else {
-        let description =
-            format!("the master does NOT know framework {id}: no running task can be adopted");
-        return (FrameworkFate::NotListed, description);
+/// A master keeps no frameworks on disk, and accepts an id that it does not know.
+fn check_absent(id: &str, backup: &BackupSide, state: &MasterState) -> (FrameworkFate, String) {
+    if let Some(why) = incomplete_list_reason(state) {
+        return (
+            FrameworkFate::Unknown,
+            format!("it is unknown whether the master knows framework {id}: {why}"),
+        );
+    }
+    let description = match backup
+        .other_frameworks(state)
+        .find(|other| other.runs_tasks())
+    {
+        Some(other) => format!(
+            "the master does NOT know framework {id}, and Aurora runs tasks as framework {0}. A restored scheduler \
+             would adopt none of them, and start every job a second time. Choose a backup of {0}, or end that \
+             framework and its tasks with the master's /teardown",
+            other.id
+        ),
+        None => format!(
+            "the master does not know framework {id}, as after a restart of all machines. It accepts this id, and a \
+             restored scheduler starts every job again"
+        ),
     };
-    (
-        FrameworkFate::Unknown,
-        format!("it is unknown whether the master knows framework {id}: {why}"),
-    )
+    (FrameworkFate::NotListed, description)
+}
+
+/// Returns why a framework with tasks may be missing in this answer.
+fn incomplete_list_reason(state: &MasterState) -> Option<String> {
+    if state.is_leading() == Some(false) {
+        return Some("the one that answered is not the leader".to_owned());
+    }
+    // Agents report their used resources to every user.
+    if state.counters.is_none() && state.agents_idle {
+        return state.missing_agents_reason();
+    }
+    state.unlisted_tasks_reason().or_else(|| {
+        (state.hidden_frameworks() > 0)
+            .then(|| "the master does not show all frameworks to this user".to_owned())
+    })
+}
+
+/// Returns whether it is certain that no other Aurora framework runs a task.
+pub(super) fn is_vacant(backup: &BackupSide, state: &MasterState) -> bool {
+    incomplete_list_reason(state).is_none()
+        && !backup
+            .other_frameworks(state)
+            .any(MesosFramework::runs_tasks)
 }

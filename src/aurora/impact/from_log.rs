@@ -16,6 +16,7 @@ impl BackupSide {
     ) -> Self {
         let mut side = Self {
             framework_id: framework_id.filter(|id| !id.is_empty()),
+            lacks_partition_policies: true,
             ..Self::default()
         };
         let framework = side

@@ -6,7 +6,7 @@
 //! of them was not asked or did not answer, the result is "unknown", never "none".
 //!
 //! The rules are Aurora's. It kills a task that it does not know at the task's first status, restarts a known
-//! task that is gone, and adopts nothing if the master no longer accepts the framework id. The callers read the
+//! task that is gone, and cannot register if the master has removed its framework. The callers read the
 //! backup and ask the master. A million tasks on either side need a few hundred bytes each.
 
 mod affected;

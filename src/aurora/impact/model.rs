@@ -26,7 +26,7 @@ pub enum ImpactVerdict {
     KillsNone,
     /// Running tasks would be killed.
     Kills,
-    /// It must not be restored: no running task could be adopted.
+    /// It must not be restored: the master refuses its framework, or Aurora's running tasks belong to another one.
     MustNotRestore,
     /// Unknown.
     Unknown,
@@ -120,6 +120,16 @@ impl RestoreImpact {
     /// Returns how many running tasks would be killed.
     pub fn kills(&self) -> u64 {
         self.counts.kills()
+    }
+
+    /// Returns whether the numbers are exact. Otherwise more tasks may be killed, and `unknowns` says why.
+    pub fn is_complete(&self) -> bool {
+        self.unknowns.is_empty()
+    }
+
+    /// Returns whether the restore is allowed although no task of the backup runs, as after a power cut.
+    pub fn starts_every_job_again(&self) -> bool {
+        self.framework.fate.adopts_nothing() && self.verdict != ImpactVerdict::MustNotRestore
     }
 
     /// Adds a reason not to restore, for example damage of the file.

@@ -1,13 +1,17 @@
 //! Adds notes to the numbers: reasons not to restore, warnings, and what is unknown.
 
+use std::collections::BTreeSet;
+
 use super::{
     assess::LiveSource,
     fate::TaskFate,
-    framework::FrameworkFate,
+    framework::{FrameworkFate, is_vacant},
     model::RestoreImpact,
     sides::{BackupSide, LiveSide, MasterAnswer},
     version::VersionCompatibility,
 };
+use crate::mesos::state::{MasterState, TaskState};
+use text::words::{count, utc_time};
 
 /// From this age on, a backup causes a warning: most tasks that were rescheduled since then are killed and
 /// replaced.
@@ -20,10 +24,11 @@ pub(super) fn add_notes(
     live: &LiveSide,
     source: LiveSource<'_>,
 ) {
-    add_framework_notes(impact);
+    add_framework_notes(impact, backup, live);
     add_version_notes(impact);
     add_backup_notes(impact, backup, live);
     add_cluster_notes(impact, live, source);
+    add_partition_notes(impact, backup, live, source);
     let assigned = impact.counts.get(TaskFate::Assigned);
     if assigned > 0 {
         let message = format!(
@@ -34,9 +39,46 @@ pub(super) fn add_notes(
     }
 }
 
-fn add_framework_notes(impact: &mut RestoreImpact) {
+/// Notes on running tasks that are PARTITIONED in the backup, and whose delay is not known to be over.
+fn add_partition_notes(
+    impact: &mut RestoreImpact,
+    backup: &BackupSide,
+    live: &LiveSide,
+    source: LiveSource<'_>,
+) {
+    let back = impact.counts.get(TaskFate::PartitionedBack);
+    if back > 0 && backup.lacks_partition_policies {
+        let message = format!(
+            "running tasks that are PARTITIONED in the log: {back}. Aurora replaces them if the delay of their \
+             partition policy is over"
+        );
+        impact.add_unknown("partition-policy-unknown", &message);
+    }
+    let waiting: Vec<i64> = backup
+        .partition_deadlines
+        .iter()
+        .filter(|(id, _)| source.is_running(id) && !backup.is_partition_over(id, live))
+        .map(|(_, deadline_ms)| *deadline_ms)
+        .collect();
+    if let Some(first_ms) = waiting.iter().min() {
+        let message = format!(
+            "running tasks that are PARTITIONED in the backup: {}. Aurora KILLS and replaces each one unless its \
+             status arrives before the delay of its partition policy ends. The first delay ends at {}",
+            waiting.len(),
+            utc_time(*first_ms)
+        );
+        impact.add_warning("partition-delay-runs", &message);
+    }
+}
+
+fn add_framework_notes(impact: &mut RestoreImpact, backup: &BackupSide, live: &LiveSide) {
     let framework = impact.framework.clone();
+    let state = live.master.state();
     match framework.fate {
+        fate if fate.adopts_nothing() && state.is_some_and(|state| is_vacant(backup, state)) => {
+            let message = "no task of this backup is running: Aurora marks them as LOST, and starts every job again";
+            impact.add_warning("every-job-starts-again", message);
+        }
         FrameworkFate::Removed => impact.add_stop("framework-removed", &framework.words),
         FrameworkFate::NotListed => impact.add_stop("framework-not-known", &framework.words),
         FrameworkFate::NotInBackup => impact.add_stop("no-framework-id", &framework.words),
@@ -128,12 +170,11 @@ fn add_cluster_notes(impact: &mut RestoreImpact, live: &LiveSide, source: LiveSo
             );
             impact.add_unknown("odd-tasks", &message);
         }
-        if state.agents_missing > 0 {
-            let message = format!(
-                "{} agents have not reconnected to the master: their tasks are unknown",
-                state.agents_missing
-            );
+        if let Some(message) = state.missing_agents_reason() {
             impact.add_unknown("agents-missing", &message);
+        }
+        if let Some(message) = state.hidden_tasks_reason() {
+            impact.add_unknown("tasks-hidden", &message);
         }
         if state.is_leading() == Some(false) {
             impact.add_unknown(
@@ -146,7 +187,31 @@ fn add_cluster_notes(impact: &mut RestoreImpact, live: &LiveSide, source: LiveSo
     if unknown > 0 {
         impact.add_unknown(
             "tasks-unknown",
-            &format!("it is unknown what happens to {unknown} tasks"),
+            &format!("it is unknown what happens to {}", count(unknown, "task")),
         );
     }
+    let unlisted = live.master.state().map_or(0, unlisted_unreachable_agents);
+    if unlisted > 0 {
+        let message = format!(
+            "unreachable agents of which the master lists no task: {unlisted}. If such an agent returns with running \
+             tasks, Aurora kills those that it does not know or has replaced"
+        );
+        impact.add_warning("agents-unreachable", &message);
+    }
+}
+
+/// Counts the unreachable agents without a listed task. They had none, or the master has forgotten them.
+fn unlisted_unreachable_agents(state: &MasterState) -> usize {
+    if state.agents_unreachable == 0 {
+        return 0;
+    }
+    let tasks = state
+        .frameworks
+        .iter()
+        .flat_map(|framework| framework.tasks.iter());
+    let listed: BTreeSet<&str> = tasks
+        .filter(|task| task.state == TaskState::Unreachable)
+        .map(|task| task.agent_id)
+        .collect();
+    (state.agents_unreachable as usize).saturating_sub(listed.len())
 }

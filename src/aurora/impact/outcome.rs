@@ -13,7 +13,7 @@ use super::{
     prediction::ImpactPrediction,
     sides::{LiveSide, MasterAnswer},
 };
-use crate::mesos::state::{FrameworkStatus, MasterState, MesosFramework};
+use crate::mesos::state::{FrameworkStatus, MasterState, MesosFramework, TaskState};
 use crate::task_table::MasterTasks;
 use crate::types::ScheduleStatus;
 
@@ -81,6 +81,9 @@ pub struct RestoreOutcome {
     pub still_alive: TaskSample,
     /// Predicted to be kept, and still running.
     pub kept: u64,
+    /// Predicted to be kept, but on an unreachable agent: it is unknown whether they run.
+    #[serde(default)]
+    pub unreachable: TaskSample,
     /// Tasks that should have been kept, but ended without a kill, according to a scheduler.
     pub ended: u64,
     /// Predicted to be kept, but gone.
@@ -141,8 +144,11 @@ pub fn compare(prediction: &ImpactPrediction, live: &LiveSide) -> RestoreOutcome
     let mut new = new_tasks(prediction, tasks);
     let mut gone = LostTasks::default();
     prediction.for_each_task(|job, id, fate| {
-        let is_alive = tasks.find(id).is_some_and(|task| task.state.is_alive());
-        match (fate, is_alive) {
+        let now = tasks.find(id).map(|task| task.state);
+        match (fate, now.is_some_and(TaskState::is_alive)) {
+            _ if fate.is_kept() && now == Some(TaskState::Unreachable) => {
+                outcome.unreachable.add(id)
+            }
             (_, true) if fate.is_killed() => outcome.still_alive.add(id),
             (_, true) if fate.is_kept() => outcome.kept += 1,
             (TaskFate::PendingRuns, true) => outcome.killed_later.add(id),
@@ -177,15 +183,12 @@ pub fn compare(prediction: &ImpactPrediction, live: &LiveSide) -> RestoreOutcome
             }
         }
     });
-    // After a failover, the master does not list the tasks of an agent until it is back.
-    if state.agents_missing > 0 && outcome.lost() > 0 {
+    // A task that the master does not list may be hidden, or on an agent that is not back.
+    if let Some(why) = state.unlisted_tasks_reason().filter(|_| outcome.lost() > 0) {
         return RestoreOutcome {
             format: FORMAT,
             at_ms: live.at_ms,
-            unknown: Some(format!(
-                "{} agents have not reconnected to the Mesos master yet, and missing tasks may run there",
-                state.agents_missing
-            )),
+            unknown: Some(why),
             ..RestoreOutcome::default()
         };
     }
@@ -302,6 +305,11 @@ impl RestoreOutcome {
                 self.not_restarted.count,
                 "should have been restarted, but no new task runs in its place",
                 "should have been restarted, but no new tasks run in their place",
+            ),
+            (
+                self.unreachable.count,
+                "should have been kept, but its agent is unreachable",
+                "should have been kept, but their agents are unreachable",
             ),
             (
                 self.new.count,

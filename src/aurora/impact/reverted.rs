@@ -10,6 +10,7 @@ use super::{
     sides::{BackupSide, LiveSide, SchedulerSide},
 };
 use crate::interner::TaskResources;
+use crate::mesos::state::TaskState;
 use crate::task_table::{TaskTable, to_mesos_resources};
 use crate::types::{
     JobConfiguration, JobUpdateStatus, MaintenanceMode, ResourceAggregate, ScheduleStatus,
@@ -185,18 +186,31 @@ fn jobs(backup: &BackupSide, scheduler: &SchedulerSide, source: LiveSource<'_>) 
                 format!("{} active in the backup, none now", job_tasks.active),
             );
         }
-    } else if let LiveSource::Master(_, tasks) = source {
+    } else if let LiveSource::Master(master, tasks) = source {
         section.compared = true;
-        let mut current: BTreeMap<&str, u64> = BTreeMap::new();
+        let mut current: BTreeMap<&str, (u64, bool)> = BTreeMap::new();
         for task in tasks.alive() {
-            *current.entry(task.name).or_default() += 1;
+            let (count, is_cut_off) = current.entry(task.name).or_default();
+            *count += 1;
+            *is_cut_off |= task.state == TaskState::Unreachable;
         }
-        for (job, count) in current.iter().filter(|(job, _)| !old.contains_key(*job)) {
+        for (job, (count, is_cut_off)) in current.iter().filter(|(job, _)| !old.contains_key(*job))
+        {
+            let state = if *is_cut_off {
+                "running or unreachable"
+            } else {
+                "running"
+            };
             section.add(
                 RevertedChange::Vanishes,
                 job,
-                format!("{count} running, none active in the backup"),
+                format!("{count} {state}, none active in the backup"),
             );
+        }
+        // A job without a listed task may still run.
+        if master.unlisted_tasks_reason().is_some() {
+            section.compared = false;
+            return section;
         }
         for (job, job_tasks) in &old {
             let active = job_tasks.active - job_tasks.killing;

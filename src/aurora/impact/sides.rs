@@ -10,8 +10,8 @@ use crate::{
     task_table::TaskTable,
     types::{
         HostAttributes, HostMaintenanceRequest, JobConfiguration, JobUpdateStatus,
-        JobUpdateSummary, MaintenanceMode, QuotaConfiguration, ResourceAggregate, StoredCronJob,
-        StoredJobUpdateDetails,
+        JobUpdateSummary, MaintenanceMode, QuotaConfiguration, ResourceAggregate, ScheduleStatus,
+        StoredCronJob, StoredJobUpdateDetails,
     },
     value::Struct,
 };
@@ -47,6 +47,11 @@ pub struct BackupSide {
     /// The tasks and cron jobs are stored there too, and are loaded from there.
     pub tasks_in_sql: bool,
     pub tasks: TaskTable,
+    /// When Aurora replaces each PARTITIONED task, by id, in milliseconds since the epoch. Tasks that it never
+    /// replaces are missing.
+    pub partition_deadlines: BTreeMap<String, i64>,
+    /// Only the states of the tasks are known, so `partition_deadlines` is empty.
+    pub lacks_partition_policies: bool,
     /// Cron jobs; up to 0.7 every stored job.
     pub cron_jobs: Vec<JobConfiguration>,
     pub quotas: Vec<QuotaConfiguration>,
@@ -111,6 +116,20 @@ impl BackupSide {
         if let Err(full) = self.tasks.add(task) {
             self.overflow = Some(full);
         }
+        if task.status == ScheduleStatus::Partitioned
+            && let Some(deadline_ms) = task.partition_deadline_ms()
+        {
+            self.partition_deadlines
+                .insert(task.id.to_owned(), deadline_ms);
+        }
+    }
+
+    /// Returns whether Aurora marks this PARTITIONED task as LOST as soon as its storage starts.
+    pub(super) fn is_partition_over(&self, id: &str, live: &LiveSide) -> bool {
+        let now_ms = live.at_ms.max(self.timestamp_ms);
+        self.partition_deadlines
+            .get(id)
+            .is_some_and(|deadline_ms| Some(*deadline_ms) <= now_ms)
     }
 }
 

@@ -4,7 +4,7 @@
 //! type than declared counts as missing.
 
 use super::unusual_fields::UnusualFields;
-use crate::brief::TaskBrief;
+use crate::brief::{PARTITION_POLICY_FIELD, PartitionPolicy, TaskBrief};
 use crate::cursor::{CursorResult, ThriftCursor};
 use crate::types::{
     AssignedTask, FlatAmounts, JobKey, Resource, ScheduleStatus, ScheduledTask, TaskConfig,
@@ -113,6 +113,9 @@ fn read_config<'a>(
             (8, TType::Double) => task.cpus = Some(cursor.f64()?),
             (9, TType::I64) => task.ram_mb = Some(cursor.i64()?),
             (10, TType::I64) => task.disk_mb = Some(cursor.i64()?),
+            (PARTITION_POLICY_FIELD, TType::Struct) => {
+                task.partition_policy = Some(read_partition_policy(cursor)?);
+            }
             (11 | 13, TType::I32) | (18, TType::Bool) | (20 | 22 | 24 | 29 | 33..=35, _) => {
                 cursor.skip(field.1, CONFIG_DEPTH)?;
             }
@@ -170,6 +173,18 @@ fn read_item_count(
     unusual.mistyped.add(place, id);
     cursor.skip_items(elem, count, depth)?;
     Ok(None)
+}
+
+fn read_partition_policy(cursor: &mut ThriftCursor<'_>) -> CursorResult<PartitionPolicy> {
+    let mut policy = PartitionPolicy::default();
+    while let Some(field) = cursor.field()? {
+        match field {
+            (1, TType::Bool) => policy.reschedule = cursor.u8()? != 0,
+            (2, TType::I64) => policy.delay_secs = cursor.i64()?,
+            (_, ttype) => cursor.skip(ttype, INNER_DEPTH)?,
+        }
+    }
+    Ok(policy)
 }
 
 /// Returns role and user.

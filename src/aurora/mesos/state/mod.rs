@@ -10,7 +10,10 @@
 //!   its id in `unregistered_frameworks`, with its tasks in `orphan_tasks`; since 1.2 in `frameworks` with
 //!   `recovered`.
 //! - Agents that have not reconnected are in `recovered_slaves` since 1.1, tasks on unreachable agents in
-//!   `unreachable_tasks` since 1.2.
+//!   `unreachable_tasks` since 1.2. Since 1.5, that list also has the tasks of frameworks that are not
+//!   partition-aware, as `TASK_LOST`. They run again if their agent returns.
+//! - A master keeps no frameworks on disk. After a restart it accepts any framework id, except one that it has
+//!   removed since then.
 //! - A task whose end nobody has acknowledged stays in `tasks` with its last state.
 //! - A master that is not the leader answers with empty lists up to 0.28, and redirects since then.
 //!

@@ -2,7 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use super::task_state::TaskState;
 use crate::task_table::MasterTasks;
+use text::words::count;
 
 /// Aurora's framework names: the first up to 0.15, the second since. `-framework_name`, since 0.14, can set any
 /// name.
@@ -29,6 +31,11 @@ pub struct MasterState {
     pub agents_missing: u32,
     /// Whether anything runs on the agents, in any framework.
     pub agents_busy: bool,
+    /// Whether every connected agent says that nothing runs on it.
+    pub agents_idle: bool,
+    /// Number of agents that the master has lost. It remembers them for two weeks, but their tasks only until its
+    /// next failover.
+    pub agents_unreachable: u32,
     /// Frameworks in the order of the answer, then the removed ones.
     pub frameworks: Vec<MesosFramework>,
     /// The master's counters, if they were read. They include what this user is not allowed to see.
@@ -76,6 +83,8 @@ pub struct MesosFramework {
     pub failover_timeout_secs: Option<f64>,
     /// Its tasks, including ended ones that nobody has acknowledged.
     pub tasks: MasterTasks,
+    /// Whether its listed tasks and executors account for all cores that it uses.
+    pub lists_all_tasks: bool,
     /// Number of ended tasks that the master remembers.
     pub completed_tasks: u64,
     /// Whether one of them has a name like Aurora's tasks.
@@ -92,6 +101,22 @@ pub struct FrameworkRemoval {
 }
 
 impl MesosFramework {
+    /// Returns how many of its tasks are on unreachable agents. They may be running.
+    pub fn unreachable_tasks(&self) -> u64 {
+        self.count_tasks(TaskState::Unreachable)
+    }
+
+    /// Returns whether a task runs or starts on an agent that the master can reach.
+    pub fn runs_tasks(&self) -> bool {
+        self.tasks
+            .alive()
+            .any(|task| task.state != TaskState::Unreachable)
+    }
+
+    fn count_tasks(&self, state: TaskState) -> u64 {
+        self.tasks.iter().filter(|task| task.state == state).count() as u64
+    }
+
     /// Returns whether it is Aurora's, by its name or its task names; `None` if both are unclear.
     pub fn is_aurora(&self) -> Option<bool> {
         if AURORA_NAMES.contains(&self.name.as_str())
@@ -169,10 +194,76 @@ impl MasterState {
         })
     }
 
-    /// Returns whether the counters could show more than this answer, because it has no Aurora framework or no
-    /// running task.
+    /// Returns whether the counters could show more than this answer.
     pub fn needs_counters(&self) -> bool {
-        !self.shows_aurora() || !self.shows_tasks()
+        self.can_hide() || !self.shows_aurora() || !self.shows_tasks()
+    }
+
+    /// Returns whether this release has ACLs for its state.
+    fn can_hide(&self) -> bool {
+        self.version
+            .as_deref()
+            .is_none_or(|version| !version.starts_with("0."))
+    }
+
+    /// Returns how many frameworks the counters have, but this answer does not.
+    pub fn hidden_frameworks(&self) -> u64 {
+        let shown = self.count_frameworks(|standing| standing != FrameworkStatus::Removed);
+        self.counters
+            .map_or(0, |counters| counters.frameworks.saturating_sub(shown))
+    }
+
+    /// Returns how many running tasks the counters have, but this answer does not. It is 0 if they all belong to
+    /// other frameworks than Aurora's.
+    pub fn hidden_tasks(&self) -> u64 {
+        let Some(counters) = self.counters.filter(|_| self.can_hide()) else {
+            return 0;
+        };
+        let aurora = self.aurora_frameworks().count() as u64;
+        if (1..counters.frameworks).contains(&aurora)
+            && self
+                .aurora_frameworks()
+                .all(|framework| framework.lists_all_tasks)
+        {
+            return 0;
+        }
+        let shown = self
+            .frameworks
+            .iter()
+            .map(|framework| framework.count_tasks(TaskState::Running) + framework.tasks.ignored);
+        counters.running.saturating_sub(shown.sum())
+    }
+
+    /// Returns why more of Aurora's tasks may run than this answer lists. A count of the listed tasks is then only a
+    /// lower limit.
+    pub fn unlisted_tasks_reason(&self) -> Option<String> {
+        self.missing_agents_reason()
+            .or_else(|| self.hidden_data_reason())
+            .or_else(|| self.hidden_tasks_reason())
+    }
+
+    pub(crate) fn missing_agents_reason(&self) -> Option<String> {
+        let have = if self.agents_missing == 1 {
+            "has"
+        } else {
+            "have"
+        };
+        (self.agents_missing > 0).then(|| {
+            format!(
+                "{} {have} not reconnected to the Mesos master yet, and the tasks there are unknown",
+                count(self.agents_missing.into(), "agent")
+            )
+        })
+    }
+
+    pub(crate) fn hidden_tasks_reason(&self) -> Option<String> {
+        let hidden = self.hidden_tasks();
+        (hidden > 0).then(|| {
+            format!(
+                "the Mesos master hides {} from this user. Log in as a user whom its ACL view_tasks allows to see all",
+                count(hidden, "running task")
+            )
+        })
     }
 
     fn count_frameworks(&self, is_counted: fn(FrameworkStatus) -> bool) -> u64 {
@@ -189,9 +280,7 @@ impl MasterState {
     }
 
     fn shows_tasks(&self) -> bool {
-        self.frameworks
-            .iter()
-            .any(|framework| framework.tasks.alive().next().is_some())
+        self.frameworks.iter().any(MesosFramework::runs_tasks)
     }
 
     /// Returns whether the answer lists all frameworks with a scheduler.
@@ -202,7 +291,8 @@ impl MasterState {
     }
 
     /// Returns why the master may have more of Aurora than this answer shows. Since 1.0, a master can hide data
-    /// from some users, and then answers as if it did not exist.
+    /// from some users, and then answers as if it did not exist. If it hides only some tasks, this is `None`: see
+    /// [`Self::unlisted_tasks_reason`].
     pub fn hidden_data_reason(&self) -> Option<String> {
         let shown = self.count_frameworks(|standing| standing != FrameworkStatus::Removed);
         match self.counters {
@@ -214,7 +304,7 @@ impl MasterState {
                 Some(format!("{} tasks are running, but the master shows none of them to this user", counters.running))
             }
             Some(_) => None,
-            None if self.version.as_deref().is_some_and(|version| version.starts_with("0.")) => None,
+            None if !self.can_hide() => None,
             None if !self.shows_aurora() => Some(
                 "the master shows no Aurora framework to this user, and does not say how many frameworks it has"
                     .to_owned(),

@@ -28,6 +28,9 @@ const AGENTS_MAX: usize = 1_000_000;
 /// Maximum number of tasks per framework.
 const TASKS_MAX: usize = 20_000_000;
 
+/// Mesos counts cores in thousandths, so a smaller difference comes from rounding.
+const CPUS_PRECISION: f64 = 0.0005;
+
 /// Size of the read buffer.
 const BUFFER_BYTES: usize = 64 << 10;
 
@@ -72,6 +75,7 @@ struct RawState {
     slaves: RawAgents,
     #[serde(default, deserialize_with = "count")]
     recovered_slaves: u32,
+    unreachable_slaves: Option<f64>,
     frameworks: Option<LimitedVec<RawFramework>>,
     #[serde(default)]
     completed_frameworks: LimitedVec<RawFramework>,
@@ -128,6 +132,8 @@ impl RawState {
             leader: non_empty(self.leader),
             elected_ms: millis(self.elected_time),
             agents_busy: self.slaves.busy,
+            agents_idle: !self.slaves.may_be_busy,
+            agents_unreachable: self.unreachable_slaves.unwrap_or(0.0) as u32,
             agents: Agents(self.slaves.hosts),
             agents_missing: self.recovered_slaves,
             frameworks,
@@ -148,6 +154,9 @@ struct RawFramework {
     registered_time: Option<f64>,
     reregistered_time: Option<f64>,
     failover_timeout: Option<f64>,
+    used_resources: Option<RawResources>,
+    #[serde(default, deserialize_with = "executor_cpus")]
+    executors: f64,
     #[serde(default, deserialize_with = "tasks")]
     tasks: MasterTasks,
     #[serde(default, deserialize_with = "tasks")]
@@ -159,7 +168,16 @@ struct RawFramework {
 impl RawFramework {
     fn into_framework(self) -> MesosFramework {
         let mut tasks = self.tasks;
+        let task_cpus: f64 = tasks.alive().filter_map(|task| task.resources.0).sum();
+        let lists_all_tasks = self
+            .used_resources
+            .and_then(|used| used.cpus)
+            .is_some_and(|used| used < task_cpus + self.executors + CPUS_PRECISION);
         for task in self.unreachable_tasks.iter() {
+            let task = TaskView {
+                state: TaskState::Unreachable,
+                ..task
+            };
             // Both lists respect the limits, so only their sum can exceed them.
             if tasks.add(&task).is_err() {
                 tasks.ignored += 1;
@@ -180,6 +198,7 @@ impl RawFramework {
             reregistered_ms: millis(self.reregistered_time),
             failover_timeout_secs: self.failover_timeout,
             tasks,
+            lists_all_tasks,
             completed_tasks: self.completed_tasks.count,
             has_completed_aurora_task: self.completed_tasks.has_aurora_task,
         }
@@ -361,6 +380,8 @@ struct RawAgents {
     hosts: BTreeMap<String, String>,
     /// Whether something runs on one of them.
     busy: bool,
+    /// Whether one of them uses resources, or does not say so.
+    may_be_busy: bool,
 }
 
 #[derive(Deserialize)]
@@ -379,7 +400,28 @@ fn agents<'de, D: Deserializer<'de>>(list: D) -> Result<RawAgents, D::Error> {
         AGENTS_MAX,
         |all: &mut RawAgents, agent: RawAgent| {
             all.hosts.insert(agent.id.0, agent.hostname.0);
-            all.busy |= agent.used_resources.and_then(|used| used.cpus) > Some(0.0);
+            let used = agent.used_resources.as_ref();
+            all.busy |= used.and_then(|used| used.cpus) > Some(0.0);
+            all.may_be_busy |=
+                used.is_none_or(|used| used.cpus > Some(0.0) || used.mem > Some(0.0));
+            Ok(())
+        },
+    )
+}
+
+#[derive(Deserialize)]
+struct RawExecutor {
+    resources: Option<RawResources>,
+}
+
+/// Adds up the cores of a list of executors.
+fn executor_cpus<'de, D: Deserializer<'de>>(list: D) -> Result<f64, D::Error> {
+    fold(
+        list,
+        "executors",
+        usize::MAX,
+        |cpus: &mut f64, executor: RawExecutor| {
+            *cpus += executor.resources.and_then(|used| used.cpus).unwrap_or(0.0);
             Ok(())
         },
     )

@@ -10,7 +10,7 @@ pub enum TaskState {
     Running,
     /// Being killed; 1.0 and later.
     Killing,
-    /// On an unreachable agent; 1.1 and later, for frameworks that support it.
+    /// On an unreachable agent; 1.1 and later. Every task in `unreachable_tasks` has this state.
     Unreachable,
     /// Ended successfully.
     Finished,
