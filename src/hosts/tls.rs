@@ -28,6 +28,8 @@ pub enum Trust {
     Machine,
     /// Only these, in PEM format.
     Authorities(Vec<u8>),
+    /// These, in PEM format, and those of this machine if it has any.
+    MachineAnd(Vec<u8>),
 }
 
 /// The certificate chain and the key of a client, in PEM format.
@@ -124,7 +126,7 @@ fn config_with_identity(
                 return Err(format!("this machine has no CA certificates{why}"));
             }
         }
-        Trust::Authorities(pem) => {
+        Trust::Authorities(pem) | Trust::MachineAnd(pem) => {
             for certificate in CertificateDer::pem_slice_iter(pem) {
                 let certificate =
                     certificate.map_err(|error| format!("the CA file is not PEM: {error}"))?;
@@ -135,6 +137,11 @@ fn config_with_identity(
             }
             if roots.is_empty() {
                 return Err("the CA file contains no certificate".to_owned());
+            }
+            if matches!(trust, Trust::MachineAnd(_)) {
+                let native = rustls_native_certs::load_native_certs().certs;
+                trusted.extend(native.iter().cloned());
+                roots.add_parsable_certificates(native);
             }
         }
     }
