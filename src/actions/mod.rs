@@ -38,7 +38,10 @@ mod slow_host;
 mod wording;
 
 pub use self::aurora::{
-    backups::{list_paths as backup_paths_in, read_and_digest, read_report as backup_report_of},
+    backups::{
+        decode_file, list_paths as backup_paths_in, read_and_digest,
+        read_report as backup_report_of,
+    },
     cluster_watch::ClusterWatch,
     flags::handed::evaluate_flags_file,
     leader::advertised_scheduler,

@@ -156,7 +156,7 @@ pub(crate) async fn check_on_host(context: &Context<'_>, backups: &Backups) -> C
 }
 
 /// Reads a file of a host for the decoders, chunk by chunk, so that a large file needs no more memory.
-pub(super) struct FileChunkReader {
+pub struct FileChunkReader {
     receiver: mpsc::Receiver<io::Result<Vec<u8>>>,
     chunk: Vec<u8>,
     offset: usize,
@@ -180,7 +180,7 @@ impl Read for FileChunkReader {
 }
 
 /// Reads a file of a host with a decoder that runs in parallel.
-pub(super) async fn decode_file<T: Send + 'static>(
+pub async fn decode_file<T: Send + 'static>(
     host: &dyn Host,
     path: &str,
     decode: impl FnOnce(FileChunkReader) -> T + Send + 'static,
