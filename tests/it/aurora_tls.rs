@@ -21,7 +21,7 @@ use tokio_rustls::rustls::{
 };
 
 /// Creates a certificate authority, and a server certificate for this name.
-fn certificates(name: &str) -> (String, ServerConfig) {
+pub fn certificates(name: &str) -> (String, ServerConfig) {
     let (authority, config, _) = mutual(name, false);
     (authority, config)
 }

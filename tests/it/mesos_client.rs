@@ -1,11 +1,23 @@
 //! Fetching the master's state, from masters and from servers that are not masters.
+#![expect(
+    clippy::unwrap_used,
+    reason = "helpers of tests, beside the tests themselves"
+)]
 
-use crate::aurora_client::{Script, Server, http, run};
+use crate::{
+    aurora_client::{Script, Server, http, run},
+    aurora_tls::certificates,
+};
 use firstlight::{
     actions::master_state,
-    client::mesos::{MasterError, MasterOptions, fetch_state},
+    client::mesos::{MasterError, MasterOptions, TaskCounter, fetch_state, find_master_url},
+    inventory::{ApiConfig, PasswordSource},
 };
-use std::time::Duration;
+use std::{fs, os::unix::fs::PermissionsExt as _, path::Path, sync::Arc, time::Duration};
+use tokio::{
+    io::{AsyncReadExt as _, AsyncWriteExt as _},
+    net::TcpListener,
+};
 
 const STATE: &str = r#"{"version":"1.4.0","id":"m-1","pid":"master@10.0.0.1:5050","leader":"master@10.0.0.1:5050",
     "frameworks":[{"id":"f-1","name":"Aurora","active":true,"connected":true,"tasks":[
@@ -175,4 +187,212 @@ fn foreign_redirects_and_invalid_responses_are_refused() {
         run(fetch_state("ftp://x", &quick())),
         Err(MasterError::BadUrl { .. })
     ));
+}
+
+fn say(body: &str) -> Script {
+    Script::Say(http("200 OK", "", body))
+}
+
+fn counters(running: u64) -> Script {
+    say(&format!(
+        r#"{{"master/elected":1,"master/frameworks_active":1,"master/frameworks_inactive":0,"master/tasks_running":{running}}}"#
+    ))
+}
+
+fn wants_login() -> Script {
+    Script::Say(http("401 Unauthorized", "WWW-Authenticate: Basic\r\n", ""))
+}
+
+fn private_file(dir: &Path, name: &str, text: &str) -> String {
+    let path = dir.join(name);
+    fs::write(&path, text).unwrap();
+    fs::set_permissions(&path, fs::Permissions::from_mode(0o600)).unwrap();
+    path.display().to_string()
+}
+
+/// `oncall:word` in an Authorization header.
+const LOGIN: &str = "Basic b25jYWxsOndvcmQ=";
+
+#[test]
+fn the_inventorys_login_goes_only_to_its_master_and_only_on_request() {
+    let dir = tempfile::tempdir().unwrap();
+    let options = MasterOptions::from_api(&ApiConfig {
+        master_user: Some("oncall".to_owned()),
+        master_password: Some(PasswordSource::File(private_file(
+            dir.path(),
+            "password",
+            "word\n",
+        ))),
+        netrc: Some(false),
+        ..ApiConfig::default()
+    });
+    let master = Server::start(vec![wants_login(), state(), wants_login(), counters(1)]);
+    let fetched = run(fetch_state(&master.url, &options)).unwrap();
+    assert!(fetched.state.counters.is_some());
+    let sent: Vec<_> = master
+        .requests()
+        .iter()
+        .map(|request| request.contains(LOGIN))
+        .collect();
+    assert_eq!(sent, [false, true, false, true]);
+
+    let master = Server::start(vec![wants_login(), wants_login()]);
+    let error = run(fetch_state(&master.url, &options))
+        .unwrap_err()
+        .to_string();
+    assert!(
+        error.contains("rejects the user \"oncall\" from the inventory"),
+        "{error}"
+    );
+
+    let leader = Server::start(vec![wants_login()]);
+    let standby = Server::start(vec![redirect_to(&format!("{}/state", leader.url))]);
+    let by_name = standby.url.replace("127.0.0.1", "localhost");
+    let error = run(fetch_state(&by_name, &options))
+        .unwrap_err()
+        .to_string();
+    assert!(error.contains("add 127.0.0.1 to master_url"), "{error}");
+    assert!(!leader.requests().concat().contains(LOGIN));
+}
+
+#[test]
+fn the_login_for_a_master_can_come_from_netrc() {
+    let dir = tempfile::tempdir().unwrap();
+    let backup = crate::aurora_codec::data("backups/scheduler-backup-2026-11-22-16-04");
+    let impact = |master: &Server, netrc: &str| {
+        let ran = std::process::Command::new(env!("CARGO_BIN_EXE_firstlight"))
+            .args(["backup", "impact", "--json", "--master", &master.url])
+            .arg(&backup)
+            .env("NETRC", private_file(dir.path(), "netrc", netrc))
+            .output()
+            .unwrap();
+        String::from_utf8(ran.stdout).unwrap()
+    };
+    let said = impact(
+        &Server::start(vec![wants_login()]),
+        "machine other login a password b",
+    );
+    assert!(said.contains("add `machine 127.0.0.1 login USER"), "{said}");
+    let master = Server::start(vec![wants_login(), state()]);
+    let said = impact(&master, "machine 127.0.0.1 login oncall password word");
+    assert!(said.contains("f-1"), "{said}");
+    assert!(master.requests()[1].contains(LOGIN));
+}
+
+#[test]
+fn tasks_count_as_hidden_only_if_a_second_state_lacks_them_too() {
+    let (tasks, second) = (r#""tasks":["#, r#"{"id":"t-2","state":"TASK_RUNNING"},"#);
+    let grown = STATE.replace(tasks, &format!("{tasks}{second}"));
+    for (again, after, hidden) in [(STATE, 2, 1), (grown.as_str(), 3, 0)] {
+        let master = Server::start(vec![state(), counters(2), say(again), counters(after)]);
+        let fetched = run(fetch_state(&master.url, &MasterOptions::default())).unwrap();
+        assert_eq!(fetched.state.hidden_tasks(), hidden);
+    }
+}
+
+#[test]
+fn running_tasks_are_not_counted_until_all_agents_are_back() {
+    let recorded = |name| say(&crate::impact::recorded_state(name).to_string());
+    let agents = |missing: &str| {
+        say(&format!(
+            r#"{{"slaves":[],"recovered_slaves":[{missing}]}}"#
+        ))
+    };
+    let counter = TaskCounter::default();
+    let (scripts, expected): (Vec<_>, Vec<_>) = [
+        (
+            vec![counters(0), recorded("site/state-before-the-agent-is-back")],
+            None,
+        ),
+        (vec![counters(3), agents("{}")], None),
+        (vec![counters(7), agents("")], Some(7)),
+        // The agents are not asked for again.
+        (vec![counters(8)], Some(8)),
+        (vec![counters(0), recorded("1.11/plain-unreachable")], None),
+        (
+            vec![counters(0), recorded("1.11/after-power-loss")],
+            Some(0),
+        ),
+    ]
+    .into_iter()
+    .unzip();
+    let master = Server::start(scripts.into_iter().flatten().collect());
+    for count in expected {
+        assert_eq!(
+            run(counter.count(&master.url, &MasterOptions::default())),
+            count
+        );
+    }
+}
+
+/// Serves [`STATE`] over TLS. Returns the port, and the certificate of its authority.
+async fn tls_master(name: &str) -> (u16, String) {
+    let (authority, config) = certificates(name);
+    let acceptor = tokio_rustls::TlsAcceptor::from(Arc::new(config));
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let port = listener.local_addr().unwrap().port();
+    tokio::spawn(async move {
+        while let Ok((stream, _)) = listener.accept().await {
+            if let Ok(mut stream) = acceptor.accept(stream).await {
+                drop(stream.read(&mut [0; 4096]).await);
+                drop(stream.write_all(&http("200 OK", "", STATE)).await);
+                drop(stream.shutdown().await);
+            }
+        }
+    });
+    (port, authority)
+}
+
+#[tokio::test]
+async fn a_master_with_tls_is_recognised_and_checked_with_the_inventorys_authority() {
+    let dir = tempfile::tempdir().unwrap();
+    let trusting = |authority: &str| ApiConfig {
+        ca_file: Some(private_file(dir.path(), "ca.pem", authority)),
+        ..ApiConfig::default()
+    };
+    let (port, authority) = tls_master("localhost").await;
+    let (address, name) = (format!("127.0.0.1:{port}"), format!("localhost:{port}"));
+    let api = trusting(&authority);
+    let url = find_master_url(&address, Some(&name), &api).await;
+    assert_eq!(url, format!("https://{name}"));
+    let options = MasterOptions::from_api(&api);
+    fetch_state(&url, &options).await.unwrap();
+    let error = fetch_state(&format!("http://{address}"), &options)
+        .await
+        .unwrap_err();
+    assert!(error.to_string().contains("write https://"), "{error}");
+
+    let other = MasterOptions::from_api(&trusting(&certificates("other").0));
+    let error = fetch_state(&url, &other).await.unwrap_err();
+    assert!(
+        error.to_string().contains("invalid peer certificate"),
+        "{error}"
+    );
+
+    let plain = Server::start(vec![say("")]);
+    let address = plain.url.trim_start_matches("http://");
+    assert_eq!(find_master_url(address, None, &api).await, plain.url);
+}
+
+#[tokio::test]
+async fn a_failed_handshake_names_the_setting_for_ciphers() {
+    /// A TLS record with the fatal alert `handshake_failure`.
+    const ALERT: [u8; 7] = [21, 3, 3, 0, 2, 2, 40];
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let url = format!("https://{}", listener.local_addr().unwrap());
+    tokio::spawn(async move {
+        let (mut stream, _) = listener.accept().await.unwrap();
+        stream.write_all(&ALERT).await.unwrap();
+        drop(stream.read_to_end(&mut Vec::new()).await);
+    });
+    let dir = tempfile::tempdir().unwrap();
+    let options = MasterOptions::from_api(&ApiConfig {
+        ca_file: Some(private_file(dir.path(), "ca.pem", &certificates("m1").0)),
+        ..ApiConfig::default()
+    });
+    let error = fetch_state(&url, &options).await.unwrap_err();
+    assert!(
+        error.to_string().contains("LIBPROCESS_SSL_CIPHERS="),
+        "{error}"
+    );
 }

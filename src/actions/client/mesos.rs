@@ -4,24 +4,30 @@
 //! lead knows no frameworks, so its answer never counts. It names the leader with a redirect or, in old
 //! releases, in its state. The leader is then asked, after at most [`REDIRECTS_MAX`] redirects, only for the
 //! same page and with the same scheme. The result contains the address that answered. No other redirects are
-//! followed, and no proxy and no credentials are used.
+//! followed, and no proxy is used.
 
+pub use crate::client::mesos_access::find_master_url;
 use crate::client::{
-    Trust,
-    http::{describe_causes, direct_builder},
+    mesos_access::{MasterClient, has_host_without_login, no_answer},
     wait_message::with_wait_message,
 };
 use aurora::mesos::state::{MasterCounters, MasterState};
 use bytes::Bytes;
-use reqwest::{Client, Response, StatusCode, Url, header::LOCATION};
+use reqwest::{Response, StatusCode, Url, header::LOCATION};
+use runbook::inventory::ApiConfig;
+use serde::{
+    Deserialize,
+    de::{DeserializeOwned, IgnoredAny},
+};
 use std::{
     io::{self, Read},
+    sync::Mutex,
     time::Duration,
 };
 use thiserror::Error;
 use tokio::{
     sync::mpsc::{Receiver, channel},
-    time::timeout,
+    time::{Instant, timeout},
 };
 
 /// Maximum number of redirects: to the leader, and once more if it changed in between.
@@ -37,12 +43,14 @@ const STATE_PAGES: [&str; 4] = [
 ];
 /// Maximum size of the metrics, in bytes.
 const METRICS_BYTES_MAX: u64 = 4 << 20;
+/// Maximum size of the list of agents, in bytes: each needs one or two kilobytes.
+const AGENTS_BYTES_MAX: u64 = 128 << 20;
 /// Maximum number of received chunks that wait for the parser.
 const QUEUED_CHUNKS_MAX: usize = 16;
 /// Maximum length of a server's text in an error.
 const QUOTED_CHARS_MAX: usize = 200;
 
-/// Limits and trust for requests to a master.
+/// Limits and access for requests to a master.
 #[derive(Clone, Debug)]
 pub struct MasterOptions {
     /// Longest time to connect.
@@ -53,8 +61,8 @@ pub struct MasterOptions {
     pub total_timeout: Duration,
     /// Maximum size of an answer.
     pub bytes_max: u64,
-    /// Accepted certificates.
-    pub trust: Trust,
+    /// The inventory's login for the masters, and its certificate authorities.
+    pub api: ApiConfig,
 }
 
 impl Default for MasterOptions {
@@ -64,12 +72,20 @@ impl Default for MasterOptions {
             read_timeout: Duration::from_secs(20),
             total_timeout: Duration::from_mins(5),
             bytes_max: STATE_BYTES_MAX,
-            trust: Trust::Machine,
+            api: ApiConfig::default(),
         }
     }
 }
 
 impl MasterOptions {
+    /// Returns the default limits with the access of an inventory.
+    pub fn from_api(api: &ApiConfig) -> Self {
+        Self {
+            api: api.clone(),
+            ..Self::default()
+        }
+    }
+
     /// Returns how long a master may be silent.
     fn silence_timeout(&self) -> Duration {
         self.read_timeout.min(self.total_timeout)
@@ -104,6 +120,12 @@ pub enum MasterError {
     /// The address is invalid.
     #[error("{url:?} is not the address of a master: {why}")]
     BadUrl { url: String, why: String },
+    /// The certificates to trust cannot be loaded.
+    #[error("{url} cannot be asked: {why}")]
+    Access { url: String, why: String },
+    /// The master requires a login, and there is none that it accepts.
+    #[error("{url} requires a login (status 401): {why}")]
+    Login { url: String, why: String },
     /// There was no answer.
     #[error("{url} does not answer: {why}")]
     NoAnswer { url: String, why: String },
@@ -146,54 +168,73 @@ pub enum MasterError {
     NotAState { url: String, why: String },
 }
 
+/// Returns the state of the first master that answers, or of the leader that it names; the error says why there
+/// is none. `bases` are base URLs, separated by commas, because the first master may be down.
+pub async fn fetch_first_state(
+    bases: &str,
+    api: &ApiConfig,
+    within: Duration,
+) -> Result<MasterState, String> {
+    let deadline = Instant::now() + within;
+    let mut errors = Vec::new();
+    for base in bases.split(',').map(str::trim) {
+        let time_left = deadline
+            .saturating_duration_since(Instant::now())
+            .max(Duration::from_millis(1));
+        let options = MasterOptions::from_api(api);
+        // A master that accepts connections but never answers must leave time for the others.
+        let options = MasterOptions {
+            read_timeout: options.read_timeout.min(time_left),
+            total_timeout: time_left,
+            ..options
+        };
+        match fetch_state(base, &options).await {
+            Ok(fetched) => return Ok(fetched.state),
+            Err(error) => errors.push(error.to_string()),
+        }
+    }
+    // All masters may name the same leader.
+    errors.dedup();
+    Err(errors.join("; "))
+}
+
 /// Returns the state of the master at `base` (`http://host:port`), or of the leader that it names.
 pub async fn fetch_state(base: &str, options: &MasterOptions) -> Result<FetchedState, MasterError> {
-    let first = Url::parse(base).map_err(|error| bad_url(base, error.to_string()))?;
-    if !matches!(first.scheme(), "http" | "https")
-        || first.host_str().is_none()
-        || !first.username().is_empty()
-    {
-        let why = "it must be http or https, with a host and without credentials";
-        return Err(bad_url(base, why.to_owned()));
-    }
-    let client =
-        build_client(first.scheme() == "https", options).map_err(|why| bad_url(base, why))?;
-    let request = async {
-        let mut fetched = request_state(&client, &first, options).await?;
-        if fetched.state.needs_counters() {
-            fetched.state.counters = fetch_counts(&client, &fetched.url, options).await;
-        }
-        Ok(fetched)
-    };
+    let client = MasterClient::new(base, options)?;
     let within = options.total_timeout;
-    let request = with_wait_message(base, options.silence_timeout(), timeout(within, request));
+    let request = timeout(within, request_counted_state(&client));
+    let request = with_wait_message(base, options.silence_timeout(), request);
     request.await.map_err(|_| MasterError::Timeout {
         url: base.to_owned(),
         within,
     })?
 }
 
-fn bad_url(url: &str, why: String) -> MasterError {
-    MasterError::BadUrl {
-        url: ::text::clean::without_user(url),
-        why,
+/// Reads the state, and the counters that show whether an ACL hides a part of it.
+async fn request_counted_state(client: &MasterClient<'_>) -> Result<FetchedState, MasterError> {
+    let mut fetched = request_state(client).await?;
+    if fetched.state.needs_counters() {
+        fetched.state.counters = fetch_counts(client, &fetched.url).await;
     }
-}
-
-fn build_client(https: bool, options: &MasterOptions) -> Result<Client, String> {
-    direct_builder(https, &options.trust)?
-        .connect_timeout(options.connect_timeout)
-        .read_timeout(options.read_timeout)
-        .build()
-        .map_err(|error| describe_error(&error))
+    let hides_tasks = fetched.state.hidden_tasks() > 0;
+    let Some(before) = fetched.state.counters.filter(|_| hides_tasks) else {
+        return Ok(fetched);
+    };
+    // Tasks may have started between the two requests. They count as hidden only if the counter is higher both before
+    // and after a state.
+    let Ok(mut again) = request_state(client).await else {
+        return Ok(fetched);
+    };
+    let after = fetch_counts(client, &again.url).await.unwrap_or(before);
+    again.state.counters = Some(MasterCounters {
+        running: before.running.min(after.running),
+        ..after
+    });
+    Ok(again)
 }
 
 /// Returns the counters of the master that returned this page; `None` if it does not have them.
-async fn fetch_counts(
-    client: &Client,
-    page: &str,
-    options: &MasterOptions,
-) -> Option<MasterCounters> {
+async fn fetch_counts(client: &MasterClient<'_>, page: &str) -> Option<MasterCounters> {
     let mut url = Url::parse(page).ok()?;
     let prefix = STATE_PAGES
         .iter()
@@ -202,7 +243,8 @@ async fn fetch_counts(
         .unwrap_or_default()
         .to_owned();
     url.set_path(&prefix);
-    let counters = fetch_metrics(client, &url, options.connect_timeout).await?;
+    let counters = timeout(client.options.connect_timeout, fetch_metrics(client, &url));
+    let counters = counters.await.ok()??;
     let active = counter(&counters, "master/frameworks_active")? as u64;
     let inactive = counter(&counters, "master/frameworks_inactive")? as u64;
     Some(MasterCounters {
@@ -223,70 +265,125 @@ fn page_url(base: &Url, page: &str) -> Url {
     url
 }
 
-/// Reads the metrics of a master.
-async fn fetch_metrics(client: &Client, base: &Url, within: Duration) -> Option<serde_json::Value> {
-    let url = page_url(base, "/metrics/snapshot");
-    let response = timeout(within, client.get(url).send()).await.ok()?.ok()?;
-    if response
-        .content_length()
-        .is_some_and(|length| length > METRICS_BYTES_MAX)
-    {
+async fn fetch_metrics(client: &MasterClient<'_>, base: &Url) -> Option<serde_json::Value> {
+    fetch_json(
+        client,
+        &page_url(base, "/metrics/snapshot"),
+        METRICS_BYTES_MAX,
+    )
+    .await
+}
+
+/// Reads a page of at most `limit` bytes.
+async fn fetch_json<T: DeserializeOwned>(
+    client: &MasterClient<'_>,
+    url: &Url,
+    limit: u64,
+) -> Option<T> {
+    let mut response = client.get(url).await.ok()?;
+    if response.status() != StatusCode::OK {
         return None;
     }
-    let body = timeout(within, response.bytes()).await.ok()?.ok()?;
+    let mut body = Vec::new();
+    while let Some(piece) = response.chunk().await.ok()? {
+        if (body.len() + piece.len()) as u64 > limit {
+            return None;
+        }
+        body.extend_from_slice(&piece);
+    }
     serde_json::from_slice(&body).ok()
 }
 
-/// Returns the number of running tasks according to the metrics of the leading master. `bases` are base URLs,
-/// separated by commas. This is much cheaper than the complete state. `None` if no leader answers.
-pub async fn running_tasks(bases: &str, options: &MasterOptions) -> Option<u64> {
-    for base in bases.split(',') {
-        if let Some(count) = tasks_of_leader(base, options).await {
+/// Counts the running tasks again and again, with the metrics of the leading master. This is much cheaper than the
+/// complete state.
+#[derive(Debug, Default)]
+pub struct TaskCounter {
+    /// The leader to which all agents had reconnected at the last count, and its uptime then. A master exits when it
+    /// loses the lead, so this stays true while its uptime grows.
+    complete: Mutex<Option<(String, f64)>>,
+}
+
+/// The page `/slaves`.
+#[derive(Deserialize)]
+struct AgentList {
+    #[serde(default)]
+    recovered_slaves: Vec<IgnoredAny>,
+}
+
+impl TaskCounter {
+    /// Returns the number of running tasks. `bases` are base URLs, separated by commas. `None` if no leader answers,
+    /// or if it has no contact to the agents that run the tasks.
+    pub async fn count(&self, bases: &str, options: &MasterOptions) -> Option<u64> {
+        let earlier = self.complete.lock().ok()?.take();
+        for base in bases.split(',').map(str::trim) {
+            let Ok(client) = MasterClient::new(base, options) else {
+                continue;
+            };
+            let leader = timeout(options.total_timeout, tasks_of_leader(&client));
+            let Ok(Some((count, uptime))) =
+                with_wait_message(base, options.silence_timeout(), leader).await
+            else {
+                continue;
+            };
+            let is_same_run = earlier
+                .as_ref()
+                .is_some_and(|(leader, since)| leader == base && *since <= uptime);
+            if count == 0 || !is_same_run {
+                let is_complete = timeout(options.total_timeout, is_count_complete(&client, count));
+                is_complete.await.ok()?.then_some(())?;
+            }
+            *self.complete.lock().ok()? = Some((base.to_owned(), uptime));
             return Some(count);
         }
+        None
     }
-    None
 }
 
-/// Returns the number of running tasks if this master leads: only the leader counts tasks.
-async fn tasks_of_leader(base: &str, options: &MasterOptions) -> Option<u64> {
-    let url = Url::parse(base.trim()).ok()?;
-    let client = build_client(url.scheme() == "https", options).ok()?;
-    let counters = fetch_metrics(&client, &url, options.total_timeout);
-    let counters = with_wait_message(base, options.silence_timeout(), counters).await?;
+/// Returns the number of running tasks and the uptime if this master leads: only the leader counts tasks.
+async fn tasks_of_leader(client: &MasterClient<'_>) -> Option<(u64, f64)> {
+    let counters = fetch_metrics(client, &client.base).await?;
     counter(&counters, "master/elected").filter(|elected| *elected > 0.0)?;
-    counter(&counters, "master/tasks_running").map(|count| count as u64)
+    let uptime = counter(&counters, "master/uptime_secs").unwrap_or_default();
+    Some((counter(&counters, "master/tasks_running")? as u64, uptime))
 }
 
-async fn request_state(
-    client: &Client,
-    base: &Url,
-    options: &MasterOptions,
-) -> Result<FetchedState, MasterError> {
-    match follow_to_leader(client, page_url(base, "/state"), options).await {
+/// Returns whether all agents have reconnected. For a count of 0, no task may be on an unreachable agent either.
+async fn is_count_complete(client: &MasterClient<'_>, count: u64) -> bool {
+    let agents = page_url(&client.base, "/slaves");
+    if count > 0
+        && let Some(agents) = fetch_json::<AgentList>(client, &agents, AGENTS_BYTES_MAX).await
+    {
+        return agents.recovered_slaves.is_empty();
+    }
+    request_state(client)
+        .await
+        .is_ok_and(|FetchedState { state, .. }| {
+            let mut frameworks = state.frameworks.iter();
+            state.agents_missing == 0
+                && (count > 0 || frameworks.all(|framework| framework.unreachable_tasks() == 0))
+        })
+}
+
+async fn request_state(client: &MasterClient<'_>) -> Result<FetchedState, MasterError> {
+    match follow_to_leader(client, page_url(&client.base, "/state")).await {
         // Releases up to 0.24 only have this page.
         Err(MasterError::Status { status: 404, .. }) => {
-            follow_to_leader(client, page_url(base, "/master/state.json"), options).await
+            follow_to_leader(client, page_url(&client.base, "/master/state.json")).await
         }
         other => other,
     }
 }
 
 async fn follow_to_leader(
-    client: &Client,
+    client: &MasterClient<'_>,
     mut url: Url,
-    options: &MasterOptions,
 ) -> Result<FetchedState, MasterError> {
     let mut redirected_by = Vec::new();
     loop {
-        let response = client
-            .get(url.clone())
-            .send()
-            .await
-            .map_err(|error| no_answer(&url, &error))?;
+        let response = client.get(&url).await?;
         let next = match response.status() {
             StatusCode::OK => {
-                let (state, bytes) = parse_state(response, &url, options).await?;
+                let (state, bytes) = parse_state(response, &url, client.options).await?;
                 if is_leader(&state) {
                     return Ok(FetchedState {
                         state,
@@ -312,13 +409,6 @@ async fn follow_to_leader(
     }
 }
 
-fn no_answer(url: &Url, error: &reqwest::Error) -> MasterError {
-    MasterError::NoAnswer {
-        url: url.to_string(),
-        why: describe_error(error),
-    }
-}
-
 /// Returns whether a master leads. If it names no leader and knows nothing, it is waiting for an election.
 fn is_leader(state: &MasterState) -> bool {
     state
@@ -338,11 +428,6 @@ fn leader_url(url: &Url, state: &MasterState, followed: usize) -> Result<Url, Ma
         url: url.to_string(),
         leader: printable_start(leader_pid),
     })
-}
-
-/// Returns whether an address has a host and no credentials.
-fn has_host_without_login(url: &Url) -> bool {
-    url.has_host() && url.username().is_empty() && url.password().is_none()
 }
 
 /// Shortens a server's text for an error.
@@ -465,14 +550,5 @@ impl Read for BodyChunkReader {
         }
         let count = self.chunk.len().min(buffer.len());
         self.chunk.split_to(count).as_ref().read(buffer)
-    }
-}
-
-/// Returns the error with its causes, without the address.
-fn describe_error(error: &reqwest::Error) -> String {
-    if error.is_timeout() {
-        format!("no answer in time: {}", describe_causes(error))
-    } else {
-        describe_causes(error)
     }
 }

@@ -9,6 +9,7 @@ mod ensemble;
 mod error;
 mod http;
 pub mod mesos;
+mod mesos_access;
 mod netrc;
 mod options;
 mod scheduler;

@@ -8,6 +8,7 @@ use serde_json::Value;
 use super::{DiscoverArgs, places};
 use crate::cli::locate::KnownCluster;
 use crate::discovery::{ClusterSurvey, DiscoveredFacts, SERVICE, is_safe_host_name};
+use actions::client::mesos::find_master_url;
 use aurora::{flags::MasterAddress, leader::Znode};
 use hosts::{Host, PortState};
 
@@ -79,11 +80,10 @@ async fn find_masters(survey: &mut ClusterSurvey) -> Result<(), String> {
     let address = survey.value("mesos_master_address");
     match address.as_deref().map(MasterAddress::parse) {
         Some(Ok(MasterAddress::Direct(direct))) => {
-            survey.facts.observe(
-                "master_url",
-                format!("http://{direct}"),
-                "-mesos_master_address",
-            );
+            let url = find_master_url(&direct.to_string(), None, &survey.earlier.api).await;
+            survey
+                .facts
+                .observe("master_url", url, "-mesos_master_address");
         }
         Some(Ok(MasterAddress::ZooKeeper { hosts, path })) => {
             let servers: Vec<_> = hosts.iter().map(ToString::to_string).collect();
@@ -91,7 +91,11 @@ async fn find_masters(survey: &mut ClusterSurvey) -> Result<(), String> {
             let nodes = places::read_children(&survey.earlier, &connect, &path)
                 .await
                 .map_err(|why| format!("the Mesos masters are unknown: {why}"))?;
-            let masters: BTreeSet<_> = nodes.iter().filter_map(master_url).collect();
+            let mut masters = BTreeSet::new();
+            for (address, name) in nodes.iter().filter_map(master_addresses) {
+                masters
+                    .insert(find_master_url(&address, name.as_deref(), &survey.earlier.api).await);
+            }
             if masters.is_empty() {
                 return Err(format!(
                     "no Mesos master is registered under {path} in ZooKeeper at {connect}"
@@ -107,20 +111,25 @@ async fn find_masters(survey: &mut ClusterSurvey) -> Result<(), String> {
     Ok(())
 }
 
-/// Returns the base URL of a master from its node. Versions before 0.24 write no JSON and are ignored.
-fn master_url(node: &Znode) -> Option<String> {
+/// Returns `host:port` of a master from its node, and the same with its host name. Versions before 0.24 write no JSON
+/// and are ignored.
+fn master_addresses(node: &Znode) -> Option<(String, Option<String>)> {
     let data = node.name.starts_with("json.info_").then_some(&node.data)?;
     let info: Value = serde_json::from_slice(data).ok()?;
-    // The host name may not resolve on this machine.
-    let host = ["/address/ip", "/address/hostname", "/hostname"]
-        .into_iter()
-        .filter_map(|key| info.pointer(key)?.as_str())
-        .find(|host| !host.is_empty())?;
     let port = info
         .pointer("/address/port")
         .or(info.get("port"))?
         .as_u64()?;
-    is_safe_host_name(host).then(|| format!("http://{host}:{port}"))
+    let first = |keys: &[&str]| {
+        let host = keys
+            .iter()
+            .filter_map(|key| info.pointer(key)?.as_str())
+            .find(|host| !host.is_empty())?;
+        is_safe_host_name(host).then(|| format!("{host}:{port}"))
+    };
+    // The host name may not resolve on this machine.
+    let address = first(&["/address/ip", "/address/hostname", "/hostname"])?;
+    Some((address, first(&["/address/hostname", "/hostname"])))
 }
 
 /// Warns if more replicas are registered than schedulers were found, because a restore would not stop them.

@@ -163,6 +163,7 @@ impl Checker<'_> {
     fn check_api(&mut self, api: &ApiConfig, path: &DocPath) {
         for (key, text) in [
             ("user", &api.user),
+            ("master_user", &api.master_user),
             ("auth_mechanism", &api.auth_mechanism),
             ("ca_file", &api.ca_file),
         ] {
@@ -170,19 +171,29 @@ impl Checker<'_> {
                 self.require_non_empty(text, &path.key(key));
             }
         }
-        match (&api.user, &api.password) {
-            (Some(_), None) => self.error(
-                &path.key("user"),
-                "a user needs a password: `password: { env: NAME }` or `password: { file: PATH }`",
+        for (user_key, user, password_key, password) in [
+            ("user", &api.user, "password", &api.password),
+            (
+                "master_user",
+                &api.master_user,
+                "master_password",
+                &api.master_password,
             ),
-            (None, Some(_)) => self.error(&path.key("password"), "`user` is missing"),
-            _ => {}
-        }
-        if api.user.as_ref().is_some_and(|user| user.contains(':')) {
-            self.error(
-                &path.key("user"),
-                "a user name for HTTP Basic cannot contain a colon",
-            );
+        ] {
+            match (user, password) {
+                (Some(_), None) => self.error(
+                    &path.key(user_key),
+                    format!("a user needs a password: `{password_key}: {{ env: NAME }}` or `{password_key}: {{ file: PATH }}`"),
+                ),
+                (None, Some(_)) => self.error(&path.key(password_key), format!("`{user_key}` is missing")),
+                _ => {}
+            }
+            if user.as_ref().is_some_and(|user| user.contains(':')) {
+                self.error(
+                    &path.key(user_key),
+                    "a user name for HTTP Basic cannot contain a colon",
+                );
+            }
         }
         self.require_absolute(api.ca_file.as_deref(), &path.key("ca_file"));
         if api.via == ApiTransport::Http && !api.command.is_empty() {

@@ -70,10 +70,17 @@ pub struct ApiConfig {
     /// The place of the user's password.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub password: Option<PasswordSource>,
+    /// User of HTTP Basic at the Mesos masters. Without it, `~/.netrc` is used.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub master_user: Option<String>,
+    /// The place of that user's password.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub master_password: Option<PasswordSource>,
     /// False if `~/.netrc` must not be used.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub netrc: Option<bool>,
-    /// A PEM file with certificate authorities to trust instead of those of your machine.
+    /// A PEM file with certificate authorities to trust instead of those of your machine. For the Mesos masters,
+    /// both count.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub ca_file: Option<String>,
     /// With `aurora_admin`: the program and its first arguments.
