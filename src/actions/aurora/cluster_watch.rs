@@ -10,7 +10,7 @@ use tokio::{net::TcpStream, sync::Notify, time::timeout};
 use super::roster::rendered_var;
 use crate::{
     Environment,
-    client::mesos::{MasterOptions, running_tasks},
+    client::mesos::{MasterOptions, TaskCounter},
     prelude::*,
 };
 
@@ -28,6 +28,8 @@ pub struct ClusterWatch {
     /// The host and the port of each scheduler.
     ports: Vec<(String, String)>,
     masters: Option<String>,
+    options: MasterOptions,
+    tasks: TaskCounter,
 }
 
 impl ClusterWatch {
@@ -41,7 +43,15 @@ impl ClusterWatch {
             .inventory
             .cluster_var(MASTER_VAR)
             .and_then(|value| value.as_str().map(str::to_owned));
-        (!ports.is_empty() || masters.is_some()).then_some(Self { ports, masters })
+        (!ports.is_empty() || masters.is_some()).then_some(Self {
+            ports,
+            masters,
+            options: MasterOptions {
+                total_timeout: ANSWER_TIMEOUT,
+                ..MasterOptions::from_api(&env.inventory.api)
+            },
+            tasks: TaskCounter::default(),
+        })
     }
 
     /// Counts until it is dropped, and passes each result as text. `refresh` requests a count immediately.
@@ -71,11 +81,7 @@ impl ClusterWatch {
 
     async fn task_count_text(&self) -> Option<String> {
         let masters = self.masters.as_ref()?;
-        let options = MasterOptions {
-            total_timeout: ANSWER_TIMEOUT,
-            ..MasterOptions::default()
-        };
-        Some(match running_tasks(masters, &options).await {
+        Some(match self.tasks.count(masters, &self.options).await {
             Some(count) => format!("{count} tasks run"),
             None => "tasks unknown".to_owned(),
         })

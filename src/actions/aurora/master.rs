@@ -9,12 +9,7 @@ use std::{
     time::Duration,
 };
 
-use tokio::time::Instant;
-
-use crate::{
-    client::mesos::{MasterOptions, fetch_state},
-    prelude::*,
-};
+use crate::{client::mesos::fetch_first_state, prelude::*};
 use aurora::mesos::state::{FrameworkStatus, MasterState, MesosFramework};
 
 fields! {
@@ -223,36 +218,18 @@ fn select_frameworks<'s>(
     }
 }
 
-/// Returns the state of the first master that answers, or of the leader that it names; the error says why there
-/// is none. `bases` are base URLs, separated by commas, because the first master may be down.
+/// Calls [`fetch_first_state`] without an inventory: a login can only come from `~/.netrc`.
 pub async fn master_state(bases: &str, timeout: Duration) -> Result<MasterState, String> {
-    let deadline = Instant::now() + timeout;
-    let mut errors = Vec::new();
-    for base in bases.split(',').map(str::trim) {
-        let time_left = deadline
-            .saturating_duration_since(Instant::now())
-            .max(Duration::from_millis(1));
-        let options = MasterOptions::default();
-        // A master that accepts connections but never answers must leave time for the others.
-        let options = MasterOptions {
-            read_timeout: options.read_timeout.min(time_left),
-            total_timeout: time_left,
-            ..options
-        };
-        match fetch_state(base, &options).await {
-            Ok(fetched) => return Ok(fetched.state),
-            Err(error) => errors.push(error.to_string()),
-        }
-    }
-    Err(errors.join("; "))
+    fetch_first_state(bases, &runbook::inventory::ApiConfig::default(), timeout).await
 }
 
-/// Calls [`master_state`] with the remaining time of a check.
+/// Calls [`fetch_first_state`] with the inventory's access and the remaining time of a check.
 pub(super) async fn fetch_within_deadline(
     context: &Context<'_>,
     base: &str,
 ) -> Result<MasterState, String> {
-    master_state(base, context.time_left().mul_f32(0.9)).await
+    let api = &context.env.inventory.api;
+    fetch_first_state(base, api, context.time_left().mul_f32(0.9)).await
 }
 
 /// Returns the ids of the running tasks and their number per job. Aurora names a task after its job.
