@@ -1047,6 +1047,25 @@ fn hostile_names_do_not_reach_a_terminal_or_a_formula() {
 }
 
 #[test]
+fn names_are_protected_from_a_spreadsheet_only_on_request() {
+    for (name, cell) in [
+        ("007", r#""=""007""""#),
+        ("1e5", r#""=""1e5""""#),
+        ("mar-1", r#""=""mar-1""""#),
+        ("TRUE", r#""=""TRUE""""#),
+        ("market", "market"),
+    ] {
+        let backup = backup_side(&[("t", &format!("www/prod/{name}"), 0, S::Running)]);
+        let impact = impact::assess(&backup, &live("1.6.1", &[]));
+        for rows in [CsvRows::Tasks, CsvRows::Jobs] {
+            assert!(impact.to_csv(rows).contains(&format!("www,prod,{name},")));
+            let sheet = impact.to_spreadsheet(rows);
+            assert!(sheet.contains(&format!("www,prod,{cell},")), "{sheet}");
+        }
+    }
+}
+
+#[test]
 fn instance_numbers_are_shown_as_ranges() {
     for (numbers, text) in [
         (&[][..], ""),
@@ -1424,7 +1443,7 @@ fn a_master_that_has_forgotten_the_framework_allows_the_restore() {
                 assert_eq!(impact.counts.get(TaskFate::Restarted), 1);
                 assert!(impact.starts_every_job_again());
                 assert!(impact.headline().contains("every job starts again"));
-                assert!(text.contains("unreachable agents of which"), "{text}");
+                assert!(text.contains("Unreachable agents of which"), "{text}");
             }
         }
     }
@@ -1477,7 +1496,10 @@ fn tasks_of_unreachable_agents_are_named_whatever_their_state() {
         let impact = impact::assess(&recorded_backup(), &live);
         assert_eq!(impact.verdict, ImpactVerdict::Unknown, "{name}");
         assert_eq!(
-            Vec::from_iter(impact.tasks.ids_with(TaskFate::Unreachable)),
+            impact
+                .tasks
+                .ids_with(TaskFate::Unreachable)
+                .collect::<Vec<_>>(),
             ["www-prod-web-0-aaaa", "www-prod-web-1-bbbb"]
         );
         assert!(impact.headline().contains("are back: www/prod/web."));
@@ -1571,7 +1593,11 @@ fn a_partitioned_task_is_replaced_if_its_delay_is_over() {
         });
         let impact = impact::assess(&backup, &live);
         assert_eq!(impact.counts.get(fate), 1, "{policy:?}");
-        let codes = Vec::from_iter(impact.warnings.iter().map(|note| note.code.as_str()));
+        let codes: Vec<_> = impact
+            .warnings
+            .iter()
+            .map(|note| note.code.as_str())
+            .collect();
         assert_eq!(codes.contains(&"partition-delay-runs"), warns, "{policy:?}");
         assert_eq!(
             impact.headline().contains("within about a minute"),
@@ -1590,7 +1616,7 @@ fn a_partitioned_task_is_replaced_if_its_delay_is_over() {
 fn the_partition_policy_is_read_from_a_file_and_from_a_staged_task() {
     let mut decoded: Snapshot =
         snapshot::decode_snapshot(&backup("scheduler-backup-2026-11-22-16-04")).unwrap();
-    let task = decoded.tasks.as_mut().unwrap().iter_mut().next().unwrap();
+    let task = decoded.tasks.as_mut().unwrap().0.first_mut().unwrap();
     task.status = S::Partitioned;
     task.task_events = Some(vec![TaskEvent {
         timestamp_ms: 5000,

@@ -1,7 +1,7 @@
 //! Exports tables for spreadsheets.
 //!
 //! Texts come from a cluster's users, so a quote is added before anything that a spreadsheet would treat as a
-//! formula.
+//! formula. Names that it would convert are only protected on request, because scripts read the same tables.
 
 use std::{borrow::Cow, collections::BTreeMap};
 
@@ -17,6 +17,14 @@ const TASK_COLUMNS: &str =
 /// The first columns for jobs. A column for each fate follows.
 const JOB_COLUMNS: &str = "role,environment,job,owners,owners_of,killed_instances,killed_cpus,killed_ram_mb,killed_disk_mb";
 
+/// The beginnings of the months, which a spreadsheet takes for a date if a number follows.
+const MONTHS: [&str; 12] = [
+    "jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec",
+];
+
+/// Converts a text to a cell.
+type CellFormat = fn(&str) -> Cow<'_, str>;
+
 /// Type of the rows.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum CsvRows {
@@ -28,11 +36,20 @@ pub enum CsvRows {
 impl RestoreImpact {
     /// Returns one row for each affected task or for each job, after a header.
     pub fn to_csv(&self, rows: CsvRows) -> String {
+        self.write_csv(rows, csv_cell)
+    }
+
+    /// Like [`Self::to_csv`], but a spreadsheet shows names such as `007` and `mar-1` unchanged.
+    pub fn to_spreadsheet(&self, rows: CsvRows) -> String {
+        self.write_csv(rows, spreadsheet_cell)
+    }
+
+    fn write_csv(&self, rows: CsvRows, cell: CellFormat) -> String {
         let mut writer = csv::Writer::from_writer(Vec::new());
         // Writing to memory fails only for rows of unequal length.
         let result = match rows {
-            CsvRows::Tasks => self.write_task_rows(&mut writer),
-            CsvRows::Jobs => self.write_job_rows(&mut writer),
+            CsvRows::Tasks => self.write_task_rows(&mut writer, cell),
+            CsvRows::Jobs => self.write_job_rows(&mut writer, cell),
         };
         let bytes = result
             .ok()
@@ -41,7 +58,11 @@ impl RestoreImpact {
         String::from_utf8(bytes).unwrap_or_default()
     }
 
-    fn write_task_rows(&self, writer: &mut csv::Writer<Vec<u8>>) -> csv::Result<()> {
+    fn write_task_rows(
+        &self,
+        writer: &mut csv::Writer<Vec<u8>>,
+        cell: CellFormat,
+    ) -> csv::Result<()> {
         writer.write_record(TASK_COLUMNS.split(','))?;
         let jobs: BTreeMap<&str, &JobGroup> = self
             .by_job
@@ -57,16 +78,16 @@ impl RestoreImpact {
                 _ => (String::new(), ""),
             };
             writer.write_record([
-                &*csv_cell(&task.id),
-                &*csv_cell(role),
-                &*csv_cell(environment),
-                &*csv_cell(name),
+                &*cell(&task.id),
+                &*cell(role),
+                &*cell(environment),
+                &*cell(name),
                 &number(task.instance),
                 task.fate.map_or("", TaskFate::name),
-                &*csv_cell(&task.in_backup),
-                &*csv_cell(&task.now),
-                &*csv_cell(&task.host),
-                &*csv_cell(&owner),
+                &*cell(&task.in_backup),
+                &*cell(&task.now),
+                &*cell(&task.host),
+                &*cell(&owner),
                 owner_source,
                 &number(task.cpus),
                 &number(task.ram_mb),
@@ -76,7 +97,11 @@ impl RestoreImpact {
         Ok(())
     }
 
-    fn write_job_rows(&self, writer: &mut csv::Writer<Vec<u8>>) -> csv::Result<()> {
+    fn write_job_rows(
+        &self,
+        writer: &mut csv::Writer<Vec<u8>>,
+        cell: CellFormat,
+    ) -> csv::Result<()> {
         writer.write_record(
             JOB_COLUMNS
                 .split(',')
@@ -97,7 +122,7 @@ impl RestoreImpact {
                 disk_mb,
             } = job.killed_resources;
             let mut row = [role, environment, name, &owners]
-                .map(|text| csv_cell(text).into_owned())
+                .map(|text| cell(text).into_owned())
                 .to_vec();
             row.push(owners_source(job).into());
             // A range is not a number for a spreadsheet, and `1-2` could become a date.
@@ -129,5 +154,21 @@ pub fn csv_cell(text: &str) -> Cow<'_, str> {
         format!("'{text}").into()
     } else {
         text.into()
+    }
+}
+
+/// Like [`csv_cell`], but writes a text that could become a number, a date or a truth value as `="TEXT"`.
+fn spreadsheet_cell(text: &str) -> Cow<'_, str> {
+    let cell = csv_cell(text);
+    let lower = cell.to_ascii_lowercase();
+    let may_be_date = MONTHS.iter().any(|month| lower.starts_with(month))
+        && lower.ends_with(|last: char| last.is_ascii_digit());
+    let is_converted = lower.starts_with(|first: char| first.is_ascii_digit() || first == '.')
+        || may_be_date
+        || matches!(lower.as_str(), "true" | "false");
+    if is_converted {
+        format!("=\"{}\"", cell.replace('"', "\"\"")).into()
+    } else {
+        cell
     }
 }

@@ -1,6 +1,6 @@
 //! Treats a replicated log like a backup: which tasks a scheduler knows if it starts with this log.
 
-use super::sides::{BackupSide, LiveSide};
+use super::sides::{BackupSide, LiveSide, TaskDetail};
 use crate::{
     brief::{TaskBrief, job_parts},
     types::ScheduleStatus,
@@ -16,7 +16,7 @@ impl BackupSide {
     ) -> Self {
         let mut side = Self {
             framework_id: framework_id.filter(|id| !id.is_empty()),
-            lacks_partition_policies: true,
+            task_detail: TaskDetail::StatesOnly,
             ..Self::default()
         };
         let framework = side

@@ -37,5 +37,5 @@ pub use model::{ImpactVerdict, RestoreImpact, schema};
 pub use outcome::RestoreOutcome;
 pub use prediction::ImpactPrediction;
 pub use reverted::{RevertedChange, RevertedItem, RevertedSection};
-pub use sides::{BackupSide, BackupSideError, LiveSide, MasterAnswer, SchedulerSide};
+pub use sides::{BackupSide, BackupSideError, LiveSide, MasterAnswer, SchedulerSide, TaskDetail};
 pub use version::VersionCompatibility;

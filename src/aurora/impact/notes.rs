@@ -7,7 +7,7 @@ use super::{
     fate::TaskFate,
     framework::{FrameworkFate, is_vacant},
     model::RestoreImpact,
-    sides::{BackupSide, LiveSide, MasterAnswer},
+    sides::{BackupSide, LiveSide, MasterAnswer, TaskDetail},
     version::VersionCompatibility,
 };
 use crate::mesos::state::{MasterState, TaskState};
@@ -47,7 +47,7 @@ fn add_partition_notes(
     source: LiveSource<'_>,
 ) {
     let back = impact.counts.get(TaskFate::PartitionedBack);
-    if back > 0 && backup.lacks_partition_policies {
+    if back > 0 && backup.task_detail == TaskDetail::StatesOnly {
         let message = format!(
             "running tasks that are PARTITIONED in the log: {back}. Aurora replaces them if the delay of their \
              partition policy is over"

@@ -147,7 +147,7 @@ pub fn compare(prediction: &ImpactPrediction, live: &LiveSide) -> RestoreOutcome
         let now = tasks.find(id).map(|task| task.state);
         match (fate, now.is_some_and(TaskState::is_alive)) {
             _ if fate.is_kept() && now == Some(TaskState::Unreachable) => {
-                outcome.unreachable.add(id)
+                outcome.unreachable.add(id);
             }
             (_, true) if fate.is_killed() => outcome.still_alive.add(id),
             (_, true) if fate.is_kept() => outcome.kept += 1,

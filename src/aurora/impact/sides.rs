@@ -32,6 +32,16 @@ pub enum BackupSideError {
     Full(#[from] InternerFull),
 }
 
+/// How much is known about the tasks of a [`BackupSide`].
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum TaskDetail {
+    /// Their states, events and configurations.
+    #[default]
+    Full,
+    /// Only their states, so `partition_deadlines` is empty.
+    StatesOnly,
+}
+
 /// The parts of a backup that are compared. First walk the file into it, then call [`BackupSide::finish`].
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct BackupSide {
@@ -50,8 +60,7 @@ pub struct BackupSide {
     /// When Aurora replaces each PARTITIONED task, by id, in milliseconds since the epoch. Tasks that it never
     /// replaces are missing.
     pub partition_deadlines: BTreeMap<String, i64>,
-    /// Only the states of the tasks are known, so `partition_deadlines` is empty.
-    pub lacks_partition_policies: bool,
+    pub task_detail: TaskDetail,
     /// Cron jobs; up to 0.7 every stored job.
     pub cron_jobs: Vec<JobConfiguration>,
     pub quotas: Vec<QuotaConfiguration>,

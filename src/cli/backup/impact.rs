@@ -16,12 +16,13 @@ use crate::{
     },
     exit::Exit,
 };
+use actions::client::mesos::fetch_first_state;
 use aurora::backups::BackupProblemCode;
 use aurora::impact::{
     self, BackupSide, BackupSideError, CsvRows, ImpactVerdict, LiveSide, MasterAnswer,
 };
 use aurora::snapshot::read_backup_from;
-use runbook::inventory::Inventory;
+use runbook::inventory::{ApiConfig, Inventory};
 
 /// Longest time for the master: a state of a million tasks is about a gigabyte.
 const MASTER_TIMEOUT: Duration = Duration::from_mins(5);
@@ -55,6 +56,9 @@ pub struct ImpactArgs {
     /// Print CSV with a row for each affected task, or for each job (`--csv=jobs`).
     #[arg(long, value_name = "ROWS", num_args = 0..=1, require_equals = true, default_missing_value = "tasks")]
     pub csv: Option<CsvRowsArg>,
+    /// With --csv: keep a spreadsheet from turning names such as 007 or mar-1 into numbers and dates.
+    #[arg(long, requires = "csv")]
+    pub spreadsheet: bool,
 }
 
 #[derive(Clone, Copy, ValueEnum)]
@@ -96,10 +100,15 @@ pub(super) fn impact(args: &ImpactArgs) -> anyhow::Result<Exit> {
     if args.json {
         print_json(&impact)?;
     } else if let Some(rows) = args.csv {
-        print_exact(&impact.to_csv(match rows {
+        let rows = match rows {
             CsvRowsArg::Tasks => CsvRows::Tasks,
             CsvRowsArg::Jobs => CsvRows::Jobs,
-        }))?;
+        };
+        print_exact(&if args.spreadsheet {
+            impact.to_spreadsheet(rows)
+        } else {
+            impact.to_csv(rows)
+        })?;
     } else {
         print(&impact.to_text(WIDTH))?;
     }
@@ -118,6 +127,8 @@ struct Addresses {
     schedulers: Vec<String>,
     /// The cluster's name in the answers of its schedulers.
     cluster: Option<String>,
+    /// The login for the master, and the certificate authorities.
+    api: ApiConfig,
 }
 
 impl Addresses {
@@ -157,6 +168,7 @@ impl Addresses {
             master: inventory.cluster_var(MASTER_VAR).and_then(as_string),
             schedulers,
             cluster: Some(inventory.cluster.clone()),
+            api: inventory.api.clone(),
         }
     }
 }
@@ -176,7 +188,7 @@ fn read_live_side(
             None => MasterAnswer::NoAnswer(
                 "the inventory has no master_url; name it with --master".to_owned(),
             ),
-            Some(url) => actions::master_state(url, MASTER_TIMEOUT)
+            Some(url) => fetch_first_state(url, &addresses.api, MASTER_TIMEOUT)
                 .await
                 .map_or_else(MasterAnswer::NoAnswer, MasterAnswer::Answered),
         };
