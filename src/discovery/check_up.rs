@@ -185,7 +185,7 @@ pub struct Readiness {
     pub backup: Option<UsableBackup>,
     /// The effect of restoring it now; none if it is unknown.
     pub loss: Option<PredictedLoss>,
-    /// Why the effect is unknown.
+    /// Why the effect is unknown. Together with `loss`: why its numbers are only lower limits.
     pub unknown: Option<String>,
     /// Earlier sessions of this machine's user that stopped this cluster and started it again.
     pub restores: OutageHistory,
@@ -214,6 +214,8 @@ pub struct PredictedLoss {
     pub new_jobs: u64,
     /// The owners of the killed tasks, with the number of their jobs.
     pub owners: Vec<OwnerLoss>,
+    /// Jobs that lose tasks, and whose owner is unknown.
+    pub jobs_without_owner: u64,
 }
 
 /// The jobs of one owner that lose tasks.

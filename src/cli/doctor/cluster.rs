@@ -2,17 +2,22 @@
 
 use std::time::Duration;
 
-use super::{CHECK_TIMEOUT, Doctor, LEADERLESS, NOT_ADVERTISED, Schedulers};
-use crate::discovery::{CheckKind, CheckRow, CheckState, UsableBackup};
+use super::{CHECK_TIMEOUT, Doctor, LEADERLESS, NOT_ADVERTISED, Schedulers, readiness};
+use crate::discovery::{CheckKind, CheckRow, CheckState, Readiness, UsableBackup};
 use ::text::{clean, words};
 use actions::{
     advertised_scheduler, backup_paths_in, backup_report_of,
-    client::{EnsembleError, read_serverset},
+    client::{EnsembleError, mesos::fetch_first_state, read_serverset},
     ensemble_access,
     kinds::{LogGroup, Presence, Serverset},
-    master_state,
 };
-use aurora::{flags::TimeAmount, leader::LeaderObservation, vars::SchedulerLifecycle};
+use aurora::{
+    flags::TimeAmount,
+    impact::LiveSide,
+    leader::LeaderObservation,
+    mesos::state::{FrameworkStatus, MasterState},
+    vars::SchedulerLifecycle,
+};
 use logs::replog::group_size;
 use runbook::{model::HostName, text::Text};
 use session::Finding;
@@ -21,14 +26,15 @@ use session::Finding;
 const BACKUP_INTERVAL: Duration = Duration::from_hours(1);
 /// Backups that are read on each host, newest first, until one is safe.
 const BACKUPS_READ_MAX: usize = 3;
+const BACKUP_ADVICE: &str = "list all with `firstlight backup list`. If a scheduler leads, make one with `aurora_admin scheduler_backup_now`";
 
-/// Adds the rows, and returns the newest backup that is safe to restore.
+/// Adds the rows, and returns the cost of restoring the newest backup that is safe.
 pub(super) async fn check(
     doctor: &Doctor,
     names: &[HostName],
     schedulers: &Schedulers,
     rows: &mut Vec<CheckRow>,
-) -> Option<UsableBackup> {
+) -> Readiness {
     let ensemble = doctor
         .cluster_var("zookeeper")
         .filter(|connect| connect != "none");
@@ -39,23 +45,68 @@ pub(super) async fn check(
     let election = ensemble.zip(doctor.cluster_var("serverset_path"));
     rows.push(leader(doctor, names, schedulers, election).await);
     let (backups, newest) = backups(doctor, names, schedulers).await;
-    rows.push(backups);
-    rows.push(master(doctor).await);
-    newest
+    let (master, mut live) = master(doctor).await;
+    live.at_ms = Some(jiff::Timestamp::now().as_millisecond());
+    let impact = readiness::predict(doctor, newest.as_ref(), &live).await;
+    rows.push(
+        match impact.as_ref().ok().and_then(|impact| impact.stops.first()) {
+            Some(stop) => CheckKind::Backups
+                .bad(format!(
+                    "the newest one must not be restored: {}",
+                    clean::line(&stop.message)
+                ))
+                .with_advice(BACKUP_ADVICE),
+            None => backups,
+        },
+    );
+    rows.push(master);
+    readiness::readiness(doctor, schedulers, newest, impact).await
 }
 
-async fn master(doctor: &Doctor) -> CheckRow {
+/// Asks the Mesos master, and returns its answer, too.
+async fn master(doctor: &Doctor) -> (CheckRow, LiveSide) {
     let Some(url) = doctor.cluster_var("master_url") else {
-        return CheckKind::Master.unknown("the inventory has no master_url");
+        let why = "the inventory has no master_url";
+        return (
+            CheckKind::Master.unknown(why),
+            LiveSide::without_answers(why),
+        );
     };
-    match master_state(&url, CHECK_TIMEOUT / 2).await {
-        Ok(state) => {
-            let frameworks = words::count(state.frameworks.len() as u64, "framework");
+    match fetch_first_state(&url, &doctor.inventory().api, CHECK_TIMEOUT * 3).await {
+        Ok(state) => (judge_master(&state), LiveSide::from_master(state)),
+        Err(why) => {
+            let advice = "correct master_url or the login, or fix the master. A restore works without it, but only \
+                          the master knows which tasks run";
+            let row = CheckKind::Master.bad(why).with_advice(advice);
+            (
+                row,
+                LiveSide::without_answers("the Mesos master cannot be read"),
+            )
+        }
+    }
+}
+
+fn judge_master(state: &MasterState) -> CheckRow {
+    let (removed, present): (Vec<_>, Vec<_>) = state
+        .frameworks
+        .iter()
+        .partition(|framework| framework.status == FrameworkStatus::Removed);
+    let removed = removed
+        .iter()
+        .rfind(|framework| framework.is_aurora() == Some(true))
+        .filter(|_| state.aurora_frameworks().next().is_none());
+    if let Some(framework) = removed {
+        let id = clean::line(&framework.id);
+        return CheckKind::Master
+            .bad(format!("it has REMOVED Aurora's framework {id}, and killed its tasks"))
+            .with_advice("it refuses every scheduler with this id until it restarts: restart the leading Mesos master");
+    }
+    match state.unlisted_tasks_reason() {
+        Some(why) => CheckKind::Master.unknown(format!("it answers, but {why}")),
+        None => {
+            let frameworks = words::count(present.len() as u64, "framework");
             CheckKind::Master.good(format!("it answers, with {frameworks}"))
         }
-        Err(why) => CheckKind::Master.bad(why).with_advice(
-            "correct master_url, or fix the master first: only the master knows which tasks run",
-        ),
     }
 }
 
@@ -261,6 +312,45 @@ async fn backups(
             CheckKind::Backups.good_if(is_recent, summary)
         }
     };
-    let advice = "list all with `firstlight backup list`. If a scheduler leads, make one with `aurora_admin scheduler_backup_now`";
-    (row.with_advice(advice), newest)
+    (row.with_advice(BACKUP_ADVICE), newest)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_removed_framework_is_bad_and_missing_agents_are_unknown() {
+        let (old, new) = (
+            r#"{"id":"f","name":"Aurora"}"#,
+            r#"{"id":"g","name":"Aurora"}"#,
+        );
+        for (frameworks, removed, missing, expected, words) in [
+            (
+                "",
+                old,
+                "",
+                CheckState::NotWell,
+                "REMOVED Aurora's framework f",
+            ),
+            (new, old, "", CheckState::Well, "with 1 framework"),
+            (
+                "",
+                "",
+                "{}",
+                CheckState::Unknown,
+                "1 agent has not reconnected",
+            ),
+        ] {
+            let state = format!(
+                r#"{{"version":"0.28.2","frameworks":[{frameworks}],"completed_frameworks":[{removed}],"recovered_slaves":[{missing}]}}"#
+            );
+            let row = judge_master(&MasterState::from_slice(state.as_bytes()).unwrap());
+            assert!(
+                row.state == expected && row.seen.contains(words),
+                "{}",
+                row.seen
+            );
+        }
+    }
 }

@@ -51,8 +51,8 @@ fn text(check_up: &CheckUp, now: i64) -> String {
     let Some(Readiness {
         backup,
         loss,
+        unknown,
         restores,
-        ..
     }) = &check_up.readiness
     else {
         return metrics.text;
@@ -64,7 +64,8 @@ fn text(check_up: &CheckUp, now: i64) -> String {
             .as_ref()
             .and_then(|backup| Some(backup.utc_ms? / 1000)),
     );
-    if let Some(loss) = loss {
+    // A lower limit would look like an improvement in a graph.
+    if let (Some(loss), None) = (loss, unknown) {
         metrics.number(
             "restore_killed_tasks",
             "Running tasks that restoring this backup would kill.",
@@ -81,6 +82,11 @@ fn text(check_up: &CheckUp, now: i64) -> String {
             loss.owners
                 .iter()
                 .map(|owner| (format!(",owner=\"{}\"", label(&owner.owner)), owner.jobs)),
+        );
+        metrics.number(
+            "restore_jobs_without_owner",
+            "Jobs that would lose tasks, and whose owner is unknown.",
+            Some(loss.jobs_without_owner),
         );
     }
     metrics.number(
@@ -177,6 +183,7 @@ mod tests {
                     owner: "ads@example.com".to_owned(),
                     jobs: 2,
                 }],
+                jobs_without_owner: 3,
             }),
             unknown: None,
             restores: OutageHistory::from_outages(vec![60_000, 600_000, 120_000]),
@@ -187,11 +194,16 @@ mod tests {
             "restore_killed_tasks{cluster=\"west\"} 6",
             "restore_lost_jobs{cluster=\"west\"} 1",
             "restore_killed_jobs{cluster=\"west\",owner=\"ads@example.com\"} 2",
+            "restore_jobs_without_owner{cluster=\"west\"} 3",
             "restores{cluster=\"west\"} 3",
             "restore_median_outage_seconds{cluster=\"west\"} 120",
             "restore_longest_outage_seconds{cluster=\"west\"} 600",
         ] {
             assert!(text.contains(&format!("\nfirstlight_{line}\n")), "{line}");
         }
+
+        check_up.readiness.as_mut().unwrap().unknown = Some("1 agent is not back".to_owned());
+        let partial = super::text(&check_up, 1_797_800_000);
+        assert!(!partial.contains("killed") && !partial.contains("lost_jobs"));
     }
 }

@@ -222,7 +222,7 @@ async fn check_aurora(doctor: &Arc<Doctor>, mut rows: Vec<CheckRow>) -> CheckUp 
     let (of_hosts, schedulers) = host::check_each(doctor, &names, check_scheduler).await;
     let (of_sessions, has_begun) = active_session::rows(doctor).await;
     rows.extend(of_sessions);
-    let backup = cluster::check(doctor, &names, &schedulers, &mut rows).await;
+    let readiness = cluster::check(doctor, &names, &schedulers, &mut rows).await;
     rows.extend(missing_helper(&inventory.ssh.helper));
     rows.extend(of_hosts);
     stale_replicas::compare(doctor, &names, &schedulers, &mut rows);
@@ -236,7 +236,7 @@ async fn check_aurora(doctor: &Arc<Doctor>, mut rows: Vec<CheckRow>) -> CheckUp 
         *advice = advice.replace(START, &start);
     }
     CheckUp {
-        readiness: Some(readiness::readiness(doctor, backup).await),
+        readiness: Some(readiness),
         ..CheckUp::new(&inventory.cluster, rows)
     }
 }

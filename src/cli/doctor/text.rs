@@ -80,10 +80,12 @@ fn cost(readiness: &Readiness) -> String {
         0 => "no running task".to_owned(),
         kills => words::count(kills, "running task"),
     };
-    let mut text = format!("Restoring the newest backup now would kill {tasks}");
-    if loss.unknown > 0 {
-        let _ = write!(text, ", and {} more are unknown", loss.unknown);
-    }
+    let at_least = if readiness.unknown.is_some() {
+        "at least "
+    } else {
+        ""
+    };
+    let mut text = format!("Restoring the newest backup now would kill {at_least}{tasks}");
     if loss.new_jobs > 0 {
         let jobs = words::count(loss.new_jobs, "job");
         let _ = write!(text, ", and you would have to create {jobs} again");
@@ -95,6 +97,13 @@ fn cost(readiness: &Readiness) -> String {
         .collect();
     if !owners.is_empty() {
         let _ = write!(text, ". Owners: {}", owners.join(", "));
+    }
+    if loss.jobs_without_owner > 0 {
+        let jobs = words::count(loss.jobs_without_owner, "job");
+        let _ = write!(text, ". The owner of {jobs} is unknown");
+    }
+    if let Some(why) = &readiness.unknown {
+        let _ = write!(text, ". It may kill more: {why}");
     }
     text.push('.');
     text
