@@ -10,8 +10,8 @@ use crate::{
     task_table::TaskTable,
     types::{
         HostAttributes, HostMaintenanceRequest, JobConfiguration, JobUpdateStatus,
-        JobUpdateSummary, MaintenanceMode, QuotaConfiguration, ResourceAggregate, StoredCronJob,
-        StoredJobUpdateDetails,
+        JobUpdateSummary, MaintenanceMode, QuotaConfiguration, ResourceAggregate, ScheduleStatus,
+        StoredCronJob, StoredJobUpdateDetails,
     },
     value::Struct,
 };
@@ -32,6 +32,16 @@ pub enum BackupSideError {
     Full(#[from] InternerFull),
 }
 
+/// How much is known about the tasks of a [`BackupSide`].
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum TaskDetail {
+    /// Their states, events and configurations.
+    #[default]
+    Full,
+    /// Only their states, so `partition_deadlines` is empty.
+    StatesOnly,
+}
+
 /// The parts of a backup that are compared. First walk the file into it, then call [`BackupSide::finish`].
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct BackupSide {
@@ -47,6 +57,10 @@ pub struct BackupSide {
     /// The tasks and cron jobs are stored there too, and are loaded from there.
     pub tasks_in_sql: bool,
     pub tasks: TaskTable,
+    /// When Aurora replaces each PARTITIONED task, by id, in milliseconds since the epoch. Tasks that it never
+    /// replaces are missing.
+    pub partition_deadlines: BTreeMap<String, i64>,
+    pub task_detail: TaskDetail,
     /// Cron jobs; up to 0.7 every stored job.
     pub cron_jobs: Vec<JobConfiguration>,
     pub quotas: Vec<QuotaConfiguration>,
@@ -111,6 +125,20 @@ impl BackupSide {
         if let Err(full) = self.tasks.add(task) {
             self.overflow = Some(full);
         }
+        if task.status == ScheduleStatus::Partitioned
+            && let Some(deadline_ms) = task.partition_deadline_ms()
+        {
+            self.partition_deadlines
+                .insert(task.id.to_owned(), deadline_ms);
+        }
+    }
+
+    /// Returns whether Aurora marks this PARTITIONED task as LOST as soon as its storage starts.
+    pub(super) fn is_partition_over(&self, id: &str, live: &LiveSide) -> bool {
+        let now_ms = live.at_ms.max(self.timestamp_ms);
+        self.partition_deadlines
+            .get(id)
+            .is_some_and(|deadline_ms| Some(*deadline_ms) <= now_ms)
     }
 }
 
