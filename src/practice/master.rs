@@ -2,13 +2,18 @@
 //!
 //! Its `/state` has the shape of a real master's. Schedulers talk to it through plain JSON endpoints under
 //! `/practice/`, since their libprocess is not real. It saves its state before it answers, so tasks survive its
-//! restart, as with a real master.
+//! restart. Like a real master, it then knows only what the agents report, and accepts any framework id again.
 //!
 //! It does not make offers and has no agents that could refuse anything.
 
 use std::{
-    cell::RefCell, collections::BTreeMap, fmt::Display, io::Write as _, path::Path, rc::Rc,
-    time::Duration,
+    cell::RefCell,
+    collections::BTreeMap,
+    fmt::Display,
+    io::Write as _,
+    path::Path,
+    rc::Rc,
+    time::{Duration, Instant},
 };
 
 use hyper::{Method, StatusCode};
@@ -20,6 +25,7 @@ use super::{
     error::{IoContext as _, Result},
     layout::Layout,
     plan::{ClusterPlan, LOOPBACK, now_ms, read_json, write_json},
+    scheduler::uuid_from,
     web::{self, HttpRequest, HttpResponse},
     zookeeper,
 };
@@ -30,6 +36,8 @@ pub const VERSION: &str = "1.6.1";
 const COMPLETED_MAX: usize = 1000;
 /// Time between attempts to reach a `ZooKeeper` that is down.
 const ANNOUNCE_INTERVAL: Duration = Duration::from_secs(1);
+/// The time that real agents need to reconnect to a restarted master.
+const AGENTS_RECONNECT: Duration = Duration::from_secs(10);
 
 /// The master's state.
 #[derive(Default, Serialize, Deserialize)]
@@ -47,9 +55,29 @@ pub struct PracticeMasterState {
     pub tasks: BTreeMap<String, MasterTask>,
     /// Ended tasks, oldest first.
     pub ended: Vec<MasterTask>,
+    /// Whether a process has served this state. The next one is then a restarted master.
+    #[serde(default)]
+    pub was_served: bool,
 }
 
 impl PracticeMasterState {
+    /// Forgets what a real master keeps only in memory. The agents report the running tasks and their frameworks.
+    pub fn restart(&mut self, random: &mut fastrand::Rng) {
+        self.id = uuid_from(random);
+        self.removed.clear();
+        self.ended.clear();
+        let tasks = &self.tasks;
+        self.frameworks
+            .retain(|id, _| tasks.values().any(|task| task.framework_id == *id));
+        for framework in self.frameworks.values_mut() {
+            *framework = PracticeFramework {
+                name: std::mem::take(&mut framework.name),
+                failover_timeout: framework.failover_timeout,
+                ..PracticeFramework::default()
+            };
+        }
+    }
+
     /// Returns the running tasks of a framework.
     fn tasks_of(&self, framework_id: &str) -> impl Iterator<Item = &MasterTask> {
         self.tasks
@@ -67,7 +95,7 @@ pub struct PracticeFramework {
     pub hostname: String,
     /// Its scheduler's web page.
     pub webui_url: String,
-    /// When it first registered, seconds since the epoch.
+    /// When it first registered with this master, seconds since the epoch; 0 if only agents have reported it.
     pub registered_time: f64,
     /// When it last registered again.
     pub reregistered_time: f64,
@@ -186,7 +214,13 @@ pub fn run(dir: &Path) -> Result<()> {
 }
 
 async fn serve(layout: Layout, plan: ClusterPlan) -> Result<()> {
-    let state: PracticeMasterState = read_json(&layout.master_state())?;
+    let mut state: PracticeMasterState = read_json(&layout.master_state())?;
+    let mut agents_away = Duration::ZERO;
+    if std::mem::replace(&mut state.was_served, true) {
+        state.restart(&mut fastrand::Rng::new());
+        agents_away = plan.compress_time(AGENTS_RECONNECT);
+    }
+    write_json(&layout.master_state(), &state)?;
     // The supervisor waits for this port, so it is opened last.
     if let Some(session) = announce(&plan).await? {
         tokio::task::spawn_local(keep_announced(plan.clone(), session));
@@ -196,6 +230,7 @@ async fn serve(layout: Layout, plan: ClusterPlan) -> Result<()> {
         .context("listening for", layout.master())?;
     let master = Rc::new(PracticeMaster {
         started: now_seconds(),
+        agents_back_at: Instant::now() + agents_away,
         layout,
         plan,
         state: RefCell::new(state),
@@ -255,6 +290,8 @@ struct PracticeMaster {
     layout: Layout,
     plan: ClusterPlan,
     started: f64,
+    /// When the agents have reconnected after a restart.
+    agents_back_at: Instant,
     state: RefCell<PracticeMasterState>,
     /// How many connections each framework's scheduler has open.
     connections: RefCell<BTreeMap<String, u32>>,
@@ -274,12 +311,7 @@ impl PracticeMaster {
                 "/state" | "/state.json" => web::json(&self.state_json()),
                 "/health" => web::empty(StatusCode::OK),
                 "/redirect" => web::redirect(&format!("//localhost:{}", self.plan.master_port)),
-                "/metrics/snapshot" => web::json(&json!({
-                    "master/elected": 1.0,
-                    "master/frameworks_active": self.active_frameworks(),
-                    "master/frameworks_inactive": self.state.borrow().frameworks.len() - self.active_frameworks(),
-                    "master/tasks_running": self.state.borrow().tasks.len() as f64,
-                })),
+                "/metrics/snapshot" => web::json(&self.metrics_json()),
                 "/version" => web::json(&json!({ "version": VERSION })),
                 _ => web::empty(StatusCode::NOT_FOUND),
             };
@@ -303,6 +335,26 @@ impl PracticeMaster {
             "/teardown" => self.tear_down(&request.body),
             _ => Err((StatusCode::NOT_FOUND, String::new())),
         }
+    }
+
+    fn are_agents_back(&self) -> bool {
+        Instant::now() >= self.agents_back_at
+    }
+
+    fn metrics_json(&self) -> Value {
+        let (state, active) = (self.state.borrow(), self.active_frameworks());
+        let (frameworks, tasks) = if self.are_agents_back() {
+            (state.frameworks.len(), state.tasks.len())
+        } else {
+            (active, 0)
+        };
+        json!({
+            "master/elected": 1.0,
+            "master/uptime_secs": now_seconds() - self.started,
+            "master/frameworks_active": active,
+            "master/frameworks_inactive": frameworks - active,
+            "master/tasks_running": tasks as f64,
+        })
     }
 
     /// Counts the frameworks whose scheduler is connected.
@@ -462,18 +514,25 @@ impl PracticeMaster {
 
     fn state_json(&self) -> Value {
         let state = self.state.borrow();
+        let are_agents_back = self.are_agents_back();
         let [frameworks, completed] =
             [&state.frameworks, &state.removed].map(|frameworks_by_id| -> Vec<Value> {
                 frameworks_by_id
                     .iter()
-                    .map(|(id, framework)| self.framework_json(&state, id, framework))
+                    .filter(|(_, framework)| are_agents_back || framework.registered_time > 0.0)
+                    .map(|(id, framework)| {
+                        self.framework_json(&state, id, framework, are_agents_back)
+                    })
                     .collect()
             });
-        let slaves: Vec<Value> = state
-            .agents
-            .iter()
-            .map(|(id, host)| self.agent_json(&state, id, host))
-            .collect();
+        let (mut slaves, mut recovered) = (Vec::new(), Vec::new());
+        for (id, host) in &state.agents {
+            if are_agents_back {
+                slaves.push(self.agent_json(&state, id, host));
+            } else {
+                recovered.push(json!({ "id": id, "hostname": host, "port": 5051 }));
+            }
+        }
         let pid = format!("master@{}:{}", self.plan.address(), self.plan.master_port);
         json!({
             "version": VERSION,
@@ -492,7 +551,7 @@ impl PracticeMaster {
             "slaves": slaves,
             "frameworks": frameworks,
             "completed_frameworks": completed,
-            "recovered_slaves": [],
+            "recovered_slaves": recovered,
             "orphan_tasks": [],
             "unregistered_frameworks": [],
         })
@@ -523,9 +582,14 @@ impl PracticeMaster {
         state: &PracticeMasterState,
         id: &str,
         framework: &PracticeFramework,
+        are_agents_back: bool,
     ) -> Value {
         let linked = self.is_connected(id);
-        let tasks: Vec<Value> = state.tasks_of(id).map(task_json).collect();
+        let tasks: Vec<Value> = state
+            .tasks_of(id)
+            .filter(|_| are_agents_back)
+            .map(task_json)
+            .collect();
         let ended: Vec<Value> = state
             .ended
             .iter()
@@ -543,7 +607,7 @@ impl PracticeMaster {
             "checkpoint": true,
             "active": linked,
             "connected": linked,
-            "recovered": false,
+            "recovered": framework.registered_time == 0.0,
             "capabilities": [],
             "failover_timeout": framework.failover_timeout,
             "registered_time": framework.registered_time,
@@ -606,4 +670,39 @@ fn conflict(why: impl Display) -> ErrorResponse {
 
 fn now_seconds() -> f64 {
     now_ms() as f64 / 1000.0
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_restarted_master_knows_only_the_frameworks_of_running_tasks() {
+        let framework = |id: &str| {
+            let framework = PracticeFramework {
+                name: "Aurora".to_owned(),
+                registered_time: 1.0,
+                ..PracticeFramework::default()
+            };
+            (id.to_owned(), framework)
+        };
+        let task = MasterTask {
+            framework_id: "busy".to_owned(),
+            ..MasterTask::default()
+        };
+        let mut state = PracticeMasterState {
+            id: "first".to_owned(),
+            frameworks: [framework("busy"), framework("idle")].into(),
+            removed: [framework("removed")].into(),
+            tasks: [("task".to_owned(), task)].into(),
+            ..PracticeMasterState::default()
+        };
+        state.restart(&mut fastrand::Rng::with_seed(1));
+        let known = state.frameworks.iter();
+        let known: Vec<_> = known
+            .map(|(id, framework)| (id.as_str(), framework.registered_time > 0.0))
+            .collect();
+        assert_eq!(known, [("busy", false)]);
+        assert!(state.removed.is_empty() && state.id != "first");
+    }
 }

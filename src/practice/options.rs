@@ -115,6 +115,13 @@ scenarios! {
             restore the newest backup.",
         loses_nothing: true,
     }
+    /// Like `corrupt-log`, and every machine has restarted: no task runs, and the master knows no framework.
+    "power-cut" PowerCut "every machine has restarted: no task runs, and the logs are damaged" {
+        fault: "The power had failed. No task ran, the Mesos master had forgotten Aurora, and every replicated log was \
+            damaged.",
+        best_recovery: "Restore the newest backup. Aurora starts its jobs again; newer jobs have to be created again.",
+        loses_nothing: false,
+    }
     /// The cluster is healthy: for a training.
     "healthy" Healthy "a healthy cluster, to train the whole procedure" {
         fault: "Nothing was broken: this was a false alarm.",

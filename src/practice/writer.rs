@@ -40,7 +40,7 @@ pub fn write(layout: &Layout, plan: &ClusterPlan, scenario: Scenario) -> Result<
     let count = plan.schedulers.len();
     let history = history::generate(scenario, plan.seed, plan.speed, count, plan.created_ms);
     write_backups(layout, plan, &history)?;
-    write_master(layout, plan, &history)?;
+    write_master(layout, plan, &history, scenario)?;
     let actions = actions(&history);
     for (index, scheduler) in plan.schedulers.iter().enumerate() {
         let home = layout.home(&scheduler.name);
@@ -82,7 +82,12 @@ fn write_backups(layout: &Layout, plan: &ClusterPlan, history: &ClusterHistory) 
     Ok(())
 }
 
-fn write_master(layout: &Layout, plan: &ClusterPlan, history: &ClusterHistory) -> Result<()> {
+fn write_master(
+    layout: &Layout,
+    plan: &ClusterPlan,
+    history: &ClusterHistory,
+    scenario: Scenario,
+) -> Result<()> {
     let id = history.framework_id.trim_end_matches("-0000").to_owned();
     let registered = plan.created_ms as f64 / 1000.0 - 9.0 * 86_400.0;
     let framework = PracticeFramework {
@@ -120,6 +125,10 @@ fn write_master(layout: &Layout, plan: &ClusterPlan, history: &ClusterHistory) -
         mesos_task.state = ended.to_owned();
         mesos_task.until = Some(mesos_task.since);
         state.ended.push(mesos_task);
+    }
+    if scenario == Scenario::PowerCut {
+        state.tasks.clear();
+        state.restart(&mut fastrand::Rng::with_seed(!plan.seed));
     }
     create_dir(&layout.master())?;
     write_json(&layout.master_state(), &state)
@@ -189,7 +198,7 @@ fn damage_replica(
 ) -> Result<(), Box<dyn Error>> {
     match scenario {
         Scenario::Healthy => {}
-        Scenario::CorruptLog | Scenario::StaleBackup => {
+        Scenario::CorruptLog | Scenario::StaleBackup | Scenario::PowerCut => {
             // The same entry is damaged everywhere, so that no log can be recovered from the replicas. Only the first
             // one still votes, and that entry crashes every leader that it elects.
             damage::break_frame(dir, seed)?;
