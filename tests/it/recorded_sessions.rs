@@ -199,6 +199,24 @@ fn lost_outputs(records: &[JournalRecord]) -> Vec<String> {
     lost
 }
 
+/// This session recovered a log that lacked four running tasks, and restored no backup.
+#[test]
+fn the_tasks_that_a_recovered_log_lacks_are_reported_as_lost() {
+    let records = records(&fs::read(dir().join("20261222-143707-west-vbqe.gz")).unwrap());
+    let mut state = replayed(&records);
+    // Before and after the first implicit reconciliation.
+    for (later_ms, heading) in [
+        (0, "Will be killed"),
+        (86_400_000, "Predicted to be killed"),
+    ] {
+        state.last_event_at.utc_ms += later_ms;
+        let text = report::markdown(&report::build_report(&records, &state));
+        let (_, table) = text.split_once(heading).expect(&text);
+        assert!(table.contains("`web/prod/front` | 4"), "{text}");
+        assert!(!text.contains("No step reported a loss"), "{text}");
+    }
+}
+
 #[test]
 fn recorded_sessions_replay_to_the_same_state_and_report() {
     assert_eq!(FORMAT, 1);

@@ -509,6 +509,9 @@ fn compute_loss(state: &State, system: &DrillSystem) -> DrillLoss {
 
 fn lost_tasks(state: &State) -> DrillLoss {
     if let Some(impact) = register_outputs(state, "happened").next() {
+        if str_member(impact, "unknown").is_some() {
+            return DrillLoss::Unknown;
+        }
         // The numbers of the confirmation, the later kills, and surprises.
         let parts = ["killed", "killed_besides", "gone_unpredicted"]
             .map(|part| u64_member(impact, part).unwrap_or(0));

@@ -211,6 +211,8 @@ pub enum Role<'a> {
 pub enum ReportRole {
     /// They predict what is lost.
     LossPredicted,
+    /// They predict what is lost once the services start again.
+    LossAtStart,
     /// They say what was lost.
     LossCounted,
     /// They say when more is lost (`at_ms`).

@@ -317,7 +317,9 @@ fn describe_losses(
                 utc_time(clock.at_ms)
             ))
         });
-        return ahead.unwrap_or_default();
+        let past = losses.at_start.as_ref();
+        let past = past.map(|impact| impact::describe_unchecked(&impact.found));
+        return ahead.or(past).unwrap_or_default();
     }
     let clocks = countdowns_after_end(state, state.session.opened_at);
     let ahead = clocks.iter().find(|clock| clock.at_ms > now.utc_ms);

@@ -9,7 +9,10 @@ use super::{
     SessionReport,
     page::{ReportBlock, ReportLine, ReportPage, Tone, plain, strong},
 };
-use crate::compose::{JoinDisplay, grouped, non_empty, only_if, prefixed};
+use crate::{
+    compose::{JoinDisplay, grouped, non_empty, only_if, prefixed},
+    model,
+};
 use runbook::{kind::ReportRole, model::HostName};
 use session::State;
 use text::words::{self, utc_time};
@@ -64,6 +67,40 @@ pub fn gather(state: &State) -> Vec<TaskImpact> {
         }
     }
     impacts
+}
+
+/// The prediction for the start of the services, if they were started after it and it expects a loss or is unknown.
+/// It counts when no backup was committed, for example after an older log was recovered.
+pub fn gather_at_start(state: &State) -> Option<TaskImpact> {
+    let mut predictions = model::steps(state).filter_map(|(step, model)| {
+        let mut actions = model.actions.iter();
+        let action =
+            actions.find(|action| action.kind.report_role() == Some(ReportRole::LossAtStart))?;
+        let (HostName(host), found) = state
+            .outputs
+            .get(action.register.as_ref()?)?
+            .iter()
+            .next()?;
+        let predicted_ms = step.started_at?.utc_ms;
+        let mut changes = state.service_changes.iter();
+        let has_started =
+            changes.any(|change| change.is_start && change.started_at.utc_ms >= predicted_ms);
+        (has_started && !text(found, "costs").is_empty()).then(|| TaskImpact {
+            step: model.title.clone(),
+            host: host.clone(),
+            what: PREDICTED,
+            found: found.clone(),
+        })
+    });
+    predictions.next()
+}
+
+/// Describes such a prediction once the reconciliation may have come.
+pub fn describe_unchecked(at_start: &Value) -> String {
+    format!(
+        "nobody has checked since the start. Prediction: {}",
+        describe_pending_kills(at_start)
+    )
 }
 
 /// The last effect of this kind: [`PREDICTED`] or [`HAPPENED`].
@@ -223,7 +260,11 @@ pub fn write_lost<'s>(report: &'s SessionReport, page: &mut ReportPage) -> Optio
         .map(|clock| format!(" The {} comes at {}.", clock.title, utc_time(clock.at_ms)));
     let (source, heading) = if let Some(happened) = losses.happened() {
         write_happened(report, &happened.found, page);
-        (happened, "Tasks lost")
+        if was_compared(&happened.found) {
+            (happened, "Tasks lost")
+        } else {
+            (happened, "Predicted to be killed")
+        }
     } else if let (Some(predicted), Some(title)) = (predicted, &summary.no_way_back) {
         if let Some(when) = coming {
             let what = strong(describe_pending_kills(&predicted.found) + ".");
@@ -242,6 +283,9 @@ pub fn write_lost<'s>(report: &'s SessionReport, page: &mut ReportPage) -> Optio
             page.notice(Tone::Warn, strong("The losses are unknown").plain(why));
             (predicted, "Would be killed")
         }
+    } else if let Some(at_start) = &losses.at_start {
+        write_at_start(report, &at_start.found, coming, page);
+        return Some(&at_start.step);
     } else {
         // No backup was committed, but services were started over an existing log.
         page.text(strong(format!("{}.", summary.means.as_ref()?)).plain(coming?));
@@ -259,8 +303,39 @@ pub fn write_lost<'s>(report: &'s SessionReport, page: &mut ReportPage) -> Optio
     Some(&source.step)
 }
 
+/// Adds the tasks that are not in the log with which the schedulers were started. `coming` says when they are killed,
+/// if that is still ahead.
+fn write_at_start(
+    report: &SessionReport,
+    outputs: &Value,
+    coming: Option<String>,
+    page: &mut ReportPage,
+) {
+    let (what, heading) = match coming {
+        Some(when) => (
+            strong(describe_pending_kills(outputs) + ".").plain(when),
+            "Will be killed",
+        ),
+        None => (
+            strong("Aurora kills the tasks that are not in its log")
+                .plain(format!(", and {}.", describe_unchecked(outputs))),
+            "Predicted to be killed",
+        ),
+    };
+    page.notice(Tone::Warn, what);
+    write_table(report, heading, page);
+    if !report.losses.to_tell.is_empty() {
+        page.text(plain(
+            "If one of these jobs is newer than the log, someone has to create it again.",
+        ));
+    }
+}
+
 fn write_happened(report: &SessionReport, outputs: &Value, page: &mut ReportPage) {
     page.text(strong(describe_gone(outputs) + "."));
+    if let Some(why) = non_empty(text(outputs, "unknown")) {
+        page.notice(Tone::Warn, plain(why));
+    }
     if let Some(back) = describe_restarts(outputs) {
         let owners = only_if(
             count_or_zero(outputs, "for_good") > 0,
@@ -274,7 +349,7 @@ fn write_happened(report: &SessionReport, outputs: &Value, page: &mut ReportPage
         let swept = prefixed(" The first implicit reconciliation came at ", swept);
         page.text(plain(format!("Of these {back}.{owners}{swept}")));
     }
-    if text(outputs, "as_predicted") != "yes" {
+    if was_compared(outputs) && text(outputs, "as_predicted") != "yes" {
         let what = strong("This differs from the prediction.");
         page.notice(
             Tone::Warn,
@@ -296,7 +371,20 @@ pub fn describe_pending_kills(predicted: &Value) -> String {
 
 /// How many tasks are gone, and how many of them run again.
 pub fn describe_losses(happened: &Value) -> String {
-    describe_gone(happened) + &prefixed("; ", describe_restarts(happened))
+    let unknown = non_empty(text(happened, "unknown").trim_end_matches('.'));
+    describe_gone(happened)
+        + &prefixed("; ", describe_restarts(happened))
+        + &prefixed(". ", unknown)
+}
+
+/// False if the master could not say what ran before the restore, or what runs after it.
+fn was_compared(happened: &Value) -> bool {
+    text(happened, "as_predicted") != "unknown"
+}
+
+/// True if more may be lost than was counted.
+pub fn is_incomplete(happened: &Value) -> bool {
+    !text(happened, "unknown").is_empty()
 }
 
 /// How many tasks are gone, in the same parts as the prediction.
@@ -306,7 +394,12 @@ fn describe_gone(happened: &Value) -> String {
     let parts =
         ["killed", "killed_besides", "gone_unpredicted"].map(|part| count_or_zero(happened, part));
     match u64::max(parts.iter().sum(), list(happened, "lost").len() as u64) {
+        0 if !was_compared(happened) => "It is UNKNOWN which tasks were lost".to_owned(),
+        0 if is_incomplete(happened) => "No task that the Mesos master listed was lost".to_owned(),
         0 => "No task was lost".to_owned(),
+        count if is_incomplete(happened) => {
+            format!("At least {}{how}", words::count(count, "task"))
+        }
         1 => format!("1 task{how}"),
         count => format!("{count} tasks{how}"),
     }
@@ -350,6 +443,9 @@ fn describe_restarts(happened: &Value) -> Option<String> {
 
 /// The lost tasks by job.
 pub fn killed_jobs(happened: &Value, predicted: Option<&Value>) -> Vec<OwnerNotice> {
+    if !was_compared(happened) {
+        return predicted.map(predicted_kills).unwrap_or_default();
+    }
     let by_job = list(happened, "lost_jobs");
     if !by_job.is_empty() {
         let losses = by_job.iter().map(|job| {
@@ -548,13 +644,15 @@ fn prediction_lines(outputs: &Value) -> Vec<ReportLine> {
             .checked_sub(later)
     }));
     let [running, kills, kept, starts, unknown] = counts.map(or_unknown);
-    let mut lines = vec![
-        plain(text(outputs, "headline")),
-        plain(format!(
+    let mut lines = vec![plain(text(outputs, "headline"))];
+    lines.extend(non_empty(text(outputs, "unknown_text")).map(plain));
+    // Without a list of running tasks, every count would be 0.
+    if !outputs.get("running").is_some_and(Value::is_null) {
+        lines.push(plain(format!(
             "running tasks: {running}; killed at the first implicit reconciliation: {kills}; killed later: {later}; kept: {kept}; \
              others, listed in the table of tasks: {others}; restarted or scheduled: {starts}; unknown: {unknown}"
-        )),
-    ];
+        )));
+    }
     lines.extend(texts(outputs, "warnings").map(|note| plain(format!("note: {note}"))));
     lines.extend(reverted_lines(outputs, true));
     lines
@@ -594,6 +692,9 @@ fn reverted_lines(outputs: &Value, in_backup: bool) -> Vec<ReportLine> {
 }
 
 fn actual_lines(outputs: &Value) -> Vec<ReportLine> {
+    if !was_compared(outputs) {
+        return vec![plain(describe_losses(outputs))];
+    }
     let [kept, alive, new] =
         ["kept", "still_alive", "new"].map(|name| or_unknown(count(outputs, name)));
     let mut lines = vec![plain(format!(
@@ -651,6 +752,27 @@ mod tests {
         );
         let other = "aborted: the wrong cluster";
         assert_eq!(split_warning(&impacts, other), (other.to_owned(), None));
+    }
+
+    #[test]
+    fn an_unknown_loss_is_never_no_loss() {
+        for (happened, words) in [
+            (serde_json::json!({ "killed": 0 }), "No task was lost"),
+            (
+                serde_json::json!({ "as_predicted": "unknown", "unknown": "No answer." }),
+                "It is UNKNOWN which tasks were lost. No answer",
+            ),
+            (
+                serde_json::json!({ "killed": 0, "unknown": "On unreachable agents: a." }),
+                "No task that the Mesos master listed was lost. On unreachable agents: a",
+            ),
+            (
+                serde_json::json!({ "killed": 2, "unknown": "An agent is missing." }),
+                "At least 2 tasks. An agent is missing",
+            ),
+        ] {
+            assert_eq!(describe_losses(&happened), words);
+        }
     }
 
     #[test]

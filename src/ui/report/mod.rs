@@ -29,7 +29,7 @@ pub use drill::{ComparedDrill, DrillSection};
 pub use entries::{Moment, SessionReport};
 pub use gather::build_report;
 pub use html::html;
-pub(crate) use impact::describe_by_owner;
+pub(crate) use impact::{describe_by_job, describe_by_owner, describe_unchecked};
 pub use markdown::markdown;
 pub use sentence::{EventNames, describe_event, title};
 pub use status::outcome;

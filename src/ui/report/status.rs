@@ -18,6 +18,7 @@ use crate::{
     model::{self, is_done},
 };
 use runbook::{
+    kind::ReportRole,
     model::{Danger, DecisionScreen, HostName, Step},
     plan::describe_on,
 };
@@ -407,6 +408,9 @@ pub struct Losses {
     /// The predicted and the actual effect of a restore on the tasks.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub radius: Vec<TaskImpact>,
+    /// The tasks that are not in the log with which the schedulers were started, if no backup was committed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub at_start: Option<TaskImpact>,
     /// The jobs whose tasks were killed, most tasks first. Before anybody has checked, the prediction counts, if the
     /// commit has begun.
     #[serde(skip)]
@@ -437,6 +441,8 @@ impl Losses {
         let predicted = impact::last(&radius, PREDICTED).map(|impact| &impact.found);
         let is_committed = state.passed_point_of_no_return().is_some();
         let committed = predicted.filter(|_| is_committed);
+        let at_start = impact::gather_at_start(state).filter(|_| !is_committed);
+        let expected = committed.or(at_start.as_ref().map(|impact| &impact.found));
         let spared = predicted
             .filter(|_| !is_committed && state.is_over() && impact::owners_were_warned(state));
         let by_step = state.runbook().all_steps().flat_map(|step| {
@@ -447,7 +453,7 @@ impl Losses {
         Self {
             to_tell: match impact::last(&radius, HAPPENED) {
                 Some(happened) => impact::killed_jobs(&happened.found, predicted),
-                None => committed.map(impact::predicted_kills).unwrap_or_default(),
+                None => expected.map(impact::predicted_kills).unwrap_or_default(),
             },
             spared: spared.map(impact::predicted_kills).unwrap_or_default(),
             to_create: committed
@@ -455,6 +461,7 @@ impl Losses {
                 .flat_map(|found| impact::texts(found, "gone"))
                 .joined(", "),
             by_step: by_step.collect(),
+            at_start,
             radius,
         }
     }
@@ -480,7 +487,14 @@ fn step_losses(state: &State, step: &Step) -> Vec<StepLoss> {
     let mut losses: Vec<_> = described
         .map(|text| StepLoss::Described(text.to_owned()))
         .collect();
-    if lost.clone().any(serde_json::Value::is_array) {
+    let is_comparison = step
+        .gates
+        .iter()
+        .any(|gate| gate.kind.report_role() == Some(ReportRole::LossCounted));
+    let incomplete = outputs.iter().find(|output| impact::is_incomplete(output));
+    if let Some(output) = incomplete.filter(|_| is_comparison && is_done(state, &step.id)) {
+        losses.push(StepLoss::Described(impact::describe_losses(output)));
+    } else if lost.clone().any(serde_json::Value::is_array) {
         // Two checks of one step may report the same.
         let ids: BTreeSet<_> = outputs
             .iter()

@@ -5,11 +5,11 @@ use std::collections::BTreeSet;
 
 use super::{Scene, excluded_hosts, notices};
 use crate::{
-    compose::{JoinDisplay, grouped, non_empty, only_if, unique},
+    compose::{JoinDisplay, grouped, non_empty, only_if, prefixed, unique},
     doc::Doc,
     model::{self, DONE, ms_between},
     report::{
-        describe_by_owner,
+        describe_by_job, describe_by_owner, describe_unchecked,
         status::{ClusterStatus, Leftovers, SessionSummary, StatusReport, StepLoss},
     },
     theme::TextRole,
@@ -275,6 +275,10 @@ fn write_losses(
     if losses.by_step.is_empty() {
         if let Some(step) = &summary.no_way_back {
             doc.labelled(LOST, TextRole::Warn, &format!("unknown: nobody has checked since \u{201c}{step}\u{201d}; the report has the prediction"));
+        } else if let Some(at_start) = &losses.at_start {
+            let jobs = prefixed(": ", non_empty(&describe_by_job(&losses.to_tell)));
+            let text = describe_unchecked(&at_start.found) + &jobs;
+            doc.labelled(LOST, TextRole::Warn, &text);
         } else if summary.outage.is_some() {
             doc.fact(LOST, "no check found a loss");
         }
