@@ -80,15 +80,15 @@ phases:
           The Mesos master knows which tasks really run, even while every scheduler is down. At the end, Firstlight
           compares this count with a new one.
         expect: >-
-          The number of running tasks. If the master does not answer, find out why before you go on. Without this count,
-          nothing can be compared at the end.
+          The number of running tasks. If the master cannot say, the recovery goes on, but Firstlight cannot predict which
+          tasks it kills.
         by_hand: "curl -sL MASTER/state   # MASTER: one of {{ cluster.master_url }}"
         danger: reads
         confirm: none
         may_skip: true
-        timeout: 30s
+        timeout: 40s
         do:
-          - master: { url: "{{ cluster.master_url }}" }
+          - master: { url: "{{ cluster.master_url }}", among: schedulers, url_var: api_url }
             register: before
 
       - id: early-backups
@@ -457,6 +457,22 @@ phases:
           when: { text: "{{ inputs.course }}", is: [simulate] }
           outcome: simulated a restore of {{ inputs.simulated.name }}; nothing was changed
 
+      - id: backup-accepted
+        title: Check that the master accepts a backup
+        why: >-
+          The Mesos master refuses a scheduler whose framework it has removed. A restore would then leave the cluster down.
+          No scheduler has been stopped yet.
+        expect: >-
+          The master forbids no backup, or cannot be asked. A master that has restarted accepts every framework. Skip this
+          step if you will bring a backup from somewhere else.
+        by_hand: firstlight backup impact FILE --cluster {{ cluster.name }}
+        danger: reads
+        confirm: none
+        may_skip: true
+        timeout: 120s
+        do:
+          - newest_backup: { backups: early, max_age: "{{ inputs.max_backup_age }}", master: "{{ cluster.master_url }}" }
+
       - id: still-serves
         title: Confirm that a working cluster has to be stopped
         why: >-
@@ -527,7 +543,7 @@ phases:
         on: schedulers
         decision:
           headline: Stop every scheduler of {{ cluster.name }}
-          means: The {{ outputs.before.tasks }} running tasks continue, but nobody can change a job until the end.
+          means: "{{ outputs.before.continue_text }} Nobody can change a job until the end."
         danger: changes
         confirm: { type: "stop {{ cluster.name }}" }
         idempotent: true
@@ -1263,7 +1279,7 @@ phases:
               any: { scheduler_lifecycle_STORAGE_PREPARED: "1", scheduler_lifecycle_LEADER_AWAITING_REGISTRATION: "1" }
             say: it is up, and not registered
             within: 120s
-          - master: { url: "{{ cluster.master_url }}", registered: false }
+          - master: { url: "{{ cluster.master_url }}", among: schedulers, url_var: api_url, registered: false }
             say: no scheduler is registered with the master
             within: 120s
 
@@ -1424,8 +1440,8 @@ phases:
           and compares them with the file.
         expect: >-
           The tasks that are killed, restarted and kept, by role and job, with owners. Lists that you can send around
-          are kept next to the journal. If the master does not know the backup's framework any more, do not restore this
-          backup. Aurora could not adopt any task.
+          are kept next to the journal. If the master cannot say what runs, the restore goes on without a prediction. If
+          it has removed the backup's framework, the backup is refused.
         by_hand: >-
           firstlight backup impact {{ inputs.backup.path }} --cluster {{ cluster.name }}
         on: { host: "{{ inputs.backup.host }}" }
@@ -1631,7 +1647,8 @@ phases:
         decision:
           headline: Overwrite the log. {{ outputs.doomed.kills_text }}. There is no undo.
           means: >-
-            {{ outputs.doomed.gone_text }} {{ outputs.doomed.goes_on }} Too much? b: choose another backup.
+            {{ outputs.doomed.gone_text }} {{ outputs.doomed.unknown_text }} {{ outputs.doomed.goes_on }} Too much? b: choose
+            another backup.
           costs: >-
             {{ session.returned }} IS BACK, and nobody has checked its log. It may be the only good one. Press A to
             abort: another session checks all logs.
@@ -1656,7 +1673,7 @@ phases:
               prepared: true
               is: "{{ host.name }}"
           - aurora: { ready: { url: "{{ host.api_url }}", cluster: "{{ cluster.name }}" } }
-          - master: { url: "{{ cluster.master_url }}", registered: false }
+          - master: { url: "{{ cluster.master_url }}", among: schedulers, url_var: api_url, registered: false }
           - impact:
               backup: "{{ host.backup_dir }}/{{ inputs.backup.name }}"
               sha256: "{{ inputs.backup.sha256 }}"
@@ -1773,14 +1790,16 @@ phases:
       - id: verify-tasks
         title: Check the restored tasks
         why: The state in the new leader's log counts, not what was sent to the old one.
-        expect: "{{ outputs.staged.tasks }} tasks, and a line in its log file with the time of the backup."
+        expect: >-
+          The {{ outputs.staged.tasks }} staged tasks, and a line in its log file with the time of the backup. Aurora may have
+          deleted ended tasks, or replaced partitioned ones.
         by_hand: grep 'Applying snapshot taken on' {{ host.log_file }}
         on: { host: "{{ outputs.committed.name }}" }
         outcome: "{{ outputs.doomed.goes_on }}"
         danger: reads
         confirm: none
         gates:
-          - aurora: { ready: { url: "{{ host.api_url }}", cluster: "{{ cluster.name }}", tasks: "{{ outputs.staged.tasks }}" } }
+          - aurora: { ready: { url: "{{ host.api_url }}", cluster: "{{ cluster.name }}", staged: staged } }
             register: restored
             say: the new leader has the staged tasks
             within: 120s
@@ -2082,7 +2101,7 @@ phases:
         may_skip: true
         timeout: 300s
         do:
-          - unknown_tasks: { replicas: last, master: "{{ cluster.master_url }}" }
+          - unknown_tasks: { replicas: last, master: "{{ cluster.master_url }}", flags_var: flags_file, service: scheduler }
             register: unknown
 
       - id: start-normal
@@ -2093,7 +2112,7 @@ phases:
           scheduler that finds no master gives up after a while, but its process stays, with a closed port; so a master
           must lead first. The log must also be the one that was checked.
         expect: >-
-          One leader registers with its framework id. About 31 minutes later, by default, Aurora kills unknown tasks.
+          One leader registers with its framework id. Aurora kills unknown tasks later; its flags say when.
         by_hand: "{{ service.scheduler.start }}"
         on: schedulers
         when:
@@ -2104,8 +2123,7 @@ phases:
             - { text: "{{ inputs.start_anyway }}", is: [start them all the same] }
         decision:
           headline: Start {{ cluster.name }} normally
-          means: >-
-            The first implicit reconciliation comes about 31 minutes later by default. {{ outputs.unknown.spares }}
+          means: "{{ outputs.unknown.when_text }} {{ outputs.unknown.spares }}"
           costs: "{{ outputs.unknown.costs }}."
           table: { from: unknown, list: killed_jobs, show: [first, later, job] }
           evidence: [{ step: logs-at-rest, as: log }, { step: copy-damaged-logs, as: copy }]
@@ -2175,14 +2193,14 @@ phases:
             say: one scheduler leads
             within: 240s
             stable_for: 3s
-          - master: { url: "{{ cluster.master_url }}", registered: true }
+          - master: { url: "{{ cluster.master_url }}", among: schedulers, url_var: api_url, registered: true }
             say: it is registered with the master
             within: 240s
 
       - id: sweep-time
         title: Find out when Aurora kills unknown tasks
         why: Aurora does that some time after it has registered. The top line counts down to it.
-        expect: About 31 minutes after the registration with the default flags.
+        expect: The time of the registration, plus the delays in the leader's flags.
         by_hand: |-
           # The time of registration is in /state of {{ cluster.master_url }}. Add two flags of the scheduler:
           # reconciliation_initial_delay and reconciliation_schedule_spread.
@@ -2199,8 +2217,8 @@ phases:
         title: Wait for the first implicit reconciliation
         why: It kills the tasks that are not in the backup. Only afterwards is it clear what was lost.
         expect: >-
-          About 31 minutes with the default flags. You may stop waiting if you give a reason. The report then does not
-          say what was lost.
+          The top line counts down to it, if its time is known. You may stop waiting if you give a reason. The report then
+          does not say what was lost.
         by_hand: curl -s http://{{ host.http_at }}/vars | grep reconciliation_implicit_runs
         on: { host: "{{ outputs.final.name }}" }
         when:
@@ -2239,12 +2257,12 @@ phases:
         confirm: none
         may_skip: true
         gates:
-          - outcome: { prediction: doomed, master: "{{ cluster.master_url }}" }
+          - outcome: { prediction: doomed, master: "{{ cluster.master_url }}", may_be_unknown: true }
             register: happened
-            say: the predicted tasks are gone
+            say: the predicted tasks are gone, as far as the master says
             stable_for: 8s
             within: 120s
-          - master: { url: "{{ cluster.master_url }}", registered: true }
+          - master: { url: "{{ cluster.master_url }}", among: schedulers, url_var: api_url, registered: true }
             register: after
             say: the scheduler stays registered
             stable_for: 8s
@@ -2353,7 +2371,7 @@ phases:
             register: leads
             say: one scheduler leads
             within: 180s
-          - master: { url: "{{ cluster.master_url }}", registered: true }
+          - master: { url: "{{ cluster.master_url }}", among: schedulers, url_var: api_url, registered: true }
             say: it is registered with the master
             within: 180s
 
@@ -2392,7 +2410,7 @@ phases:
         confirm: none
         may_skip: true
         gates:
-          - master: { url: "{{ cluster.master_url }}" }
+          - master: { url: "{{ cluster.master_url }}", among: schedulers, url_var: api_url }
             say: tasks
             within: 30s
 

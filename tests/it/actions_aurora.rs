@@ -38,10 +38,10 @@ pub struct SchedulerState {
     cluster: String,
     pub ready: bool,
     staged: Option<Vec<String>>,
-    stored: Vec<String>,
+    pub stored: Vec<String>,
     pub vars: String,
-    state: String,
-    counters: String,
+    pub state: String,
+    pub counters: String,
     calls: Vec<String>,
     /// Drop the connection instead of answering a commit.
     drops_commit: bool,

@@ -42,6 +42,7 @@ mod log_scan_cli;
 mod log_sites;
 mod logscan;
 mod machines;
+mod master_unknown;
 mod mesos_client;
 mod mirror;
 mod own_procedures;

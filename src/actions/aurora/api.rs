@@ -9,7 +9,9 @@ use std::{
     time::Duration,
 };
 
-use super::{committed, impact_table::save_table, staged_table, vars::base_url};
+use super::{
+    committed, impact_table::save_table, staged_ids::StagedIds, staged_table, vars::base_url,
+};
 use crate::{
     client::{ApiReply, ClientError, ClientOptions, SchedulerClient, Sent},
     client_options,
@@ -99,6 +101,9 @@ fields! {
             cluster: Text,
             /// The number of tasks that the storage must have.
             tasks: Option<Text> = default,
+            /// The register of an earlier `staged`. The storage must have those tasks, compared by id. It may have deleted
+            /// ended ones, and added successors.
+            staged: Option<String> = default,
         },
         /// Check: did an interrupted commit happen? It asks the scheduler whether the tasks are still staged, and then
         /// reads the replicas of the log. It passes if a quorum has the snapshot, written since the commit began. It fails
@@ -215,10 +220,11 @@ impl Spec for Aurora {
                     describe_expected_tasks(tasks.as_ref())
                 )
             }
-            Self::Ready { tasks, .. } => {
+            Self::Ready { tasks, staged, .. } => {
                 format!(
-                    "answers reads in {cluster}{}",
-                    describe_expected_tasks(tasks.as_ref())
+                    "answers reads in {cluster}{}{}",
+                    describe_expected_tasks(tasks.as_ref()),
+                    phrase(", the tasks of `", staged, "`")
                 )
             }
             Self::Committed {
@@ -231,6 +237,13 @@ impl Spec for Aurora {
             ),
         };
         format!("{} {call}", api_url(url))
+    }
+
+    fn needed_registers(&self) -> Vec<&str> {
+        match self {
+            Self::Ready { staged, .. } => staged.as_deref().into_iter().collect(),
+            _ => Vec::new(),
+        }
     }
 
     fn visit_references<'a>(&'a self, give: &mut dyn FnMut(&[&str], Reference<'a>)) {
@@ -291,7 +304,8 @@ impl ActionImpl for Aurora {
                 url,
                 cluster,
                 tasks,
-            } => check_ready(context, url, cluster, tasks.as_ref()).await,
+                staged,
+            } => check_ready(context, url, cluster, tasks.as_ref(), staged.as_deref()).await,
             Aurora::Committed { .. } => committed::check(context, self).await,
             _ => not_a_check(),
         }
@@ -648,7 +662,7 @@ async fn check_staged(
     // A check that only compares the number of tasks keeps no evidence.
     if expected.is_none() {
         let details = &mut report.details;
-        let bytes = serde_json::to_vec(&json!({ "ids": task_ids(tasks) })).unwrap_or_default();
+        let bytes = serde_json::to_vec(&StagedIds::new(tasks)).unwrap_or_default();
         outputs.evidence = Some(context.save_as_output("staged.json", bytes, details).await);
         let table = save_table(context, "staged", staged_table::encode(tasks), details).await;
         outputs.table = Some(table.unwrap_or_default());
@@ -757,6 +771,7 @@ async fn check_ready(
     url: &Text,
     cluster: &Text,
     expected: Option<&Text>,
+    staged: Option<&str>,
 ) -> CheckResult {
     let client = scheduler_client(context, url)?;
     let roles = match client.get_role_summary().await {
@@ -770,12 +785,24 @@ async fn check_ready(
     let tasks = client
         .get_tasks_without_configs(&TaskQuery::default())
         .await?;
-    let report = compare_task_count(
+    let mut report = compare_task_count(
         tasks.value.len(),
         expected,
         "stored",
         "tasks in the storage, which is ready",
     )?;
+    if let Some(register) = staged {
+        let earlier = context.first_result(register);
+        let earlier = earlier.ok_or_else(|| format!("{register} has no staged tasks"))?;
+        // The digest also works on a machine that does not have the list.
+        if earlier["digest"] != task_ids_digest(&tasks.value) {
+            let staged = StagedIds::load(context, earlier).await?;
+            match staged.compare(&tasks.value) {
+                Ok(changes) => report.seen += &phrase("; ", [changes], ""),
+                Err(difference) => report = Report::fails(difference),
+            }
+        }
+    }
     let outputs = StoredTasks {
         counts: count_tasks(&tasks.value),
         roles: roles.value.len(),

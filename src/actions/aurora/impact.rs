@@ -15,27 +15,30 @@ use super::{
     backups::{decode_file, read_with_digest},
     earlier_outputs::own_stops,
     impact_table::{self, save_table},
+    kill_count::{KillCount, describe_unknowns},
     master,
 };
 use crate::{kinds::Backups, prelude::*};
 use aurora::{
     brief::TaskBrief,
     impact::{
-        BackupSide, CsvRows, ImpactPrediction, ImpactVerdict, JobGroup, LiveSide,
+        BackupSide, CsvRows, ImpactPrediction, JobGroup, LiveSide, MasterAnswer,
         RestoreImpact as Assessment, TaskFate, TaskTable, assess, predict,
     },
+    mesos::state::FrameworkStatus,
     types::ScheduledTask,
 };
 
 fields! {
-    /// Compares a backup, or its staged tasks, with the tasks that the Mesos master knows. It fails if Aurora could adopt
-    /// no running task, because the master no longer knows the backup's framework, or if more tasks would be killed than
-    /// you confirmed.
+    /// Compares a backup, or its staged tasks, with the tasks that the Mesos master knows. It fails if the backup must not
+    /// be restored, for example because the master has removed its framework, or if more tasks would be killed than you
+    /// confirmed. If the master cannot say what runs, it passes, and its outputs say what is unknown.
     ///
     /// Outputs:
     /// - `verdict`, `headline`, `warnings`, `framework_id`
     /// - `kills`, `starts`, `kept`, `unknown`, `running`: numbers of tasks. `kills` are those of the first implicit
-    ///   reconciliation
+    ///   reconciliation. If the master does not list every task, `kills` is `at least N` or `an unknown number of`
+    /// - `unknown_text`: what is unknown, with the tasks on unreachable agents
     /// - `kills_text`: the tasks killed first, the tasks killed later, and the total
     /// - `killed_jobs`: the jobs of these tasks, with `first`, `later` and `after` (`GONE` if the job itself is lost)
     /// - `counts`: tasks by what happens to them
@@ -57,7 +60,8 @@ fields! {
         pub staged: Option<Text> = default,
         /// The cluster name that must be in that scheduler's answer.
         pub cluster: Option<Text> = default,
-        /// The number of killed tasks that was confirmed. The check fails if there would be more.
+        /// The `kills` that were confirmed. If that is a number, the check fails if there would be more, and is unknown
+        /// if the master no longer says.
         pub kills_at_most: Option<Text> = default,
     }
 }
@@ -70,8 +74,9 @@ outputs! {
         killed_jobs: Vec<Value>,
         verdict: Value,
         headline: String,
-        kills: u64,
+        kills: Value,
         kills_text: String,
+        unknown_text: String,
         goes_on: String,
         starts: u64,
         kept: u64,
@@ -143,6 +148,8 @@ impl Spec for Impact {
     }
 }
 
+/// Added to the rank of a backup whose framework the master refuses, so that it is not the proposed one.
+const REFUSED_BACKUP_PENALTY: i64 = 1 << 61;
 /// Width of the saved text.
 const TEXT_WIDTH: usize = 100;
 /// Number of its lines that are shown with the evidence; the file has all of them.
@@ -174,9 +181,12 @@ impl Probe for Impact {
         let compared = tokio::task::spawn_blocking(move || predict(&side, &live)).await;
         let (impact, prediction) =
             compared.map_err(|error| format!("could not compare: {error}"))?;
-        let report = summary_report(&impact, self.kills_at_most.as_ref().map(Text::as_str))?;
+        let kills = KillCount::new(&impact);
+        let confirmed = self.kills_at_most.as_ref();
+        let confirmed = confirmed.map(|text| KillCount::parse(text.as_str()));
+        let report = summary_report(&impact, kills, confirmed.transpose()?);
         let mut details = Vec::new();
-        let mut outputs = build_outputs(&impact);
+        let mut outputs = build_outputs(&impact, kills);
         // A check that only compares with the confirmed number keeps no evidence.
         if self.kills_at_most.is_none() {
             outputs.files = Some(save_evidence(context, &impact, &prediction, &mut details).await);
@@ -262,36 +272,54 @@ async fn save_evidence(
     }
 }
 
-/// Creates the report with the most serious result in one line. `at_most` is the confirmed number of kills.
-fn summary_report(impact: &Assessment, at_most: Option<&str>) -> CheckResult {
-    let headline = clean::line(impact.headline());
-    if impact.verdict == ImpactVerdict::MustNotRestore || impact.framework.fate.forbids_restore() {
-        let why = impact
-            .stops
-            .first()
-            .map_or(&impact.framework.words, |note| &note.message);
-        return Ok(Report::fails(format!("STOP: {}", clean::line(why))));
+/// Creates the report with the most serious result in one line.
+fn summary_report(impact: &Assessment, kills: KillCount, confirmed: Option<KillCount>) -> Report {
+    if let Some(why) = refusal(impact) {
+        return Report::fails(format!("STOP: {why}"));
     }
-    if impact.verdict == ImpactVerdict::Unknown {
-        let why = impact
-            .unknowns
-            .first()
-            .map(|note| clean::line(&note.message));
-        return Ok(Report::unknown(headline + &phrase(" ", why, "")));
-    }
-    if let Some(at_most) = at_most {
-        let limit: u64 = parse_number(at_most, "a number of tasks")?;
-        let kills = impact.kills();
-        if kills > limit {
-            return Ok(Report::fails(format!(
-                "{kills} tasks would be killed, but {limit} were confirmed"
-            )));
+    let reason = impact
+        .unknowns
+        .first()
+        .map(|note| clean::line(&note.message));
+    let reason = phrase(" Reason: ", reason, ".");
+    match (confirmed, kills) {
+        (Some(KillCount::Exact(limit)), _) if impact.kills() > limit => Report::fails(format!(
+            "{} tasks would be killed, but {limit} were confirmed",
+            impact.kills()
+        )),
+        (Some(KillCount::Exact(limit)), KillCount::AtLeast(_) | KillCount::Unknown) => {
+            Report::unknown(format!(
+                "{limit} killed tasks were confirmed, but now the number is unknown.{reason} Try again, or go back \
+                 and confirm without a number"
+            ))
         }
+        _ => Report::passes(clean::line(impact.headline()) + &reason),
     }
-    Ok(Report::passes(headline))
 }
 
-fn build_outputs(impact: &Assessment) -> Outputs {
+/// Returns why the backup must not be restored.
+fn refusal(impact: &Assessment) -> Option<String> {
+    Some(clean::line(&impact.stops.first()?.message))
+}
+
+/// Returns why the master's frameworks forbid restoring an entry of `backups`. It reads no file.
+pub(super) fn framework_refusal(entry: &Value, live: &LiveSide) -> Option<String> {
+    let id = entry["framework_id"].as_str().filter(|id| !id.is_empty())?;
+    // Comparing tasks takes long, and a framework that the master has not removed is always accepted.
+    if let MasterAnswer::Answered(state) = &live.master
+        && let Some(framework) = state.framework(id)
+        && framework.status != FrameworkStatus::Removed
+    {
+        return None;
+    }
+    let side = BackupSide {
+        framework_id: Some(id.to_owned()),
+        ..BackupSide::default()
+    };
+    refusal(&assess(&side, live))
+}
+
+fn build_outputs(impact: &Assessment, kills: KillCount) -> Outputs {
     let counts: BTreeMap<&str, u64> = impact
         .counts
         .nonzero()
@@ -336,8 +364,9 @@ fn build_outputs(impact: &Assessment) -> Outputs {
         killed_jobs: killed_jobs_output(&affected, &gone),
         verdict: json!(impact.verdict),
         headline: clean::line(impact.headline()),
-        kills: impact.kills(),
+        kills: kills.to_output(),
         kills_text: impact.describe_kills(),
+        unknown_text: describe_unknowns(impact),
         goes_on: going_on.trim().to_owned(),
         starts: impact.counts.sum(TaskFate::starts_new_task),
         kept: impact.counts.sum(TaskFate::is_kept),
@@ -347,7 +376,10 @@ fn build_outputs(impact: &Assessment) -> Outputs {
         roles: roles.collect(),
         jobs: jobs.collect(),
         owners: owner_list,
-        owners_text: describe_owners(&affected),
+        owners_text: match kills {
+            KillCount::Unknown if affected.is_empty() => "unknown".to_owned(),
+            _ => describe_owners(&affected),
+        },
         framework_id: impact.framework.id.clone().unwrap_or_default(),
         warnings: impact
             .warnings
@@ -496,6 +528,10 @@ pub(super) async fn add_to_backup_list(
     let live = fetch_live_side(context, master.as_str()).await;
     let mut compared = 0;
     for entry in entries.iter_mut().filter(|entry| entry.is_object()) {
+        if entry["fit"] == "yes" && framework_refusal(entry, &live).is_some() {
+            let rank = entry["rank"].as_i64().unwrap_or_default();
+            entry["rank"] = rank.saturating_add(REFUSED_BACKUP_PENALTY).into();
+        }
         let is_compared = entry["fit"] == "yes"
             && compared < LISTED_BACKUPS_MAX
             && entry["bytes"]
@@ -506,12 +542,13 @@ pub(super) async fn add_to_backup_list(
             continue;
         };
         let (short, long) = match kills_and_restarts(context, path, &live).await {
-            Ok((kills, restarts)) => {
+            Ok((kills, restarts, is_exact)) => {
                 entry["kills"] = kills.into();
+                let at_least = text_if(!is_exact, "at least ");
                 let tasks = text::words::count(kills, "task");
                 (
-                    format!("kills {kills}, restarts {restarts}"),
-                    format!("kills {tasks}, restarts {restarts} ended ones"),
+                    format!("kills {at_least}{kills}, restarts {restarts}"),
+                    format!("kills {at_least}{tasks}, restarts {restarts} ended ones"),
                 )
             }
             Err(why) => (why.clone(), why),
@@ -527,21 +564,21 @@ pub(super) async fn add_to_backup_list(
     report
 }
 
-/// Returns how many tasks a restore would kill and restart, or why there are no numbers.
+/// Returns how many tasks a restore would kill and restart, and whether that is exact; or why there are no numbers.
 async fn kills_and_restarts(
     context: &Context<'_>,
     path: &str,
     live: &LiveSide,
-) -> Result<(u64, u64), String> {
+) -> Result<(u64, u64, bool), String> {
     let side = read_backup_side(context, path, None).await;
     let side = side.map_err(|why| format!("unknown: {}", clean::line(&why)))?;
     let impact = assess(&side, live);
-    match impact.verdict {
-        ImpactVerdict::MustNotRestore => Err("MUST NOT be restored".to_owned()),
-        ImpactVerdict::Unknown => Err("unknown".to_owned()),
-        ImpactVerdict::Kills | ImpactVerdict::KillsNone => {
-            let kills = impact.kills() + impact.counts.get(TaskFate::PendingRuns);
-            Ok((kills, impact.counts.sum(TaskFate::starts_new_task)))
-        }
+    let kills = impact.kills() + impact.counts.get(TaskFate::PendingRuns);
+    let restarts = impact.counts.sum(TaskFate::starts_new_task);
+    match KillCount::new(&impact) {
+        _ if refusal(&impact).is_some() => Err("MUST NOT be restored".to_owned()),
+        KillCount::Unknown => Err("unknown".to_owned()),
+        KillCount::AtLeast(_) => Ok((kills, restarts, false)),
+        KillCount::Exact(_) => Ok((kills, restarts, true)),
     }
 }

@@ -9,12 +9,18 @@ use std::{
     time::Duration,
 };
 
-use crate::{client::mesos::fetch_first_state, prelude::*};
+use super::{
+    earlier_outputs::own_stops,
+    registration::{Registrations, leaving_time},
+};
+use crate::{client::mesos::fetch_first_state, declare::visit_group_references, prelude::*};
 use aurora::mesos::state::{FrameworkStatus, MasterState, MesosFramework};
 
 fields! {
     /// Asks the Mesos master for Aurora's running tasks. Outputs `tasks`, `ids` (some of them), `by_job`, `framework_id`
-    /// and `registered`. `evidence` is a file with all ids, unless only `registered` is checked.
+    /// and `registered`. `evidence` is a file with all ids, unless only `registered` is checked. If the master does not
+    /// list every task, `tasks` is `unknown`, and `at_least` counts the listed ones. `continue_text` says in a sentence
+    /// how many tasks continue without a scheduler.
     pub struct Master {
         /// Base URL of the master.
         pub url: Text,
@@ -25,12 +31,19 @@ fields! {
         /// The register of an earlier `master` to compare with. It adds the outputs `lost` (tasks that no longer run) and
         /// `new`, with some ids each, and `lost_count` and `new_count`.
         pub since: Option<String> = default,
+        /// The group of schedulers. If the master cannot be asked, their `/vars` say whether one is registered, and the
+        /// tasks are unknown. They also overrule a master that has not noticed the death of the leader's host.
+        pub among: Option<String> = default,
+        /// The host variable with a scheduler's base URL. It goes with `among`.
+        pub url_var: Option<String> = default,
     }
 }
 
 outputs! {
     struct Outputs {
-        tasks: usize,
+        tasks: Value,
+        at_least: Option<usize>,
+        continue_text: String,
         ids: Vec<String>,
         evidence: Option<Value>,
         by_job: BTreeMap<String, u64>,
@@ -66,7 +79,18 @@ impl Spec for Master {
             None => "",
         };
         let since = phrase(", compared with `", &self.since, "`");
-        format!("GET {}/state{registered}{since}", self.url)
+        let among = phrase("; else /vars of ", &self.among, "");
+        format!("GET {}/state{registered}{since}{among}", self.url)
+    }
+
+    fn visit_references<'a>(&'a self, give: &mut dyn FnMut(&[&str], Reference<'a>)) {
+        if let Some((group, url_var)) = self.schedulers() {
+            visit_group_references(group, ("url_var", url_var), give);
+        }
+    }
+
+    fn needs_own_stops(&self) -> bool {
+        self.among.is_some()
     }
 
     fn needed_registers(&self) -> Vec<&str> {
@@ -75,6 +99,9 @@ impl Spec for Master {
 
     fn validate(&self, checker: &mut Checker<'_>, path: &DocPath) {
         checker.check_http_url(&self.url, &path.key("url"));
+        if self.among.is_some() != self.url_var.is_some() {
+            checker.error(path, "write both `among` and `url_var`, or neither");
+        }
     }
 
     fn report_role(&self) -> Option<ReportRole> {
@@ -82,6 +109,7 @@ impl Spec for Master {
     }
 }
 
+const UNKNOWN_TASKS: &str = "the number of running tasks is unknown";
 /// Maximum number of lost tasks in a message.
 const LOST_SHOWN_MAX: usize = 20;
 /// Maximum number of ids in outputs; the evidence file has all of them.
@@ -90,34 +118,40 @@ const IDS_MAX: usize = 200;
 #[async_trait]
 impl Probe for Master {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
-        let state = fetch_within_deadline(context, self.url.as_str()).await?;
-        let frameworks = select_frameworks(self, &state)?;
-        let registered: Vec<&MesosFramework> = frameworks
-            .iter()
-            .copied()
-            .filter(|framework| is_active(framework))
-            .collect();
-        let chosen = match (frameworks.as_slice(), registered.as_slice()) {
-            ([], _) => None,
-            ([only], _) | (_, [only]) => Some(*only),
-            _ => {
-                return Err(format!(
-                    "it is unclear which of {} frameworks is Aurora's; give its id",
-                    frameworks.len()
-                ));
-            }
+        let url = self.url.as_str();
+        let state = match self.schedulers() {
+            Some(_) => fetch_within_deadline(&leaving_time(context), url).await,
+            None => fetch_within_deadline(context, url).await,
         };
-        let is_registered = !registered.is_empty();
-        let (ids, by_job) = chosen.map(running_tasks).unwrap_or_default();
-        let mut message = match chosen {
-            Some(_) if is_registered => {
-                format!("{} tasks run; a scheduler is registered", ids.len())
-            }
-            Some(_) => format!("{} tasks run; no scheduler is registered", ids.len()),
+        let found = state
+            .as_ref()
+            .map_err(String::clone)
+            .and_then(|state| Ok((state, choose_framework(self, state)?)));
+        let (state, chosen) = match found {
+            Ok(found) => found,
+            Err(why) => return self.check_without_master(context, why).await,
+        };
+        let (is_registered, registration) = match chosen {
+            Some(framework) if is_active(framework) => self.verify_active(context, framework).await,
+            Some(_) => (false, "no scheduler is registered".to_owned()),
             None if self.registered == Some(false) => {
-                "no Aurora scheduler is registered with the master".to_owned()
+                let words = "no Aurora scheduler is registered with the master";
+                (false, words.to_owned())
             }
-            None => "the master knows no Aurora framework".to_owned(),
+            None => (false, "the master knows no Aurora framework".to_owned()),
+        };
+        let (ids, by_job) = chosen.map(running_tasks).unwrap_or_default();
+        let unlisted = why_tasks_are_unlisted(state);
+        let unreachable = chosen.map_or(0, MesosFramework::unreachable_tasks);
+        let mut message = match (&unlisted, chosen) {
+            (Some(why), _) if self.since.is_some() => return Err(why.clone()),
+            (Some(why), _) => format!("{UNKNOWN_TASKS} ({why}); {registration}"),
+            (None, Some(_)) if unreachable > 0 => format!(
+                "the master lists {} tasks, {unreachable} of them on unreachable agents; {registration}",
+                ids.len()
+            ),
+            (None, Some(_)) => format!("{} tasks run; {registration}", ids.len()),
+            (None, None) => registration,
         };
 
         let framework = chosen.map(|framework| format!("framework {}", clean::line(&framework.id)));
@@ -139,13 +173,16 @@ impl Probe for Master {
         }
         let framework_id = phrase("", chosen.map(|framework| &framework.id), "");
         let mut now = Outputs {
-            tasks: ids.len(),
+            at_least: unlisted.is_some().then_some(ids.len()),
             ids: first_ids(&ids),
-            evidence: None,
             by_job,
             framework_id,
-            registered: is_registered,
+            ..counted_outputs(unlisted.is_none().then_some(ids.len()), is_registered)
         };
+        if unreachable > 0 {
+            now.continue_text =
+                format!("Running tasks continue; {unreachable} on unreachable agents may not run.");
+        }
         // A check that only asks whether a scheduler is registered keeps no evidence.
         if self.registered.is_none() || self.since.is_some() {
             add_member(&mut evidence, "ids", json!(ids));
@@ -173,6 +210,104 @@ impl Probe for Master {
         Ok(passes_if(passes, message)
             .with_details(details)
             .with_outputs(outputs))
+    }
+}
+
+impl Master {
+    /// Returns the group of schedulers and their variable with the URL, if they may be asked.
+    fn schedulers(&self) -> Option<(&str, &str)> {
+        self.among.as_deref().zip(self.url_var.as_deref())
+    }
+
+    /// Answers from the schedulers alone. `why` says why the master's answer is missing.
+    async fn check_without_master(&self, context: &Context<'_>, why: String) -> CheckResult {
+        let (Some((group, url_var)), None) = (self.schedulers(), &self.since) else {
+            return Err(why);
+        };
+        let answers = Registrations::ask(context, context.hosts_of(group), url_var).await;
+        let registration = match (answers.registered_host(), answers.first_unknown()) {
+            (Some(host), _) => format!("{host} says that it is registered"),
+            (None, Some(silent)) if self.registered.is_some() => {
+                return Err(format!("{why}; {silent}"));
+            }
+            (None, _) => "no scheduler says that it is registered".to_owned(),
+        };
+        let is_registered = answers.registered_host().is_some();
+        let passes = self
+            .registered
+            .is_none_or(|expected| expected == is_registered);
+        let message = format!("{UNKNOWN_TASKS}; {registration}. The Mesos master: {why}");
+        Ok(passes_if(passes, message).with_outputs(counted_outputs(None, is_registered).into()))
+    }
+
+    /// Returns whether a scheduler is behind a framework that the master calls active, and the same in words.
+    async fn verify_active(
+        &self,
+        context: &Context<'_>,
+        framework: &MesosFramework,
+    ) -> (bool, String) {
+        const REGISTERED: &str = "a scheduler is registered";
+        const STALE: &str =
+            "the master still lists a scheduler, but none says that it is registered";
+        let Some((group, url_var)) = self.schedulers().filter(|_| self.registered != Some(true))
+        else {
+            return (true, REGISTERED.to_owned());
+        };
+        let hosts = context.all_hosts_of(group);
+        let has_dead_host = hosts.iter().any(|host| context.is_excluded(host));
+        let answers = Registrations::ask(context, hosts, url_var).await;
+        if answers.registered_host().is_some() || answers.has_unreadable() {
+            return (true, REGISTERED.to_owned());
+        }
+        // A scheduler that registered after this session stopped all of them is alive, and not in the inventory.
+        let registered_ms = framework.registered_ms.max(framework.reregistered_ms);
+        let stopped_ms = own_stops(context).into_iter().map(|(_, to)| to).min();
+        let is_new = stopped_ms.is_some() && registered_ms > stopped_ms;
+        if self.registered.is_none() || has_dead_host && !is_new {
+            return (false, STALE.to_owned());
+        }
+        let advice = "Stop the scheduler that the master names. If its host lost power, restart the leading Mesos master";
+        (true, format!("{STALE}. {advice}"))
+    }
+}
+
+/// Returns the outputs that follow from the number of running tasks, if it is known.
+fn counted_outputs(tasks: Option<usize>, registered: bool) -> Outputs {
+    Outputs {
+        tasks: tasks.map_or(json!("unknown"), Value::from),
+        continue_text: match tasks {
+            None => "Running tasks continue; their number is unknown.".to_owned(),
+            Some(0) => "The Mesos master knows no running task.".to_owned(),
+            Some(1) => "The one running task continues.".to_owned(),
+            Some(tasks) => format!("The {tasks} running tasks continue."),
+        },
+        registered,
+        ..Outputs::default()
+    }
+}
+
+/// Returns why more tasks may run than the master lists.
+fn why_tasks_are_unlisted(state: &MasterState) -> Option<String> {
+    let is_alone = state.agents.0.is_empty() && state.frameworks.is_empty();
+    let alone = is_alone.then(|| "no agent is connected to the Mesos master".to_owned());
+    state.unlisted_tasks_reason().or(alone)
+}
+
+/// Returns Aurora's framework: the only one, or the only active one.
+fn choose_framework<'s>(
+    check: &Master,
+    state: &'s MasterState,
+) -> Result<Option<&'s MesosFramework>, String> {
+    let frameworks = select_frameworks(check, state)?;
+    let mut active = frameworks.clone();
+    active.retain(|framework| is_active(framework));
+    match (frameworks.as_slice(), active.as_slice()) {
+        ([], _) => Ok(None),
+        ([only], _) | (_, [only]) => Ok(Some(*only)),
+        _ => Err(format!(
+            "it is unclear which of {} frameworks is Aurora's; give its id",
+            frameworks.len()
+        )),
     }
 }
 
@@ -258,6 +393,9 @@ async fn earlier_task_ids(
     else {
         return Err(format!("{register} has no result to compare with"));
     };
+    if outputs["tasks"].is_string() {
+        return Err(format!("the tasks of {register} are unknown"));
+    }
     let mut ids = outputs["ids"].clone();
     let shown = ids.as_array().map_or(0, Vec::len) as u64;
     if outputs["tasks"]

@@ -3,13 +3,16 @@
 //! It uses the list of backups from an earlier step and reads no file. The age comes from the time inside the
 //! backup.
 
-use super::backups::is_stale;
+use super::{
+    backups::is_stale,
+    impact::{fetch_live_side, framework_refusal},
+};
 use crate::prelude::*;
 use aurora::backups::words;
 use session::is_usable;
 
 fields! {
-    /// Compares the age of the newest usable backup of all hosts with a limit. It always passes.
+    /// Compares the age of the newest usable backup of all hosts with a limit. Without `master`, it always passes.
     ///
     /// Outputs:
     /// - `usable`: `no` if no host has a usable backup, otherwise `yes`
@@ -21,6 +24,9 @@ fields! {
         pub backups: String,
         /// The age at which a backup is too old, such as `2h`.
         pub max_age: Text,
+        /// Base URL of the Mesos master. The check then fails if there are usable backups, but the master's frameworks
+        /// forbid restoring each of them. A master that does not answer forbids none.
+        pub master: Option<Text> = default,
     }
 }
 
@@ -52,7 +58,13 @@ impl Spec for NewestBackup {
     }
 
     fn describe(&self) -> String {
-        "compare the age of the newest backup with the limit".to_owned()
+        let master = phrase(", and its framework with GET ", &self.master, "/state");
+        format!("compare the age of the newest backup with the limit{master}")
+    }
+
+    fn formats(&self) -> Vec<(&Text, ValueFormat<'_>)> {
+        let masters = self.master.iter();
+        masters.map(|url| (url, ValueFormat::MasterUrls)).collect()
     }
 
     fn needed_registers(&self) -> Vec<&str> {
@@ -76,11 +88,18 @@ impl Probe for NewestBackup {
         let listed = listed
             .filter_map(|(_, outputs)| outputs.get("backups")?.as_array())
             .flatten();
+        let mut usable: Vec<&Value> = listed.filter(|entry| is_usable(entry)).collect();
         // The order in which the backups are offered.
-        let Some(newest) = listed
-            .filter(|entry| is_usable(entry))
-            .min_by_key(|entry| entry["rank"].as_i64().unwrap_or(i64::MAX))
-        else {
+        usable.sort_by_key(|entry| entry["rank"].as_i64().unwrap_or(i64::MAX));
+        if let Some(master) = &self.master {
+            let live = fetch_live_side(context, master.as_str()).await;
+            let refusals = usable.iter().map(|entry| framework_refusal(entry, &live));
+            let all_refused: Option<Vec<String>> = refusals.collect();
+            if let Some(why) = all_refused.iter().flatten().next() {
+                return Ok(Report::fails(format!("no backup can be restored: {why}")));
+            }
+        }
+        let Some(newest) = usable.first() else {
             let advice = "No scheduler host has a usable backup, so nothing can be restored. Look for one elsewhere first.";
             return without_backup("no", "no host has a usable backup", advice);
         };

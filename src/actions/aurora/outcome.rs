@@ -22,12 +22,15 @@ fields! {
     /// - `lost`: some ids of lost tasks; `lost_text` compares their number with the confirmed one
     /// - `again`, `for_good`: how many of them run again under a new id, and how many are lost for good
     /// - `lost_jobs`, `owners_text`: the lost tasks by job, and their owners
+    /// - `unknown`: why more tasks may be lost, if so. The numbers are missing if nothing could be compared
     /// - `evidence`: the file with everything
     pub struct Outcome {
         /// The register of the `impact` that made the prediction.
         pub prediction: String,
         /// Base URL of the Mesos master.
         pub master: Text,
+        /// True if the check also passes when the master cannot say what runs.
+        pub may_be_unknown: bool = default,
     }
 }
 
@@ -51,6 +54,7 @@ outputs! {
         lost: Vec<String>,
         differences: Vec<String>,
         owners_text: String,
+        unknown: Option<String>,
         evidence: Option<Value>,
     }
 }
@@ -98,6 +102,15 @@ impl Probe for Outcome {
         else {
             return Err(format!("there is no prediction in {}", self.prediction));
         };
+        let unpredicted = predicted["unknown_text"].as_str();
+        let unpredicted = unpredicted.filter(|text| !text.is_empty());
+        // Without the tasks that ran before, every comparison would find that none is gone.
+        let is_blind = predicted["running"].is_null()
+            && predicted["kept"] == 0
+            && predicted["killed_jobs"] == json!([]);
+        if let Some(why) = unpredicted.filter(|_| is_blind) {
+            return Ok(unknown_outcome(&format!("There was no prediction. {why}")));
+        }
         let bytes = context.read_evidence(&predicted["prediction"]).await.map_err(|error| {
             format!(
                 "the prediction is on the machine that ran this session at that time, and cannot be read: {error}. \
@@ -111,6 +124,9 @@ impl Probe for Outcome {
         // The session records the time of each check; without it, equal results stay equal.
         observed.at_ms = None;
         if let Some(why) = &observed.unknown {
+            if self.may_be_unknown {
+                return Ok(unknown_outcome(&format!("The Mesos master: {why}.")));
+            }
             return Err(format!("it is unknown what happened to the tasks: {why}"));
         }
         // The prediction knows the owners best.
@@ -124,6 +140,7 @@ impl Probe for Outcome {
         let passes = registered && observed.still_alive.count == 0;
         let mut details: Vec<String> = observed.describe().iter().map(clean::line).collect();
         let mut outputs = observed_outputs(&observed, &prediction, &owners);
+        outputs.unknown = unpredicted.map(str::to_owned);
         if passes {
             let bytes = serde_json::to_vec(&observed).unwrap_or_default();
             outputs.evidence = Some(
@@ -132,10 +149,20 @@ impl Probe for Outcome {
                     .await,
             );
         }
-        Ok(passes_if(passes, summarize(&observed))
-            .with_details(details)
-            .with_outputs(outputs.into()))
+        Ok(passes_if(
+            passes,
+            summarize(&observed) + &phrase(". ", unpredicted, ""),
+        )
+        .with_details(details)
+        .with_outputs(outputs.into()))
     }
+}
+
+/// Reports that nothing could be compared. `why` is a sentence.
+fn unknown_outcome(why: &str) -> Report {
+    let why = clean::line(why);
+    Report::passes(format!("it is unknown what happened to the tasks. {why}"))
+        .with_outputs(json!({ "as_predicted": "unknown", "unknown": why }))
 }
 
 /// Summarizes how many tasks are gone and how many were restarted; before that, only differences.
@@ -246,6 +273,7 @@ fn observed_outputs(
         lost,
         differences,
         owners_text: join_owners(contacts.into_iter().cloned().collect(), without_owner),
+        unknown: None,
         evidence: None,
     }
 }

@@ -15,8 +15,8 @@ use super::{
 use crate::prelude::*;
 use aurora::{
     flags::{Flags, TimeAmount},
-    impact::{LiveSide, MasterAnswer},
-    mesos::state::FrameworkStatus,
+    impact::MasterAnswer,
+    mesos::state::{FrameworkStatus, MasterState},
 };
 
 fields! {
@@ -86,23 +86,24 @@ impl Probe for Sweep {
                 "the scheduler does not show the flags that it was started with",
             ));
         };
-        if flags.has(GC_EXECUTOR_FLAG) {
-            return Ok(unknown_time_report(
-                "this release has no reconciliation; the executors on each host ask at different times",
-            ));
-        }
-        let delay = match sweep_delay(&flags) {
+        let scaled = match delay_on_cluster(context, &flags) {
             Ok(delay) => delay,
             Err(why) => return Ok(unknown_time_report(&why)),
         };
-        let registered =
-            registered_ms(&impact::fetch_live_side(context, self.master.as_str()).await)?;
-        let inventory = &context.env.inventory;
-        let speed = inventory
-            .cluster_var(SPEED_VAR)
-            .and_then(|speed| speed.as_f64())
-            .filter(|speed| inventory.practice && speed.is_finite() && *speed >= 1.0);
-        let scaled = delay.div_f64(speed.unwrap_or(1.0));
+        let live = impact::fetch_live_side(context, self.master.as_str()).await;
+        let registered = match &live.master {
+            MasterAnswer::Answered(state) => {
+                match (registered_ms(state), state.hidden_data_reason()) {
+                    (Err(_), Some(hidden)) => Err(hidden),
+                    (registered, _) => Ok(registered?),
+                }
+            }
+            MasterAnswer::NoAnswer(why) => Err(why.clone()),
+        };
+        let registered = match registered {
+            Ok(registered) => registered,
+            Err(why) => return Ok(unknown_start_report(scaled, &why)),
+        };
         let at_ms =
             registered.saturating_add(i64::try_from(scaled.as_millis()).unwrap_or(i64::MAX));
         let at = jiff::Timestamp::from_millisecond(at_ms)
@@ -131,6 +132,35 @@ fn unknown_time_report(why: &str) -> Report {
     .with_outputs(outputs.into())
 }
 
+/// Reports the delay alone, because the master does not say when the scheduler registered.
+fn unknown_start_report(delay: Duration, why: &str) -> Report {
+    let after = time_text(delay);
+    let message = format!(
+        "the scheduler kills unknown tasks {after} after it registered, but it is unknown when that was: {why}"
+    );
+    let outputs = Outputs {
+        at_ms: "unknown".into(),
+        at: "unknown".into(),
+        after,
+    };
+    Report::passes(message).with_outputs(outputs.into())
+}
+
+/// Returns the time from the registration to the first implicit reconciliation on this cluster, or why there is none.
+pub(super) fn delay_on_cluster(context: &Context<'_>, flags: &Flags) -> Result<Duration, String> {
+    if flags.has(GC_EXECUTOR_FLAG) {
+        let why =
+            "this release has no reconciliation; the executors on each host ask at different times";
+        return Err(why.to_owned());
+    }
+    let inventory = &context.env.inventory;
+    let speed = inventory
+        .cluster_var(SPEED_VAR)
+        .and_then(|speed| speed.as_f64())
+        .filter(|speed| inventory.practice && speed.is_finite() && *speed >= 1.0);
+    Ok(sweep_delay(flags)?.div_f64(speed.unwrap_or(1.0)))
+}
+
 /// Returns the time of a flag, of which the scheduler only uses whole minutes.
 fn read_whole_minutes(flags: &Flags, name: &str, default: Duration) -> Result<Duration, String> {
     let Some(text) = flags.get(name) else {
@@ -148,11 +178,7 @@ fn sweep_delay(flags: &Flags) -> Result<Duration, String> {
 }
 
 /// Returns when Aurora's only registered scheduler registered with the master.
-fn registered_ms(live: &LiveSide) -> Result<i64, String> {
-    let state = match &live.master {
-        MasterAnswer::Answered(state) => state,
-        MasterAnswer::NoAnswer(why) => return Err(why.clone()),
-    };
+fn registered_ms(state: &MasterState) -> Result<i64, String> {
     let active: Vec<_> = state
         .aurora_frameworks()
         .filter(|framework| framework.status == FrameworkStatus::Active)

@@ -3,16 +3,22 @@
 //! A host whose replica votes says which tasks the log contains, and the Mesos master says which run. If one of
 //! them does not answer, the number of kills is reported as unknown.
 
+use std::time::Duration;
+
 use super::{
     earlier_outputs::{replica_path, replica_summary},
+    flags::read_next_flags,
     impact::{describe_owners, fetch_live_side, jobs_with_kills, killed_jobs_output, lost_jobs},
+    kill_count::{KillCount, describe_unknowns},
     progress::read_replica,
+    roster::required_var,
+    sweep::delay_on_cluster,
 };
 use crate::{
     prelude::*,
     remote_check::{self, FileProbe, FileReport},
 };
-use aurora::impact::{BackupSide, FrameworkFate, ImpactVerdict, RestoreImpact, assess};
+use aurora::impact::{BackupSide, FrameworkFate, RestoreImpact, assess};
 use logs::replog::{TaskIndex, VotingStatus, inspect};
 
 fields! {
@@ -20,17 +26,22 @@ fields! {
     /// its first implicit reconciliation. It uses the voting replica with the highest position, as it is now.
     ///
     /// Outputs:
-    /// - `kills`: the number of these tasks, or `unknown`
+    /// - `kills`: the number of these tasks, `at least N` or `unknown`
     /// - `kills_text`: the same in words, with the tasks that are killed later
     /// - `costs`: the same text, but only if tasks are killed or the number is unknown
     /// - `spares`: the same text, but only if no task is killed
     /// - `killed_jobs`: the jobs, with `first` and `later`
     /// - `owners_text`: whom to tell
+    /// - `when_text`: with `flags_var`, a sentence that says when the first implicit reconciliation comes
     pub struct UnknownTasks {
         /// The register with each host's `replica` outputs.
         pub replicas: String,
         /// Base URL of the Mesos master.
         pub master: Text,
+        /// The host variable with the path of a scheduler's flags file.
+        pub flags_var: Option<String> = default,
+        /// The service that reads these flags.
+        pub service: Option<Text> = default,
     }
 }
 
@@ -44,9 +55,16 @@ pub(super) const OUTPUTS: [&str; 6] = [
     "owners_text",
 ];
 
+const WHEN_OUTPUT: &str = "when_text";
+
 impl Spec for UnknownTasks {
     fn outputs(&self) -> Option<Vec<String>> {
-        Some(OUTPUTS.map(str::to_owned).into())
+        let names = OUTPUTS.into_iter().chain([WHEN_OUTPUT]);
+        Some(names.map(str::to_owned).collect())
+    }
+
+    fn report_role(&self) -> Option<ReportRole> {
+        Some(ReportRole::LossAtStart)
     }
 
     fn describe(&self) -> String {
@@ -68,16 +86,48 @@ impl Spec for UnknownTasks {
 #[async_trait]
 impl Probe for UnknownTasks {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
-        let (framework, held) = match fetch_log_tasks(context, &self.replicas).await {
-            Ok(held) => held,
-            Err(why) => return Ok(unknown_kills_report(&why)),
+        let mut report = match fetch_log_tasks(context, &self.replicas).await {
+            Ok((framework, held)) => {
+                let live = fetch_live_side(context, self.master.as_str()).await;
+                let side = BackupSide::from_log(framework, &live, |id| held.status(id));
+                impact_report(&assess(&side, &live))
+            }
+            Err(why) => unknown_kills_report(&why),
         };
-        let live = fetch_live_side(context, self.master.as_str()).await;
-        let impact = assess(
-            &BackupSide::from_log(framework, &live, |id| held.status(id)),
-            &live,
-        );
-        Ok(impact_report(&impact))
+        if let Some(var) = &self.flags_var {
+            let when = match self.shortest_delay(context, var).await {
+                Ok(Duration::ZERO) => {
+                    "The first implicit reconciliation comes AS SOON AS a scheduler has registered."
+                        .to_owned()
+                }
+                Ok(delay) => format!(
+                    "The first implicit reconciliation comes {} after a scheduler has registered.",
+                    time_text(delay)
+                ),
+                Err(why) => format!("It is unknown when Aurora kills unknown tasks: {why}."),
+            };
+            add_member(&mut report.outputs, WHEN_OUTPUT, clean::line(when).into());
+        }
+        Ok(report)
+    }
+}
+
+impl UnknownTasks {
+    /// Returns the delay of the first implicit reconciliation from the flags files. Any host may lead, so the
+    /// shortest counts.
+    async fn shortest_delay(&self, context: &Context<'_>, var: &str) -> Result<Duration, String> {
+        let mut delays = Vec::new();
+        for (name, _) in context.results(&self.replicas) {
+            if context.is_excluded(name) {
+                continue;
+            }
+            let on_host = context.for_host(name, context.host_named(name)?);
+            let file = required_var(context.env, name, var)?;
+            let flags = read_next_flags(&on_host, &file, self.service.as_ref()).await?;
+            delays.push(delay_on_cluster(context, &flags)?);
+        }
+        let shortest = delays.into_iter().min();
+        shortest.ok_or_else(|| "no flags were read".to_owned())
     }
 }
 
@@ -142,19 +192,14 @@ pub(crate) async fn read_tasks_on_host(
 
 pub(super) fn impact_report(impact: &RestoreImpact) -> Report {
     let reason = match impact.framework.fate {
+        _ if impact.stops.is_empty() => return adopted_report(impact),
         FrameworkFate::NotInBackup => {
             "the log has no framework id: the scheduler registers as a new framework"
         }
-        FrameworkFate::NotListed => "the Mesos master does not know the log's framework",
         FrameworkFate::Removed => {
             "the Mesos master has removed the log's framework, and refuses the scheduler"
         }
-        FrameworkFate::Active
-        | FrameworkFate::Disconnected
-        | FrameworkFate::Recovered
-        | FrameworkFate::Unknown => {
-            return adopted_report(impact);
-        }
+        _ => "the Mesos master does not know the log's framework",
     };
     let others: u64 = impact
         .framework
@@ -169,18 +214,16 @@ pub(super) fn impact_report(impact: &RestoreImpact) -> Report {
 
 /// Aurora keeps the framework of the log, and kills the tasks that it does not know.
 fn adopted_report(impact: &RestoreImpact) -> Report {
-    if impact.framework.fate == FrameworkFate::Unknown || impact.verdict == ImpactVerdict::Unknown {
-        return unknown_kills_report(
-            impact
-                .unknowns
-                .first()
-                .map_or("the Mesos master does not answer", |note| &note.message),
-        );
+    let (kills, unknowns) = (KillCount::new(impact), describe_unknowns(impact));
+    if kills == KillCount::Unknown {
+        return unknown_kills_report(unknowns.trim_end_matches('.'));
     }
-    let (affected, message) = (jobs_with_kills(impact), impact.describe_kills());
+    let affected = jobs_with_kills(impact);
+    let message = format!("{}. {unknowns}", impact.describe_kills());
+    let message = message.trim_end_matches(['.', ' ']).to_owned();
     let spares = text_if(affected.is_empty(), format!("{message}."));
     let mut outputs = json!({
-        "kills": impact.kills(), "kills_text": message, "spares": spares,
+        "kills": kills.to_output(), "kills_text": message, "spares": spares,
         "killed_jobs": killed_jobs_output(&affected, &lost_jobs(impact)), "owners_text": describe_owners(&affected),
     });
     if !affected.is_empty() {

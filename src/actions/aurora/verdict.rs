@@ -172,6 +172,10 @@ impl Probe for Verdict {
         }
         let mut judged = verdict::judge(&evidence);
         judged.missing.append(&mut notes);
+        let running = self.running.as_deref();
+        judged
+            .missing
+            .extend(unverified_empty_log(context, running, &evidence));
         let (decision, host) = (judged.decision.as_str(), judged.decision.host());
         let is_survivor = matches!(judged.decision, LogDecision::DoNotTouchSurvivor { .. });
         let reasons: Vec<String> = judged
@@ -297,11 +301,33 @@ fn describe_evidence(answers: &[AnswerCheck]) -> String {
     format!("{known}. Unknown: {}", unknown.join(", "))
 }
 
-/// Returns how many tasks the Mesos master knew, if it was asked.
+/// Returns how many tasks the Mesos master listed, if it answered.
 pub(super) fn running_task_count(context: &Context<'_>, register: Option<&str>) -> Option<u64> {
     context
         .results(register?)
-        .find_map(|(_, outputs)| outputs["tasks"].as_u64())
+        .find_map(|(_, outputs)| outputs["tasks"].as_u64().or(outputs["at_least"].as_u64()))
+}
+
+/// Warns that a log without tasks could not be compared with the running ones.
+fn unverified_empty_log(
+    context: &Context<'_>,
+    running: Option<&str>,
+    evidence: &VerdictInput,
+) -> Option<String> {
+    if context.first_result(running?)?["tasks"].is_u64() || evidence.running_tasks > Some(0) {
+        return None;
+    }
+    let empty = evidence.replicas.iter().find(|replica| {
+        let held = replica
+            .summary
+            .as_ref()
+            .map(|summary| &summary.content.held);
+        held.is_some_and(|held| held.complete && held.tasks == 0)
+    })?;
+    Some(format!(
+        "{} has no task in its log, and it is unknown whether tasks run: if they do, that log was lost",
+        empty.host
+    ))
 }
 
 fn none_one_or_several(number: usize) -> &'static str {

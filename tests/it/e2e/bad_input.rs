@@ -90,9 +90,8 @@ fn stuck(rig: &Rig) -> String {
         "stuck.yaml",
         &answers_text(Scenario::WipedLog).replace("retries: 2", "retries: 0"),
     );
-    // The cluster is not running, so its master does not answer.
-    let ran = rig.start_recovery(&answers).wait(SHORT).expect(7);
-    assert!(ran.err.contains("running-tasks"), "{}", ran.err);
+    let ran = rig.without_backups(|| rig.start_recovery(&answers).wait(SHORT).expect(7));
+    assert!(ran.err.contains("early-backups"), "{}", ran.err);
     answers
 }
 

@@ -94,7 +94,6 @@ fn the_plan_has_every_command_for_every_host() {
 #[test]
 fn events_are_lines_of_json() {
     let rig = Rig::created(Scenario::WipedLog, 1);
-    // The cluster is not running, so its master does not answer.
     let text = answers_text(Scenario::WipedLog).replace("retries: 2", "retries: 0");
     let answers = rig.file("answers.yaml", &text);
     let args = [
@@ -106,7 +105,7 @@ fn events_are_lines_of_json() {
         &answers,
         "--json",
     ];
-    let ran = rig.run(&args).expect(7);
+    let ran = rig.without_backups(|| rig.run(&args).expect(7));
     let lines: Vec<serde_json::Value> = ran
         .out
         .lines()

@@ -207,6 +207,18 @@ impl Rig {
         rig
     }
 
+    /// Runs something while the backups of `s1` cannot be listed. A session stops there, before any change.
+    pub fn without_backups<T>(&self, run: impl FnOnce() -> T) -> T {
+        let dir = self.cluster().layout().home("s1").backup_dir();
+        let away = self.path("backups-away");
+        std::fs::rename(&dir, &away).unwrap();
+        std::fs::write(&dir, "").unwrap();
+        let result = run();
+        std::fs::remove_file(&dir).unwrap();
+        std::fs::rename(&away, &dir).unwrap();
+        result
+    }
+
     /// Takes ownership of a cluster, and stops it on drop.
     pub fn adopt(&mut self, cluster: Cluster) {
         self.cluster = Some(cluster);

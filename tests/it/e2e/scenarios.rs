@@ -340,6 +340,49 @@ fn a_simulated_loss_changes_nothing() {
 
 #[test]
 #[ignore = "long"]
+fn every_job_starts_again_after_a_power_cut() {
+    let rig = Rig::up(Scenario::PowerCut, 3);
+    let before = Before::of(&rig);
+    rig.start_recovery(&answers(Scenario::PowerCut))
+        .wait(RECOVERY_TIMEOUT)
+        .expect(0);
+    before.assert_recovered(&rig);
+    let happened = outputs(&rig, "happened");
+    assert!(happened["restarted"].as_u64() > Some(0), "{happened:#}");
+    let report = rig.report();
+    assert!(
+        report.contains("Jobs that are newer than the backup are lost"),
+        "{report}"
+    );
+}
+
+/// The schedulers reach the master, but Firstlight does not.
+#[test]
+#[ignore = "long"]
+fn backup_is_restored_without_an_answer_of_the_master() {
+    let rig = Rig::up(Scenario::WipedLog, 1);
+    let before = Before::of(&rig);
+    let plan = rig.cluster().plan();
+    let url = |port: u16| format!("master_url: http://127.0.0.1:{port}");
+    let inventory = std::fs::read_to_string(rig.inventory()).unwrap();
+    let deaf = url(plan.master_port) + "/nowhere";
+    let changed = inventory.replace(&url(plan.master_port), &deaf);
+    assert_ne!(changed, inventory);
+    std::fs::write(rig.inventory(), changed).unwrap();
+    let text = answers_text(Scenario::WipedLog).replace("kill 6", "kill an unknown number of");
+    rig.start_recovery(&rig.file("blind.yaml", &text))
+        .wait(RECOVERY_TIMEOUT)
+        .expect(0);
+    before.assert_recovered(&rig);
+    let report = rig.report();
+    assert!(
+        report.contains("It is UNKNOWN which tasks were lost"),
+        "{report}"
+    );
+}
+
+#[test]
+#[ignore = "long"]
 fn flapping_cluster_is_restored() {
     recovers(Scenario::Flapping, "reinitialize");
 }

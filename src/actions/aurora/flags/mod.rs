@@ -450,6 +450,28 @@ impl ActionImpl for Flags {
     }
 }
 
+/// Reads the flags with which a service starts next on the host of the context.
+pub(super) async fn read_next_flags(
+    context: &Context<'_>,
+    file: &str,
+    service: Option<&Text>,
+) -> Result<Given, String> {
+    let flags = Flags::File {
+        file: file.into(),
+        has: BTreeMap::new(),
+        where_known: BTreeMap::new(),
+        where_given: BTreeMap::new(),
+        has_not: Vec::new(),
+        version: None,
+        form: None,
+        service: service.cloned(),
+    };
+    let store = FlagsStore::new(context, &flags)?;
+    let current = store.read().await?;
+    let current = current.ok_or_else(|| format!("{file} does not exist"))?;
+    store.effective_flags(&current.bytes).await
+}
+
 async fn check_file(store: &FlagsStore<'_>, flags: &Flags) -> CheckResult {
     let path = store.path;
     let current = store.read().await?;
