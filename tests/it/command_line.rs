@@ -190,12 +190,11 @@ fn invisible_characters_in_pasted_input_are_cleaned_up() {
 fn no_option_is_silently_ignored() {
     let home = Home::new();
     let missing = home.path().join("nowhere").display().to_string();
-    let refused: [&[&str]; 5] = [
+    let refused: [&[&str]; 4] = [
         &["practice", "--seed", "3", "down"],
         &["practice", "--headless", "up"],
         &["practice", "--dir", &missing, "status", "--dir", &missing],
         &["practice", "--dir", &missing, "etcd", "down"],
-        &["practice", "etcd", "--fresh", "down"],
     ];
     for args in refused {
         let (code, _, said) = home.run(args);

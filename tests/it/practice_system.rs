@@ -233,6 +233,12 @@ fn a_cluster_of_the_released_version_can_be_stopped() {
         fs::write(dir.join(file), "made by 0.1.0\n").unwrap();
     }
     let dir = dir.display().to_string();
-    rig.run(&["practice", "etcd", "--dir", &dir, "down"])
-        .expect(0);
+    // Scripts give it the options of `up`.
+    let options = ["--scenario", "lost-member", "--fresh", "--headless"];
+    let ran = rig.run(&[&["practice", "etcd", "--dir", &dir, "down"], &options[..]].concat());
+    let said = ran.expect(0).err;
+    assert!(
+        said.contains("--scenario has no effect with `down`"),
+        "{said}"
+    );
 }

@@ -111,17 +111,17 @@ pub fn run_own(words: &[OsString]) -> Result<Exit> {
 
 /// Runs `practice` with a system.
 pub fn run(system: &PracticeSystem, args: &SystemArgs) -> Result<Exit> {
-    let refused_option = match args.only {
-        Some(SystemCommand::Down) if args.scenario.is_some() => Some("--scenario"),
-        Some(SystemCommand::Down) if args.fresh => Some("--fresh"),
-        Some(_) if args.headless => Some("--headless"),
-        _ => None,
-    };
-    if let Some(name) = refused_option {
-        return Err(Exit::Usage.error(format!(
-            "`up` and `down` of `practice {}` do not take {name}",
-            system.name()
-        )));
+    // Scripts give the same options to `up` and `down`, and released versions accepted that.
+    let is_down = args.only == Some(SystemCommand::Down);
+    for (has_no_effect, option) in [
+        (is_down && args.scenario.is_some(), "--scenario"),
+        (is_down && args.fresh, "--fresh"),
+        (args.only.is_some() && args.headless, "--headless"),
+    ] {
+        if has_no_effect {
+            let command = if is_down { "down" } else { "up" };
+            tell!("firstlight: {option} has no effect with `{command}`");
+        }
     }
     if args.list {
         print(&list_damages(&system.damages()?))?;
@@ -131,7 +131,7 @@ pub fn run(system: &PracticeSystem, args: &SystemArgs) -> Result<Exit> {
         Some(dir) => std::path::absolute(dir)?,
         None => system.run_dir("")?,
     };
-    if args.only == Some(SystemCommand::Down) {
+    if is_down {
         let cluster = RunningSystem::open(&dir)
             .with_context(|| format!("there is no practice cluster in {}", dir.display()))?;
         cluster.stop()?;
