@@ -200,3 +200,27 @@ fn drill_continues_when_a_colleague_takes_over() {
     assert!(csv.trim_end().ends_with(",,0,1,2"), "{csv}");
     assert!(first.run(&[]).out.contains("no unfinished session"));
 }
+
+#[test]
+fn the_newest_drill_is_not_passed_over_if_its_record_is_damaged() {
+    let rig = Rig::bare();
+    let dir = rig.path("clocks").display().to_string();
+    rig.run(&["new", "--practice", &dir]).expect(0);
+    rig.run(&[
+        "drill",
+        &dir,
+        "--headless",
+        "--scenario",
+        "crashed",
+        "--names",
+        "Annika",
+    ])
+    .expect(0);
+    fs::write(rig.session().join("drill.json"), "{\"format\": 1, ").unwrap();
+    let ran = rig.run(&["drills", "last"]);
+    assert!(
+        ran.code != Some(0) && ran.err.contains(&rig.id()),
+        "{}",
+        ran.tail()
+    );
+}

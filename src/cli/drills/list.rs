@@ -246,6 +246,7 @@ pub fn resolve(sessions: &SessionStore, word: &str) -> anyhow::Result<String> {
         return Ok(sessions.resolve_to_read(word)?);
     }
     let mut ids = sessions.list()?.into_iter().map(|listing| listing.id);
-    ids.find(|id| matches!(DrillRecord::for_session(sessions, id), Ok(Some(_))))
+    // A drill whose record is damaged is still the newest one.
+    ids.find(|id| !matches!(DrillRecord::for_session(sessions, id), Ok(None)))
         .context("there are no drills yet; `firstlight drill` starts one")
 }
