@@ -127,6 +127,11 @@ pub trait Spec: Fields + ErasedSpec {
         false
     }
 
+    /// True if it only saves data next to the original. Such a copy is no change that anyone has to undo.
+    fn only_saves_data(&self) -> bool {
+        false
+    }
+
     /// Fills in the names that depend only on the attempt.
     fn assign_attempt_names(&mut self, _tag: &str) {}
 

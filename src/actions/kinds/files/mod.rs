@@ -213,6 +213,10 @@ impl Spec for Files {
         }
     }
 
+    fn only_saves_data(&self) -> bool {
+        matches!(self, Self::SaveDeleted { .. })
+    }
+
     fn role(&self) -> Option<Role<'_>> {
         Some(match self {
             Self::MoveAside { .. } => Role::SetsAside,
