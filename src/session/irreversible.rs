@@ -116,12 +116,13 @@ impl State {
     }
 
     /// True if nothing is left of a step's changes on a host: a later step has started or stopped the same services, or
-    /// the whole place of the change was restored.
+    /// the change is in a place whose old contents were renamed. The entry for that rename then covers it.
     fn is_replaced(&self, model: &Step, host: &HostName) -> bool {
-        model.has_changes()
-            && model
-                .changes()
-                .all(|kind| self.is_kind_replaced(model, host, kind))
+        let mut changes = model
+            .changes()
+            .filter(|kind| !kind.only_saves_data())
+            .peekable();
+        changes.peek().is_some() && changes.all(|kind| self.is_kind_replaced(model, host, kind))
     }
 
     fn is_kind_replaced(&self, model: &Step, host: &HostName, kind: &Kind) -> bool {
@@ -147,10 +148,9 @@ impl State {
             .filter(|entry| &entry.host == host && self.position(&entry.step) < position);
         earlier.any(|entry| match entry.kind.role() {
             Some(Role::Restores { to, .. }) => {
-                !matches!(
-                    entry.status,
-                    UndoStatus::LeftAsFound { .. } | UndoStatus::Settled { .. }
-                ) && place.starts_with(to.as_str().trim_end_matches('/'))
+                // If the rename was made final, what took its place is wanted, too.
+                !matches!(entry.status, UndoStatus::LeftAsFound { .. })
+                    && place.starts_with(to.as_str().trim_end_matches('/'))
             }
             _ => false,
         })
