@@ -8,7 +8,7 @@
 //! The directory must be empty. The only exception is exactly the log that this action would create: a
 //! configuration manager may have initialized it in the meantime. This action never empties a directory.
 
-use super::restored_log;
+use super::{rebuilt_log::recovered_log, restored_log};
 use crate::{
     foreign_data::DataOwner,
     kinds::{Files, Replica, ReplicaStatus, files::with_mode},
@@ -137,7 +137,7 @@ impl ActionImpl for InitializeLog {
         let path = self.path.as_str().trim_end_matches('/');
         let begin = requested_begin(self).map_err(ActionError::Refused)?;
         if let Some(log) = &self.log {
-            let files = recovered_files(context, log).await?;
+            let files = files_with_wal(recovered_log(context, log, path).await?);
             remove_blank_log(context, self, path).await?;
             return write_files(context, self, path, &files).await;
         }
@@ -392,24 +392,6 @@ async fn whoami(context: &Context<'_>) -> Result<String, ActionError> {
 }
 
 type NewFiles = Vec<(&'static str, Vec<u8>)>;
-
-/// Returns the files of the log that an earlier step built.
-async fn recovered_files(context: &Context<'_>, register: &str) -> Result<NewFiles, ActionError> {
-    let log = context
-        .first_result(register)
-        .and_then(|outputs| outputs.get("log"));
-    let Some(log) = log.filter(|log| !log.is_null()) else {
-        return refused("no log was recovered: nothing was written");
-    };
-    let bytes = context.read_evidence(log).await.map_err(|error| {
-        let why =
-            "the recovered log is in the session's directory on the machine where it was built";
-        ActionError::Refused(format!(
-            "{error}: {why}. Continue there, or abort (A) and start again"
-        ))
-    })?;
-    Ok(files_with_wal(bytes))
-}
 
 async fn write_new_log(
     context: &Context<'_>,

@@ -2,6 +2,9 @@
 //!
 //! Each host returns the readable entries of its replica; `replog` merges them. The result is saved as
 //! evidence, so that every host gets the same bytes. Nothing on a host is changed.
+//!
+//! That file is only on the machine that built it. After a take-over, the same log is built again, from the old logs
+//! under their new names if the session has renamed them.
 
 use futures_util::future::join_all;
 
@@ -11,10 +14,12 @@ use super::{
     impact::fetch_live_side,
     log_begin::{last_written_positions, parse_begin},
     progress::read_replica,
+    restored_log::{corresponding_path, renamed_path},
     unknown_tasks,
 };
 use crate::{
     declare::register_names,
+    evidence::{EvidenceError, EvidenceStore},
     prelude::*,
     remote_check::{self, FileProbe, FileReport},
 };
@@ -24,6 +29,7 @@ use logs::replog::{
     TaskIndex, describe_spans, describe_with_count, files_with_wal, readable_files,
     rebuild_and_verify, verdict::describe_replica,
 };
+use runbook::kind::file_name;
 use text::digest::sha256_hex;
 
 fields! {
@@ -97,11 +103,10 @@ impl Probe for RebuiltLog {
         let begin = begin.transpose().map_err(error_text)?;
         let hosts = context.results(&self.replicas).map(|(host, _)| host);
         let hosts: Vec<&HostName> = hosts.filter(|host| !context.is_excluded(host)).collect();
-        let results = join_all(
-            hosts
-                .iter()
-                .map(|host| fetch_readable_entries(context, &self.replicas, host)),
-        )
+        let results = join_all(hosts.iter().map(async |host| {
+            let path = replica_path(context, &self.replicas, host.as_str());
+            fetch_readable_entries(context, host, path.ok_or("its log is unknown")?).await
+        }))
         .await;
         let (mut sources, mut notes) = (Vec::new(), Vec::new());
         for (host, inspection) in hosts.into_iter().zip(results) {
@@ -183,16 +188,115 @@ fn build_log(
     rebuild_and_verify(&parts, base, begin).map_err(error_text)
 }
 
-/// Returns the readable entries of a host's replica; none if it is empty.
+/// Returns the log that an earlier step built, for the replica at `path`.
+pub(super) async fn recovered_log(
+    context: &Context<'_>,
+    register: &str,
+    path: &str,
+) -> Result<Vec<u8>, ActionError> {
+    /// All hosts ask at the same time, and one of them builds the log for the others.
+    static BUILDING: tokio::sync::Mutex<()> = tokio::sync::Mutex::const_new(());
+    let outputs = context.first_result(register).unwrap_or(&Value::Null);
+    let Some(saved) = outputs.get("log").filter(|log| !log.is_null()) else {
+        return refused("no log was recovered: nothing was written");
+    };
+    let _only_one = BUILDING.lock().await;
+    match context.read_evidence(saved).await {
+        Ok(log) => return Ok(log),
+        Err(error @ (EvidenceError::NoSession | EvidenceError::NotNamed)) => {
+            return refused(error.to_string());
+        }
+        Err(_) => context
+            .sink
+            .note("the recovered log is not on this machine: building it again from the old logs"),
+    }
+    let log = build_again(context, outputs, path).await.map_err(|why| {
+        ActionError::Refused(format!(
+            "the recovered log is not on this machine, and the same log cannot be built again: {why}. Nothing was \
+             written. Run the step again when every host answers, or abort (A), which restores the old logs, and start again"
+        ))
+    })?;
+    let file = saved.get("file").and_then(Value::as_str);
+    if let Some((store, file)) = context.env.evidence.as_ref().zip(file)
+        && let Err(error) = store.import(file_name(file), &log)
+    {
+        context.sink.note(&format!(
+            "the log cannot be saved, so each host builds it again: {error}"
+        ));
+    }
+    Ok(log)
+}
+
+/// Builds the log that these outputs describe. Only exactly that log will do, because a person has agreed to its losses,
+/// and some hosts may have it already.
+async fn build_again(
+    context: &Context<'_>,
+    outputs: &Value,
+    path: &str,
+) -> Result<Vec<u8>, String> {
+    let text = |pointer| {
+        outputs
+            .pointer(pointer)
+            .and_then(Value::as_str)
+            .unwrap_or_default()
+    };
+    let begin = parse_begin(&text("/begin").into())?.map(FirstPosition::new);
+    let (begin, sha256) = (
+        begin.transpose().map_err(error_text)?,
+        text("/log/sha256").to_owned(),
+    );
+    let rows = outputs
+        .get("replicas")
+        .and_then(Value::as_array)
+        .into_iter()
+        .flatten();
+    let mut hosts: Vec<HostName> = rows
+        .filter_map(|row| Some(row.get("host")?.as_str()?.into()))
+        .collect();
+    // The first row is the host whose log counts. The replicas were read in the order of their names.
+    let around = hosts.first().map(|host| host.0.clone()).unwrap_or_default();
+    hosts.sort();
+    let results = join_all(hosts.iter().map(async |host| {
+        if context.is_excluded(host) {
+            return Err("it is excluded".to_owned());
+        }
+        fetch_readable_entries(context, host, &corresponding_path(context, host, path)).await
+    }))
+    .await;
+    let (mut sources, mut problems) = (Vec::new(), Vec::new());
+    for (host, result) in hosts.into_iter().zip(results) {
+        match result {
+            Ok(Some(files)) => sources.push((host, files)),
+            Ok(None) => problems.push(format!("the old log of {host} was not found")),
+            Err(why) => problems.push(format!("{host} could not be read: {why}")),
+        }
+    }
+    let built = tokio::task::spawn_blocking(move || {
+        let (built, _) = build_log(&sources, &around, begin).ok()?;
+        let (_, log) = built.files.into_iter().next()?;
+        (sha256_hex(&log) == sha256).then_some(log)
+    });
+    let log = built.await.map_err(error_text)?;
+    log.ok_or_else(|| problems.iter().joined_or("; ", "the old logs have changed"))
+}
+
+/// Returns the readable entries of a host's old replica, even if this session has renamed it; none if it is empty.
 async fn fetch_readable_entries(
     context: &Context<'_>,
-    replicas: &str,
     name: &HostName,
+    path: &str,
 ) -> Result<Option<MemoryDir>, String> {
-    let host = context.env.hosts.get(name);
-    let (host, path) = host
-        .zip(replica_path(context, replicas, name.as_str()))
-        .ok_or("its log is unknown")?;
+    let host = context.env.hosts.get(name).ok_or("its log is unknown")?;
+    let session = context
+        .env
+        .evidence
+        .as_ref()
+        .and_then(EvidenceStore::session_name);
+    let renamed = match session {
+        Some(session) => renamed_path(&*host, path.trim_end_matches('/'), &session).await?,
+        None => None,
+    };
+    let path = renamed.as_deref().unwrap_or(path);
     let remote = context.for_host(name, host);
     let result = remote_check::read(
         &remote,

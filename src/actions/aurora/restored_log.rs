@@ -16,7 +16,7 @@ use crate::{
     prelude::*,
     remote_check::{self, FileProbe},
 };
-use hosts::{Host, PathKind, parent_dir};
+use hosts::{Host, HostError, PathKind, parent_dir};
 use logs::replog::{NOT_A_LOG, ReplicaSummary, content::ReplayOutcome};
 use runbook::kind::file_name;
 
@@ -74,10 +74,10 @@ async fn restored_on_another_host(
             continue;
         };
         let path = corresponding_path(context, &name, to);
-        let moved = was_moved(&*host, &path, session)
+        let renamed = renamed_path(&*host, &path, session)
             .await
             .map_err(|error| unknown_log_error(&name, String::from(error)))?;
-        if !moved {
+        if renamed.is_none() {
             continue;
         }
         let log = read_log_summary(&context.for_host(&name, host), &path)
@@ -107,7 +107,7 @@ fn peer_hosts(context: &Context<'_>) -> Vec<HostName> {
 }
 
 /// Returns the corresponding path on another host: the same inventory variable, or else the same path.
-fn corresponding_path(context: &Context<'_>, other: &HostName, path: &str) -> String {
+pub(super) fn corresponding_path(context: &Context<'_>, other: &HostName, path: &str) -> String {
     let env = context.env;
     let own = env.inventory.host(context.host_name);
     let names = own
@@ -125,32 +125,30 @@ fn corresponding_path(context: &Context<'_>, other: &HostName, path: &str) -> St
         )
 }
 
-/// Returns whether this session moved something away from here and has not moved it back.
-async fn was_moved(host: &dyn Host, path: &str, session: &str) -> Result<bool, ActionError> {
+/// Returns the first name to which a session has renamed a directory, unless it has renamed it back. For a mount point,
+/// that is inside the directory.
+pub(super) async fn renamed_path(
+    host: &dyn Host,
+    path: &str,
+    session: &str,
+) -> Result<Option<String>, HostError> {
     let prefix = format!("{}.aside-{session}-a", file_name(path));
     for directory in [parent_dir(path), path] {
-        if host
-            .stat(directory)
-            .await
-            .map_err(nothing_changed)?
-            .is_none()
-        {
+        if host.stat(directory).await?.is_none() {
             continue;
         }
-        let entries = host
-            .list(directory, ENTRIES_MAX)
-            .await
-            .map_err(nothing_changed)?;
-        let mut attempts = entries
+        let entries = host.list(directory, ENTRIES_MAX).await?;
+        let attempts = entries
             .iter()
-            .filter_map(|entry| entry.name.strip_prefix(&prefix));
-        if attempts
-            .any(|attempt| !attempt.is_empty() && attempt.bytes().all(|byte| byte.is_ascii_digit()))
-        {
-            return Ok(true);
+            .filter_map(|entry| entry.name.strip_prefix(&prefix)?.parse::<u64>().ok());
+        if let Some(attempt) = attempts.min() {
+            return Ok(Some(format!(
+                "{}/{prefix}{attempt}",
+                directory.trim_end_matches('/')
+            )));
         }
     }
-    Ok(false)
+    Ok(None)
 }
 
 /// Reads the log in a directory with the program on the host.

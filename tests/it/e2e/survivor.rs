@@ -83,6 +83,53 @@ fn a_colleague_who_takes_over_builds_the_recovered_log_again() {
     before.assert_nothing_lost(&rig);
 }
 
+/// The first machine is lost when only some logs are renamed, and the second one before the recovered log is written.
+#[test]
+#[ignore = "long"]
+fn a_takeover_builds_the_recovered_log_from_the_renamed_ones() {
+    let mut rig = Rig::up(Scenario::LostQuorum, 3);
+    let before = Before::of(&rig);
+    let whole = answers_text(Scenario::LostQuorum).replace("retries: 2", "retries: 0");
+    let asked = rig.file("asked.yaml", &whole.replace("  survivor: copy\n", ""));
+    rig.start_recovery(&asked).wait(RECOVERY_TIMEOUT).expect(4);
+    // The guard refuses to rename the log of s2.
+    let log = rig.cluster().layout().home("s2").log_dir();
+    let away = log.with_extension("away");
+    std::fs::rename(&log, &away).unwrap();
+    let all = rig.file("all.yaml", &whole);
+    rig.run(&["resume", "last", "--answers", &all]).expect(7);
+    std::fs::rename(&away, &log).unwrap();
+    let renamed = |event: &Event| matches!(event, Event::RowVerifying { step, host, .. } if (step.as_str(), host.as_str()) == ("set-lost-aside", "s1"));
+    assert!(rig.events().iter().any(renamed));
+
+    let runbook =
+        firstlight::runbook::load_runbook("", firstlight::shipped::RUNBOOKS[0].yaml.as_bytes())
+            .unwrap();
+    let steps = runbook
+        .all_steps()
+        .map(|step| step.id.as_str())
+        .filter(|id| *id != "copy-log");
+    let only = format!(
+        "run: {{ only: [{}] }}",
+        steps.collect::<Vec<_>>().join(", ")
+    );
+    let not_written = rig.file("only.yaml", &whole.replace("run: { all: true }", &only));
+    for (machine, answers, code) in [("second", &not_written, 4), ("third", &all, 9)] {
+        std::fs::remove_dir_all(rig.session()).unwrap();
+        rig.state_at(&rig.path(machine));
+        let from = ["resume", "--from", "s2", "--cluster", &rig.inventory()];
+        let ran = rig
+            .run(&[&from[..], &["--answers", answers, "--because", "lost"]].concat())
+            .expect(code);
+        assert!(
+            code == 9 || ran.err.contains("firstlight: step `copy-log`"),
+            "{}",
+            ran.tail()
+        );
+    }
+    before.assert_nothing_lost(&rig);
+}
+
 /// The recommended way: the session copies the log of the last good replica, and no task is lost.
 #[test]
 fn a_surviving_log_is_copied_to_the_others() {
