@@ -65,6 +65,7 @@ mod connect;
 mod help;
 mod locate;
 mod output;
+mod own_access;
 mod own_runbooks;
 mod page;
 mod pasted_args;

@@ -23,8 +23,8 @@ pub struct ResumeArgs {
     /// choose from a list.
     id: Option<String>,
     /// Continue with a corrected inventory: the cluster's name, or a path.
-    #[arg(long, value_name = "FILE", conflicts_with = "from")]
-    inventory: Option<String>,
+    #[arg(long, value_name = "FILE")]
+    pub inventory: Option<String>,
     /// Continue without a terminal, with this answers file.
     #[arg(long)]
     answers: Option<PathBuf>,
@@ -35,7 +35,8 @@ pub struct ResumeArgs {
     /// destination.
     #[arg(long, value_name = "HOST", conflicts_with = "id")]
     from: Option<String>,
-    /// With --from: the cluster's name, or the path of its inventory, if the host alone does not tell which one.
+    /// With --from: the cluster's name, or the path of your inventory for it, if the host alone does not tell which
+    /// one. The session continues with the logins in it.
     #[arg(long, requires = "from")]
     pub cluster: Option<String>,
     /// With --from: why you take over, for the record.

@@ -10,6 +10,7 @@ use super::{
     cluster_locks::{self, how_to_continue, local_session_dir, state_from_copy, with_newest_copy},
     connect, drills, locate,
     output::prompt,
+    own_access,
     resume::ResumeArgs,
     session::{OpenSession, has_terminal, reopen},
 };
@@ -24,6 +25,7 @@ use runbook::{
     inventory::{self, HostGroup, Inventory, Reach, SshReach},
     model::{GroupName, HostName},
 };
+use session::{Command, inventory_differences};
 use text::clean;
 
 /// Finds session locks on a host that is in no inventory.
@@ -34,8 +36,15 @@ const IDLE_AFTER: Duration = Duration::from_mins(1);
 
 /// Takes a session over and copies its record to this machine. `host` is in an inventory, or an ssh destination.
 pub fn take_over(sessions: &SessionStore, host: &str, args: &ResumeArgs) -> Result<OpenSession> {
-    let cluster = args.cluster.as_deref();
-    let holder = read_lock(host, cluster)?;
+    let cluster = args.cluster.as_deref().or(args.inventory.as_deref());
+    let own = own_inventory(host, cluster)?;
+    let only_host = own
+        .as_ref()
+        .and_then(|(_, inventory)| restrict_to_host(inventory, host));
+    let holder = read_lock(
+        host,
+        &only_host.unwrap_or_else(|| destination_inventory(host)),
+    )?;
     let lock = &holder.owner;
     if local_session_dir(sessions, &holder).is_some() {
         tell!(
@@ -59,8 +68,9 @@ pub fn take_over(sessions: &SessionStore, host: &str, args: &ResumeArgs) -> Resu
     }
     tell!("firstlight: {}", cluster_locks::describe_lock(&holder));
     let justification = takeover_reason(args, &holder)?;
-    let hosts = connect::to_hosts(state.inventory())?;
-    let id = match take_over_locks(sessions, &holder, state.inventory(), &hosts, &justification) {
+    let inventory = with_own_access(state.inventory(), own.as_ref(), host);
+    let hosts = connect::to_hosts(&inventory)?;
+    let id = match take_over_locks(sessions, &holder, &inventory, &hosts, &justification) {
         Ok(id) => id,
         Err(error) => {
             connect::close(&hosts)?;
@@ -68,18 +78,48 @@ pub fn take_over(sessions: &SessionStore, host: &str, args: &ResumeArgs) -> Resu
         }
     };
     let mut session = reopen(sessions, &id)?;
-    session.hosts = Some(hosts);
+    // The newest copy of the journal may have another inventory than the first one that was found.
+    let newest = with_own_access(session.state.inventory(), own.as_ref(), host);
+    if newest == inventory && args.inventory.is_none() {
+        session.hosts = Some(hosts);
+    } else {
+        connect::close(&hosts)?;
+    }
+    let differences = inventory_differences(session.state.inventory(), &newest);
+    if !differences.is_empty() {
+        let recorded_name = session.state.session.opened.inventory_name.clone();
+        session.record(&Command::ReplaceInventory {
+            operator: locate::operator(),
+            name: own.map_or(recorded_name, |(name, _)| name),
+            inventory: Box::new(newest),
+        })?;
+        tell!(
+            "firstlight: the session continues with your logins: {}",
+            clean::line(differences.join("; "))
+        );
+    }
     drills::adopt_drill(sessions, &session);
     Ok(session)
 }
 
+/// Returns the session's inventory with the logins of this account.
+fn with_own_access(
+    recorded: &Inventory,
+    own: Option<&(String, Inventory)>,
+    host: &str,
+) -> Inventory {
+    match own {
+        Some((_, own)) => own_access::from_inventory(recorded, own),
+        None => own_access::from_destination(recorded, host, std::env::home_dir().as_deref()),
+    }
+}
+
 /// Reads the lock on the host.
-fn read_lock(host: &str, cluster: Option<&str>) -> Result<FoundLock> {
-    let inventory = single_host_inventory(host, cluster)?;
-    let (found, unknown) = connect::with_hosts(&inventory, async |hosts| {
-        let mut places = LockLocations::from_inventory(&inventory, hosts).await;
+fn read_lock(host: &str, inventory: &Inventory) -> Result<FoundLock> {
+    let (found, unknown) = connect::with_hosts(inventory, async |hosts| {
+        let mut places = LockLocations::from_inventory(inventory, hosts).await;
         if places.count() == 0 {
-            places = search_host(&inventory, hosts).await;
+            places = search_host(inventory, hosts).await;
         }
         places.find_locks().await
     })?;
@@ -92,46 +132,45 @@ fn read_lock(host: &str, cluster: Option<&str>) -> Result<FoundLock> {
     }
 }
 
-/// Returns an inventory with only this host: from an inventory on this machine, or else as an ssh destination.
-fn single_host_inventory(host: &str, cluster: Option<&str>) -> Result<Inventory> {
+/// Returns the inventory on this machine that has the host, with its file.
+fn own_inventory(host: &str, cluster: Option<&str>) -> Result<Option<(String, Inventory)>> {
     let known = match cluster {
         Some(cluster) => vec![locate::inventory(cluster)?],
         None => locate::inventories(),
     };
     let mut with_host = known
-        .iter()
-        .filter_map(|(file, inventory)| Some((file, restrict_to_host(inventory, host)?)));
+        .into_iter()
+        .filter(|(_, inventory)| restrict_to_host(inventory, host).is_some());
     match (with_host.next(), with_host.next(), cluster) {
-        (Some((_, inventory)), None, _) => Ok(inventory),
         (Some((first, _)), Some((second, _)), _) => Err(bad_input(format!(
             "{first} and {second} both have a host {host}: choose one with `--cluster`"
         ))),
         (None, _, Some(cluster)) => Err(bad_input(format!("{cluster} has no host {host}"))),
-        (None, _, None) => {
-            let reach = SshReach {
-                to: host.to_owned(),
-                port: None,
-                sudo: None,
-                same_machine: false,
-            };
-            let only = inventory::InventoryHost {
-                name: HostName::from(host),
-                reach: Reach::Ssh(reach),
-                vars: BTreeMap::new(),
-            };
-            let groups = [(
-                GroupName::from("from"),
-                HostGroup {
-                    vars: BTreeMap::new(),
-                    hosts: vec![only],
-                },
-            )];
-            Ok(Inventory {
-                cluster: host.to_owned(),
-                groups: groups.into(),
-                ..Inventory::default()
-            })
-        }
+        (own, ..) => Ok(own),
+    }
+}
+
+/// Returns an inventory with only this ssh destination.
+fn destination_inventory(host: &str) -> Inventory {
+    let reach = SshReach {
+        to: host.to_owned(),
+        port: None,
+        sudo: None,
+        same_machine: false,
+    };
+    let only = inventory::InventoryHost {
+        name: HostName::from(host),
+        reach: Reach::Ssh(reach),
+        vars: BTreeMap::new(),
+    };
+    let group = HostGroup {
+        vars: BTreeMap::new(),
+        hosts: vec![only],
+    };
+    Inventory {
+        cluster: host.to_owned(),
+        groups: [(GroupName::from("from"), group)].into(),
+        ..Inventory::default()
     }
 }
 

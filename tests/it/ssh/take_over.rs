@@ -260,6 +260,35 @@ fn a_session_is_taken_over_with_only_an_ssh_destination() {
     assert!(!setting.lock_dir("a").exists());
 }
 
+/// The ssh configuration of the first engineer is lost with her machine.
+#[test]
+fn a_session_is_taken_over_with_the_logins_of_the_new_account() {
+    let Some(setting) = Setting::new(2, "") else {
+        return;
+    };
+    let (ada, ben) = (program::Rig::bare(), program::Rig::bare());
+    let (shared, hers) = (&setting.rig.config, ada.path("ssh_config"));
+    fs::copy(shared, &hers).unwrap();
+    let inventory = setting.inventory("west");
+    let her_inventory = inventory.replace(shared.to_str().unwrap(), hers.to_str().unwrap());
+    assert_ne!(her_inventory, inventory);
+    let (answers, first) = start_runbook(&ada, &her_inventory, &setting.runbook);
+    until("it runs", || setting.waiting.runs() == 1);
+    first.signal(Signal::KILL);
+    first.wait(A_WHILE);
+    fs::remove_file(hers).unwrap();
+    setting.waiting.go();
+    let file = ben.file("west.yaml", &inventory);
+    let from = ["resume", "--from", "a", "--cluster", &file];
+    let ran = ben.run(&[&from[..], &["--because", "lost", "--answers", &answers]].concat());
+    assert!(ran.expect(0).err.contains("with your logins: ssh.config"));
+    assert_eq!(
+        (setting.waiting.runs(), setting.second_change_count()),
+        (1, 1)
+    );
+    assert!(!setting.lock_dir("a").exists() && !setting.lock_dir("b").exists());
+}
+
 #[test]
 fn a_session_of_a_lost_machine_is_resumed_on_another() {
     let Some(mut setting) = Setting::new(2, "") else {
