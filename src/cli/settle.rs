@@ -67,13 +67,13 @@ pub fn run(args: SettleArgs) -> anyhow::Result<()> {
     for problem in log_problems {
         let cluster = &state.session.opened.inventory_name;
         tell!(
-            "firstlight: {problem}. This is normal while it copies from the others; check it later with `firstlight doctor {cluster}`"
+            "firstlight: its log is not known to be good yet ({problem}). An empty one copies from the others; check it later with `firstlight doctor {cluster}`"
         );
     }
     Ok(())
 }
 
-/// Refuses a host that has not been repaired. Returns other problems of its log, which may disappear without a repair.
+/// Refuses a host that has not been repaired. Returns why its log is not known to be good yet.
 pub(super) fn check_repaired(state: &State, host: &HostName) -> Result<Vec<String>, String> {
     let check = check_returned_host(state, host)
         .map_err(|error| format!("cannot check {host}: {error:#}"))?;

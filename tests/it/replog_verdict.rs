@@ -275,6 +275,11 @@ fn a_replica_that_missed_the_restore_is_not_a_survivor() {
         let mut replicas =
             evidence(["returning/begun/r1", "returning/begun/r2", "returning/old"]).replicas;
         replicas[2].is_running = true;
+        let rows = judged("begun", true, with_values).replicas;
+        assert_eq!(
+            rows.iter().map(|row| row.fit).collect::<Vec<_>>(),
+            [TriageAnswer::Yes, TriageAnswer::Yes, TriageAnswer::Unsure]
+        );
         let old = find_stale_replicas(&replicas, 2);
         assert!(
             matches!(old.as_slice(), [old] if old.host == "h3" && old.may_catch_up),

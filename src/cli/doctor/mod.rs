@@ -155,7 +155,7 @@ pub fn doctor(cluster: &str, json: bool, metrics: Option<&Path>) -> anyhow::Resu
 pub struct ReturnedHostProblems {
     /// Things that a session left and that have to be repaired: a blocked start, isolating flags, an old log.
     pub leftovers: Vec<String>,
-    /// Other problems of its log. They may disappear, because an empty replica copies from the others.
+    /// Why its log is not known to be good yet: it could not be read, or it still copies from the others.
     pub log: Vec<String>,
 }
 
@@ -190,11 +190,16 @@ fn scheduler_problems(check_up: &CheckUp, host: &HostName) -> ReturnedHostProble
     for row in check_up.rows.iter().filter(|row| row.is_on_host(&host.0)) {
         let words = format!("{}: {}", row.check.label(), row.seen);
         match row.check {
-            CheckKind::Log if row.seen.ends_with(stale_replicas::BEHIND) => {
+            CheckKind::Log if row.mend.as_deref() == Some(STALE_ADVICE) => {
                 problems.leftovers.push(format!("{words}. {STALE_ADVICE}"));
             }
+            CheckKind::Log
+                if row.state == CheckState::Unknown
+                    || row.mend.as_deref() == Some(stale_replicas::COPIES_ADVICE) =>
+            {
+                problems.log.push(words);
+            }
             _ if row.state != CheckState::NotWell => {}
-            CheckKind::Log if row.mend.as_deref() != Some(STALE_ADVICE) => problems.log.push(words),
             CheckKind::Log | CheckKind::Reach | CheckKind::Service | CheckKind::Flags => {
                 problems.leftovers.push(words);
             }

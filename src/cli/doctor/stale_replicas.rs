@@ -1,16 +1,17 @@
-//! Compares the replicas of all hosts: finds one that is older than a restore of the others, and one with data that all
-//! others lost.
+//! Judges the replicas of all hosts together, as the diagnosis of a session does. `settle` reads the same rows, so all
+//! three say the same about a replica.
 
 use super::{Doctor, START, Schedulers};
 use crate::discovery::{CheckKind, CheckRow, CheckState};
 use logs::replog::verdict::{
-    LogDecision, LogVerdict, ReplicaEvidence, STALE_ADVICE, VerdictInput, find_stale_replicas,
-    judge,
+    LogDecision, LogVerdict, ReplicaEvidence, ReplicaVerdict, STALE_ADVICE, TriageAnswer,
+    VerdictInput, find_stale_replicas, judge,
 };
 use runbook::model::HostName;
 
-/// Shown for a log that may still catch up, or may be older than a restore. This cannot be told apart.
-pub(super) const BEHIND: &str = "; it ends before the others begin";
+/// The advice for a replica that needs no repair, although it cannot vote yet.
+pub(super) const COPIES_ADVICE: &str =
+    "do not initialize it: while its scheduler runs, it copies the log from the others";
 
 /// Adds to the rows which logs are older than the others or differ from them, and whether a lost log can be recovered.
 pub(super) fn compare(
@@ -39,19 +40,25 @@ pub(super) fn compare(
         ..VerdictInput::default()
     });
     for row in rows.iter_mut().filter(|row| row.check == CheckKind::Log) {
-        for old in &older {
-            if !row.is_on_host(&old.host) {
-                continue;
-            }
-            if old.may_catch_up {
-                row.seen.push_str(BEHIND);
-                row.state = row.state.max(CheckState::Unknown);
-            } else {
-                *row = CheckKind::Log
-                    .bad(&old.description)
-                    .on_host(&old.host)
-                    .with_advice(old.advice);
-            }
+        let replica = verdict
+            .replicas
+            .iter()
+            .find(|replica| row.is_on_host(&replica.host));
+        if let Some(replica) = replica {
+            let others = verdict
+                .replicas
+                .iter()
+                .filter(|other| other.fit == TriageAnswer::Yes);
+            apply_verdict(row, replica, others.count() >= quorum as usize);
+        }
+        if let Some(old) = older
+            .iter()
+            .find(|old| !old.may_catch_up && row.is_on_host(&old.host))
+        {
+            *row = CheckKind::Log
+                .bad(&old.description)
+                .on_host(&old.host)
+                .with_advice(old.advice);
         }
         explain_difference(row, &verdict);
     }
@@ -62,6 +69,28 @@ pub(super) fn compare(
             CheckKind::Log.bad(verdict.diagnosis()).with_advice(advice),
         );
     }
+}
+
+/// Gives the row of a log the verdict on its replica. A log may only be renamed if a quorum of others is good.
+fn apply_verdict(row: &mut CheckRow, replica: &ReplicaVerdict, has_good_quorum: bool) {
+    let state = match replica.fit {
+        TriageAnswer::No => CheckState::NotWell,
+        _ if replica.is_behind() => CheckState::Unknown,
+        _ => return,
+    };
+    if row.state < state {
+        row.state = state;
+        row.seen = format!("{} (diagnosis: {})", row.seen, replica.log);
+    }
+    let advice = match (has_good_quorum, replica.copies_from_others()) {
+        (true, true) => COPIES_ADVICE.to_owned(),
+        (true, false) => STALE_ADVICE.to_owned(),
+        (false, _) => row
+            .mend
+            .take()
+            .unwrap_or_else(|| format!("judge all replicas with `{START}`")),
+    };
+    row.mend = Some(advice);
 }
 
 /// Tells in the row of a log that the replicas have different values at the same positions.

@@ -105,6 +105,29 @@ pub fn apply_command(rig: &Rig, command: &Command) {
     journal.append(system_clock(), &decision.events).unwrap();
 }
 
+/// `settle` reads the same rows. A blank replica votes and is not damaged, but the diagnosis does not call it good.
+#[test]
+fn doctor_judges_a_replica_as_the_diagnosis_does() {
+    let rig = Rig::up(Scenario::Healthy, 3);
+    rig.cluster()
+        .service(DEAD, PracticeService::Scheduler, ControlVerb::Stop)
+        .unwrap();
+    let log = rig.cluster().layout().home(DEAD).log_dir();
+    let expect_advice = |advice: &str| {
+        wait_for(advice, RECOVERY_TIMEOUT, || {
+            let out = rig.run(&["doctor", "--json", &rig.inventory()]).out;
+            let found: serde_json::Value = serde_json::from_str(&out).unwrap();
+            let mut rows = found["rows"].as_array().unwrap().iter();
+            let row = rows.find(|row| row["check"] == "log" && row["host"] == DEAD)?;
+            (row["state"] == "not_well" && row["mend"].as_str()?.contains(advice)).then_some(())
+        });
+    };
+    firstlight::practice::damage::wipe(&log).unwrap();
+    expect_advice("while its scheduler runs, it copies");
+    rig.run(&["log", "init", log.to_str().unwrap()]).expect(0);
+    expect_advice("rename its log directory");
+}
+
 #[test]
 #[ignore = "long"]
 fn dead_host_returns_with_its_old_log_and_the_restore_survives() {

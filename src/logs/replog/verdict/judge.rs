@@ -50,7 +50,7 @@ pub fn judge(evidence: &VerdictInput) -> LogVerdict {
         lost_positions: Vec::new(),
     };
     weighing.list_missing();
-    weighing.mark_stale();
+    let behind = weighing.mark_stale();
     weighing.mark_diverged();
     let has_two_logs = weighing.detect_two_logs();
     let decision = weighing.decide(has_two_logs);
@@ -60,7 +60,13 @@ pub fn judge(evidence: &VerdictInput) -> LogVerdict {
     let replicas = weighing
         .replica_states
         .iter()
-        .map(|(replica, state)| state.to_row(replica))
+        .map(|(replica, state)| {
+            let mut row = state.to_row(replica);
+            if behind.contains(&replica.host) {
+                row.mark_behind();
+            }
+            row
+        })
         .collect();
     LogVerdict {
         decision,
@@ -251,12 +257,12 @@ impl<'e> VerdictBuilder<'e> {
         }
     }
 
-    /// Ignores replicas that were down when the others were restored.
-    fn mark_stale(&mut self) {
-        for old in stale_replicas(&self.replica_states, self.quorum())
+    /// Ignores replicas that were down when the others were restored. Returns the hosts for which that is unknown.
+    fn mark_stale(&mut self) -> Vec<String> {
+        let (behind, stale): (Vec<_>, Vec<_>) = stale_replicas(&self.replica_states, self.quorum())
             .into_iter()
-            .filter(|old| !old.may_catch_up)
-        {
+            .partition(|old| old.may_catch_up);
+        for old in stale {
             for (replica, state) in &mut self.replica_states {
                 if replica.host == old.host {
                     *state = ReplicaState::Stale;
@@ -271,6 +277,7 @@ impl<'e> VerdictBuilder<'e> {
                 )],
             );
         }
+        behind.into_iter().map(|old| old.host).collect()
     }
 
     /// Finds good replicas whose values differ from those of most others.

@@ -62,6 +62,28 @@ impl ReplicaState {
     }
 }
 
+impl ReplicaVerdict {
+    /// True if it has nothing that could do harm, and copies the log from a quorum once its scheduler runs.
+    pub fn copies_from_others(&self) -> bool {
+        [ReplicaState::Empty, ReplicaState::CatchingUp]
+            .iter()
+            .any(|state| self.log == state.label())
+    }
+
+    /// True if it is intact, but ends before the others begin. It may be from before a restore, or may catch up.
+    pub fn is_behind(&self) -> bool {
+        self.log == BEHIND
+    }
+
+    /// Says that a good replica ends before the others begin. It still counts for the quorum.
+    pub(super) fn mark_behind(&mut self) {
+        if self.fit == TriageAnswer::Yes {
+            (self.log, self.fit) = (BEHIND.to_owned(), TriageAnswer::Unsure);
+        }
+    }
+}
+
+const BEHIND: &str = "ends before the others begin";
 /// Shown for a log that crashes every leader, or that lost its state.
 pub(super) const UNREPLAYABLE: &str = "cannot be replayed";
 /// Findings that are damage on disk, but do not change the replayed state.
