@@ -6,7 +6,6 @@ use anyhow::{Context as _, Result, ensure};
 
 use super::{
     output::{prefixed, print, print_exact, print_notices},
-    plan::initial_plan,
     session::{Frontend, OpenSession, RunningSession, SessionSetup, run_and_print_paths},
     sessions::{remaining_changes, repairs_on_return},
 };
@@ -20,6 +19,7 @@ use crate::{
 };
 use actions::{Secrets, keep_memory_private};
 use engine::journal::SessionStore;
+use runbook::{plan::plan_digest, released::Release, shipped};
 use session::State;
 
 /// Permissions of everybody but the file's owner.
@@ -113,7 +113,8 @@ fn read_secret(source: &SecretSource) -> Result<String> {
     Ok(secret)
 }
 
-/// Refuses answers for another runbook or plan. Phrases count only for the plan that they were written for.
+/// Refuses answers for another runbook or plan. Phrases count only for the plan that they were written for: the
+/// digest is today's, or one that an earlier release printed for the same runbook and inventory.
 pub fn ensure_same_plan(answers: &AnswersFile, setup: &SessionSetup) -> Result<()> {
     let (runbook, inventory) = (setup.checked_runbook()?, &setup.inventory);
     let why = if runbook.id != answers.runbook {
@@ -131,19 +132,43 @@ pub fn ensure_same_plan(answers: &AnswersFile, setup: &SessionSetup) -> Result<(
             inventory.cluster
         )
     } else {
-        let [plan, any_mode_plan] =
-            [Some(answers.mode), None].map(|mode| initial_plan(&runbook, Some(inventory), mode));
-        if plan.digest() == answers.plan || any_mode_plan.digest() == answers.plan {
+        let modes = [Some(answers.mode), None];
+        let [digest, any_mode] =
+            modes.map(|mode| plan_digest(&setup.source.bytes, &runbook, Some(inventory), mode));
+        let was_printed = |release: Release, source: &[u8]| {
+            let mut digests = modes
+                .iter()
+                .filter_map(|mode| release.digest(source, inventory, *mode));
+            digests.any(|digest| digest == answers.plan)
+        };
+        let releases = || Release::ALL.into_iter().rev();
+        if [&digest, &any_mode].contains(&&answers.plan)
+            || releases().any(|release| was_printed(release, &setup.source.bytes))
+        {
+            return Ok(());
+        }
+        let shipped = shipped::by_file(&setup.source.name);
+        let advice = format!(
+            "Read the new plan with `firstlight plan {} --cluster {} --mode {}`, and then write `plan: {digest}`",
+            shipped.map_or(setup.source.name.as_str(), |shipped| shipped.name),
+            setup.inventory_name,
+            answers.mode.as_str(),
+        );
+        // The user has changed nothing if only a shipped runbook has.
+        let was_shipped = |release: Release| {
+            let source = shipped.and_then(|shipped| release.shipped_runbook(shipped.name));
+            source.is_some_and(|source| was_printed(release, &source))
+        };
+        if releases().any(was_shipped) {
+            tell!(
+                "firstlight: the answers are for this cluster and an earlier version of {}, and still count. {advice}",
+                runbook.id
+            );
             return Ok(());
         }
         format!(
-            "the answers are for another plan ({}). Read the new plan with `firstlight plan {} --cluster {} --mode {}`, and then \
-             write `plan: {}`",
-            answers.plan,
-            setup.source.name,
-            setup.inventory_name,
-            answers.mode.as_str(),
-            plan.digest()
+            "the answers are for another plan ({}). {advice}",
+            answers.plan
         )
     };
     Err(Exit::MissingAnswer.error(why))

@@ -10,11 +10,8 @@ use super::{
 };
 use crate::headless::answers_template;
 use runbook::{
-    Mode,
-    inventory::Inventory,
-    load_runbook,
-    model::Runbook,
-    plan::{KnownValues, RunbookPlan, make_plan},
+    Mode, load_runbook,
+    plan::{KnownValues, make_plan, plan_digest},
 };
 
 #[derive(clap::Args)]
@@ -41,11 +38,17 @@ pub struct PlanArgs {
 }
 
 pub fn run(args: &PlanArgs) -> anyhow::Result<()> {
-    let plan = match (&args.cluster, args.mode) {
+    let (source, runbook, inventory) = match (&args.cluster, args.mode) {
         (Some(cluster), Some(mode)) if args.answers => {
             let setup = SessionSetup::find(&args.runbook, cluster, mode)?;
-            let plan = initial_plan(&setup.checked_runbook()?, Some(&setup.inventory), args.mode);
-            return print(&answers_template(&setup.initial_state()?, plan.digest()));
+            let runbook = setup.checked_runbook()?;
+            let digest = plan_digest(
+                &setup.source.bytes,
+                &runbook,
+                Some(&setup.inventory),
+                args.mode,
+            );
+            return print(&answers_template(&setup.initial_state()?, &digest));
         }
         (Some(cluster), mode) => {
             let (name, inventory) = locate::inventory(cluster)?;
@@ -64,9 +67,9 @@ pub fn run(args: &PlanArgs) -> anyhow::Result<()> {
             if !wrong.is_empty() {
                 tell!("firstlight: NO SESSION STARTS with {name} until you fix this");
             }
-            initial_plan(&runbook, Some(&inventory), mode)
+            (source, runbook, Some(inventory))
         }
-        (None, mode) => {
+        (None, _) => {
             let source = locate::runbook(&args.runbook)?;
             let runbook =
                 load_runbook(&source.name, &source.bytes).context("loading the runbook")?;
@@ -75,10 +78,16 @@ pub fn run(args: &PlanArgs) -> anyhow::Result<()> {
                     "firstlight: an answers file needs the digest for a cluster: add --cluster CLUSTER"
                 );
             }
-            initial_plan(&runbook, None, mode)
+            (source, runbook, None)
         }
     };
-    let digest = plan.digest();
+    let digest = plan_digest(&source.bytes, &runbook, inventory.as_ref(), args.mode);
+    // Without a mode, the plan has the steps of both.
+    let known = KnownValues {
+        mode: args.mode,
+        ..KnownValues::default()
+    };
+    let plan = make_plan(&runbook, inventory.as_ref(), &known);
     print(&if args.markdown {
         format!("{}\nPlan digest: `{digest}`\n", plan.markdown())
     } else if args.digest {
@@ -86,20 +95,4 @@ pub fn run(args: &PlanArgs) -> anyhow::Result<()> {
     } else {
         format!("{}\nplan digest: {digest}\n", plan.explained_text())
     })
-}
-
-/// Returns the plan before a session. Without a mode, it has the steps of both.
-pub fn initial_plan(
-    runbook: &Runbook,
-    inventory: Option<&Inventory>,
-    mode: Option<Mode>,
-) -> RunbookPlan {
-    make_plan(
-        runbook,
-        inventory,
-        &KnownValues {
-            mode,
-            ..KnownValues::default()
-        },
-    )
 }

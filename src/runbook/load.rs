@@ -102,6 +102,12 @@ pub fn read_document(
     Ok(Document { node, value, shape })
 }
 
+/// Returns the values of a runbook as its author wrote them.
+pub(crate) fn read_runbook_values(bytes: &[u8]) -> Option<Value> {
+    let document = read_document("", bytes, "a runbook", runbook_schema());
+    document.ok().map(|document| document.value)
+}
+
 /// Reads and checks a runbook. `name` is the beginning of every problem.
 ///
 /// # Errors

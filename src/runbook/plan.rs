@@ -1,11 +1,8 @@
 //! Writes the whole procedure without running it: every step, and every command for every host.
 //!
 //! A plan can be plain text or Markdown. An unknown value, such as an answer or the result of an earlier step, stays
-//! as `<outputs.leader.url>`. The digest is the SHA-256 of the plain text, so anyone can check it with `sha256sum`. A
-//! phrase that is confirmed in advance is valid for one digest only.
-//!
-//! For a reader, a list below each step says where such values come from, and commands have the real destinations of
-//! ssh. The digest does not depend on these explanations, so that they can improve without invalidating anyone's answers.
+//! as `<outputs.leader.url>`. For a reader, a list below each step says where such values come from, and commands have
+//! the real destinations of ssh. The digest of a plan does not depend on any of these texts.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -15,6 +12,7 @@ use std::{
 use serde_json::Value;
 
 pub use super::describe::{HostLookup, describe, describe_on};
+pub use super::plan_digest::plan_digest;
 use super::{
     Mode,
     kind::{Command, Kind, Possible},
@@ -43,7 +41,6 @@ pub struct RunbookPlan {
     blocks: Vec<Block>,
     /// The plain text, without explanations.
     text: String,
-    digest: String,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -60,11 +57,6 @@ enum Block {
 }
 
 impl RunbookPlan {
-    /// The SHA-256 of [`RunbookPlan::text`], in lower-case hex.
-    pub fn digest(&self) -> &str {
-        &self.digest
-    }
-
     /// Returns the plan as plain text that ends with a line break, without explanations.
     pub fn text(&self) -> &str {
         &self.text
@@ -75,14 +67,11 @@ impl RunbookPlan {
         render_text(&self.blocks)
     }
 
-    /// Returns the plan as Markdown, with explanations, and with the digest at the end.
+    /// Returns the plan as Markdown, with explanations.
     pub fn markdown(&self) -> String {
         let blocks: String = self.blocks.iter().map(Block::markdown).collect();
         let blocks = blocks.strip_prefix('\n').unwrap_or(&blocks);
-        clean::text(&format!(
-            "{blocks}\nDigest of this plan: `{}`\n",
-            self.digest
-        ))
+        clean::text(blocks)
     }
 }
 
@@ -190,11 +179,7 @@ pub fn make_plan(
         .build()
     });
     let text = render_text(&plain);
-    RunbookPlan {
-        blocks,
-        digest: text::digest::sha256_hex(&text),
-        text,
-    }
+    RunbookPlan { blocks, text }
 }
 
 fn step_heading(phase_number: usize, step_number: usize, step: &Step) -> String {

@@ -50,6 +50,11 @@ pub const RUNBOOKS: &[ShippedRunbook] = &[
     },
 ];
 
+/// Returns the runbook that a session records under this name. A file with the same name is recorded as `./NAME`.
+pub fn by_file(name: &str) -> Option<&'static ShippedRunbook> {
+    RUNBOOKS.iter().find(|runbook| runbook.file == name)
+}
+
 /// The meaning of a name on the command line.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum RunbookRef<'a> {

@@ -337,7 +337,7 @@ fn an_inventory_is_checked_against_the_needs_of_a_runbook() {
 }
 
 #[test]
-fn a_plan_lists_every_command_and_has_a_reproducible_digest() {
+fn a_plan_lists_every_command() {
     let runbook = load_runbook("r.yaml", ROLLING.as_bytes()).unwrap();
     let text = ROLLING_INVENTORY
         .replace("ROOT", "/srv/web")
@@ -358,8 +358,6 @@ fn a_plan_lists_every_command_and_has_a_reproducible_digest() {
     let full = make_plan(&runbook, Some(&inventory), &known);
     golden(&data("rolling-restart.plan.txt"), full.text());
     golden(&data("rolling-restart.plan.md"), &full.markdown());
-    assert_eq!(full.digest(), firstlight::digest::sha256_hex(full.text()));
-    assert_ne!(full.digest(), bare.digest());
     let explained = bare.explained_text();
     assert!(
         explained.contains("<host.port>: the value of that host in the inventory")
