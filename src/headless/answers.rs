@@ -130,7 +130,7 @@ pub struct IdSelection {
     all: bool,
     /// Only these.
     #[serde(default)]
-    only: Vec<String>,
+    pub(super) only: Vec<String>,
 }
 
 impl IdSelection {

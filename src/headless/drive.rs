@@ -42,6 +42,8 @@ type RowKey = (StepId, HostName);
 struct RetryState {
     /// Steps and hosts that an earlier process left stopped or waiting. A resume tries each of them once more.
     inherited: Option<BTreeSet<RowKey>>,
+    /// Steps and hosts whose action had no result when the session was resumed. If it did not happen, it runs now.
+    interrupted: BTreeSet<RowKey>,
     retries: BTreeMap<RowKey, u32>,
     doubt_checks: BTreeMap<AttemptId, u32>,
     /// Steps and hosts whose service was ended with SIGKILL.
@@ -59,7 +61,7 @@ impl RetryState {
 
     /// Counts another try on a host; false if there are none left.
     fn consume_retry(&mut self, state: &State, key: &RowKey, answers: &AnswersFile) -> bool {
-        let was_left = self.is_inherited(key);
+        let was_left = self.is_inherited(key) || self.interrupted.contains(key);
         let max = answers
             .retries
             .saturating_add(count_reopened_before(state, &key.0))
@@ -85,7 +87,17 @@ pub async fn drive(
     on_event: impl Fn(&(u64, Stamp, Event), &State),
 ) -> (Exit, String) {
     let mut events = handle.events.subscribe();
-    let mut tried = RetryState::default();
+    let initial = handle.snapshots.borrow().state.clone();
+    let answers = &*answers.for_session(&initial);
+    let mut tried = RetryState {
+        interrupted: rows_where(&initial, |status| {
+            matches!(
+                status,
+                RowStatus::Running { .. } | RowStatus::InDoubt { .. }
+            )
+        }),
+        ..RetryState::default()
+    };
     loop {
         while let Ok(entry) = events.try_recv() {
             let state = handle.snapshots.borrow().state.clone();
@@ -272,16 +284,20 @@ fn next_in_step(
 }
 
 fn inherited_rows(state: &State) -> BTreeSet<RowKey> {
-    let steps = state.steps.iter();
-    let rows = steps.flat_map(|step| step.rows.iter().map(|row| (&step.id, row)));
-    rows.filter(|(_, row)| {
+    rows_where(state, |status| {
         matches!(
-            row.status,
+            status,
             RowStatus::Stopped { .. } | RowStatus::Verifying { .. }
         )
     })
-    .map(|(step, row)| (step.clone(), row.host.clone()))
-    .collect()
+}
+
+fn rows_where(state: &State, matches: impl Fn(&RowStatus) -> bool) -> BTreeSet<RowKey> {
+    let steps = state.steps.iter();
+    let rows = steps.flat_map(|step| step.rows.iter().map(|row| (&step.id, row)));
+    rows.filter(|(_, row)| matches(&row.status))
+        .map(|(step, row)| (step.clone(), row.host.clone()))
+        .collect()
 }
 
 /// The current step, with everything that decides its next command.

@@ -8,6 +8,7 @@ mod answers;
 mod answers_template;
 mod drive;
 mod event_line;
+mod other_versions;
 mod validate;
 
 pub use answers::{

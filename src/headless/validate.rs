@@ -42,7 +42,7 @@ pub fn validate_answers(state: &State, answers: &AnswersFile) -> AnswerProblems 
     if state.is_over() {
         return gaps;
     }
-    let runbook = state.runbook();
+    let (runbook, answers) = (state.runbook(), &*answers.for_session(state));
     gaps.certain = invalid_entries(runbook, answers);
     gaps.certain.extend(exclusion_refusal(state, answers));
     let mut known = KnownAtStart::new(state);

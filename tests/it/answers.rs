@@ -10,7 +10,7 @@ use firstlight::{
 };
 
 use crate::{
-    e2e::rig::answers_text,
+    e2e::rig::{Rig, SHORT, answers_text, wait_for},
     session::sim::{Healthy, INVENTORY, Sim},
 };
 
@@ -164,4 +164,56 @@ fn the_printed_answers_can_be_filled_in() {
             "{text}"
         );
     }
+}
+
+/// The action may not be repeated blindly. A check finds that it did not happen.
+#[test]
+fn the_first_resume_runs_an_interrupted_action_without_retries() {
+    let rig = Rig::bare();
+    let dir = rig.path("").display().to_string();
+    let runbook = "\
+format: 1
+id: switch
+title: Switch
+summary: One step.
+phases:
+  - id: change
+    title: Change
+    steps:
+      - id: switch
+        title: Switch
+        why: w
+        expect: e
+        by_hand: b
+        danger: changes
+        confirm: key
+        in_doubt: { happened: { files: { exists: { path: DIR/list } } } }
+        undo: { none: there is none }
+        do:
+          - command: { shell: 'cd DIR; [ -e begun ] || { touch begun; exec sleep 600; }; echo new >> list' }
+";
+    let runbook = rig.file(
+        "switch.yaml",
+        &runbook.replace("DIR", dir.trim_end_matches('/')),
+    );
+    let inventory = "format: 1\ncluster: { name: shop, practice: true }\ngroups: { all: { hosts: [{ name: a, reach: local }] } }";
+    let inventory = rig.file("shop.yaml", inventory);
+    let answers = "format: 1\nrunbook: switch\nmode: recovery\nplan: practice\nrun: { all: true }\nretries: 0";
+    let answers = rig.file("answers.yaml", answers);
+    let first = rig.start(&[
+        "run",
+        &runbook,
+        "--cluster",
+        &inventory,
+        "--answers",
+        &answers,
+    ]);
+    wait_for("the action begins", SHORT, || {
+        rig.path("begun").exists().then_some(())
+    });
+    first.signal(rustix::process::Signal::KILL);
+    first.wait(SHORT);
+    rig.run(&["resume", "last", "--answers", &answers])
+        .expect(0);
+    assert_eq!(std::fs::read_to_string(rig.path("list")).unwrap(), "new\n");
 }
