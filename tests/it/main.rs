@@ -55,6 +55,7 @@ mod practice_system;
 mod put_back;
 mod recorded_sessions;
 mod released;
+mod released_files;
 mod replog;
 mod replog_compare;
 mod replog_disk;
