@@ -66,6 +66,7 @@ mod help;
 mod input_file;
 mod locate;
 mod output;
+mod own_access;
 mod own_runbooks;
 mod page;
 mod pasted_args;

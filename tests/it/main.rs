@@ -57,6 +57,7 @@ mod preflight;
 mod put_back;
 mod recorded_sessions;
 mod released;
+mod released_files;
 mod replog;
 mod replog_compare;
 mod replog_disk;

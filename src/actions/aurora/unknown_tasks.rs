@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use super::{
     earlier_outputs::{replica_path, replica_summary},
-    flags::read_next_flags,
+    flags::flags_in_file,
     impact::{describe_owners, fetch_live_side, jobs_with_kills, killed_jobs_output, lost_jobs},
     kill_count::{KillCount, describe_unknowns},
     progress::read_replica,
@@ -123,7 +123,7 @@ impl UnknownTasks {
             }
             let on_host = context.for_host(name, context.host_named(name)?);
             let file = required_var(context.env, name, var)?;
-            let flags = read_next_flags(&on_host, &file, self.service.as_ref()).await?;
+            let flags = flags_in_file(&on_host, &Text::from(file.as_str()), self.service.as_ref()).await?;
             delays.push(delay_on_cluster(context, &flags)?);
         }
         let shortest = delays.into_iter().min();
