@@ -3,7 +3,10 @@
 use std::time::Duration;
 
 use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
-use ratatui::{buffer::Buffer, layout::Rect};
+use ratatui::{
+    buffer::{Buffer, Cell},
+    layout::Rect,
+};
 
 use crate::{
     handlers::{self, KeyPress, Situation, UiRequest},
@@ -103,6 +106,6 @@ fn situation<'a>(session: &'a dyn ScriptedSession, output: &'a OutputStore) -> S
 /// A buffer as lines of text.
 pub(crate) fn text_of(buffer: &Buffer) -> String {
     let lines = buffer.content.chunks(usize::from(buffer.area.width).max(1));
-    let lines = lines.map(|cells| cells.iter().map(|cell| cell.symbol()).collect::<String>());
+    let lines = lines.map(|cells| cells.iter().map(Cell::symbol).collect::<String>());
     lines.map(|line| format!("{}\n", line.trim_end())).collect()
 }

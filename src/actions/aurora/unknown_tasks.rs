@@ -123,7 +123,8 @@ impl UnknownTasks {
             }
             let on_host = context.for_host(name, context.host_named(name)?);
             let file = required_var(context.env, name, var)?;
-            let flags = flags_in_file(&on_host, &Text::from(file.as_str()), self.service.as_ref()).await?;
+            let flags =
+                flags_in_file(&on_host, &Text::from(file.as_str()), self.service.as_ref()).await?;
             delays.push(delay_on_cluster(context, &flags)?);
         }
         let shortest = delays.into_iter().min();

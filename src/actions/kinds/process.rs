@@ -140,7 +140,11 @@ async fn check_absent_everywhere(
             context.excluded_hosts_note()
         )
     } else {
-        lines.first().cloned().unwrap_or_default()
+        let way_on = text_if(
+            worst == Finding::Fails,
+            "; stop it there, then run this again",
+        );
+        format!("{}{way_on}", lines.first().cloned().unwrap_or_default())
     };
     Ok(Report::new(worst, summary).with_details(lines))
 }

@@ -6,7 +6,7 @@ use serde_json::json;
 use super::{
     cluster::{Cluster, Flags, Machine, Process, RealStart, TASKS_IN_BACKUP},
     log::{Log, ModelContent, is_conflicting},
-    looks::{BACKUP, host_index, log_of, run_check},
+    looks::{BACKUP, REFUSED_LOGIN, host_index, log_of, run_check},
 };
 use firstlight::{
     actions::kinds::{Aurora, Files, Firewall, Flags as FlagsKind, Service, Typed, typed},
@@ -321,6 +321,9 @@ fn restore_log(cluster: &mut Cluster, at: usize, from: &str) -> Outcome {
 }
 
 fn call(cluster: &mut Cluster, at: usize, order: &ActionRequest, aurora: &Aurora) -> Outcome {
+    if cluster.refuses_login {
+        return Outcome::refused(REFUSED_LOGIN);
+    }
     let leads = cluster.leader == Some(at);
     let machine = &mut cluster.machines[at];
     let Some(Process {

@@ -25,6 +25,17 @@ pub enum Flags {
     Prepared,
 }
 
+/// What the Mesos master tells Firstlight. It serves the schedulers all the same.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Listing {
+    Complete,
+    /// It has restarted, and no agent has reconnected.
+    AgentsNotBack,
+    HidesTasks,
+    /// It never answers, or refuses the login.
+    Silent,
+}
+
 /// A scheduler that runs.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Process {
@@ -93,7 +104,12 @@ pub struct Cluster {
     pub now: u64,
     pub machines: [Machine; 3],
     pub master: bool,
+    pub listing: Listing,
     pub zookeeper: bool,
+    /// Only the schedulers reach ZooKeeper.
+    pub hides_zookeeper: bool,
+    /// The schedulers refuse the password of the engineer.
+    pub refuses_login: bool,
     pub leader: Option<usize>,
     pub led_since: u64,
     pub registered: Option<u64>,
@@ -157,7 +173,10 @@ impl Cluster {
             now: 0,
             machines: [0, 1, 2].map(|at| machine((at, logs[at]))),
             master: true,
+            listing: Listing::Complete,
             zookeeper: true,
+            hides_zookeeper: false,
+            refuses_login: false,
             leader: None,
             led_since: 0,
             registered: None,

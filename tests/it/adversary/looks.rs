@@ -6,16 +6,16 @@ use std::collections::BTreeMap;
 use serde_json::{Value, json};
 
 use super::{
-    cluster::{Cluster, Flags, Machine, TASKS_IN_BACKUP},
+    cluster::{Cluster, Flags, Listing, Machine, TASKS_IN_BACKUP},
     log::{Log, ModelContent, QUORUM, Unread, judged},
 };
 use firstlight::{
     actions::kinds::{
-        Aurora, Files, Firewall, Flags as FlagsKind, Leader, LogFits, Port, Presence, Process,
-        RebuiltLog, Replica, ReplicaStatus, Service, Typed, Vars, Verdict, typed,
+        Aurora, Files, Firewall, Flags as FlagsKind, Leader, LogFits, Master, Port, Presence,
+        Process, RebuiltLog, Replica, ReplicaStatus, Service, Typed, Vars, Verdict, typed,
     },
     runbook::kind::Kind,
-    session::{EXCLUDED_HOSTS_REGISTER, EarlierOutputs, Finding, Report},
+    session::{EXCLUDED_HOSTS_REGISTER, EarlierOutputs, Finding, Report, UNREACHABLE_SUFFIX},
 };
 
 /// The time of the one backup.
@@ -24,6 +24,8 @@ pub const BACKUP: &str = "scheduler-backup-2026-03-01-03-00";
 
 /// The first position of a new log that an old replica must not overwrite.
 const BEYOND: u32 = 1_000;
+
+pub const REFUSED_LOGIN: &str = "the scheduler refuses the login";
 
 pub const HOSTS: [&str; 3] = ["s1", "s2", "s3"];
 
@@ -51,22 +53,37 @@ pub fn run_check(cluster: &mut Cluster, kind: &Kind, host: &str, known: &Earlier
     if let Some(at) = at
         && !(cluster.machines[at].on && cluster.machines[at].answers)
     {
-        return Report::unknown("the host does not answer");
+        return Report::unknown(format!("the host does not answer; {UNREACHABLE_SUFFIX}"));
     }
+    let listing = if cluster.master {
+        cluster.listing
+    } else {
+        Listing::Silent
+    };
     match typed(kind) {
-        Typed::Master(_) | Typed::Impact(_) | Typed::Outcome(_) | Typed::Sweep(_)
-            if !cluster.master =>
-        {
+        Typed::Master(master) => ask_master(cluster, master, listing, known),
+        Typed::Sweep(_) if listing == Listing::Silent => {
             Report::unknown("the master does not answer")
         }
-        Typed::Master(master) => {
-            let registered = cluster.registered.is_some();
-            is(master.registered.is_none_or(|wanted| wanted == registered), "what the master knows").with_outputs(
-                json!({ "tasks": cluster.tasks, "ids": [], "registered": if registered { "yes" } else { "no" } }),
-            )
+        Typed::Outcome(_) if listing != Listing::Complete => {
+            Report::passes("what was killed is unknown")
+        }
+        Typed::Impact(_) if listing != Listing::Complete => {
+            holds(json!({ "kills": "an unknown number of" }))
+        }
+        Typed::AuroraLogin(_) => is(
+            !cluster.refuses_login,
+            if cluster.refuses_login {
+                REFUSED_LOGIN
+            } else {
+                "logged in"
+            },
+        ),
+        Typed::Aurora(Aurora::Staged { .. }) if cluster.refuses_login => {
+            Report::unknown(REFUSED_LOGIN)
         }
         Typed::Leader(_) | Typed::LogGroup(_) | Typed::Leadership(_) | Typed::Serverset(_)
-            if !cluster.zookeeper =>
+            if !cluster.zookeeper || cluster.hides_zookeeper =>
         {
             Report::unknown("ZooKeeper does not answer")
         }
@@ -127,7 +144,7 @@ pub fn run_check(cluster: &mut Cluster, kind: &Kind, host: &str, known: &Earlier
         }
         Typed::Impact(impact) => {
             let kills = cluster.tasks.saturating_sub(TASKS_IN_BACKUP);
-            let enough = |most: &str| most.parse().is_ok_and(|most: u32| kills <= most);
+            let enough = |most: &str| most.parse().ok().is_none_or(|most: u32| kills <= most);
             let owners = "payments-oncall@example.com";
             is(impact.kills_at_most.as_ref().is_none_or(|most| enough(most.as_str())), "what would be killed")
                 .with_outputs(json!({ "kills": kills, "headline": "", "owners_text": owners, "list": "list.txt" }))
@@ -152,6 +169,41 @@ pub fn run_check(cluster: &mut Cluster, kind: &Kind, host: &str, known: &Earlier
             ),
         },
     }
+}
+
+/// Without the master, the schedulers say whether one of them is registered.
+fn ask_master(
+    cluster: &Cluster,
+    master: &Master,
+    listing: Listing,
+    known: &EarlierOutputs,
+) -> Report {
+    let excluded = known.get(&EXCLUDED_HOSTS_REGISTER.into());
+    let is_silent = |at: usize| {
+        let machine = &cluster.machines[at];
+        !(machine.on && machine.answers
+            || excluded.is_some_and(|hosts| hosts.contains_key(&HOSTS[at].into())))
+    };
+    let registered = cluster.registered.is_some();
+    let says_yes = registered && cluster.leader.is_some_and(|at| !is_silent(at));
+    if listing == Listing::Silent
+        && (master.among.is_none()
+            || master.registered.is_some() && !says_yes && (0..3).any(is_silent))
+    {
+        return Report::unknown("the master does not answer");
+    }
+    let tasks = if listing == Listing::Complete {
+        json!(cluster.tasks)
+    } else {
+        json!("unknown")
+    };
+    is(
+        master.registered.is_none_or(|wanted| wanted == registered),
+        "what the master knows",
+    )
+    .with_outputs(
+        json!({ "tasks": tasks, "ids": [], "registered": if registered { "yes" } else { "no" } }),
+    )
 }
 
 fn holds(outputs: Value) -> Report {
@@ -412,7 +464,7 @@ fn run_check_on_host(
                 .is_some_and(|log| log.holds == ModelContent::Backup);
             is(lines.snapshot.is_none() || restored, "its log")
         }
-        Typed::Possible(_) | Typed::AuroraLogin(_) | Typed::Port(Port::MasterAddress(_)) => {
+        Typed::Possible(_) | Typed::Port(Port::MasterAddress(_)) => {
             Report::passes("nothing stands in the way")
         }
         Typed::LogFits(fits) => log_fits(cluster, fits, at, known),

@@ -2,7 +2,7 @@
 //! session.
 
 use super::{
-    cluster::{Cluster, Flags},
+    cluster::{Cluster, Flags, Listing},
     log::{Log, ModelContent},
 };
 
@@ -12,7 +12,7 @@ pub const OTHER: &str = "another-session";
 type Happens = fn(&mut Cluster, usize);
 
 /// Everything that can interfere.
-const ALL: [(&str, Happens); 23] = [
+const ALL: [(&str, Happens); 25] = [
     ("the power fails", |cluster, at| {
         cluster.machines[at].on = false;
         cluster.stop(at);
@@ -105,6 +105,15 @@ const ALL: [(&str, Happens); 23] = [
             }
         },
     ),
+    (
+        "the Mesos master restarts, hides tasks, or stops answering",
+        |cluster, at| {
+            cluster.listing = [Listing::AgentsNotBack, Listing::HidesTasks, Listing::Silent][at];
+        },
+    ),
+    ("the password is changed", |cluster, _| {
+        cluster.refuses_login = !cluster.refuses_login;
+    }),
     ("the Mesos master comes or goes", |cluster, _| {
         cluster.master = !cluster.master;
         if !cluster.master {
@@ -125,7 +134,7 @@ pub fn interfere(cluster: &mut Cluster) -> (&'static str, usize) {
 /// Ends all interference: machines run and answer, a master leads, and the second session unblocks
 /// the schedulers.
 pub fn calm_down(cluster: &mut Cluster) {
-    (cluster.master, cluster.zookeeper) = (true, true);
+    (cluster.master, cluster.zookeeper, cluster.refuses_login) = (true, true, false);
     for at in 0..3 {
         boot(cluster, at);
         let machine = &mut cluster.machines[at];

@@ -18,6 +18,7 @@ mod looks;
 mod mischief;
 mod operator;
 mod walk;
+mod way_on;
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 

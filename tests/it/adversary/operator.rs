@@ -272,6 +272,18 @@ impl Simulation<'_> {
         said
     }
 
+    fn waive_one(&mut self, step: &StepState) -> bool {
+        let row = step.rows.iter().find(|row| row.unknown_check().is_some());
+        row.is_some_and(|row| {
+            self.send_command(&Command::Waive {
+                step: step.id.clone(),
+                host: row.host.clone(),
+                typed: self.sim.state.waiver_phrase(),
+                reason: WHY.to_owned(),
+            })
+        })
+    }
+
     fn override_one(&mut self, step: &StepState) -> bool {
         let Some((_, model)) = self.sim.state.phase_and_step(&step.id) else {
             return false;
@@ -445,7 +457,7 @@ impl Simulation<'_> {
             }
             13 => drop(self.by_hand(&step, true)),
             14 => drop(self.by_hand(&step, false)),
-            15 => drop(self.override_one(&step)),
+            15 => drop(self.waive_one(&step) || self.override_one(&step)),
             16 if self.sim.state.lifecycle == SessionLifecycle::Running && self.rng.bool() => {
                 self.send_command(&Command::Abandon { reason: reason() });
             }

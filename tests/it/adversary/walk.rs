@@ -1,8 +1,8 @@
 //! One simulation of the shipped runbook under interference. Its seed determines everything.
 
 use firstlight::session::{
-    ActionRequest, CheckPurpose, CheckRequest, Command, Effect, GivenAnswer, Outcome, Report,
-    SessionLifecycle, State, StepStatus,
+    ActionRequest, CheckPurpose, CheckRequest, Command, Effect, GivenAnswer, Outcome, Refusal,
+    Report, SessionLifecycle, State, StepStatus,
 };
 
 use super::{
@@ -79,7 +79,7 @@ pub struct Simulation<'a> {
     /// Checks that were requested since the last other effect.
     quiet: u32,
     /// No answer is lost or delayed.
-    steady: bool,
+    pub steady: bool,
     wrong: Option<String>,
     trace: Option<Vec<String>>,
 }
@@ -201,7 +201,7 @@ impl<'a> Simulation<'a> {
     }
 
     /// Runs until the session needs the user.
-    fn run_until_user_needed(&mut self) -> Result<(), String> {
+    pub fn run_until_user_needed(&mut self) -> Result<(), String> {
         for _ in 0..ANSWERS_MAX {
             if self.sim.state.is_over() || self.waits() || !self.run_next() {
                 return Ok(());
@@ -363,6 +363,10 @@ impl<'a> Simulation<'a> {
 
     /// Sends a user command. False if it is refused.
     pub fn send_command(&mut self, command: &Command) -> bool {
+        self.try_command(command).is_ok()
+    }
+
+    pub fn try_command(&mut self, command: &Command) -> Result<(), Refusal> {
         self.remember();
         let (asked, seq) = (self.sim.send(command), self.sim.state.seq);
         self.take_over_pending();
@@ -370,13 +374,13 @@ impl<'a> Simulation<'a> {
             Ok(()) => format!("[{seq}] {command:?}"),
             Err(refusal) => format!("[{seq}] {command:?} REFUSED: {refusal}"),
         });
-        if let Err(firstlight::session::Refusal::Defect(why)) = &asked {
+        if let Err(Refusal::Defect(why)) = &asked {
             self.wrong.get_or_insert(format!("{command:?}: {why}"));
         }
         if asked.is_ok() {
             self.unattended_changes = 0;
         }
-        asked.is_ok()
+        asked
     }
 
     fn remember(&mut self) {

@@ -608,7 +608,7 @@ async fn a_block_is_refused_only_if_the_operator_address_is_seen_to_change() {
         bench.world.hosts = bench.world.hosts.with_host(Arc::new(host));
         let outcome = bench.act(block(SESSION)).await;
         match &outcome {
-            Outcome::Refused { why } => {
+            Outcome::Refused { why, .. } => {
                 assert!(!is_set && why.contains("another address"), "{why}");
             }
             _ => assert!(is_set && matches!(outcome, Outcome::Done(_)), "{outcome:?}"),
