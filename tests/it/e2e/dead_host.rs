@@ -313,6 +313,11 @@ fn restore_resumes_without_a_host_that_died_midway() {
     held.iter()
         .for_each(|mark| std::fs::remove_file(mark).unwrap());
     switch(&rig, DEAD, ControlVerb::Start);
+    // An empty replica copies from a quorum, so both others must run until it votes.
+    wait_for("its replica votes", RECOVERY_TIMEOUT, || {
+        let view = inspect(&Directory::new(&home.log_dir())).summary.mesos_view;
+        (view.status == Some(firstlight::replog::VotingStatus::Voting)).then_some(())
+    });
     force_election(&rig);
     rig.run(&[
         "settle",
