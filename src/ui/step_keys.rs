@@ -253,7 +253,10 @@ pub fn choose_failed_check(situation: Situation<'_>, ui: &mut UiState) {
 /// True if a value or the result of a check is missing, and a person can continue all the same.
 pub fn has_unknowns(state: &State, id: &StepId) -> bool {
     let mut rows = model::rows(state, id).iter();
-    rows.any(|row| row.unknown_check().is_some()) || !state.missing_values(id).is_empty()
+    let is_stopped = rows.clone().any(model::is_stopped);
+    let mut values = state.missing_values(id).into_iter();
+    rows.any(|row| row.unknown_check().is_some())
+        || values.any(|value| is_stopped || value.entered.is_none())
 }
 
 pub fn open_manual(state: &State, ui: &mut UiState) {

@@ -238,13 +238,19 @@ fn numbered_title(state: &State, id: &StepId) -> String {
 
 /// Entries that enter a missing value, or continue without a check that has no result.
 fn ways_past_unknowns(state: &State, step: &StepId) -> Vec<(String, EntryAction)> {
-    let values = state.missing_values(step).into_iter().map(|value| {
-        let so_far = prefixed("; so far: ", value.entered.as_ref());
-        let line = format!("enter {}{so_far}", value.describe());
-        (
-            line,
-            EntryAction::AskReason(ReasonFor::EnterValue(step.clone(), value)),
-        )
+    let (missing, entered): (Vec<_>, Vec<_>) = state
+        .missing_values(step)
+        .into_iter()
+        .partition(|value| value.entered.is_none());
+    let [missing, entered] = [missing, entered].map(|values| {
+        values.into_iter().map(|value| {
+            let so_far = prefixed("; so far: ", value.entered.as_ref());
+            let line = format!("enter {}{so_far}", value.describe());
+            (
+                line,
+                EntryAction::AskReason(ReasonFor::EnterValue(step.clone(), value)),
+            )
+        })
     });
     let mut checks: Vec<(String, Vec<HostName>)> = Vec::new();
     for row in model::rows(state, step) {
@@ -266,7 +272,7 @@ fn ways_past_unknowns(state: &State, step: &StepId) -> Vec<(String, EntryAction)
             EntryAction::Waive(step.clone(), hosts.first()?.clone()),
         ))
     });
-    values.chain(checks).collect()
+    missing.chain(checks).chain(entered).collect()
 }
 
 fn hosts_to_retry(state: &State, step: &StepId) -> Vec<(String, EntryAction)> {

@@ -106,7 +106,7 @@ impl<'a> Simulation<'a> {
 
     fn is_blocked(&self) -> bool {
         let question = current_question(&self.sim.state, self.sim.now);
-        question.is_some_and(|question| question.text.contains("refuses the login"))
+        question.is_some_and(|question| one_line(&question.text).contains("refuses the login"))
     }
 
     /// The only values that the runbook cannot do without are names of leaders.
@@ -119,11 +119,7 @@ impl<'a> Simulation<'a> {
             self.run_next();
             return Ok(());
         };
-        let text = question
-            .text
-            .split_whitespace()
-            .collect::<Vec<_>>()
-            .join(" ");
+        let text = one_line(&question.text);
         if self.fixes_login(&text)? {
             return Ok(());
         }
@@ -155,7 +151,7 @@ impl<'a> Simulation<'a> {
     fn answer_in_wizard(&mut self, wizard: &mut ScriptedWizard) -> Result<(), String> {
         let seq = self.sim.state.seq;
         let screen = wizard.screen(self);
-        let text = screen.split_whitespace().collect::<Vec<_>>().join(" ");
+        let text = one_line(&screen);
         if self.sim.state.seq != seq || self.fixes_login(&text)? {
             return Ok(());
         }
@@ -209,6 +205,10 @@ impl ScriptedSession for Simulation<'_> {
     }
 }
 
+fn one_line(text: &str) -> String {
+    text.split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
 /// Runs each case, and shows the end of every one that goes wrong.
 fn assert_all_recover(
     cases: impl Iterator<Item = ([Option<ModelContent>; 3], Vec<Trouble>)>,
@@ -222,7 +222,7 @@ fn assert_all_recover(
         let end = trace[trace.len().saturating_sub(5)..].join("\n");
         Some(format!("{logs:?}, {troubles:?}: {why}\n{end}"))
     });
-    let wrong: Vec<String> = wrong.take(8).collect();
+    let wrong: Vec<String> = wrong.take(4).collect();
     assert!(wrong.is_empty(), "{}", wrong.join("\n\n"));
 }
 
