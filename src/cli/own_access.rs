@@ -145,7 +145,7 @@ mod tests {
     fn logins_come_from_the_own_inventory_and_values_from_the_record() {
         let head = |who: &str, quorum: u8| {
             format!(
-                "cluster: {{ name: west, vars: {{ quorum: {quorum} }} }}\napi: {{ user: {who}, password: {{ file: /home/{who}/pw }} }}"
+                "cluster: {{ name: west, vars: {{ quorum: {quorum} }}, api: {{ user: {who}, password: {{ file: /home/{who}/pw }} }} }}"
             )
         };
         let recorded = inventory(&head("ada", 2), ["to: ada@one, sudo: root", "to: ada@two"]);
@@ -175,8 +175,11 @@ mod tests {
         let password = home.path().join("pw");
         std::fs::write(&password, "secret").unwrap();
         let west = "cluster: { name: west }";
-        let api =
-            |file: &str| format!("{west}\napi: {{ user: admin, password: {{ file: {file} }} }}");
+        let api = |file: &str| {
+            format!(
+                "cluster: {{ name: west, api: {{ user: admin, password: {{ file: {file} }} }} }}"
+            )
+        };
         let head = api("/home/no-such-user/pw") + "\nssh: { config: /home/no-such-user/ssh }";
         let recorded = inventory(&head, ["to: ada@one", "to: ada@two"]);
         assert_eq!(
