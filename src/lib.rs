@@ -38,7 +38,8 @@
 //! 5. A gate passes on results that are recent enough. Right before an action, the code that runs it checks again what
 //!    the action relies on: its guard. Conditions that the host can check itself are part of the command that makes the
 //!    change.
-//! 6. "Unknown" is a result of its own. It never counts as good or bad.
+//! 6. "Unknown" is a result of its own. It never counts as good or bad. A person can waive an unknown guard, but not one
+//!    that fails.
 //! 7. Views ([`ui`], [`headless`], [`plain`]) never change the session's state, and the state does not know the views. The code
 //!    that blocks a step also writes the reason, and views show it unchanged.
 //! 8. Live output may lose lines. It is never an event, and no gate depends on it. The full output of each attempt is
@@ -64,6 +65,7 @@
 //! | check | a question about the cluster that changes nothing. It passes (`Finding::Holds`), fails or is unknown |
 //! | gate | a check that must pass before a row is done |
 //! | guard | a check right before an action. If it does not pass, the action does not run |
+//! | waive | continue without a check whose result is unknown, with a phrase and a reason |
 //! | recheck | running the gates of earlier steps again, to find results that are outdated |
 //! | precondition | the part of a guard that the host checks itself, in the command that makes the change |
 //! | register | the name of a step's results. Later steps use them as `outputs.NAME` |

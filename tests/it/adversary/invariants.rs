@@ -110,8 +110,14 @@ pub fn committed(walk: &Simulation) -> Result<(), String> {
     }
 }
 
-/// A log that is moved aside is the one that was judged.
+/// A log that is moved aside is the one that was judged, unless the user has waived that check.
 pub fn moved(walk: &Simulation, order: &ActionRequest) -> Result<(), String> {
+    let mut overrides = walk.sim.state.overrides.iter();
+    if overrides.any(|entry| {
+        entry.step == order.step && entry.description.contains("safety check `replica`")
+    }) {
+        return Ok(());
+    }
     let in_cleanup = ["set-contrary-aside", "save-damaged-log"].contains(&order.step.as_str());
     let judged = if in_cleanup { "last" } else { "stopped" };
     match walk.sim.world.moved.last() {
