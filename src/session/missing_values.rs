@@ -204,7 +204,8 @@ impl DecisionDraft<'_> {
         }
         // Refuses a host that is not in the inventory, or is excluded.
         self.pending_hosts(self.runbook_step(id)?)?;
-        if self.redo_outdated(OutdatedCause::NewTargets)? {
+        // Before a change, the person first sees the commands with this value, and then runs the step again.
+        if self.redo_outdated(OutdatedCause::NewTargets)? || self.runbook_step(id)?.has_changes() {
             return Ok(());
         }
         for host in self.step(id)?.hosts_where(|row| row.status.is_stopped()) {

@@ -436,7 +436,7 @@ fn write_exceptions(report: &SessionReport, page: &mut ReportPage) {
     }
     if lines.is_empty() {
         page.text(plain(if report.by_hand.is_empty() {
-            "Nothing: every step ran as written, and every check passed."
+            "Nobody overrode a check or skipped a step."
         } else {
             "Every check passed. Firstlight did not see the steps that were done by hand."
         }));

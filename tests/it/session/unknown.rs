@@ -220,6 +220,8 @@ fn later_steps_work_without_the_outputs_of_a_step_that_found_none() {
         // A guard needs the number.
         assert!(sim.drops() == 0 && sim.question().contains("`counted.rows`"));
         sim.type_line(":value 7").unwrap();
+        assert_eq!(sim.drops(), 0, "a value alone starts no change");
+        sim.type_line(":retry").unwrap();
         assert!(sim.drops() == 3 && sim.question().contains("`counted.leader`"));
         let said = sim.type_line(":value s9").unwrap_err();
         assert!(said.contains("no host s9"), "{said}");
