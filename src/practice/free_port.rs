@@ -6,7 +6,7 @@ use std::{io, net::TcpListener, ops::Range};
 const PORTS: Range<u16> = 10_000..32_768;
 const TRIES: usize = 100;
 
-/// Listens on a port that is free now, and that the system does not hand out by itself.
+/// Listens on a free port below the system's ephemeral range, if there is one.
 pub fn listen_on_free_port(address: &str) -> io::Result<TcpListener> {
     for _ in 0..TRIES {
         match TcpListener::bind((address, fastrand::u16(PORTS))) {

@@ -86,7 +86,7 @@ impl State {
         Ok(())
     }
 
-    /// What an earlier run has found must not count as the result of an action that has none.
+    /// Removes the outputs of an earlier run of a waived action, because they may be outdated.
     fn forget_outputs(&mut self, step: &StepId, host: &HostName, action: usize) {
         let register = self
             .runbook_step(step)

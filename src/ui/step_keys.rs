@@ -250,7 +250,7 @@ pub fn choose_failed_check(situation: Situation<'_>, ui: &mut UiState) {
     Choices::FailedChecks(step.id.clone()).open(ui, selected);
 }
 
-/// True if a value or the result of a check is missing, and a person can continue all the same.
+/// True if a person can enter a value or waive a check in this step.
 pub fn has_unknowns(state: &State, id: &StepId) -> bool {
     let mut rows = model::rows(state, id).iter();
     let is_stopped = rows.clone().any(model::is_stopped);

@@ -1,4 +1,4 @@
-//! What earlier releases of Firstlight had: their runbooks, and the digests that they printed for a plan.
+//! The runbooks of earlier releases, and the digests that those releases printed for a plan.
 //!
 //! Their digest was the SHA-256 of the plan's text. Answers files still have such digests, so `plan_text` and `wording`
 //! write that text again, exactly as each release did. **Never reword anything here.** Nobody reads these texts, and
