@@ -341,6 +341,22 @@ phases:
           - newest_backup: { backups: early, max_age: "{{ inputs.max_backup_age }}" }
             register: newest
 
+      - id: backup-accepted
+        title: Check that the master accepts a backup
+        why: >-
+          The Mesos master refuses a scheduler whose framework it has removed. A restore would then leave the cluster down.
+          No scheduler has been stopped yet.
+        expect: >-
+          The master forbids no backup, or cannot be asked. A master that has restarted accepts every framework. Skip this
+          step if you will bring a backup from somewhere else.
+        by_hand: firstlight backup impact FILE --cluster {{ cluster.name }}
+        danger: reads
+        confirm: none
+        may_skip: true
+        timeout: 120s
+        do:
+          - newest_backup: { backups: early, max_age: "{{ inputs.max_backup_age }}", master: "{{ cluster.master_url }}" }
+
       - id: decide
         title: Choose what to do
         why: "Verdict: {{ outputs.verdict.headline }}. {{ outputs.verdict.reason }}"
@@ -464,22 +480,6 @@ phases:
         ends:
           when: { text: "{{ inputs.course }}", is: [simulate] }
           outcome: simulated a restore of {{ inputs.simulated.name }}; nothing was changed
-
-      - id: backup-accepted
-        title: Check that the master accepts a backup
-        why: >-
-          The Mesos master refuses a scheduler whose framework it has removed. A restore would then leave the cluster down.
-          No scheduler has been stopped yet.
-        expect: >-
-          The master forbids no backup, or cannot be asked. A master that has restarted accepts every framework. Skip this
-          step if you will bring a backup from somewhere else.
-        by_hand: firstlight backup impact FILE --cluster {{ cluster.name }}
-        danger: reads
-        confirm: none
-        may_skip: true
-        timeout: 120s
-        do:
-          - newest_backup: { backups: early, max_age: "{{ inputs.max_backup_age }}", master: "{{ cluster.master_url }}" }
 
       - id: still-serves
         title: Confirm that a working cluster has to be stopped

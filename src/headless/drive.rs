@@ -1,6 +1,7 @@
 //! Drives a session without a person: takes each answer from the file, and ends if one is missing.
 
 use std::{
+    borrow::Cow,
     collections::{BTreeMap, BTreeSet},
     time::Duration,
 };
@@ -11,7 +12,7 @@ use super::{
     validate::{is_different, recorded_answer},
 };
 use crate::exit::Exit;
-use engine::{EngineHandle, SessionSnapshot, WriteAccess, system_clock};
+use engine::{EngineHandle, WriteAccess, system_clock};
 use runbook::{
     kind::MISSING_PROGRAMS,
     model::{Confirm, HostName, Input, Step, StepId, Target},
@@ -72,11 +73,52 @@ impl RetryState {
     }
 }
 
-enum DriverMove {
+/// What the answers file says to do next.
+#[derive(Debug)]
+pub enum DriverMove {
     Send(Command),
+    /// Send it after a pause, unless the session has moved on by then.
     SendAfter(Duration, Command),
     Wait,
     End(Exit, String),
+}
+
+/// Reads the next move from an answers file. It has no clock, and does no I/O.
+pub struct AnswersDriver<'a> {
+    answers: Cow<'a, AnswersFile>,
+    tried: RetryState,
+}
+
+impl<'a> AnswersDriver<'a> {
+    /// For a session that starts or resumes in this state.
+    pub fn new(answers: &'a AnswersFile, state: &State) -> Self {
+        let is_open = |status: &RowStatus| {
+            matches!(
+                status,
+                RowStatus::Running { .. } | RowStatus::InDoubt { .. }
+            )
+        };
+        Self {
+            answers: answers.for_session(state),
+            tried: RetryState {
+                interrupted: rows_where(state, is_open),
+                ..RetryState::default()
+            },
+        }
+    }
+
+    pub fn next_move(&mut self, state: &State, now: Stamp) -> DriverMove {
+        let answers = &*self.answers;
+        if let SessionLifecycle::Ended { outcome, .. } = &state.lifecycle {
+            DriverMove::End(final_exit(state), outcome.clone())
+        } else if let Some(next) = exclude_dead(state, answers) {
+            next
+        } else if state.lifecycle == SessionLifecycle::Opening {
+            next_before_begin(state, answers)
+        } else {
+            next_in_step(state, answers, now, &mut self.tried).unwrap_or(DriverMove::Wait)
+        }
+    }
 }
 
 /// Runs a session until it is over or an answer is missing, and returns the exit code with its reason. `on_event` gets each
@@ -88,23 +130,17 @@ pub async fn drive(
 ) -> (Exit, String) {
     let mut events = handle.events.subscribe();
     let initial = handle.snapshots.borrow().state.clone();
-    let answers = &*answers.for_session(&initial);
-    let mut tried = RetryState {
-        interrupted: rows_where(&initial, |status| {
-            matches!(
-                status,
-                RowStatus::Running { .. } | RowStatus::InDoubt { .. }
-            )
-        }),
-        ..RetryState::default()
-    };
+    let mut driver = AnswersDriver::new(answers, &initial);
     loop {
         while let Ok(entry) = events.try_recv() {
             let state = handle.snapshots.borrow().state.clone();
             on_event(&entry, &state);
         }
         let snapshot = handle.snapshots.borrow_and_update().clone();
-        match next_move(&snapshot, answers, system_clock(), &mut tried) {
+        if let WriteAccess::ReadOnly(why) = snapshot.access {
+            return (Exit::Journal, why);
+        }
+        match driver.next_move(&snapshot.state, system_clock()) {
             DriverMove::End(exit, why) => return (exit, why),
             DriverMove::Wait => {
                 drop(tokio::time::timeout(POLL_INTERVAL, handle.snapshots.changed()).await);
@@ -160,26 +196,6 @@ fn send_answer(input: &Input, given: GivenAnswer) -> DriverMove {
         input: input.id.clone(),
         given,
     })
-}
-
-fn next_move(
-    snapshot: &SessionSnapshot,
-    answers: &AnswersFile,
-    now: Stamp,
-    tried: &mut RetryState,
-) -> DriverMove {
-    let state = &snapshot.state;
-    if let WriteAccess::ReadOnly(why) = &snapshot.access {
-        DriverMove::End(Exit::Journal, why.clone())
-    } else if let SessionLifecycle::Ended { outcome, .. } = &state.lifecycle {
-        DriverMove::End(final_exit(state), outcome.clone())
-    } else if let Some(next) = exclude_dead(state, answers) {
-        next
-    } else if state.lifecycle == SessionLifecycle::Opening {
-        next_before_begin(state, answers)
-    } else {
-        next_in_step(state, answers, now, tried).unwrap_or(DriverMove::Wait)
-    }
 }
 
 /// The exit code of a finished session. If the cluster is down, that decides.

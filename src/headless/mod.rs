@@ -16,6 +16,6 @@ pub use answers::{
     ANSWERS_HELP, ANSWERS_SCHEMA, AnswersFile, PRACTICE_PLAN, SecretSource, load_answers, load_yaml,
 };
 pub use answers_template::answers_template;
-pub use drive::{drive, final_exit};
+pub use drive::{AnswersDriver, DriverMove, drive, final_exit};
 pub use event_line::event_line;
 pub use validate::{AnswerProblems, late_answers, validate_answers};

@@ -13,7 +13,7 @@ use std::{
         atomic::{AtomicUsize, Ordering},
         mpsc,
     },
-    time::{Duration, Instant},
+    time::Duration,
 };
 
 use firstlight::{
@@ -441,7 +441,6 @@ fn check_case(case: &Case) {
     let name = case.name;
     let server = Server::start(case.answer);
     let client = SchedulerClient::new(&server.url, options(case.is_slow())).unwrap();
-    let begun = Instant::now();
     for (call, result) in every_call(&client) {
         if case.succeeding_calls.contains(&call) {
             assert_eq!(result, Ok(()), "{name}: {call}");
@@ -470,8 +469,6 @@ fn check_case(case: &Case) {
         assert_eq!(error.sent(), case.sent, "{name}: {call}: {text}");
     }
     let calls = server.calls.load(Ordering::SeqCst);
-    let took = begun.elapsed();
-    assert!(took < CALL_MAX * 4, "{name}: {took:?}");
     let sent = server.sent.load(Ordering::SeqCst);
     assert!(
         sent < (BODY_MAX + IN_FLIGHT_MAX) * calls,

@@ -80,6 +80,6 @@ mod terminal;
 mod tidy;
 mod unmark;
 mod wizard;
-mod wizard_scenarios;
+
 mod wizard_table;
 mod zk;

@@ -159,7 +159,7 @@ fn old_inventories_and_runbooks_still_make_a_plan() {
 #[test]
 #[ignore = "long"]
 fn the_old_runbook_runs_with_the_old_answers() {
-    let rig = Rig::up(Scenario::CorruptLog, 3);
+    let rig = Rig::with_zookeeper(Scenario::CorruptLog, 3);
     let (runbook, answers) = (
         rig.file("released.yaml", &unpacked(RUNBOOK)),
         rig.file("answers.yaml", ANSWERS),
@@ -225,7 +225,7 @@ fn attempt_names(session: &str, events: &[Event]) -> Vec<((StepId, HostName, usi
 /// to the same point, and its journal is then replaced with the old one.
 #[test]
 fn an_old_unfinished_session_can_be_resumed() {
-    let rig = Rig::up(Scenario::CorruptLog, 3);
+    let rig = Rig::with_zookeeper(Scenario::CorruptLog, 3);
     let before = Before::of(&rig);
     let (runbook, answers) = (
         rig.file("released.yaml", &unpacked(RUNBOOK)),

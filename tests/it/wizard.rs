@@ -365,7 +365,7 @@ fn a_recovery_takes_few_decisions_keys_and_words() {
         decisions.len()
     );
     assert!(
-        decisions.len() <= 7 && keys <= 20 && words <= WORDS_MAX,
+        decisions.len() <= 6 && keys <= 20 && words <= WORDS_MAX,
         "{decisions:#?}\n{keys} keys, {words} words\n{}",
         seen.join("\n")
     );

@@ -332,6 +332,9 @@ fn call(cluster: &mut Cluster, at: usize, order: &ActionRequest, aurora: &Aurora
         ..
     }) = &mut machine.process
     else {
+        if let Aurora::Unload { .. } = aurora {
+            return done("what was staged is gone with its process");
+        }
         return Outcome::Failed {
             why: "it does not answer; nothing was sent".to_owned(),
         };

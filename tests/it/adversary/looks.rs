@@ -157,7 +157,7 @@ pub fn run_check(cluster: &mut Cluster, kind: &Kind, host: &str, known: &Earlier
             "what was to be killed is gone",
         ),
         Typed::Sweep(_) => holds(json!({ "at_ms": BACKUP_MS })),
-        Typed::Process(Process::AbsentEverywhere { .. }) => everywhere_down(cluster),
+        Typed::Process(Process::AbsentEverywhere { .. }) => everywhere_down(cluster, known),
         Typed::Files(Files::Exists { .. }) if at.is_none() => {
             Report::passes("the rebuilt log is here")
         }
@@ -210,22 +210,18 @@ fn holds(outputs: Value) -> Report {
     Report::passes("seen").with_outputs(outputs)
 }
 
-fn everywhere_down(cluster: &Cluster) -> Report {
-    if cluster
-        .machines
-        .iter()
-        .any(|machine| machine.process.is_some() && machine.answers)
-    {
+fn everywhere_down(cluster: &Cluster, known: &EarlierOutputs) -> Report {
+    let excluded = known.get(&EXCLUDED_HOSTS_REGISTER.into());
+    let hosts = || {
+        let hosts = HOSTS.iter().zip(&cluster.machines);
+        hosts.filter(|(name, _)| excluded.is_none_or(|hosts| !hosts.contains_key(&(**name).into())))
+    };
+    if hosts().any(|(_, machine)| machine.process.is_some() && machine.answers) {
         return Report::fails("a scheduler runs");
     }
-    let silent = cluster
-        .machines
-        .iter()
-        .any(|machine| !(machine.on && machine.answers));
-    if silent {
-        Report::unknown("a host does not answer")
-    } else {
-        Report::passes("no scheduler runs")
+    match hosts().find(|(_, machine)| !(machine.on && machine.answers)) {
+        Some((name, _)) => Report::unknown(format!("{name} does not answer; {UNREACHABLE_SUFFIX}")),
+        None => Report::passes("no scheduler runs"),
     }
 }
 

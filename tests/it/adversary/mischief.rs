@@ -143,7 +143,7 @@ pub fn calm_down(cluster: &mut Cluster) {
     }
 }
 
-fn boot(cluster: &mut Cluster, at: usize) {
+pub fn boot(cluster: &mut Cluster, at: usize) {
     if !cluster.machines[at].on {
         cluster.machines[at].on = true;
         // Firewall rules that were not saved are lost.
@@ -160,7 +160,7 @@ fn supervised(cluster: &mut Cluster, at: usize) {
 }
 
 /// Replaces a log. A running scheduler is stopped first, and restarted afterwards.
-fn replace(cluster: &mut Cluster, at: usize, log: Option<(ModelContent, u32)>) {
+pub fn replace(cluster: &mut Cluster, at: usize, log: Option<(ModelContent, u32)>) {
     let ran = cluster.machines[at].process.is_some();
     cluster.recovered = None;
     cluster.stop(at);

@@ -465,7 +465,7 @@ impl<'a> Simulation<'a> {
         });
     }
 
-    fn check(&mut self) -> Result<(), String> {
+    pub fn check(&mut self) -> Result<(), String> {
         self.wrong.take().map_or(Ok(()), Err)?;
         invariants::after(self)
     }

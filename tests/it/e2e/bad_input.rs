@@ -12,12 +12,12 @@ use std::{
     time::Duration,
 };
 
-use firstlight::practice::Scenario;
+use firstlight::{practice::Scenario, session::Event};
 use rustix::net::{AddressFamily, SocketAddrV4, SocketType, bind, getsockname, listen, socket};
 
 use super::{
     cluster_checks::{Before, log_lines},
-    rig::{RECOVERY_TIMEOUT, RUNBOOK, Rig, SHORT, answers, answers_text, wait_for},
+    rig::{RECOVERY_TIMEOUT, RUNBOOK, Rig, SHORT, answers, answers_text, get, wait_for},
 };
 
 #[test]
@@ -259,75 +259,54 @@ fn silent() -> (u16, Vec<Box<dyn Send>>) {
 #[test]
 #[ignore = "long"]
 fn a_scheduler_that_does_not_answer_is_unknown_and_blocks() {
-    let rig = Rig::up(Scenario::WipedLog, 3);
+    // Only a scheduler that runs can contradict the inventory, so this cluster must not restart them.
+    let rig = Rig::up(Scenario::Healthy, 3);
     let before = Before::of(&rig);
+    super::cluster_checks::leader(&rig);
     let (port, _held) = silent();
     let third = rig.cluster().plan().schedulers.last().unwrap().clone();
     let (real, dead) = (third.http_address(), format!("127.0.0.1:{port}"));
+    wait_for("s3 answers", SHORT, || get(&real, "/vars"));
     let inventory = fs::read_to_string(rig.inventory())
         .unwrap()
         .replace(&real, &dead);
     let inventory = rig.file("unreachable.yaml", &inventory);
-    let runbook = fs::read_to_string(concat!(
-        env!("CARGO_MANIFEST_DIR"),
-        "/runbooks/aurora-restore-from-backup.yaml"
-    ));
-    let quick = "say: its HTTP port refuses connections";
-    let runbook = runbook
-        .unwrap()
-        .replacen(quick, &format!("{quick}\n            within: 15s"), 1);
-    let runbook = rig.file("quick.yaml", &runbook);
-    // Long enough for the connection that gets no answer, also on a busy machine.
-    let text = answers_text(Scenario::WipedLog).replace("wait: 3min", "wait: 20s");
+    let text = answers_text(Scenario::Healthy);
     let answers = rig.file("answers.yaml", &text);
+    let run = [
+        "run",
+        RUNBOOK,
+        "--cluster",
+        &inventory,
+        "--answers",
+        &answers,
+    ];
     // The address does not match the running scheduler, so nothing is stopped.
     let ran = rig
-        .run(&[
-            "run",
-            &runbook,
-            "--cluster",
-            &inventory,
-            "--answers",
-            &answers,
-        ])
-        .expect(5);
-    assert!(
-        ran.err.contains(&dead) && ran.err.contains("correct http_at"),
-        "{}",
-        ran.err
-    );
+        .stop_at_check(rig.start(&run), "correct http_at")
+        .expect(11);
     assert!(!ran.err.contains("STOPPED"), "{}", ran.err);
-    let answers = rig.file(
-        "answers.yaml",
-        &format!("{text}override: {{ way-is-open: the address is that of a proxy }}\n"),
-    );
-    let ran = rig
-        .run(&["resume", &rig.id(), "--answers", &answers])
-        .expect(5);
-    assert!(
-        ran.err.contains("s3:") && ran.err.contains(&dead),
-        "{}",
-        ran.err
-    );
+    let insist = format!("{text}override: {{ way-is-open: the address is that of a proxy }}\n");
+    let resumed = rig.start(&[
+        "resume",
+        &rig.id(),
+        "--answers",
+        &rig.file("insist.yaml", &insist),
+    ]);
+    let silence = format!("{dead} neither accepts nor refuses");
+    let stop = |event: &Event| matches!(event, Event::RowVerifying { step, .. } if step.as_str() == "stop-schedulers");
+    wait_for("the stop", RECOVERY_TIMEOUT, || {
+        rig.events().iter().any(stop).then_some(())
+    });
+    let ran = rig.stop_at_check(resumed, &silence).expect(11);
     // The remaining changes are reported, and a new session is refused by default.
-    let (id, left) = (
-        rig.id(),
-        "scheduler is STOPPED since \u{201c}Stop every scheduler\u{201d}",
-    );
+    let left = "scheduler is STOPPED since \u{201c}Stop every scheduler\u{201d}";
     assert!(ran.err.contains(left), "{}", ran.err);
     assert!(rig.run(&["sessions"]).expect(0).out.contains(left));
-    let again = rig
-        .run(&[
-            "run",
-            &runbook,
-            "--cluster",
-            &inventory,
-            "--answers",
-            &answers,
-        ])
-        .expect(4);
+    let again = rig.run(&run).expect(4);
+    let resume = format!("firstlight resume {}", rig.id());
     assert!(
-        again.err.contains(left) && again.err.contains(&format!("firstlight resume {id}")),
+        again.err.contains(left) && again.err.contains(&resume),
         "{}",
         again.err
     );

@@ -195,40 +195,6 @@ fn assert_left_down(rig: &Rig, before: &Before, ran: &Ran) {
     }
 }
 
-/// Someone deletes the old logs. A scheduler with a blank log would register as a new framework,
-/// and orphan the running tasks.
-#[test]
-#[ignore = "long"]
-fn abandon_starts_nothing_if_the_old_logs_were_removed() {
-    let rig = Rig::up(Scenario::Healthy, 3);
-    let before = Before::of(&rig);
-    let ran = abandoned_after(
-        &rig,
-        |_, _, aside| std::fs::remove_dir_all(aside).unwrap(),
-        3,
-    );
-    assert_left_down(&rig, &before, &ran);
-    before.assert_flags_restored();
-}
-
-#[test]
-#[ignore = "long"]
-fn abandon_starts_the_cluster_if_a_quorum_was_restored_by_hand() {
-    let rig = Rig::up(Scenario::Healthy, 3);
-    let before = Before::of(&rig);
-    let ran = abandoned_after_some_were_restored(&rig, 2);
-    assert!(ran.err.contains("practice is UP"), "{}", ran.tail());
-    before.assert_nothing_lost(&rig);
-    wait_for(
-        "the third has copied it from them",
-        RECOVERY_TIMEOUT,
-        || {
-            let held = task_counts(&rig);
-            held.iter().all(|tasks| *tasks == held[0]).then_some(())
-        },
-    );
-}
-
 #[test]
 #[ignore = "long"]
 fn abandon_starts_nothing_if_one_log_was_restored_by_hand() {

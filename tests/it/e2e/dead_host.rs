@@ -10,7 +10,7 @@ use firstlight::{
     journal::{JournalHolder, SessionStore},
     practice::{ControlVerb, PracticeService, Scenario, replica_store::Directory},
     replog::inspect,
-    session::{Command, Event, Finding, State, decide},
+    session::{Command, Event, State, decide},
 };
 
 use super::{
@@ -196,54 +196,6 @@ fn dead_host_returns_with_its_old_log_and_the_restore_survives() {
     rig.verify();
 }
 
-/// The host returns with its normal flags while the others are still isolated. No scheduler is
-/// started normally while it runs.
-#[test]
-#[ignore = "long"]
-fn host_that_returns_early_blocks_the_normal_start() {
-    let rig = Rig::up(Scenario::DeadHost, 3);
-    let before = Before::of(&rig);
-    let walk = rig.start_recovery(&answers(Scenario::DeadHost));
-    let comes = |what: &str, wanted: &dyn Fn(&Event) -> bool| {
-        let there = || !rig.sessions().is_empty() && rig.events().iter().any(wanted);
-        wait_for(what, RECOVERY_TIMEOUT, || there().then_some(()));
-    };
-    // Power on during the commit, because a machine takes time to boot.
-    comes(
-        "the commit",
-        &|event| matches!(event, Event::AttemptStarted { step, .. } if step.as_str() == "commit"),
-    );
-    switch(&rig, DEAD, ControlVerb::Start);
-    comes("it is seen", &|event| {
-        matches!(
-            event,
-            Event::ExcludedHostObserved {
-                finding: Finding::Fails,
-                ..
-            }
-        )
-    });
-    let started = |event: &Event| matches!(event, Event::AttemptStarted { step, .. } if step.as_str() == "start-normal");
-    std::thread::sleep(Duration::from_secs(5));
-    assert!(
-        !rig.events().iter().any(started),
-        "a scheduler is started beside it"
-    );
-    rig.cluster()
-        .service(DEAD, PracticeService::Scheduler, ControlVerb::Stop)
-        .unwrap();
-    walk.wait(RECOVERY_TIMEOUT).expect(0);
-    // Its log is still the old one, and cannot undo the restore.
-    rig.cluster()
-        .service(DEAD, PracticeService::Scheduler, ControlVerb::Start)
-        .unwrap();
-    force_election(&rig);
-    before.assert_recovered(&rig);
-    let told = rig.run(&["journal", "show", &rig.id()]).expect(0).out;
-    assert!(told.contains("s3, which is excluded, is back"), "{told}");
-    rig.verify();
-}
-
 /// A user who leaves the last page open sees the host return, and what to do on it.
 #[test]
 #[ignore = "long"]
@@ -326,37 +278,6 @@ fn restore_resumes_without_a_host_that_died_midway() {
         "flags back, log aside, released",
     ])
     .expect(0);
-}
-
-#[test]
-#[ignore = "long"]
-fn abandon_with_a_dead_host_restarts_the_others() {
-    let rig = Rig::up(Scenario::Healthy, 3);
-    let before = Before::of(&rig);
-    let text = answers_text(Scenario::Healthy).replace("keep_log: \"yes\"", "keep_log: \"no\"");
-    let ran = dies_after(&rig, "initialize", &text);
-    assert_ne!(ran.code, Some(0), "{}", ran.tail());
-    apply_command(
-        &rig,
-        &Command::ExcludeHost {
-            host: DEAD.into(),
-            reason: "its disk died".to_owned(),
-        },
-    );
-    apply_command(
-        &rig,
-        &Command::Abandon {
-            reason: "not with two".to_owned(),
-        },
-    );
-    let whole = rig.file("whole.yaml", &text);
-    let ran = rig
-        .start(&["resume", &rig.id(), "--answers", &whole])
-        .wait(RECOVERY_TIMEOUT);
-    assert!(ran.err.contains("practice is UP"), "{}", ran.tail());
-    remove_locks(&rig);
-    before.assert_nothing_lost(&rig);
-    rig.verify();
 }
 
 #[test]

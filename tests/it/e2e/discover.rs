@@ -46,7 +46,7 @@ pub fn is_healthy(rig: &Rig) -> bool {
 }
 
 fn up() -> Rig {
-    let rig = Rig::up(Scenario::Healthy, 3);
+    let rig = Rig::with_zookeeper(Scenario::Healthy, 3);
     wait_for("one leader and two that stand by", PATIENCE, || {
         is_healthy(&rig).then_some(())
     });
@@ -661,7 +661,7 @@ fn discover_detects_runit_and_supervisor() {
         eprintln!("SKIPPED: runit or supervisor is not installed");
         return;
     }
-    let rig = Rig::up(Scenario::Healthy, 1);
+    let rig = Rig::with_zookeeper(Scenario::Healthy, 1);
     rig.cluster()
         .service("s1", PracticeService::Scheduler, ControlVerb::Stop)
         .unwrap();

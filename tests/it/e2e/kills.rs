@@ -35,15 +35,20 @@ const PROGRESS: [&str; 5] = [
 const STRIDE: usize = 11;
 /// The minimum number of kills in one recovery.
 const KILLS_MIN: usize = 20;
-/// Steps whose actions must each run only once.
-const DESTRUCTIVE: [&str; 8] = [
+const BEFORE_THE_COMMIT: [&str; 5] = [
     "stop-schedulers",
     "set-flags",
     "move-aside",
     "initialize",
     "stage",
+];
+const FROM_THE_COMMIT: [&str; 7] = [
     "commit",
+    "restart-committed",
+    "stop-for-cleanup",
     "put-back",
+    "logs-at-rest",
+    "log-is-meant",
     "start-normal",
 ];
 
@@ -274,34 +279,25 @@ fn recovery_survives_twenty_kills() {
     assert_recovered_once(&rig, &before);
 }
 
+/// Once in each destructive step, and from the commit on at each action. Hosts run in parallel, so one kill may hit
+/// several actions.
 #[test]
 #[ignore = "long"]
-fn recovery_survives_a_kill_at_each_destructive_step() {
+fn recovery_survives_a_kill_in_each_destructive_step() {
     let (rig, before, answers) = setting();
-    let step = |[step, ..]: [String; 4]| DESTRUCTIVE.contains(&step.as_str()).then_some(step);
-    let (kills, ran) = killed_at_each(&rig, &answers, step);
+    let is_new = |action: [String; 4]| {
+        let step = action[0].as_str();
+        if FROM_THE_COMMIT.contains(&step) {
+            Some(action.to_vec())
+        } else {
+            BEFORE_THE_COMMIT
+                .contains(&step)
+                .then(|| vec![step.to_owned()])
+        }
+    };
+    let (kills, ran) = killed_at_each(&rig, &answers, is_new);
     ran.expect(0);
-    assert_eq!(kills, DESTRUCTIVE.len());
-    assert_recovered_once(&rig, &before);
-}
-
-/// Hosts run in parallel, so one kill may hit several actions.
-#[test]
-#[ignore = "long"]
-fn recovery_survives_a_kill_at_each_commit_and_cleanup_action() {
-    let (rig, before, answers) = setting();
-    let steps = [
-        "commit",
-        "restart-committed",
-        "stop-for-cleanup",
-        "put-back",
-        "logs-at-rest",
-        "log-is-meant",
-        "start-normal",
-    ];
-    let (kills, ran) = killed_at_each(&rig, &answers, actions_of(&steps));
-    ran.expect(0);
-    assert!(kills >= steps.len(), "only {kills} kills");
+    assert!(kills >= BEFORE_THE_COMMIT.len() + 2, "only {kills} kills");
     assert_recovered_once(&rig, &before);
 }
 
@@ -335,42 +331,4 @@ fn abandon_survives_a_kill_at_each_cleanup_action() {
     );
     before.assert_nothing_lost(&rig);
     rig.verify();
-}
-
-/// The leader dies with a staged backup. The restore stages the backup again on the next leader,
-/// and commits it there.
-#[test]
-#[ignore = "long"]
-fn backup_is_staged_again_if_the_leader_dies_before_the_commit() {
-    let (rig, before, answers) = setting();
-    // A wrong phrase ends the run right before the commit.
-    let wrong = std::fs::read_to_string(&answers)
-        .unwrap()
-        .replace("overwrite ", "do not overwrite ");
-    let walked = rig
-        .start_recovery(&rig.file("wrong.yaml", &wrong))
-        .wait(RECOVERY_TIMEOUT);
-    let staged_on = || -> Vec<String> {
-        let on = |event: &Event| match event {
-            Event::RowDone { step, host, .. } if step.0 == "stage" => Some(host.0.clone()),
-            _ => None,
-        };
-        rig.events().iter().filter_map(on).collect()
-    };
-    let [leader] = staged_on()
-        .try_into()
-        .unwrap_or_else(|staged| panic!("{staged:?}: {}", walked.tail()));
-    let pid_file = rig.cluster().layout().home(&leader).pid_file();
-    let pid: i32 = std::fs::read_to_string(pid_file)
-        .unwrap()
-        .trim()
-        .parse()
-        .unwrap();
-    rustix::process::kill_process(rustix::process::Pid::from_raw(pid).unwrap(), Signal::KILL)
-        .unwrap();
-    start_or_resume(&rig, &answers)
-        .wait(RECOVERY_TIMEOUT)
-        .expect(0);
-    assert_eq!(staged_on().len(), 2, "staged anew");
-    assert_recovered_once(&rig, &before);
 }

@@ -22,63 +22,35 @@ fn locks(rig: &Rig) -> Vec<PathBuf> {
         .collect()
 }
 
-/// Starts two restores at the same time, the second with the state directory `other`. Returns both
-/// results.
-fn together(rig: &mut Rig, other: PathBuf) -> [Ran; 2] {
-    let answers = answers(Scenario::CorruptLog);
-    let own = rig.state().to_owned();
-    let first = rig.start_recovery(&answers);
-    rig.state_at(&other);
-    let second = rig.start_recovery(&answers);
-    rig.state_at(&own);
-    [first, second].map(|walk| walk.wait(RECOVERY_TIMEOUT))
-}
-
-#[track_caller]
-fn one_restores(rig: &Rig, before: &Before, both: [Ran; 2]) {
-    let [first, second] = both;
-    let (restored, refused) = if first.code == Some(0) {
-        (first, second)
-    } else {
-        (second, first)
-    };
-    restored.expect(0);
-    let refused = refused.expect(EXIT_LOCKED);
-    assert!(
-        refused
-            .err
-            .contains("ANOTHER SESSION is at work on practice: tester on "),
-        "{}",
-        refused.tail()
-    );
-    // The restore ran once, on every host, and left nothing behind.
-    before.assert_recovered(rig);
-    assert_eq!(log_lines(rig, "] commitRecovery("), 1);
-}
-
+/// Two of them share a state directory, and the third has its own, as on another machine.
 #[test]
 #[ignore = "long"]
-fn only_one_of_two_concurrent_sessions_restores() {
+fn only_one_of_three_concurrent_sessions_restores() {
     let mut rig = Rig::up(Scenario::CorruptLog, 3);
-    let before = Before::of(&rig);
-    let state = rig.state().to_owned();
-    let both = together(&mut rig, state);
-    one_restores(&rig, &before, both);
-    assert_eq!(
-        rig.sessions().len(),
-        1,
-        "the one that was refused left a session"
-    );
-}
-
-#[test]
-#[ignore = "long"]
-fn only_one_of_two_sessions_with_separate_state_restores() {
-    let mut rig = Rig::up(Scenario::CorruptLog, 3);
-    let before = Before::of(&rig);
-    let elsewhere = rig.path("elsewhere");
-    let both = together(&mut rig, elsewhere);
-    one_restores(&rig, &before, both);
+    let (before, answers) = (Before::of(&rig), answers(Scenario::CorruptLog));
+    let states = ["here", "here", "elsewhere"].map(|name| rig.path(name));
+    let started = states.each_ref().map(|state| {
+        rig.state_at(state);
+        rig.start_recovery(&answers)
+    });
+    let ended = started.map(|one| one.wait(RECOVERY_TIMEOUT));
+    let refused: Vec<Ran> = ended
+        .into_iter()
+        .filter(|ran| ran.code != Some(0))
+        .collect();
+    assert_eq!(refused.len(), 2, "{refused:?}");
+    for ran in refused {
+        let ran = ran.expect(EXIT_LOCKED);
+        let said = "ANOTHER SESSION is at work on practice: tester on ";
+        assert!(ran.err.contains(said), "{}", ran.tail());
+    }
+    before.assert_recovered(&rig);
+    assert_eq!(log_lines(&rig, "] commitRecovery("), 1);
+    let sessions = states[1..].iter().map(|state| {
+        rig.state_at(state);
+        rig.sessions().len()
+    });
+    assert_eq!(sessions.sum::<usize>(), 1, "a refused one left a session");
 }
 
 /// A session that was killed before any change blocks everyone except its owner. A session that has

@@ -130,7 +130,7 @@ fn events_are_lines_of_json() {
 /// The practice cluster leaves a `clusters.json`, which needs no inventory: with ZooKeeper the leader is looked up there.
 #[test]
 fn cluster_is_found_through_clusters_json() {
-    let rig = Rig::up(Scenario::Healthy, 2);
+    let rig = Rig::with_zookeeper(Scenario::Healthy, 2);
     let urls = rig
         .cluster()
         .plan()

@@ -50,7 +50,7 @@ fn schedulers_that_crash_are_found_with_their_own_values() {
         eprintln!("SKIPPED: ZooKeeper is not installed");
         return;
     }
-    let rig = Rig::up(Scenario::CorruptLog, 3);
+    let rig = Rig::with_zookeeper(Scenario::CorruptLog, 3);
     let file = rig.path("config/firstlight/practice.yaml");
     fs::create_dir_all(file.parent().unwrap()).unwrap();
 

@@ -190,21 +190,53 @@ impl Rig {
 
     /// With a cluster that is created but not started.
     pub fn created(scenario: Scenario, schedulers: usize) -> Self {
+        Self::create(scenario, schedulers, true)
+    }
+
+    fn create(scenario: Scenario, schedulers: usize, zookeeper: bool) -> Self {
         let mut rig = Self::bare();
         let mut options = Options::new(PROGRAM);
         options.dir = Some(rig.path("cluster"));
         options.scenario = scenario;
         options.schedulers = schedulers;
         options.speed = SPEED;
+        options.zookeeper = zookeeper;
         rig.cluster = Some(Cluster::create(&options).unwrap());
         rig
     }
 
-    /// With a cluster that runs.
+    /// With a cluster that runs. Its schedulers elect their leader with a lock file.
     pub fn up(scenario: Scenario, schedulers: usize) -> Self {
-        let rig = Self::created(scenario, schedulers);
-        rig.cluster().start().unwrap();
-        rig
+        Self::create(scenario, schedulers, false).started()
+    }
+
+    /// With a cluster that runs, and a real ZooKeeper if one is installed.
+    pub fn with_zookeeper(scenario: Scenario, schedulers: usize) -> Self {
+        Self::created(scenario, schedulers).started()
+    }
+
+    fn started(self) -> Self {
+        self.cluster().start().unwrap();
+        self
+    }
+
+    /// Waits until a check of the newest session does not pass and says `words`, and then stops the program. Returns
+    /// its result, also if it ends by itself.
+    pub fn stop_at_check(&self, mut running: Running, words: &str) -> Ran {
+        wait_for(words, RECOVERY_TIMEOUT, || {
+            if running.ended() {
+                return Some(());
+            }
+            let journal =
+                std::fs::read_to_string(self.sessions().pop()?.join("journal.jsonl")).ok()?;
+            let mut observed = journal
+                .lines()
+                .filter(|line| line.contains(r#"{"observed":"#));
+            observed
+                .any(|line| line.contains(words) && !line.contains(r#""finding":"holds""#))
+                .then(|| running.signal(rustix::process::Signal::TERM))
+        });
+        running.wait(SHORT)
     }
 
     /// Runs something while the backups of `s1` cannot be listed. A session stops there, before any change.

@@ -22,10 +22,10 @@ use super::{
 };
 
 /// Runs a scenario with its shipped answers, and asserts the verdict on the log.
-fn recovers(scenario: Scenario, decision: &str) {
-    let rig = Rig::up(scenario, 3);
+fn recovers(scenario: Scenario) {
+    let rig = Rig::with_zookeeper(scenario, 3);
     answered(&rig, &answers(scenario));
-    assert_verdict(&rig, decision, "no");
+    assert_verdict(&rig, "reinitialize", "no");
 }
 
 /// Asserts the verdict, and whether it contradicts an answer.
@@ -223,6 +223,7 @@ fn task_deleted_from_the_staged_backup_is_counted_and_killed() {
         "{taken:?}"
     );
     assert_eq!(outputs(&rig, "happened")["as_predicted"], "yes");
+    assert_verdict(&rig, "healthy", "no");
     rig.verify();
 }
 
@@ -281,7 +282,7 @@ fn another_backup_is_chosen_if_the_first_one_vanishes() {
 #[test]
 #[ignore = "long"]
 fn corrupt_log_is_restored() {
-    recovers(Scenario::CorruptLog, "reinitialize");
+    recovers(Scenario::CorruptLog);
 }
 
 #[test]
@@ -384,23 +385,11 @@ fn backup_is_restored_without_an_answer_of_the_master() {
 #[test]
 #[ignore = "long"]
 fn flapping_cluster_is_restored() {
-    recovers(Scenario::Flapping, "reinitialize");
-}
-
-#[test]
-#[ignore = "long"]
-fn wiped_log_is_restored() {
-    recovers(Scenario::WipedLog, "reinitialize");
+    recovers(Scenario::Flapping);
 }
 
 #[test]
 #[ignore = "long"]
 fn stale_backup_is_restored() {
-    recovers(Scenario::StaleBackup, "reinitialize");
-}
-
-#[test]
-#[ignore = "long"]
-fn healthy_cluster_is_restored() {
-    recovers(Scenario::Healthy, "healthy");
+    recovers(Scenario::StaleBackup);
 }

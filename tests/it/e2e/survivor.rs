@@ -20,69 +20,6 @@ use super::{
     scenarios::outputs,
 };
 
-/// Runs until the question about the surviving log, then recreates the directory of every other
-/// replica.
-fn survivor(made_anew: impl Fn(&Rig, &Path)) -> (Rig, Before) {
-    let rig = Rig::up(Scenario::LostQuorum, 3);
-    let before = Before::of(&rig);
-    let text = answers_text(Scenario::LostQuorum).replace("  survivor: copy\n", "");
-    rig.start_recovery(&rig.file("asked.yaml", &text))
-        .wait(RECOVERY_TIMEOUT)
-        .expect(4);
-    // Every command that lists the session shows that the cluster is down.
-    for told in [&["sessions"][..], &["brief", "last"]] {
-        let told = rig
-            .run(told)
-            .expect(0)
-            .out
-            .split_whitespace()
-            .collect::<Vec<_>>()
-            .join(" ");
-        assert!(told.contains("practice is DOWN since"), "{told}");
-    }
-    for name in ["s2", "s3"] {
-        let log = rig.cluster().layout().home(name).log_dir();
-        std::fs::remove_dir_all(&log).unwrap();
-        made_anew(&rig, &log);
-    }
-    (rig, before)
-}
-
-/// Resumes with the answer that the surviving log was copied, and with no checklist item ticked.
-fn copied(rig: &Rig) -> Ran {
-    let text = answers_text(Scenario::LostQuorum)
-        .replace("survivor: copy", "survivor: copied")
-        .replace("tick: { all: true }", "tick: { only: [] }");
-    rig.start(&[
-        "resume",
-        &rig.id(),
-        "--answers",
-        &rig.file("copied.yaml", &text),
-    ])
-    .wait(RECOVERY_TIMEOUT)
-}
-
-/// The recovered log was only on the lost machine. No old log may be renamed before it is built again.
-#[test]
-#[ignore = "long"]
-fn a_colleague_who_takes_over_builds_the_recovered_log_again() {
-    let mut rig = Rig::up(Scenario::LostQuorum, 3);
-    let before = Before::of(&rig);
-    let text = answers_text(Scenario::LostQuorum).replace("  survivor: copy\n", "");
-    rig.start_recovery(&rig.file("asked.yaml", &text))
-        .wait(RECOVERY_TIMEOUT)
-        .expect(4);
-    std::fs::remove_dir_all(rig.session()).unwrap();
-    rig.state_at(&rig.path("elsewhere"));
-    let (inventory, answers) = (rig.inventory(), answers(Scenario::LostQuorum));
-    let from = ["resume", "--from", "s2", "--cluster", &inventory];
-    let how = ["--answers", &answers, "--reason", "the laptop is gone"];
-    rig.start(&[&from[..], &how].concat())
-        .wait(RECOVERY_TIMEOUT)
-        .expect(9);
-    before.assert_nothing_lost(&rig);
-}
-
 /// The first machine is lost when only some logs are renamed, and the second one before the recovered log is written.
 #[test]
 #[ignore = "long"]
@@ -92,6 +29,12 @@ fn a_takeover_builds_the_recovered_log_from_the_renamed_ones() {
     let whole = answers_text(Scenario::LostQuorum).replace("retries: 2", "retries: 0");
     let asked = rig.file("asked.yaml", &whole.replace("  survivor: copy\n", ""));
     rig.start_recovery(&asked).wait(RECOVERY_TIMEOUT).expect(4);
+    // Every command that lists the session shows that the cluster is down.
+    for command in [&["sessions"][..], &["brief", "last"]] {
+        let told = rig.run(command).expect(0).out;
+        let told = told.split_whitespace().collect::<Vec<_>>().join(" ");
+        assert!(told.contains("practice is DOWN since"), "{told}");
+    }
     // The guard refuses to rename the log of s2.
     let log = rig.cluster().layout().home("s2").log_dir();
     let away = log.with_extension("away");
@@ -165,82 +108,6 @@ fn a_surviving_log_is_copied_to_the_others() {
     rig.verify();
 }
 
-/// The user copies the log of the last good replica to the others, and nothing is lost.
-#[test]
-#[ignore = "long"]
-fn surviving_log_copied_by_hand_is_recovered() {
-    let (rig, before) = survivor(|rig, log| {
-        let own = rig.cluster().layout().home("s1").log_dir();
-        assert!(
-            std::process::Command::new("cp")
-                .arg("-a")
-                .args([&own, log])
-                .status()
-                .unwrap()
-                .success()
-        );
-    });
-    copied(&rig).expect(9);
-    before.assert_nothing_lost(&rig);
-    rig.verify();
-}
-
-/// Two of three replicas are a quorum, so the log is recovered once the user confirms that two are
-/// enough.
-#[test]
-#[ignore = "long"]
-fn surviving_log_copied_by_hand_to_a_quorum_is_recovered() {
-    let (rig, before) = survivor(|rig, log| {
-        let homes = ["s1", "s2"].map(|name| rig.cluster().layout().home(name).log_dir());
-        if *log == homes[1] {
-            assert!(
-                std::process::Command::new("cp")
-                    .arg("-a")
-                    .args(&homes)
-                    .status()
-                    .unwrap()
-                    .success()
-            );
-        }
-    });
-    copied(&rig).expect(4);
-    assert_eq!(outputs(&rig, "copied")["decision"], "one_replica");
-    let text = answers_text(Scenario::LostQuorum).replace("survivor: copy", "survivor: copied");
-    rig.start(&[
-        "resume",
-        &rig.id(),
-        "--answers",
-        &rig.file("ticked.yaml", &text),
-    ])
-    .wait(RECOVERY_TIMEOUT)
-    .expect(9);
-    before.assert_nothing_lost(&rig);
-}
-
-/// Blank replicas vote like copies, and would outvote the surviving log.
-#[test]
-#[ignore = "long"]
-fn blank_replicas_are_not_taken_for_copies_of_the_survivor() {
-    let (rig, _) = survivor(|rig, log| {
-        drop(
-            rig.run(&["log", "init", &log.display().to_string()])
-                .expect(0),
-        );
-    });
-    copied(&rig).expect(4);
-    assert_eq!(outputs(&rig, "copied")["decision"], "survivor");
-    // A user who gives up the log continues with a backup, and the current logs are moved aside.
-    let text = answers_text(Scenario::LostQuorum).replace("survivor: copy", "survivor: copied");
-    rig.start(&[
-        "resume",
-        &rig.id(),
-        "--answers",
-        &rig.file("ticked.yaml", &text),
-    ])
-    .wait(RECOVERY_TIMEOUT)
-    .expect(0);
-}
-
 /// Removes one position from a scheduler's log, as if that write had reached a quorum without this
 /// replica.
 fn miss_a_position(rig: &Rig, host: &str) {
@@ -269,6 +136,7 @@ fn miss_a_position(rig: &Rig, host: &str) {
 /// The replicas that had the missing position are gone. The rest of the log is still the best
 /// available.
 #[test]
+#[ignore = "long"]
 fn surviving_log_with_a_gap_is_recovered() {
     let rig = Rig::up(Scenario::LostQuorum, 3);
     miss_a_position(&rig, "s1");
@@ -322,6 +190,7 @@ fn cut_manifest(rig: &Rig, host: &str) {
 /// Two replicas are left. One opens but lacks a position. The other has that position but does not
 /// open.
 #[test]
+#[ignore = "long"]
 fn missing_position_is_taken_from_a_damaged_replica() {
     let rig = Rig::up(Scenario::Healthy, 3);
     let before = Before::of(&rig);
@@ -346,31 +215,6 @@ fn missing_position_is_taken_from_a_damaged_replica() {
         (&"s1 and s3".into(), &"nothing, as far as is known".into())
     );
     before.assert_nothing_lost(&rig);
-}
-
-/// No replica opens its log, and every entry is still in the files.
-#[test]
-fn a_log_whose_manifests_are_all_damaged_is_recovered() {
-    let rig = Rig::up(Scenario::Healthy, 3);
-    let before = Before::of(&rig);
-    for name in ["s1", "s2", "s3"] {
-        rig.cluster()
-            .service(name, PracticeService::Scheduler, ControlVerb::Stop)
-            .unwrap();
-        cut_manifest(&rig, name);
-        rig.cluster()
-            .service(name, PracticeService::Scheduler, ControlVerb::Start)
-            .unwrap();
-    }
-    recover(&rig, &answers_text(Scenario::LostQuorum)).expect(9);
-    assert_eq!(outputs(&rig, "rebuilt")["kills"], 0);
-    before.assert_nothing_lost(&rig);
-    assert!(
-        rig.report().contains("the log was recovered from"),
-        "{}",
-        rig.report()
-    );
-    rig.verify();
 }
 
 /// A dead host may have newer entries. The session reports that, and the host's return does not

@@ -1,7 +1,8 @@
 //! No scheduler is stopped if the inventory contradicts the running schedulers. Each wrong value is
 //! a typical human error.
 
-use super::rig::{RECOVERY_TIMEOUT, RUNBOOK, Rig, SHORT, answers_text, get, wait_for};
+use super::cluster_checks::leader;
+use super::rig::{RUNBOOK, Rig, SHORT, answers, get, wait_for};
 use firstlight::practice::{ControlVerb, PracticeService, Scenario};
 
 /// The start of a line, its replacement (or `+` and a suffix), and part of the expected message.
@@ -37,20 +38,9 @@ const WRONG: [(&str, &str, &str); 6] = [
 #[test]
 #[ignore = "long"]
 fn a_wrong_inventory_stops_no_scheduler() {
-    let rig = Rig::up(Scenario::Healthy, 3);
+    let rig = Rig::with_zookeeper(Scenario::Healthy, 3);
     let right = std::fs::read_to_string(rig.inventory()).unwrap();
-    let answers = answers_text(Scenario::Healthy);
-    let answers = answers.lines().map(|line| {
-        if line.starts_with("wait:") {
-            "wait: 20s"
-        } else {
-            line
-        }
-    });
-    let answers = rig.file(
-        "answers.yaml",
-        &(answers.collect::<Vec<_>>().join("\n") + "\n"),
-    );
+    let answers = answers(Scenario::Healthy);
     let homes = || {
         rig.cluster()
             .plan()
@@ -63,6 +53,8 @@ fn a_wrong_inventory_stops_no_scheduler() {
             .map(|home| std::fs::read_to_string(home.pid_file()).unwrap())
             .collect::<Vec<_>>()
     };
+    // Until there is a leader, a scheduler may give up and restart.
+    leader(&rig);
     let before = processes();
     for (value, instead, says) in WRONG {
         let lines = right.lines().map(|line| match instead.strip_prefix('+') {
@@ -73,19 +65,21 @@ fn a_wrong_inventory_stops_no_scheduler() {
         let wrong = lines.collect::<Vec<_>>().join("\n") + "\n";
         assert_ne!(wrong, right.clone() + "\n", "{value}");
         let inventory = rig.file("wrong.yaml", &wrong);
-        let ran = rig
-            .start(&[
-                "run",
-                RUNBOOK,
-                "--cluster",
-                &inventory,
-                "--answers",
-                &answers,
-            ])
-            .wait(RECOVERY_TIMEOUT);
-        assert_ne!(ran.code, Some(0), "{value}");
+        let earlier = rig.sessions().len();
+        let mut running = rig.start(&[
+            "run",
+            RUNBOOK,
+            "--cluster",
+            &inventory,
+            "--answers",
+            &answers,
+        ]);
+        wait_for("its session", SHORT, || {
+            (running.ended() || rig.sessions().len() > earlier).then_some(())
+        });
+        let ran = rig.stop_at_check(running, says);
         assert!(
-            format!("{}{}", ran.out, ran.err).contains(says),
+            ran.code == Some(11) || ran.err.contains(says),
             "{value}: {}",
             ran.tail()
         );

@@ -2,7 +2,6 @@
 //! ZooKeeper and the schedulers of the practice cluster, or etcd. The tests run complete recoveries on them, as on a real
 //! cluster.
 
-mod dead;
 mod etcd;
 mod init;
 mod rig;

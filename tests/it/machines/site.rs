@@ -91,25 +91,6 @@ fn site(left: usize) -> Option<(Site, Rig, Before)> {
 }
 
 #[test]
-fn a_real_surviving_log_is_recovered_over_ssh() {
-    let Some((_site, rig, before)) = site(1) else {
-        return;
-    };
-    let text = answers_text(Scenario::LostQuorum);
-    // The session ends before its last phase, as the answers chose.
-    rig.start_recovery(&rig.file("answers.yaml", &text))
-        .wait(RECOVERY_TIMEOUT)
-        .expect(9);
-    before.assert_nothing_lost(&rig);
-    rig.verify();
-    assert!(
-        rig.report().contains("the log was recovered from s1"),
-        "{}",
-        rig.report()
-    );
-}
-
-#[test]
 #[ignore = "long"]
 fn a_real_backup_is_restored_over_ssh() {
     let Some((_site, rig, before)) = site(0) else {

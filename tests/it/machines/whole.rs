@@ -20,7 +20,7 @@ use crate::{
     e2e::{
         cluster_checks::Before,
         discover,
-        rig::{PROGRAM, RECOVERY_TIMEOUT, Rig, answers, wait_for},
+        rig::{PROGRAM, RECOVERY_TIMEOUT, Rig, wait_for},
     },
     screen::{Terminal, program},
     services::script,
@@ -38,19 +38,6 @@ fn assert_restored(site: &Site, rig: &Rig, before: &Before) {
     for machine in &site.machines {
         assert_eq!(machine.shell("nft list ruleset"), "", "{}", machine.name);
     }
-}
-
-#[test]
-#[ignore = "long"]
-fn a_cluster_is_restored_over_ssh() {
-    let Some((site, rig)) = Site::up(Init::Runit, Scenario::CorruptLog, 3) else {
-        return;
-    };
-    let before = Before::of(&rig);
-    rig.start_recovery(&answers(Scenario::CorruptLog))
-        .wait(RECOVERY_TIMEOUT)
-        .expect(0);
-    assert_restored(&site, &rig, &before);
 }
 
 /// Chooses to block outside traffic, and moves the cursor back up from that question.

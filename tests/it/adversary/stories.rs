@@ -1,0 +1,270 @@
+//! Single incidents on the model cluster, driven by the answers files of the practice cluster.
+
+use firstlight::{
+    exit::Exit,
+    headless::{AnswersDriver, DriverMove, load_answers},
+    practice::Scenario,
+    runbook::Mode,
+    session::{Command, Event},
+};
+
+use super::{
+    cluster::{Cluster, Flags, TASKS, TASKS_IN_BACKUP},
+    log::ModelContent::{self, Blank, Damaged, Original},
+    mischief::{boot, replace},
+    walk::Simulation,
+};
+use crate::session::{
+    RUNBOOK,
+    sim::{Healthy, Sim},
+};
+
+const HEALTHY: [Option<ModelContent>; 3] = [Some(Original); 3];
+const SURVIVOR: [Option<ModelContent>; 3] = [Some(Original), None, None];
+const MOVES_MAX: usize = 40_000;
+
+/// The answers of a scenario, for the model's cluster.
+fn answers(scenario: Scenario) -> String {
+    let text = scenario.answers().1.replace(" practice", " west");
+    text.replace("plan: west", "plan: practice")
+        .replace("kill 6", "kill 3")
+}
+
+fn story(logs: [Option<ModelContent>; 3], tell: impl FnOnce(&mut Simulation)) {
+    let start = Sim::new(RUNBOOK, Mode::Recovery, Healthy);
+    let mut walk = Simulation::over(logs, &start, fastrand::Rng::with_seed(1), true);
+    walk.steady = true;
+    tell(&mut walk);
+}
+
+impl Simulation<'_> {
+    /// Follows an answers file until it ends. Returns `None` if `stop` is reached first.
+    fn follow_file(&mut self, text: &str, stop: Option<&str>) -> Option<(Exit, String)> {
+        let answers = load_answers("answers.yaml", text.as_bytes()).unwrap();
+        let mut driver = AnswersDriver::new(&answers, &self.sim.state);
+        for _ in 0..MOVES_MAX {
+            self.check().unwrap();
+            if stop.is_some() && self.sim.current().as_deref() == stop {
+                return None;
+            }
+            match driver.next_move(&self.sim.state, self.sim.now) {
+                DriverMove::Send(command) => {
+                    if let Err(refusal) = self.try_command(&command) {
+                        return Some((Exit::MissingAnswer, refusal.to_string()));
+                    }
+                }
+                DriverMove::SendAfter(_, command) => drop(self.try_command(&command)),
+                DriverMove::Wait => assert!(self.run_next(), "nothing happens: {}", self.ending()),
+                DriverMove::End(exit, why) => return Some((exit, why)),
+            }
+        }
+        panic!("it does not end: {}", self.ending());
+    }
+
+    #[track_caller]
+    fn reach(&mut self, text: &str, step: &str) {
+        assert_eq!(
+            self.follow_file(text, Some(step)),
+            None,
+            "{}",
+            self.ending()
+        );
+    }
+
+    #[track_caller]
+    fn end_with(&mut self, text: &str, wanted: Exit) -> String {
+        let (exit, why) = self.follow_file(text, None).unwrap();
+        assert_eq!(exit, wanted, "{why}\n{}", self.ending());
+        why
+    }
+
+    fn ending(&self) -> String {
+        let lines = self.trace_lines();
+        lines[lines.len().saturating_sub(5)..].join("\n")
+    }
+
+    fn abandon(&mut self) {
+        let reason = "not today".to_owned();
+        self.try_command(&Command::Abandon { reason }).unwrap();
+    }
+
+    fn has_started(&self, wanted: &str) -> bool {
+        let mut events = self.sim.events.iter();
+        events.any(|(_, event)| matches!(event, Event::AttemptStarted { step, .. } if step.as_str() == wanted))
+    }
+
+    /// Asserts that the cluster serves, after this many commits, with this many tasks.
+    #[track_caller]
+    fn assert_serves(&self, commits: usize, tasks: u32) {
+        let cluster = &self.sim.world;
+        assert!(cluster.serves() && !cluster.orphaned, "{}", self.ending());
+        assert_eq!((cluster.commits.len(), cluster.tasks), (commits, tasks));
+    }
+}
+
+fn power_off(cluster: &mut Cluster, at: usize) {
+    cluster.machines[at].on = false;
+    cluster.stop(at);
+}
+
+#[test]
+fn the_shipped_answers_recover_each_scenario() {
+    for scenario in Scenario::ALL {
+        let logs = match scenario {
+            Scenario::Healthy => HEALTHY,
+            Scenario::LostQuorum => SURVIVOR,
+            Scenario::WipedLog => [None; 3],
+            Scenario::DeadHost => [None, None, Some(Original)],
+            _ => [Some(Damaged); 3],
+        };
+        story(logs, |walk| {
+            let mut text = answers(scenario);
+            match scenario {
+                Scenario::DeadHost => power_off(&mut walk.sim.world, 2),
+                Scenario::PowerCut => text = text.replace("kill 0", "kill 3"),
+                _ => {}
+            }
+            if scenario == Scenario::LostQuorum {
+                walk.end_with(&text, Exit::EndedEarly);
+                walk.assert_serves(0, TASKS);
+            } else {
+                walk.end_with(&text, Exit::Done);
+                walk.assert_serves(1, TASKS_IN_BACKUP);
+            }
+        });
+    }
+}
+
+/// Stops at the question about the surviving log, replaces the other logs, and answers that it was copied.
+fn copy_by_hand(walk: &mut Simulation, others: [Option<ModelContent>; 2]) -> [String; 2] {
+    let text = answers(Scenario::LostQuorum);
+    walk.end_with(&text.replace("  survivor: copy\n", ""), Exit::MissingAnswer);
+    for (at, log) in (1..).zip(others) {
+        replace(
+            &mut walk.sim.world,
+            at,
+            log.map(|log| (log, if log == Blank { 0 } else { 20 })),
+        );
+    }
+    let ticked = text.replace("survivor: copy", "survivor: copied");
+    [
+        ticked.replace("tick: { all: true }", "tick: { only: [] }"),
+        ticked,
+    ]
+}
+
+#[test]
+fn a_log_that_was_copied_by_hand_is_recovered() {
+    story(SURVIVOR, |walk| {
+        let [unticked, _] = copy_by_hand(walk, [Some(Original); 2]);
+        walk.end_with(&unticked, Exit::EndedEarly);
+        walk.assert_serves(0, TASKS);
+    });
+}
+
+#[test]
+fn a_copy_to_only_a_quorum_needs_a_tick() {
+    story(SURVIVOR, |walk| {
+        let [unticked, ticked] = copy_by_hand(walk, [Some(Original), None]);
+        walk.end_with(&unticked, Exit::MissingAnswer);
+        walk.end_with(&ticked, Exit::EndedEarly);
+        walk.assert_serves(0, TASKS);
+    });
+}
+
+/// Blank replicas vote like copies, and would outvote the surviving log.
+#[test]
+fn blank_replicas_are_not_taken_for_copies_of_the_survivor() {
+    story(SURVIVOR, |walk| {
+        let [unticked, ticked] = copy_by_hand(walk, [Some(Blank); 2]);
+        walk.end_with(&unticked, Exit::MissingAnswer);
+        assert!(!walk.has_started("start-normal"));
+        walk.end_with(&ticked, Exit::Done);
+        walk.assert_serves(1, TASKS_IN_BACKUP);
+    });
+}
+
+/// Reaches the commit on a healthy cluster, lets somebody act, and aborts.
+fn abort_after(walk: &mut Simulation, somebody: impl FnOnce(&mut Simulation), exit: Exit) {
+    let text = answers(Scenario::Healthy).replace("keep_log: \"yes\"", "keep_log: \"no\"");
+    walk.reach(&text, "commit");
+    somebody(walk);
+    walk.abandon();
+    walk.end_with(&text, exit);
+}
+
+/// A scheduler with a blank log would register as a new framework, and orphan the running tasks.
+#[test]
+fn an_abort_starts_nothing_if_the_old_logs_were_removed() {
+    story(HEALTHY, |walk| {
+        let remove = |walk: &mut Simulation| {
+            walk.sim
+                .world
+                .machines
+                .iter_mut()
+                .for_each(|host| host.aside.clear())
+        };
+        abort_after(walk, remove, Exit::NotServing);
+        for host in &walk.sim.world.machines {
+            assert_eq!((host.process, host.flags), (None, Flags::Own));
+        }
+    });
+}
+
+#[test]
+fn an_abort_starts_the_cluster_if_a_quorum_was_restored_by_hand() {
+    story(HEALTHY, |walk| {
+        let restore = |walk: &mut Simulation| {
+            (0..3).for_each(|at| walk.sim.world.stop(at));
+            (0..2).for_each(|at| replace(&mut walk.sim.world, at, Some((Original, 20))));
+        };
+        abort_after(walk, restore, Exit::Abandoned);
+        walk.assert_serves(0, TASKS);
+    });
+}
+
+#[test]
+fn an_abort_with_a_dead_host_restarts_the_others() {
+    story(HEALTHY, |walk| {
+        let dies = |walk: &mut Simulation| {
+            power_off(&mut walk.sim.world, 2);
+            let (host, reason) = ("s3".into(), "its disk died".to_owned());
+            walk.try_command(&Command::ExcludeHost { host, reason })
+                .unwrap();
+        };
+        abort_after(walk, dies, Exit::Abandoned);
+        walk.assert_serves(0, TASKS);
+    });
+}
+
+/// The host returns with its normal flags while the others are still isolated.
+#[test]
+fn a_host_that_returns_early_blocks_the_normal_start() {
+    story([None, None, Some(Original)], |walk| {
+        let text = answers(Scenario::DeadHost);
+        power_off(&mut walk.sim.world, 2);
+        walk.reach(&text, "put-back");
+        boot(&mut walk.sim.world, 2);
+        let (exit, why) = walk.follow_file(&text, None).unwrap();
+        assert!(exit != Exit::Done && why.contains("s3"), "{why}");
+        assert!(!walk.has_started("start-normal"));
+        walk.sim.world.stop(2);
+        walk.end_with(&text, Exit::Done);
+        walk.assert_serves(1, TASKS_IN_BACKUP);
+    });
+}
+
+#[test]
+fn the_backup_is_staged_again_if_the_leader_dies_before_the_commit() {
+    story([Some(Damaged); 3], |walk| {
+        let text = answers(Scenario::CorruptLog);
+        walk.reach(&text, "commit");
+        let leader = walk.sim.world.leader.unwrap();
+        walk.sim.world.stop(leader);
+        walk.sim.world.start(leader);
+        walk.end_with(&text, Exit::Done);
+        walk.assert_serves(1, TASKS_IN_BACKUP);
+        let staged = |(_, event): &&(_, Event)| matches!(event, Event::StepDone { step } if step.as_str() == "stage");
+        assert_eq!(walk.sim.events.iter().filter(staged).count(), 2);
+    });
+}
