@@ -155,24 +155,14 @@
 //! - *The gates of a row pass together.* All must pass at one moment, with results that are recent enough. A gate that
 //!   passed some time ago does not count.
 
-pub use ::actions;
-pub use ::actions::client;
-pub use ::aurora;
-pub use ::aurora::{backups, impact, mesos};
+#[macro_use]
+extern crate driver;
+
+#[path = "aurora/commands/mod.rs"]
+pub mod aurora_commands;
 pub mod cli;
-pub mod discovery;
-pub use ::engine;
-pub use ::engine::journal;
-pub mod exit;
-pub mod headless;
-pub use ::hosts;
-pub use ::logs::{logscan, replog};
-pub mod plain;
-pub use ::practice;
-pub use ::runbook;
-pub use ::runbook::{inventory, shipped};
-pub use ::session;
-pub use ::text;
-pub use ::text::{digest, table, units};
-pub use ::ui;
-pub use ::ui::report;
+pub mod discover;
+pub mod doctor;
+pub mod drills;
+pub mod etcd;
+mod system;

@@ -5,11 +5,11 @@ use std::process::ExitCode;
 fn main() -> ExitCode {
     let mut args = std::env::args_os();
     match args.nth(1) {
-        Some(first) if first == firstlight::hosts::EXEC_STUB => {
-            ExitCode::from(u8::try_from(firstlight::hosts::exec_stub(args)).unwrap_or(u8::MAX))
+        Some(first) if first == hosts::EXEC_STUB => {
+            ExitCode::from(u8::try_from(hosts::exec_stub(args)).unwrap_or(u8::MAX))
         }
-        Some(first) if first == firstlight::hosts::helper::HELPER_COMMAND => {
-            firstlight::cli::run_remote_helper()
+        Some(first) if first == hosts::helper::HELPER_COMMAND => {
+            firstlight::aurora_commands::run_remote_helper()
         }
         _ => firstlight::cli::main(),
     }

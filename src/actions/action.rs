@@ -10,21 +10,26 @@ use hosts::Precondition;
 use session::{ActionPrediction, Report};
 
 /// Refuses to run a change as a check.
-pub(crate) fn not_a_check() -> CheckResult {
+pub fn not_a_check() -> CheckResult {
     Err("this kind changes something and cannot be used as a check".to_owned())
 }
 
 /// Refuses to run a check as a change.
-pub(crate) fn not_an_action() -> ActionResult {
+pub fn not_an_action() -> ActionResult {
     failed("this kind only checks and cannot be used as an action")
 }
 
 /// Implements a kind that can change something. The `Kind` knows whether it is read-only.
 #[async_trait]
-pub(crate) trait ActionImpl: Sync {
+pub trait ActionImpl: Sync {
     /// Checks once.
     async fn check(&self, _: &Context<'_>) -> CheckResult {
         not_a_check()
+    }
+
+    /// `Some` if `possible` can run this check ahead of its step.
+    fn early_check(&self) -> Option<EarlyCheck> {
+        None
     }
 
     /// Makes the change.
@@ -55,13 +60,18 @@ pub(crate) trait ActionImpl: Sync {
 
 /// Implements a kind that only checks.
 #[async_trait]
-pub(crate) trait Probe: Sync {
+pub trait Probe: Sync {
     /// See [`ActionImpl::check`].
     async fn check(&self, context: &Context<'_>) -> CheckResult;
 
     /// See [`ActionImpl::preconditions`].
     fn preconditions(&self, _: &Context<'_>, _: &Report) -> Vec<Precondition> {
         Vec::new()
+    }
+
+    /// See [`ActionImpl::early_check`].
+    fn early_check(&self) -> Option<EarlyCheck> {
+        None
     }
 
     /// The text of a preview, if the check itself would only take time.
@@ -76,6 +86,10 @@ impl<P: Probe> ActionImpl for P {
         Probe::check(self, context).await
     }
 
+    fn early_check(&self) -> Option<EarlyCheck> {
+        Probe::early_check(self)
+    }
+
     async fn act(&self, _: &Context<'_>) -> ActionResult {
         not_an_action()
     }
@@ -87,4 +101,12 @@ impl<P: Probe> ActionImpl for P {
     fn preconditions(&self, context: &Context<'_>, report: &Report) -> Vec<Precondition> {
         Probe::preconditions(self, context, report)
     }
+}
+
+/// What a check has to show before the outage, if its result does not depend on the steps before it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum EarlyCheck {
+    MustPass,
+    /// It may fail now, but must not be unknown.
+    MustAnswer,
 }

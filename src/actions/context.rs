@@ -25,7 +25,7 @@ use session::{
 };
 
 /// Everything that one action or check can use.
-pub(super) struct Context<'a> {
+pub struct Context<'a> {
     pub env: &'a Environment,
     pub host_name: &'a HostName,
     pub host: Arc<dyn Host>,
@@ -42,7 +42,7 @@ pub(super) struct Context<'a> {
 
 /// The programs of one attempt. The host keeps each under the attempt's name and a number.
 #[derive(Debug, Default)]
-pub(super) struct AttemptPrograms {
+pub struct AttemptPrograms {
     /// Whether an earlier process may have started them.
     pub is_reattached: bool,
     count: AtomicU32,
@@ -314,7 +314,7 @@ async fn on_blocking_thread<T: Send + 'static>(
 
 /// Why an action was not completed.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum ActionError {
+pub enum ActionError {
     /// A condition was not met; nothing was done.
     Refused(String),
     /// It failed, and the remaining state is known.
@@ -329,7 +329,7 @@ pub(super) enum ActionError {
 
 impl ActionError {
     /// Converts the error to a refusal, because nothing had been changed yet and nothing must be undone.
-    pub(super) fn into_refusal(self) -> Self {
+    pub fn into_refusal(self) -> Self {
         match self {
             Self::Failed(why) | Self::InDoubt(why) => Self::Refused(why),
             _ => self,
@@ -337,7 +337,7 @@ impl ActionError {
     }
 
     /// Converts the error to a prediction, if it occurs while predicting.
-    pub(super) fn into_prediction(self) -> ActionPrediction {
+    pub fn into_prediction(self) -> ActionPrediction {
         let possible = match &self {
             Self::Refused(_) | Self::Failed(_) => Finding::Fails,
             _ => Finding::Unknown,
@@ -346,23 +346,23 @@ impl ActionError {
     }
 }
 
-pub(super) type ActionResult = Result<Report, ActionError>;
-pub(super) type PredictResult = Result<ActionPrediction, ActionError>;
+pub type ActionResult = Result<Report, ActionError>;
+pub type PredictResult = Result<ActionPrediction, ActionError>;
 /// The result of a check. An error makes the result unknown, and says why.
-pub(super) type CheckResult = Result<Report, String>;
+pub type CheckResult = Result<Report, String>;
 
 /// Returns [`ActionError::Refused`].
-pub(super) fn refused<T>(why: impl Into<String>) -> Result<T, ActionError> {
+pub fn refused<T>(why: impl Into<String>) -> Result<T, ActionError> {
     Err(ActionError::Refused(why.into()))
 }
 
 /// Returns [`ActionError::Failed`].
-pub(super) fn failed<T>(why: impl Into<String>) -> Result<T, ActionError> {
+pub fn failed<T>(why: impl Into<String>) -> Result<T, ActionError> {
     Err(ActionError::Failed(why.into()))
 }
 
 /// Returns [`ActionError::InDoubt`].
-pub(super) fn in_doubt<T>(why: impl Into<String>) -> Result<T, ActionError> {
+pub fn in_doubt<T>(why: impl Into<String>) -> Result<T, ActionError> {
     Err(ActionError::InDoubt(why.into()))
 }
 
@@ -390,7 +390,7 @@ impl From<HostError> for ActionError {
 }
 
 /// Converts an error that occurred while reading, before any change.
-pub(super) fn nothing_changed(error: HostError) -> ActionError {
+pub fn nothing_changed(error: HostError) -> ActionError {
     match error {
         HostError::ConnectionLost { .. } => {
             ActionError::Unreadable(format!("{error}; nothing was changed"))
@@ -401,7 +401,7 @@ pub(super) fn nothing_changed(error: HostError) -> ActionError {
 }
 
 /// Converts an error that occurred after a partial change; `done` describes that change.
-pub(super) fn partly_done(error: HostError, done: &str) -> ActionError {
+pub fn partly_done(error: HostError, done: &str) -> ActionError {
     match ActionError::from(error) {
         ActionError::Failed(why) => ActionError::Failed(format!("{why}; {done}")),
         ActionError::InDoubt(why) => ActionError::InDoubt(format!("{why}; {done}")),
@@ -434,7 +434,7 @@ impl From<ActionError> for Outcome {
 }
 
 /// Passes if the condition is true, otherwise fails.
-pub(super) fn finding_from_bool(condition: bool) -> Finding {
+pub fn finding_from_bool(condition: bool) -> Finding {
     if condition {
         Finding::Holds
     } else {
@@ -443,12 +443,12 @@ pub(super) fn finding_from_bool(condition: bool) -> Finding {
 }
 
 /// Creates the report of a check that passes if the condition is true, and otherwise fails.
-pub(super) fn passes_if(condition: bool, summary: impl Into<String>) -> Report {
+pub fn passes_if(condition: bool, summary: impl Into<String>) -> Report {
     Report::new(finding_from_bool(condition), summary)
 }
 
 /// Combines two findings: a failure outweighs an unknown result, and both outweigh a pass.
-pub(super) fn worse_finding(first: Finding, second: Finding) -> Finding {
+pub fn worse_finding(first: Finding, second: Finding) -> Finding {
     if first == Finding::Fails || second == Finding::Holds {
         first
     } else {
@@ -457,6 +457,6 @@ pub(super) fn worse_finding(first: Finding, second: Finding) -> Finding {
 }
 
 /// Creates the prediction of an action that is possible now.
-pub(super) fn feasible(would: impl Into<String>) -> ActionPrediction {
+pub fn feasible(would: impl Into<String>) -> ActionPrediction {
     ActionPrediction::new(Finding::Holds, would)
 }

@@ -1,4 +1,4 @@
-//! Two macros that declare the fields and the outputs of a kind. `aurora/sweep.rs` is a short example of both.
+//! Two macros that declare the fields and the outputs of a kind. `kinds/wait.rs` is a short example.
 
 use std::collections::BTreeMap;
 
@@ -13,6 +13,7 @@ use crate::wording::yes_no;
 /// - The comments become the schema of runbooks.
 /// - Each `Text` is checked and rendered, also in an `Option`, a `Vec` or a map.
 /// - A field with `= default` may be missing, and the journal omits it if it has the default of its type.
+#[macro_export]
 macro_rules! fields {
     (
         $(#[$meta:meta])*
@@ -25,7 +26,7 @@ macro_rules! fields {
         #[serde(deny_unknown_fields)]
         pub struct $Kind {$(
             $(#[$field_meta])*
-            $(#[serde($default, skip_serializing_if = "crate::declare::is_default")])?
+            $(#[serde($default, skip_serializing_if = "is_default")])?
             pub $field: $Type,
         )*}
 
@@ -53,7 +54,7 @@ macro_rules! fields {
             $(($Only))?
             $({$(
                 $(#[$field_meta])*
-                $(#[serde($default, skip_serializing_if = "crate::declare::is_default")])?
+                $(#[serde($default, skip_serializing_if = "is_default")])?
                 $field: $Type,
             )*})?,
         )*}
@@ -75,6 +76,7 @@ macro_rules! fields {
 /// - A `bool` becomes `yes` or `no`.
 /// - `None` has no member.
 /// - Another struct of outputs adds its own members.
+#[macro_export]
 macro_rules! outputs {
     (
         $(#[$meta:meta])*
@@ -110,14 +112,12 @@ macro_rules! outputs {
     };
 }
 
-pub(crate) use {fields, outputs};
-
-pub(crate) fn is_default<T: Default + PartialEq>(value: &T) -> bool {
+pub fn is_default<T: Default + PartialEq>(value: &T) -> bool {
     *value == T::default()
 }
 
 /// A type that a field in `outputs!` can have.
-pub(crate) trait OutputField {
+pub trait OutputField {
     /// Returns the names of the members that a field with this name can add.
     fn members(name: &str) -> Vec<String> {
         vec![name.to_owned()]
@@ -163,23 +163,20 @@ impl<T: OutputField> OutputField for Option<T> {
 }
 
 /// Adds a member to a JSON object, for outputs that have no fixed list.
-pub(crate) fn add_member(object: &mut Value, name: &str, value: Value) {
+pub fn add_member(object: &mut Value, name: &str, value: Value) {
     if let Some(members) = object.as_object_mut() {
         members.insert(name.to_owned(), value);
     }
 }
 
 /// Lists a required register and the optional ones that are given, for `Spec::registers`.
-pub(crate) fn register_names<'a>(
-    required: &'a str,
-    optional: &[&'a Option<String>],
-) -> Vec<&'a str> {
+pub fn register_names<'a>(required: &'a str, optional: &[&'a Option<String>]) -> Vec<&'a str> {
     let present = optional.iter().filter_map(|name| name.as_deref());
     std::iter::once(required).chain(present).collect()
 }
 
 /// Passes on the group in the field `among`, and the variable of its hosts in the field `key`, for `Spec::references`.
-pub(crate) fn visit_group_references<'a>(
+pub fn visit_group_references<'a>(
     group: &'a str,
     (key, var): (&str, &'a str),
     visit: &mut dyn FnMut(&[&str], Reference<'a>),

@@ -24,7 +24,7 @@ pub struct Environment {
     pub evidence: Option<EvidenceStore>,
     /// The session's journal, which must be writable for any change; none without a session.
     pub journal: Option<Arc<engine::journal::JournalFile>>,
-    pub(super) http: Result<reqwest::Client, String>,
+    pub http: Result<reqwest::Client, String>,
 }
 
 impl Environment {
@@ -66,31 +66,31 @@ impl Environment {
     }
 
     /// Returns the connection to a host.
-    pub(super) fn host(&self, name: &HostName) -> Result<Arc<dyn Host>, String> {
+    pub fn host(&self, name: &HostName) -> Result<Arc<dyn Host>, String> {
         self.hosts
             .get(name)
             .ok_or_else(|| format!("the inventory has no host {name}"))
     }
 
     /// Returns the names of all hosts of the inventory.
-    pub(super) fn host_names(&self) -> impl Iterator<Item = &HostName> {
+    pub fn host_names(&self) -> impl Iterator<Item = &HostName> {
         all_host_names(&self.inventory)
     }
 
     /// Returns the configuration of a service.
-    pub(super) fn service(&self, name: &Text) -> Result<&ServiceTemplates, String> {
+    pub fn service(&self, name: &Text) -> Result<&ServiceTemplates, String> {
         let templates = self.inventory.services.get(name.as_str());
         templates.ok_or_else(|| format!("the inventory has no service {name}"))
     }
 
     /// Returns the firewall configuration.
-    pub(super) fn firewall(&self) -> Result<&FirewallConfig, String> {
+    pub fn firewall(&self) -> Result<&FirewallConfig, String> {
         let firewall = self.inventory.firewall.as_ref();
         firewall.ok_or_else(|| "the inventory has no `firewall`, so none is changed".to_owned())
     }
 
     /// Expands a text of the inventory for a host.
-    pub(super) fn render(&self, host: &HostName, text: &Text) -> Result<String, String> {
+    pub fn render(&self, host: &HostName, text: &Text) -> Result<String, String> {
         let names = HostVars {
             inventory: &self.inventory,
             host,
@@ -105,7 +105,7 @@ impl Environment {
 }
 
 /// Returns the names of all hosts of an inventory.
-pub(super) fn all_host_names(inventory: &Inventory) -> impl Iterator<Item = &HostName> {
+pub fn all_host_names(inventory: &Inventory) -> impl Iterator<Item = &HostName> {
     inventory
         .groups
         .values()

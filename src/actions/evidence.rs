@@ -32,7 +32,7 @@ const NAME_MAX: usize = 160;
 /// Number of digest digits in the file names of checks.
 const DIGEST_DIGITS: usize = 12;
 /// Name of the evidence directory in a session's directory.
-pub(super) const EVIDENCE_DIR: &str = "evidence";
+pub const EVIDENCE_DIR: &str = "evidence";
 
 /// A saved evidence file.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -114,12 +114,12 @@ impl EvidenceStore {
     }
 
     /// Returns the session's directory.
-    pub(super) fn session_dir(&self) -> &Path {
+    pub fn session_dir(&self) -> &Path {
         &self.session_dir
     }
 
     /// Returns the session's name, which is the name of its directory.
-    pub(super) fn session_name(&self) -> Option<String> {
+    pub fn session_name(&self) -> Option<String> {
         Some(self.session_dir.file_name()?.to_string_lossy().into_owned())
     }
 
@@ -171,7 +171,7 @@ impl EvidenceStore {
     }
 
     /// Adds a file that was saved on another machine, with the same name.
-    pub(super) fn import(&self, name: &str, bytes: &[u8]) -> Result<(), EvidenceError> {
+    pub fn import(&self, name: &str, bytes: &[u8]) -> Result<(), EvidenceError> {
         let dir = self.session_dir.join(EVIDENCE_DIR);
         self.prepare_dir(&dir)?;
         write_atomically(&dir, &dir.join(name), bytes)

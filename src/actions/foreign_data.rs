@@ -40,7 +40,7 @@ const NOTES_DIR: &str = "left-in-place";
 
 /// Who owns the data at a path from which something was renamed.
 #[derive(PartialEq)]
-pub(super) enum DataOwner {
+pub enum DataOwner {
     /// A file that this session left there.
     ThisSession,
     /// Something that somebody else created, with a description.
@@ -73,7 +73,7 @@ struct PathNote {
 }
 
 /// Reports who owns the data at `to`, from which something was moved to `from`.
-pub(super) async fn find_data_owner(
+pub async fn find_data_owner(
     context: &Context<'_>,
     from: &str,
     to: &str,
@@ -125,7 +125,7 @@ async fn find_foreign_change(
 }
 
 /// Returns whether a path is as this session left it, although the moved original is gone.
-pub(super) async fn is_unchanged(
+pub async fn is_unchanged(
     context: &Context<'_>,
     from: &str,
     to: &str,
@@ -139,19 +139,19 @@ pub(super) async fn is_unchanged(
 }
 
 /// Notes the state of a path after something was moved away from it.
-pub(super) async fn start_tracking(context: &Context<'_>, from: &str, to: &str) {
+pub async fn start_tracking(context: &Context<'_>, from: &str, to: &str) {
     update_note(context, from, to, true).await;
 }
 
 /// Removes the note, because the original is back.
-pub(super) fn stop_tracking(context: &Context<'_>, from: &str) {
+pub fn stop_tracking(context: &Context<'_>, from: &str) {
     if let Some(dir) = notes_dir(context) {
         let _ = fs::remove_file(dir.join(note_file_name(context, from)));
     }
 }
 
 /// Updates the notes before an action: records changes by others, and that an action is running.
-pub(super) async fn before_action(context: &Context<'_>, kind: &Kind) {
+pub async fn before_action(context: &Context<'_>, kind: &Kind) {
     for mut state in notes_of_host(context) {
         let reading = timeout(NOTE_TIMEOUT, async {
             let stat = context.host.stat(&state.to).await.ok()?;
@@ -168,7 +168,7 @@ pub(super) async fn before_action(context: &Context<'_>, kind: &Kind) {
 }
 
 /// Updates the notes after an action, for all paths of its host from which something was moved away.
-pub(super) async fn after_action(context: &Context<'_>, kind: &Kind) {
+pub async fn after_action(context: &Context<'_>, kind: &Kind) {
     let may_keep_writing = kind.can_reattach() && !matches!(kind.get(), Some(Service::Stop(_)));
     for state in notes_of_host(context)
         .into_iter()
@@ -287,7 +287,7 @@ fn owning_action(context: &Context<'_>) -> Option<Kind> {
 }
 
 /// Explains why nothing was moved back over somebody's data, and how to do it by hand.
-pub(super) fn explain_foreign_data(from: &str, to: &str, others: &str, was_absent: bool) -> String {
+pub fn explain_foreign_data(from: &str, to: &str, others: &str, was_absent: bool) -> String {
     let explanation =
         format!("{to} was not touched, since someone else has put data there: {others}");
     if was_absent {
@@ -302,7 +302,7 @@ pub(super) fn explain_foreign_data(from: &str, to: &str, others: &str, was_absen
 }
 
 /// Explains why nothing was moved back because of restored data on another host, and how to do it by hand.
-pub(super) fn explain_restored_elsewhere(from: &str, to: &str, others: &str) -> String {
+pub fn explain_restored_elsewhere(from: &str, to: &str, others: &str) -> String {
     let by_hand = manual_restore_command(from, to);
     format!(
         "{to} stays empty: {others}. The renamed original stays at {from}. To restore it anyway, first stop what \

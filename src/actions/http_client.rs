@@ -4,16 +4,16 @@ use std::time::Duration;
 
 use reqwest::{Client, ClientBuilder, RequestBuilder, redirect::Policy};
 
-use super::reach::read_pem;
-use crate::client::{ClientCertificate, Trust, http_builder, https_builder};
+use crate::credentials::read_pem;
+use hosts::tls::{ClientCertificate, Trust, http_builder, https_builder};
 
 /// Longest time to connect.
 const CONNECT_MAX: Duration = Duration::from_secs(5);
 /// Maximum size of a saved body.
-pub(super) const BODY_BYTES_MAX: usize = 1024 * 1024;
+pub const BODY_BYTES_MAX: usize = 1024 * 1024;
 
 /// Creates the client for `http://` addresses.
-pub(super) fn plain_client() -> Result<Client, String> {
+pub fn plain_client() -> Result<Client, String> {
     http_builder()
         .and_then(build_client)
         .map_err(|why| format!("cannot set up HTTP: {why}"))
@@ -21,10 +21,7 @@ pub(super) fn plain_client() -> Result<Client, String> {
 
 /// Creates a client for `https://` addresses from PEM files. Without them, it trusts the machine's certificate
 /// authorities and has no client certificate.
-pub(super) fn tls_client(
-    ca: Option<&str>,
-    cert_and_key: Option<(&str, &str)>,
-) -> Result<Client, String> {
+pub fn tls_client(ca: Option<&str>, cert_and_key: Option<(&str, &str)>) -> Result<Client, String> {
     let trust = match ca {
         Some(ca) => Trust::Authorities(read_pem_file(ca)?),
         None => Trust::Machine,
@@ -43,7 +40,7 @@ fn read_pem_file(file: &str) -> Result<Vec<u8>, String> {
     read_pem(file).map_err(|why| format!("reading {file}: {why}"))
 }
 
-pub(super) struct Response {
+pub struct Response {
     pub status: u16,
     pub body: Vec<u8>,
     /// Whether the body was longer than the limit.
@@ -53,7 +50,7 @@ pub(super) struct Response {
 }
 
 /// Why there is no answer.
-pub(super) enum HttpError {
+pub enum HttpError {
     /// The request was not sent.
     NotSent(String),
     /// The request may have arrived.
@@ -61,7 +58,7 @@ pub(super) enum HttpError {
 }
 
 /// Sends a request, and reads the body up to [`BODY_BYTES_MAX`].
-pub(super) async fn send(request: RequestBuilder) -> Result<Response, HttpError> {
+pub async fn send(request: RequestBuilder) -> Result<Response, HttpError> {
     let (client, request) = request.build_split();
     let request = request.map_err(|error| HttpError::NotSent(root_cause(&error.without_url())))?;
     let mut response = client.execute(request).await.map_err(classify_error)?;

@@ -7,33 +7,27 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use reqwest::Url;
+use tokio::io::AsyncReadExt as _;
 
-use super::{
-    aurora::log_source::{JOURNAL_PREFIX, ZONE_VAR},
-    reach::{client_options, zookeeper_credentials},
-};
 use crate::{
+    credentials::zookeeper_credentials,
     environment::all_host_names,
-    kinds::{
-        Backups, Files, Master, Port, Process, Service, Typed, Vars, port::parse_address, typed,
-        zookeeper::NO_ENSEMBLE,
-    },
+    kinds::{Port, Process, Service, kind_lists, port::parse_address, zookeeper::NO_ENSEMBLE},
+    prelude::*,
     wording::error_text,
 };
-use ::aurora::{
-    ensemble::{Ensemble, path_problem},
-    flags::MasterAddress,
-    version::AuroraVersion,
-};
-use hosts::Hosts;
 use runbook::{
     Mode,
-    inventory::{HostVars, Inventory, PasswordSource},
+    inventory::{HostVars, Inventory},
     kind::{Kind, ValueFormat, file_name},
     model::{Condition, GroupName, HostName, LOCAL, Runbook, Step, Target},
     problem::DocPath,
     template::{self, PlaceholderName},
     text::Text,
+};
+use text::units::{
+    ensemble::{Ensemble, path_problem},
+    master_address::MasterAddress,
 };
 
 /// An unreadable value.
@@ -48,7 +42,7 @@ pub struct InvalidValue {
 }
 
 impl InvalidValue {
-    fn new(path: DocPath, why: impl Into<String>, step: Option<&Step>) -> Self {
+    pub fn new(path: DocPath, why: impl Into<String>, step: Option<&Step>) -> Self {
         Self {
             path,
             why: why.into(),
@@ -58,9 +52,9 @@ impl InvalidValue {
 }
 
 /// A step on one of the hosts where it may run.
-struct StepOnHost<'a> {
+pub struct StepOnHost<'a> {
     inventory: &'a Inventory,
-    step: &'a Step,
+    pub step: &'a Step,
     host: HostName,
 }
 
@@ -72,7 +66,7 @@ impl StepOnHost<'_> {
         }
     }
 
-    fn render(&self, text: &Text) -> Option<String> {
+    pub fn render(&self, text: &Text) -> Option<String> {
         template::render(text, &self.lookup()).ok()
     }
 
@@ -82,7 +76,7 @@ impl StepOnHost<'_> {
     }
 
     /// Reports the first value in a text; `None` if parts of the text do not come from the inventory.
-    fn problem_in(&self, text: &str, why: &str) -> Option<InvalidValue> {
+    pub fn problem_in(&self, text: &str, why: &str) -> Option<InvalidValue> {
         let names = template::names(text).ok()?;
         let paths = names
             .iter()
@@ -137,115 +131,16 @@ pub fn find_invalid_values(
             }
         }
     }
-    problems.extend(find_unreadable_credentials(inventory, asks_zookeeper));
-    problems.extend(find_backups_in_moved_dirs(runbook, &rows));
-    problems.extend(find_real_master_addresses(&rows));
+    if asks_zookeeper {
+        problems.extend(find_unreadable_zookeeper_login(inventory));
+    }
+    for list in kind_lists() {
+        problems.extend((list.invalid_values)(runbook, inventory, &rows));
+    }
     problems.extend(find_shared_addresses(runbook, inventory));
     let mut paths = BTreeSet::new();
     problems.retain(|problem| paths.insert(problem.path.clone()));
     problems
-}
-
-/// Finds backup directories inside a directory that a step renames: the backups would no longer be found.
-fn find_backups_in_moved_dirs(runbook: &Runbook, rows: &[StepOnHost<'_>]) -> Vec<InvalidValue> {
-    let actions = runbook
-        .steps_with_phases()
-        .flat_map(|(_, step)| &step.actions);
-    let backups: Vec<&Backups> = actions.filter_map(|action| action.kind.get()).collect();
-    let mut problems = Vec::new();
-    for rows in rows.chunk_by(|first, second| first.step.id == second.step.id) {
-        for action in rows.iter().take(1).flat_map(|row| &row.step.actions) {
-            let Some(Files::MoveAside { path, .. }) = action.kind.get() else {
-                continue;
-            };
-            for row in rows {
-                let Some(moved) = row
-                    .render(path)
-                    .filter(|moved| top_level_error(moved.trim()).is_none())
-                else {
-                    continue;
-                };
-                let moved = with_slash(&moved);
-                let why = format!(
-                    "this directory is in {moved}, which is renamed before the backups are read: copy the backups to \
-                     another place, and enter that path"
-                );
-                for Backups { dir, .. } in &backups {
-                    if row
-                        .render(dir)
-                        .is_some_and(|dir| with_slash(&dir).starts_with(&moved))
-                    {
-                        problems.extend(row.problem_in(dir.as_str(), &why));
-                    }
-                }
-            }
-        }
-    }
-    problems
-}
-
-fn with_slash(directory: &str) -> String {
-    format!("{}/", directory.trim().trim_end_matches('/'))
-}
-
-/// Finds addresses that must have no master, but are those of the real master. Isolated schedulers would
-/// connect to it.
-fn find_real_master_addresses(rows: &[StepOnHost<'_>]) -> Vec<InvalidValue> {
-    let (mut must_be_unused, mut real) = (Vec::new(), BTreeSet::new());
-    for row in rows {
-        for kind in row
-            .step
-            .guard
-            .iter()
-            .chain(row.step.gates.iter().map(|gate| &gate.kind))
-        {
-            match typed(kind) {
-                Typed::Port(Port::NoMasterAt(at)) => must_be_unused.push((row, at)),
-                Typed::Port(Port::MasterAt(at)) | Typed::Master(Master { url: at, .. }) => {
-                    real.extend(
-                        row.render(at)
-                            .iter()
-                            .flat_map(|at| master_endpoints(at.trim())),
-                    );
-                }
-                _ => {}
-            }
-        }
-    }
-    let reached = must_be_unused.into_iter().filter_map(|(row, at)| {
-        let master = master_endpoints(row.render(at)?.trim()).into_iter().find(|master| real.contains(master))?;
-        let why = format!(
-            "{master} is the real Mesos master: a scheduler with an empty log would connect to it and kill every \
-             task. Enter an address where nothing answers, such as zk://localhost:1111/mesos/master"
-        );
-        row.problem_in(at.as_str(), &why)
-    });
-    reached.collect()
-}
-
-/// Returns each place where an address, or a comma-separated list, leads to a master.
-fn master_endpoints(text: &str) -> Vec<String> {
-    match MasterAddress::parse(text) {
-        Ok(MasterAddress::ZooKeeper { hosts, path }) => hosts
-            .iter()
-            .map(|host| format!("{host}{}", path.trim_end_matches('/')))
-            .collect(),
-        Ok(MasterAddress::Direct(at)) => vec![at.to_string()],
-        Ok(MasterAddress::File(_)) => Vec::new(),
-        Err(_) => {
-            let urls = text
-                .split(',')
-                .filter_map(|item| Url::parse(item.trim()).ok());
-            urls.filter_map(|url| {
-                Some(format!(
-                    "{}:{}",
-                    url.host_str()?,
-                    url.port_or_known_default()?
-                ))
-            })
-            .collect()
-        }
-    }
 }
 
 /// Finds addresses that two hosts of a group share: a check of one host would describe the other.
@@ -256,8 +151,10 @@ fn find_shared_addresses(runbook: &Runbook, inventory: &Inventory) -> Vec<Invali
             continue;
         };
         for gate in &step.gates {
-            let (Typed::Port(Port::Open(at) | Port::Closed(at))
-            | Typed::Vars(Vars { url: at, .. })) = typed(&gate.kind)
+            let mut formats = gate.kind.formats().into_iter();
+            let own = formats.find(|(_, format)| matches!(format, ValueFormat::HostUrl));
+            let ((Some(Port::Open(at) | Port::Closed(at)), _) | (_, Some((at, _)))) =
+                (gate.kind.get(), own)
             else {
                 continue;
             };
@@ -292,11 +189,11 @@ fn find_unidentifiable_process(
     inventory: &Inventory,
     step: &Step,
 ) -> Option<InvalidValue> {
-    let Typed::Process(
+    let Some(
         Process::Present(name)
         | Process::Absent(name)
         | Process::AbsentEverywhere { service: name, .. },
-    ) = typed(kind)
+    ) = kind.get()
     else {
         return None;
     };
@@ -314,7 +211,7 @@ fn find_useless_status_command(
     inventory: &Inventory,
     step: &Step,
 ) -> Option<InvalidValue> {
-    let Typed::Service(Service::Running(name) | Service::Stopped(name)) = typed(kind) else {
+    let Some(Service::Running(name) | Service::Stopped(name)) = kind.get() else {
         return None;
     };
     let service = inventory
@@ -440,35 +337,6 @@ fn find_invalid_zones(inventory: &Inventory) -> Vec<InvalidValue> {
     problems.collect()
 }
 
-/// Finds credentials that cannot be read on this machine.
-fn find_unreadable_credentials(inventory: &Inventory, asks_zookeeper: bool) -> Vec<InvalidValue> {
-    let (cluster, mut problems) = (DocPath::root().key("cluster"), Vec::new());
-    if let Err(error) = client_options(&inventory.api, &Hosts::new(inventory, None)) {
-        let (key, hint) = match &inventory.api.password {
-            Some(PasswordSource::File(file)) if !file.starts_with('/') => {
-                ("password", ": enter the complete path, starting with /")
-            }
-            Some(_) => ("password", ""),
-            None => ("ca_file", ""),
-        };
-        problems.push(InvalidValue::new(
-            cluster.key("api").key(key),
-            format!("{error}{hint}"),
-            None,
-        ));
-    }
-    if let Err(error) = zookeeper_credentials(inventory)
-        && asks_zookeeper
-    {
-        problems.push(InvalidValue::new(
-            cluster.key("zookeeper_auth"),
-            error.to_string(),
-            None,
-        ));
-    }
-    problems
-}
-
 /// Returns the values that a kind cannot read, each with the reason. Sets `asks_zookeeper` if it needs ZooKeeper.
 fn find_invalid_texts<'k>(
     kind: &'k Kind,
@@ -507,14 +375,14 @@ fn find_invalid_texts<'k>(
 /// Describes what is wrong with a text, if anything.
 fn format_error(value: &str, format: ValueFormat<'_>, inventory: &Inventory) -> Option<String> {
     match format {
-        ValueFormat::Url => url_error(value),
-        ValueFormat::MasterUrls => master_urls_error(value),
+        ValueFormat::Url | ValueFormat::HostUrl => url_error(value),
+        ValueFormat::Parsed(problem) => problem(value),
         ValueFormat::MasterAddress => MasterAddress::parse(value).err().map(error_text),
         ValueFormat::Port => port_error(value),
         ValueFormat::Log if value.starts_with(JOURNAL_PREFIX) => None,
         ValueFormat::Path | ValueFormat::Log | ValueFormat::FlagsFile => path_error(value),
         ValueFormat::OwnDirectory => path_error(value).or_else(|| top_level_error(value)),
-        ValueFormat::Release => release_error(value),
+
         ValueFormat::Quorum(group) => count_error(value)
             .or_else(|| quorum_error(value, inventory.hosts_of(&GroupName::from(group?)).len())),
         ValueFormat::ZooKeeper(_) => value.parse::<Ensemble>().err().map(error_text),
@@ -548,25 +416,6 @@ fn quorum_error(text: &str, hosts: usize) -> Option<String> {
     }
 }
 
-fn release_error(text: &str) -> Option<String> {
-    let Some(version) = AuroraVersion::parse(text).filter(|version| !version.is_implausibly_new())
-    else {
-        return Some(format!(
-            "`{text}` is not an Aurora release: enter it like 0.22.0"
-        ));
-    };
-    if let Some(release) = text.trim().strip_prefix(['v', 'V']) {
-        return Some(format!("`{text}` is the name of a tag: enter {release}"));
-    }
-    // Without quotes, 0.20 is a number and loses its last zero.
-    version.is_older_than_known().then(|| {
-        format!(
-            "`{text}` is not an Aurora release: enter it completely, for example 0.{}0.0",
-            text.trim_start_matches("0.")
-        )
-    })
-}
-
 fn path_error(text: &str) -> Option<String> {
     if text.contains(['\u{201c}', '\u{201d}', '\u{201e}', '\u{2018}', '\u{2019}']) {
         return Some(format!(
@@ -581,7 +430,7 @@ fn path_error(text: &str) -> Option<String> {
 }
 
 /// A renamed directory must belong to a single program.
-fn top_level_error(text: &str) -> Option<String> {
+pub fn top_level_error(text: &str) -> Option<String> {
     let parts = text.split('/').filter(|part| !part.is_empty()).count();
     (parts < 2).then(|| {
         format!(
@@ -604,23 +453,23 @@ fn port_error(text: &str) -> Option<String> {
         .then(|| format!("`{text}` is not an address with a port: enter it like s1:8081"))
 }
 
-fn url_error(text: &str) -> Option<String> {
+pub fn url_error(text: &str) -> Option<String> {
     let is_valid = Url::parse(text)
         .is_ok_and(|url| matches!(url.scheme(), "http" | "https") && url.host_str().is_some());
     (!is_valid).then(|| format!("`{text}` is not a web address: enter it like http://s1:8081"))
 }
 
-/// Checks a comma-separated list of addresses.
-fn master_urls_error(text: &str) -> Option<String> {
-    text.split(',').map(str::trim).find_map(|item| {
-        let page = ["/state", "/state.json"]
-            .into_iter()
-            .find(|page| item.trim_end_matches('/').ends_with(page));
-        url_error(item)
-            .or_else(|| page.map(|page| format!("`{item}` is a page of the master: remove {page}")))
-    })
-}
+/// Prefix of a unit's name.
+pub const JOURNAL_PREFIX: &str = "journal:";
 
+/// Variable of a host, a group or the cluster with the time zone of its logs.
+pub const ZONE_VAR: &str = "timezone";
+
+fn find_unreadable_zookeeper_login(inventory: &Inventory) -> Option<InvalidValue> {
+    let error = zookeeper_credentials(inventory).err()?;
+    let path = DocPath::root().key("cluster").key("zookeeper_auth");
+    Some(InvalidValue::new(path, error.to_string(), None))
+}
 #[cfg(test)]
 mod tests {
     use super::always_succeeds;

@@ -46,7 +46,7 @@ const BATCH_DELAY: Duration = Duration::from_secs(1);
 const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(20);
 
 /// Returns the longest wait for a transfer of this size.
-pub(super) fn transfer_timeout(bytes: u64) -> Duration {
+pub fn transfer_timeout(bytes: u64) -> Duration {
     WRITE_MAX + Duration::from_secs(bytes / BYTES_PER_SECOND_MIN)
 }
 

@@ -14,7 +14,7 @@ as) [ "$(id -un)" = "$2" ] || sudo -n -u "$2" -- true 2> /dev/null || echo "this
 esac; shift 2; done"#;
 
 /// A requirement of an action.
-pub(super) enum Need<'a> {
+pub enum Need<'a> {
     /// This program is installed.
     Program(&'a str),
     /// This directory is writable.
@@ -28,17 +28,17 @@ pub(super) enum Need<'a> {
 }
 
 /// Returns the needs for these programs.
-pub(super) fn programs<'a>(names: impl IntoIterator<Item = &'a String>) -> Vec<Need<'a>> {
+pub fn programs<'a>(names: impl IntoIterator<Item = &'a String>) -> Vec<Need<'a>> {
     names.into_iter().map(|name| Need::Program(name)).collect()
 }
 
 /// Returns the message for a missing program.
-pub(super) fn missing_program_message(name: &str) -> String {
+pub fn missing_program_message(name: &str) -> String {
     format!("there is no program {name}")
 }
 
 /// Refuses with a list of everything that is missing.
-pub(super) async fn require(context: &Context<'_>, needs: &[Need<'_>]) -> Result<(), ActionError> {
+pub async fn require(context: &Context<'_>, needs: &[Need<'_>]) -> Result<(), ActionError> {
     let missing = find_missing(context, needs).await?;
     if missing.is_empty() {
         Ok(())
@@ -48,7 +48,7 @@ pub(super) async fn require(context: &Context<'_>, needs: &[Need<'_>]) -> Result
 }
 
 /// Returns everything that is missing and that no earlier action may provide.
-pub(super) async fn find_missing(
+pub async fn find_missing(
     context: &Context<'_>,
     needs: &[Need<'_>],
 ) -> Result<Vec<String>, ActionError> {

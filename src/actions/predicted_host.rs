@@ -27,7 +27,7 @@ const REMOVING_PROGRAMS: [&str; 5] = ["rm", "rmdir", "mv", "unlink", "rename"];
 
 /// The earlier actions, in order.
 #[derive(Debug)]
-pub(super) struct EarlierActions {
+pub struct EarlierActions {
     hosts: Hosts,
     actions: Vec<(HostName, Kind)>,
     /// Paths that an earlier command may change.
@@ -554,7 +554,7 @@ impl Host for PredictedHost {
         self.host.probe_port(address, timeout).await
     }
 
-    fn open_directory(&self, path: &str) -> Box<dyn logs::replog::DirSource + Send> {
+    fn open_directory(&self, path: &str) -> Box<dyn text::directory::DirSource + Send> {
         self.host.open_directory(path)
     }
 }

@@ -28,13 +28,13 @@ const NAMES_MAX: usize = 1000;
 
 /// The files that one host has.
 #[derive(Default)]
-pub(super) struct PredictionCopies {
+pub struct PredictionCopies {
     copied: BTreeSet<PathBuf>,
 }
 
 impl PredictionCopies {
     /// Copies the newest files of a session, unless the host has them.
-    pub(super) async fn update(&mut self, journal: &Path, place: &LockLocation, owner: &LockOwner) {
+    pub async fn update(&mut self, journal: &Path, place: &LockLocation, owner: &LockOwner) {
         let evidence = journal.with_file_name(EVIDENCE_DIR);
         for newest in SUFFIXES
             .iter()

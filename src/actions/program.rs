@@ -9,7 +9,7 @@ use hosts::{ProgramEnd, Run, RunResult, clean};
 const DETAIL_LINES: usize = 20;
 
 /// Returns the command that runs a shell script. The first argument is the script's `$0`.
-pub(crate) fn sh(script: &str, args: &[&str]) -> Vec<String> {
+pub fn sh(script: &str, args: &[&str]) -> Vec<String> {
     ["/bin/sh", "-c", script]
         .iter()
         .chain(args)
@@ -17,17 +17,17 @@ pub(crate) fn sh(script: &str, args: &[&str]) -> Vec<String> {
         .collect()
 }
 
-pub(crate) fn quoted(text: &str) -> String {
+pub fn quoted(text: &str) -> String {
     shlex::try_quote(text).map_or_else(|_| format!("{text:?}"), Cow::into_owned)
 }
 
 /// Returns a command as a person types it.
-pub(crate) fn command_line(argv: &[String]) -> String {
+pub fn command_line(argv: &[String]) -> String {
     argv.iter().map(|word| quoted(word)).joined(" ")
 }
 
 /// Describes how a program ended.
-pub(crate) fn describe_exit(ran: &RunResult, run: &Run) -> String {
+pub fn describe_exit(ran: &RunResult, run: &Run) -> String {
     let description = match ran.end {
         ProgramEnd::Exited(code) => format!("exit code {code}"),
         ProgramEnd::Signalled(signal) => format!("killed by signal {signal}"),
@@ -44,18 +44,18 @@ pub(crate) fn describe_exit(ran: &RunResult, run: &Run) -> String {
 }
 
 /// Describes how a program ended, with the last line that it printed.
-pub(crate) fn describe_exit_and_output(ran: &RunResult, run: &Run) -> String {
+pub fn describe_exit_and_output(ran: &RunResult, run: &Run) -> String {
     describe_exit(ran, run) + &last_line_suffix(ran)
 }
 
 /// Returns the lines of standard error, or else those of standard output.
-pub(crate) fn message_lines(ran: &RunResult) -> Vec<String> {
+pub fn message_lines(ran: &RunResult) -> Vec<String> {
     let is_blank = ran.stderr.iter().all(u8::is_ascii_whitespace);
     clean::lines(if is_blank { &ran.stdout } else { &ran.stderr }, usize::MAX)
 }
 
 /// Returns the last line that a program printed, after a colon.
-pub(crate) fn last_line_suffix(ran: &RunResult) -> String {
+pub fn last_line_suffix(ran: &RunResult) -> String {
     phrase(
         ": ",
         message_lines(ran)
@@ -66,7 +66,7 @@ pub(crate) fn last_line_suffix(ran: &RunResult) -> String {
 }
 
 /// Returns the beginning of a program's output, for a report's details.
-pub(crate) fn output_lines(ran: &RunResult) -> Vec<String> {
+pub fn output_lines(ran: &RunResult) -> Vec<String> {
     [&ran.stdout, &ran.stderr]
         .map(|bytes| clean::lines(bytes, DETAIL_LINES))
         .concat()

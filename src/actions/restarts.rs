@@ -7,7 +7,7 @@ use crate::{kinds::process::find_processes, prelude::*};
 const COMPARISONS_MAX: usize = 5;
 
 /// Compares until the service has the same processes before and after. Returns an error if it restarts every time.
-pub(super) async fn retry_on_restart<T, F: Future<Output = T>>(
+pub async fn retry_on_restart<T, F: Future<Output = T>>(
     context: &Context<'_>,
     service: &Text,
     compare: impl Fn() -> F,

@@ -292,7 +292,7 @@ pub async fn predict_within(
 
 /// Predicts what an action would do. Ends shortly before the time is over, so that the result can still be
 /// reported.
-pub(super) async fn predict_until_deadline(context: &Context<'_>, kind: &Kind) -> ActionPrediction {
+pub async fn predict_until_deadline(context: &Context<'_>, kind: &Kind) -> ActionPrediction {
     if let Err(why) = check_secrets(kind) {
         return ActionPrediction::new(Finding::Fails, why);
     }

@@ -3,7 +3,7 @@
 
 /// The result of decoding at a position of a text.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub(super) enum Decoded<T> {
+pub enum Decoded<T> {
     /// A value, and where it ends.
     Value(T, usize),
     /// The text ends too early to decide.
@@ -30,7 +30,7 @@ impl<T> Decoded<T> {
 
 /// Calls `on_match` with the end of every notation of an accepted character at this position. Returns whether the text
 /// ends too early to decide.
-pub(super) fn match_notations(
+pub fn match_notations(
     text: &[u8],
     at: usize,
     accepts: &dyn Fn(char) -> bool,
@@ -281,7 +281,7 @@ fn skip_indent(text: &[u8], end: usize) -> Decoded<bool> {
 
 /// Matches what programs put between characters: colour codes, and line breaks with the indentation of the next
 /// line. The value is true for a line break.
-pub(super) fn match_skippable(text: &[u8], at: usize) -> Decoded<bool> {
+pub fn match_skippable(text: &[u8], at: usize) -> Decoded<bool> {
     let rest = text.get(at..).unwrap_or_default();
     match rest {
         [b'\n', ..] => skip_indent(text, at + 1),

@@ -9,7 +9,7 @@ use std::borrow::Cow;
 use super::secret_notations::{Decoded, match_notations, match_skippable};
 
 /// Replacement for a secret.
-pub(super) const REDACTED: &str = "***";
+pub const REDACTED: &str = "***";
 /// Shorter secrets are not removed: they would match everywhere and make the journal useless.
 const CHARS_MIN: usize = 3;
 /// Shorter secrets are only removed if they are separate words.
@@ -71,7 +71,7 @@ struct SecretPattern {
 
 /// All patterns to search for.
 #[derive(Default)]
-pub(super) struct SecretMatcher {
+pub struct SecretMatcher {
     patterns: Vec<SecretPattern>,
     /// For every pair of bytes, whether a match can begin with it. Most of a text is skipped this way.
     pairs: Vec<bool>,
@@ -354,7 +354,7 @@ impl SecretPattern {
 }
 
 /// The result of removing secrets from a text.
-pub(super) struct Redacted<'a> {
+pub struct Redacted<'a> {
     /// The text without secrets.
     pub text: Cow<'a, [u8]>,
     /// The start of a possible beginning of a secret; otherwise the length of the text.

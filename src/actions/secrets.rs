@@ -58,12 +58,12 @@ impl Secrets {
     }
 
     /// Returns whether a text has a placeholder for a secret.
-    pub(super) fn has_placeholder(text: &str) -> bool {
+    pub fn has_placeholder(text: &str) -> bool {
         text.contains(PLACEHOLDER_START)
     }
 
     /// Replaces all placeholders with their secrets. The error names an input whose secret is unknown.
-    pub(super) fn reveal(&self, text: &str) -> Result<String, InputId> {
+    pub fn reveal(&self, text: &str) -> Result<String, InputId> {
         let known = self.known();
         let mut out = String::with_capacity(text.len());
         let mut rest = text;
@@ -97,18 +97,18 @@ impl Secrets {
     }
 
     /// Removes all secrets from the bytes, without a copy if there are none.
-    pub(super) fn redact_owned(&self, bytes: Vec<u8>) -> Vec<u8> {
+    pub fn redact_owned(&self, bytes: Vec<u8>) -> Vec<u8> {
         self.redact_bytes(&bytes).unwrap_or(bytes)
     }
 
     /// Removes secrets from a part of a stream. A possible beginning of a secret at its end is left for the
     /// next call. `in_line` is false at the beginning of a line.
-    pub(super) fn redact_part<'a>(&self, bytes: &'a [u8], in_line: bool) -> Redacted<'a> {
+    pub fn redact_part<'a>(&self, bytes: &'a [u8], in_line: bool) -> Redacted<'a> {
         self.known().matcher.redact(bytes, in_line, false)
     }
 
     /// Removes secrets from the beginning of a longer text, including a secret that was cut off at the end.
-    pub(super) fn redact_beginning(&self, bytes: &[u8], is_cut: bool) -> Vec<u8> {
+    pub fn redact_beginning(&self, bytes: &[u8], is_cut: bool) -> Vec<u8> {
         if !is_cut {
             return self.redact_owned(bytes.to_vec());
         }
@@ -122,7 +122,7 @@ impl Secrets {
 
     /// Removes secrets from a program's output before it is shown. Outputs for later steps are read from the
     /// original and redacted with the report.
-    pub(super) fn redact_program_output(&self, ran: &RunResult) -> RunResult {
+    pub fn redact_program_output(&self, ran: &RunResult) -> RunResult {
         let start = if ran.stderr.len() < STDERR_KEPT_BYTES {
             0
         } else {
@@ -138,7 +138,7 @@ impl Secrets {
     }
 
     /// Removes secrets from lines, including secrets that span two lines.
-    pub(super) fn redact_lines(&self, lines: &mut Vec<String>) {
+    pub fn redact_lines(&self, lines: &mut Vec<String>) {
         let joined = lines.join("\n");
         let redacted = self.redact(&joined);
         if redacted != joined {
@@ -176,14 +176,14 @@ impl Secrets {
         }
     }
 
-    pub(super) fn redact_report(&self, mut report: Report) -> Report {
+    pub fn redact_report(&self, mut report: Report) -> Report {
         report.seen = self.redact(&report.seen);
         self.redact_lines(&mut report.details);
         self.redact_value(&mut report.outputs);
         report
     }
 
-    pub(super) fn redact_outcome(&self, mut outcome: Outcome) -> Outcome {
+    pub fn redact_outcome(&self, mut outcome: Outcome) -> Outcome {
         match outcome {
             Outcome::Done(report) => return Outcome::Done(self.redact_report(report)),
             Outcome::Refused { ref mut why, .. }

@@ -25,7 +25,7 @@ const DIRECTORY_VAR: &str = "session_dir";
 /// Name of the file that describes the session.
 const OWNER_FILE: &str = "who";
 /// Name of the copy of the journal.
-pub(super) const JOURNAL: &str = "journal.jsonl";
+pub const JOURNAL: &str = "journal.jsonl";
 /// Maximum number of names to read in a lock; there should be one.
 const NAMES_MAX: usize = 64;
 /// Maximum size of a copy; a complete recovery writes a few megabytes.
@@ -103,7 +103,7 @@ impl LockOwner {
 }
 
 /// Returns the value in a line such as `since: 2026-07-01`.
-pub(super) fn read_value<'a>(text: &'a str, name: &str) -> Option<&'a str> {
+pub fn read_value<'a>(text: &'a str, name: &str) -> Option<&'a str> {
     text.lines()
         .find_map(|line| line.strip_prefix(name)?.strip_prefix(": "))
 }
@@ -136,11 +136,11 @@ pub struct FoundLock {
     pub journal_copy: Vec<u8>,
     /// Time since the last heartbeat, by the clock of the host; none if unknown.
     pub silent_for: Option<Duration>,
-    pub(super) attributes: Option<Attributes>,
+    pub attributes: Option<Attributes>,
 }
 
 /// The result of locking a host.
-pub(super) enum HostLockResult {
+pub enum HostLockResult {
     /// It is locked now.
     Acquired,
     /// This claim had already locked it.
@@ -157,7 +157,7 @@ pub(super) enum HostLockResult {
 
 /// The location of one host's lock.
 #[derive(Debug, Clone)]
-pub(super) struct LockLocation {
+pub struct LockLocation {
     pub name: HostName,
     pub host: Arc<dyn Host>,
     path: String,
@@ -172,17 +172,17 @@ impl LockLocation {
     }
 
     /// Returns the path of the journal's copy.
-    pub(super) fn journal_path(&self, owner: &LockOwner) -> String {
+    pub fn journal_path(&self, owner: &LockOwner) -> String {
         self.file_path(owner, JOURNAL)
     }
 
     /// Returns the path of another file next to it.
-    pub(super) fn file_path(&self, owner: &LockOwner, name: &str) -> String {
+    pub fn file_path(&self, owner: &LockOwner, name: &str) -> String {
         self.claim(owner).file(name)
     }
 
     /// Locks the host, or returns who has locked it.
-    pub(super) async fn acquire(&self, owner: &LockOwner) -> HostLockResult {
+    pub async fn acquire(&self, owner: &LockOwner) -> HostLockResult {
         timeout(ANSWER_MAX, self.acquire_without_timeout(owner))
             .await
             .unwrap_or_else(|_| HostLockResult::Unavailable(no_answer(ANSWER_MAX)))
@@ -219,7 +219,7 @@ impl LockLocation {
     }
 
     /// Returns the current lock, if there is one.
-    pub(super) async fn find_lock(&self) -> Result<Option<FoundLock>, HostError> {
+    pub async fn find_lock(&self) -> Result<Option<FoundLock>, HostError> {
         for tries in 1..=TRIES {
             let names = match self.host.list(&self.path, NAMES_MAX).await {
                 Ok(names) => names,
@@ -287,16 +287,12 @@ impl LockLocation {
         }))
     }
 
-    pub(super) async fn release(&self, owner: &LockOwner) -> Result<bool, HostError> {
+    pub async fn release(&self, owner: &LockOwner) -> Result<bool, HostError> {
         self.host.release_lock(&self.claim(owner)).await
     }
 
     /// Renames a claim for a takeover. Only one of several simultaneous takeovers succeeds.
-    pub(super) async fn rename_claim(
-        &self,
-        lock: &FoundLock,
-        owner: &LockOwner,
-    ) -> Result<(), HostError> {
+    pub async fn rename_claim(&self, lock: &FoundLock, owner: &LockOwner) -> Result<(), HostError> {
         let [old, new] = [&lock.owner, owner].map(|owner| format!("{}/{}", self.path, owner.claim));
         self.host.rename(&old, &new).await?;
         if let Some(attributes) = &lock.attributes {
@@ -311,11 +307,7 @@ impl LockLocation {
     }
 
     /// Replaces a copy of the journal that has different records.
-    pub(super) async fn replace_journal(
-        &self,
-        lock: &FoundLock,
-        journal: &[u8],
-    ) -> Result<(), HostError> {
+    pub async fn replace_journal(&self, lock: &FoundLock, journal: &[u8]) -> Result<(), HostError> {
         let attributes = lock.attributes.as_ref().ok_or_else(|| HostError::Denied {
             operation: "write",
             path: lock.path.clone(),
@@ -333,7 +325,7 @@ impl LockLocation {
     }
 }
 
-pub(super) fn no_answer(time_limit: Duration) -> String {
+pub fn no_answer(time_limit: Duration) -> String {
     format!("no answer within {}", words::std_duration(time_limit))
 }
 
@@ -371,7 +363,7 @@ pub enum ClusterLockResult {
 /// The locations of a cluster's locks, in the same order for every session.
 #[derive(Debug, Clone, Default)]
 pub struct LockLocations {
-    pub(super) all: Vec<LockLocation>,
+    pub all: Vec<LockLocation>,
 }
 
 impl LockLocations {
@@ -595,7 +587,7 @@ fn is_earlier_claim(existing: &LockOwner, own: &LockOwner) -> bool {
 }
 
 /// Explains that a session stops because another lock has replaced its lock.
-pub(super) fn describe_lost_lock(existing: &LockOwner, own: &LockOwner) -> String {
+pub fn describe_lost_lock(existing: &LockOwner, own: &LockOwner) -> String {
     if existing.session == own.session {
         format!(
             "{} on {} took over this session at {}: nothing new is started here, and you can only read it",

@@ -3,11 +3,7 @@
 use std::{fmt::Display, str::FromStr, time::Duration};
 
 /// Puts a value between two texts; empty for `None`. A list repeats the phrase for each of its items.
-pub(crate) fn phrase(
-    before: &str,
-    values: impl IntoIterator<Item: Display>,
-    after: &str,
-) -> String {
+pub fn phrase(before: &str, values: impl IntoIterator<Item: Display>, after: &str) -> String {
     values
         .into_iter()
         .map(|value| format!("{before}{value}{after}"))
@@ -15,7 +11,7 @@ pub(crate) fn phrase(
 }
 
 /// Returns the text if the condition is true, otherwise an empty one.
-pub(crate) fn text_if(condition: bool, text: impl Into<String>) -> String {
+pub fn text_if(condition: bool, text: impl Into<String>) -> String {
     if condition {
         text.into()
     } else {
@@ -23,16 +19,16 @@ pub(crate) fn text_if(condition: bool, text: impl Into<String>) -> String {
     }
 }
 
-pub(crate) fn yes_no(is_true: bool) -> &'static str {
+pub fn yes_no(is_true: bool) -> &'static str {
     if is_true { "yes" } else { "no" }
 }
 
-pub(crate) fn error_text(error: impl Display) -> String {
+pub fn error_text(error: impl Display) -> String {
     error.to_string()
 }
 
 /// Formats a duration as in runbooks. From ten seconds on, it is rounded to whole seconds.
-pub(crate) fn time_text(time: Duration) -> String {
+pub fn time_text(time: Duration) -> String {
     let ms = time.as_millis() as u64;
     text::words::duration(if ms < 10_000 {
         ms
@@ -42,14 +38,14 @@ pub(crate) fn time_text(time: Duration) -> String {
 }
 
 /// Parses a number. The error says that the text is not `what`.
-pub(crate) fn parse_number<T: FromStr>(text: &str, what: &str) -> Result<T, String> {
+pub fn parse_number<T: FromStr>(text: &str, what: &str) -> Result<T, String> {
     text.trim()
         .parse()
         .map_err(|_| format!("{text:?} is not {what}"))
 }
 
 /// Joins the items of an iterator to one text.
-pub(crate) trait JoinExt: Iterator<Item: Display> + Sized {
+pub trait JoinExt: Iterator<Item: Display> + Sized {
     fn joined(self, separator: &str) -> String {
         self.joined_or(separator, "")
     }

@@ -6,12 +6,22 @@ use anyhow::Result;
 use clap::{FromArgMatches as _, Parser, Subcommand};
 
 use super::{
-    appearance, backup, brief, cluster, completions, discover, doctor, drills, help, journal, lint,
-    log, man, manual, new, pasted_args, plain, plan, practice, report, resume, run, runbooks,
-    schema, sessions, settle, start, static_binary, unused_options,
+    brief, completions, help, journal, lint, man, manual, new, pasted_args, plan, practice, report,
+    resume, run, runbooks, schema, sessions, settle, start, static_binary, systems::SYSTEMS,
+    unused_options,
 };
-use crate::{exit::Exit, headless::ANSWERS_HELP};
-use actions::client::{ClientError, EnsembleError, enable_wait_messages};
+use crate::{
+    aurora_commands::{backup, cluster, log},
+    discover, doctor, drills,
+};
+use actions::{ensemble::EnsembleError, wait_message::enable_wait_messages};
+use aurora_kinds::client::ClientError;
+use driver::{
+    appearance,
+    exit::{Exit, ExitError},
+    headless::ANSWERS_HELP,
+    plain::terminal as plain,
+};
 use engine::journal::JournalError;
 use runbook::{Mode, Problems};
 
@@ -211,12 +221,12 @@ fn dispatch(cli: Cli) -> Result<u8> {
         Command::Plan(args) => plan::run(&args)?,
         Command::Run(args) => exit = run::run(&args)?,
         Command::Settle(args) => settle::run(args)?,
-        Command::Discover(args) => exit = discover::discover(&args)?,
+        Command::Discover(args) => exit = discover::discover(&args, SYSTEMS)?,
         Command::Doctor {
             cluster,
             json,
             metrics,
-        } => exit = doctor::doctor(&cluster, json, metrics.as_deref())?,
+        } => exit = doctor::doctor(&cluster, json, metrics.as_deref(), SYSTEMS)?,
         Command::Cluster { name } => cluster::run(&name)?,
         Command::Backup { command } => exit = backup::run(command)?,
         Command::Log { command } => exit = log::run(command)?,
@@ -245,37 +255,6 @@ pub fn print_usage(error: &clap::Error) -> Exit {
     }
 }
 
-/// An error with its own exit code.
-#[derive(Debug, thiserror::Error)]
-#[error("{message}")]
-pub struct ExitError {
-    /// The exit code.
-    pub exit: Exit,
-    /// The problem, and what to do next.
-    pub message: String,
-}
-
-impl ExitError {
-    pub fn new(exit: Exit, why: impl Into<String>) -> Self {
-        Self {
-            exit,
-            message: why.into(),
-        }
-    }
-}
-
-impl Exit {
-    /// Returns an error that ends the program with this code.
-    pub(super) fn error(self, why: impl Into<String>) -> anyhow::Error {
-        ExitError::new(self, why).into()
-    }
-}
-
-/// An error in a file or a value that the user gave.
-pub fn bad_input(why: impl Into<String>) -> anyhow::Error {
-    Exit::BadInput.error(why)
-}
-
 fn exit_for_error(error: &anyhow::Error) -> Exit {
     if let Some(own) = find_cause::<ExitError>(error) {
         own.exit
@@ -283,7 +262,9 @@ fn exit_for_error(error: &anyhow::Error) -> Exit {
         Exit::BadInput
     } else if has_cause::<ClientError>(error) || has_cause::<EnsembleError>(error) {
         Exit::Unknown
-    } else if has_cause::<JournalError>(error) || has_cause::<sessions::SessionsError>(error) {
+    } else if has_cause::<JournalError>(error)
+        || has_cause::<driver::sessions::SessionsError>(error)
+    {
         Exit::Journal
     } else if has_cause::<std::io::Error>(error) {
         Exit::BadInput

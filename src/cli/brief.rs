@@ -1,6 +1,6 @@
 //! `brief` (`status`): prints the status of a session in about ten lines.
 
-use super::{
+use driver::{
     locate,
     output::print,
     sessions::{RECENT_SESSIONS_MAX, load_and_warn},

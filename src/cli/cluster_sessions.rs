@@ -6,16 +6,16 @@ use std::{collections::BTreeMap, fmt::Write as _, path::Path};
 use anyhow::Result;
 use serde_json::json;
 
-use super::{
-    args::bad_input,
+use actions::{FoundLock, LockLocations};
+use driver::{
     cluster_locks::{
         describe_lock, how_to_continue, state_from_copy, unfinished_work, with_local_copy,
     },
-    connect, locate,
+    connect,
+    exit::{Exit, bad_input},
+    locate,
     output::prefixed,
 };
-use crate::exit::Exit;
-use actions::{FoundLock, LockLocations};
 use engine::{
     journal::{RemoteSession, SessionStore},
     system_clock,
@@ -40,7 +40,7 @@ fn with_locks(
 ) -> Result<String> {
     let (_, inventory) = locate::inventory(cluster)?;
     let hosts = connect::to_hosts(&inventory)?;
-    let locks = super::runtime()?.block_on(async {
+    let locks = driver::runtime()?.block_on(async {
         let places = LockLocations::from_inventory(&inventory, &hosts).await;
         let (held, unknown) = places.find_locks().await;
         let held = held
@@ -190,7 +190,7 @@ fn release_claims(locks: &LockSurvey, id: &str) -> Result<BTreeMap<HostName, Str
         .filter(|owner| owner.session == id)
         .map(|owner| (&owner.claim, owner))
         .collect();
-    let runtime = super::runtime()?;
+    let runtime = driver::runtime()?;
     let failures = by_claim
         .into_values()
         .flat_map(|owner| runtime.block_on(locks.places.release_each(owner)));

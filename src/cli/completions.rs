@@ -2,7 +2,8 @@
 
 use clap_complete::{Shell, generate};
 
-use super::{help, output::print_exact};
+use super::help;
+use driver::output::print_exact;
 
 pub fn run(shell: Shell) -> anyhow::Result<()> {
     let mut out = Vec::new();

@@ -4,19 +4,22 @@ use std::{cell::RefCell, sync::Arc, time::Duration};
 
 use serde_json::Value;
 
-use super::{
+use actions::{
+    Environment, check,
+    kinds::{Http, Tally},
+    predict_within,
+};
+use driver::{
     connect,
-    headless::{ensure_complete, ensure_same_plan, read_secrets},
+    exit::Exit,
+    headless::{
+        AnswersFile,
+        run::{ensure_complete, ensure_same_plan, read_secrets},
+    },
     locate,
     output::print,
     predict::{self, PrecedingActions},
-    session::SessionSetup,
-};
-use crate::{exit::Exit, headless::AnswersFile};
-use actions::{
-    Environment, check,
-    kinds::{Typed, typed},
-    predict_within,
+    run::SessionSetup,
 };
 use engine::system_clock;
 use runbook::{
@@ -55,7 +58,7 @@ pub fn dry_run(setup: SessionSetup, answers: &AnswersFile) -> anyhow::Result<Exi
         let answer = Some(RecordedAnswer::Secret);
         state.apply(system_clock(), &Event::Answered { input, answer })?;
     }
-    let runtime = super::runtime()?;
+    let runtime = driver::runtime()?;
     let hosts = connect::to_hosts(&setup.inventory)?;
     let env = Environment::with_hosts(Arc::new(setup.inventory), secrets, hosts.clone());
     print(&format!(
@@ -182,10 +185,9 @@ async fn predict_step(
 /// session has.
 fn provides_outputs(kind: &Kind) -> bool {
     kind.is_read_only()
-        && matches!(
-            typed(kind),
-            Typed::Command(_) | Typed::Http(_) | Typed::Tally(_)
-        )
+        && (kind.get::<runbook::kind::Command>().is_some()
+            || kind.get::<Http>().is_some()
+            || kind.get::<Tally>().is_some())
 }
 
 /// Stores the outputs of a step's checks under the names that later steps use.

@@ -4,7 +4,7 @@ use std::{fmt::Write as _, path::Path};
 
 use anyhow::Result;
 
-use super::{
+use driver::{
     locate,
     output::print,
     sessions::{describe_torn, replay_borrowed},

@@ -2,12 +2,9 @@
 
 use std::{fmt::Write as _, path::Path};
 
-use super::{
-    drills, locate,
-    output::print,
-    practice_system::{PracticeSystem, system_dir},
-};
-use crate::exit::Exit;
+use super::practice_system::{PracticeSystem, system_dir};
+use crate::drills;
+use driver::{exit::Exit, locate, output::print};
 use runbook::lint::lint_source;
 
 /// Lists the problems of every file. In the directory of a practice system, checks all its files. The exit code says whether all are good.

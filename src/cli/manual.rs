@@ -8,8 +8,7 @@ use clap::{
     builder::{PossibleValue, TypedValueParser},
 };
 
-use super::{output::print, page::TextPage};
-use crate::exit::Exit;
+use driver::{exit::Exit, output::print, page::TextPage};
 
 /// A page of the manual.
 #[derive(Clone, Copy, ValueEnum)]

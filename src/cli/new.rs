@@ -7,11 +7,11 @@ use std::{
 
 use anyhow::Context as _;
 
-use super::{
-    args::bad_input,
-    drills,
+use super::practice_system;
+use crate::drills;
+use driver::{
+    exit::bad_input,
     own_runbooks::{names, search_dirs},
-    practice_system,
 };
 
 #[derive(clap::Args)]

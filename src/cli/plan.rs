@@ -2,13 +2,8 @@
 
 use anyhow::Context as _;
 
-use super::{
-    args::{DEFAULT_RUNBOOK, parse_mode},
-    locate,
-    output::print,
-    session::SessionSetup,
-};
-use crate::headless::answers_template;
+use super::args::{DEFAULT_RUNBOOK, parse_mode};
+use driver::{headless::answers_template, locate, output::print, run::SessionSetup};
 use runbook::{
     Mode, load_runbook,
     plan::{KnownValues, make_plan, plan_digest},

@@ -12,12 +12,10 @@ use anyhow::{Context as _, Result};
 use tokio::signal::unix::{SignalKind, signal};
 
 use super::{
-    locate,
-    page::shell_quote,
     practice_session::{self, close_replaced},
     practice_system::{self, PracticeSystem, SystemArgs},
 };
-use crate::exit::Exit;
+use driver::{exit::Exit, locate, page::shell_quote};
 use practice::{
     Cluster, ControlReply, ControlVerb, Options, PracticeService, Scenario, default_dir,
     exec_bound, run_master, run_mesos_log, run_scheduler, run_supervisor,
@@ -407,7 +405,7 @@ fn list_scenarios() -> String {
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 fn up(args: &ClusterArgs) -> Result<i32> {
-    let runtime = super::runtime().context("starting")?;
+    let runtime = driver::runtime().context("starting")?;
     // Before the cluster starts: from now on, no signal ends this process without stopping the cluster.
     let (mut interrupt, mut term) = runtime.block_on(async {
         anyhow::Ok((

@@ -6,22 +6,18 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result};
 
-use super::{
-    args::DEFAULT_RUNBOOK,
+use super::{args::DEFAULT_RUNBOOK, practice::PracticeArgs, practice_system::RunningSystem};
+use crate::{cli::systems::HOOKS, drills};
+use driver::{
     cluster_locks::UnfinishedPolicy,
-    drills, headless,
+    exit::Exit,
+    headless::{AnswersFile, load_answers, run as headless},
     locate::{self, RunbookSource},
     output::prompt,
     page::TextPage,
-    plain,
-    practice::PracticeArgs,
-    practice_system::RunningSystem,
-    session::{Frontend, OpenSession, SessionSetup, reopen, run_and_print_paths},
+    plain::terminal as plain,
+    run::{Frontend, OpenSession, SessionSetup, reopen, run_and_print_paths},
     sessions::{RECENT_SESSIONS_MAX, status_line},
-};
-use crate::{
-    exit::Exit,
-    headless::{AnswersFile, load_answers},
 };
 use engine::journal::{SessionListing, SessionStore, StoredStatus};
 use practice::{Cluster, Options, Scenario, default_dir};
@@ -53,11 +49,17 @@ pub fn run(args: &PracticeArgs) -> Result<Exit> {
         || {
             if has_person {
                 let id = session.id.clone();
-                return run_and_print_paths(&sessions, session, Frontend::Wizard)
+                return run_and_print_paths(&sessions, session, Frontend::Wizard, &HOOKS)
                     .inspect(|exit| print_resume_hint(*exit, &id));
             }
             let answers = scenario_answers(options.scenario)?;
-            headless::run_with_answers(&sessions, session, answers, args.headless && args.json)
+            headless::run_with_answers(
+                &sessions,
+                session,
+                answers,
+                args.headless && args.json,
+                &HOOKS,
+            )
         },
     )
 }
@@ -187,7 +189,7 @@ pub fn open_session(
     mode: Mode,
 ) -> Result<OpenSession> {
     let inventory_name = inventory.display().to_string();
-    let bytes = super::input_file::read_yaml(inventory)
+    let bytes = driver::input_file::read_yaml(inventory)
         .with_context(|| format!("reading {inventory_name}"))?;
     let inventory = load_inventory(&inventory_name, &bytes)?;
     let setup = SessionSetup {

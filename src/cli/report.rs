@@ -4,8 +4,8 @@ use std::path::Path;
 
 use anyhow::Result;
 
-use super::{
-    drills::build_report,
+use crate::drills::build_report;
+use driver::{
     locate,
     output::{print, print_exact},
     sessions::load_and_warn,

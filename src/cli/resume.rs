@@ -5,16 +5,22 @@ use std::path::PathBuf;
 use anyhow::bail;
 
 use super::{
-    corrected_inventory::replace_inventory,
-    headless::{ensure_complete, ensure_same_plan, read_answers, run_with_answers},
-    locate::{self, RunbookSource},
-    output::print_notices,
     practice_session::with_practice_cluster,
-    resume_from::take_over,
-    session::{SessionSetup, reopen},
     start::{choose_unfinished, list_unfinished, require_terminal, resume_in_wizard},
 };
-use crate::{exit::Exit, headless::late_answers};
+use crate::cli::systems::HOOKS;
+use driver::{
+    corrected_inventory::replace_inventory,
+    exit::Exit,
+    headless::{
+        late_answers,
+        run::{ensure_complete, ensure_same_plan, read_answers, run_with_answers},
+    },
+    locate::{self, RunbookSource},
+    output::print_notices,
+    run::{SessionSetup, reopen},
+    take_over::{TakeOver, take_over},
+};
 use engine::journal::SessionStore;
 
 #[derive(clap::Args)]
@@ -57,7 +63,16 @@ pub fn run(args: &ResumeArgs) -> anyhow::Result<Exit> {
     }
     let sessions = locate::sessions()?;
     let mut session = match &args.from {
-        Some(host) => take_over(&sessions, host, args)?,
+        Some(host) => {
+            let said = TakeOver {
+                cluster: args.cluster.as_deref(),
+                inventory: args.inventory.as_deref(),
+                because: args.because.as_deref(),
+            };
+            let session = take_over(&sessions, host, &said)?;
+            crate::drills::adopt_drill(&sessions, &session);
+            session
+        }
         None => reopen(&sessions, &choose_session(&sessions, args)?)?,
     };
     if let Some(inventory) = &args.inventory {
@@ -80,7 +95,7 @@ pub fn run(args: &ResumeArgs) -> anyhow::Result<Exit> {
     ensure_complete(&session.state, &answers)?;
     print_notices(late_answers(&session.state, &answers));
     with_practice_cluster(session, |session| {
-        run_with_answers(&sessions, session, answers, args.json)
+        run_with_answers(&sessions, session, answers, args.json, &HOOKS)
     })
 }
 

@@ -2,16 +2,17 @@
 
 use std::path::PathBuf;
 
-use super::{
+use super::dry_run::dry_run;
+use crate::cli::systems::HOOKS;
+use driver::{
     cluster_identity::may_be_same,
     cluster_locks::UnfinishedPolicy,
-    dry_run::dry_run,
-    headless::{ensure_complete, ensure_same_plan, read_answers, run_with_answers},
+    exit::Exit,
+    headless::run::{ensure_complete, ensure_same_plan, read_answers, run_with_answers},
     locate,
-    session::SessionSetup,
+    run::SessionSetup,
     sessions::{load, remaining_changes},
 };
-use crate::exit::Exit;
 use engine::journal::SessionStore;
 use runbook::inventory::Inventory;
 
@@ -57,6 +58,7 @@ pub fn run(args: &RunArgs) -> anyhow::Result<Exit> {
         setup.open(&sessions, policy)?,
         answers,
         args.json,
+        &HOOKS,
     )
 }
 

@@ -1,6 +1,6 @@
 //! `runbooks`: lists all runbooks with title and place.
 
-use super::{output::print, own_runbooks, page::TextPage};
+use driver::{output::print, own_runbooks, page::TextPage};
 use runbook::{load_runbook, shipped::RUNBOOKS};
 
 pub fn run() -> anyhow::Result<()> {
@@ -12,7 +12,7 @@ pub fn run() -> anyhow::Result<()> {
         (shipped.name.to_owned(), shipped.with_scripts(), place)
     });
     let own = own_runbooks::all().map(|(name, path)| {
-        let bytes = super::input_file::read_regular_yaml(&path).unwrap_or_default();
+        let bytes = driver::input_file::read_regular_yaml(&path).unwrap_or_default();
         (name, bytes, path.display().to_string())
     });
     for (name, bytes, mut place) in shipped.chain(own) {

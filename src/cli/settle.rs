@@ -1,8 +1,8 @@
 //! `settle` (`repaired`): confirms that an excluded host has been repaired, after checking it.
 
-use super::{
-    args::bad_input,
-    doctor::check_returned_host,
+use crate::{cli::systems::HOOKS, doctor::check_returned_host};
+use driver::{
+    exit::bad_input,
     locate,
     sessions::{load, may_leave_work, replay},
     write_report,
@@ -62,7 +62,7 @@ pub fn run(args: SettleArgs) -> anyhow::Result<()> {
         decide(&state, now, &command).map_err(|refusal| bad_input(refusal.to_string()))?;
     journal.append(now, &decision.events)?;
     // The report lists it as a task, too.
-    write_report::rewrite(&sessions, &id);
+    write_report::rewrite(&sessions, &id, &HOOKS);
     tell!("session {id}: {host} is marked as repaired");
     for problem in log_problems {
         let cluster = &state.session.opened.inventory_name;
@@ -75,7 +75,7 @@ pub fn run(args: SettleArgs) -> anyhow::Result<()> {
 
 /// Refuses a host that has not been repaired. Returns why its log is not known to be good yet.
 pub(super) fn check_repaired(state: &State, host: &HostName) -> Result<Vec<String>, String> {
-    let check = check_returned_host(state, host)
+    let check = check_returned_host(state, host, super::systems::SYSTEMS)
         .map_err(|error| format!("cannot check {host}: {error:#}"))?;
     if check.leftovers.is_empty() {
         return Ok(check.log);

@@ -6,17 +6,20 @@ use anyhow::{Context as _, Result};
 
 use super::{
     args::{DEFAULT_RUNBOOK, parse_mode},
+    practice_session::with_practice_cluster,
+};
+use crate::cli::systems::HOOKS;
+use driver::{
     cluster_identity,
     cluster_locks::UnfinishedPolicy,
+    exit::Exit,
     locate,
     output::prompt,
     page::TextPage,
-    plain,
-    practice_session::with_practice_cluster,
-    session::{Frontend, OpenSession, SessionSetup, has_terminal, reopen, run_and_print_paths},
+    plain::terminal as plain,
+    run::{Frontend, OpenSession, SessionSetup, has_terminal, reopen, run_and_print_paths},
     sessions::{RECENT_SESSIONS_MAX, listing_line, status_line},
 };
-use crate::exit::Exit;
 use engine::journal::{SessionStore, StoredStatus, UnfinishedSession};
 use runbook::Mode;
 use text::clean;
@@ -107,7 +110,7 @@ pub fn resume_in_wizard(sessions: &SessionStore, session: OpenSession) -> Result
 /// Runs a session with the wizard.
 fn run_in_wizard(sessions: &SessionStore, session: OpenSession) -> Result<Exit> {
     let id = session.id.clone();
-    let exit = run_and_print_paths(sessions, session, Frontend::Wizard)?;
+    let exit = run_and_print_paths(sessions, session, Frontend::Wizard, &HOOKS)?;
     if exit == Exit::Left {
         tell!("It is not finished. Continue it with `firstlight resume {id}`.");
     }

@@ -11,8 +11,6 @@ use std::{
 
 use serde_json::Value;
 
-pub use super::describe::{HostLookup, describe, describe_on};
-pub use super::plan_digest::plan_digest;
 use super::{
     Mode,
     kind::{Command, Kind, Possible},
@@ -24,7 +22,10 @@ use super::{
     text::Text,
 };
 use crate::inventory::{Inventory, scalar_text};
-use ::text::{clean, words};
+use text::{clean, words};
+
+pub use super::describe::{HostLookup, describe, describe_on};
+pub use super::plan_digest::plan_digest;
 
 /// The values that are known when a plan is made.
 #[derive(Debug, Clone, Default, PartialEq)]

@@ -151,8 +151,8 @@ impl DecisionDraft<'_> {
             return;
         }
         let kind = match self.state.main_service() {
-            Some(service) => (catalog().has_no_process)(service.into()),
-            None => (catalog().host_answers)(),
+            Some(service) => (catalog().built_in.has_no_process)(service.into()),
+            None => (catalog().built_in.host_answers)(),
         };
         self.push_effect(Effect::Check(CheckRequest {
             purpose: CheckPurpose::HostReturned {

@@ -5,11 +5,11 @@ use std::{collections::BTreeMap, sync::Arc};
 use serde_json::{Value, json};
 
 use super::{Stamp, State};
-use ::text::words::utc_time;
 use runbook::{
     kind::{Kind, Role},
     model::{HostName, Step, StepId},
 };
+use text::words::utc_time;
 
 /// A service that this session started or stopped.
 #[derive(Debug, Clone, PartialEq)]

@@ -21,7 +21,7 @@ use std::{
 };
 
 use crate::made::Size;
-use firstlight::aurora::snapshot::{decode_snapshot, read_backup_from};
+use aurora::snapshot::{decode_snapshot, read_backup_from};
 
 type Result<T> = std::result::Result<T, Box<dyn Error>>;
 

@@ -8,13 +8,13 @@
 
 use std::{error::Error, fmt::Write as _, io::Read, time::Duration};
 
-use firstlight::{
-    aurora::{brief::TaskBrief, types::ScheduleStatus},
+use crate::made::{FRAMEWORK, MadeTask, Size, TAKEN_MS, mixed};
+use aurora::{
+    brief::TaskBrief,
     impact::{BackupSide, CsvRows, LiveSide, TaskFate, assess, outcome, predict},
     mesos::state::MasterState,
+    types::ScheduleStatus,
 };
-
-use crate::made::{FRAMEWORK, MadeTask, Size, TAKEN_MS, mixed};
 
 const TASKS: u64 = 1_000_000;
 const AIM: Duration = Duration::from_secs(3);

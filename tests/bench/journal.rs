@@ -17,13 +17,10 @@ use std::{
     time::{Duration, Instant},
 };
 
-use firstlight::{
-    inventory::load_inventory,
-    journal::{FileDisk, Journal, JournalHead, LineHash, MemoryDisk, read},
-    runbook::{Mode, kind::Kind},
-    session::{AttemptId, Event, Finding, Outcome, RenderedGate, Report, SessionStart, State},
-    units::Stamp,
-};
+use engine::journal::{FileDisk, Journal, JournalHead, LineHash, MemoryDisk, read};
+use runbook::{Mode, inventory::load_inventory, kind::Kind};
+use session::{AttemptId, Event, Finding, Outcome, RenderedGate, Report, SessionStart, State};
+use text::units::Stamp;
 
 type Result<T> = std::result::Result<T, Box<dyn Error>>;
 
@@ -261,7 +258,7 @@ fn appends(events: &[(Stamp, Event)]) -> Result<()> {
 
 fn lengths(events: &[(Stamp, Event)]) -> Result<Vec<usize>> {
     let line = |(n, (at, event)): (usize, &(Stamp, Event))| {
-        firstlight::journal::encode(n as u64 + 1, *at, LineHash::NONE, event).map(|line| line.len())
+        engine::journal::encode(n as u64 + 1, *at, LineHash::NONE, event).map(|line| line.len())
     };
     Ok(events
         .iter()

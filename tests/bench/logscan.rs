@@ -15,7 +15,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use firstlight::logscan::{LogClock, LogScan, PatternTable, Scanner};
+use logs::logscan::{LogClock, LogScan, PatternTable, Scanner};
 
 const MB: u64 = 512;
 const RUNS: usize = 5;

@@ -7,17 +7,16 @@
 
 use std::path::{Path, PathBuf};
 
-use crate::pty::{Pty, Result};
-use firstlight::{
-    practice::{Cluster, Options, SPEED_DEFAULT, Scenario},
-    ui::snapshot_svg,
-};
 use portable_pty::CommandBuilder;
 use ratatui::{
     buffer::Buffer,
     layout::Rect,
     style::{Color, Modifier, Style},
 };
+
+use crate::pty::{Pty, Result};
+use practice::{Cluster, Options, SPEED_DEFAULT, Scenario};
+use ui::snapshot_svg;
 
 const PLACE: &str = "/var/tmp/firstlight";
 const PICTURE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/assets/screen.svg");

@@ -22,18 +22,17 @@ use std::{
     time::{Duration, Instant},
 };
 
-use firstlight::{
-    aurora::{
-        log_entry::{LogEntry, Op, Transaction},
-        types::{ScheduledTask, TaskEvent},
-    },
-    hosts::LocalDirectory,
-    replog::{
-        ActionKind, DbWriter, FileChanges, LogAction, METADATA_KEY, MemoryDir, VotingStatus,
-        encode_action, encode_key, encode_metadata, inspect,
-    },
-};
 use rustix::time::{ClockId, clock_gettime};
+
+use aurora::{
+    log_entry::{LogEntry, Op, Transaction},
+    types::{ScheduledTask, TaskEvent},
+};
+use hosts::LocalDirectory;
+use logs::replog::{
+    ActionKind, DbWriter, FileChanges, LogAction, METADATA_KEY, MemoryDir, VotingStatus,
+    encode_action, encode_key, encode_metadata, inspect,
+};
 
 type Result<T> = std::result::Result<T, Box<dyn Error>>;
 

@@ -10,18 +10,15 @@ use std::{
     time::{Duration, Instant},
 };
 
-use crate::pty::{Pty, Result};
-use firstlight::{
-    engine::system_clock,
-    inventory::load_inventory,
-    journal::SessionStore,
-    runbook::{Mode, kind::Kind},
-    session::{
-        AttemptId, Event, Finding, GateEvidence, Outcome, RenderedGate, Report, SessionStart,
-    },
-    table::{self, Column, ColumnKind, Table, TableBrowser, TableIndex},
-};
 use portable_pty::CommandBuilder;
+
+use crate::pty::{Pty, Result};
+use engine::{journal::SessionStore, system_clock};
+use runbook::{Mode, inventory::load_inventory, kind::Kind};
+use session::{
+    AttemptId, Event, Finding, GateEvidence, Outcome, RenderedGate, Report, SessionStart,
+};
+use text::table::{self, Column, ColumnKind, Table, TableBrowser, TableIndex};
 
 const ROWS: usize = 100_000;
 const KEY_AIM: Duration = Duration::from_millis(10);
@@ -306,7 +303,7 @@ fn keep(session: &Path, table: &Table) -> Result<serde_json::Value> {
     let path = session.join(file);
     std::fs::create_dir(session.join("evidence"))?;
     std::fs::write(&path, &bytes)?;
-    let sha256 = firstlight::digest::sha256_hex(&bytes);
+    let sha256 = text::digest::sha256_hex(&bytes);
     Ok(serde_json::json!({ "file": file, "path": path, "sha256": sha256, "bytes": bytes.len() }))
 }
 

@@ -19,20 +19,20 @@ use std::{
     time::{Duration, Instant},
 };
 
+use portable_pty::CommandBuilder;
+
 use crate::pty::{Pty, Result};
-use firstlight::{
-    engine::system_clock,
+use engine::{journal::SessionStore, system_clock};
+use practice::{Cluster, Options, SPEED_DEFAULT, Scenario};
+use runbook::{
+    Mode,
     inventory::{Inventory, load_inventory},
-    journal::SessionStore,
-    practice::{Cluster, Options, SPEED_DEFAULT, Scenario},
-    runbook::{Mode, kind::Kind},
-    session::{
-        AttemptId, Event, Finding, GateEvidence, LINES_MAX, Outcome, RenderedGate, Report,
-        SessionStart,
-    },
+    kind::Kind,
     shipped::RUNBOOKS,
 };
-use portable_pty::CommandBuilder;
+use session::{
+    AttemptId, Event, Finding, GateEvidence, LINES_MAX, Outcome, RenderedGate, Report, SessionStart,
+};
 
 /// The program that is measured.
 fn program() -> PathBuf {

@@ -6,35 +6,34 @@
 
 use std::{collections::BTreeMap, io::Read, path::Path, sync::LazyLock};
 
-use firstlight::{
-    aurora::{
-        brief::TaskBrief,
-        clusters,
-        flags_file::FlagsFile,
-        log_entry::{self, LogEntry, Reassembler},
-        selection::Selection,
-        snapshot::{self, SnapshotSink},
-        tbinary::{self, ThriftReader},
-        tjson,
-        types::{
-            HostAttributes, HostMaintenanceRequest, QuotaConfiguration, ScheduledTask,
-            StoredCronJob, StoredJobUpdateDetails,
-        },
-        value::Struct,
-        vars::Vars,
-    },
-    inventory::load_inventory,
-    journal,
-    logscan::{LogClock, Scanner},
+use aurora::{
+    brief::TaskBrief,
+    clusters,
+    flags_file::FlagsFile,
+    log_entry::{self, LogEntry, Reassembler},
     mesos::state::MasterState,
+    selection::Selection,
+    snapshot::{self, SnapshotSink},
+    tbinary::{self, ThriftReader},
+    tjson,
+    types::{
+        HostAttributes, HostMaintenanceRequest, QuotaConfiguration, ScheduledTask, StoredCronJob,
+        StoredJobUpdateDetails,
+    },
+    value::Struct,
+    vars::Vars,
+};
+use engine::journal;
+use logs::{
+    logscan::{LogClock, Scanner},
     replog::{
         ActionKind, ComparedReplica, LevelDbVersion, LogAction, MemoryDir, MesosRecord,
         PositionSpan, ReplicaGroup, compare, crc_masked, encode_action, encode_key,
         encode_metadata, initialized_files, inspect, inspect_as,
     },
-    runbook::load_runbook,
-    table,
 };
+use runbook::{inventory::load_inventory, load_runbook};
+use text::table;
 
 /// A name, and what is done with bytes.
 pub type Target = (&'static str, fn(&[u8]));
@@ -316,7 +315,7 @@ fn runbook(bytes: &[u8]) {
 fn inventory(bytes: &[u8]) {
     match load_inventory("fuzz.yaml", bytes) {
         Ok(inventory) => {
-            let written = firstlight::inventory::inventory_yaml(&inventory);
+            let written = runbook::inventory::inventory_yaml(&inventory);
             let again = load_inventory("fuzz.yaml", written.as_bytes());
             assert_eq!(
                 again.map_err(|problems| problems.to_string()),
@@ -514,8 +513,8 @@ fn leveldb_manifest(bytes: &[u8]) {
 }
 
 fn record(bytes: &[u8]) {
-    let _ = firstlight::replog::parse_key(bytes);
-    let Ok(record) = firstlight::replog::decode_record(bytes) else {
+    let _ = logs::replog::parse_key(bytes);
+    let Ok(record) = logs::replog::decode_record(bytes) else {
         return;
     };
     let encoded = match &record {
@@ -523,7 +522,7 @@ fn record(bytes: &[u8]) {
         MesosRecord::Action(action, range) => {
             let payload = range.clone().map_or(&[][..], |range| &bytes[range]);
             let encoded = encode_action(action, payload);
-            let Ok(MesosRecord::Action(again, place)) = firstlight::replog::decode_record(&encoded)
+            let Ok(MesosRecord::Action(again, place)) = logs::replog::decode_record(&encoded)
             else {
                 panic!("{action:?}")
             };
@@ -533,7 +532,7 @@ fn record(bytes: &[u8]) {
         }
         MesosRecord::Promise { .. } | MesosRecord::PartMissing(_) => return,
     };
-    assert_eq!(firstlight::replog::decode_record(&encoded), Ok(record));
+    assert_eq!(logs::replog::decode_record(&encoded), Ok(record));
 }
 
 /// Directory to file to ranges in the pool.
@@ -653,7 +652,7 @@ fn log_values(bytes: &[u8]) {
         wal.extend(log_record(&batch));
         wal.resize(at + 32_768, 0);
     };
-    let voting = encode_metadata(firstlight::replog::VotingStatus::Voting, 1);
+    let voting = encode_metadata(logs::replog::VotingStatus::Voting, 1);
     put(1, b"0000000000", &voting);
     let mut count = 0;
     while let Some((head, after)) = rest.split_first_chunk::<2>() {
@@ -700,8 +699,8 @@ fn log_lines(bytes: &[u8]) {
     let scan = scanner.finish();
     assert!(scan.matched <= scan.lines || text.contains("MESSAGE") || text.contains("log"));
     drop(scan.diagnoses());
-    drop(firstlight::logscan::judge_leadership(&[
-        firstlight::logscan::HostLogSummary::from_scan(&scan),
+    drop(logs::logscan::judge_leadership(&[
+        logs::logscan::HostLogSummary::from_scan(&scan),
     ]));
     // Bytes in any portions are the same lines.
     let fed = |size: usize| {
@@ -713,11 +712,11 @@ fn log_lines(bytes: &[u8]) {
     if bytes.len() < 8192 {
         assert_eq!(fed(7), whole);
     }
-    drop(firstlight::logscan::diagnose_cluster(&BTreeMap::from([
+    drop(logs::logscan::diagnose_cluster(&BTreeMap::from([
         ("a".to_owned(), whole),
         ("b".to_owned(), scan),
     ])));
-    let _ = firstlight::logscan::PatternTable::with_user_patterns(&text);
+    let _ = logs::logscan::PatternTable::with_user_patterns(&text);
 }
 
 fn selection(bytes: &[u8]) {

@@ -14,25 +14,22 @@ use std::{
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use firstlight::{
-    actions::{
-        Environment, Secrets, Sink, StopSignal, attempt, check,
-        kinds::{Files, Http, Port, Process, Service},
-        predict,
-    },
-    inventory::Inventory,
-    runbook::{
-        kind::{Command, Kind},
-        model::{HostName, InputId, LOCAL, StepId},
-        text::{ShellText, Text},
-    },
-    session::{
-        ActionRequest, AttemptId, CheckPurpose, CheckRequest, EarlierOutputs, Finding, Outcome,
-        OutputStore, Report, Stream,
-    },
-};
-
 use crate::e2e::rig::SHORT;
+use actions::{
+    Environment, Secrets, Sink, StopSignal, attempt, check,
+    kinds::{Files, Http, Port, Process, Service},
+    predict,
+};
+use runbook::{
+    inventory::Inventory,
+    kind::{Command, Kind},
+    model::{HostName, InputId, LOCAL, StepId},
+    text::{ShellText, Text},
+};
+use session::{
+    ActionRequest, AttemptId, CheckPurpose, CheckRequest, EarlierOutputs, Finding, Outcome,
+    OutputStore, Report, Stream,
+};
 
 const TIMEOUT_MS: u64 = 10_000;
 
@@ -242,7 +239,7 @@ async fn command_outcome_is_done_failed_or_in_doubt() {
 
 #[tokio::test]
 async fn command_stdout_is_captured_as_outputs() {
-    use firstlight::runbook::kind::CaptureMode;
+    use runbook::kind::CaptureMode;
     let bench = Bench::new();
     let with = |line: &str, capture| {
         Kind::from(Command {
@@ -645,7 +642,7 @@ fn http(url: &str) -> Http {
 
 #[tokio::test]
 async fn http_distinguishes_failed_in_doubt_and_unknown() {
-    use firstlight::actions::kinds::Method;
+    use actions::kinds::Method;
     let bench = Bench::new();
     let ok = server("HTTP/1.1 200 OK\r\nContent-Length: 8\r\nConnection: close\r\n\r\n{\"a\": 1}");
     let redirect = server(
@@ -691,7 +688,7 @@ async fn http_distinguishes_failed_in_doubt_and_unknown() {
     });
     assert_eq!(bench.check(contains).await.finding, Finding::Fails);
     let capture = Kind::from(Http {
-        capture: firstlight::runbook::kind::CaptureMode::Json,
+        capture: runbook::kind::CaptureMode::Json,
         ..http(&ok)
     });
     assert_eq!(bench.check(capture).await.outputs, json!({ "a": 1 }));
@@ -711,7 +708,7 @@ async fn check_that_times_out_is_killed_and_unknown() {
     assert_eq!(report.finding, Finding::Unknown);
     let child = pid_in(&bench.path("child"));
     until("what the look started is gone", || !alive(child)).await;
-    let wait: Kind = Kind::from(firstlight::actions::kinds::Wait {
+    let wait: Kind = Kind::from(actions::kinds::Wait {
         r#for: Text::from("1ms"),
     });
     assert_eq!(bench.check(wait).await.finding, Finding::Holds);
@@ -934,7 +931,7 @@ async fn initialize_log_begins_at_the_given_position() {
         )
         .unwrap()
     };
-    let user = firstlight::hosts::user_name(rustix::process::geteuid().as_raw()).unwrap();
+    let user = hosts::user_name(rustix::process::geteuid().as_raw()).unwrap();
     for (begin, user, says) in [
         ("soon", user.as_str(), "neither a position nor"),
         ("0", &user, "cannot begin at position 0"),
@@ -1203,7 +1200,7 @@ async fn undo_of_a_repeated_edit_leaves_the_restore_to_the_first_edit() {
 
 #[test]
 fn flags_files_of_every_form_are_edited_or_refused() {
-    use firstlight::aurora::flags_file::FlagsFile;
+    use aurora::flags_file::FlagsFile;
     // Before, set, unset, after.
     type Case = (
         &'static str,
@@ -1372,7 +1369,7 @@ fn flags_files_of_every_form_are_edited_or_refused() {
 proptest::proptest! {
     #[test]
     fn flags_files_of_any_bytes_do_not_panic(text in "[-a-c=\"'\\\\ \n#()$;é]{0,60}") {
-        use firstlight::aurora::flags_file::FlagsFile;
+        use aurora::flags_file::FlagsFile;
         if let Ok(file) = FlagsFile::parse(text.as_bytes()) {
             let set = BTreeMap::from([("a".to_owned(), "1")]);
             let _ = file.edit(&set, &["b".to_owned()]);

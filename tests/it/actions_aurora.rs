@@ -10,27 +10,25 @@ use std::{
     sync::{Arc, Mutex},
 };
 
-use firstlight::{
-    actions::{Environment, Secrets, Sink, StopSignal, attempt, check, predict},
-    aurora::{
-        api::ApiMethod,
-        tjson,
-        types::{AssignedTask, Response, ResponseCode, ResultMember, ScheduledTask},
-        value::{Seq, TType, Value as Wire},
-    },
-    inventory::Inventory,
-    runbook::{
-        kind::Kind,
-        model::{HostName, LOCAL, Register, StepId},
-    },
-    session::{
-        ActionRequest, AttemptId, CheckPurpose, CheckRequest, EXCLUDED_HOSTS_REGISTER,
-        EarlierOutputs, Finding, Outcome, Report,
-    },
-};
 use serde_json::{Value, json};
 
 use crate::zk;
+use actions::{Environment, Secrets, Sink, StopSignal, attempt, check, predict};
+use aurora::{
+    api::ApiMethod,
+    tjson,
+    types::{AssignedTask, Response, ResponseCode, ResultMember, ScheduledTask},
+    value::{Seq, TType, Value as Wire},
+};
+use runbook::{
+    inventory::Inventory,
+    kind::Kind,
+    model::{HostName, LOCAL, Register, StepId},
+};
+use session::{
+    ActionRequest, AttemptId, CheckPurpose, CheckRequest, EXCLUDED_HOSTS_REGISTER, EarlierOutputs,
+    Finding, Outcome, Report,
+};
 
 /// The state of the scripted scheduler, and the calls that it has received.
 #[derive(Default)]
@@ -140,7 +138,7 @@ fn call(held: &mut SchedulerState, body: &str) -> Option<String> {
         )
     };
     let wanted = || {
-        firstlight::aurora::api::query_from_args(&message.body)
+        aurora::api::query_from_args(&message.body)
             .task_ids
             .map(|ids| ids.0)
     };
@@ -722,7 +720,7 @@ async fn prediction_finds_why_initialize_log_would_fail() {
     fs::create_dir(&path).unwrap();
     fs::write(path.join("CURRENT"), "MANIFEST-000001\n").unwrap();
     let own = std::os::unix::fs::MetadataExt::uid(&fs::metadata(&path).unwrap());
-    let user = firstlight::hosts::user_name(own).unwrap();
+    let user = hosts::user_name(own).unwrap();
     let asked = |with: &str, user: &str| -> Kind {
         serde_json::from_value(
             json!({ "initialize_log": { "path": path, "with": with, "user": user } }),

@@ -1,18 +1,14 @@
 //! Answers files: missing answers are found before a session starts, and the printed template can
 //! be filled in.
 
-use firstlight::{
-    headless::{AnswerProblems, answers_template, load_answers, validate_answers},
-    practice::Scenario,
-    runbook::Mode,
-    session::State,
-    shipped::RUNBOOKS,
-};
-
 use crate::{
     e2e::rig::{Rig, SHORT, answers_text, wait_for},
     session::sim::{Healthy, INVENTORY, Sim},
 };
+use driver::headless::{AnswerProblems, answers_template, load_answers, validate_answers};
+use practice::Scenario;
+use runbook::{Mode, shipped::RUNBOOKS};
+use session::State;
 
 /// A session of the shipped runbook that has not begun.
 fn begins(mode: Mode) -> State {

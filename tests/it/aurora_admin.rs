@@ -1,20 +1,23 @@
 //! Recorded output of the real `aurora_admin`, and the client that calls it.
 
-use crate::aurora_client::{Script, Server, recording, run};
-use crate::aurora_codec::data;
-use firstlight::actions::admin_tool;
-use firstlight::aurora::admin::{
-    AdminCall, AdminError, AdminOutput, CLUSTER, clusters_json, parse_output,
+use std::{os::unix::fs::PermissionsExt as _, path::Path, time::Duration};
+
+use crate::{
+    aurora_client::{Script, Server, recording, run},
+    aurora_codec::data,
 };
-use firstlight::aurora::api::{CommitOutcome, commit_outcome};
-use firstlight::aurora::clusters::{SchedulerRoute, parse};
-use firstlight::aurora::types::{ResponseCode, ScheduleStatus, TaskQuery};
-use firstlight::client::{ClientError, ClientOptions, SchedulerClient, Sent};
-use firstlight::hosts::Hosts;
-use firstlight::inventory::Inventory;
-use std::os::unix::fs::PermissionsExt as _;
-use std::path::Path;
-use std::time::Duration;
+use aurora::{
+    admin::{AdminCall, AdminError, AdminOutput, CLUSTER, clusters_json, parse_output},
+    api::{CommitOutcome, commit_outcome},
+    clusters::{SchedulerRoute, parse},
+    types::{ResponseCode, ScheduleStatus, TaskQuery},
+};
+use aurora_kinds::{
+    admin_tool,
+    client::{ClientError, ClientOptions, SchedulerClient, Sent},
+};
+use hosts::Hosts;
+use runbook::inventory::Inventory;
 
 /// Command line, output and exit code of a recording.
 fn recorded(name: &str) -> (String, AdminOutput) {

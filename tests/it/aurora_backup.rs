@@ -5,18 +5,21 @@
     reason = "helpers of tests, beside the tests themselves"
 )]
 
-use crate::aurora_codec::data;
-use firstlight::aurora::log_entry::{
-    self, EntryClass, LogEntry, LogEntryError, LogFrame, Op, Reassembled, Reassembler,
-    SkippedFrames, Transaction,
-};
-use firstlight::aurora::snapshot::{self, ProblemCode};
-use firstlight::aurora::types::{JobKey, ScheduleStatus, SchedulerMetadata, Snapshot, TaskQuery};
-use firstlight::backups::{BackupFileInfo, BackupReport};
-use firstlight::replog::{ActionKind, inspect};
+use std::{collections::BTreeSet, io::Read};
+
 use proptest::prelude::*;
-use std::collections::BTreeSet;
-use std::io::Read;
+
+use crate::aurora_codec::data;
+use aurora::{
+    backups::{BackupFileInfo, BackupReport},
+    log_entry::{
+        self, EntryClass, LogEntry, LogEntryError, LogFrame, Op, Reassembled, Reassembler,
+        SkippedFrames, Transaction,
+    },
+    snapshot::{self, ProblemCode},
+    types::{JobKey, ScheduleStatus, SchedulerMetadata, Snapshot, TaskQuery},
+};
+use logs::replog::{ActionKind, inspect};
 
 pub fn backup(name: &str) -> Vec<u8> {
     let path = data("backups").join(name);
@@ -381,7 +384,7 @@ fn transaction_operations_round_trip() {
         Op::RemoveHostMaintenanceRequest("h".to_owned()),
         Op::Other {
             id: 14,
-            fields: firstlight::aurora::value::Struct::new().with(2, "token"),
+            fields: aurora::value::Struct::new().with(2, "token"),
         },
     ];
     let bytes = LogEntry::Transaction(Transaction::from_ops(&ops)).encode();

@@ -5,25 +5,30 @@
     reason = "helpers of tests, beside the tests themselves"
 )]
 
-use crate::aurora_codec::{self, data};
-use firstlight::aurora::api::{ApiMethod, CommitOutcome, is_backup_name};
-use firstlight::aurora::secret::Secret;
-use firstlight::aurora::types::{
-    JobKey, JobUpdateQuery, JobUpdateStatus, MaintenanceMode, Response, ResponseCode, TaskQuery,
+use std::{
+    io::{Read, Write},
+    net::{TcpListener, TcpStream},
+    sync::{Arc, Mutex},
+    thread::JoinHandle,
+    time::Duration,
 };
-use firstlight::aurora::value::{MessageKind, Struct, ThriftMessage};
-use firstlight::aurora::vars::SchedulerLifecycle;
-use firstlight::aurora::version::AuroraVersion;
-use firstlight::aurora::{tbinary, tjson};
-use firstlight::client::{
+
+use crate::aurora_codec::{self, data};
+use aurora::{
+    api::{ApiMethod, CommitOutcome, is_backup_name},
+    tbinary, tjson,
+    types::{
+        JobKey, JobUpdateQuery, JobUpdateStatus, MaintenanceMode, Response, ResponseCode, TaskQuery,
+    },
+    value::{MessageKind, Struct, ThriftMessage},
+    vars::SchedulerLifecycle,
+    version::AuroraVersion,
+};
+use aurora_kinds::client::{
     BasicLogin, ClientError, ClientOptions, Credentials, LeaderHealth, Protocol, SchedulerClient,
     Sent,
 };
-use std::io::{Read, Write};
-use std::net::{TcpListener, TcpStream};
-use std::sync::{Arc, Mutex};
-use std::thread::JoinHandle;
-use std::time::Duration;
+use text::secret::Secret;
 
 /// How the server treats one connection after it has read the request.
 pub enum Script {
@@ -585,7 +590,7 @@ fn read_calls_return_typed_results_in_json_and_binary() {
             assert!(config.executor_config.is_some());
             let quota = client.get_quota("www-data").await.unwrap().value;
             assert!(quota.other.is_empty() && quota.prod_shared_consumption.is_some());
-            let ram = |one: &firstlight::aurora::types::ResourceAggregate| {
+            let ram = |one: &aurora::types::ResourceAggregate| {
                 one.resources
                     .as_ref()
                     .unwrap()
@@ -765,7 +770,7 @@ async fn again(
     client: &SchedulerClient,
     message: &ThriftMessage,
 ) -> Option<Result<(), ClientError>> {
-    let query = firstlight::aurora::api::query_from_args(&message.body);
+    let query = aurora::api::query_from_args(&message.body);
     let text = message.body.str(1).map(str::to_owned);
     Some(match ApiMethod::from_name(&message.name)? {
         ApiMethod::StageRecovery => client

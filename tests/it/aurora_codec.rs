@@ -5,13 +5,19 @@
     reason = "helpers of tests, beside the tests themselves"
 )]
 
-use firstlight::aurora::types::{self, Response, ResponseCode};
-use firstlight::aurora::value::{Map, MessageKind, Seq, Struct, TType, ThriftMessage, Value};
-use firstlight::aurora::{tbinary, tjson};
+use std::{
+    collections::BTreeMap,
+    io::Read,
+    path::{Path, PathBuf},
+};
+
 use proptest::prelude::*;
-use std::collections::BTreeMap;
-use std::io::Read;
-use std::path::{Path, PathBuf};
+
+use aurora::{
+    tbinary, tjson,
+    types::{self, Response, ResponseCode},
+    value::{Map, MessageKind, Seq, Struct, TType, ThriftMessage, Value},
+};
 
 pub fn data(path: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR"))

@@ -4,18 +4,23 @@
     reason = "helpers of tests, beside the tests themselves"
 )]
 
-use crate::aurora_codec::{data, http};
-use firstlight::aurora::flags::{
-    Flags, MasterAddress, MasterAddressError, TimeAmount, TimeAmountError, TimeUnit,
-    parse_data_bytes,
-};
-use firstlight::aurora::leader::{
-    self, LeaderAgreement, LeaderObservation, LeaderSource, LogObservation, Roster, RosterEntry,
-    ServersetMember, VarsObservation, Znode,
-};
-use firstlight::aurora::vars::{LifecycleUnknown, SchedulerLifecycle, VarValue, Vars, VarsError};
-use proptest::prelude::*;
 use std::time::Duration;
+
+use proptest::prelude::*;
+
+use crate::aurora_codec::{data, http};
+use aurora::{
+    flags::{Flags, TimeAmount, TimeAmountError, TimeUnit, parse_data_bytes},
+    leader::{
+        self, LeaderAgreement, LeaderObservation, LeaderSource, LogObservation, Roster,
+        RosterEntry, ServersetMember, VarsObservation,
+    },
+    vars::{LifecycleUnknown, SchedulerLifecycle, VarValue, Vars, VarsError},
+};
+use text::units::{
+    ensemble::Znode,
+    master_address::{MasterAddress, MasterAddressError},
+};
 
 fn page(name: &str) -> String {
     let bytes = std::fs::read(data("http").join(format!("{name}.http.response"))).unwrap();

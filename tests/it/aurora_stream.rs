@@ -5,23 +5,30 @@
     reason = "helpers of tests, beside the tests themselves"
 )]
 
-use crate::aurora_backup::backup;
-use firstlight::aurora::brief::TaskBrief;
-use firstlight::aurora::schema::SetOf;
-use firstlight::aurora::snapshot::{
-    self, BackupSummary, ELEMENT_BYTES_MAX, GROUPS_MAX, JobCount, LISTED_MAX, ProblemCode,
-    SnapshotSink, Usability, WalkError, read_backup, read_backup_from, walk_from,
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    io::{self, Read},
 };
-use firstlight::aurora::types::{
-    AssignedTask, HostAttributes, Identity, JobConfiguration, JobKey, JobUpdate, JobUpdateDetails,
-    JobUpdateEvent, JobUpdateKey, JobUpdateStatus, JobUpdateSummary, MaintenanceMode,
-    QuotaConfiguration, Resource, ResourceAggregate, ScheduleStatus, ScheduledTask,
-    SchedulerMetadata, Snapshot, StoredCronJob, StoredJobUpdateDetails, TaskConfig, TaskEvent,
-};
-use firstlight::aurora::value::{Struct, Value};
+
 use proptest::prelude::*;
-use std::collections::{BTreeMap, BTreeSet};
-use std::io::{self, Read};
+
+use crate::aurora_backup::backup;
+use aurora::{
+    brief::TaskBrief,
+    schema::SetOf,
+    snapshot::{
+        self, BackupSummary, ELEMENT_BYTES_MAX, GROUPS_MAX, JobCount, LISTED_MAX, ProblemCode,
+        SnapshotSink, Usability, WalkError, read_backup, read_backup_from, walk_from,
+    },
+    types::{
+        AssignedTask, HostAttributes, Identity, JobConfiguration, JobKey, JobUpdate,
+        JobUpdateDetails, JobUpdateEvent, JobUpdateKey, JobUpdateStatus, JobUpdateSummary,
+        MaintenanceMode, QuotaConfiguration, Resource, ResourceAggregate, ScheduleStatus,
+        ScheduledTask, SchedulerMetadata, Snapshot, StoredCronJob, StoredJobUpdateDetails,
+        TaskConfig, TaskEvent,
+    },
+    value::{Struct, Value},
+};
 
 /// Returns its bytes in chunks of a fixed size, and is interrupted now and then.
 struct ChunkedReader<'a> {

@@ -1,24 +1,32 @@
 //! The client over TLS: a private certificate authority, and untrusted servers.
 
-use crate::actions_aurora::{run_check, world};
-use crate::aurora_client::recording;
-use firstlight::aurora::api::CommitOutcome;
-use firstlight::aurora::secret::Secret;
-use firstlight::client::{
-    BasicLogin, ClientError, ClientOptions, Credentials, SchedulerClient, Sent, Trust,
-};
-use firstlight::session::{EarlierOutputs, Finding};
+use std::{sync::Arc, time::Duration};
+
 use rcgen::{BasicConstraints, CertificateParams, IsCa, Issuer, KeyPair};
 use serde_json::{Value, json};
-use std::sync::Arc;
-use std::time::Duration;
-use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
-use tokio::net::TcpListener;
-use tokio_rustls::TlsAcceptor;
-use tokio_rustls::rustls::{
-    RootCertStore, ServerConfig, crypto::ring, pki_types::PrivateKeyDer,
-    server::WebPkiClientVerifier,
+use tokio::{
+    io::{AsyncReadExt as _, AsyncWriteExt as _},
+    net::TcpListener,
 };
+use tokio_rustls::{
+    TlsAcceptor,
+    rustls::{
+        RootCertStore, ServerConfig, crypto::ring, pki_types::PrivateKeyDer,
+        server::WebPkiClientVerifier,
+    },
+};
+
+use crate::{
+    actions_aurora::{run_check, world},
+    aurora_client::recording,
+};
+use aurora::api::CommitOutcome;
+use aurora_kinds::client::{
+    BasicLogin, ClientError, ClientOptions, Credentials, SchedulerClient, Sent,
+};
+use hosts::tls::Trust;
+use session::{EarlierOutputs, Finding};
+use text::secret::Secret;
 
 /// Creates a certificate authority, and a server certificate for this name.
 pub fn certificates(name: &str) -> (String, ServerConfig) {

@@ -5,18 +5,22 @@
     reason = "helpers of tests, beside the tests themselves"
 )]
 
-use crate::aurora_codec::data;
-use firstlight::aurora::snapshot::{decode_snapshot, encode_snapshot};
-use firstlight::aurora::types::{JobKey, MaintenanceMode, ScheduleStatus, Snapshot};
-use firstlight::backups::{
-    BackupDiff, DiffBase, ItemKind, diff, diff_schema, list_schema, report_schema,
+use std::{
+    collections::BTreeSet,
+    io::Write as _,
+    process::{Command, Output, Stdio},
 };
+
 use proptest::prelude::*;
 use serde_json::{Value, json};
-use std::collections::BTreeSet;
-use std::io::Write as _;
-use std::process::{Command, Output, Stdio};
 use unicode_width::UnicodeWidthStr as _;
+
+use crate::aurora_codec::data;
+use aurora::{
+    backups::{BackupDiff, DiffBase, ItemKind, diff, diff_schema, list_schema, report_schema},
+    snapshot::{decode_snapshot, encode_snapshot},
+    types::{JobKey, MaintenanceMode, ScheduleStatus, Snapshot},
+};
 
 const POPULATED: &str = "scheduler-backup-2026-11-22-16-04";
 

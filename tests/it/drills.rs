@@ -2,13 +2,12 @@
 
 use std::{fs, process::Command};
 
-use firstlight::exit::Exit;
-
 use crate::{
     e2e::rig::{RECOVERY_TIMEOUT, Rig},
     plain::answered_seeing,
     screen::{PROGRAM, Terminal, program},
 };
+use driver::exit::Exit;
 
 /// Names of faults, none of which may be visible before the end. `flapping` is missing: a question of the procedure has
 /// the same id.

@@ -7,22 +7,19 @@ use std::{
     sync::Arc,
 };
 
-use firstlight::{
-    actions::{Environment, EvidenceStore, Secrets, Sink, StopSignal, attempt, check, predict},
-    inventory::load_inventory,
-    runbook::{
-        kind::Kind,
-        model::{HostName, StepId},
-    },
-    session::{
-        ActionRequest, AttemptId, CheckPurpose, CheckRequest, EarlierOutputs, Finding, Outcome,
-        Report,
-    },
-};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use crate::hosts::attributes::Attributes;
+use actions::{Environment, EvidenceStore, Secrets, Sink, StopSignal, attempt, check, predict};
+use runbook::{
+    inventory::load_inventory,
+    kind::Kind,
+    model::{HostName, StepId},
+};
+use session::{
+    ActionRequest, AttemptId, CheckPurpose, CheckRequest, EarlierOutputs, Finding, Outcome, Report,
+};
 
 const TIMEOUT_MS: u64 = 20_000;
 const FORMS: [&str; 9] = [

@@ -16,10 +16,8 @@ use std::{
     time::Duration,
 };
 
-use firstlight::{
-    aurora::{api::CommitOutcome, types::TaskQuery},
-    client::{ClientError, ClientOptions, SchedulerClient, Sent},
-};
+use aurora::{api::CommitOutcome, types::TaskQuery};
+use aurora_kinds::client::{ClientError, ClientOptions, SchedulerClient, Sent};
 
 /// The limit of a body in these tests, in bytes.
 const BODY_MAX: usize = 64 * 1024;

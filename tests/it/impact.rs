@@ -7,13 +7,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use firstlight::{
-    aurora::{
-        brief::{PartitionPolicy, TaskBrief},
-        snapshot,
-        types::{MaintenanceMode, ResourceAggregate, ScheduleStatus as S, Snapshot, TaskEvent},
-        value::{Struct, Value as Thrift},
-    },
+use proptest::prelude::*;
+use serde_json::{Value, json};
+
+use crate::aurora_codec::data;
+use aurora::{
+    brief::{PartitionPolicy, TaskBrief},
     impact::{
         self, BackupSide, CsvRows, FrameworkFate, ImpactPrediction, ImpactVerdict, Instances,
         LiveSide, LiveStatus, MasterAnswer, RestoreImpact, RevertedChange, SchedulerSide, TaskFate,
@@ -21,11 +20,10 @@ use firstlight::{
         outcome::{self, FrameworkOutcome},
     },
     mesos::state::{FrameworkStatus, MasterCounters, MasterState, MasterStateError, TaskState},
+    snapshot,
+    types::{MaintenanceMode, ResourceAggregate, ScheduleStatus as S, Snapshot, TaskEvent},
+    value::{Struct, Value as Thrift},
 };
-use proptest::prelude::*;
-use serde_json::{Value, json};
-
-use crate::aurora_codec::data;
 
 const FRAMEWORK: &str = "5a4ba2f2-9c1e-4b0e-8f65-d5c41c23bd4e-0000";
 const RELEASES: [&str; 6] = ["0.18.0", "0.22.0", "0.28.2", "1.1.0", "1.2.0", "1.6.1"];

@@ -1,6 +1,6 @@
 //! Inventories: ssh settings, the commands for working by hand, and names of firewall rules.
 
-use firstlight::runbook::{
+use runbook::{
     inventory::{FirewallRuleName, Reach, SshReach, inventory_yaml, load_inventory},
     model::HostName,
 };

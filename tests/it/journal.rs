@@ -12,19 +12,17 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use firstlight::{
-    inventory::Inventory,
-    journal::{
-        DiskFault, Journal, JournalError, JournalHead, JournalHolder, JournalRecord, LineDamage,
-        LineHash, MemoryDisk, RemoteSession, SessionStore, StoredStatus, TornTail, check_id,
-        decode, encode, read, session_id, sessions_root, verify,
-    },
-    runbook::Mode,
-    session::{AttemptId, Event, Finding, Outcome, Report, SessionStart},
-    units::Stamp,
-};
 use proptest::prelude::*;
 use serde_json::json;
+
+use engine::journal::{
+    DiskFault, Journal, JournalError, JournalHead, JournalHolder, JournalRecord, LineDamage,
+    LineHash, MemoryDisk, RemoteSession, SessionStore, StoredStatus, TornTail, check_id, decode,
+    encode, read, session_id, sessions_root, verify,
+};
+use runbook::{Mode, inventory::Inventory};
+use session::{AttemptId, Event, Finding, Outcome, Report, SessionStart};
+use text::units::Stamp;
 
 const ID: &str = "20260301-040506-west-7k2m";
 
@@ -49,9 +47,9 @@ pub fn opened(id: &str) -> SessionStart {
         inventory: Inventory {
             cluster: "west".to_owned(),
             practice: true,
-            api: firstlight::inventory::ApiConfig::default(),
+            api: runbook::inventory::ApiConfig::default(),
             zookeeper_auth: None,
-            ssh: firstlight::inventory::SshConfig::default(),
+            ssh: runbook::inventory::SshConfig::default(),
             vars: [
                 ("ratio".to_owned(), json!(0.1)),
                 ("port".to_owned(), json!(8081)),
@@ -181,7 +179,7 @@ fn the_byte_format_of_a_record_is_stable() {
         format!("{covered},\"crc\":\"{crc:08x}\"}}\n")
     );
     let next = encode(2, at(0), LineHash::from_line(&line), &Event::Paused).unwrap();
-    let by_hand = firstlight::digest::sha256_hex(&line);
+    let by_hand = text::digest::sha256_hex(&line);
     assert!(
         String::from_utf8(next).unwrap().contains(&by_hand),
         "what sha256sum says of the line before"
@@ -419,7 +417,7 @@ fn resealed(line: &str) -> String {
 
 #[test]
 fn oversized_and_deeply_nested_records_are_refused() {
-    let endless = vec![b'x'; firstlight::journal::LINE_BYTES_MAX * 2];
+    let endless = vec![b'x'; engine::journal::LINE_BYTES_MAX * 2];
     assert!(matches!(
         read_bytes(&endless),
         Err(JournalError::Damaged {
@@ -428,7 +426,7 @@ fn oversized_and_deeply_nested_records_are_refused() {
             ..
         })
     ));
-    let event = note(&"x".repeat(firstlight::journal::LINE_BYTES_MAX));
+    let event = note(&"x".repeat(engine::journal::LINE_BYTES_MAX));
     assert!(encode(1, at(0), LineHash::NONE, &event).is_err());
     // A value that is nested too deeply for the reader is refused when it is written, not when it is read.
     let deep = (0..500).fold(json!(1), |value, _| json!([value]));

@@ -10,17 +10,17 @@ use std::{
     time::Duration,
 };
 
-use firstlight::{
-    actions::{ClusterLockResult, JournalCopies, LockLocations, LockOwner, fetch_predictions},
-    engine::Mirror as _,
-    hosts::Hosts,
-    inventory::load_inventory,
-    journal::{Journal, SessionStore},
-    session::Event,
-};
 use tokio::time::timeout;
 
 use crate::journal::{at, opened};
+use actions::{ClusterLockResult, JournalCopies, LockLocations, LockOwner, fetch_predictions};
+use engine::{
+    Mirror as _,
+    journal::{Journal, SessionStore},
+};
+use hosts::Hosts;
+use runbook::inventory::load_inventory;
+use session::Event;
 
 const ID: &str = "20260301-040506-west-7k2m";
 const WITHIN: Duration = Duration::from_secs(30);

@@ -11,16 +11,14 @@ use std::{
 };
 
 use crate::journal::{at, opened};
-use firstlight::{
-    actions::{Environment, Secrets, Sink, StopSignal, attempt, kinds::Files},
-    journal::{Journal, JournalError, JournalHolder, SessionStore},
-    runbook::{
-        kind::Kind,
-        model::{HostName, LOCAL, StepId},
-        text::Text,
-    },
-    session::{ActionRequest, AttemptId, EarlierOutputs, Event, Outcome},
+use actions::{Environment, Secrets, Sink, StopSignal, attempt, kinds::Files};
+use engine::journal::{Journal, JournalError, JournalHolder, SessionStore};
+use runbook::{
+    kind::Kind,
+    model::{HostName, LOCAL, StepId},
+    text::Text,
 };
+use session::{ActionRequest, AttemptId, EarlierOutputs, Event, Outcome};
 
 const ID: &str = "20260301-040506-west-7k2m";
 

@@ -3,12 +3,14 @@
 
 use std::collections::BTreeMap;
 
-use firstlight::logscan::{
-    HostLogSummary, LogClock, LogScan, PatternTable, Scanner, diagnose_cluster, unusual_messages,
-};
-use firstlight::replog::verdict::TriageAnswer;
-
 use crate::logscan::LOGS;
+use logs::{
+    logscan::{
+        HostLogSummary, LogClock, LogScan, PatternTable, Scanner, diagnose_cluster,
+        unusual_messages,
+    },
+    replog::verdict::TriageAnswer,
+};
 
 fn read(text: &str, table: std::sync::Arc<PatternTable>) -> LogScan {
     // 2026-11-22 23:00 UTC.

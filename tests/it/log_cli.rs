@@ -4,20 +4,22 @@
     reason = "helpers of tests, beside the tests themselves"
 )]
 
-use std::collections::BTreeMap;
-use std::fs;
-use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _, symlink};
-use std::path::{Path, PathBuf};
-use std::process::{Command, Output, Stdio};
-
-use firstlight::{
-    hosts::LocalDirectory,
-    replog::{ActionKind, DbWriter, FileChanges, LogAction, encode_action, encode_key, inspect},
+use std::{
+    collections::BTreeMap,
+    fs,
+    os::unix::fs::{MetadataExt as _, PermissionsExt as _, symlink},
+    path::{Path, PathBuf},
+    process::{Command, Output, Stdio},
 };
+
 use serde_json::{Value, json};
 use unicode_width::UnicodeWidthStr as _;
 
 use crate::replog::{directory, names};
+use hosts::LocalDirectory;
+use logs::replog::{
+    ActionKind, DbWriter, FileChanges, LogAction, encode_action, encode_key, inspect,
+};
 
 fn run(args: &[&str]) -> Output {
     Command::new(env!("CARGO_BIN_EXE_firstlight"))

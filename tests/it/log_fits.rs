@@ -3,16 +3,14 @@
 
 use std::{collections::BTreeMap, fs, path::Path};
 
-use firstlight::{
-    runbook::model::{HostName, Register},
-    session::{EarlierOutputs, Finding},
-};
 use serde_json::json;
 
 use crate::{
     actions_aurora::{run_check, world},
     replog_disk::write_recorded,
 };
+use runbook::model::{HostName, Register};
+use session::{EarlierOutputs, Finding};
 
 /// Used in place of a directory, for a replica that cannot be read.
 const UNREAD: &str = "?";

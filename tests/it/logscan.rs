@@ -5,16 +5,17 @@
     reason = "helpers of tests, beside the tests themselves"
 )]
 
-use std::collections::BTreeMap;
-use std::io::Read;
-use std::sync::LazyLock;
+use std::{collections::BTreeMap, io::Read, sync::LazyLock};
 
-use firstlight::logscan::{
-    HostLogSummary, INCONCLUSIVE, LeaderEnd, LineHealth, LogClock, LogScan, PatternTable, Scanner,
-    diagnose_cluster, judge_leadership, unusual_messages,
-};
-use firstlight::replog::verdict::{LeaderStability, TriageAnswer};
 use proptest::prelude::*;
+
+use logs::{
+    logscan::{
+        HostLogSummary, INCONCLUSIVE, LeaderEnd, LineHealth, LogClock, LogScan, PatternTable,
+        Scanner, diagnose_cluster, judge_leadership, unusual_messages,
+    },
+    replog::verdict::{LeaderStability, TriageAnswer},
+};
 
 /// 2026-11-22 23:00 UTC, after all recordings.
 fn clock() -> LogClock {

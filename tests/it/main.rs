@@ -78,6 +78,7 @@ mod shells;
 mod ssh;
 mod terminal;
 mod tidy;
+mod typed;
 mod unmark;
 mod wizard;
 

@@ -2,14 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use firstlight::{
-    actions::Environment,
-    runbook::model::{HostName, Register},
-    session::{EXCLUDED_HOSTS_REGISTER, EarlierOutputs, Finding, Report},
-};
 use serde_json::{Value, json};
 
 use crate::actions_aurora::{Shared, run_check, scheduler_state, server, world};
+use actions::Environment;
+use runbook::model::{HostName, Register};
+use session::{EXCLUDED_HOSTS_REGISTER, EarlierOutputs, Finding, Report};
 
 /// A master, and the schedulers `s1` and `s2`. Each answers with status 404 until it gets a text.
 struct Site {

@@ -4,20 +4,22 @@
     reason = "helpers of tests, beside the tests themselves"
 )]
 
-use crate::{
-    aurora_client::{Script, Server, http, run},
-    aurora_tls::certificates,
-};
-use firstlight::{
-    actions::master_state,
-    client::mesos::{MasterError, MasterOptions, TaskCounter, fetch_state, find_master_url},
-    inventory::{ApiConfig, PasswordSource},
-};
 use std::{fs, os::unix::fs::PermissionsExt as _, path::Path, sync::Arc, time::Duration};
+
 use tokio::{
     io::{AsyncReadExt as _, AsyncWriteExt as _},
     net::TcpListener,
 };
+
+use crate::{
+    aurora_client::{Script, Server, http, run},
+    aurora_tls::certificates,
+};
+use aurora_kinds::{
+    client::mesos::{MasterError, MasterOptions, TaskCounter, fetch_state, find_master_url},
+    master_state,
+};
+use runbook::inventory::{ApiConfig, PasswordSource};
 
 const STATE: &str = r#"{"version":"1.4.0","id":"m-1","pid":"master@10.0.0.1:5050","leader":"master@10.0.0.1:5050",
     "frameworks":[{"id":"f-1","name":"Aurora","active":true,"connected":true,"tasks":[

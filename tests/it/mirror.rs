@@ -6,17 +6,18 @@ use std::sync::{
 };
 
 use async_trait::async_trait;
-use firstlight::{
-    engine::{Engine, EngineHandle, Executor, Mirror, WriteAccess, system_clock},
-    journal::{Journal, JournalHead, MemoryDisk},
-    runbook::model::{HostName, StepId},
-    session::{
-        ActionRequest, CheckRequest, Command, Outcome, OutputStore, Report, RowStatus, State,
-    },
-};
 use tokio::sync::{mpsc, watch};
 
 use crate::session::sim::opened;
+use engine::{
+    Engine, EngineHandle, Executor, Mirror, WriteAccess,
+    journal::{Journal, JournalHead, MemoryDisk},
+    system_clock,
+};
+use runbook::model::{HostName, StepId};
+use session::{
+    ActionRequest, CheckRequest, Command, Outcome, OutputStore, Report, RowStatus, State,
+};
 
 pub const RUNBOOK: &str = r#"
 format: 1

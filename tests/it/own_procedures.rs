@@ -4,17 +4,13 @@ use std::{
     fmt::Write as _, fs, os::unix::fs::PermissionsExt as _, path::PathBuf, process::Command,
 };
 
-use firstlight::{
-    report,
-    runbook::Mode,
-    session,
-    ui::{abandon_text, undo_text},
-};
-
 use crate::{
     screen::PROGRAM,
     session::sim::{Healthy, Sim},
 };
+use runbook::Mode;
+use session;
+use ui::{abandon_text, report, undo_text};
 
 /// One host with a dummy service and a data directory.
 struct Shop {
@@ -664,7 +660,7 @@ fn a_check_after_an_abort_settles_nothing() {
 #[test]
 fn the_id_of_the_added_undo_is_reserved_but_no_dead_end() {
     let runbook = BY_PERSON.replace("id: look", "id: put-back-changes");
-    let problems = firstlight::runbook::lint::lint_source("own.yaml", runbook.as_bytes());
+    let problems = runbook::lint::lint_source("own.yaml", runbook.as_bytes());
     assert!(
         problems.has_errors()
             && problems

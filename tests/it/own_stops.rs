@@ -10,17 +10,16 @@ use std::{
     time::{Duration, SystemTime},
 };
 
-use firstlight::{
-    actions::{Environment, Secrets, Sink, StopSignal, attempt},
-    inventory::Inventory,
-    runbook::{
-        kind::Kind,
-        model::{HostName, Register, StepId},
-    },
-    session::{ActionRequest, AttemptId, EarlierOutputs, OWN_STOPS_REGISTER, Outcome},
-};
 use flate2::read::GzDecoder;
 use serde_json::{Value, json};
+
+use actions::{Environment, Secrets, Sink, StopSignal, attempt};
+use runbook::{
+    inventory::Inventory,
+    kind::Kind,
+    model::{HostName, Register, StepId},
+};
+use session::{ActionRequest, AttemptId, EarlierOutputs, OWN_STOPS_REGISTER, Outcome};
 
 const LOGS: [(&str, &[u8]); 3] = [
     (

@@ -7,13 +7,6 @@ use std::{
     time::{Duration, Instant},
 };
 
-use firstlight::{
-    actions::Secrets,
-    engine::{Engine, system_clock},
-    journal::{Journal, JournalHead, MemoryDisk},
-    plain,
-    session::{SessionLifecycle, State},
-};
 use rustix::process::Signal;
 use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
 
@@ -23,6 +16,14 @@ use crate::{
     session::sim::opened,
     wizard::{Home, assert_restored, begin, shows_decision},
 };
+use actions::Secrets;
+use driver::plain;
+use engine::{
+    Engine,
+    journal::{Journal, JournalHead, MemoryDisk},
+    system_clock,
+};
+use session::{SessionLifecycle, State};
 
 /// The time limit for a session.
 const WALK: Duration = Duration::from_mins(4);

@@ -15,15 +15,13 @@ use std::{
     time::{Duration, Instant},
 };
 
-use firstlight::{
-    aurora::{
-        tjson,
-        value::{Seq, Struct, TType, ThriftMessage, Value},
-    },
-    practice::{
-        Cluster, ControlReply, ControlVerb, LOOPBACK, Options, PlannedScheduler, PracticeService,
-        Scenario, zookeeper_installed,
-    },
+use aurora::{
+    tjson,
+    value::{Seq, Struct, TType, ThriftMessage, Value},
+};
+use practice::{
+    Cluster, ControlReply, ControlVerb, LOOPBACK, Options, PlannedScheduler, PracticeService,
+    Scenario, zookeeper_installed,
 };
 
 /// Long enough for a machine with one busy core.
@@ -657,7 +655,7 @@ fn a_framework_that_was_removed_never_registers() {
 fn invalid_flags_are_refused_and_outside_traffic_can_be_blocked() {
     let up = up(Scenario::Healthy, 1, false);
     let leader = up.leader();
-    let outside = || TcpStream::connect((firstlight::practice::OUTSIDE, leader.http_port)).is_ok();
+    let outside = || TcpStream::connect((practice::OUTSIDE, leader.http_port)).is_ok();
     assert!(outside());
     up.cluster
         .service("s1", PracticeService::OutsideTraffic, ControlVerb::Stop)

@@ -14,15 +14,12 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use firstlight::{
-    aurora::{
-        tbinary, tjson,
-        value::{Struct, ThriftMessage, Value},
-    },
-    practice::{Cluster, ControlVerb, PlannedScheduler, Scenario},
-};
-
 use super::practice::{TestCluster, create, send, up, vars};
+use aurora::{
+    tbinary, tjson,
+    value::{Struct, ThriftMessage, Value},
+};
+use practice::{Cluster, ControlVerb, PlannedScheduler, Scenario};
 
 /// How much of a response must match the recording.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -471,7 +468,7 @@ fn an_unregistered_leader_matches_the_recordings() {
     up.cluster
         .service(
             &first.name,
-            firstlight::practice::PracticeService::Scheduler,
+            practice::PracticeService::Scheduler,
             ControlVerb::Stop,
         )
         .unwrap();

@@ -3,18 +3,17 @@
 
 use std::collections::BTreeSet;
 
-use firstlight::practice::{
-    ControlVerb, PlannedScheduler, Scenario,
-    replica_store::{Directory, ReplicaStore, write_initialized, write_starting_at},
-};
-use firstlight::replog::{
-    ActionKind, DirSource as _, LogAction, MemoryDir, OldEnds, RebuildInput, inspect, rebuild,
-};
-
 use crate::{
     practice::{TestCluster, ids, up},
     replog::directory,
     replog_disk::write_recorded,
+};
+use logs::replog::{
+    ActionKind, DirSource as _, LogAction, MemoryDir, OldEnds, RebuildInput, inspect, rebuild,
+};
+use practice::{
+    ControlVerb, PlannedScheduler, Scenario,
+    replica_store::{Directory, ReplicaStore, write_initialized, write_starting_at},
 };
 
 /// Restores the newest backup on the first two hosts while the third is dead. The third then returns and leads first.

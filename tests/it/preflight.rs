@@ -12,13 +12,6 @@ use std::{
     time::Duration,
 };
 
-use firstlight::{
-    actions::{Environment, Secrets},
-    client::{EnsembleAccess, EnsembleError, EnsembleReader},
-    inventory::load_inventory,
-    practice::Scenario,
-    session::{EarlierOutputs, Finding, Report},
-};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
@@ -29,6 +22,13 @@ use crate::{
     services::script,
     zk,
 };
+use actions::{
+    Environment, Secrets,
+    ensemble::{EnsembleAccess, EnsembleError, EnsembleReader},
+};
+use practice::Scenario;
+use runbook::inventory::load_inventory;
+use session::{EarlierOutputs, Finding, Report};
 
 /// An address that refuses connections.
 const DOWN: &str = "http://127.0.0.1:1";

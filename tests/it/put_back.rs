@@ -8,22 +8,21 @@ use std::{
 
 use serde_json::json;
 
-use crate::replog::directory;
-use firstlight::{
-    actions::{
-        Environment, EvidenceStore, Secrets, Sink, StopSignal, attempt,
-        kinds::{Files, Typed, typed},
-        predict,
-    },
+use crate::{
+    replog::directory,
+    typed::{Typed, typed},
+};
+use actions::{
+    Environment, EvidenceStore, Secrets, Sink, StopSignal, attempt, kinds::Files, predict,
+};
+use runbook::{
     inventory::Inventory,
-    runbook::{
-        kind::Kind,
-        model::{HostName, LOCAL, Register, StepId},
-        text::Text,
-    },
-    session::{
-        ActionRequest, AttemptId, EarlierOutputs, Finding, Outcome, PATH_CREATOR_REGISTER, Report,
-    },
+    kind::Kind,
+    model::{HostName, LOCAL, Register, StepId},
+    text::Text,
+};
+use session::{
+    ActionRequest, AttemptId, EarlierOutputs, Finding, Outcome, PATH_CREATOR_REGISTER, Report,
 };
 
 fn world() -> Environment {

@@ -3,16 +3,15 @@
 
 use std::{collections::HashMap, fmt::Write as _, fs, io::Read as _, path::PathBuf};
 
-use firstlight::{
-    journal::{FORMAT, JournalRecord, LineHash},
-    report,
-    runbook::model::ItemId,
-    session::{
-        CloseReason, Event, Outcome, RowStatus, SessionLifecycle, State, StepStatus, UndoStatus,
-    },
-    units::Stamp,
-};
 use serde_json::Value;
+
+use engine::journal::{FORMAT, JournalRecord, LineHash};
+use runbook::model::ItemId;
+use session::{
+    CloseReason, Event, Outcome, RowStatus, SessionLifecycle, State, StepStatus, UndoStatus,
+};
+use text::units::Stamp;
+use ui::report;
 
 /// Each file has the events of one session. A line has the time on both clocks, and the event. The chain of hashes is
 /// left out, because it cannot be compressed.

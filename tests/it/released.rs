@@ -2,19 +2,19 @@
 
 use std::{collections::BTreeSet, fs, io::Read as _};
 
-use firstlight::{
-    inventory::{Inventory, load_inventory},
-    journal::{JournalRecord, SessionStore, read},
-    practice::Scenario,
-    runbook::model::{HostName, StepId},
-    session::{Event, SessionStart},
-};
 use serde_json::Value;
 
 use crate::e2e::{
     cluster_checks::Before,
     rig::{PROGRAM, RECOVERY_TIMEOUT, Rig, wait_for},
 };
+use engine::journal::{JournalRecord, SessionStore, read};
+use practice::Scenario;
+use runbook::{
+    inventory::{Inventory, load_inventory},
+    model::{HostName, StepId},
+};
+use session::{Event, SessionStart};
 
 const RECOVERY: &[u8] = include_bytes!("../data/released/corrupt-log.jsonl.gz");
 const TRAINING: &[u8] = include_bytes!("../data/released/healthy.jsonl.gz");

@@ -5,23 +5,22 @@
 
 use std::{collections::BTreeMap, fs};
 
-use firstlight::{
-    headless::{AnswersFile, load_answers, validate_answers},
-    inventory::load_inventory,
-    journal::{JournalRecord, SessionStore, read},
-    runbook::{
-        Mode, load_runbook,
-        model::{Confirm, Runbook},
-        plan::plan_digest,
-        released::Release,
-    },
-    session::{Command, Event, SessionStart, State, decide},
-    shipped::RUNBOOKS,
-    units::Stamp,
-};
 use serde_json::{Value, json};
 
 use crate::e2e::rig::Rig;
+use driver::headless::{AnswersFile, load_answers, validate_answers};
+use engine::journal::{JournalRecord, SessionStore, read};
+use runbook::{
+    Mode,
+    inventory::load_inventory,
+    load_runbook,
+    model::{Confirm, Runbook},
+    plan::plan_digest,
+    released::Release,
+    shipped::RUNBOOKS,
+};
+use session::{Command, Event, SessionStart, State, decide};
+use text::units::Stamp;
 
 /// The files that one release wrote, by their paths.
 struct Files(BTreeMap<String, String>);

@@ -5,15 +5,14 @@
     reason = "helpers of tests, beside the tests themselves"
 )]
 
-use std::collections::BTreeMap;
-use std::io::Read;
-use std::sync::LazyLock;
+use std::{collections::BTreeMap, io::Read, sync::LazyLock};
 
-use firstlight::replog::{
+use serde::Deserialize;
+
+use logs::replog::{
     FindingSeverity, LevelDbVersion, MemoryDir, PositionSpan, ReplicaInspection, VotingStatus,
     inspect, inspect_as,
 };
-use serde::Deserialize;
 
 /// Three healthy replicas of a real site, and the backup that its leader wrote last.
 static SITE: LazyLock<(Index, Vec<u8>)> =
@@ -338,7 +337,7 @@ fn damage_loses_the_same_data_as_in_the_real_leveldb() {
         let log = files.get_mut(log).unwrap();
         log[at] = byte;
         let end = 7 + usize::from(log[4]) + (usize::from(log[5]) << 8);
-        let crc = firstlight::replog::crc_masked(&[&log[6..end]]);
+        let crc = logs::replog::crc_masked(&[&log[6..end]]);
         log[..4].copy_from_slice(&crc.to_le_bytes());
         inspect(&files).summary.mesos_view
     };
@@ -367,7 +366,7 @@ fn damage_loses_the_same_data_as_in_the_real_leveldb() {
 
 #[test]
 fn aurora_content_matches_the_recordings() {
-    use firstlight::replog::content::ReplayOutcome;
+    use logs::replog::content::ReplayOutcome;
     let check = |dir: &str,
                  replay: ReplayOutcome,
                  (snapshots, since, noops): (usize, u64, u64),
@@ -579,7 +578,7 @@ fn findings_name_the_positions_that_are_silently_lost() {
             .map(|span| (span.first, span.last))
             .collect();
         assert_eq!(got, spans, "{dir} {code}");
-        let words = firstlight::replog::describe_spans(&found.positions);
+        let words = logs::replog::describe_spans(&found.positions);
         assert!(
             found.describe().contains(&words),
             "{dir}: {}",
@@ -711,7 +710,7 @@ fn the_replayed_state_equals_that_of_a_real_scheduler() {
             let Some(real) = &real else {
                 assert_eq!(
                     content.replay,
-                    firstlight::replog::content::ReplayOutcome::Fatal,
+                    logs::replog::content::ReplayOutcome::Fatal,
                     "{name}"
                 );
                 continue;

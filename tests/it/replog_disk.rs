@@ -4,20 +4,22 @@
     reason = "helpers of tests, beside the tests themselves"
 )]
 
-use std::fs::{self, File, Permissions};
-use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _, symlink};
-use std::path::Path;
-use std::process::{Command, Stdio};
-use std::sync::atomic::{AtomicU32, Ordering};
+use std::{
+    fs::{self, File, Permissions},
+    os::unix::fs::{MetadataExt as _, PermissionsExt as _, symlink},
+    path::Path,
+    process::{Command, Stdio},
+    sync::atomic::{AtomicU32, Ordering},
+};
 
-use firstlight::practice::replica_store::ReplicaStore;
-use firstlight::replog::{
+use crate::replog::directory;
+use firstlight::aurora_commands::log::read_directory_info;
+use hosts::LocalDirectory;
+use logs::replog::{
     DirEntryKind, DirError, DirSource, FileEntry, FindingSeverity, LockStatus, MemoryDir,
     PositionSpan, ReplicaSummary, VotingStatus, inspect,
 };
-use firstlight::{cli::log::read_directory_info, hosts::LocalDirectory};
-
-use crate::replog::directory;
+use practice::replica_store::ReplicaStore;
 
 pub fn write_recorded(name: &str, dir: &Path) {
     fs::create_dir_all(dir).unwrap();
@@ -94,7 +96,7 @@ trait At {
     fn clone_at(&self, dir: &Path) -> Self;
 }
 
-impl At for firstlight::replog::MesosView {
+impl At for logs::replog::MesosView {
     fn clone_at(&self, dir: &Path) -> Self {
         let mut view = self.clone();
         view.error = view

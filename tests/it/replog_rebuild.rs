@@ -2,15 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use firstlight::replog::{
+use crate::replog::directory;
+use logs::replog::{
     FirstPosition, MemoryDir, PositionSpan, RebuildError, RebuildInput, RebuildOutput,
     ReplicaInspection, VotingStatus,
     content::ReplayOutcome,
     inspect, rebuild, rebuild_and_verify,
     verdict::{LeaderStability, LogDecision, LogVerdict, ReplicaEvidence, VerdictInput, judge},
 };
-
-use crate::replog::directory;
 
 const HOSTS: [&str; 3] = ["aurora1", "aurora2", "aurora3"];
 

@@ -4,20 +4,18 @@
     reason = "helpers of tests, beside the tests themselves"
 )]
 
-use std::collections::BTreeMap;
-use std::fs;
-use std::path::Path;
+use std::{collections::BTreeMap, fs, path::Path};
 
-use firstlight::practice::damage;
-use firstlight::practice::replica_store::{
-    Directory, ReplicaStore, StoreError, initialize, write_initialized,
-};
-use firstlight::replog::{
-    ActionKind, DirSource, LogAction, MemoryDir, VotingStatus, content::ReplayOutcome, inspect,
-};
 use rusty_leveldb::LdbIterator;
 
 use crate::replog::directory;
+use logs::replog::{
+    ActionKind, DirSource, LogAction, MemoryDir, VotingStatus, content::ReplayOutcome, inspect,
+};
+use practice::{
+    damage,
+    replica_store::{Directory, ReplicaStore, StoreError, initialize, write_initialized},
+};
 
 fn append(position: u64, len: usize, learned: Option<bool>) -> (LogAction, Vec<u8>) {
     let bytes: Vec<u8> = (0..len).map(|at| (at as u64 ^ position) as u8).collect();
@@ -132,7 +130,7 @@ fn the_store_and_a_leveldb_library_read_back_all_writes() {
     let view = inspect(&Directory::new(&dir)).summary;
     assert!(
         view.worst_severity()
-            .is_none_or(|worst| worst < firstlight::replog::FindingSeverity::Damage),
+            .is_none_or(|worst| worst < logs::replog::FindingSeverity::Damage),
         "{:#?}",
         view.findings
     );
@@ -162,7 +160,7 @@ fn the_store_and_a_leveldb_library_read_back_all_writes() {
     let mut iterator = library.new_iter().unwrap();
     let mut keys = Vec::new();
     while let Some((key, value)) = iterator.next() {
-        firstlight::replog::decode_record(&value).unwrap();
+        logs::replog::decode_record(&value).unwrap();
         keys.push(String::from_utf8(key.clone()).unwrap());
     }
     assert_eq!(keys.len(), 1 + 51 + 1);
@@ -261,7 +259,7 @@ fn a_broken_frame_is_fatal_for_aurora_but_not_for_mesos() {
 #[test]
 fn an_incomplete_only_snapshot_starts_an_empty_cluster() {
     let temp = tempfile::tempdir().unwrap();
-    let mut payloads = firstlight::aurora::log_entry::split_into_frames(&[7; 900], 400);
+    let mut payloads = aurora::log_entry::split_into_frames(&[7; 900], 400);
     payloads.pop();
     payloads.push(vec![0x02, 0, 3, 1, 0]);
     initialize(temp.path()).unwrap();
@@ -280,7 +278,7 @@ fn an_incomplete_only_snapshot_starts_an_empty_cluster() {
 
 #[test]
 fn a_decompression_bomb_is_stopped_at_the_size_limit() {
-    use firstlight::aurora::log_entry::LogEntry;
+    use aurora::log_entry::LogEntry;
     use std::io::Read as _;
     // A transaction with an unknown member of 200 MB, compressed to 200 kB.
     let zeros = 200 << 20_u32;
@@ -372,7 +370,7 @@ fn a_position_under_two_keys_is_learned_and_unlearned() {
     }
     let (at, len, key) = first.unwrap();
     log[key..key + 10].copy_from_slice(b"0000000012");
-    let crc = firstlight::replog::crc_masked(&[&log[at + 6..at + 7 + len]]);
+    let crc = logs::replog::crc_masked(&[&log[at + 6..at + 7 + len]]);
     log[at..at + 4].copy_from_slice(&crc.to_le_bytes());
     let inspection = inspect(&source);
     let view = &inspection.summary.mesos_view;

@@ -4,20 +4,19 @@
     reason = "helpers of tests, beside the tests themselves"
 )]
 
-use std::collections::BTreeMap;
-use std::sync::LazyLock;
+use std::{collections::BTreeMap, sync::LazyLock};
 
-use firstlight::replog::verdict::{
-    LeaderStability, LogDecision, ReplicaEvidence, TriageAnswer, TriageAnswers, ValueDigests,
-    VerdictInput, VerdictMode, find_stale_replicas, judge,
-};
-use firstlight::replog::{
-    DirSource, LevelDbVersion, MemoryDir, PositionSpan, ReplicaSummary, decode_record, inspect,
-    inspect_as, parse_key, subtract,
-};
 use proptest::prelude::*;
 
 use crate::replog::{directory, names};
+use logs::replog::{
+    DirSource, LevelDbVersion, MemoryDir, PositionSpan, ReplicaSummary, decode_record, inspect,
+    inspect_as, parse_key, subtract,
+    verdict::{
+        LeaderStability, LogDecision, ReplicaEvidence, TriageAnswer, TriageAnswers, ValueDigests,
+        VerdictInput, VerdictMode, find_stale_replicas, judge,
+    },
+};
 
 fn summary(name: &str) -> Option<ReplicaSummary> {
     match name {
@@ -59,7 +58,7 @@ fn three_replicas_with_quorum_two_get_the_right_verdict() {
         assert!(verdict.reasons.len() >= 3, "{verdict:#?}");
         let json = serde_json::to_string(&verdict).unwrap();
         assert_eq!(
-            serde_json::from_str::<firstlight::replog::verdict::LogVerdict>(&json).unwrap(),
+            serde_json::from_str::<logs::replog::verdict::LogVerdict>(&json).unwrap(),
             verdict
         );
     };
@@ -862,7 +861,7 @@ proptest! {
             for _ in 0..edits {
                 bytes[7 + rng.usize(..len)] = rng.u8(..);
             }
-            let crc = firstlight::replog::crc_masked(&[&bytes[6..7 + len]]);
+            let crc = logs::replog::crc_masked(&[&bytes[6..7 + len]]);
             bytes[..4].copy_from_slice(&crc.to_le_bytes());
         }
         inspect_with_all_profiles(&source);

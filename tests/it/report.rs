@@ -8,26 +8,26 @@ use std::{fs, io::Write as _, path::PathBuf};
 
 use serde_json::{Value, json as value};
 
-use crate::session::sim::{Sim, World, report};
-use firstlight::{
-    actions::kinds::{Typed, typed},
-    cli::{
-        self,
-        journal::{journal_show, journal_verify},
-        sessions,
-    },
-    journal::{
-        Journal, JournalHead, JournalRecord, LineHash, MemoryDisk, SessionStore, TAKEN_OVER,
-        encode, read, session_id,
-    },
-    report::{SessionReport, brief, build_report, html, json, markdown},
-    runbook::{Mode, model::HostName},
-    session::{
-        ActionRequest, AttemptId, CheckPurpose, CheckRequest, Command, Event, GivenAnswer, Outcome,
-        Report, RowStatus, State, StepStatus, UndoStatus,
-    },
-    units::Stamp,
+use crate::{
+    session::sim::{Sim, World, report},
+    typed::{Typed, typed},
 };
+use driver::sessions;
+use engine::journal::{
+    Journal, JournalHead, JournalRecord, LineHash, MemoryDisk, SessionStore, TAKEN_OVER, encode,
+    read, session_id,
+};
+use firstlight::cli::{
+    self,
+    journal::{journal_show, journal_verify},
+};
+use runbook::{Mode, model::HostName};
+use session::{
+    ActionRequest, AttemptId, CheckPurpose, CheckRequest, Command, Event, GivenAnswer, Outcome,
+    Report, RowStatus, State, StepStatus, UndoStatus,
+};
+use text::units::Stamp;
+use ui::report::{SessionReport, brief, build_report, html, json, markdown};
 
 const RUNBOOK: &str = r#"
 format: 1
@@ -634,7 +634,7 @@ fn the_report_title_marks_practice_and_training() {
         (true, Mode::Training, "# PRACTICE, TRAINING: "),
         (false, Mode::Training, "# TRAINING: "),
     ] {
-        let firstlight::session::Event::Opened(opened) = &mut records[0].event else {
+        let session::Event::Opened(opened) = &mut records[0].event else {
             panic!("not opened")
         };
         opened.inventory.practice = practice;
@@ -650,7 +650,7 @@ fn json_texts_keep_their_format_of_durations() {
     let (mut records, _) = golden();
     let mut times = [999, 1_250, 61_000, 3_723_000].into_iter();
     for record in &mut records {
-        if let firstlight::session::Event::AttemptFinished { took_ms, .. } = &mut record.event {
+        if let session::Event::AttemptFinished { took_ms, .. } = &mut record.event {
             *took_ms = times.next().unwrap_or(0);
         }
     }
@@ -683,7 +683,7 @@ fn commands_list_report_show_and_verify_a_session() {
             .starts_with("no sessions")
     );
     let (records, _) = golden();
-    let firstlight::session::Event::Opened(opened) = &records[0].event else {
+    let session::Event::Opened(opened) = &records[0].event else {
         panic!("not opened")
     };
     let id = session_id(records[0].at, "west", 5);

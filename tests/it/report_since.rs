@@ -1,12 +1,13 @@
 //! The brief and the report must not show facts that later steps have outdated.
 
-use crate::session::sim::{Sim, World, report};
-use firstlight::{
-    actions::kinds::{Files, Typed, typed},
-    report::{brief, build_report, markdown},
-    runbook::{Mode, model::HostName},
-    session::{ActionRequest, CheckRequest, Command, Outcome, Report, remaining_aside_paths},
+use crate::{
+    session::sim::{Sim, World, report},
+    typed::{Typed, typed},
 };
+use actions::kinds::Files;
+use runbook::{Mode, model::HostName};
+use session::{ActionRequest, CheckRequest, Command, Outcome, Report, remaining_aside_paths};
+use ui::report::{brief, build_report, markdown};
 
 const RUNBOOK: &str = r#"
 format: 1

@@ -2,18 +2,17 @@
 
 use std::{collections::BTreeMap, path::Path};
 
-use firstlight::{
-    inventory::{check_needs, inventory_yaml, load_inventory},
-    runbook::{
-        Mode,
-        lint::lint_source,
-        load_runbook,
-        model::{HostName, InputId, RowOrder, StepId, UndoPolicy},
-        plan::{self, KnownValues, make_plan},
-    },
-};
 use proptest::prelude::*;
 use serde_json::{Value, json};
+
+use runbook::{
+    Mode,
+    inventory::{check_needs, inventory_yaml, load_inventory},
+    lint::lint_source,
+    load_runbook,
+    model::{HostName, InputId, RowOrder, StepId, UndoPolicy},
+    plan::{self, KnownValues, make_plan},
+};
 
 const ROLLING: &str = include_str!("../data/runbooks/rolling-restart.yaml");
 const ROLLING_INVENTORY: &str = include_str!("../data/runbooks/rolling-restart.inventory.yaml");
@@ -374,7 +373,7 @@ fn a_plan_lists_every_command() {
 
 #[test]
 fn every_shipped_runbook_passes_lint() {
-    for runbook in firstlight::shipped::RUNBOOKS {
+    for runbook in runbook::shipped::RUNBOOKS {
         let problems = lint_source(runbook.file, &runbook.with_scripts());
         assert!(problems.0.is_empty(), "{problems}");
     }
@@ -410,7 +409,7 @@ proptest! {
 /// Two steps of this runbook have the register `final`.
 #[test]
 fn a_plan_names_the_last_step_that_found_a_value() {
-    let shipped = firstlight::shipped::RUNBOOKS.first().unwrap();
+    let shipped = runbook::shipped::RUNBOOKS.first().unwrap();
     let runbook = load_runbook(shipped.file, &shipped.with_scripts()).unwrap();
     let explained = make_plan(&runbook, None, &KnownValues::default()).explained_text();
     let words = explained.split_whitespace().collect::<Vec<_>>().join(" ");
@@ -574,7 +573,7 @@ fn what_pasting_leaves_in_a_file_is_named() {
     }
     let with_spaces = ROLLING.replace("is there", "is\u{a0}there");
     assert!(load_runbook("r.yaml", with_spaces.as_bytes()).is_ok());
-    let shipped = firstlight::shipped::RUNBOOKS.first().unwrap().yaml;
+    let shipped = runbook::shipped::RUNBOOKS.first().unwrap().yaml;
     let runbook = load_runbook("r.yaml", shipped.as_bytes()).unwrap();
     for end in ["\r", "\r\n"] {
         assert!(load_runbook("r.yaml", shipped.replace('\n', end).as_bytes()).unwrap() == runbook);

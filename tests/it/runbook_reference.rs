@@ -5,9 +5,8 @@ use std::fmt::Write as _;
 
 use serde_json::{Map, Value};
 
-use firstlight::runbook::kind::{KindType, catalog};
-
 use crate::schemas::{assert_committed, runbook};
+use runbook::kind::{KindType, catalog};
 
 /// The parts of a runbook, in the order in which readers see them, by the names of their types.
 const PARTS: &[(&str, &str)] = &[
@@ -93,7 +92,7 @@ impl<'a> Page<'a> {
         self.keys(schema, wanted);
     }
 
-    fn kinds(&mut self, kinds: &[KindType]) {
+    fn kinds(&mut self, kinds: &[&KindType]) {
         match kinds.first().and_then(|kind| kind.system) {
             Some(system) => self.line(&format!("\n## Kinds for {system}")),
             None => self.line("\n## Kinds"),

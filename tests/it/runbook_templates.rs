@@ -5,20 +5,18 @@ use std::{cmp::Ordering, collections::BTreeMap, process::Command};
 use proptest::prelude::*;
 use serde_json::{Value, json};
 
-use firstlight::{
-    actions::kinds::{Typed, typed},
-    runbook::{
-        Mode,
-        compare::{Comparison, compare_values},
-        load_runbook,
-        model::Condition,
-        scripts,
-        template::{
-            Lookup, LookupError, RenderError, evaluate, parse, render, render_commands,
-            render_known, render_shell,
-        },
-        text::{ShellText, Text},
+use crate::typed::{Typed, typed};
+use runbook::{
+    Mode,
+    compare::{Comparison, compare_values},
+    load_runbook,
+    model::Condition,
+    scripts,
+    template::{
+        Lookup, LookupError, RenderError, evaluate, parse, render, render_commands, render_known,
+        render_shell,
     },
+    text::{ShellText, Text},
 };
 
 struct Values(BTreeMap<String, Value>);
@@ -383,7 +381,7 @@ fn scripts_are_embedded_in_every_style_of_yaml() {
         assert_eq!(runbook.scripts["a.sh"], "echo }\n");
     }
     let from_windows = scripts::embed(block.as_bytes(), &[("a.sh", "cd /\r\nls\r\n")]);
-    let problems = firstlight::runbook::lint::lint_source("own.yaml", &from_windows).to_string();
+    let problems = runbook::lint::lint_source("own.yaml", &from_windows).to_string();
     assert!(
         problems.contains("end with a carriage return"),
         "{problems}"

@@ -9,16 +9,11 @@ use schemars::{
 };
 use serde_json::{Map, Value, json};
 
-use firstlight::{
-    actions::kinds,
-    backups,
-    cli::{drills, log},
-    discovery::check_up_schema,
-    headless::AnswersFile,
-    impact,
-    inventory::raw::RawInventory,
-    runbook::model::Runbook,
-};
+use actions::kinds;
+use aurora::{backups, impact};
+use driver::headless::AnswersFile;
+use firstlight::{aurora_commands::log, doctor::check_up::schema as check_up_schema, drills};
+use runbook::{inventory::raw::RawInventory, model::Runbook};
 
 #[test]
 fn the_committed_schemas_match_the_types() {
@@ -56,7 +51,11 @@ pub fn runbook() -> Value {
     let mut generator = generator();
     // The model comes first, so that its types keep their names if a kind has the same.
     Runbook::json_schema(&mut generator);
-    let kinds = kinds::schemas(&mut generator);
+    let kinds = [
+        actions::kinds::schemas(&mut generator),
+        aurora_kinds::schemas(&mut generator),
+    ]
+    .concat();
     let mut schema = generator.into_root_schema_for::<Runbook>().to_value();
 
     // `runbook` does not know the kinds.

@@ -10,22 +10,19 @@ use std::{
     time::{Duration, Instant},
 };
 
-use firstlight::{
-    actions::{Environment, Secrets, Sink, StopSignal, attempt, check},
-    inventory::load_inventory,
-    runbook::{
-        kind::Kind,
-        model::{HostName, StepId},
-    },
-    session::{
-        ActionRequest, AttemptId, CheckPurpose, CheckRequest, EarlierOutputs, Finding, Outcome,
-        Report,
-    },
-};
 use serde_json::json;
 use tempfile::TempDir;
 
 use crate::e2e::rig::SHORT;
+use actions::{Environment, Secrets, Sink, StopSignal, attempt, check};
+use runbook::{
+    inventory::load_inventory,
+    kind::Kind,
+    model::{HostName, StepId},
+};
+use session::{
+    ActionRequest, AttemptId, CheckPurpose, CheckRequest, EarlierOutputs, Finding, Outcome, Report,
+};
 
 const TIMEOUT_MS: u64 = 40_000;
 const OURS: &str = "20261130-030405-west-abcd-a7";
@@ -880,7 +877,7 @@ fn the_inventory_validates_service_managers() {
         let inventory = load(service).unwrap();
         let again = load_inventory(
             "again",
-            firstlight::inventory::inventory_yaml(&inventory).as_bytes(),
+            runbook::inventory::inventory_yaml(&inventory).as_bytes(),
         );
         assert_eq!(again.unwrap(), inventory, "{service}");
     }

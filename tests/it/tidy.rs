@@ -14,24 +14,37 @@ use std::{
 const ONLY_IN: &[(&str, &[&str])] = &[
     ("serde_yaml", &["runbook/raw.rs"]),
     ("saphyr_parser", &["runbook/locate.rs"]),
-    ("clap", &["cli/", "main.rs", "practice/control.rs"]),
-    ("println!", &["cli/", "main.rs"]),
-    ("print!", &["cli/", "main.rs"]),
-    ("eprintln!", &["cli/", "main.rs"]),
-    ("eprint!", &["cli/", "main.rs"]),
+    (
+        "clap",
+        &[
+            "cli/",
+            "main.rs",
+            "discover/mod.rs",
+            "drills/",
+            "aurora/commands/",
+            "aurora/practice/control.rs",
+        ],
+    ),
+    ("println!", &["driver/output.rs", "main.rs"]),
+    ("print!", &["driver/output.rs", "main.rs"]),
+    ("eprintln!", &["driver/output.rs", "main.rs"]),
+    ("eprint!", &["driver/output.rs", "main.rs"]),
     ("std::process::exit", &["main.rs"]),
 ];
 
 /// Files that have no clock, no randomness, no environment and do no I/O, as prefixes of their paths below `src/`.
 const PURE: &[&str] = &[
-    "aurora/",
-    "cli/drills/debrief.rs",
-    "cli/drills/page.rs",
-    "discovery/",
+    "aurora/commands/survey/",
+    "aurora/formats/",
+    "aurora/logs/",
+    "discover/yaml.rs",
+    "doctor/check_up.rs",
+    "drills/debrief.rs",
+    "drills/page.rs",
     "engine/journal/format.rs",
     "engine/journal/id.rs",
-    "exit.rs",
-    "logs/",
+    "driver/exit.rs",
+    "etcd/survey.rs",
     "runbook/",
     "session/",
     "text/",
@@ -237,14 +250,19 @@ fn restricted_names_appear_only_in_their_files() {
     report(wrong);
 }
 
-/// Packages that work for every procedure. Without these dependencies, they cannot name a kind or a system.
+/// Packages that work for every procedure. Without these dependencies, they cannot name a system.
 #[test]
-fn generic_packages_depend_on_no_kind_and_no_system() {
-    for package in ["engine", "hosts", "runbook", "session", "ui"] {
+fn generic_packages_depend_on_no_system() {
+    for package in [
+        "actions", "driver", "engine", "hosts", "runbook", "session", "text", "ui",
+    ] {
         let manifest = fs::read_to_string(format!("src/{package}/Cargo.toml")).unwrap();
         let needed = manifest.split("[dev-dependencies]").next().unwrap();
-        for other in ["firstlight-actions", "firstlight-aurora", "firstlight-logs"] {
-            assert!(!needed.contains(other), "{package} depends on {other}");
+        for other in ["aurora", "etcd", "logs", "practice"] {
+            assert!(
+                !needed.contains(&format!("firstlight-{other}")),
+                "{package} depends on {other}"
+            );
         }
     }
 }
@@ -313,14 +331,15 @@ fn files_are_short_and_start_with_a_module_comment() {
 /// Nothing builds the unit tests of a package whose manifest says `test = false`.
 #[test]
 fn packages_with_test_false_have_no_unit_tests() {
-    let packages = fs::read_dir("src").unwrap().map(|dir| dir.unwrap().path());
+    let folders = ["src", "src/aurora"].map(|dir| fs::read_dir(dir).unwrap());
+    let packages = folders.into_iter().flatten().map(|dir| dir.unwrap().path());
     let mut wrong = Vec::new();
     for package in packages {
         let manifest = fs::read_to_string(package.join("Cargo.toml")).unwrap_or_default();
         if !manifest.lines().any(|line| line == "test = false") {
             continue;
         }
-        let dir = package.file_name().unwrap().to_string_lossy().into_owned();
+        let dir = package.strip_prefix("src").unwrap().display().to_string();
         for source in src() {
             if source.path.starts_with(&format!("{dir}/")) && source.text.contains("#[test]") {
                 wrong.push(format!(

@@ -8,10 +8,10 @@ use std::{
     time::{Duration, Instant},
 };
 
-use firstlight::practice::Cluster;
 use rustix::process::Signal;
 
 use crate::screen::{PROGRAM, Terminal, decision_hint, program};
+use practice::Cluster;
 
 pub struct Home(tempfile::TempDir);
 

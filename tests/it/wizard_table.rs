@@ -3,18 +3,13 @@
 
 use std::path::Path;
 
-use firstlight::{
-    engine::system_clock,
-    inventory::load_inventory,
-    journal::SessionStore,
-    runbook::{Mode, kind::Kind},
-    session::{
-        AttemptId, Event, GateEvidence, Outcome, RecordedAnswer, Report, SessionStart, State,
-    },
-    table::{self, Column, Table},
-};
-
 use crate::screen::{Terminal, program};
+use engine::{journal::SessionStore, system_clock};
+use runbook::{Mode, inventory::load_inventory, kind::Kind};
+use session::{
+    AttemptId, Event, GateEvidence, Outcome, RecordedAnswer, Report, SessionStart, State,
+};
+use text::table::{self, Column, Table};
 
 const SESSION: &str = "2026-03-01-west-1";
 
@@ -108,7 +103,7 @@ fn session(place: &Path) {
     let (dir, bytes) = (sessions.dir(SESSION).unwrap(), staged());
     std::fs::create_dir(dir.path().join("evidence")).unwrap();
     std::fs::write(dir.path().join("evidence/a1-staged.table.jsonl"), &bytes).unwrap();
-    let sha256 = firstlight::digest::sha256_hex(&bytes);
+    let sha256 = text::digest::sha256_hex(&bytes);
     let kept = serde_json::json!({ "file": "evidence/a1-staged.table.jsonl", "sha256": sha256, "bytes": bytes.len() });
     let (step, host) = (|| "look".into(), || "local".into());
     let kind: Kind =

@@ -163,7 +163,7 @@ fn parse_outputs(command: &Command, ran: &RunResult) -> Result<Value, String> {
 }
 
 /// Converts the captured text to outputs.
-pub(crate) fn capture_outputs(capture: CaptureMode, bytes: &[u8]) -> Result<Value, String> {
+pub fn capture_outputs(capture: CaptureMode, bytes: &[u8]) -> Result<Value, String> {
     match capture {
         CaptureMode::Nothing => Ok(Value::Null),
         CaptureMode::Text => Ok(json!({ "text": clean::lines(bytes, usize::MAX).join("\n") })),

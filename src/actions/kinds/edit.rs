@@ -11,8 +11,8 @@ use crate::{
     needs::{self, Need},
     prelude::*,
 };
-use aurora::flags_file::diff;
 use hosts::{FileContent, Replacement, parent_dir};
+use text::diff::diff;
 
 fields! {
     /// Lines of a text file on the host.

@@ -8,10 +8,10 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 
-use crate::{client::EnsembleError, kinds::zookeeper, prelude::*};
-use aurora::{flags::MasterAddress, leader::Znode};
+use crate::{ensemble::EnsembleError, kinds::zookeeper, prelude::*};
 use hosts::{HostError, PortState};
 use runbook::{inventory::Reach, model::LOCAL};
+use text::units::{ensemble::Znode, master_address::MasterAddress};
 
 fields! {
     /// Checks whether something accepts connections at `address:port`.
@@ -121,6 +121,10 @@ const ADDRESS_FILES_MAX: usize = 4;
 
 #[async_trait]
 impl Probe for Port {
+    fn early_check(&self) -> Option<EarlyCheck> {
+        matches!(self, Self::NoMasterAt(_)).then_some(EarlyCheck::MustPass)
+    }
+
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         match self {
             Port::Open(at) => check_from_here(context, at, true).await,
@@ -429,7 +433,7 @@ fn require_address(text: &Text) -> Result<String, String> {
 }
 
 /// Parses `address:port`, or a port on the loopback interface.
-pub(crate) fn parse_address(text: &str) -> Option<String> {
+pub fn parse_address(text: &str) -> Option<String> {
     let text = text.trim();
     if let Ok(port) = text.parse::<u16>() {
         return Some(format!("127.0.0.1:{port}"));

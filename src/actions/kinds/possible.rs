@@ -9,9 +9,10 @@ use std::{collections::BTreeSet, time::Duration};
 use futures_util::future::join_all;
 use tokio::time::timeout;
 
+use super::action_of;
 use crate::{
     context::worse_finding,
-    kinds::{Flags, Port, Typed, check_once, service::signs, typed},
+    kinds::{check_once, service::signs},
     needs,
     predicted_host::EarlierActions,
     prelude::*,
@@ -155,13 +156,7 @@ async fn check_early(
     context: &Context<'_>,
     check: &LaterCheck,
 ) -> Option<(String, Finding, String)> {
-    let must_pass = match typed(&check.kind) {
-        // An earlier step may still write the flags that such a check requires.
-        Typed::Flags(flags @ Flags::File { .. }) if flags.requested().is_compare_only() => true,
-        Typed::Port(Port::NoMasterAt(_)) => true,
-        Typed::Master(_) | Typed::Serverset(_) | Typed::LogGroup(_) => false,
-        _ => return None,
-    };
+    let must_pass = action_of(&check.kind).early_check()? == EarlyCheck::MustPass;
     let report = check_once(context, &check.kind).await;
     let counts =
         report.finding == Finding::Unknown || must_pass && report.finding == Finding::Fails;

@@ -151,7 +151,7 @@ async fn check_absent_everywhere(
 
 /// Returns an excluded host whose service is running again: nobody has checked its data, but it influences the
 /// others.
-pub(crate) async fn find_returned_host(
+pub async fn find_returned_host(
     context: &Context<'_>,
     service: &Text,
     group: &str,
@@ -194,7 +194,7 @@ fn no_process_preconditions(context: &Context<'_>, service: &Text) -> Vec<Precon
 }
 
 /// The running processes of a service on a host.
-pub(crate) struct ServiceProcesses {
+pub struct ServiceProcesses {
     pub alive: Vec<ProcessInfo>,
     /// An additional remark.
     pub note: String,
@@ -215,7 +215,7 @@ impl ServiceProcesses {
     }
 }
 
-pub(crate) fn describe_process(process: &ProcessInfo) -> String {
+pub fn describe_process(process: &ProcessInfo) -> String {
     let line = clean::line(process.command_line());
     format!(
         "{}: {}",
@@ -225,7 +225,7 @@ pub(crate) fn describe_process(process: &ProcessInfo) -> String {
 }
 
 /// Finds the processes of a service on a host; the error says why that is impossible.
-pub(crate) async fn find_processes(
+pub async fn find_processes(
     context: &Context<'_>,
     name: &HostName,
     service: &Text,

@@ -6,11 +6,11 @@
 use std::time::Duration;
 
 use crate::{
-    client::{EnsembleAccess, EnsembleError, EnsembleReader, NodeContent},
+    credentials::ensemble_access,
+    ensemble::{EnsembleAccess, EnsembleError, EnsembleReader, NodeContent},
     prelude::*,
-    reach::ensemble_access,
 };
-use aurora::leader::Znode;
+use text::units::ensemble::Znode;
 
 fields! {
     /// Reads one ZooKeeper node.
@@ -40,13 +40,13 @@ impl Spec for Zookeeper {
 }
 
 /// Value of the address if there is no ZooKeeper.
-pub(crate) const NO_ENSEMBLE: &str = "none";
+pub const NO_ENSEMBLE: &str = "none";
 /// Longest time for one check.
 const CHECK_MAX: Duration = Duration::from_secs(8);
 /// Maximum number of shown lines of a node's data.
 const DATA_LINES: usize = 20;
 /// The endpoint name that schedulers use by default.
-pub(crate) const DEFAULT_ENDPOINT: &str = "http";
+pub const DEFAULT_ENDPOINT: &str = "http";
 
 #[async_trait]
 impl Probe for Zookeeper {
@@ -72,10 +72,7 @@ impl Probe for Zookeeper {
     }
 }
 
-pub(crate) fn access_to_ensemble(
-    context: &Context<'_>,
-    connect: &str,
-) -> Result<EnsembleAccess, String> {
+pub fn access_to_ensemble(context: &Context<'_>, connect: &str) -> Result<EnsembleAccess, String> {
     let connect = connect.trim();
     if connect == NO_ENSEMBLE || connect.is_empty() {
         return Err("this cluster has no ZooKeeper".to_owned());
@@ -92,7 +89,7 @@ async fn open_reader(
 }
 
 /// Returns the candidates and members below a path; `None` if it does not exist.
-pub(crate) async fn read_candidates(
+pub async fn read_candidates(
     context: &Context<'_>,
     connect: &str,
     path: &str,
@@ -103,7 +100,7 @@ pub(crate) async fn read_candidates(
 
 /// Returns the nodes of the replicas below a path; `None` if it does not exist. Schedulers interpret this path
 /// from the root, because the chroot only applies to their election.
-pub(crate) async fn read_replica_nodes(
+pub async fn read_replica_nodes(
     context: &Context<'_>,
     connect: &str,
     path: &str,
@@ -112,7 +109,7 @@ pub(crate) async fn read_replica_nodes(
 }
 
 /// Returns the children of a path, whatever the chroot is; `None` if it does not exist.
-pub(crate) async fn read_from_root(
+pub async fn read_from_root(
     context: &Context<'_>,
     connect: &str,
     path: &str,

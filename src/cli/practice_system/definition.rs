@@ -12,15 +12,12 @@ use std::{
 use anyhow::{Context as _, Result, bail, ensure};
 use serde::{Deserialize, Serialize};
 
-use super::super::{
-    args::{ExitError, bad_input},
+use driver::{
     cluster_identity,
+    exit::{Exit, ExitError, bad_input},
+    headless::{AnswersFile, load_answers},
     locate::{self, RunbookSource},
     page,
-};
-use crate::{
-    exit::Exit,
-    headless::{AnswersFile, load_answers},
 };
 use engine::journal::sessions_root;
 use practice::default_dir;
@@ -148,15 +145,15 @@ impl PracticeSystem {
                 let file = ETCD_FILES.iter().find(|(known, _)| *known == name);
                 Ok(file.map(|(_, text)| (*text).to_owned()))
             }
-            Self::Own(dir) => match crate::cli::input_file::read_text(
-                dir.join(name),
-                runbook::locate::FILE_BYTES_MAX,
-            ) {
-                Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
-                other => other
-                    .map(Some)
-                    .with_context(|| format!("reading {}", dir.join(name).display())),
-            },
+            Self::Own(dir) => {
+                match driver::input_file::read_text(dir.join(name), runbook::locate::FILE_BYTES_MAX)
+                {
+                    Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+                    other => other
+                        .map(Some)
+                        .with_context(|| format!("reading {}", dir.join(name).display())),
+                }
+            }
         }
     }
 

@@ -14,22 +14,27 @@ use anyhow::{Context as _, Result};
 use clap::Parser as _;
 
 use super::{
-    args::{bad_input, print_usage},
-    headless, locate,
-    output::print,
-    page::{TextPage, shell_command},
-    plain,
+    args::print_usage,
     practice_session::{
         close_replaced, confirm_resume, newest_unfinished_session, open_session, print_resume_hint,
         run_then_stop, with_practice_cluster,
     },
-    session::{Frontend, OpenSession, reopen, run_session},
+};
+use crate::cli::systems::HOOKS;
+use driver::{
+    exit::{Exit, bad_input},
+    headless::{AnswersFile, run as headless},
+    locate,
+    output::print,
+    page::{TextPage, shell_command},
+    plain::terminal as plain,
+    run::{Frontend, OpenSession, reopen, run_session},
     write_report,
 };
-use crate::{exit::Exit, headless::AnswersFile};
-pub use definition::{HEALTHY, PracticeSystem, SystemDamage, create_from_template, system_dir};
 use engine::journal::{SessionListing, SessionStore};
 use runbook::Mode;
+
+pub use definition::{HEALTHY, PracticeSystem, SystemDamage, create_from_template, system_dir};
 pub use running::RunningSystem;
 
 /// Options of `practice etcd` and `practice DIR`.
@@ -235,10 +240,10 @@ fn drive_session(
     json: bool,
 ) -> Result<Exit> {
     if let Some(answers) = answers {
-        return headless::run_with_answers(sessions, session, answers, json);
+        return headless::run_with_answers(sessions, session, answers, json, &HOOKS);
     }
     let (id, dir) = (session.id.clone(), session.dir.clone());
-    let exit = run_session(sessions, session, Frontend::Wizard)?;
+    let exit = run_session(sessions, session, Frontend::Wizard, &HOOKS)?;
     tell!("report:  {}", write_report::describe_paths(&dir));
     print_resume_hint(exit, &id);
     Ok(exit)

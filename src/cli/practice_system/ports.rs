@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, path::Path};
 
 use anyhow::Context as _;
 
-use crate::cli::args::bad_input;
+use driver::exit::bad_input;
 
 /// The beginning of the names that are filled in. They look like the names that runbooks use.
 const OPEN: &str = "{{ practice.";

@@ -16,7 +16,7 @@ use super::{
     definition::{DAMAGE, DOWN, HEALTHY, INVENTORY, PracticeSystem, UP},
     scripts::{MARKER_VAR, SystemScript, stop_leftovers},
 };
-use crate::cli::args::bad_input;
+use driver::exit::bad_input;
 use engine::system_clock;
 use session::SessionStart;
 use text::units::Stamp;

@@ -13,7 +13,7 @@ use anyhow::Context as _;
 use rustix::process::{Pid, PidfdFlags, Signal, kill_process_group, pidfd_open, pidfd_send_signal};
 
 use super::definition::DOWN;
-use crate::{cli::session::wait_for_signal, exit::Exit};
+use driver::{exit::Exit, run::wait_for_signal};
 
 /// The environment variable that marks all processes of a practice system. Its value is the system's directory.
 pub const MARKER_VAR: &str = "FIRSTLIGHT_PRACTICE";
@@ -104,7 +104,7 @@ impl SystemScript<'_> {
             .stderr(out)
             // Ctrl-C reaches only this process, which then runs `down`.
             .process_group(0);
-        crate::cli::runtime()?.block_on(async {
+        driver::runtime()?.block_on(async {
             let mut child = command.spawn()?;
             let group = child
                 .id()

@@ -1,7 +1,7 @@
 //! The kinds that this program has.
 //!
-//! Runbooks and journals are read in many places, and all of them need the same kinds. The package `actions` therefore
-//! registers its list once, at link time, instead of passing it to every reader.
+//! Runbooks and journals are read in many places, through serde, and all of them need the same kinds. Each package with
+//! kinds therefore registers its list at link time.
 
 use std::{
     any::TypeId,
@@ -14,16 +14,25 @@ use serde_json::Value;
 use super::{Kind, Spec};
 use crate::text::Text;
 
-/// All kinds, and the checks that a session runs without a step.
+/// All kinds: first the general ones, then those of each system.
 pub struct Catalog {
-    pub kinds: &'static [KindType],
+    pub kinds: Vec<&'static KindType>,
+    pub built_in: &'static BuiltInChecks,
+}
+
+/// The kinds of one package.
+pub struct KindTypes(pub &'static [KindType]);
+
+/// The checks that a session runs without a step.
+pub struct BuiltInChecks {
     /// Creates a check that passes on every host that answers.
     pub host_answers: fn() -> Kind,
     /// Creates a check that passes if no process of this service runs.
     pub has_no_process: fn(Text) -> Kind,
 }
 
-inventory_registry::collect!(Catalog);
+inventory_registry::collect!(KindTypes);
+inventory_registry::collect!(BuiltInChecks);
 
 /// One entry of the catalog.
 pub struct KindType {
@@ -51,23 +60,32 @@ impl KindType {
 
 /// Returns the registered catalog.
 pub fn catalog() -> &'static Catalog {
-    static CATALOG: LazyLock<&Catalog> = LazyLock::new(|| {
-        let first = inventory_registry::iter::<Catalog>.into_iter().next();
-        first.unwrap_or_else(|| unreachable!("no kinds are linked: add `use actions as _;`"))
+    static CATALOG: LazyLock<Catalog> = LazyLock::new(|| {
+        let lists = inventory_registry::iter::<KindTypes>.into_iter();
+        let mut kinds: Vec<_> = lists.flat_map(|list| list.0).collect();
+        kinds.sort_by_key(|kind| kind.system);
+        let built_in = inventory_registry::iter::<BuiltInChecks>.into_iter().next();
+        let built_in = built_in
+            .unwrap_or_else(|| unreachable!("no kinds are linked: add `use actions as _;`"));
+        Catalog { kinds, built_in }
     });
     &CATALOG
 }
 
 impl Catalog {
     pub fn by_name(&self, name: &str) -> Option<&'static KindType> {
-        self.kinds.iter().find(|kind| kind.name == name)
+        self.kinds.iter().copied().find(|kind| kind.name == name)
     }
 
     pub(super) fn type_of<S: Spec>(&self) -> &'static KindType {
-        let kind_type = self.kinds.iter().find(|kind| kind.id == TypeId::of::<S>());
+        let kind_type = self
+            .kinds
+            .iter()
+            .copied()
+            .find(|kind| kind.id == TypeId::of::<S>());
         kind_type.unwrap_or_else(|| {
             let name = std::any::type_name::<S>();
-            unreachable!("add {name} to the list in src/actions/kinds/mod.rs")
+            unreachable!("add {name} to the list `kinds!` of its package")
         })
     }
 }

@@ -13,7 +13,7 @@ mod programs;
 mod spec;
 mod undo;
 
-pub use catalog::{Catalog, KindType, catalog};
+pub use catalog::{BuiltInChecks, Catalog, KindType, KindTypes, catalog};
 pub use command::{CaptureMode, Command};
 pub use field::{Fields, KindField};
 pub use inventory_registry::submit as register;

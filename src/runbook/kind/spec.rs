@@ -189,6 +189,8 @@ pub enum Role<'a> {
     ExpectsRunning(&'a Text),
     /// Passes only if a service is stopped on all hosts of a group.
     ExpectsAllStopped,
+    /// Passes only if no process has locked this directory.
+    ExpectsUnlocked(&'a Text),
     /// Renames a file and keeps it.
     SetsAside,
     /// Restores the path `to`. `from` has its old contents, unless there were none.
@@ -231,8 +233,10 @@ pub enum ReportRole {
 pub enum ValueFormat<'a> {
     /// A web address.
     Url,
-    /// The web addresses of Mesos masters, with commas.
-    MasterUrls,
+    /// A web address that no other host of the group has.
+    HostUrl,
+    /// A format of the kind's own. The function says what is wrong with a value.
+    Parsed(fn(&str) -> Option<String>),
     /// An address as in Aurora's flag `-mesos_master_address`.
     MasterAddress,
     /// An address with a port.
@@ -245,8 +249,7 @@ pub enum ValueFormat<'a> {
     Log,
     /// The absolute path of a scheduler's flags, unless commands manage them.
     FlagsFile,
-    /// An Aurora release.
-    Release,
+
     /// How many replicas have to vote, of the hosts in this group if there is one.
     Quorum(Option<&'a str>),
     /// The servers of a ZooKeeper ensemble, or `none`, and the path of a node there.

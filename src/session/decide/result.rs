@@ -153,7 +153,7 @@ impl DecisionDraft<'_> {
         self.push_effect(Effect::Check(CheckRequest {
             purpose: CheckPurpose::HostReachable { attempt: id },
             host: attempt.host.clone(),
-            kind: (catalog().host_answers)(),
+            kind: (catalog().built_in.host_answers)(),
             earlier_outputs: EarlierOutputs::new(),
             delay_ms: after_ms,
             timeout_ms: CHECK_TIMEOUT_MS,

@@ -1,7 +1,9 @@
 //! Values with a unit. Each has one parser, for files, the command line and the wizard.
 
 pub mod duration;
+pub mod ensemble;
 pub mod host;
+pub mod master_address;
 pub mod meaning;
 pub mod release;
 mod stamp;

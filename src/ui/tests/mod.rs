@@ -1,7 +1,7 @@
 //! Tests of the wizard: what is drawn, what keys do, and the terminal itself on a pty.
 
 // Links the kinds that the runbooks of these tests use.
-use actions as _;
+use aurora_kinds as _;
 
 mod decisions;
 mod fixture;

@@ -8,10 +8,10 @@ use super::{
     log::{Log, ModelContent, is_conflicting},
     looks::{BACKUP, REFUSED_LOGIN, host_index, log_of, run_check},
 };
-use firstlight::{
-    actions::kinds::{Aurora, Files, Firewall, Flags as FlagsKind, Service, Typed, typed},
-    session::{ActionRequest, Finding, Outcome, Report, UNKNOWN_PREFIX},
-};
+use crate::typed::{Typed, typed};
+use actions::kinds::{Files, Firewall, Service};
+use aurora_kinds::{Aurora, Flags as FlagsKind};
+use session::{ActionRequest, Finding, Outcome, Report, UNKNOWN_PREFIX};
 
 /// Suffix for the log that an undo replaced.
 const REPLACED: &str = ".replaced";
@@ -144,7 +144,7 @@ fn recovered(order: &ActionRequest, register: &str) -> Log {
 }
 
 /// Extracts the session from a name of the form `SESSION-ATTEMPT`.
-fn session_of(by: Option<&firstlight::runbook::text::Text>) -> String {
+fn session_of(by: Option<&runbook::text::Text>) -> String {
     by.and_then(|by| by.as_str().rsplit_once('-'))
         .map(|(session, _)| session.to_owned())
         .unwrap_or_default()

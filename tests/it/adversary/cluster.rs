@@ -3,9 +3,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use firstlight::session::{AttemptId, Outcome};
-
 use super::log::{Log, ModelContent, QUORUM, quorum_holds};
+use session::{AttemptId, Outcome};
 
 /// The number of running tasks, and how many of them are in the backup.
 pub const TASKS: u32 = 44;

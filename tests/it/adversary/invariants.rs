@@ -1,15 +1,12 @@
 //! The invariants, which are checked after each event.
 
-use firstlight::{
-    runbook::model::Danger,
-    session::{ActionRequest, Availability, Event, RecordedAnswer, State, UndoStatus},
-};
-
 use super::{
     cluster::{Cluster, Flags},
     looks::HOSTS,
     walk::Simulation,
 };
+use runbook::model::Danger;
+use session::{ActionRequest, Availability, Event, RecordedAnswer, State, UndoStatus};
 
 /// This many changes in a row without user input count as an endless loop.
 const UNATTENDED_CHANGES_MAX: usize = 120;

@@ -9,14 +9,14 @@ use super::{
     cluster::{Cluster, Flags, Listing, Machine, TASKS_IN_BACKUP},
     log::{Log, ModelContent, QUORUM, Unread, judged},
 };
-use firstlight::{
-    actions::kinds::{
-        Aurora, Files, Firewall, Flags as FlagsKind, Leader, LogFits, Master, Port, Presence,
-        Process, RebuiltLog, Replica, ReplicaStatus, Service, Typed, Vars, Verdict, typed,
-    },
-    runbook::kind::Kind,
-    session::{EXCLUDED_HOSTS_REGISTER, EarlierOutputs, Finding, Report, UNREACHABLE_SUFFIX},
+use crate::typed::{Typed, typed};
+use actions::kinds::{Files, Firewall, Port, Process, Service};
+use aurora_kinds::{
+    Aurora, Flags as FlagsKind, Leader, LogFits, Master, Presence, RebuiltLog, Replica,
+    ReplicaStatus, Vars, Verdict,
 };
+use runbook::kind::Kind;
+use session::{EXCLUDED_HOSTS_REGISTER, EarlierOutputs, Finding, Report, UNREACHABLE_SUFFIX};
 
 /// The time of the one backup.
 const BACKUP_MS: i64 = 1_772_334_000_000;

@@ -23,8 +23,6 @@ mod way_on;
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-use firstlight::{runbook::Mode, session::Availability};
-
 use self::{
     cluster::{TASKS, TASKS_IN_BACKUP},
     log::ModelContent,
@@ -34,6 +32,8 @@ use crate::session::{
     RUNBOOK,
     sim::{Healthy, Sim},
 };
+use runbook::Mode;
+use session::Availability;
 
 /// Simulations per test run.
 const WALKS: u64 = 2_000;

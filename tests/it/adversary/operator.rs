@@ -1,22 +1,19 @@
 //! Two simulated users: one follows the session's advice, the other tries every command on offer.
 
-use firstlight::{
-    runbook::{
-        kind::Kind,
-        model::{Confirm, HostName, Input, InputKind, StepId},
-    },
-    session::{
-        ActionRequest, AttemptId, Command, GivenAnswer, RenderContext, RowStatus, SessionLifecycle,
-        StepRow, StepState, StepStatus, UndoStatus, row_gates,
-    },
-};
-
 use super::{
     acts,
     cluster::Flags,
     log::Log,
     looks::{HOSTS, host_index},
     walk::Simulation,
+};
+use runbook::{
+    kind::Kind,
+    model::{Confirm, HostName, Input, InputKind, StepId},
+};
+use session::{
+    ActionRequest, AttemptId, Command, GivenAnswer, RenderContext, RowStatus, SessionLifecycle,
+    StepRow, StepState, StepStatus, UndoStatus, row_gates,
 };
 
 const WHY: &str = "so it is";

@@ -1,13 +1,5 @@
 //! Single incidents on the model cluster, driven by the answers files of the practice cluster.
 
-use firstlight::{
-    exit::Exit,
-    headless::{AnswersDriver, DriverMove, load_answers},
-    practice::Scenario,
-    runbook::Mode,
-    session::{Command, Event},
-};
-
 use super::{
     cluster::{Cluster, Flags, TASKS, TASKS_IN_BACKUP},
     log::ModelContent::{self, Blank, Damaged, Original},
@@ -18,6 +10,13 @@ use crate::session::{
     RUNBOOK,
     sim::{Healthy, Sim},
 };
+use driver::{
+    exit::Exit,
+    headless::{AnswersDriver, DriverMove, load_answers},
+};
+use practice::Scenario;
+use runbook::Mode;
+use session::{Command, Event};
 
 const HEALTHY: [Option<ModelContent>; 3] = [Some(Original); 3];
 const SURVIVOR: [Option<ModelContent>; 3] = [Some(Original), None, None];

@@ -1,10 +1,5 @@
 //! One simulation of the shipped runbook under interference. Its seed determines everything.
 
-use firstlight::session::{
-    ActionRequest, CheckPurpose, CheckRequest, Command, Effect, GivenAnswer, Outcome, Refusal,
-    Report, SessionLifecycle, State, StepStatus,
-};
-
 use super::{
     acts,
     cluster::Cluster,
@@ -15,6 +10,10 @@ use super::{
     operator::Operator,
 };
 use crate::session::sim::{Healthy, Sim, World};
+use session::{
+    ActionRequest, CheckPurpose, CheckRequest, Command, Effect, GivenAnswer, Outcome, Refusal,
+    Report, SessionLifecycle, State, StepStatus,
+};
 
 /// A simulation that has not ended after this many answers is stuck.
 const ANSWERS_MAX: usize = 40_000;
@@ -216,7 +215,7 @@ impl<'a> Simulation<'a> {
 
     /// True if the session waits for the user, as far as the screen would show.
     fn waits(&self) -> bool {
-        use firstlight::session::{StepDisplayStatus, display_status};
+        use session::{StepDisplayStatus, display_status};
         let state = &self.sim.state;
         if state.lifecycle == SessionLifecycle::Opening || state.is_paused {
             return true;

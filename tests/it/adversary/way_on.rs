@@ -13,12 +13,10 @@ use crate::session::{
     RUNBOOK,
     sim::{Healthy, Sim},
 };
-use firstlight::{
-    plain::{ParsedInput, current_question, parse_line},
-    runbook::Mode,
-    session::{Command, Refusal, Stamp, State},
-    ui::{ScriptedSession, ScriptedWizard},
-};
+use driver::plain::{ParsedInput, current_question, parse_line};
+use runbook::Mode;
+use session::{Command, Refusal, Stamp, State};
+use ui::{ScriptedSession, ScriptedWizard};
 
 /// A session that needs more answers does not end.
 const ANSWERS_MAX: usize = 300;

@@ -12,13 +12,14 @@ use std::{
     time::Duration,
 };
 
-use firstlight::{practice::Scenario, session::Event};
 use rustix::net::{AddressFamily, SocketAddrV4, SocketType, bind, getsockname, listen, socket};
 
 use super::{
     cluster_checks::{Before, log_lines},
     rig::{RECOVERY_TIMEOUT, RUNBOOK, Rig, SHORT, answers, answers_text, get, wait_for},
 };
+use practice::Scenario;
+use session::Event;
 
 #[test]
 fn broken_runbook_reports_every_error_with_its_line() {

@@ -2,14 +2,6 @@
 
 use std::path::{Path, PathBuf};
 
-use firstlight::{
-    client::{ClientOptions, SchedulerClient},
-    practice::{
-        ControlVerb, PlannedScheduler, PracticeService, Scenario, replica_store::Directory,
-    },
-    replog::inspect,
-    session::Command,
-};
 use serde_json::Value;
 
 use super::{
@@ -18,6 +10,12 @@ use super::{
     rig::{RECOVERY_TIMEOUT, Ran, Rig, answers_text, get, wait_for},
 };
 use crate::screen::{Terminal, program};
+use aurora_kinds::client::{ClientOptions, SchedulerClient};
+use logs::replog::inspect;
+use practice::{
+    ControlVerb, PlannedScheduler, PracticeService, Scenario, replica_store::Directory,
+};
+use session::Command;
 
 /// How many tasks each replica's log holds.
 fn task_counts(rig: &Rig) -> Vec<u64> {

@@ -11,16 +11,13 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use firstlight::{
-    aurora::{
-        snapshot::{list_tasks, read_backup},
-        types::TaskQuery,
-    },
-    client::{ClientOptions, SchedulerClient},
-    practice::PlannedScheduler,
-};
-
 use super::rig::{Rig, SHORT, get, wait_for};
+use aurora::{
+    snapshot::{list_tasks, read_backup},
+    types::TaskQuery,
+};
+use aurora_kinds::client::{ClientOptions, SchedulerClient};
+use practice::PlannedScheduler;
 
 /// Flags that are on the command line only while the schedulers are isolated from Mesos.
 const PREPARED_FLAGS: [&str; 2] = ["-max_registration_delay", "-reconciliation_initial_delay"];

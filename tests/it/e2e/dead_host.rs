@@ -5,19 +5,18 @@
 
 use std::{path::PathBuf, time::Duration};
 
-use firstlight::{
-    engine::system_clock,
-    journal::{JournalHolder, SessionStore},
-    practice::{ControlVerb, PracticeService, Scenario, replica_store::Directory},
-    replog::inspect,
-    session::{Command, Event, State, decide},
-};
-
 use super::{
     cluster_checks::{Before, leader},
     rig::{RECOVERY_TIMEOUT, Ran, Rig, SHORT, answers, answers_text, get, wait_for},
 };
 use crate::screen::{Terminal, program};
+use engine::{
+    journal::{JournalHolder, SessionStore},
+    system_clock,
+};
+use logs::replog::inspect;
+use practice::{ControlVerb, PracticeService, Scenario, replica_store::Directory};
+use session::{Command, Event, State, decide};
 
 const DEAD: &str = "s3";
 /// Answers that exclude the dead host.
@@ -122,7 +121,7 @@ fn doctor_judges_a_replica_as_the_diagnosis_does() {
             (row["state"] == "not_well" && row["mend"].as_str()?.contains(advice)).then_some(())
         });
     };
-    firstlight::practice::damage::wipe(&log).unwrap();
+    practice::damage::wipe(&log).unwrap();
     expect_advice("while its scheduler runs, it copies");
     rig.run(&["log", "init", log.to_str().unwrap()]).expect(0);
     expect_advice("rename its log directory");
@@ -268,7 +267,7 @@ fn restore_resumes_without_a_host_that_died_midway() {
     // An empty replica copies from a quorum, so both others must run until it votes.
     wait_for("its replica votes", RECOVERY_TIMEOUT, || {
         let view = inspect(&Directory::new(&home.log_dir())).summary.mesos_view;
-        (view.status == Some(firstlight::replog::VotingStatus::Voting)).then_some(())
+        (view.status == Some(logs::replog::VotingStatus::Voting)).then_some(())
     });
     force_election(&rig);
     rig.run(&[

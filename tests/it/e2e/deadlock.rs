@@ -5,7 +5,8 @@ use super::{
     cluster_checks::leader,
     rig::{RECOVERY_TIMEOUT, Rig, answers_text},
 };
-use firstlight::{practice::Scenario, session::Event};
+use practice::Scenario;
+use session::Event;
 
 #[test]
 #[ignore = "long"]

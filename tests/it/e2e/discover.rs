@@ -10,17 +10,17 @@ use std::{
     time::Duration,
 };
 
-use firstlight::{
-    inventory::{Inventory, Reach, load_inventory},
-    practice::{ControlVerb, PlannedScheduler, PracticeService, Scenario, zookeeper_installed},
-    runbook::model::HostName,
-};
 use serde_json::Value;
 
 use super::rig::{PROGRAM, Ran, Rig, answers_text, get, wait_for};
 use crate::{
     ssh::rig::{Rig as SshRig, signal},
     terminal::WorkDir,
+};
+use practice::{ControlVerb, PlannedScheduler, PracticeService, Scenario, zookeeper_installed};
+use runbook::{
+    inventory::{Inventory, Reach, load_inventory},
+    model::HostName,
 };
 
 /// Long enough for a machine with one busy core.

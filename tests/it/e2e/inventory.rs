@@ -3,19 +3,14 @@
 
 use std::fs;
 
-use firstlight::{
-    actions::find_invalid_values,
-    inventory::load_inventory,
-    runbook::{Mode, load_runbook},
-    session::Event,
-    shipped::RUNBOOKS,
-};
-
 use super::rig::Rig;
 use crate::{
     screen::{Terminal, program},
     session::sim::INVENTORY,
 };
+use actions::find_invalid_values;
+use runbook::{Mode, inventory::load_inventory, load_runbook, shipped::RUNBOOKS};
+use session::Event;
 
 #[test]
 fn invalid_values_are_found_before_a_session_starts() {

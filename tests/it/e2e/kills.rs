@@ -16,12 +16,10 @@ use super::{
     dead_host::apply_command,
     rig::{RECOVERY_TIMEOUT, Ran, Rig, Running, answers_text},
 };
-use firstlight::{
-    actions::kinds::{Typed, typed},
-    practice::Scenario,
-    runbook::kind::Kind,
-    session::{Command, Event, Outcome},
-};
+use crate::typed::{Typed, typed};
+use practice::Scenario;
+use runbook::kind::Kind;
+use session::{Command, Event, Outcome};
 
 /// Events that show progress. Checks that a resume repeats do not count.
 const PROGRESS: [&str; 5] = [

@@ -3,13 +3,13 @@
 
 use std::path::PathBuf;
 
-use firstlight::practice::Scenario;
 use rustix::process::Signal;
 
 use super::{
     cluster_checks::{Before, leftovers, log_lines},
     rig::{RECOVERY_TIMEOUT, Ran, Rig, SHORT, answers, wait_for},
 };
+use practice::Scenario;
 
 /// The exit code of a session that is refused because of another one.
 const EXIT_LOCKED: i32 = 8;

@@ -2,15 +2,12 @@
 
 use std::{collections::BTreeMap, path::PathBuf};
 
-use firstlight::{
-    exit::Exit,
-    practice::{Scenario, zookeeper_installed},
-};
-
 use super::{
     cluster_checks::visit,
     rig::{RUNBOOK, Rig, SHORT, answers, answers_text, wait_for},
 };
+use driver::exit::Exit;
+use practice::{Scenario, zookeeper_installed};
 
 fn files(rig: &Rig) -> BTreeMap<PathBuf, Vec<u8>> {
     let mut files = BTreeMap::new();

@@ -2,14 +2,14 @@
 
 use std::{fs, path::Path};
 
-use firstlight::{
-    inventory::{Inventory, load_inventory},
-    practice::{ControlVerb, PracticeService, Scenario, zookeeper_installed},
-    runbook::model::HostName,
-};
 use serde_json::Value;
 
 use super::rig::Rig;
+use practice::{ControlVerb, PracticeService, Scenario, zookeeper_installed};
+use runbook::{
+    inventory::{Inventory, load_inventory},
+    model::HostName,
+};
 
 fn read(path: &Path) -> Inventory {
     let text = fs::read_to_string(path).unwrap();

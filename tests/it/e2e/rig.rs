@@ -13,11 +13,9 @@ use std::{
     time::{Duration, Instant},
 };
 
-use firstlight::{
-    journal::JournalError,
-    practice::{Cluster, Options, Scenario},
-    session::Event,
-};
+use engine::journal::JournalError;
+use practice::{Cluster, Options, Scenario};
+use session::Event;
 
 /// The program.
 pub const PROGRAM: &str = env!("CARGO_BIN_EXE_firstlight");
@@ -380,7 +378,7 @@ impl Rig {
     /// The journal's events, as the library reads them.
     pub fn events(&self) -> Vec<Event> {
         let dir = self.session();
-        let sessions = firstlight::journal::SessionStore::new(dir.parent().unwrap());
+        let sessions = engine::journal::SessionStore::new(dir.parent().unwrap());
         // A new session has a directory before it has its first record.
         let records = match sessions.open_read_only(dir.file_name().unwrap().to_str().unwrap()) {
             Err(JournalError::Empty(_)) => Vec::new(),

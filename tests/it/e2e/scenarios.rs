@@ -8,18 +8,16 @@
 
 use std::collections::BTreeSet;
 
-use firstlight::{
-    journal::SessionStore,
-    practice::Scenario,
-    runbook::model::Register,
-    session::{Event, State},
-};
 use serde_json::Value;
 
 use super::{
     cluster_checks::{Before, leftovers, log_lines},
     rig::{RECOVERY_TIMEOUT, Rig, answers, answers_text},
 };
+use engine::journal::SessionStore;
+use practice::Scenario;
+use runbook::model::Register;
+use session::{Event, State};
 
 /// Runs a scenario with its shipped answers, and asserts the verdict on the log.
 fn recovers(scenario: Scenario) {

@@ -1,12 +1,13 @@
 //! Signals that stop a session, and a second process that tries to resume a running session.
 
-use firstlight::{practice::Scenario, session::Event};
 use rustix::process::Signal;
 
 use super::{
     cluster_checks::Before,
     rig::{RECOVERY_TIMEOUT, Rig, SHORT, answers, wait_for},
 };
+use practice::Scenario;
+use session::Event;
 
 /// Signals, each with the number of records at which it is sent.
 const SENT: [(Signal, usize); 3] = [(Signal::INT, 40), (Signal::TERM, 30), (Signal::HUP, 30)];

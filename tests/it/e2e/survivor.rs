@@ -4,21 +4,18 @@
 
 use std::path::{Path, PathBuf};
 
-use firstlight::{
-    practice::{
-        ControlVerb, PracticeService, Scenario, damage,
-        replica_store::{Directory, ReplicaStore},
-    },
-    replog::inspect,
-    session::{Command, Event},
-};
-
 use super::{
     cluster_checks::Before,
     dead_host::{apply_command, force_election, remove_locks},
     rig::{RECOVERY_TIMEOUT, Ran, Rig, answers, answers_text, wait_for},
     scenarios::outputs,
 };
+use logs::replog::inspect;
+use practice::{
+    ControlVerb, PracticeService, Scenario, damage,
+    replica_store::{Directory, ReplicaStore},
+};
+use session::{Command, Event};
 
 /// The first machine is lost when only some logs are renamed, and the second one before the recovered log is written.
 #[test]
@@ -45,9 +42,7 @@ fn a_takeover_builds_the_recovered_log_from_the_renamed_ones() {
     let renamed = |event: &Event| matches!(event, Event::RowVerifying { step, host, .. } if (step.as_str(), host.as_str()) == ("set-lost-aside", "s1"));
     assert!(rig.events().iter().any(renamed));
 
-    let runbook =
-        firstlight::runbook::load_runbook("", firstlight::shipped::RUNBOOKS[0].yaml.as_bytes())
-            .unwrap();
+    let runbook = runbook::load_runbook("", runbook::shipped::RUNBOOKS[0].yaml.as_bytes()).unwrap();
     let steps = runbook
         .all_steps()
         .map(|step| step.id.as_str())

@@ -1,9 +1,11 @@
 //! No scheduler is stopped if the inventory contradicts the running schedulers. Each wrong value is
 //! a typical human error.
 
-use super::cluster_checks::leader;
-use super::rig::{RUNBOOK, Rig, SHORT, answers, get, wait_for};
-use firstlight::practice::{ControlVerb, PracticeService, Scenario};
+use super::{
+    cluster_checks::leader,
+    rig::{RUNBOOK, Rig, SHORT, answers, get, wait_for},
+};
+use practice::{ControlVerb, PracticeService, Scenario};
 
 /// The start of a line, its replacement (or `+` and a suffix), and part of the expected message.
 const WRONG: [(&str, &str, &str); 6] = [

@@ -10,24 +10,21 @@ use std::{
     sync::Arc,
 };
 
+use actions::{
+    Environment, Secrets, Sink, StopSignal, attempt, check,
+    kinds::{Firewall, Port},
+    predict,
+};
 use net::{Net, OPERATOR, OUTSIDE, PEER, firewalld, possible};
-
-use firstlight::{
-    actions::{
-        Environment, Secrets, Sink, StopSignal, attempt, check,
-        kinds::{Firewall, Port},
-        predict,
-    },
+use runbook::{
     inventory::{Inventory, inventory_yaml, load_inventory},
-    runbook::{
-        kind::Kind,
-        model::{HostName, LOCAL, StepId},
-        text::Text,
-    },
-    session::{
-        ActionPrediction, ActionRequest, AttemptId, CheckPurpose, CheckRequest, EarlierOutputs,
-        Finding, Outcome, Report,
-    },
+    kind::Kind,
+    model::{HostName, LOCAL, StepId},
+    text::Text,
+};
+use session::{
+    ActionPrediction, ActionRequest, AttemptId, CheckPurpose, CheckRequest, EarlierOutputs,
+    Finding, Outcome, Report,
 };
 
 const HTTP: u16 = 8081;

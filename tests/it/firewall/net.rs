@@ -14,18 +14,17 @@ use std::{
 };
 
 use async_trait::async_trait;
-use firstlight::{
-    hosts::{
-        AsidePlan, Attributes, EXEC_STUB, FileContent, Host, HostError, HostIdentity, LocalHost,
-        LockDir, OutputSink, PortState, ProcessInfo, Replacement, Run, RunResult, Stat, StopSignal,
-        TreeEntry, WrittenFile,
-    },
-    replog::DirSource,
-    runbook::model::HostName,
-};
 use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
 use tempfile::TempDir;
 use tokio::io::AsyncRead;
+
+use hosts::{
+    AsidePlan, Attributes, EXEC_STUB, FileContent, Host, HostError, HostIdentity, LocalHost,
+    LockDir, OutputSink, PortState, ProcessInfo, Replacement, Run, RunResult, Stat, StopSignal,
+    TreeEntry, WrittenFile,
+};
+use logs::replog::DirSource;
+use runbook::model::HostName;
 
 /// Timeout for an answer from another namespace.
 const ANSWER: Duration = Duration::from_secs(2);

@@ -6,9 +6,8 @@ use std::{
     path::Path,
 };
 
-use firstlight::hosts::{HostError, LockDir};
-
 use super::contract::Case;
+use hosts::{HostError, LockDir};
 
 fn files(text: &str) -> Vec<(String, String)> {
     vec![

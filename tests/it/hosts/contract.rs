@@ -8,19 +8,17 @@ use std::{
     time::Duration,
 };
 
-use firstlight::{
-    hosts::{
-        AsidePlan, Attributes, DiscardOutput, Host, HostError, LocalHost, OutputSink, PathKind,
-        PortState, ProgramEnd, Replacement, Run, StopSignal, shell::ShellHost,
-        transport::LocalTransport,
-    },
-    runbook::model::HostName,
-    session::Stream,
-};
 use tempfile::TempDir;
 use tokio::io::AsyncReadExt as _;
 
 use super::{claims::claims, guarded::guards};
+use hosts::{
+    AsidePlan, Attributes, DiscardOutput, Host, HostError, LocalHost, OutputSink, PathKind,
+    PortState, ProgramEnd, Replacement, Run, StopSignal, shell::ShellHost,
+    transport::LocalTransport,
+};
+use runbook::model::HostName;
+use session::Stream;
 
 pub const WITHIN: Duration = Duration::from_secs(20);
 
@@ -68,7 +66,7 @@ impl Case<'_> {
 }
 
 pub fn digest(bytes: &[u8]) -> String {
-    firstlight::digest::sha256_hex(bytes)
+    text::digest::sha256_hex(bytes)
 }
 
 /// Runs all tests on one host.
@@ -510,7 +508,7 @@ async fn lists(case: &Case<'_>) {
     case.put("d/e/deep", b"333");
     symlink("..", case.dir.join("d/up")).unwrap();
     symlink(case.dir.join("d"), case.dir.join("to-d")).unwrap();
-    let names = |entries: &[firstlight::hosts::TreeEntry]| -> Vec<String> {
+    let names = |entries: &[hosts::TreeEntry]| -> Vec<String> {
         entries.iter().map(|entry| entry.name.clone()).collect()
     };
     for path in ["d", "d/", "to-d"] {
@@ -1182,7 +1180,7 @@ async fn logs(case: &Case<'_>) {
     let absent = host.open_directory(&case.at("none"));
     let nowhere = host.open_directory(&case.at("none/below"));
     tokio::task::spawn_blocking(move || {
-        use firstlight::replog::DirError;
+        use logs::replog::DirError;
         let mut names: Vec<(String, u64)> = source
             .list()
             .unwrap()

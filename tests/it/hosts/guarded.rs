@@ -8,23 +8,23 @@ use std::{
 };
 
 use async_trait::async_trait;
-use firstlight::{
-    actions::{Environment, EvidenceStore, Secrets, Sink, attempt, check},
-    hosts::{
-        AsidePlan, DetachedId, DiscardOutput, HostError, Hosts, Precondition, Run, StopSignal,
-        shell::ShellHost,
-        transport::{LocalTransport, RunningScript, Transport},
-    },
-    inventory::load_inventory,
-    runbook::model::{HostName, Register, StepId},
-    session::{
-        ActionRequest, AttemptId, CheckPurpose, CheckRequest, EXCLUDED_HOSTS_REGISTER,
-        EarlierOutputs, Finding, Outcome,
-    },
-};
 use serde_json::json;
 
 use super::contract::{Case, WITHIN, digest, stub};
+use actions::{Environment, EvidenceStore, Secrets, Sink, attempt, check};
+use hosts::{
+    AsidePlan, DetachedId, DiscardOutput, HostError, Hosts, Precondition, Run, StopSignal,
+    shell::ShellHost,
+    transport::{LocalTransport, RunningScript, Transport},
+};
+use runbook::{
+    inventory::load_inventory,
+    model::{HostName, Register, StepId},
+};
+use session::{
+    ActionRequest, AttemptId, CheckPurpose, CheckRequest, EXCLUDED_HOSTS_REGISTER, EarlierOutputs,
+    Finding, Outcome,
+};
 
 /// A process with these words in its command line. Dropping it ends it.
 struct Busy(Child);

@@ -3,16 +3,14 @@
 use std::{fs, os::unix::fs::PermissionsExt as _, process::Command, sync::Arc, time::Duration};
 
 use async_trait::async_trait;
-use firstlight::{
-    hosts::{
-        DetachedId, DiscardOutput, Host as _, HostError, Precondition, ProgramEnd, Run, StopSignal,
-        shell::ShellHost,
-        transport::{LocalTransport, RunningScript, Transport},
-    },
-    runbook::model::HostName,
-};
 
 use super::contract::{WITHIN, stub};
+use hosts::{
+    DetachedId, DiscardOutput, Host as _, HostError, Precondition, ProgramEnd, Run, StopSignal,
+    shell::ShellHost,
+    transport::{LocalTransport, RunningScript, Transport},
+};
+use runbook::model::HostName;
 
 /// Runs scripts as the user `nobody`, with `/proc` mounted with `hidepid`.
 #[derive(Debug)]

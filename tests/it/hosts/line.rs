@@ -2,8 +2,9 @@
 
 use std::path::Path;
 
-use firstlight::hosts::transport::{LocalTransport, RunningScript, ScriptEnd, Transport};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+
+use hosts::transport::{LocalTransport, RunningScript, ScriptEnd, Transport};
 
 /// Script, input, expected standard output and standard error, and expected end.
 const SCRIPTS: &[(&str, &str, &str, &str, ScriptEnd)] = &[

@@ -3,17 +3,15 @@
 use std::{fs, process::Command, sync::Arc};
 
 use async_trait::async_trait;
-use firstlight::{
-    hosts::{
-        AsidePlan, Attributes, Host as _, HostError,
-        shell::ShellHost,
-        transport::{LocalTransport, RunningScript, Transport},
-    },
-    runbook::model::HostName,
-};
 use tempfile::TempDir;
 
 use super::contract::stub;
+use hosts::{
+    AsidePlan, Attributes, Host as _, HostError,
+    shell::ShellHost,
+    transport::{LocalTransport, RunningScript, Transport},
+};
+use runbook::model::HostName;
 
 /// Runs scripts with a directory mounted over itself.
 #[derive(Debug)]

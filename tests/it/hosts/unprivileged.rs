@@ -7,16 +7,14 @@ use std::{
 };
 
 use async_trait::async_trait;
-use firstlight::{
-    hosts::{
-        AsidePlan, Attributes, Host as _, HostError,
-        shell::ShellHost,
-        transport::{LocalTransport, RunningScript, Transport},
-    },
-    runbook::model::HostName,
-};
 
 use super::contract::stub;
+use hosts::{
+    AsidePlan, Attributes, Host as _, HostError,
+    shell::ShellHost,
+    transport::{LocalTransport, RunningScript, Transport},
+};
+use runbook::model::HostName;
 
 const NOBODY: u32 = 65_534;
 

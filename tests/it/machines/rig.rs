@@ -11,10 +11,6 @@ use std::{
     time::{Duration, Instant},
 };
 
-use firstlight::{
-    hosts::EXEC_STUB,
-    practice::{Cluster, Layout, Machines, Options, Scenario},
-};
 use serde_json::{Value, json};
 
 use super::init::Init;
@@ -24,6 +20,8 @@ use crate::{
     ssh::rig::keygen,
     zk::ensemble,
 };
+use hosts::EXEC_STUB;
+use practice::{Cluster, Layout, Machines, Options, Scenario};
 
 /// How many bridge numbers are tried before giving up.
 const NUMBERS: u8 = 250;

@@ -6,10 +6,6 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use firstlight::{
-    aurora::snapshot::{list_tasks, read_backup},
-    practice::{Cluster, Scenario},
-};
 use serde_json::{Value, json};
 
 use super::{init::Init, rig::Site};
@@ -21,6 +17,8 @@ use crate::{
     replog::directory,
     replog_disk::write_recorded,
 };
+use aurora::snapshot::{list_tasks, read_backup};
+use practice::{Cluster, Scenario};
 
 fn gunzip(packed: &Path) -> Vec<u8> {
     let mut bytes = Vec::new();

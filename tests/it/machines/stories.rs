@@ -3,17 +3,6 @@
 
 use std::{collections::BTreeMap, fs, path::Path};
 
-use firstlight::{
-    aurora::{
-        log_entry::{LogEntry, Op, Reassembler},
-        schema::SetOf,
-        snapshot::encode_snapshot,
-        types::{ScheduledTask, Snapshot},
-    },
-    practice::{Cluster, Scenario, replica_store::ReplicaStore},
-    replog::{MemoryDir, RebuildInput, rebuild},
-};
-
 use super::{init::Init, rig::Site, site::seed_master};
 use crate::{
     e2e::{
@@ -24,6 +13,14 @@ use crate::{
     },
     replog::directory,
 };
+use aurora::{
+    log_entry::{LogEntry, Op, Reassembler},
+    schema::SetOf,
+    snapshot::encode_snapshot,
+    types::{ScheduledTask, Snapshot},
+};
+use logs::replog::{MemoryDir, RebuildInput, rebuild};
+use practice::{Cluster, Scenario, replica_store::ReplicaStore};
 
 const HOSTS: [&str; 3] = ["s1", "s2", "s3"];
 /// When the backup was written, and its name.

@@ -2,17 +2,6 @@
 
 use std::{sync::Arc, time::Duration};
 
-use firstlight::{
-    actions::{Environment, Secrets, Sink, attempt, check},
-    aurora::flags_file::{FlagsFile, FlagsFileForm},
-    hosts::{DetachedId, DiscardOutput, HostError, Hosts, Run, StopSignal},
-    inventory::load_inventory,
-    practice::Scenario,
-    runbook::model::{HostName, StepId},
-    session::{
-        ActionRequest, AttemptId, CheckPurpose, CheckRequest, EarlierOutputs, Finding, Outcome,
-    },
-};
 use serde_json::{Value, json};
 
 use super::{init::Init, rig::Site};
@@ -25,6 +14,17 @@ use crate::{
     screen::{Terminal, program},
     services::script,
     wizard::{begin, shows_decision},
+};
+use actions::{Environment, Secrets, Sink, attempt, check};
+use aurora::flags_file::{FlagsFile, FlagsFileForm};
+use hosts::{DetachedId, DiscardOutput, HostError, Hosts, Run, StopSignal};
+use practice::Scenario;
+use runbook::{
+    inventory::load_inventory,
+    model::{HostName, StepId},
+};
+use session::{
+    ActionRequest, AttemptId, CheckPurpose, CheckRequest, EarlierOutputs, Finding, Outcome,
 };
 
 /// Keys as terminals send them.

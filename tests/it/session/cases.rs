@@ -1,17 +1,16 @@
 //! Single cases of refusals, unknown results, overrides, abandon and drift.
 
 use super::sim::{INVENTORY, Sim, World, report};
-use firstlight::{
-    actions::kinds::{Files, Service, Typed, typed},
-    runbook::{
-        Mode,
-        model::{HostName, Register},
-    },
-    session::{
-        ActionRequest, AttemptId, CheckPurpose, CheckRequest, Command, Event, Finding, GivenAnswer,
-        OWN_STOPS_REGISTER, Outcome, Refusal, Report, RowStatus, SessionLifecycle,
-        StepDisplayStatus, block_reasons, display_status,
-    },
+use crate::typed::{Typed, typed};
+use actions::kinds::{Files, Service};
+use runbook::{
+    Mode,
+    model::{HostName, Register},
+};
+use session::{
+    ActionRequest, AttemptId, CheckPurpose, CheckRequest, Command, Event, Finding, GivenAnswer,
+    OWN_STOPS_REGISTER, Outcome, Refusal, Report, RowStatus, SessionLifecycle, StepDisplayStatus,
+    block_reasons, display_status,
 };
 
 const RUNBOOK: &str = r#"
@@ -1552,8 +1551,8 @@ fn a_check_gets_the_time_limit_of_its_gate() {
     sim.settle(100);
     sim.run().unwrap();
     for _ in 0..20 {
-        let looks = |effect: &firstlight::session::Effect| match effect {
-            firstlight::session::Effect::Check(check) => Some(check.timeout_ms),
+        let looks = |effect: &session::Effect| match effect {
+            session::Effect::Check(check) => Some(check.timeout_ms),
             _ => None,
         };
         if let Some(timeout_ms) = sim.pending.iter().find_map(looks) {

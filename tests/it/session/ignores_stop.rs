@@ -2,11 +2,10 @@
 //! pending.
 
 use super::sim::{Sim, World, report};
-use firstlight::{
-    actions::kinds::{Service, Typed, typed},
-    runbook::{Mode, model::HostName},
-    session::{ActionRequest, CheckRequest, Command, Effect, IGNORES_STOP, Outcome, Report},
-};
+use crate::typed::{Typed, typed};
+use actions::kinds::Service;
+use runbook::{Mode, model::HostName};
+use session::{ActionRequest, CheckRequest, Command, Effect, IGNORES_STOP, Outcome, Report};
 
 const RUNBOOK: &str = r#"
 format: 1

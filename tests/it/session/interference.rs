@@ -7,13 +7,12 @@ use super::{
     sim::{Healthy, Sim, World, report},
     walk::{RUNBOOK, run_until},
 };
-use firstlight::{
-    actions::kinds::{Files, Process, Service, Typed, typed},
-    runbook::{Mode, kind::Kind, model::HostName},
-    session::{
-        ActionRequest, Availability, CheckRequest, Command, EarlierOutputs, Event, Finding,
-        Outcome, Report, RowStatus, SessionLifecycle, StepStatus, block_reasons,
-    },
+use crate::typed::{Typed, typed};
+use actions::kinds::{Files, Process, Service};
+use runbook::{Mode, kind::Kind, model::HostName};
+use session::{
+    ActionRequest, Availability, CheckRequest, Command, EarlierOutputs, Event, Finding, Outcome,
+    Report, RowStatus, SessionLifecycle, StepStatus, block_reasons,
 };
 
 /// Schedulers that elect no leader after their normal start.

@@ -1,10 +1,8 @@
 //! How a session stores answers and output.
 
-use firstlight::{
-    runbook::model::{AnswerPattern, HostName, InputKind, Register},
-    session::{
-        AttemptId, LINE_CHARS_MAX, LINES_MAX, OutputLine, OutputStore, Stream, normalize_answer,
-    },
+use runbook::model::{AnswerPattern, HostName, InputKind, Register};
+use session::{
+    AttemptId, LINE_CHARS_MAX, LINES_MAX, OutputLine, OutputStore, Stream, normalize_answer,
 };
 
 #[test]

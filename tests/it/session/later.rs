@@ -1,15 +1,13 @@
 //! What the gate `possible` learns about later steps.
 
 use super::{cases::Scripted, sim::Sim};
-use firstlight::{
-    actions::kinds::{Typed, typed},
-    runbook::{
-        Mode,
-        kind::{LaterAction, PlannedAction},
-        model::HostName,
-    },
-    session::{CheckRequest, Finding, Report},
+use crate::typed::{Typed, typed};
+use runbook::{
+    Mode,
+    kind::{LaterAction, PlannedAction},
+    model::HostName,
 };
+use session::{CheckRequest, Finding, Report};
 
 const RUNBOOK: &str = r#"
 format: 1
@@ -126,7 +124,7 @@ fn the_possible_gate_gets_the_later_actions_of_its_host() {
         .into_iter()
         .map(|action| {
             let known = match action.known {
-                PlannedAction::Whole(kind) => firstlight::runbook::plan::describe(&kind),
+                PlannedAction::Whole(kind) => runbook::plan::describe(&kind),
                 PlannedAction::NotYet(why) => format!("later: {why}"),
                 PlannedAction::Never(why) => format!("never: {why}"),
             };

@@ -4,16 +4,14 @@ use super::{
     cases::Scripted,
     sim::{Sim, report},
 };
-use firstlight::{
-    actions::kinds::{Typed, typed},
-    runbook::{
-        Mode,
-        model::{HostName, Register},
-    },
-    session::{
-        ActionRequest, Availability, CheckRequest, Command, EXCLUDED_HOSTS_REGISTER, Event,
-        Outcome, Refusal, Report, RowStatus, SessionLifecycle, State, UndoStatus,
-    },
+use crate::typed::{Typed, typed};
+use runbook::{
+    Mode,
+    model::{HostName, Register},
+};
+use session::{
+    ActionRequest, Availability, CheckRequest, Command, EXCLUDED_HOSTS_REGISTER, Event, Outcome,
+    Refusal, Report, RowStatus, SessionLifecycle, State, UndoStatus,
 };
 
 const RUNBOOK: &str = r#"
@@ -235,7 +233,7 @@ fn actions_get_the_list_of_excluded_hosts() {
     sim.send(&exclude("s3")).unwrap();
     sim.run().unwrap();
     let told = sim.pending.iter().filter_map(|effect| match effect {
-        firstlight::session::Effect::Attempt(order) => order
+        session::Effect::Attempt(order) => order
             .earlier_outputs
             .get(&Register::from(EXCLUDED_HOSTS_REGISTER)),
         _ => None,

@@ -1,13 +1,9 @@
 //! Fixing the inventory during a session. A value that was used for a change must stay. A value that was only used for
 //! reading may change.
 
-use firstlight::{
-    inventory::load_inventory,
-    runbook::Mode,
-    session::{Command, Refusal},
-};
-
 use super::sim::{Healthy, INVENTORY, Sim};
+use runbook::{Mode, inventory::load_inventory};
+use session::{Command, Refusal};
 
 const RUNBOOK: &str = r#"
 format: 1

@@ -7,13 +7,13 @@ use super::{
     sim::{Sim, World, report},
     walk::{RUNBOOK, advance, run_until},
 };
-use firstlight::{
-    actions::kinds::{Aurora, Flags, Port, Process, Service, Typed, typed},
-    runbook::{Mode, kind::Kind},
-    session::{
-        ActionRequest, Availability, CheckRequest, Command, Event, Finding, GivenAnswer, Outcome,
-        Refusal, Report, RowStatus,
-    },
+use crate::typed::{Typed, typed};
+use actions::kinds::{Port, Process, Service};
+use aurora_kinds::{Aurora, Flags};
+use runbook::{Mode, kind::Kind};
+use session::{
+    ActionRequest, Availability, CheckRequest, Command, Event, Finding, GivenAnswer, Outcome,
+    Refusal, Report, RowStatus,
 };
 
 /// A scheduler's host.

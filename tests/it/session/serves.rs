@@ -1,14 +1,12 @@
 //! The outcome of a session first says whether the cluster is up, however the session ended.
 
 use super::sim::{Sim, World, report};
-use firstlight::{
-    actions::kinds::{Typed, typed},
-    headless::final_exit,
-    runbook::{Mode, lint::lint_source},
-    session::{
-        ActionRequest, Availability, CheckRequest, Command, Outcome, Report, SessionLifecycle,
-        StepDisplayStatus, display_status,
-    },
+use crate::typed::{Typed, typed};
+use driver::headless::final_exit;
+use runbook::{Mode, lint::lint_source};
+use session::{
+    ActionRequest, Availability, CheckRequest, Command, Outcome, Report, SessionLifecycle,
+    StepDisplayStatus, display_status,
 };
 
 const RUNBOOK: &str = r#"
@@ -205,7 +203,7 @@ fn no_leader_is_awaited_if_all_hosts_are_down() {
 #[test]
 fn the_same_problem_on_several_hosts_is_reported_once() {
     let sim = ended(&[], None, true);
-    let text = firstlight::report::markdown(&firstlight::report::build_report(
+    let text = ui::report::markdown(&ui::report::build_report(
         &crate::report::records_of(&sim),
         &sim.replay(),
     ));

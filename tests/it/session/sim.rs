@@ -2,21 +2,19 @@
 
 use std::collections::VecDeque;
 
-use firstlight::{
-    actions::kinds::{Typed, typed},
+use crate::typed::{Typed, typed};
+use runbook::{
+    Mode,
     inventory::load_inventory,
-    runbook::{
-        Mode,
-        kind::Kind,
-        model::{Confirm, HostName, StepId},
-    },
-    session::{
-        ActionRequest, AttemptId, CheckRequest, Command, Effect, Event, Finding, GivenAnswer,
-        Outcome, Refusal, RenderContext, Report, RowStatus, SessionLifecycle, SessionStart, State,
-        StepStatus, decide,
-    },
-    units::Stamp,
+    kind::Kind,
+    model::{Confirm, HostName, StepId},
 };
+use session::{
+    ActionRequest, AttemptId, CheckRequest, Command, Effect, Event, Finding, GivenAnswer, Outcome,
+    Refusal, RenderContext, Report, RowStatus, SessionLifecycle, SessionStart, State, StepStatus,
+    decide,
+};
+use text::units::Stamp;
 
 /// Three schedulers and every name that the shipped runbook asks for.
 pub const INVENTORY: &str = r#"
@@ -378,7 +376,7 @@ pub fn report(kind: &Kind, host: &str) -> Report {
         }
         Typed::Sweep(_) => json!({ "at_ms": 1_772_336_000_000_i64 }),
         Typed::Master(_) => json!({ "tasks": 41, "ids": [] }),
-        Typed::Files(firstlight::actions::kinds::Files::MoveAside { to, .. }) => {
+        Typed::Files(actions::kinds::Files::MoveAside { to, .. }) => {
             json!({ "to": to })
         }
         _ => serde_json::Value::Null,

@@ -5,13 +5,11 @@ use std::collections::BTreeMap;
 use serde_json::json;
 
 use super::sim::{Sim, World};
-use firstlight::{
-    actions::kinds::{Typed, typed},
-    plain::{ParsedInput, current_question, parse_line},
-    report::{build_report, markdown},
-    runbook::{Mode, kind::Kind},
-    session::{ActionRequest, CheckRequest, Command, Finding, Outcome, Refusal, Report},
-};
+use crate::typed::{Typed, typed};
+use driver::plain::{ParsedInput, current_question, parse_line};
+use runbook::{Mode, kind::Kind};
+use session::{ActionRequest, CheckRequest, Command, Finding, Outcome, Refusal, Report};
+use ui::report::{build_report, markdown};
 
 const RUNBOOK: &str = r#"
 format: 1

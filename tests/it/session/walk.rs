@@ -1,13 +1,13 @@
 //! Runs the shipped runbook in a world where everything works, and with a crash at every point.
 
 use super::sim::{Healthy, Sim, World, report};
-use firstlight::{
-    actions::kinds::{Aurora, Port, Process, Service, Typed, typed},
-    runbook::{Mode, kind::Kind},
-    session::{
-        ActionRequest, CheckRequest, Command, Effect, Event, Finding, Outcome, Report, RowStatus,
-        SessionLifecycle, StepState, StepStatus, UndoStatus,
-    },
+use crate::typed::{Typed, typed};
+use actions::kinds::{Port, Process, Service};
+use aurora_kinds::Aurora;
+use runbook::{Mode, kind::Kind};
+use session::{
+    ActionRequest, CheckRequest, Command, Effect, Event, Finding, Outcome, Report, RowStatus,
+    SessionLifecycle, StepState, StepStatus, UndoStatus,
 };
 
 pub(crate) const RUNBOOK: &str = include_str!("../../../runbooks/aurora-restore-from-backup.yaml");
@@ -371,7 +371,7 @@ pub(super) fn advance<W: World>(sim: &mut Sim<W>) -> bool {
     for _ in 0..100 {
         sim.run_one_effect();
     }
-    let stuck = |row: &&firstlight::session::StepRow| {
+    let stuck = |row: &&session::StepRow| {
         matches!(
             row.status,
             RowStatus::Stopped { .. } | RowStatus::Verifying { .. }

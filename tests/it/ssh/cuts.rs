@@ -9,17 +9,6 @@ use std::{
     sync::Arc,
 };
 
-use firstlight::{
-    actions::{Environment, EvidenceStore, Secrets, Sink, StopSignal, attempt, check},
-    inventory::load_inventory,
-    runbook::{
-        kind::Kind,
-        model::{HostName, StepId},
-    },
-    session::{
-        ActionRequest, AttemptId, CheckPurpose, CheckRequest, EarlierOutputs, Finding, Outcome,
-    },
-};
 use serde_json::{Value, json};
 
 use super::{
@@ -29,6 +18,15 @@ use super::{
 use crate::{
     firewall::net::{Net, possible},
     services::{installed, runit, script},
+};
+use actions::{Environment, EvidenceStore, Secrets, Sink, StopSignal, attempt, check};
+use runbook::{
+    inventory::load_inventory,
+    kind::Kind,
+    model::{HostName, StepId},
+};
+use session::{
+    ActionRequest, AttemptId, CheckPurpose, CheckRequest, EarlierOutputs, Finding, Outcome,
 };
 
 /// Runs before every script. Scripts that change something check the machine and contain `exit 97`. They are counted,

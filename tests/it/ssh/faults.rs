@@ -9,25 +9,23 @@ use super::{
     lines::line_to,
     rig::{Rig, signal, stub},
 };
-use firstlight::{
-    actions::{
-        Environment, Secrets, Sink, attempt, check,
-        kinds::{Files, Firewall},
-    },
-    hosts::{
-        DiscardOutput, Host, HostError, Hosts, LoginMode, Run, StopSignal,
-        transport::{ScriptEnd, Transport},
-    },
+use actions::{
+    Environment, Secrets, Sink, attempt, check,
+    kinds::{Files, Firewall},
+};
+use hosts::{
+    DiscardOutput, Host, HostError, Hosts, LoginMode, Run, StopSignal,
+    transport::{ScriptEnd, Transport},
+};
+use runbook::{
     inventory::load_inventory,
-    runbook::{
-        kind::{Command, Kind},
-        model::{HostName, StepId},
-        text::{ShellText, Text},
-    },
-    session::{
-        ActionRequest, AttemptId, CheckPurpose, CheckRequest, EarlierOutputs, Finding, Outcome,
-        OutputStore,
-    },
+    kind::{Command, Kind},
+    model::{HostName, StepId},
+    text::{ShellText, Text},
+};
+use session::{
+    ActionRequest, AttemptId, CheckPurpose, CheckRequest, EarlierOutputs, Finding, Outcome,
+    OutputStore,
 };
 
 fn name() -> HostName {
@@ -73,11 +71,7 @@ async fn attempted(world: &Environment, kind: Kind) -> Outcome {
     attempt(world, &order, &sink, &StopSignal::never()).await
 }
 
-async fn run_check(
-    world: &Environment,
-    kind: Kind,
-    timeout_ms: u64,
-) -> firstlight::session::Report {
+async fn run_check(world: &Environment, kind: Kind, timeout_ms: u64) -> session::Report {
     let purpose = CheckPurpose::Gate {
         step: StepId::from("s"),
         host: name(),
@@ -389,7 +383,7 @@ async fn a_program_is_ended_on_the_host_when_it_takes_too_long() {
         .exec(&slow, &DiscardOutput, &StopSignal::never())
         .await
         .unwrap();
-    assert_eq!(ran.end, firstlight::hosts::ProgramEnd::TimedOut);
+    assert_eq!(ran.end, hosts::ProgramEnd::TimedOut);
     let pid = fs::read_to_string(&pid).unwrap();
     assert!(
         fs::read_to_string(format!("/proc/{}/stat", pid.trim()))

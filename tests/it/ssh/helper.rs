@@ -7,21 +7,20 @@ use std::{
     time::{Duration, SystemTime},
 };
 
-use firstlight::{
-    actions::{Environment, EvidenceStore, Secrets, backup_report_of, check},
-    backups::BackupReport,
-    hosts::Hosts,
-    inventory::load_inventory,
-    runbook::{
-        kind::Kind,
-        model::{HostName, StepId},
-    },
-    session::{CheckPurpose, CheckRequest, EarlierOutputs, Finding, Report},
-};
 use serde_json::{Value, json};
 
 use super::rig::{Rig, stub};
 use crate::{logscan::LOGS, replog::directory};
+use actions::{Environment, EvidenceStore, Secrets, check};
+use aurora::backups::BackupReport;
+use aurora_kinds::backup_report_of;
+use hosts::Hosts;
+use runbook::{
+    inventory::load_inventory,
+    kind::Kind,
+    model::{HostName, StepId},
+};
+use session::{CheckPurpose, CheckRequest, EarlierOutputs, Finding, Report};
 
 /// Larger than the limit for copying a log.
 const LARGE_BYTES: usize = 257 << 20;

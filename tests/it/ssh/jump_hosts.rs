@@ -2,14 +2,12 @@
 
 use std::{fs, thread, time::Duration};
 
-use firstlight::{
-    hosts::{Hosts, LoginMode},
-    inventory::load_inventory,
-};
 use rustix::process::Signal;
 
 use super::rig::{Rig, stub};
 use crate::{screen::Terminal, terminal::WorkDir};
+use hosts::{Hosts, LoginMode};
+use runbook::inventory::load_inventory;
 
 const OPENED: &str = "Look for what never comes";
 

@@ -12,20 +12,18 @@ use rustix::process::Signal;
 
 use super::rig::{Rig, has_passwordless_sudo, parent_of, signal, until};
 use crate::{e2e::rig as program, services::installed};
-use firstlight::{
-    actions::{Environment, EvidenceStore, Secrets, Sink, attempt, kinds::Service, reattach},
-    hosts::{
-        DetachedId, DiscardOutput, Host, HostError, Hosts, OutputSink, ProgramEnd, Run, StopSignal,
-    },
+use actions::{Environment, EvidenceStore, Secrets, Sink, attempt, kinds::Service, reattach};
+use hosts::{
+    DetachedId, DiscardOutput, Host, HostError, Hosts, OutputSink, ProgramEnd, Run, StopSignal,
+};
+use runbook::{
     inventory::load_inventory,
-    runbook::{
-        kind::{CaptureMode, Command, Kind},
-        model::{HostName, StepId},
-        text::{ShellText, Text},
-    },
-    session::{
-        ActionRequest, AttemptId, EarlierOutputs, Event, Outcome, OutputStore, Report, Stream,
-    },
+    kind::{CaptureMode, Command, Kind},
+    model::{HostName, StepId},
+    text::{ShellText, Text},
+};
+use session::{
+    ActionRequest, AttemptId, EarlierOutputs, Event, Outcome, OutputStore, Report, Stream,
 };
 
 pub const A_WHILE: Duration = Duration::from_mins(1);

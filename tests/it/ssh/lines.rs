@@ -11,18 +11,16 @@ use std::{
 };
 
 use async_trait::async_trait;
-use firstlight::{
-    hosts::{
-        DiscardOutput, Host as _, HostError, LoginMode, Run, StopSignal,
-        shell::ShellHost,
-        ssh::{ControlDir, MasterPool, SshContext, SshMaster, SshTransport},
-        transport::{RunningScript, ScriptEnd, Transport},
-    },
-    runbook::model::HostName,
-};
 
 use super::rig::{Rig, delaying_proxy, has_passwordless_sudo, stub};
 use crate::hosts::{attributes::Attributes, contract::check_contract, line};
+use hosts::{
+    DiscardOutput, Host as _, HostError, LoginMode, Run, StopSignal,
+    shell::ShellHost,
+    ssh::{ControlDir, MasterPool, SshContext, SshMaster, SshTransport},
+    transport::{RunningScript, ScriptEnd, Transport},
+};
+use runbook::model::HostName;
 
 /// Output of a shell start file that could be mistaken for the output of a script.
 const NOISE: &str = "echo NOISE; printf '\\033]0;title\\007\\036+\\n'; echo 'sudo: a password is required' >&2; echo rc=0\n";
@@ -448,8 +446,8 @@ async fn commands_on_many_hosts_start_a_few_at_a_time() {
         "format: 1\ncluster: {{ name: west }}\nssh: {{ config: {}, at_once: {AT_ONCE} }}\ngroups:\n  all:\n    hosts:\n{hosts}",
         rig.config.display()
     );
-    let inventory = firstlight::inventory::load_inventory("west.yaml", yaml.as_bytes()).unwrap();
-    let hosts = firstlight::hosts::Hosts::new(&inventory, Some(stub()));
+    let inventory = runbook::inventory::load_inventory("west.yaml", yaml.as_bytes()).unwrap();
+    let hosts = hosts::Hosts::new(&inventory, Some(stub()));
     let reached = hosts.connect(LoginMode::Batch, &|_| ()).await;
     assert!(
         reached.len() == MANY && reached.iter().all(|reached| reached.identity.is_ok()),

@@ -16,12 +16,11 @@ use std::{
     time::{Duration, Instant},
 };
 
-use firstlight::{
-    hosts::Hosts,
-    inventory::{Inventory, load_inventory},
-};
 use rustix::process::{Pid, Signal, kill_process};
 use tempfile::TempDir;
+
+use hosts::Hosts;
+use runbook::inventory::{Inventory, load_inventory};
 
 const SSHD: &str = "/usr/sbin/sshd";
 /// Longest time for a server to listen, or for a condition of a test to hold.

@@ -6,19 +6,19 @@ use std::{
     time::Duration,
 };
 
-use firstlight::{
-    actions::{Environment, Secrets, Sink, StopSignal, attempt},
-    hosts::{Host as _, Hosts, shell::ShellHost, transport::Transport},
-    inventory::load_inventory,
-    runbook::model::{HostName, StepId},
-    session::{ActionRequest, AttemptId, EarlierOutputs, Outcome},
-};
 use serde_json::{Value, json};
 
 use super::{
     lines::{Counted, master},
     rig::{Rig, delaying_proxy, stub},
 };
+use actions::{Environment, Secrets, Sink, StopSignal, attempt};
+use hosts::{Host as _, Hosts, shell::ShellHost, transport::Transport};
+use runbook::{
+    inventory::load_inventory,
+    model::{HostName, StepId},
+};
+use session::{ActionRequest, AttemptId, EarlierOutputs, Outcome};
 
 #[tokio::test]
 #[ignore = "long"]

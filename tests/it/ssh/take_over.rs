@@ -7,7 +7,6 @@ use std::{
     process::{Command, Stdio},
 };
 
-use firstlight::session::Event;
 use rustix::process::Signal;
 
 use super::{
@@ -15,6 +14,7 @@ use super::{
     rig::{Rig, until},
 };
 use crate::e2e::rig as program;
+use session::Event;
 
 /// Exit code if another session has the lock, or has taken it over.
 const HELD: i32 = 8;

@@ -2,10 +2,6 @@
 
 use std::{sync::Arc, time::Duration};
 
-use firstlight::hosts::{
-    ssh::SshTransport,
-    transport::{ScriptEnd, Transport},
-};
 use rustix::process::Signal;
 
 use super::{
@@ -13,6 +9,10 @@ use super::{
     rig::{Rig, signal, until},
 };
 use crate::hosts::line::{run_script, run_script_without_input};
+use hosts::{
+    ssh::SshTransport,
+    transport::{ScriptEnd, Transport},
+};
 
 /// Returns the process id of the shell that runs scripts without input.
 async fn shell(line: &SshTransport) -> i32 {

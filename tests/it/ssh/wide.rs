@@ -6,16 +6,13 @@ use std::{
     path::Path,
 };
 
-use firstlight::{
-    journal::SessionStore,
-    session::{Event, Outcome},
-};
-
 use super::rig::Rig;
 use crate::{
     screen::{Terminal, program},
     terminal::WorkDir,
 };
+use engine::journal::SessionStore;
+use session::{Event, Outcome};
 
 const HOSTS: usize = 200;
 /// A low limit, because all hosts are this machine.

@@ -17,8 +17,9 @@ use std::{
     time::{Duration, Instant},
 };
 
-use firstlight::hosts::EXEC_STUB;
 use zookeeper_client as zk;
+
+use hosts::EXEC_STUB;
 
 /// Where Debian's package puts it.
 const JAR: &str = "/usr/share/java/zookeeper.jar";

@@ -2,14 +2,6 @@
 
 use std::time::Duration;
 
-use firstlight::{
-    aurora::{
-        leader::{Roster, RosterEntry},
-        leadership::{LeaderHistory, LeaderStatus, ServersetReading},
-    },
-    client::follow,
-    units::Stamp,
-};
 use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
 use zookeeper_client as zk;
 
@@ -18,6 +10,12 @@ use super::{
     ensemble::{self, Ensemble, SESSION, WAIT_MAX, announce, create_path, endpoint},
     run,
 };
+use actions::ensemble::follow;
+use aurora::{
+    leader::{Roster, RosterEntry},
+    leadership::{LeaderHistory, LeaderStatus},
+};
+use text::units::{Stamp, ensemble::ServersetReading};
 
 /// Longer than the follower's session timeout, plus the time that the ensemble needs to notice it.
 const STILL: Duration = Duration::from_secs(10);

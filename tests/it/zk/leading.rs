@@ -3,7 +3,6 @@
 
 use std::{fs, time::Duration};
 
-use firstlight::session::{EarlierOutputs, Finding, Report};
 use serde_json::{Value, json};
 
 use super::{
@@ -11,6 +10,7 @@ use super::{
     run,
 };
 use crate::actions_aurora::{run_check, scheduler_state, server, world};
+use session::{EarlierOutputs, Finding, Report};
 
 /// Returns the name of a library's election node, without its sequence number.
 fn ballot(library: &str, salt: &str) -> String {

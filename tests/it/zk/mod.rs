@@ -10,13 +10,11 @@ use std::{
     time::Duration,
 };
 
-use firstlight::{
-    aurora::secret::Secret,
-    client::{EnsembleAccess, EnsembleError, EnsembleReader, read_serverset},
-};
 use zookeeper_client::{Acl, AuthId, CreateMode, Permission};
 
+use actions::ensemble::{EnsembleAccess, EnsembleError, EnsembleReader, read_serverset};
 use ensemble::{Ensemble, announce, create_path};
+use text::secret::Secret;
 
 /// Time limit for a read, on a machine with one busy core.
 const READ_TIMEOUT: Duration = Duration::from_secs(8);

@@ -76,7 +76,7 @@ async fn stat_parent(context: &Context<'_>, path: &str) -> Result<Stat, ActionEr
     })
 }
 
-pub(super) async fn move_aside(context: &Context<'_>, path: &str, to: &str) -> ActionResult {
+pub async fn move_aside(context: &Context<'_>, path: &str, to: &str) -> ActionResult {
     let host = &*context.host;
     let (site, to) = survey(context, path, to, DIGEST_BYTES_MAX).await?;
     let entries = site.entries;
@@ -166,7 +166,7 @@ async fn find_moved(
     Ok(None)
 }
 
-pub(super) async fn check_moved_aside(context: &Context<'_>, path: &str, to: &str) -> CheckResult {
+pub async fn check_moved_aside(context: &Context<'_>, path: &str, to: &str) -> CheckResult {
     Ok(match find_moved(context, path, to, false).await? {
         Some(place) => Report::passes(format!("the renamed original is at {place}"))
             .with_outputs(json!({ "to": place, "manifest": manifest_path(&place) })),
@@ -174,14 +174,14 @@ pub(super) async fn check_moved_aside(context: &Context<'_>, path: &str, to: &st
     })
 }
 
-pub(super) async fn check_moved_back(context: &Context<'_>, from: &str, to: &str) -> CheckResult {
+pub async fn check_moved_back(context: &Context<'_>, from: &str, to: &str) -> CheckResult {
     Ok(match find_moved(context, to, from, true).await? {
         Some(place) => Report::fails(format!("{place} still exists")),
         None => Report::passes(format!("{from} no longer exists")),
     })
 }
 
-pub(super) async fn move_back(
+pub async fn move_back(
     context: &Context<'_>,
     from: &str,
     to: &str,
@@ -414,11 +414,7 @@ fn build_manifest(path: &str, to: &str, stat: &Stat, entries: &[TreeEntry]) -> S
 }
 
 /// Predicts `move_aside`. The replacement of a directory is expected to need as much space.
-pub(super) async fn predict_move_aside(
-    context: &Context<'_>,
-    path: &str,
-    to: &str,
-) -> PredictResult {
+pub async fn predict_move_aside(context: &Context<'_>, path: &str, to: &str) -> PredictResult {
     let (site, to) = survey(context, path, to, 0).await?;
     let (entries, is_emptied) = (site.entries, site.is_mount_point);
     let Some(stat) = site.stat else {
@@ -474,7 +470,7 @@ pub(super) async fn predict_move_aside(
 }
 
 /// Predicts `move_back`.
-pub(super) async fn predict_move_back(
+pub async fn predict_move_back(
     context: &Context<'_>,
     from: &str,
     to: &str,

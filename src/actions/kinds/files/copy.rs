@@ -20,7 +20,7 @@ use crate::{
 use hosts::{Attributes, Host, PathKind, Stat, StopSignal, TreeEntry, parent_dir, total_file_size};
 
 /// A copy from a host to the host of the context.
-pub(super) struct Transfer<'a> {
+pub struct Transfer<'a> {
     context: &'a Context<'a>,
     from: &'a str,
     from_host: HostName,

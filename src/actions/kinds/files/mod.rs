@@ -311,11 +311,11 @@ fn path_inside_mount_point(path: &str, to: &str) -> String {
 
 /// Maximum number of entries below a moved path; a log directory has a few dozen, a backup directory some
 /// hundred.
-pub(crate) const ENTRIES_MAX: usize = 100_000;
+pub const ENTRIES_MAX: usize = 100_000;
 /// Maximum number of files that are listed in a report's details.
 const DETAIL_LINES: usize = 30;
 /// Maximum size of a configuration file; usual ones have a few kilobytes.
-pub(crate) const CONFIG_BYTES_MAX: u64 = 1024 * 1024;
+pub const CONFIG_BYTES_MAX: u64 = 1024 * 1024;
 
 #[async_trait]
 impl ActionImpl for Files {
@@ -472,7 +472,7 @@ fn trim_slashes(path: &Text) -> &str {
 }
 
 /// Returns the owner of `like` with the permission bits of `mode`.
-pub(crate) fn with_mode(like: Attributes, mode: u32) -> Attributes {
+pub fn with_mode(like: Attributes, mode: u32) -> Attributes {
     Attributes {
         mode: mode & 0o777,
         ..like
@@ -480,7 +480,7 @@ pub(crate) fn with_mode(like: Attributes, mode: u32) -> Attributes {
 }
 
 /// Reads configuration files in one round trip, before any change.
-pub(crate) async fn read_files<const N: usize>(
+pub async fn read_files<const N: usize>(
     context: &Context<'_>,
     paths: [&str; N],
 ) -> Result<[Option<FileContent>; N], ActionError> {
@@ -509,7 +509,7 @@ fn check_path(path: &str, stat: Option<&Stat>) -> Result<(), ActionError> {
 }
 
 /// Returns whether an entry below a mount point belongs to contents that were moved aside within it.
-pub(crate) fn is_set_aside(entry: &TreeEntry) -> bool {
+pub fn is_set_aside(entry: &TreeEntry) -> bool {
     is_aside_or_lost_found(entry.name.split('/').next().unwrap_or_default())
 }
 

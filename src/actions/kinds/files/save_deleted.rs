@@ -37,7 +37,7 @@ if [ ! -e "$2/CURRENT" ]; then
 fi
 "#;
 
-pub(super) async fn save(context: &Context<'_>, path: &str, to: &str) -> ActionResult {
+pub async fn save(context: &Context<'_>, path: &str, to: &str) -> ActionResult {
     let ran = run_script(context, &[LIST, SAVE], &[path, to], &context.sink).await?;
     let (closed, names): (Vec<String>, Vec<String>) = stdout_lines(&ran)
         .into_iter()
@@ -71,7 +71,7 @@ async fn is_root(context: &Context<'_>) -> bool {
     identity.is_ok_and(|identity| identity.user == "root")
 }
 
-pub(super) async fn predict(context: &Context<'_>, path: &str) -> PredictResult {
+pub async fn predict(context: &Context<'_>, path: &str) -> PredictResult {
     let ran = run_script(
         context,
         &[LIST, "printf '%s\\n' \"$open\""],

@@ -30,7 +30,7 @@ echo '--- end'
 
 /// An IP address or a network.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Net {
+pub struct Net {
     pub address: IpAddr,
     /// Length of the prefix.
     bits: u8,
@@ -85,7 +85,7 @@ impl fmt::Display for Net {
 
 /// The addresses that may connect.
 #[derive(Default)]
-pub(super) struct AllowList {
+pub struct AllowList {
     /// Without the host's loopback interface, which is allowed by its name.
     pub nets: BTreeSet<Net>,
     /// The operator's address as seen by the host; `None` on the operator's own machine.
@@ -110,7 +110,7 @@ impl AllowList {
 }
 
 /// Determines who may connect to the row's host.
-pub(super) async fn build_allow_list(
+pub async fn build_allow_list(
     context: &Context<'_>,
     peers_var: &str,
     from_runbook: &[Text],

@@ -16,7 +16,7 @@ const BLOCKED: i32 = 0;
 /// Exit code of the status command if the port is open.
 const OPEN: i32 = 3;
 
-pub(super) fn script(
+pub fn script(
     context: &Context<'_>,
     texts: &[Text],
     name: &FirewallRuleName,
@@ -49,7 +49,7 @@ pub(super) fn script(
     })
 }
 
-pub(super) async fn inspect(
+pub async fn inspect(
     context: &Context<'_>,
     status: &[Text],
     name: &FirewallRuleName,

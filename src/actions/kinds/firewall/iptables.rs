@@ -162,7 +162,7 @@ fn jump_rule(name: &FirewallRuleName) -> String {
     )
 }
 
-pub(super) fn block(
+pub fn block(
     manager: &FirewallManager,
     name: &FirewallRuleName,
     allowed: &AllowList,
@@ -195,7 +195,7 @@ pub(super) fn block(
     script
 }
 
-pub(super) fn unblock(manager: &FirewallManager, name: &FirewallRuleName) -> FirewallScript {
+pub fn unblock(manager: &FirewallManager, name: &FirewallRuleName) -> FirewallScript {
     let (mut script, chain) = (script(manager, UNBLOCK, name, &[]), name.chain());
     for (program, ipv) in FAMILIES {
         let program = match manager {
@@ -215,11 +215,11 @@ pub(super) fn unblock(manager: &FirewallManager, name: &FirewallRuleName) -> Fir
 }
 
 /// Reading the rules needs the same programs and the same privilege as setting them.
-pub(super) fn rehearse_block(manager: &FirewallManager, name: &FirewallRuleName) -> FirewallScript {
+pub fn rehearse_block(manager: &FirewallManager, name: &FirewallRuleName) -> FirewallScript {
     script(manager, "readable\n", name, &[])
 }
 
-pub(super) fn inspect(manager: &FirewallManager, name: &FirewallRuleName) -> FirewallScript {
+pub fn inspect(manager: &FirewallManager, name: &FirewallRuleName) -> FirewallScript {
     script(manager, INSPECT, name, &[])
 }
 
@@ -232,7 +232,7 @@ struct Family<'a> {
 }
 
 /// Parses the output of a script.
-pub(super) fn parse_rules(name: &FirewallRuleName, text: &str) -> Result<InspectedRules, String> {
+pub fn parse_rules(name: &FirewallRuleName, text: &str) -> Result<InspectedRules, String> {
     if !text.lines().any(|line| line == "--- end") {
         return Err("the host did not print all of its rules".to_owned());
     }

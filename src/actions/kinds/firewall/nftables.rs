@@ -71,7 +71,7 @@ fn script(main: &str, name: &FirewallRuleName, extra_args: &[&str]) -> FirewallS
     )
 }
 
-pub(super) fn block(name: &FirewallRuleName, allowed: &AllowList) -> FirewallScript {
+pub fn block(name: &FirewallRuleName, allowed: &AllowList) -> FirewallScript {
     let client = allowed.client.as_deref().unwrap_or_default();
     let mut script = script(BLOCK, name, &[client]);
     let rules = rules(name, allowed);
@@ -84,24 +84,24 @@ pub(super) fn block(name: &FirewallRuleName, allowed: &AllowList) -> FirewallScr
     script
 }
 
-pub(super) fn rehearse_block(name: &FirewallRuleName, allowed: &AllowList) -> FirewallScript {
+pub fn rehearse_block(name: &FirewallRuleName, allowed: &AllowList) -> FirewallScript {
     let mut script = script(REHEARSE, name, &[]);
     script.stdin = Some(rules(name, allowed));
     script
 }
 
-pub(super) fn unblock(name: &FirewallRuleName) -> FirewallScript {
+pub fn unblock(name: &FirewallRuleName) -> FirewallScript {
     let mut script = script(UNBLOCK, name, &[]);
     script.by_hand = vec![format!("nft delete table inet {}", name.table())];
     script
 }
 
-pub(super) fn inspect(name: &FirewallRuleName) -> FirewallScript {
+pub fn inspect(name: &FirewallRuleName) -> FirewallScript {
     script(INSPECT, name, &[])
 }
 
 /// Parses the output of a script.
-pub(super) fn parse_rules(name: &FirewallRuleName, text: &str) -> Result<InspectedRules, String> {
+pub fn parse_rules(name: &FirewallRuleName, text: &str) -> Result<InspectedRules, String> {
     let mut lines = text
         .lines()
         .skip_while(|line| *line != RULES)

@@ -11,16 +11,16 @@ use crate::{
 use hosts::{DetachedId, DiscardOutput, HostError, OutputSink, Run, RunResult};
 
 /// A condition was not met; nothing was done.
-pub(super) const REFUSED: i32 = 65;
+pub const REFUSED: i32 = 65;
 /// The change was made, but the resulting rules cannot be read.
-pub(super) const RULES_UNREADABLE: i32 = 68;
+pub const RULES_UNREADABLE: i32 = 68;
 /// Printed before the current rules.
-pub(super) const RULES: &str = "--- rules";
+pub const RULES: &str = "--- rules";
 /// Printed if there was nothing to remove.
-pub(super) const WAS_GONE: &str = "--- was gone";
+pub const WAS_GONE: &str = "--- was gone";
 
 /// The main part of a script that only prints the rules.
-pub(super) const INSPECT: &str = "see || exit 66\n";
+pub const INSPECT: &str = "see || exit 66\n";
 
 /// Maximum size of the output; the rules of one port are far shorter.
 const KEEP_BYTES: usize = 256 * 1024;
@@ -31,7 +31,7 @@ const ERROR_LINES_MAX: usize = 4;
 /// prints the operator's address for ssh. `sudo` removes that variable, so it is read from the environment of
 /// the parent processes. A detached script has no such parents, so `same_client` refuses only an address that it can
 /// see.
-pub(super) const COMMON: &str = r#"
+pub const COMMON: &str = r#"
 PATH="${PATH:-/usr/bin:/bin}:/usr/local/sbin:/usr/sbin:/sbin"; LC_ALL=C; export PATH LC_ALL
 need() {
     command -v "$1" >/dev/null 2>&1 || { echo "$1 is not installed on this host" >&2; exit 65; }
@@ -53,7 +53,7 @@ same_client() {
 
 /// A script for a host, and the equivalent command for a person.
 #[derive(Default)]
-pub(super) struct FirewallScript {
+pub struct FirewallScript {
     pub argv: Vec<String>,
     pub env: BTreeMap<String, String>,
     pub stdin: Option<String>,
@@ -96,7 +96,7 @@ impl FirewallScript {
 }
 
 /// Returns the error messages of a program, without lines that only point at a position.
-pub(super) fn error_message(ran: &RunResult) -> String {
+pub fn error_message(ran: &RunResult) -> String {
     message_lines(ran)
         .iter()
         .map(|line| line.trim())

@@ -47,7 +47,7 @@ pub struct StartBlock {
 }
 
 /// Why a service is blocked.
-pub(super) struct BlockReason<'a> {
+pub struct BlockReason<'a> {
     /// The reason, for people who find the lock file.
     pub because: &'a Text,
     /// Whether the block remains when the session ends.
@@ -284,7 +284,7 @@ async fn upstart_support(
     })
 }
 
-pub(super) async fn block_service(
+pub async fn block_service(
     context: &Context<'_>,
     name: &Text,
     protected_dir: &Text,
@@ -424,7 +424,7 @@ async fn run_if_given(
     Ok(())
 }
 
-pub(super) async fn unblock_service(
+pub async fn unblock_service(
     context: &Context<'_>,
     name: &Text,
     protected_dir: &Text,
@@ -587,7 +587,7 @@ fn lock_file_text(
 }
 
 /// Refuses if another session blocks the service, because it can neither be blocked nor unblocked then.
-pub(super) async fn refuse_if_blocked_by_others(
+pub async fn refuse_if_blocked_by_others(
     context: &Context<'_>,
     protected_dir: &Text,
     by: Option<&Text>,
@@ -606,7 +606,7 @@ pub(super) async fn refuse_if_blocked_by_others(
     }
 }
 
-pub(super) async fn check_blocked(
+pub async fn check_blocked(
     context: &Context<'_>,
     name: &Text,
     protected_dir: &Text,
@@ -642,7 +642,7 @@ async fn is_still_running(context: &Context<'_>, name: &Text) -> bool {
         && current_state(context, templates).await == ServiceState::Running
 }
 
-pub(super) async fn check_not_blocked(
+pub async fn check_not_blocked(
     context: &Context<'_>,
     name: &Text,
     protected_dir: &Text,

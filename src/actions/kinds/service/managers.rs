@@ -13,7 +13,7 @@ const EXIT_STOPPED: i32 = 3;
 
 /// State of a service.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum ServiceState {
+pub enum ServiceState {
     Running,
     /// It is stopped and will not be restarted.
     Stopped,
@@ -24,7 +24,7 @@ pub(super) enum ServiceState {
 }
 
 /// Interprets the output of a status command.
-pub(super) fn parse_state(manager: Option<ServiceManager>, ran: &RunResult) -> ServiceState {
+pub fn parse_state(manager: Option<ServiceManager>, ran: &RunResult) -> ServiceState {
     let ProgramEnd::Exited(code) = ran.end else {
         return ServiceState::Unknown(format!("{:?}", ran.end));
     };
@@ -70,7 +70,7 @@ fn unrecognized_output(text: &str, code: i32) -> ServiceState {
 }
 
 /// Returns the value of a property from `systemctl show`.
-pub(super) fn systemd_property<'a>(text: &'a str, name: &str) -> Option<&'a str> {
+pub fn systemd_property<'a>(text: &'a str, name: &str) -> Option<&'a str> {
     text.lines()
         .find_map(|line| line.strip_prefix(name)?.strip_prefix('='))
         .map(str::trim)

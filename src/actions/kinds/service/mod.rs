@@ -6,9 +6,9 @@
 //! restarts can be taken over by a later process, because the host keeps their commands. Blocking a start, in
 //! `block_start`, also writes files and cannot be taken over.
 
-pub(crate) mod block_start;
+pub mod block_start;
 mod managers;
-pub(crate) mod signs;
+pub mod signs;
 mod stopping;
 
 use std::time::Duration;
@@ -507,7 +507,7 @@ enum StartOrStop {
 }
 
 /// Runs a command of a service in the C locale, so that its messages can be parsed.
-pub(crate) async fn run_command(
+pub async fn run_command(
     context: &Context<'_>,
     texts: &[Text],
     output: &dyn OutputSink,
@@ -534,7 +534,7 @@ async fn exec_command(
 }
 
 /// Runs a command of a service that changes something and must succeed.
-pub(crate) async fn run_checked(
+pub async fn run_checked(
     context: &Context<'_>,
     label: &str,
     texts: &[Text],

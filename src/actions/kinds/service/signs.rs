@@ -11,11 +11,9 @@ use tokio::time::sleep;
 
 use super::{current_state, managers::ServiceState};
 use crate::{
-    aurora::replica::lock_file_path,
     kinds::{
-        Port, Process, Service, Typed,
+        Port, Process, Service,
         process::{describe_process, find_processes},
-        typed,
     },
     prelude::*,
     restarts::retry_on_restart,
@@ -25,7 +23,7 @@ use hosts::{PortState, ProcessInfo};
 use runbook::kind::LaterCheck;
 
 /// Time until a second reading: a service that is just starting or ending shows only some signs.
-pub(crate) const REREAD_DELAY: Duration = Duration::from_secs(1);
+pub const REREAD_DELAY: Duration = Duration::from_secs(1);
 /// Longest time for one connection.
 const CONNECT_MAX: Duration = Duration::from_secs(5);
 
@@ -47,7 +45,7 @@ struct ServiceSigns {
 }
 
 /// Adds what to do about a wrong value to a reason.
-pub(crate) fn with_advice(context: &Context<'_>, why: &str) -> String {
+pub fn with_advice(context: &Context<'_>, why: &str) -> String {
     let full_stop = text_if(!why.ends_with('?'), ".");
     // Outside a session there is nothing to resume.
     let resume = text_if(
@@ -58,7 +56,7 @@ pub(crate) fn with_advice(context: &Context<'_>, why: &str) -> String {
 }
 
 /// Returns what contradicts the inventory, for each step that stops a service.
-pub(crate) async fn find_contradictions(
+pub async fn find_contradictions(
     context: &Context<'_>,
     checks: &[LaterCheck],
 ) -> Vec<(String, Finding, String)> {
@@ -77,12 +75,12 @@ pub(crate) async fn find_contradictions(
 }
 
 async fn step_contradiction(context: &Context<'_>, kinds: &[&Kind]) -> Option<(Finding, String)> {
-    let mut services = kinds.iter().filter_map(|kind| match typed(kind) {
-        Typed::Process(Process::Absent(name)) | Typed::Service(Service::Stopped(name)) => {
-            Some(name)
-        }
-        _ => None,
-    });
+    let mut services = kinds
+        .iter()
+        .filter_map(|kind| match (kind.get(), kind.get()) {
+            (Some(Process::Absent(name)), _) | (_, Some(Service::Stopped(name))) => Some(name),
+            _ => None,
+        });
     let service = services.next()?;
     // With two services, it is unknown which one owns the port.
     if services.any(|other| other != service) {
@@ -136,17 +134,16 @@ async fn read_processes_and_locks(
     };
     let (mut locked, mut unrelated) = (Vec::new(), Vec::new());
     for kind in kinds {
-        if let Typed::Replica(replica) = typed(kind)
-            && replica.unlocked
+        if let Some(Role::ExpectsUnlocked(path)) = kind.role()
             && let Ok(Some(pid)) = context
                 .host
-                .lock_holder(&lock_file_path(replica.path.as_str()))
+                .lock_holder(&lock_file_path(path.as_str()))
                 .await
         {
             let (related, others): (Vec<&ProcessInfo>, Vec<&ProcessInfo>) = alive
                 .iter()
                 .partition(|process| are_related(&all, process.pid, pid));
-            locked.push((replica.path.0.clone(), pid, !related.is_empty()));
+            locked.push((path.0.clone(), pid, !related.is_empty()));
             if !related.is_empty() {
                 unrelated.extend(others.into_iter().map(describe_process));
             }
@@ -170,7 +167,7 @@ async fn read_status_if_checked(
 ) -> Option<ServiceState> {
     let asks_status = kinds
         .iter()
-        .any(|kind| matches!(typed(kind), Typed::Service(Service::Stopped(_))));
+        .any(|kind| matches!(kind.get(), Some(Service::Stopped(_))));
     let templates = context.env.service(service).ok().filter(|_| asks_status)?;
     Some(current_state(context, templates).await)
 }
@@ -178,7 +175,7 @@ async fn read_status_if_checked(
 async fn find_open_ports(context: &Context<'_>, kinds: &[&Kind]) -> Vec<String> {
     let mut open = Vec::new();
     for kind in kinds {
-        if let Typed::Port(Port::Closed(at)) = typed(kind) {
+        if let Some(Port::Closed(at)) = kind.get() {
             let at = at.as_str().trim();
             if context
                 .host
@@ -276,6 +273,11 @@ fn find_contradiction(signs: &ServiceSigns) -> Option<(Finding, String)> {
         )),
         _ => None,
     }
+}
+
+/// Returns the file that a process locks while it has the log open.
+pub fn lock_file_path(path: &str) -> String {
+    format!("{}/LOCK", path.trim_end_matches('/'))
 }
 
 #[cfg(test)]

@@ -14,9 +14,9 @@ use crate::{
     prelude::*,
     program::sh,
 };
-use ::text::words::utc_time;
 use hosts::{DiscardOutput, ProcessInfo, ProgramEnd, Run};
 use session::IGNORES_STOP;
+use text::words::utc_time;
 
 /// Time between two messages that a service still runs.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(10);
@@ -38,7 +38,7 @@ case $(tr '\0' ' ' < "/proc/$1/cmdline") in *"$3"*) ;; *) exit 4 ;; esac
 kill -KILL "$1""#;
 
 /// The processes that ran before a stop, and its start time.
-pub(super) struct StopWatcher {
+pub struct StopWatcher {
     processes: Vec<ProcessInfo>,
     /// Why the processes could not be listed.
     unlisted: Option<String>,
@@ -48,7 +48,7 @@ pub(super) struct StopWatcher {
 
 impl StopWatcher {
     /// Lists the running processes; none if that fails, or if the inventory does not describe them.
-    pub(super) async fn begin(context: &Context<'_>, name: &Text) -> Self {
+    pub async fn begin(context: &Context<'_>, name: &Text) -> Self {
         let (before, unlisted) = match find_processes(context, context.host_name, name).await {
             Ok(processes) => (processes.alive, None),
             Err(why) => (Vec::new(), Some(why)),
@@ -89,18 +89,18 @@ impl StopWatcher {
     }
 
     /// Returns a remark if the processes could not be listed, so that nobody has seen them end.
-    pub(super) fn unchecked_remark(&self) -> String {
+    pub fn unchecked_remark(&self) -> String {
         phrase("; its processes were not checked: ", &self.unlisted, "")
     }
 
     /// Returns whether the stop command took some time. One that fails immediately has not told the service
     /// anything.
-    pub(super) fn has_waited(&self) -> bool {
+    pub fn has_waited(&self) -> bool {
         self.since.elapsed() >= WAITED_MIN
     }
 
     /// Reports from time to time that it still runs.
-    pub(super) async fn report_progress(&mut self, context: &Context<'_>, name: &Text) {
+    pub async fn report_progress(&mut self, context: &Context<'_>, name: &Text) {
         if self.last_report.elapsed() < PROGRESS_INTERVAL {
             return;
         }
@@ -115,7 +115,7 @@ impl StopWatcher {
     }
 
     /// Waits until all listed processes have ended.
-    pub(super) async fn wait_until_ended(
+    pub async fn wait_until_ended(
         &mut self,
         context: &Context<'_>,
         name: &Text,
@@ -136,7 +136,7 @@ impl StopWatcher {
     }
 
     /// Fails if a listed process is known to still run.
-    pub(super) async fn fail_if_running(
+    pub async fn fail_if_running(
         &self,
         context: &Context<'_>,
         name: &Text,
@@ -156,7 +156,7 @@ impl StopWatcher {
 }
 
 /// Returns the time that is reserved at the end of a stop, to see what still runs.
-pub(super) fn reserved_time(context: &Context<'_>) -> Duration {
+pub fn reserved_time(context: &Context<'_>) -> Duration {
     context
         .time_left()
         .mul_f32(0.05)
@@ -164,7 +164,7 @@ pub(super) fn reserved_time(context: &Context<'_>) -> Duration {
 }
 
 /// Kills every process of a service with SIGKILL. The same command checks each process once more.
-pub(super) async fn kill(context: &Context<'_>, name: &Text) -> Result<String, ActionError> {
+pub async fn kill(context: &Context<'_>, name: &Text) -> Result<String, ActionError> {
     let templates = context.env.service(name).map_err(ActionError::Refused)?;
     let matches = templates.matches.as_ref().map(|text| context.render(text));
     let matches = matches
@@ -226,7 +226,7 @@ pub(super) async fn kill(context: &Context<'_>, name: &Text) -> Result<String, A
 }
 
 /// Returns whether no process of a service is left.
-pub(super) async fn is_gone(context: &Context<'_>, name: &Text) -> bool {
+pub async fn is_gone(context: &Context<'_>, name: &Text) -> bool {
     find_processes(context, context.host_name, name)
         .await
         .is_ok_and(|processes| processes.alive.is_empty())

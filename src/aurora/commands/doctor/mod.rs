@@ -1,0 +1,160 @@
+//! `doctor` for Aurora. Every check that a restore makes comes from its runbook. [`scheduler_host`], [`scheduler`] and
+//! [`cluster`] add those that no step makes, such as clocks and permissions.
+
+mod blocked_starts;
+mod cluster;
+mod login;
+pub mod readiness;
+mod scheduler;
+mod scheduler_host;
+mod scheduler_log;
+mod stale_replicas;
+use std::{collections::BTreeMap, sync::Arc};
+
+use super::survey::GROUP;
+use crate::doctor::{
+    CHECK_TIMEOUT, Doctor, ReturnedHostProblems, active_session,
+    check_up::{CheckKind, CheckRow, CheckState, CheckUp},
+    excluded_hosts,
+    host::{self, CheckedHost},
+};
+use actions::StartBlock;
+use aurora::vars::Vars;
+use aurora_kinds::{client::ClientOptions, client_options};
+use blocked_starts::may_be_changed_by_session;
+use logs::replog::verdict::{ReplicaEvidence, STALE_ADVICE};
+use runbook::{inventory::HelperSource, model::HostName};
+
+/// The command for a restore. In advice, `NAME` is replaced with the cluster.
+const START: &str = "firstlight start --cluster NAME";
+
+/// The advice for a cluster without a leader, unless a session is at work on it.
+const LEADERLESS: &str = "without a leader nothing is scheduled: `firstlight log scan` shows why leaders end, and \
+                          `firstlight start --cluster NAME` recovers a lost replicated log";
+
+/// The advice if ZooKeeper does not name the leader. A leader announces itself after it has registered with Mesos.
+const NOT_ADVERTISED: &str = "clients find the leader through ZooKeeper. Check again in a minute; if nothing has changed, \
+                              see why with `firstlight log scan`";
+
+pub fn scheduler_problems(check_up: &CheckUp, host: &HostName) -> ReturnedHostProblems {
+    let mut problems = ReturnedHostProblems::default();
+    for row in check_up.rows.iter().filter(|row| row.is_on_host(&host.0)) {
+        let words = format!("{}: {}", row.check.label(), row.seen);
+        match row.check {
+            CheckKind::Log if row.mend.as_deref() == Some(STALE_ADVICE) => {
+                problems.leftovers.push(format!("{words}. {STALE_ADVICE}"));
+            }
+            CheckKind::Log
+                if row.state == CheckState::Unknown
+                    || row.mend.as_deref() == Some(stale_replicas::COPIES_ADVICE) =>
+            {
+                problems.log.push(words);
+            }
+            _ if row.state != CheckState::NotWell => {}
+            CheckKind::Log | CheckKind::Reach | CheckKind::Service | CheckKind::Flags => {
+                problems.leftovers.push(words);
+            }
+            _ => {}
+        }
+    }
+    problems
+}
+
+/// The findings on a scheduler's host that are compared with those of the others.
+struct SchedulerFacts {
+    replica: Option<ReplicaEvidence>,
+    /// The scheduler's `/vars`, if it answers.
+    vars: Option<Vars>,
+    /// The file that blocks the scheduler's start, or why it is unknown.
+    start_block: Result<Option<StartBlock>, String>,
+}
+
+type Schedulers = BTreeMap<HostName, SchedulerFacts>;
+
+/// Runs all checks of an Aurora cluster, and adds their rows to `rows`.
+pub async fn check_aurora(doctor: &Arc<Doctor>, mut rows: Vec<CheckRow>) -> CheckUp {
+    let inventory = doctor.inventory();
+    let names = inventory.hosts_of(&GROUP.into());
+    let (of_hosts, schedulers) = host::check_each(doctor, &names, check_scheduler).await;
+    let (of_sessions, has_begun) = active_session::rows(doctor).await;
+    rows.extend(of_sessions);
+    let readiness = cluster::check(doctor, &names, &schedulers, &mut rows).await;
+    rows.extend(missing_helper(&inventory.ssh.helper));
+    rows.extend(of_hosts);
+    login::drop_untested(&mut rows);
+    stale_replicas::compare(doctor, &names, &schedulers, &mut rows);
+    if has_begun {
+        explain_by_session(&mut rows);
+    }
+    blocked_starts::explain(&mut rows, &schedulers);
+    rows.extend(excluded_hosts::rows(inventory, &rows));
+    let start = format!("firstlight start --cluster {}", doctor.cluster_arg);
+    for advice in rows.iter_mut().filter_map(|row| row.mend.as_mut()) {
+        *advice = advice.replace(START, &start);
+    }
+    CheckUp {
+        readiness: Some(readiness),
+        ..CheckUp::new(&inventory.cluster, rows)
+    }
+}
+
+async fn check_scheduler(target: CheckedHost) -> (Vec<CheckRow>, SchedulerFacts) {
+    let ((mut rows, replica), (of_scheduler, vars), block) = tokio::join!(
+        scheduler_host::rows(&target),
+        scheduler::rows(&target),
+        blocked_starts::read(&target)
+    );
+    rows.extend(of_scheduler);
+    if rows
+        .iter()
+        .any(|row| row.check == CheckKind::Reach && row.state == CheckState::Well)
+    {
+        let (of_inventory, login) = tokio::join!(
+            scheduler::compare_with_inventory(&target),
+            login::row(&target)
+        );
+        rows.extend(of_inventory);
+        rows.push(login);
+    }
+    let scheduler = SchedulerFacts {
+        replica,
+        vars,
+        start_block: block,
+    };
+    (rows, scheduler)
+}
+
+/// Reports a helper binary in the inventory that does not exist.
+fn missing_helper(helper: &HelperSource) -> Option<CheckRow> {
+    let HelperSource::At(path) = helper else {
+        return None;
+    };
+    let why = match std::fs::metadata(path) {
+        Ok(metadata) if metadata.is_file() => return None,
+        Ok(_) => "it is not a file".to_owned(),
+        Err(error) => error.to_string(),
+    };
+    let summary = format!("ssh.helper names {path}, which cannot be used: {why}");
+    let advice = "build it with `cargo static` and write its path, or write `helper: never` to read everything over ssh";
+    Some(CheckKind::Tools.bad(summary).with_advice(advice))
+}
+
+/// Warns against repairing things by hand that a session may have changed.
+fn explain_by_session(rows: &mut [CheckRow]) {
+    let advice = "DO NOT CHANGE IT: the session that is at work here may need it like this";
+    for row in rows {
+        if row.state == CheckState::NotWell && may_be_changed_by_session(row) {
+            row.mend = Some(advice.to_owned());
+        }
+    }
+}
+
+/// Wrong credentials have their own row. Everything else is checked without them.
+fn options_of(doctor: &Doctor) -> ClientOptions {
+    let options = client_options(&doctor.inventory().api, &doctor.env.hosts);
+    ClientOptions {
+        read_timeout: CHECK_TIMEOUT / 4,
+        total_timeout: CHECK_TIMEOUT / 2,
+        ..options.unwrap_or_default()
+    }
+}

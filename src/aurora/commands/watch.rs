@@ -1,0 +1,115 @@
+//! Keeps the leader and the number of running tasks up to date during a session.
+
+use std::{sync::Arc, time::Duration};
+
+use tokio::{sync::Notify, task::JoinHandle};
+
+use actions::Environment;
+use aurora::leadership::{LeaderHistory, LeaderStatus};
+use aurora_kinds::{ClusterWatch, LeaderWatch};
+use driver::run::RunningSession;
+use engine::{LeaderDisplay, LeaderPhase, SharedLeader, system_clock};
+use text::clean;
+
+/// Shortest time between two counts of schedulers and tasks.
+const RECOUNT_INTERVAL_MIN: Duration = Duration::from_millis(500);
+
+/// Keeps the leader and the number of running tasks up to date for the wizard. The leader needs a ZooKeeper in the
+/// inventory.
+pub fn watch_leader(running: &RunningSession) -> JoinHandle<()> {
+    let inventory = Arc::new(running.state().inventory().clone());
+    let env = Environment::new(inventory, running.secrets.clone());
+    let board = running.handle.leader.clone();
+    let mut snapshots = running.handle.snapshots.clone();
+    tokio::spawn(async move {
+        let changed = Notify::new();
+        let counting = async {
+            if let Some(watch) = ClusterWatch::from_environment(&env) {
+                watch
+                    .run(&changed, |description| {
+                        board.set_running_members(description);
+                    })
+                    .await;
+            }
+        };
+        // Any event of the session may start or stop a scheduler.
+        let notifying = async {
+            while snapshots.changed().await.is_ok() {
+                changed.notify_one();
+                tokio::time::sleep(RECOUNT_INTERVAL_MIN).await;
+            }
+        };
+        tokio::join!(counting, notifying, publish_leader(&env, &board, &changed));
+    })
+}
+
+async fn publish_leader(env: &Environment, board: &SharedLeader, changed: &Notify) {
+    match LeaderWatch::from_environment(env) {
+        // The counts are shown without a leader, too.
+        None if ClusterWatch::from_environment(env).is_some() => {
+            board.set(placeholder_status(String::new(), LeaderPhase::Unwatched));
+        }
+        None => {}
+        Some(Ok(watch)) => {
+            let put = |history: &_| {
+                if let Some(status) = leader_status(history) {
+                    if board
+                        .get()
+                        .is_none_or(|before| before.description != status.description)
+                    {
+                        changed.notify_one();
+                    }
+                    board.set(status);
+                }
+            };
+            watch.run(system_clock, put).await;
+        }
+        Some(Err(why)) => {
+            board.set(placeholder_status(
+                clean::line(format!("unknown: {why}")),
+                LeaderPhase::Unknown,
+            ));
+        }
+    }
+}
+
+fn placeholder_status(description: String, tone: LeaderPhase) -> LeaderDisplay {
+    let now = system_clock();
+    LeaderDisplay {
+        description,
+        phase: tone,
+        since: now,
+        began_earlier: false,
+        last_checked: now,
+        last_leader: None,
+        elections: 0,
+        running_members: None,
+    }
+}
+
+fn leader_status(history: &LeaderHistory) -> Option<LeaderDisplay> {
+    let span = history.current()?;
+    let tone = match &span.status {
+        LeaderStatus::Advertised(_) => LeaderPhase::Leading,
+        LeaderStatus::Elected(_) => LeaderPhase::Elected,
+        LeaderStatus::Nobody | LeaderStatus::Several(_) | LeaderStatus::Unclear(_) => {
+            LeaderPhase::Waiting
+        }
+        LeaderStatus::Unknown(_) => LeaderPhase::Unknown,
+    };
+    let before = history
+        .spans()
+        .filter(|span| !matches!(span.status, LeaderStatus::Unknown(_)))
+        .last()
+        .filter(|_| tone == LeaderPhase::Unknown);
+    Some(LeaderDisplay {
+        description: clean::line(span.status.summary()),
+        phase: tone,
+        since: span.from,
+        began_earlier: !span.is_start_known,
+        last_checked: span.to,
+        last_leader: before.map(|span| clean::line(span.status.summary())),
+        elections: history.elections(),
+        running_members: None,
+    })
+}

@@ -1,0 +1,29 @@
+//! Aurora's data formats: Thrift, the API, flags, backups and entries of the replicated log.
+//!
+//! All functions are pure: they use no clock, network, files or randomness. `aurora_kinds::client` makes the calls.
+
+pub mod admin;
+pub mod api;
+pub mod backups;
+pub mod brief;
+pub mod clusters;
+mod cursor;
+pub mod flag_rules;
+pub mod flags;
+pub mod flags_file;
+pub mod impact;
+mod interner;
+pub mod leader;
+pub mod leadership;
+pub mod log_entry;
+pub mod mesos;
+pub mod schema;
+pub mod selection;
+pub mod snapshot;
+mod task_table;
+pub mod tbinary;
+pub mod tjson;
+pub mod types;
+pub mod value;
+pub mod vars;
+pub mod version;

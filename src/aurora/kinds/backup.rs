@@ -1,0 +1,68 @@
+//! `backup`: decodes one backup file. Passes if the backup is safe to restore and has the expected digest.
+
+use super::backups::{first_problems, is_stale, output_entry, read_report, summary_line};
+use crate::remote_check::{self, FileProbe};
+use actions::prelude::*;
+
+fields! {
+    /// Reads one backup file. It passes if the file is safe to restore and has the digest. Its outputs are those of one
+    /// entry of `backups`, and `stale`: `yes` if it is older than `max_age`, otherwise `no`.
+    pub struct Backup {
+        /// The file.
+        pub path: Text,
+        /// The SHA-256 (hex) that it must have.
+        pub sha256: Option<Text> = default,
+        /// The age at which a backup is stale, such as `2h`. It can still be restored.
+        pub max_age: Option<Text> = default,
+    }
+}
+
+impl Spec for Backup {
+    fn describe(&self) -> String {
+        let digest = phrase(", SHA-256 ", &self.sha256, "");
+        let age = phrase(", stale if older than ", &self.max_age, "");
+        format!(
+            "backup {} is readable and safe to restore{digest}{age}",
+            self.path
+        )
+    }
+}
+
+#[async_trait]
+impl Probe for Backup {
+    async fn check(&self, context: &Context<'_>) -> CheckResult {
+        Ok(remote_check::check(context, FileProbe::Backup(self.clone())).await)
+    }
+}
+
+/// Reads the file on the host of the context.
+pub(crate) async fn check_on_host(context: &Context<'_>, backup: &Backup) -> CheckResult {
+    let path = backup.path.as_str();
+    let max_age = match &backup.max_age {
+        Some(text) => Some(text::units::duration::parse(text.as_str())?),
+        None => None,
+    };
+    if context.host.stat(path).await?.is_none() {
+        return Ok(Report::fails(format!("{path} does not exist")));
+    }
+    let report = read_report(&*context.host, path).await?.for_staging();
+    let sha256 = report
+        .sha256
+        .as_deref()
+        .unwrap_or("unknown, because the file could not be read completely");
+    let has_digest = backup
+        .sha256
+        .as_ref()
+        .is_none_or(|expected| expected.as_str().eq_ignore_ascii_case(sha256));
+    let stale = max_age.is_some_and(|limit| is_stale(report.age_ms, limit));
+    let mut outputs = output_entry(context, &report, "");
+    add_member(&mut outputs, "stale", yes_no(stale).into());
+    let changed = text_if(
+        !has_digest,
+        format!("; the file has changed since it was listed (SHA-256 {sha256})"),
+    );
+    let result = passes_if(has_digest && report.fit, summary_line(&report) + &changed);
+    Ok(result
+        .with_details(first_problems(&report))
+        .with_outputs(outputs))
+}

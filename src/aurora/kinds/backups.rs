@@ -1,0 +1,365 @@
+//! `backups`: decodes the backups in a directory.
+//!
+//! Their age comes from the time inside the file. `rank` sorts the usable backups of all hosts: newest first,
+//! then those without tasks, then the unusable ones. Files are streamed. The newest backups are also compared
+//! with the one before.
+
+use std::{
+    collections::BTreeMap,
+    io::{self, Read},
+    time::Duration,
+};
+
+use tokio::{io::AsyncReadExt as _, sync::mpsc};
+
+use super::impact;
+use crate::{
+    inventory_values::MASTER_URLS,
+    remote_check::{self, FileProbe},
+};
+use actions::prelude::*;
+use aurora::{
+    backups::{BackupFileInfo, BackupReport, DiffBase, diff, words},
+    snapshot::{BACKUP_NAME_PREFIX, BackupSummary, read_backup_from},
+};
+use hosts::{Host, HostError, PathKind};
+use runbook::kind::file_name;
+use text::digest::Sha256;
+
+fields! {
+    /// Reads all backups in a directory. Output `backups`: a list with the newest first (by the time inside). Each entry
+    /// has `host`, `name`, `path`, `sha256`, `bytes`, `timestamp_ms`, `age`, `fit`, `tasks`, `active`, `jobs`,
+    /// `framework_id` and `problems`.
+    pub struct Backups {
+        /// The directory.
+        pub dir: Text,
+        /// Base URL of the Mesos master. The newest safe backups are compared with the running tasks, and get `impact`, in
+        /// words.
+        pub master: Option<Text> = default,
+    }
+}
+
+outputs! {
+    struct Outputs {
+        backups: Vec<Value>,
+    }
+}
+
+impl Spec for Backups {
+    fn outputs(&self) -> Option<Vec<String>> {
+        Some(Outputs::names())
+    }
+
+    fn formats(&self) -> Vec<(&Text, ValueFormat<'_>)> {
+        let mut formats = vec![(&self.dir, ValueFormat::Path)];
+        formats.extend(self.master.iter().map(|master| (master, MASTER_URLS)));
+        formats
+    }
+
+    fn describe(&self) -> String {
+        let compared = phrase(", and compare the newest with GET ", &self.master, "/state");
+        format!("read every backup in {}{compared}", self.dir)
+    }
+}
+
+/// Maximum number of backups to decode per directory; by default, a scheduler keeps 48.
+const BACKUPS_MAX: usize = 200;
+/// Maximum number of names in a backup directory.
+const NAMES_MAX: usize = 100_000;
+/// Number of newest backups to compare with the one before. Each is read a second time for that.
+const COMPARED_MAX: usize = 3;
+/// Added to the rank of backups without tasks, so that they come last: a scheduler that started with an empty
+/// log writes such backups.
+const EMPTY_BACKUP_PENALTY: i64 = 1 << 60;
+/// Maximum number of reasons per backup.
+const REASONS_MAX: usize = 8;
+/// Size of one chunk, and number of chunks that wait for the decoder.
+const CHUNK_BYTES: usize = 256 << 10;
+const QUEUED_CHUNKS_MAX: usize = 4;
+
+#[async_trait]
+impl Probe for Backups {
+    async fn check(&self, context: &Context<'_>) -> CheckResult {
+        let report = remote_check::check(context, FileProbe::Backups(self.clone())).await;
+        Ok(impact::add_to_backup_list(context, self, report).await)
+    }
+}
+
+/// Reads the directory on the host of the context.
+pub(crate) async fn check_on_host(context: &Context<'_>, backups: &Backups) -> CheckResult {
+    let directory = backups.dir.as_str().trim_end_matches('/');
+    if context.host.stat(directory).await?.is_none() {
+        return Ok(
+            Report::passes(format!("{directory} does not exist: no backups"))
+                .with_outputs(Outputs::default().into()),
+        );
+    }
+    let (paths, skipped, _) = list_paths(&*context.host, directory).await?;
+    let (mut reports, mut unread) = (Vec::new(), Vec::new());
+    for path in paths {
+        match read_report(&*context.host, &path).await {
+            Ok(report) => reports.push(report.for_staging()),
+            // If the connection is lost, the other files cannot be read either.
+            Err(error @ (HostError::ConnectionLost { .. } | HostError::Unreachable { .. })) => {
+                return Err(error.to_string());
+            }
+            Err(error) => unread.push(clean::line(format!("not read: {error}"))),
+        }
+    }
+    reports.sort_by_key(|report| std::cmp::Reverse(report.timestamp_ms));
+    let usable_reports: Vec<&BackupReport> = reports.iter().filter(|report| report.fit).collect();
+    let newest = phrase(
+        ", newest ",
+        usable_reports
+            .first()
+            .map(|report| words::age(report.age_ms)),
+        " old",
+    );
+    let usable_note = text_if(
+        usable_reports.len() < reports.len(),
+        format!(", {} usable", usable_reports.len()),
+    );
+    let older_note = text_if(skipped > 0, format!("; {skipped} older ones were not read"));
+    let unread_note = text_if(
+        !unread.is_empty(),
+        format!("; {} could not be read", unread.len()),
+    );
+    let total = if reports.is_empty() {
+        "no backups".to_owned()
+    } else {
+        words::count(reports.len() as u64, "backup")
+    };
+    let message = format!("{total}{usable_note}{newest}{older_note}{unread_note}");
+    let mut changes_by_path = BTreeMap::new();
+    for (after, before) in usable_reports
+        .iter()
+        .zip(usable_reports.iter().skip(1))
+        .take(COMPARED_MAX)
+    {
+        let summary = describe_changes(context, &before.path, &after.path).await;
+        changes_by_path.insert(&after.path, summary);
+    }
+    let (mut entries, mut details) = (Vec::new(), Vec::new());
+    for report in &reports {
+        let changes = changes_by_path.get(&report.path).map_or("", String::as_str);
+        entries.push(output_entry(context, report, changes));
+        let since = format!("; changes since the previous one: {changes}");
+        details.push(summary_line(report) + &text_if(!changes.is_empty(), since));
+    }
+    details.extend(unread);
+    Ok(Report::passes(message)
+        .with_details(details)
+        .with_outputs(Outputs { backups: entries }.into()))
+}
+
+/// Reads a file of a host for the decoders, chunk by chunk, so that a large file needs no more memory.
+pub struct FileChunkReader {
+    receiver: mpsc::Receiver<io::Result<Vec<u8>>>,
+    chunk: Vec<u8>,
+    offset: usize,
+}
+
+impl Read for FileChunkReader {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        while self.offset >= self.chunk.len() {
+            match self.receiver.blocking_recv() {
+                Some(piece) => (self.chunk, self.offset) = (piece?, 0),
+                None => return Ok(0),
+            }
+        }
+        let count = Read::read(
+            &mut self.chunk.get(self.offset..).unwrap_or_default(),
+            buffer,
+        )?;
+        self.offset += count;
+        Ok(count)
+    }
+}
+
+/// Reads a file of a host with a decoder that runs in parallel.
+pub async fn decode_file<T: Send + 'static>(
+    host: &dyn Host,
+    path: &str,
+    decode: impl FnOnce(FileChunkReader) -> T + Send + 'static,
+) -> Result<T, HostError> {
+    let mut file = host.reader(path).await?;
+    let (sender, from) = mpsc::channel(QUEUED_CHUNKS_MAX);
+    let decoder = tokio::task::spawn_blocking(move || {
+        decode(FileChunkReader {
+            receiver: from,
+            chunk: Vec::new(),
+            offset: 0,
+        })
+    });
+    loop {
+        let mut piece = vec![0; CHUNK_BYTES];
+        match file.read(&mut piece).await {
+            Ok(0) => break,
+            Ok(count) => piece.truncate(count),
+            Err(error) => {
+                drop(sender.send(Err(error)).await);
+                break;
+            }
+        }
+        // The decoder stops reading once it has seen enough.
+        if sender.send(Ok(piece)).await.is_err() {
+            break;
+        }
+    }
+    drop(sender);
+    decoder.await.map_err(|error| HostError::Io {
+        operation: "decode",
+        path: path.to_owned(),
+        why: error.to_string(),
+    })
+}
+
+/// A reader that also calculates the digest.
+struct HashingReader<R> {
+    inner: R,
+    sha256: Sha256,
+    at_end: bool,
+}
+
+impl<R: Read> Read for HashingReader<R> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let count = self.inner.read(buffer)?;
+        self.at_end |= count == 0 && !buffer.is_empty();
+        self.sha256.update(buffer.get(..count).unwrap_or_default());
+        Ok(count)
+    }
+}
+
+/// Reads the data once for both `read` and the digest; no digest if `read` stops early.
+pub(super) fn read_with_digest<R: Read, T>(
+    reader: R,
+    read: impl FnOnce(&mut dyn Read) -> T,
+) -> (T, Option<String>) {
+    let mut hashing = HashingReader {
+        inner: reader,
+        sha256: Sha256::new(),
+        at_end: false,
+    };
+    let result = read(&mut hashing);
+    let digest = hashing.at_end.then(|| hashing.sha256.hex());
+    (result, digest)
+}
+
+/// Reads the summary and the digest of a backup.
+pub fn read_and_digest(source: impl Read) -> (BackupSummary, Option<String>) {
+    read_with_digest(source, |reader| read_backup_from(reader))
+}
+
+/// Reads a backup on a host.
+pub async fn read_report(host: &dyn Host, path: &str) -> Result<BackupReport, HostError> {
+    if let Some(report) = remote_check::backup_report(host, path).await {
+        return Ok(report);
+    }
+    let (summary, sha256) = decode_file(host, path, read_and_digest).await?;
+    let now_ms = jiff::Timestamp::now().as_millisecond();
+    Ok(BackupReport::new(
+        BackupFileInfo {
+            path,
+            sha256: sha256.as_deref(),
+            now_ms,
+        },
+        summary,
+    ))
+}
+
+/// Returns the paths of the backups in a directory, the number of omitted backups and the number of other
+/// files. If there are too many, the newest are kept: their names sort last.
+pub async fn list_paths(
+    host: &dyn Host,
+    directory: &str,
+) -> Result<(Vec<String>, usize, usize), HostError> {
+    let entries = host.list(directory, NAMES_MAX).await?;
+    let backups = entries.iter().filter(|entry| {
+        entry.stat.kind == PathKind::File && entry.name.starts_with(BACKUP_NAME_PREFIX)
+    });
+    let mut paths: Vec<String> = backups
+        .map(|entry| format!("{directory}/{}", entry.name))
+        .collect();
+    let others = entries.len() - paths.len();
+    let skipped = paths.len().saturating_sub(BACKUPS_MAX);
+    Ok((paths.split_off(skipped), skipped, others))
+}
+
+/// Returns whether a backup is older than the limit. An unknown or negative age counts as too old.
+pub(super) fn is_stale(age_ms: Option<i64>, limit: Duration) -> bool {
+    let age_ms = age_ms.and_then(|age| u128::try_from(age).ok());
+    age_ms.is_none_or(|age| age > limit.as_millis())
+}
+
+/// Returns a short summary of the changes from one backup to the next.
+async fn describe_changes(context: &Context<'_>, before: &str, after: &str) -> String {
+    let compared = async {
+        let read = decode_file(&*context.host, before, DiffBase::read);
+        let before = read.await?.map_err(error_text)?;
+        let differences = decode_file(&*context.host, after, move |pieces| diff(&before, pieces));
+        differences.await?.map_err(error_text)
+    };
+    match compared.await {
+        Ok(difference) => difference.headline(),
+        Err(why) => format!("not compared: {why}"),
+    }
+}
+
+/// Returns the number, or the word "unknown".
+pub(super) fn count_or_unknown(count: Option<u64>) -> Value {
+    count.map_or(json!("unknown"), Value::from)
+}
+
+/// Returns the first problems and warnings of a backup.
+pub(super) fn first_problems(report: &BackupReport) -> Vec<String> {
+    let all = report.problems.iter().chain(&report.warnings);
+    all.take(REASONS_MAX)
+        .map(|problem| clean::line(&problem.message))
+        .collect()
+}
+
+pub(super) fn output_entry(context: &Context<'_>, report: &BackupReport, changes: &str) -> Value {
+    let newest_first = -report.timestamp_ms.unwrap_or(0);
+    let rank = match (report.fit, report.counts.tasks) {
+        (false, _) => i64::MAX,
+        (true, Some(0)) => newest_first.saturating_add(EMPTY_BACKUP_PENALTY),
+        (true, _) => newest_first,
+    };
+    json!({
+        "host": context.host_name.0,
+        "name": file_name(&report.path),
+        "path": report.path,
+        "sha256": report.sha256.clone().unwrap_or_default(),
+        "bytes": report.size,
+        "timestamp_ms": report.timestamp_ms,
+        "age": words::age(report.age_ms),
+        "fit": yes_no(report.fit),
+        "tasks": count_or_unknown(report.counts.tasks),
+        "active": count_or_unknown(report.counts.active_tasks),
+        "jobs": count_or_unknown(report.counts.jobs),
+        "framework_id": report.framework_id.clone().unwrap_or_default(),
+        "version": report.written_by.as_ref().and_then(|writer| writer.version.clone()).unwrap_or_default(),
+        "changes": text_if(!changes.is_empty(), format!("{changes} since the previous one")),
+        "problems": first_problems(report),
+        "rank": rank})
+}
+
+fn describe_count(number: Option<u64>, noun: &str) -> String {
+    number.map_or_else(
+        || format!("{noun}s unknown"),
+        |number| words::count(number, noun),
+    )
+}
+
+pub(super) fn summary_line(report: &BackupReport) -> String {
+    let name = clean::line(file_name(&report.path));
+    let problem = report.problems.first().map(|first| &first.message);
+    let problem = clean::line(phrase("; not usable: ", problem, ""));
+    format!(
+        "{name}: {}, {}, {}, {}{problem}",
+        words::how_old(report.age_ms),
+        describe_count(report.counts.tasks, "task"),
+        describe_count(report.counts.jobs, "job"),
+        describe_count(report.size, "byte"),
+    )
+}

@@ -1,0 +1,199 @@
+//! Logs in to Mesos masters, checks their certificates, and explains why either fails.
+//!
+//! A password is only read and sent after a master has asked for one. The inventory's password only goes to the host
+//! that was asked first, never to another one that a redirect names.
+
+use std::time::Duration;
+
+use reqwest::{Client, Response, StatusCode, Url};
+
+use super::{
+    BasicLogin, credentials,
+    http::{describe_causes, direct_builder},
+    mesos::{MasterError, MasterOptions},
+};
+use actions::credentials::read_pem;
+use hosts::tls::Trust;
+use runbook::inventory::ApiConfig;
+
+/// Parts of rustls' errors if both sides have no cipher or protocol version in common.
+const HANDSHAKE_ERRORS: [&str; 4] = [
+    "HandshakeFailure",
+    "InsufficientSecurity",
+    "ProtocolVersion",
+    "handshake eof",
+];
+/// Part of rustls' errors about a server's certificate.
+const CERTIFICATE_ERROR: &str = "invalid peer certificate";
+/// Longest wait for each answer of [`find_master_url`].
+const PROBE_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// A client for one master, and for the leader that it names.
+pub(super) struct MasterClient<'a> {
+    client: Client,
+    pub base: Url,
+    pub options: &'a MasterOptions,
+}
+
+impl<'a> MasterClient<'a> {
+    pub fn new(base: &str, options: &'a MasterOptions) -> Result<Self, MasterError> {
+        let bad_url = |why: String| MasterError::BadUrl {
+            url: text::clean::without_user(base),
+            why,
+        };
+        let url = Url::parse(base).map_err(|error| bad_url(error.to_string()))?;
+        if !matches!(url.scheme(), "http" | "https") || !has_host_without_login(&url) {
+            let why = "it must be http or https, with a host and without credentials";
+            return Err(bad_url(why.to_owned()));
+        }
+        let no_access = |why| MasterError::Access {
+            url: base.to_owned(),
+            why,
+        };
+        let https = url.scheme() == "https";
+        let trust = match options.api.ca_file.as_ref().filter(|_| https) {
+            // The file may have only the authority of the schedulers.
+            Some(path) => Trust::MachineAnd(
+                read_pem(path).map_err(|why| no_access(format!("api.ca_file {path}: {why}")))?,
+            ),
+            None => Trust::Machine,
+        };
+        let client = direct_builder(https, &trust)
+            .map_err(no_access)?
+            .connect_timeout(options.connect_timeout)
+            .read_timeout(options.read_timeout)
+            .build()
+            .map_err(|error| bad_url(describe_causes(&error)))?;
+        Ok(Self {
+            client,
+            base: url,
+            options,
+        })
+    }
+
+    /// Requests a page, and again with a login if the master asks for one.
+    pub async fn get(&self, url: &Url) -> Result<Response, MasterError> {
+        let request = || self.client.get(url.clone());
+        let failed = |error| no_answer(url, &error);
+        let response = request().send().await.map_err(failed)?;
+        if response.status() != StatusCode::UNAUTHORIZED {
+            return Ok(response);
+        }
+        let refused = |why| MasterError::Login {
+            url: url.to_string(),
+            why,
+        };
+        let (login, source) = self
+            .login_for(url.host_str().unwrap_or_default())
+            .map_err(refused)?;
+        let request = request().basic_auth(&login.user, Some(login.password.expose()));
+        let response = request.send().await.map_err(failed)?;
+        if response.status() == StatusCode::UNAUTHORIZED {
+            return Err(refused(format!(
+                "it rejects the user {:?} from {source}. Correct the login; api.master_user and api.master_password \
+                 in the inventory take precedence over ~/.netrc",
+                login.user
+            )));
+        }
+        Ok(response)
+    }
+
+    /// Returns the login for a host and where it comes from, or what to do to get one.
+    fn login_for(&self, host: &str) -> Result<(BasicLogin, &'static str), String> {
+        let api = &self.options.api;
+        let own = api.master_user.as_ref().zip(api.master_password.as_ref());
+        if let Some((user, password)) = own.filter(|_| self.base.host_str() == Some(host)) {
+            let login = BasicLogin {
+                user: user.clone(),
+                password: actions::credentials::read_secret(password)
+                    .map_err(|why| format!("api.master_password: {why}"))?,
+            };
+            return Ok((login, "the inventory"));
+        }
+        let uses_netrc = api.netrc != Some(false);
+        if uses_netrc && let Some(login) = credentials::from_netrc(host)? {
+            return Ok((login, "~/.netrc"));
+        }
+        let in_inventory = "set api.master_user and api.master_password in the inventory";
+        Err(if own.is_some() {
+            format!("add {host} to master_url, because only those hosts get api.master_password")
+        } else if uses_netrc {
+            format!(
+                "add `machine {host} login USER password PASSWORD` to ~/.netrc, or {in_inventory}"
+            )
+        } else {
+            in_inventory.to_owned()
+        })
+    }
+}
+
+/// Returns whether an address has a host and no credentials.
+pub(super) fn has_host_without_login(url: &Url) -> bool {
+    url.has_host() && url.username().is_empty() && url.password().is_none()
+}
+
+/// Describes a failed request, with advice if TLS is the likely reason.
+pub(super) fn no_answer(url: &Url, error: &reqwest::Error) -> MasterError {
+    let causes = describe_causes(error);
+    let why = if error.is_timeout() {
+        format!("no answer in time: {causes}")
+    } else if is_handshake_error(&causes) {
+        format!(
+            "{causes}. The default TLS ciphers of Mesos are too old for Firstlight: start the masters with \
+             LIBPROCESS_SSL_CIPHERS=ECDHE-RSA-AES128-GCM-SHA256, followed by the ciphers that they use now"
+        )
+    } else if causes.contains("UnknownIssuer") {
+        format!("{causes}. Name the certificate of its authority in api.ca_file in the inventory")
+    } else if url.scheme() == "http" && error.is_request() && !error.is_connect() {
+        format!("{causes}. If this master uses TLS, write https://")
+    } else {
+        causes
+    };
+    MasterError::NoAnswer {
+        url: url.to_string(),
+        why,
+    }
+}
+
+fn is_handshake_error(causes: &str) -> bool {
+    HANDSHAKE_ERRORS.iter().any(|part| causes.contains(part))
+}
+
+/// Returns the base URL of a master: neither ZooKeeper nor the flags of a scheduler say whether it uses TLS.
+/// `address` and `name` are `host:port`. The name is used if the certificate does not fit the address.
+pub async fn find_master_url(address: &str, name: Option<&str>, api: &ApiConfig) -> String {
+    let options = MasterOptions {
+        connect_timeout: PROBE_TIMEOUT,
+        read_timeout: PROBE_TIMEOUT,
+        ..MasterOptions::from_api(api)
+    };
+    let (plain, secure) = (format!("http://{address}"), format!("https://{address}"));
+    // A port with TLS hangs up on plain HTTP. A proxy answers with status 400.
+    let may_use_tls = match probe(&plain, &options).await {
+        Some(Ok(status)) => status == StatusCode::BAD_REQUEST,
+        Some(Err(error)) => !error.is_connect(),
+        None => false,
+    };
+    if !may_use_tls {
+        return plain;
+    }
+    match probe(&secure, &options).await {
+        Some(Ok(_)) => secure,
+        Some(Err(error)) => {
+            let causes = describe_causes(&error);
+            if causes.contains(CERTIFICATE_ERROR) || causes.contains("received fatal alert") {
+                name.map_or(secure, |name| format!("https://{name}"))
+            } else {
+                plain
+            }
+        }
+        None => plain,
+    }
+}
+
+/// Requests the page that needs no login. `None` if no request can be made.
+async fn probe(base: &str, options: &MasterOptions) -> Option<reqwest::Result<StatusCode>> {
+    let master = MasterClient::new(base, options).ok()?;
+    let response = master.client.get(master.base.join("/health").ok()?).send();
+    Some(response.await.map(|response| response.status()))
+}

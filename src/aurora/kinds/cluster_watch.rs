@@ -1,0 +1,95 @@
+//! Counts the running schedulers and tasks for the status line while a session is open.
+//!
+//! The counts are no evidence and allow no step. The requests are cheap, however large the cluster is.
+
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use tokio::{net::TcpStream, sync::Notify, time::timeout};
+
+use super::roster::rendered_var;
+use crate::client::mesos::{MasterOptions, TaskCounter};
+use actions::{Environment, prelude::*};
+
+/// Host variable with the address of a scheduler's port.
+const PORT_VAR: &str = "http_at";
+/// Cluster variable with the base URLs of the masters.
+const MASTER_VAR: &str = "master_url";
+/// Time between two counts.
+const COUNT_INTERVAL: Duration = Duration::from_secs(2);
+/// Longest wait for one answer.
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// Counts schedulers and tasks while a session is open.
+pub struct ClusterWatch {
+    /// The host and the port of each scheduler.
+    ports: Vec<(String, String)>,
+    masters: Option<String>,
+    options: MasterOptions,
+    tasks: TaskCounter,
+}
+
+impl ClusterWatch {
+    /// Creates the watch of an inventory; `None` if the inventory names neither schedulers nor a master.
+    pub fn from_environment(env: &Environment) -> Option<Self> {
+        let hosts = env.host_names();
+        let ports: Vec<(String, String)> = hosts
+            .filter_map(|host| Some((host.to_string(), rendered_var(env, host, PORT_VAR)?)))
+            .collect();
+        let masters = env
+            .inventory
+            .cluster_var(MASTER_VAR)
+            .and_then(|value| value.as_str().map(str::to_owned));
+        (!ports.is_empty() || masters.is_some()).then_some(Self {
+            ports,
+            masters,
+            options: MasterOptions {
+                total_timeout: ANSWER_TIMEOUT,
+                ..MasterOptions::from_api(&env.inventory.api)
+            },
+            tasks: TaskCounter::default(),
+        })
+    }
+
+    /// Counts until it is dropped, and passes each result as text. `refresh` requests a count immediately.
+    pub async fn run(&self, refresh: &Notify, mut on_count: impl FnMut(String)) {
+        loop {
+            on_count(self.status_text().await);
+            drop(timeout(COUNT_INTERVAL, refresh.notified()).await);
+        }
+    }
+
+    async fn status_text(&self) -> String {
+        let checks = self
+            .ports
+            .iter()
+            .map(|(host, port)| host_if_down(host, port));
+        let (down, tasks) = tokio::join!(join_all(checks), self.task_count_text());
+        let down: Vec<&str> = down.into_iter().flatten().collect();
+        let (total, up) = (self.ports.len(), self.ports.len() - down.len());
+        // If most schedulers are down, they were stopped on purpose, and their names are not useful.
+        let down_names = text_if(
+            up > down.len() && !down.is_empty(),
+            format!(", {} DOWN", down.join(", ")),
+        );
+        let schedulers = (total > 0).then(|| format!("{up} of {total} up{down_names}"));
+        schedulers.into_iter().chain(tasks).joined(", ")
+    }
+
+    async fn task_count_text(&self) -> Option<String> {
+        let masters = self.masters.as_ref()?;
+        Some(match self.tasks.count(masters, &self.options).await {
+            Some(count) => format!("{count} tasks run"),
+            None => "tasks unknown".to_owned(),
+        })
+    }
+}
+
+/// Returns the host unless its port accepts a connection in time.
+async fn host_if_down<'a>(host: &'a str, port: &str) -> Option<&'a str> {
+    let is_up = matches!(
+        timeout(ANSWER_TIMEOUT, TcpStream::connect(port)).await,
+        Ok(Ok(_))
+    );
+    (!is_up).then_some(host)
+}

@@ -1,0 +1,141 @@
+//! Reads the flags that a scheduler logged at its last start, for a scheduler that does not stay up.
+//!
+//! Releases from 0.20 on print one flag per line as `-name: value` after a line `Parameters:`, releases up to
+//! 0.18 as `name: value` after `Command line argument values`; 0.19 prints none. Defaults are printed too, as
+//! `null` if there is none, and times as `(360, mins)`.
+
+use std::time::Duration;
+
+use crate::log_source;
+use aurora::flags::{Flag, Flags};
+use hosts::Host;
+use logs::logscan::{LogClock, unwrap_line};
+
+/// Number of bytes to read from the end of a log. A start prints about 20 kB.
+const TAIL_BYTES: u64 = 16 * 1024 * 1024;
+
+/// The classes that print the flags, depending on the release.
+const LOGGING_CLASSES: [&str; 2] = ["CommandLine", "ArgScanner"];
+/// The lines before the flags.
+const HEADER_LINES: [&str; 2] = ["Parameters:", "Command line argument values"];
+
+pub(super) async fn flags_of_newest_start(
+    host: &dyn Host,
+    path: &str,
+    timeout: Duration,
+) -> Result<Flags, String> {
+    let tail = log_source::read_tail(host, path, TAIL_BYTES, timeout).await?;
+    let flags = parse(&String::from_utf8_lossy(&tail));
+    if flags.is_empty() {
+        return Err(format!("{path} contains no start with its flags"));
+    }
+    Ok(Flags {
+        flags: flags
+            .into_iter()
+            .map(|(name, value)| Flag {
+                name,
+                value: Some(value),
+                dashes: 1,
+            })
+            .collect(),
+    })
+}
+
+/// Returns the flags of the newest start, without defaults of `null`.
+fn parse(text: &str) -> Vec<(String, String)> {
+    let clock = LogClock::fixed(0, 0);
+    let mut flags = Vec::new();
+    for line in text.lines() {
+        let (_, line) = unwrap_line(line, &clock);
+        let line = logs::logscan::parse(&line, &clock);
+        if !line
+            .origin
+            .is_some_and(|origin| LOGGING_CLASSES.iter().any(|writer| origin.contains(writer)))
+        {
+            continue;
+        }
+        let message = line.message.trim();
+        if HEADER_LINES
+            .iter()
+            .any(|begins| message.starts_with(begins))
+        {
+            flags.clear();
+        } else if let Some((name, value)) = message.split_once(": ") {
+            let name = name.strip_prefix('-').unwrap_or(name);
+            if name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_') && value != "null" {
+                flags.push((name.to_owned(), to_flag_value(value)));
+            }
+        }
+    }
+    flags
+}
+
+/// Converts a logged value to the form of a flag: `(360, mins)` to `360mins`.
+fn to_flag_value(value: &str) -> String {
+    let amount = value
+        .strip_prefix('(')
+        .and_then(|value| value.strip_suffix(')')?.split_once(", "));
+    match amount {
+        Some((number, unit)) if number.parse::<u64>().is_ok() => format!("{number}{unit}"),
+        _ => value.to_owned(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn flags_come_from_the_newest_start() {
+        let text = "\
+I1122 16:03:37.689 [main, CommandLine] Parameters: \n\
+I1122 16:03:37.693 [main, CommandLine] -mesos_master_address: old \n\
+I1122 16:03:38.000 [main, Other] -mesos_master_address: noise\n\
+I1122 16:04:37.689 [main, CommandLine] Parameters: \n\
+I1122 16:04:37.693 [main, CommandLine] -mesos_master_address: zk://localhost:1111/mesos \n\
+I1122 16:04:37.694 [main, CommandLine] -thermos_executor_flags: null \n";
+        let expected = vec![(
+            "mesos_master_address".to_owned(),
+            "zk://localhost:1111/mesos".to_owned(),
+        )];
+        assert_eq!(super::parse(text), expected);
+    }
+
+    #[test]
+    fn the_log_format_of_every_release_is_parsed() {
+        let expected = vec![
+            ("max_registration_delay".to_owned(), "360mins".to_owned()),
+            (
+                "mesos_master_address".to_owned(),
+                "zk://localhost:1111/mesos".to_owned(),
+            ),
+        ];
+        let lines = |prefix: &str, begins: &str, dash: &str| {
+            format!(
+                "{prefix}{begins}\n{prefix}{dash}max_registration_delay: (360, mins) \n\
+                 {prefix}{dash}mesos_master_address: zk://localhost:1111/mesos\n{prefix}{dash}gc_executor_path: null\n"
+            )
+        };
+        for (prefix, begins, dash) in [
+            (
+                "I1122 16:03:37.689 [main, CommandLine] ",
+                "Parameters: ",
+                "-",
+            ),
+            (
+                "I1122 16:03:37.689 [main, ArgScanner] ",
+                "Command line argument values",
+                "",
+            ),
+            (
+                "I1122 16:03:37.689 THREAD1 com.twitter.common.args.ArgScanner.process: ",
+                "Command line argument values",
+                "",
+            ),
+        ] {
+            assert_eq!(
+                super::parse(&lines(prefix, begins, dash)),
+                expected,
+                "{prefix}"
+            );
+        }
+    }
+}

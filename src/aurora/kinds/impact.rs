@@ -1,0 +1,585 @@
+//! `impact`: predicts what a restore would do to the running tasks.
+//!
+//! The Mesos master says which tasks run, because it answers even if every scheduler is down. An isolated
+//! scheduler knows nothing, so it is only asked for the staged backup. The complete comparison is saved as
+//! evidence, in forms that can be sent to others; the outputs contain what the next steps and the engineer
+//! need.
+
+use std::{
+    cmp::Reverse,
+    collections::{BTreeMap, BTreeSet},
+};
+
+use super::{
+    api::{api_url, fetch_staged_tasks},
+    backups::{decode_file, read_with_digest},
+    earlier_outputs::own_stops,
+    impact_table::{self, save_table},
+    kill_count::{KillCount, describe_unknowns},
+    master,
+};
+use crate::{Backups, inventory_values::MASTER_URLS};
+use actions::prelude::*;
+use aurora::{
+    brief::TaskBrief,
+    impact::{
+        BackupSide, CsvRows, ImpactPrediction, JobGroup, LiveSide, MasterAnswer,
+        RestoreImpact as Assessment, TaskFate, TaskTable, assess, predict,
+    },
+    mesos::state::FrameworkStatus,
+    types::ScheduledTask,
+};
+
+fields! {
+    /// Compares a backup, or its staged tasks, with the tasks that the Mesos master knows. It fails if the backup must not
+    /// be restored, for example because the master has removed its framework, or if more tasks would be killed than you
+    /// confirmed. If the master cannot say what runs, it passes, and its outputs say what is unknown.
+    ///
+    /// Outputs:
+    /// - `verdict`, `headline`, `warnings`, `framework_id`
+    /// - `kills`, `starts`, `kept`, `unknown`, `running`: numbers of tasks. `kills` are those of the first implicit
+    ///   reconciliation. If the master does not list every task, `kills` is `at least N` or `an unknown number of`
+    /// - `unknown_text`: what is unknown, with the tasks on unreachable agents
+    /// - `kills_text`: the tasks killed first, the tasks killed later, and the total
+    /// - `killed_jobs`: the jobs of these tasks, with `first`, `later` and `after` (`GONE` if the job itself is lost)
+    /// - `counts`: tasks by what happens to them
+    /// - `roles`, `jobs`, `owners`, `owners_text`: the most affected ones
+    /// - `gone`, `gone_text`: jobs that are newer than the backup. Someone has to create them again
+    /// - `goes_on`: updates and drains in the backup that continue and may kill more tasks
+    /// - `reverted`: other changes that are lost
+    /// - `evidence` (JSON), `table`, `tasks_csv`, `jobs_csv`, `text`: files with all details; `list` is the path of
+    ///   `tasks_csv`
+    /// - `prediction`: the file for a later `outcome`
+    pub struct Impact {
+        /// The backup file on the row's host.
+        pub backup: Text,
+        /// The SHA-256 (hex) that it must have.
+        pub sha256: Option<Text> = default,
+        /// Base URL of the Mesos master.
+        pub master: Text,
+        /// Base URL of the scheduler on which the backup is staged. The staged tasks count then, not those in the file.
+        pub staged: Option<Text> = default,
+        /// The cluster name that must be in that scheduler's answer.
+        pub cluster: Option<Text> = default,
+        /// The `kills` that were confirmed. If that is a number, the check fails if there would be more, and is unknown
+        /// if the master no longer says.
+        pub kills_at_most: Option<Text> = default,
+    }
+}
+
+outputs! {
+    struct Outputs {
+        besides: String,
+        gone: Vec<String>,
+        gone_text: String,
+        killed_jobs: Vec<Value>,
+        verdict: Value,
+        headline: String,
+        kills: Value,
+        kills_text: String,
+        unknown_text: String,
+        goes_on: String,
+        starts: u64,
+        kept: u64,
+        unknown: u64,
+        running: Value,
+        counts: Value,
+        roles: Vec<Value>,
+        jobs: Vec<Value>,
+        owners: Vec<Value>,
+        owners_text: String,
+        framework_id: String,
+        warnings: Vec<String>,
+        reverted: Value,
+        files: Option<SavedFiles>,
+    }
+}
+
+outputs! {
+    struct SavedFiles {
+        table: Option<Value>,
+        list: Value,
+        tasks_csv: Value,
+        jobs_csv: Value,
+        text: Value,
+        evidence: Value,
+        prediction: Value,
+    }
+}
+
+impl Spec for Impact {
+    fn outputs(&self) -> Option<Vec<String>> {
+        Some(Outputs::names())
+    }
+
+    fn first_fields(&self) -> &'static [&'static str] {
+        &["backup", "master"]
+    }
+
+    fn formats(&self) -> Vec<(&Text, ValueFormat<'_>)> {
+        vec![(&self.master, MASTER_URLS)]
+    }
+
+    fn describe(&self) -> String {
+        let tasks = match &self.staged {
+            Some(url) => format!(
+                "the tasks staged at {} and everything else in {}",
+                api_url(url),
+                self.backup
+            ),
+            None => self.backup.to_string(),
+        };
+        let limit = phrase(", at most ", &self.kills_at_most, " killed");
+        format!("compare {tasks} with GET {}/state{limit}", self.master)
+    }
+
+    fn validate(&self, checker: &mut Checker<'_>, path: &DocPath) {
+        checker.check_http_url(&self.master, &path.key("master"));
+        if let Some(staged) = &self.staged {
+            checker.check_http_url(staged, &path.key("staged"));
+        }
+    }
+
+    fn needs_own_stops(&self) -> bool {
+        true
+    }
+
+    fn report_role(&self) -> Option<ReportRole> {
+        Some(ReportRole::LossPredicted)
+    }
+}
+
+/// Added to the rank of a backup whose framework the master refuses, so that it is not the proposed one.
+const REFUSED_BACKUP_PENALTY: i64 = 1 << 61;
+/// Width of the saved text.
+const TEXT_WIDTH: usize = 100;
+/// Number of its lines that are shown with the evidence; the file has all of them.
+const LINES_MAX: usize = 200;
+/// Maximum number of jobs, roles and owners in outputs, those with the most kills first.
+const GROUPS_MAX: usize = 50;
+/// Maximum number of owners in one line.
+const OWNERS_SHOWN_MAX: usize = 12;
+/// Maximum number of lost jobs that are named in a sentence.
+const LOST_JOBS_SHOWN_MAX: usize = 3;
+/// Maximum number of items per section of reverted changes in outputs.
+const ITEMS_MAX: usize = 50;
+/// Number of newest backups per directory to compare with the running tasks.
+const LISTED_BACKUPS_MAX: usize = 6;
+/// Larger backups, in bytes, are only compared once they are chosen.
+const LISTED_BACKUP_BYTES_MAX: u64 = 256 << 20;
+
+#[async_trait]
+impl Probe for Impact {
+    async fn check(&self, context: &Context<'_>) -> CheckResult {
+        let path = self.backup.as_str();
+        let mut side =
+            read_backup_side(context, path, self.sha256.as_ref().map(Text::as_str)).await?;
+        if let Some(url) = &self.staged {
+            let tasks = fetch_staged_tasks(context, url, self.cluster.as_ref()).await?;
+            side = with_staged(side, &tasks);
+        }
+        let live = fetch_live_side(context, self.master.as_str()).await;
+        let compared = tokio::task::spawn_blocking(move || predict(&side, &live)).await;
+        let (impact, prediction) =
+            compared.map_err(|error| format!("could not compare: {error}"))?;
+        let kills = KillCount::new(&impact);
+        let confirmed = self.kills_at_most.as_ref();
+        let confirmed = confirmed.map(|text| KillCount::parse(text.as_str()));
+        let report = summary_report(&impact, kills, confirmed.transpose()?);
+        let mut details = Vec::new();
+        let mut outputs = build_outputs(&impact, kills);
+        // A check that only compares with the confirmed number keeps no evidence.
+        if self.kills_at_most.is_none() {
+            outputs.files = Some(save_evidence(context, &impact, &prediction, &mut details).await);
+        }
+        let text = impact.to_text(TEXT_WIDTH);
+        details.extend(text.lines().take(LINES_MAX).map(clean::line));
+        Ok(report.with_details(details).with_outputs(outputs.into()))
+    }
+}
+
+/// Returns what the master knows now, or the reason why it is unknown.
+pub(super) async fn fetch_live_side(context: &Context<'_>, url: &str) -> LiveSide {
+    let mut live = match master::fetch_within_deadline(context, url).await {
+        Ok(state) => LiveSide::from_master(state),
+        Err(why) => LiveSide::without_answers(why),
+    };
+    live.at_ms = Some(jiff::Timestamp::now().as_millisecond());
+    live.stopped_ms = own_stops(context).into_iter().map(|(from, _)| from).min();
+    live
+}
+
+/// Reads the backup on this host and checks its digest.
+async fn read_backup_side(
+    context: &Context<'_>,
+    path: &str,
+    sha256: Option<&str>,
+) -> Result<BackupSide, String> {
+    let read = decode_file(&*context.host, path, |pieces| {
+        read_with_digest(pieces, |reader| BackupSide::read(reader))
+    });
+    let (side, actual) = read.await?;
+    let side = side.map_err(|error| format!("{path}: {error}"))?;
+    let actual = actual.ok_or_else(|| format!("{path} could not be read completely"))?;
+    match sha256 {
+        Some(expected) if !actual.eq_ignore_ascii_case(expected) => {
+            Err(format!("the SHA-256 of {path} is {actual}, not {expected}"))
+        }
+        _ => Ok(side),
+    }
+}
+
+/// Replaces the tasks of the backup with the staged ones, because some may have been deleted.
+fn with_staged(mut side: BackupSide, tasks: &[ScheduledTask]) -> BackupSide {
+    side.tasks = TaskTable::default();
+    side.tasks_in_sql = false;
+    tasks
+        .iter()
+        .for_each(|task| side.add(&TaskBrief::from_task(task)));
+    side
+}
+
+async fn save_evidence(
+    context: &Context<'_>,
+    impact: &Assessment,
+    prediction: &ImpactPrediction,
+    details: &mut Vec<String>,
+) -> SavedFiles {
+    let tasks = impact.to_csv(CsvRows::Tasks);
+    let table = save_table(context, "impact", impact_table::encode(&tasks), details).await;
+    let tasks_csv = context
+        .save_as_output("impact-tasks.csv", tasks.into(), details)
+        .await;
+    let (jobs, text) = (impact.to_csv(CsvRows::Jobs), impact.to_text(TEXT_WIDTH));
+    let json = serde_json::to_vec(impact).unwrap_or_default();
+    let predicted = serde_json::to_vec(prediction).unwrap_or_default();
+    SavedFiles {
+        table,
+        list: tasks_csv
+            .get("path")
+            .cloned()
+            .unwrap_or(json!("nowhere: no file is saved")),
+        tasks_csv,
+        jobs_csv: context
+            .save_as_output("impact-jobs.csv", jobs.into(), details)
+            .await,
+        text: context
+            .save_as_output("impact.txt", text.into(), details)
+            .await,
+        evidence: context.save_as_output("impact.json", json, details).await,
+        prediction: context
+            .save_as_output("prediction.json", predicted, details)
+            .await,
+    }
+}
+
+/// Creates the report with the most serious result in one line.
+fn summary_report(impact: &Assessment, kills: KillCount, confirmed: Option<KillCount>) -> Report {
+    if let Some(why) = refusal(impact) {
+        return Report::fails(format!("STOP: {why}"));
+    }
+    let reason = impact
+        .unknowns
+        .first()
+        .map(|note| clean::line(&note.message));
+    let reason = phrase(" Reason: ", reason, ".");
+    match (confirmed, kills) {
+        (Some(KillCount::Exact(limit)), _) if impact.kills() > limit => Report::fails(format!(
+            "{} tasks would be killed, but {limit} were confirmed",
+            impact.kills()
+        )),
+        (Some(KillCount::Exact(limit)), KillCount::AtLeast(_) | KillCount::Unknown) => {
+            Report::unknown(format!(
+                "{limit} killed tasks were confirmed, but now the number is unknown.{reason} Try again, or go back \
+                 and confirm without a number"
+            ))
+        }
+        _ => Report::passes(clean::line(impact.headline()) + &reason),
+    }
+}
+
+/// Returns why the backup must not be restored.
+fn refusal(impact: &Assessment) -> Option<String> {
+    Some(clean::line(&impact.stops.first()?.message))
+}
+
+/// Returns why the master's frameworks forbid restoring an entry of `backups`. It reads no file.
+pub(super) fn framework_refusal(entry: &Value, live: &LiveSide) -> Option<String> {
+    let id = entry["framework_id"].as_str().filter(|id| !id.is_empty())?;
+    // Comparing tasks takes long, and a framework that the master has not removed is always accepted.
+    if let MasterAnswer::Answered(state) = &live.master
+        && let Some(framework) = state.framework(id)
+        && framework.status != FrameworkStatus::Removed
+    {
+        return None;
+    }
+    let side = BackupSide {
+        framework_id: Some(id.to_owned()),
+        ..BackupSide::default()
+    };
+    refusal(&assess(&side, live))
+}
+
+fn build_outputs(impact: &Assessment, kills: KillCount) -> Outputs {
+    let counts: BTreeMap<&str, u64> = impact
+        .counts
+        .nonzero()
+        .map(|(fate, count)| (fate.name(), count))
+        .collect();
+    let mut jobs: Vec<_> = impact.affected_jobs().collect();
+    jobs.sort_by_key(|job| Reverse(job.counts.kills()));
+    let mut roles: Vec<_> = impact
+        .by_role
+        .iter()
+        .filter(|role| role.counts.kills() > 0)
+        .collect();
+    roles.sort_by_key(|role| Reverse(role.counts.kills()));
+    let affected = jobs_with_kills(impact);
+    let reverted = serde_json::to_value(&impact.reverted)
+        .map(truncate_sections)
+        .unwrap_or_default();
+    let owners = group_by_owner(&affected);
+    let owner_list: Vec<Value> = owners
+        .iter()
+        .take(GROUPS_MAX)
+        .map(|(owner, (_, jobs))| json!({ "owner": owner, "jobs": jobs.iter().take(GROUPS_MAX).collect::<Vec<_>>() }))
+        .collect();
+    let (later, going_on) = impact.describe_other_kills();
+    let gone = lost_jobs(impact);
+    let roles = roles
+        .iter()
+        .take(GROUPS_MAX)
+        .map(|role| json!({ "name": clean::line(&role.name), "kills": role.counts.kills() }));
+    let jobs = jobs.iter().take(GROUPS_MAX).map(|job| {
+        json!({
+            "job": clean::line(&job.job),
+            "kills": job.counts.kills(),
+            "starts": job.counts.sum(TaskFate::starts_new_task),
+            "owners": job.owners,
+        })
+    });
+    Outputs {
+        besides: clean::line(format!("{later}{going_on}").trim()),
+        gone: gone.iter().take(GROUPS_MAX).cloned().collect(),
+        gone_text: describe_lost_jobs(&gone),
+        killed_jobs: killed_jobs_output(&affected, &gone),
+        verdict: json!(impact.verdict),
+        headline: clean::line(impact.headline()),
+        kills: kills.to_output(),
+        kills_text: impact.describe_kills(),
+        unknown_text: describe_unknowns(impact),
+        goes_on: going_on.trim().to_owned(),
+        starts: impact.counts.sum(TaskFate::starts_new_task),
+        kept: impact.counts.sum(TaskFate::is_kept),
+        unknown: impact.counts.unknown(),
+        running: json!(impact.live.running),
+        counts: json!(counts),
+        roles: roles.collect(),
+        jobs: jobs.collect(),
+        owners: owner_list,
+        owners_text: match kills {
+            KillCount::Unknown if affected.is_empty() => "unknown".to_owned(),
+            _ => describe_owners(&affected),
+        },
+        framework_id: impact.framework.id.clone().unwrap_or_default(),
+        warnings: impact
+            .warnings
+            .iter()
+            .map(|note| clean::line(&note.message))
+            .collect(),
+        reverted,
+        files: None,
+    }
+}
+
+/// Returns the jobs whose tasks will be killed, at the first implicit reconciliation or later, with the number
+/// of kills, most first. All lists of owners to notify are based on this function.
+pub(super) fn jobs_with_kills(impact: &Assessment) -> Vec<(&JobGroup, u64)> {
+    let mut affected: Vec<_> = impact
+        .affected_jobs()
+        .map(|job| {
+            (
+                job,
+                job.counts.kills() + job.counts.get(TaskFate::PendingRuns),
+            )
+        })
+        .filter(|(_, kills)| *kills > 0)
+        .collect();
+    affected.sort_by_key(|&(job, kills)| (Reverse(kills), &job.job));
+    affected
+}
+
+/// Returns the jobs that were created after the backup: Aurora will not know them.
+pub(super) fn lost_jobs(impact: &Assessment) -> Vec<String> {
+    let sections = [&impact.reverted.jobs, &impact.reverted.cron_jobs];
+    let items = sections.into_iter().flat_map(|section| &section.items);
+    let gone: BTreeSet<String> = items
+        .filter(|item| item.change == aurora::impact::RevertedChange::Vanishes)
+        .map(|item| clean::line(&item.name))
+        .collect();
+    gone.into_iter().collect()
+}
+
+/// Describes these jobs in a sentence; empty if there are none.
+fn describe_lost_jobs(gone: &[String]) -> String {
+    let more = gone.len().saturating_sub(LOST_JOBS_SHOWN_MAX);
+    let names = gone.iter().take(LOST_JOBS_SHOWN_MAX).joined(", ");
+    let more = text_if(more > 0, format!(" and {more} more"));
+    match gone.len() {
+        0 => String::new(),
+        1 => format!("{names} will be GONE: someone has to create it again."),
+        count => {
+            format!(
+                "{count} jobs will be GONE, and someone has to create them again: {names}{more}."
+            )
+        }
+    }
+}
+
+/// Converts the jobs with kills to the output `killed_jobs`. Lost jobs come first.
+pub(super) fn killed_jobs_output(affected: &[(&JobGroup, u64)], gone: &[String]) -> Vec<Value> {
+    let is_gone = |job: &JobGroup| gone.contains(&clean::line(&job.job));
+    let mut affected = affected.to_vec();
+    affected.sort_by_key(|(job, _)| !is_gone(job));
+    let listed = affected.iter().take(GROUPS_MAX).map(|(job, kills)| {
+        json!({
+            "job": clean::line(&job.job),
+            "after": text_if(is_gone(job), "GONE"),
+            "kills": kills,
+            "killed": job.counts.kills(),
+            "later": kills - job.counts.kills(),
+            "first": job.counts.kills(),
+            "owners": job.owners,
+        })
+    });
+    listed.collect()
+}
+
+/// Returns the owners in one line, each with the number of tasks.
+pub(super) fn describe_owners(affected: &[(&JobGroup, u64)]) -> String {
+    let without_owner = affected
+        .iter()
+        .filter(|(job, _)| job.owners.is_empty())
+        .count();
+    let owners: Vec<String> = group_by_owner(affected)
+        .iter()
+        .map(|(owner, (tasks, _))| format!("{owner} ({tasks})"))
+        .collect();
+    join_owners(owners, without_owner)
+}
+
+/// Groups by owner: number of tasks and names of jobs.
+fn group_by_owner(affected: &[(&JobGroup, u64)]) -> BTreeMap<String, (u64, BTreeSet<String>)> {
+    let mut owners: BTreeMap<String, (u64, BTreeSet<String>)> = BTreeMap::new();
+    for (job, kills) in affected {
+        for owner in &job.owners {
+            let (tasks, jobs) = owners.entry(clean::line(owner)).or_default();
+            *tasks += kills;
+            jobs.insert(clean::line(&job.job));
+        }
+    }
+    owners
+}
+
+/// Shortens long lists; each section says how many items are missing.
+fn truncate_sections(mut reverted: Value) -> Value {
+    for section in reverted
+        .as_object_mut()
+        .into_iter()
+        .flat_map(|sections| sections.values_mut())
+    {
+        let Some(items) = section.get_mut("items").and_then(Value::as_array_mut) else {
+            continue;
+        };
+        let omitted = items.len().saturating_sub(ITEMS_MAX);
+        items.truncate(ITEMS_MAX);
+        section["more"] = json!(section["more"].as_u64().unwrap_or(0) + omitted as u64);
+    }
+    reverted
+}
+
+/// Returns the owners in one line; jobs without a known owner are counted.
+pub(super) fn join_owners(mut owners: Vec<String>, without_owner: usize) -> String {
+    let more = owners.len().saturating_sub(OWNERS_SHOWN_MAX);
+    owners.truncate(OWNERS_SHOWN_MAX);
+    owners.extend((more > 0).then(|| format!("{more} more")));
+    owners.extend(
+        (without_owner > 0)
+            .then(|| format!("the owners of {without_owner} jobs without a contact")),
+    );
+    owners.iter().joined_or(", ", "nobody")
+}
+
+/// Adds to the list of backups what restoring each of the newest ones would do.
+pub(super) async fn add_to_backup_list(
+    context: &Context<'_>,
+    backups: &Backups,
+    mut report: Report,
+) -> Report {
+    let Some(master) = &backups.master else {
+        return report;
+    };
+    let Some(entries) = report
+        .outputs
+        .get_mut("backups")
+        .and_then(Value::as_array_mut)
+    else {
+        return report;
+    };
+    let live = fetch_live_side(context, master.as_str()).await;
+    let mut compared = 0;
+    for entry in entries.iter_mut().filter(|entry| entry.is_object()) {
+        if entry["fit"] == "yes" && framework_refusal(entry, &live).is_some() {
+            let rank = entry["rank"].as_i64().unwrap_or_default();
+            entry["rank"] = rank.saturating_add(REFUSED_BACKUP_PENALTY).into();
+        }
+        let is_compared = entry["fit"] == "yes"
+            && compared < LISTED_BACKUPS_MAX
+            && entry["bytes"]
+                .as_u64()
+                .is_some_and(|bytes| bytes <= LISTED_BACKUP_BYTES_MAX);
+        let Some(path) = entry["path"].as_str().filter(|_| is_compared) else {
+            entry["impact"] = "".into();
+            continue;
+        };
+        let (short, long) = match kills_and_restarts(context, path, &live).await {
+            Ok((kills, restarts, is_exact)) => {
+                entry["kills"] = kills.into();
+                let at_least = text_if(!is_exact, "at least ");
+                let tasks = text::words::count(kills, "task");
+                (
+                    format!("kills {at_least}{kills}, restarts {restarts}"),
+                    format!("kills {at_least}{tasks}, restarts {restarts} ended ones"),
+                )
+            }
+            Err(why) => (why.clone(), why),
+        };
+        entry["impact"] = short.into();
+        if compared == 0 {
+            // The cost of restoring the newest backup is shown next to its age.
+            report.seen += ": ";
+            report.seen += &long;
+        }
+        compared += 1;
+    }
+    report
+}
+
+/// Returns how many tasks a restore would kill and restart, and whether that is exact; or why there are no numbers.
+async fn kills_and_restarts(
+    context: &Context<'_>,
+    path: &str,
+    live: &LiveSide,
+) -> Result<(u64, u64, bool), String> {
+    let side = read_backup_side(context, path, None).await;
+    let side = side.map_err(|why| format!("unknown: {}", clean::line(&why)))?;
+    let impact = assess(&side, live);
+    let kills = impact.kills() + impact.counts.get(TaskFate::PendingRuns);
+    let restarts = impact.counts.sum(TaskFate::starts_new_task);
+    match KillCount::new(&impact) {
+        _ if refusal(&impact).is_some() => Err("MUST NOT be restored".to_owned()),
+        KillCount::Unknown => Err("unknown".to_owned()),
+        KillCount::AtLeast(_) => Ok((kills, restarts, false)),
+        KillCount::Exact(_) => Ok((kills, restarts, true)),
+    }
+}

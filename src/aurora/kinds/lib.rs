@@ -1,0 +1,87 @@
+//! Actions and checks for Aurora and Mesos, and their shared code.
+
+mod api;
+mod backup;
+mod backups;
+pub mod client;
+mod cluster_watch;
+mod committed;
+mod earlier_outputs;
+mod elections;
+mod flags;
+mod impact;
+mod impact_table;
+mod initialize_log;
+mod inventory_values;
+mod kill_count;
+mod leader;
+mod leadership;
+mod log_begin;
+mod log_fits;
+mod log_group;
+mod log_lines;
+mod log_source;
+mod login;
+mod master;
+mod newest_backup;
+mod outcome;
+mod progress;
+mod quorum;
+mod reach;
+mod rebuilt_log;
+mod registration;
+mod remote_check;
+mod replica;
+mod restored_log;
+mod roster;
+mod same_host;
+mod serverset;
+mod staged_ids;
+mod staged_table;
+mod sweep;
+mod unknown_tasks;
+mod vars;
+mod verdict;
+
+pub use backups::{
+    decode_file, list_paths as backup_paths_in, read_and_digest, read_report as backup_report_of,
+};
+pub use cluster_watch::ClusterWatch;
+pub use flags::{RequestedFlags, handed::evaluate_flags_file};
+pub use leader::advertised_scheduler;
+pub use leadership::LeaderWatch;
+pub use master::master_state;
+pub use reach::{admin_tool, client_options};
+pub use remote_check::{read_replica_with_digests, serve_helper_request};
+pub use replica::{ReplicaStatus, replica_evidence};
+pub use serverset::Presence;
+
+actions::kinds! {
+    system: Some("Aurora and Mesos"),
+    invalid_values: inventory_values::find,
+    "flags" = Flags in flags: "Edit, restore or check a scheduler's flags.",
+    "log_lines" = LogLines in log_lines: "Count lines of a log by kind.",
+    "aurora" = Aurora in api: "Call the scheduler's API.",
+    "aurora_login" = AuroraLogin in login: "Check the login that a restore needs.",
+    "vars" = Vars in vars: "Check a scheduler's `/vars`.",
+    "serverset" = Serverset in serverset: "Check which schedulers are advertised in ZooKeeper.",
+    "leader" = Leader in leader: "Find the leader in three ways.",
+    "replica" = Replica in replica: "Read one replica of the log.",
+    "backups" = Backups in backups: "Read all backups in a directory.",
+    "backup" = Backup in backup: "Read one backup file.",
+    "master" = Master in master: "Ask the Mesos master for Aurora's running tasks.",
+    "verdict" = Verdict in verdict: "Judge the replicated log from the results of earlier steps.",
+    "elections" = Elections in elections: "Show who led when, from the logs of all hosts.",
+    "leadership" = Leadership in leadership: "Watch the leader in ZooKeeper for some time.",
+    "quorum" = Quorum in quorum: "Count the voting replicas.",
+    "log_group" = LogGroup in log_group: "Count the replicas of the log registered in ZooKeeper.",
+    "log_begin" = LogBegin in log_begin: "Find the first position of a new log, so that no old replica can replace it.",
+    "rebuilt_log" = RebuiltLog in rebuilt_log: "Build one log from everything that the stopped replicas still have.",
+    "log_fits" = LogFits in log_fits: "Check whether a scheduler can be started with this replica.",
+    "initialize_log" = InitializeLog in initialize_log: "Create a new log for one replica.",
+    "impact" = Impact in impact: "Predict what a restore does to the running tasks.",
+    "outcome" = Outcome in outcome: "Compare the prediction with the tasks that run now.",
+    "sweep" = Sweep in sweep: "Calculate when Aurora kills unknown tasks.",
+    "unknown_tasks" = UnknownTasks in unknown_tasks: "Find running tasks that the log does not have.",
+    "newest_backup" = NewestBackup in newest_backup: "Compare the age of the newest usable backup with a limit.",
+}

@@ -1,0 +1,280 @@
+//! `outcome`: compares the prediction of a restore with the current state.
+//!
+//! It passes once all tasks that were to be killed are gone and the scheduler is registered. Other differences
+//! are reported.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::impact::{fetch_live_side, join_owners};
+use crate::inventory_values::MASTER_URLS;
+use actions::prelude::*;
+use aurora::impact::{
+    ImpactPrediction, LostJob, RestoreImpact, RestoreOutcome as Observed, outcome,
+};
+
+fields! {
+    /// Compares the prediction of `impact` with the tasks that the Mesos master knows now. It passes when all tasks that
+    /// were to be killed are gone and the scheduler is registered with the backup's framework.
+    ///
+    /// Outputs:
+    /// - `as_predicted`: `yes` or `no`; `differences` has the differences as sentences
+    /// - `killed`, `killed_besides`, `killed_later` (PENDING or ASSIGNED in the backup), `still_alive`, `kept`, `ended`,
+    ///   `gone_unpredicted`, `restarted`, `not_restarted`, `new`: numbers of tasks
+    /// - `lost`: some ids of lost tasks; `lost_text` compares their number with the confirmed one
+    /// - `again`, `for_good`: how many of them run again under a new id, and how many are lost for good
+    /// - `lost_jobs`, `owners_text`: the lost tasks by job, and their owners
+    /// - `unknown`: why more tasks may be lost, if so. The numbers are missing if nothing could be compared
+    /// - `evidence`: the file with everything
+    pub struct Outcome {
+        /// The register of the `impact` that made the prediction.
+        pub prediction: String,
+        /// Base URL of the Mesos master.
+        pub master: Text,
+        /// True if the check also passes when the master cannot say what runs.
+        pub may_be_unknown: bool = default,
+    }
+}
+
+outputs! {
+    struct Outputs {
+        as_predicted: bool,
+        killed: u64,
+        killed_besides: u64,
+        killed_later: u64,
+        lost_text: String,
+        again: u64,
+        for_good: u64,
+        lost_jobs: Vec<Value>,
+        still_alive: u64,
+        kept: u64,
+        ended: u64,
+        gone_unpredicted: u64,
+        restarted: u64,
+        not_restarted: u64,
+        new: u64,
+        lost: Vec<String>,
+        differences: Vec<String>,
+        owners_text: String,
+        unknown: Option<String>,
+        evidence: Option<Value>,
+    }
+}
+
+impl Spec for Outcome {
+    fn outputs(&self) -> Option<Vec<String>> {
+        Some(Outputs::names())
+    }
+
+    fn formats(&self) -> Vec<(&Text, ValueFormat<'_>)> {
+        vec![(&self.master, MASTER_URLS)]
+    }
+
+    fn describe(&self) -> String {
+        format!(
+            "compare the prediction of `{}` with GET {}/state",
+            self.prediction, self.master
+        )
+    }
+
+    fn needed_registers(&self) -> Vec<&str> {
+        vec![&self.prediction]
+    }
+
+    fn validate(&self, checker: &mut Checker<'_>, path: &DocPath) {
+        checker.check_http_url(&self.master, &path.key("master"));
+    }
+
+    fn report_role(&self) -> Option<ReportRole> {
+        Some(ReportRole::LossCounted)
+    }
+}
+
+/// Maximum number of ids in outputs.
+const IDS_MAX: usize = 200;
+/// Maximum number of jobs with missing tasks in outputs, those with the most first.
+const JOBS_MAX: usize = 200;
+
+#[async_trait]
+impl Probe for Outcome {
+    async fn check(&self, context: &Context<'_>) -> CheckResult {
+        let Some((_, predicted)) = context
+            .results(&self.prediction)
+            .find(|(_, outputs)| outputs.get("prediction").is_some())
+        else {
+            return Err(format!("there is no prediction in {}", self.prediction));
+        };
+        let unpredicted = predicted["unknown_text"].as_str();
+        let unpredicted = unpredicted.filter(|text| !text.is_empty());
+        // Without the tasks that ran before, every comparison would find that none is gone.
+        let is_blind = predicted["running"].is_null()
+            && predicted["kept"] == 0
+            && predicted["killed_jobs"] == json!([]);
+        if let Some(why) = unpredicted.filter(|_| is_blind) {
+            return Ok(unknown_outcome(&format!("There was no prediction. {why}")));
+        }
+        let bytes = context.read_evidence(&predicted["prediction"]).await.map_err(|error| {
+            format!(
+                "the prediction is on the machine that ran this session at that time, and cannot be read: {error}. \
+                 Skip this step: the report shows the prediction, and the Mesos master shows the running tasks"
+            )
+        })?;
+        let prediction: ImpactPrediction =
+            serde_json::from_slice(&bytes).map_err(|error| format!("the prediction: {error}"))?;
+        let live = fetch_live_side(context, self.master.as_str()).await;
+        let mut observed = outcome::compare(&prediction, &live);
+        // The session records the time of each check; without it, equal results stay equal.
+        observed.at_ms = None;
+        if let Some(why) = &observed.unknown {
+            if self.may_be_unknown {
+                return Ok(unknown_outcome(&format!("The Mesos master: {why}.")));
+            }
+            return Err(format!("it is unknown what happened to the tasks: {why}"));
+        }
+        // The prediction knows the owners best.
+        let owners = match context.read_evidence(&predicted["evidence"]).await {
+            Ok(bytes) => serde_json::from_slice::<RestoreImpact>(&bytes)
+                .map(|impact| owners_by_job(&impact))
+                .unwrap_or_default(),
+            Err(_) => BTreeMap::new(),
+        };
+        let registered = observed.framework == outcome::FrameworkOutcome::AsPredicted;
+        let passes = registered && observed.still_alive.count == 0;
+        let mut details: Vec<String> = observed.describe().iter().map(clean::line).collect();
+        let mut outputs = observed_outputs(&observed, &prediction, &owners);
+        outputs.unknown = unpredicted.map(str::to_owned);
+        if passes {
+            let bytes = serde_json::to_vec(&observed).unwrap_or_default();
+            outputs.evidence = Some(
+                context
+                    .save_as_output("outcome.json", bytes, &mut details)
+                    .await,
+            );
+        }
+        Ok(passes_if(
+            passes,
+            summarize(&observed) + &phrase(". ", unpredicted, ""),
+        )
+        .with_details(details)
+        .with_outputs(outputs.into()))
+    }
+}
+
+/// Reports that nothing could be compared. `why` is a sentence.
+fn unknown_outcome(why: &str) -> Report {
+    let why = clean::line(why);
+    Report::passes(format!("it is unknown what happened to the tasks. {why}"))
+        .with_outputs(json!({ "as_predicted": "unknown", "unknown": why }))
+}
+
+/// Summarizes how many tasks are gone and how many were restarted; before that, only differences.
+fn summarize(observed: &Observed) -> String {
+    let gone = match (observed.lost(), observed.describe_lost()) {
+        (0, _) => "no task is gone".to_owned(),
+        (1, reasons) => format!("1 task is gone ({reasons})"),
+        (count, reasons) => format!("{count} tasks are gone ({reasons})"),
+    };
+    let again = match observed.lost_sum(|job| job.again) {
+        0 => String::new(),
+        1 => ", 1 of them is running again".to_owned(),
+        count => format!(", {count} of them are running again"),
+    };
+    let summary = format!("{gone}{again}; {} were kept", observed.kept);
+    if observed.is_as_predicted() {
+        return format!("as predicted: {summary}");
+    }
+    let difference = observed
+        .describe()
+        .first()
+        .map(|sentence| clean::line(sentence.trim_end_matches('.')));
+    format!(
+        "this differs from the prediction: {}; {summary}",
+        difference.unwrap_or_default()
+    )
+}
+
+fn owners_by_job(impact: &RestoreImpact) -> BTreeMap<String, Vec<String>> {
+    impact
+        .by_job
+        .iter()
+        .map(|job| (job.job.clone(), job.owners.clone()))
+        .collect()
+}
+
+fn observed_outputs(
+    observed: &Observed,
+    prediction: &ImpactPrediction,
+    owners: &BTreeMap<String, Vec<String>>,
+) -> Outputs {
+    let differing: BTreeSet<&str> = [
+        &observed.gone_unpredicted,
+        &observed.still_alive,
+        &observed.not_restarted,
+    ]
+    .into_iter()
+    .flat_map(|tasks| tasks.ids.iter().map(String::as_str))
+    .collect();
+    let mut jobs: BTreeSet<String> = BTreeSet::new();
+    prediction.for_each_task(|job, id, _| {
+        if differing.contains(id) {
+            jobs.insert(job.to_owned());
+        }
+    });
+    let contacts: BTreeSet<&String> = jobs
+        .iter()
+        .filter_map(|job| owners.get(job))
+        .flatten()
+        .collect();
+    let without_owner = jobs
+        .iter()
+        .filter(|job| owners.get(*job).is_none_or(Vec::is_empty))
+        .count();
+    let lost: Vec<String> = observed
+        .killed
+        .ids
+        .iter()
+        .chain(&observed.killed_besides.ids)
+        .chain(&observed.gone_unpredicted.ids)
+        .take(IDS_MAX)
+        .map(clean::line)
+        .collect();
+    let differences: Vec<String> = if observed.is_as_predicted() {
+        Vec::new()
+    } else {
+        let gone = differing.iter().take(IDS_MAX).map(clean::line);
+        observed.describe().into_iter().chain(gone).collect()
+    };
+    let lost_jobs = observed.lost_jobs.iter().take(JOBS_MAX).map(|lost| {
+        json!({
+            "job": clean::line(&lost.job),
+            "tasks": lost.tasks,
+            "again": lost.again,
+            "since_ms": lost.since_ms,
+            "awaited": lost.awaited,
+            "for_good": lost.lost_for_good(),
+            "unknown": lost.unknown,
+            "owners": owners.get(&lost.job).into_iter().flatten().map(clean::line).collect::<Vec<_>>(),
+        })
+    });
+    Outputs {
+        as_predicted: observed.is_as_predicted(),
+        killed: observed.killed.count,
+        killed_besides: observed.killed_besides.count,
+        killed_later: observed.killed_later.count,
+        lost_text: observed.describe_lost(),
+        again: observed.lost_sum(|job| job.again),
+        for_good: observed.lost_sum(LostJob::lost_for_good),
+        lost_jobs: lost_jobs.collect(),
+        still_alive: observed.still_alive.count,
+        kept: observed.kept,
+        ended: observed.ended,
+        gone_unpredicted: observed.gone_unpredicted.count,
+        restarted: observed.restarted.count,
+        not_restarted: observed.not_restarted.count,
+        new: observed.new.count,
+        lost,
+        differences,
+        owners_text: join_owners(contacts.into_iter().cloned().collect(), without_owner),
+        unknown: None,
+        evidence: None,
+    }
+}

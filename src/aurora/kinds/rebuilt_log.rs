@@ -1,0 +1,485 @@
+//! `rebuilt_log`: builds one log from all readable data of the stopped replicas, and checks it like a backup.
+//!
+//! Each host returns the readable entries of its replica; `replog` merges them. The result is saved as
+//! evidence, so that every host gets the same bytes. Nothing on a host is changed.
+//!
+//! That file is only on the machine that built it. After a take-over, the same log is built again, from the old logs
+//! under their new names if the session has renamed them.
+
+use futures_util::future::join_all;
+
+use super::{
+    backups::count_or_unknown,
+    earlier_outputs::replica_path,
+    impact::fetch_live_side,
+    log_begin::{last_written_positions, parse_begin},
+    progress::read_replica,
+    restored_log::{corresponding_path, renamed_path},
+    unknown_tasks,
+};
+use crate::remote_check::{self, FileProbe, FileReport};
+use actions::{
+    declare::register_names,
+    evidence::{EvidenceError, EvidenceStore},
+    prelude::*,
+};
+use aurora::impact::{BackupSide, MasterAnswer, assess};
+use logs::replog::{
+    FirstPosition, MemoryDir, RebuildInput, RebuildOutput, RebuildReport, ReplicaInspection,
+    TaskIndex, describe_spans, describe_with_count, files_with_wal, readable_files,
+    rebuild_and_verify, verdict::describe_replica,
+};
+use runbook::kind::file_name;
+use text::digest::sha256_hex;
+
+fields! {
+    /// Builds one log from everything that can still be read in the replicas, damaged ones included. It stays in the
+    /// session's directory until `initialize_log` writes it to the hosts. It changes nothing on a host.
+    ///
+    /// Outputs:
+    /// - `fit`: `yes` if a scheduler can start with it, otherwise `no`; `why` has the reason
+    /// - `log`: the file
+    /// - `begin`: its first position, or `none` if it keeps the positions of the old log
+    /// - `from`: the hosts that contributed entries
+    /// - `loses`: what no replica has
+    /// - `newer`: `yes` if an excluded host may have newer entries
+    /// - `replicas`: a table with `host`, `holds` and `gives`
+    /// - `starts`: the number of tasks in the log that do not run. They are started again
+    /// - `kills`, `kills_text`, `spares`, `killed_jobs`, `owners_text`: as for `unknown_tasks`
+    /// - `costs`: the same, with everything else to know before choosing this log
+    pub struct RebuiltLog {
+        /// The register with each host's `replica` outputs, read while the schedulers were stopped.
+        pub replicas: String,
+        /// The host whose log counts if two replicas have different ones.
+        pub around: Text,
+        /// The first position of the new log, from `log_begin`; `none` keeps the positions of the old log.
+        pub begin: Text,
+        /// Base URL of the Mesos master.
+        pub master: Text,
+        /// The register with each host's `log_lines` outputs. They show the last position that a leader wrote.
+        pub logs: Option<String> = default,
+    }
+}
+
+impl Spec for RebuiltLog {
+    fn outputs(&self) -> Option<Vec<String>> {
+        // The order of the members depends on the result, so no struct can describe them.
+        let own = [
+            "fit", "why", "log", "begin", "from", "loses", "newer", "replicas", "starts", "page",
+        ];
+        Some(
+            own.iter()
+                .chain(&unknown_tasks::OUTPUTS)
+                .map(ToString::to_string)
+                .collect(),
+        )
+    }
+
+    fn describe(&self) -> String {
+        format!(
+            "build one log from all replicas; if they differ, the log of {} counts",
+            self.around
+        )
+    }
+
+    fn needed_registers(&self) -> Vec<&str> {
+        register_names(&self.replicas, &[&self.logs])
+    }
+
+    fn validate(&self, checker: &mut Checker<'_>, path: &DocPath) {
+        checker.check_http_url(&self.master, &path.key("master"));
+    }
+}
+
+/// Name of the saved file: the write-ahead log of the new database with all entries.
+const SAVED_LOG_NAME: &str = "rebuilt-log.bin";
+/// Value for "keep the positions of the old log".
+const IN_PLACE: &str = "none";
+
+#[async_trait]
+impl Probe for RebuiltLog {
+    async fn check(&self, context: &Context<'_>) -> CheckResult {
+        let begin = parse_begin(&self.begin)?.map(FirstPosition::new);
+        let begin = begin.transpose().map_err(error_text)?;
+        let hosts = context.results(&self.replicas).map(|(host, _)| host);
+        let hosts: Vec<&HostName> = hosts.filter(|host| !context.is_excluded(host)).collect();
+        let results = join_all(hosts.iter().map(async |host| {
+            let path = replica_path(context, &self.replicas, host.as_str());
+            fetch_readable_entries(context, host, path.ok_or("its log is unknown")?).await
+        }))
+        .await;
+        let (mut sources, mut notes) = (Vec::new(), Vec::new());
+        for (host, inspection) in hosts.into_iter().zip(results) {
+            match inspection {
+                Ok(files) => sources.extend(files.map(|files| (host.clone(), files))),
+                Err(why) => notes.push(format!("{host} could not be read: {why}")),
+            }
+        }
+        let around = self.around.as_str().trim().to_owned();
+        let built = tokio::task::spawn_blocking(move || build_log(&sources, &around, begin)).await;
+        let (built, inspection) =
+            match built.map_err(|error| format!("the log could not be built: {error}"))? {
+                Ok(built) => built,
+                Err(why) => return Ok(unusable_report(&why, notes)),
+            };
+        let written = last_written_positions(context, self.logs.as_deref());
+        let loses = describe_loss(&built.report, written.into_values().max());
+        let mut outputs = predict_impact(context, self.master.as_str(), &inspection).await;
+        let mut details = vec![
+            format!("the new log: {}", describe_replica(&inspection)),
+            format!("lost: {loses}"),
+        ];
+        details.extend(built.report.replicas.iter().map(|replica| {
+            let gives = if replica.gives.is_empty() {
+                "nothing more".to_owned()
+            } else {
+                describe_spans(&replica.gives)
+            };
+            let why = phrase("; NOT USED: ", &replica.refused, "");
+            clean::line(format!(
+                "{}: has {} positions, provided {gives}{why}",
+                replica.name, replica.count
+            ))
+        }));
+        details.append(&mut notes);
+        let log = built
+            .files
+            .into_iter()
+            .next()
+            .map(|(_, bytes)| bytes)
+            .unwrap_or_default();
+        let saved = context
+            .save_as_output(SAVED_LOG_NAME, log, &mut details)
+            .await;
+        if saved.is_null() {
+            return Ok(unusable_report(
+                "the log cannot be saved in the session's directory",
+                details,
+            ));
+        }
+        add_log_outputs(
+            &mut outputs,
+            &built.report,
+            &loses,
+            &context.excluded_hosts(),
+            saved,
+            &details,
+        );
+        let message = format!("{}; loses {loses}", describe_replica(&inspection));
+        Ok(Report::passes(message)
+            .with_details(details)
+            .with_outputs(outputs))
+    }
+}
+
+fn build_log(
+    sources: &[(HostName, MemoryDir)],
+    around: &str,
+    begin: Option<FirstPosition>,
+) -> Result<(RebuildOutput, ReplicaInspection), String> {
+    let parts: Vec<RebuildInput<'_>> = sources
+        .iter()
+        .map(|(host, source)| RebuildInput {
+            name: host.0.clone(),
+            source,
+        })
+        .collect();
+    let base = Some(around).filter(|around| parts.iter().any(|part| part.name == *around));
+    rebuild_and_verify(&parts, base, begin).map_err(error_text)
+}
+
+/// Returns the log that an earlier step built, for the replica at `path`.
+pub(super) async fn recovered_log(
+    context: &Context<'_>,
+    register: &str,
+    path: &str,
+) -> Result<Vec<u8>, ActionError> {
+    /// All hosts ask at the same time, and one of them builds the log for the others.
+    static BUILDING: tokio::sync::Mutex<()> = tokio::sync::Mutex::const_new(());
+    let outputs = context.first_result(register).unwrap_or(&Value::Null);
+    let Some(saved) = outputs.get("log").filter(|log| !log.is_null()) else {
+        return refused("no log was recovered: nothing was written");
+    };
+    let _only_one = BUILDING.lock().await;
+    match context.read_evidence(saved).await {
+        Ok(log) => return Ok(log),
+        Err(error @ (EvidenceError::NoSession | EvidenceError::NotNamed)) => {
+            return refused(error.to_string());
+        }
+        Err(_) => context
+            .sink
+            .note("the recovered log is not on this machine: building it again from the old logs"),
+    }
+    let log = build_again(context, outputs, path).await.map_err(|why| {
+        ActionError::Refused(format!(
+            "the recovered log is not on this machine, and the same log cannot be built again: {why}. Nothing was \
+             written. Run the step again when every host answers, or abort (A), which restores the old logs, and start again"
+        ))
+    })?;
+    let file = saved.get("file").and_then(Value::as_str);
+    if let Some((store, file)) = context.env.evidence.as_ref().zip(file)
+        && let Err(error) = store.import(file_name(file), &log)
+    {
+        context.sink.note(&format!(
+            "the log cannot be saved, so each host builds it again: {error}"
+        ));
+    }
+    Ok(log)
+}
+
+/// Builds the log that these outputs describe. Only exactly that log will do, because a person has agreed to its losses,
+/// and some hosts may have it already.
+async fn build_again(
+    context: &Context<'_>,
+    outputs: &Value,
+    path: &str,
+) -> Result<Vec<u8>, String> {
+    let text = |pointer| {
+        outputs
+            .pointer(pointer)
+            .and_then(Value::as_str)
+            .unwrap_or_default()
+    };
+    let begin = parse_begin(&text("/begin").into())?.map(FirstPosition::new);
+    let (begin, sha256) = (
+        begin.transpose().map_err(error_text)?,
+        text("/log/sha256").to_owned(),
+    );
+    let rows = outputs
+        .get("replicas")
+        .and_then(Value::as_array)
+        .into_iter()
+        .flatten();
+    let mut hosts: Vec<HostName> = rows
+        .filter_map(|row| Some(row.get("host")?.as_str()?.into()))
+        .collect();
+    // The first row is the host whose log counts. The replicas were read in the order of their names.
+    let around = hosts.first().map(|host| host.0.clone()).unwrap_or_default();
+    hosts.sort();
+    let results = join_all(hosts.iter().map(async |host| {
+        if context.is_excluded(host) {
+            return Err("it is excluded".to_owned());
+        }
+        fetch_readable_entries(context, host, &corresponding_path(context, host, path)).await
+    }))
+    .await;
+    let (mut sources, mut problems) = (Vec::new(), Vec::new());
+    for (host, result) in hosts.into_iter().zip(results) {
+        match result {
+            Ok(Some(files)) => sources.push((host, files)),
+            Ok(None) => problems.push(format!("the old log of {host} was not found")),
+            Err(why) => problems.push(format!("{host} could not be read: {why}")),
+        }
+    }
+    let built = tokio::task::spawn_blocking(move || {
+        let (built, _) = build_log(&sources, &around, begin).ok()?;
+        let (_, log) = built.files.into_iter().next()?;
+        (sha256_hex(&log) == sha256).then_some(log)
+    });
+    let log = built.await.map_err(error_text)?;
+    log.ok_or_else(|| problems.iter().joined_or("; ", "the old logs have changed"))
+}
+
+/// Returns the readable entries of a host's old replica, even if this session has renamed it; none if it is empty.
+async fn fetch_readable_entries(
+    context: &Context<'_>,
+    name: &HostName,
+    path: &str,
+) -> Result<Option<MemoryDir>, String> {
+    let host = context.env.hosts.get(name).ok_or("its log is unknown")?;
+    let session = context
+        .env
+        .evidence
+        .as_ref()
+        .and_then(EvidenceStore::session_name);
+    let renamed = match session {
+        Some(session) => renamed_path(&*host, path.trim_end_matches('/'), &session).await?,
+        None => None,
+    };
+    let path = renamed.as_deref().unwrap_or(path);
+    let remote = context.for_host(name, host);
+    let result = remote_check::read(
+        &remote,
+        FileProbe::Readable {
+            path: path.to_owned(),
+        },
+    )
+    .await;
+    let log = match verify_transfer(result) {
+        // The answer was too long for the program on the host, so the files are read over ssh.
+        Err(TransferError::Truncated) => {
+            verify_transfer(read_entries_on_host(&remote, path).await?)
+        }
+        log => log,
+    };
+    match log {
+        Ok(None) => Ok(None),
+        Ok(Some(log)) => {
+            let files = files_with_wal(log)
+                .into_iter()
+                .map(|(name, bytes)| (name.to_owned(), bytes));
+            Ok(Some(MemoryDir::new(path, files.collect())))
+        }
+        Err(TransferError::Truncated) => Err("not everything was transferred".to_owned()),
+        Err(TransferError::Unreadable(why)) => Err(why),
+    }
+}
+
+enum TransferError {
+    Truncated,
+    Unreadable(String),
+}
+
+/// Checks that the data of a host arrived completely.
+fn verify_transfer(result: FileReport) -> Result<Option<Vec<u8>>, TransferError> {
+    let digest = result.report.outputs.get("sha256").and_then(Value::as_str);
+    match (digest, result.values) {
+        (Some("none"), _) => Ok(None),
+        (Some(expected), Some(log)) if sha256_hex(&log) == expected => Ok(Some(log)),
+        (Some(_), _) => Err(TransferError::Truncated),
+        (None, _) => Err(TransferError::Unreadable(result.report.seen)),
+    }
+}
+
+/// Reads the replica on the host of the context.
+pub(crate) async fn read_entries_on_host(
+    context: &Context<'_>,
+    path: &str,
+) -> Result<FileReport, String> {
+    let name = path.to_owned();
+    let files = read_replica(context, path, |source| {
+        readable_files(&RebuildInput { name, source })
+    })
+    .await?;
+    let values = files
+        .map_err(error_text)?
+        .into_iter()
+        .flatten()
+        .next()
+        .map(|(_, log)| log);
+    let (message, sha256) = match &values {
+        Some(log) => (format!("{} bytes", log.len()), sha256_hex(log)),
+        None => ("no entry".to_owned(), "none".to_owned()),
+    };
+    let report = Report::passes(message).with_outputs(json!({ "sha256": sha256 }));
+    Ok(FileReport { report, values })
+}
+
+/// Describes the entries that are missing in the new log. `written` is the last position in the schedulers' logs.
+fn describe_loss(report: &RebuildReport, written: Option<u64>) -> String {
+    let mut lost = Vec::new();
+    if report.missing_count > 0 {
+        lost.push(format!(
+            "the entries at {}",
+            describe_with_count(report.missing_count, &report.missing)
+        ));
+    }
+    if let Some(last) = written.filter(|last| *last > report.end) {
+        lost.push(format!(
+            "the entries after position {}, if there were any: the scheduler logs mention position {last}, \
+             perhaps from before a log was initialized",
+            report.end
+        ));
+    }
+    lost.iter()
+        .joined_or(", and ", "nothing, as far as is known")
+}
+
+/// Predicts which tasks Aurora kills and restarts if it starts with this log.
+async fn predict_impact(
+    context: &Context<'_>,
+    master: &str,
+    inspection: &ReplicaInspection,
+) -> Value {
+    if !inspection.content.held.complete {
+        return unknown_tasks::unknown_kills_report("the log could not be read completely").outputs;
+    }
+    let live = fetch_live_side(context, master).await;
+    let framework = inspection.content.held.framework_id.clone();
+    let tasks = inspection.tasks();
+    let side = BackupSide::from_log(framework.clone(), &live, |id| tasks.status(id));
+    let mut outputs = unknown_tasks::impact_report(&assess(&side, &live)).outputs;
+    let starts = count_restarts(&live.master, framework.as_deref(), tasks);
+    add_member(&mut outputs, "starts", count_or_unknown(starts));
+    outputs
+}
+
+/// Returns the number of tasks in the log that are no longer running.
+fn count_restarts(
+    master: &MasterAnswer,
+    framework: Option<&str>,
+    tasks: &TaskIndex,
+) -> Option<u64> {
+    let MasterAnswer::Answered(state) = master else {
+        return None;
+    };
+    let running = state.framework(framework?)?.tasks.alive();
+    Some(tasks.count_not_running(running.map(|task| task.id)))
+}
+
+/// Adds the outputs that describe the new log, and extends `costs`.
+fn add_log_outputs(
+    outputs: &mut Value,
+    report: &RebuildReport,
+    loses: &str,
+    excluded: &[String],
+    log: Value,
+    details: &[String],
+) {
+    let Some(outputs) = outputs.as_object_mut() else {
+        return;
+    };
+    let contributors = report
+        .replicas
+        .iter()
+        .filter(|replica| !replica.gives.is_empty())
+        .map(|replica| replica.name.as_str());
+    let rows = report.replicas.iter().map(|replica| {
+        let gives = if replica.refused.is_some() {
+            "another log".to_owned()
+        } else {
+            describe_spans(&replica.gives)
+        };
+        json!({ "host": replica.name, "holds": describe_spans(&replica.holds), "gives": gives })
+    });
+    let begin = report
+        .begins_at
+        .map_or_else(|| IN_PLACE.to_owned(), |begin| begin.to_string());
+    let members = json!({
+        "fit": "yes", "log": log, "begin": begin, "from": contributors.joined(" and "), "loses": loses,
+        "newer": yes_no(!excluded.is_empty()), "replicas": rows.collect::<Vec<_>>(), "page": details,
+    });
+    outputs.extend(members.as_object().cloned().unwrap_or_default());
+    let mut costs = Vec::new();
+    if !excluded.is_empty() {
+        let hosts = excluded.join(", ");
+        costs.push(format!(
+            "{hosts} IS EXCLUDED AND MAY HAVE NEWER ENTRIES than this log: power it on first, if you can. Once the \
+             schedulers run with this log, entries that only {hosts} has are lost"
+        ));
+    }
+    if let Some(Value::String(kills)) = outputs.get("costs") {
+        costs.push(kills.clone());
+    }
+    if let Some(starts @ 1..) = outputs.get("starts").and_then(Value::as_u64) {
+        costs.push(format!(
+            "{starts} tasks that have ended since then are STARTED AGAIN"
+        ));
+    }
+    if !costs.is_empty() {
+        outputs.insert("costs".to_owned(), json!(costs.join(". ")));
+    }
+}
+
+/// Reports that no log can be built, and why.
+fn unusable_report(why: &str, notes: Vec<String>) -> Report {
+    let why = clean::line(why);
+    let mut details = vec![why.clone()];
+    details.extend(notes);
+    let outputs = json!({
+        "fit": "no", "why": why, "from": "", "loses": "everything", "newer": "no", "begin": IN_PLACE, "kills_text": why, "page": details,
+    });
+    Report::passes(format!("no log can be recovered: {why}"))
+        .with_details(details)
+        .with_outputs(outputs)
+}

@@ -1,0 +1,379 @@
+//! `verdict`: weighs the replicas of all hosts, with the results of earlier steps.
+
+use serde::Deserialize as _;
+
+use super::earlier_outputs::{
+    LogEndOutputs, combine_with_watched, end_outputs, load_replicas, log_summaries, replica_path,
+};
+use actions::{declare::register_names, prelude::*};
+use logs::{
+    logscan::{judge_leadership, unusual_messages},
+    replog::{
+        PositionSpan,
+        verdict::{
+            self, AnswerCheck, LogDecision, TriageAnswer, TriageAnswers, TriageQuestion,
+            VerdictInput,
+        },
+    },
+};
+
+fields! {
+    /// Judges the replicated log from the results of earlier steps.
+    ///
+    /// Outputs:
+    /// - `decision`: `healthy`, `reinitialize`, `survivor`, `one_replica`, `not_the_log` or `cannot_tell`
+    /// - `headline`, `diagnosis`: the decision in words, and the situation in a few words
+    /// - `reason`, `because`, `reasons`: the first reason, its beginning, and all reasons
+    /// - `way`, `way_back`: `restore` or `recover the log`, and what that does
+    /// - `copy_loses`: what is lost if the last good copy is written to the others
+    /// - `if_left`: what happens to the cluster if nothing is done
+    /// - `host`, `path`: the replica that the decision is about, and its log
+    /// - `initialize`: `yes` or `no`
+    /// - `replicas`: a table with `host`, `log`, `holds` and `fit`
+    /// - `flapping`, `messages`, `damaged`: the evidence's answer to each question, `yes`, `no` or `unsure`; `seen` has
+    ///   them in words
+    /// - `contradicted`, `challenge`: `yes` if one of your answers contradicts the evidence, and which one
+    /// - `contrary`: `none`, `one` or `several` voting replicas next to a good quorum have another state that could replace
+    ///   it. `host` is the first of them
+    /// - `unnamed`: how many replicas of the quorum are missing from the inventory, or `none`
+    /// - `missing`: what could not be read
+    /// - `copy_first`: hosts whose log must be backed up first
+    /// - `verdict`: everything, each reason with its evidence
+    /// - `last_position`, `new_begin`: the highest position that was read, and the `begin` of a new log for
+    ///   `initialize_log`
+    /// - `all_read`, `unread`: `yes` or `no`, and the hosts whose last position is unknown
+    pub struct Verdict {
+        /// The register with each host's `replica` outputs.
+        pub replicas: String,
+        /// The register with each host's `log_lines` outputs.
+        pub logs: Option<String> = default,
+        /// The register with the outputs of `leadership`, if the leader was watched.
+        pub watched: Option<String> = default,
+        /// The register with the outputs of `master`. An empty log does not count as good while tasks are running.
+        pub running: Option<String> = default,
+        /// The register of an earlier `verdict` that found a log to recover. Its missing entries are known to be lost, and
+        /// do not count against the copies.
+        pub brought_back: Option<String> = default,
+        /// The quorum size.
+        pub quorum: Text,
+        /// The engineer's own answer: does the leader keep changing?
+        pub flapping: Text,
+        /// The engineer's own answer: are there unusual replica messages?
+        pub messages: Text,
+        /// The engineer's own answer: is a log missing or corrupt?
+        pub damaged: Text,
+        /// True if the schedulers must be stopped. The check fails if a process had a log open while it was read, because
+        /// positions that less than a quorum has cannot be judged then.
+        #[serde(default)]
+        pub stopped: bool,
+    }
+}
+
+outputs! {
+    struct Outputs {
+        decision: &'static str,
+        contrary: &'static str,
+        initialize: bool,
+        reason: String,
+        host: String,
+        path: String,
+        headline: String,
+        diagnosis: Value,
+        way_back: String,
+        way: &'static str,
+        unnamed: String,
+        copy_loses: Value,
+        if_left: Value,
+        because: String,
+        replicas: Value,
+        seen: String,
+        flapping: Value,
+        messages: Value,
+        damaged: Value,
+        reasons: Vec<String>,
+        missing: Vec<String>,
+        contradicted: bool,
+        challenge: String,
+        copy_first: Value,
+        verdict: Value,
+        page: Vec<String>,
+        ends: LogEndOutputs,
+    }
+}
+
+impl Spec for Verdict {
+    fn outputs(&self) -> Option<Vec<String>> {
+        Some(Outputs::names())
+    }
+
+    fn formats(&self) -> Vec<(&Text, ValueFormat<'_>)> {
+        vec![(&self.quorum, ValueFormat::Quorum(None))]
+    }
+
+    fn describe(&self) -> String {
+        format!(
+            "judge the log from `{}`, quorum {}",
+            self.replicas, self.quorum
+        )
+    }
+
+    fn needed_registers(&self) -> Vec<&str> {
+        register_names(
+            &self.replicas,
+            &[&self.logs, &self.watched, &self.running, &self.brought_back],
+        )
+    }
+
+    fn needs_own_stops(&self) -> bool {
+        true
+    }
+}
+
+/// Added to the advice to back up the survivor.
+const MANUAL_BACKUP_NOTE: &str =
+    "you need that backup only if you work by hand: Firstlight renames the old logs and keeps them";
+
+#[async_trait]
+impl Probe for Verdict {
+    async fn check(&self, context: &Context<'_>) -> CheckResult {
+        let quorum = parse_quorum(&self.quorum)?;
+        let (replicas, mut notes) = load_replicas(context, &self.replicas).await?;
+        let summaries = self
+            .logs
+            .as_ref()
+            .map(|logs| log_summaries(context, logs))
+            .unwrap_or_default();
+        let (leadership, leading) = judge_leadership(&summaries);
+        let evidence = VerdictInput {
+            replicas,
+            quorum,
+            answers: TriageAnswers {
+                failing_over: parse_answer(&self.flapping)?,
+                unusual_messages: parse_answer(&self.messages)?,
+                log_corrupt: parse_answer(&self.damaged)?,
+            },
+            leadership: combine_with_watched(leadership, context, self.watched.as_deref()),
+            leadership_description: leading,
+            messages: unusual_messages(&summaries),
+            excluded: context.excluded_hosts(),
+            running_tasks: running_task_count(context, self.running.as_deref()),
+            accepted_losses: known_lost_positions(context, self.brought_back.as_deref()),
+            ..VerdictInput::default()
+        };
+        if let Some(live) = evidence
+            .replicas
+            .iter()
+            .find(|replica| self.stopped && replica.is_running)
+        {
+            let host = clean::line(&live.host);
+            return Ok(Report::fails(format!(
+                "a process had the replica on {host} open while it was read: stop that process, and check again"
+            )));
+        }
+        let mut judged = verdict::judge(&evidence);
+        judged.missing.append(&mut notes);
+        let running = self.running.as_deref();
+        judged
+            .missing
+            .extend(unverified_empty_log(context, running, &evidence));
+        let (decision, host) = (judged.decision.as_str(), judged.decision.host());
+        let is_survivor = matches!(judged.decision, LogDecision::DoNotTouchSurvivor { .. });
+        let reasons: Vec<String> = judged
+            .reasons
+            .iter()
+            .map(|reason| reason.text.clone())
+            .collect();
+        let reason = reasons
+            .first()
+            .map_or("no reason was found", String::as_str);
+        let mut details = vec![judged.headline()];
+        details.extend(is_survivor.then(|| MANUAL_BACKUP_NOTE.to_owned()));
+        details.extend(
+            judged
+                .answers
+                .iter()
+                .map(describe_answer_check)
+                .chain(reasons.clone()),
+        );
+        for missing in &judged.missing {
+            details.push(format!("unknown: {missing}"));
+        }
+        let [flapping, messages, damaged] =
+            [TriageQuestion::A1, TriageQuestion::A2, TriageQuestion::A3].map(|question| {
+                let answer = judged
+                    .answers
+                    .iter()
+                    .find(|check| check.question == question);
+                answer.map(|check| check.evidence.as_str()).into()
+            });
+        let report = Report::passes(format!(
+            "{decision}: {reason}{}",
+            context.excluded_hosts_note()
+        ));
+        let outputs = Outputs {
+            decision,
+            contrary: none_one_or_several(judged.conflicting_hosts().len()),
+            initialize: judged.decision == LogDecision::Reinitialize,
+            reason: reason.to_owned(),
+            host: host.unwrap_or_default().to_owned(),
+            path: host
+                .and_then(|host| replica_path(context, &self.replicas, host))
+                .unwrap_or_default()
+                .to_owned(),
+            headline: judged.headline(),
+            diagnosis: json!(judged.diagnosis()),
+            way_back: describe_recovery(&judged, &evidence),
+            way: if is_survivor {
+                "recover the log"
+            } else {
+                "restore a backup"
+            },
+            unnamed: match evidence.unlisted_replicas() {
+                0 => "none".to_owned(),
+                count => count.to_string(),
+            },
+            copy_loses: json!(judged.describe_copy_loss()),
+            if_left: json!(judged.describe_abort()),
+            because: reason.split(". ").next().unwrap_or_default().to_owned(),
+            replicas: json!(judged.replicas),
+            seen: describe_evidence(&judged.answers),
+            flapping,
+            messages,
+            damaged,
+            reasons,
+            missing: judged.missing.clone(),
+            contradicted: judged.contradicted_answers().next().is_some(),
+            challenge: judged
+                .contradicted_answers()
+                .map(describe_contradiction)
+                .joined("; "),
+            copy_first: json!(judged.copy_first),
+            verdict: json!(judged),
+            page: details.clone(),
+            ends: end_outputs(context, &self.replicas)?,
+        };
+        Ok(report.with_details(details).with_outputs(outputs.into()))
+    }
+}
+
+/// Describes how the state can be recovered, and which excluded hosts may still have it.
+fn describe_recovery(judged: &verdict::LogVerdict, evidence: &VerdictInput) -> String {
+    let way = judged.describe_recovery();
+    let (is_restore, unnamed) = (
+        judged.decision == LogDecision::Reinitialize,
+        evidence.unlisted_replicas(),
+    );
+    let excluded = evidence.excluded.join(" and ");
+    match evidence.excluded.as_slice() {
+        [] if is_restore && unnamed > 0 => {
+            format!("{way}. {unnamed} more, not in the inventory, MAY STILL HAVE THE LOG")
+        }
+        [_, ..] if is_restore => format!("{way}. {excluded} (excluded) MAY STILL HAVE THE LOG"),
+        [_, ..] if judged.decision.as_str() == "survivor" => {
+            format!("{way}. {excluded} (excluded) MAY HAVE NEWER ENTRIES")
+        }
+        _ => way,
+    }
+}
+
+pub(super) fn parse_quorum<T: std::str::FromStr>(text: &Text) -> Result<T, String> {
+    parse_number(text.as_str(), "a number").map_err(|why| format!("the quorum {why}"))
+}
+
+/// Returns what the evidence says about each question.
+fn describe_evidence(answers: &[AnswerCheck]) -> String {
+    let (mut present, mut absent, mut unknown) = (Vec::new(), Vec::new(), Vec::new());
+    for check in answers {
+        let mut finding = check.question.label().to_owned();
+        if check.contradicts {
+            finding = format!("{finding} (you said {})", check.answered.as_str());
+        }
+        match check.evidence {
+            TriageAnswer::Yes => present.push(finding),
+            TriageAnswer::No => absent.push(format!("no {finding}")),
+            TriageAnswer::Unsure => unknown.push(finding),
+        }
+    }
+    let known = present.iter().chain(&absent).joined_or(", ", "nothing");
+    if unknown.is_empty() {
+        return known;
+    }
+    format!("{known}. Unknown: {}", unknown.join(", "))
+}
+
+/// Returns how many tasks the Mesos master listed, if it answered.
+pub(super) fn running_task_count(context: &Context<'_>, register: Option<&str>) -> Option<u64> {
+    context
+        .results(register?)
+        .find_map(|(_, outputs)| outputs["tasks"].as_u64().or(outputs["at_least"].as_u64()))
+}
+
+/// Warns that a log without tasks could not be compared with the running ones.
+fn unverified_empty_log(
+    context: &Context<'_>,
+    running: Option<&str>,
+    evidence: &VerdictInput,
+) -> Option<String> {
+    if context.first_result(running?)?["tasks"].is_u64() || evidence.running_tasks > Some(0) {
+        return None;
+    }
+    let empty = evidence.replicas.iter().find(|replica| {
+        let held = replica
+            .summary
+            .as_ref()
+            .map(|summary| &summary.content.held);
+        held.is_some_and(|held| held.complete && held.tasks == 0)
+    })?;
+    Some(format!(
+        "{} has no task in its log, and it is unknown whether tasks run: if they do, that log was lost",
+        empty.host
+    ))
+}
+
+fn none_one_or_several(number: usize) -> &'static str {
+    match number {
+        0 => "none",
+        1 => "one",
+        _ => "several",
+    }
+}
+
+/// Returns what the recovered log lacks, according to its verdict.
+pub(super) fn known_lost_positions(
+    context: &Context<'_>,
+    brought_back: Option<&str>,
+) -> Vec<PositionSpan> {
+    let result = brought_back.and_then(|register| context.first_result(register));
+    let judged =
+        result.and_then(|outputs| verdict::LogVerdict::deserialize(outputs.get("verdict")?).ok());
+    judged.map(|judged| judged.lacks).unwrap_or_default()
+}
+
+/// Describes an answer that contradicts the evidence.
+fn describe_contradiction(check: &AnswerCheck) -> String {
+    let (asked, answered, says) = (&check.asked, check.answered.as_str(), &check.says);
+    format!("you answered {answered} to \u{201c}{asked}?\u{201d}; the evidence: {says}")
+}
+
+fn describe_answer_check(check: &AnswerCheck) -> String {
+    let sign = text_if(check.contradicts, ", AGAINST THE EVIDENCE");
+    let (question, asked, answered) = (check.question, &check.asked, check.answered.as_str());
+    let you = text_if(
+        check.answered != TriageAnswer::Unsure,
+        format!("you {answered}, "),
+    );
+    format!(
+        "{question:?} {asked}: {you}evidence {}{sign} ({})",
+        check.evidence.as_str(),
+        check.says
+    )
+}
+
+fn parse_answer(text: &Text) -> Result<TriageAnswer, String> {
+    match text.as_str().trim() {
+        "yes" => Ok(TriageAnswer::Yes),
+        "no" => Ok(TriageAnswer::No),
+        "unsure" | "" => Ok(TriageAnswer::Unsure),
+        other => Err(format!("{other:?} is neither yes, no nor unsure")),
+    }
+}

@@ -1,0 +1,113 @@
+//! Writes an inventory as YAML with comments. It quotes values if necessary. A comment never contains a line break.
+
+use serde::Serialize;
+use serde_json::{Value, json};
+
+use runbook::{
+    inventory::{Reach, SshConfig},
+    raw,
+};
+
+/// A comment after a value ends at this column at the latest. A longer one goes above it.
+const WIDTH: usize = 110;
+/// Longest comment, in characters.
+const COMMENT_CHARS_MAX: usize = 400;
+/// The column at which comments begin, so that they are aligned.
+const VALUE_WIDTH: usize = 44;
+
+/// The text so far.
+#[derive(Default)]
+pub struct YamlWriter(pub String);
+
+impl YamlWriter {
+    /// Adds a line unchanged. Never pass text from a host.
+    pub fn line(&mut self, text: &str) {
+        self.0.extend([text, "\n"]);
+    }
+
+    /// Adds a comment on a separate line.
+    pub fn comment(&mut self, indent: usize, text: &str) {
+        self.line(&format!("{:indent$}# {}", "", one_line(text)));
+    }
+
+    /// Adds `key: value`, with its source as a comment.
+    pub fn value(&mut self, indent: usize, key: &str, value: impl Serialize, from: &str) {
+        self.commented_line(indent, &format!("{key}: {}", scalar(json!(value))), from);
+    }
+
+    /// Adds a value that may have parts, with its source as a comment.
+    pub fn block(&mut self, indent: usize, key: &str, value: impl Serialize, from: &str) {
+        let value = json!(value);
+        if !(value.is_object() || value.is_array()) {
+            return self.value(indent, key, value, from);
+        }
+        self.commented_line(indent, &format!("{}:", scalar(key.into())), from);
+        for line in raw::to_yaml(&value).lines() {
+            self.commented_line(indent + 2, line, "");
+        }
+    }
+
+    /// Adds a line, with its source as a comment.
+    pub fn commented_line(&mut self, indent: usize, text: &str, from: &str) {
+        let line = " ".repeat(indent) + text;
+        let from = one_line(from);
+        if !from.is_empty() {
+            let commented = format!("{line:<VALUE_WIDTH$}  # {from}");
+            if commented.chars().count() <= WIDTH {
+                return self.line(&commented);
+            }
+            self.comment(indent, &from);
+        }
+        self.line(&line);
+    }
+
+    /// Adds the ssh settings, unless they are the default.
+    pub fn ssh(&mut self, ssh: &SshConfig) {
+        if *ssh != SshConfig::default() {
+            self.block(0, "ssh", ssh, "");
+        }
+    }
+
+    /// Begins a host. Its variables follow.
+    pub fn begin_host(&mut self, name: &str, reach: &Reach, from: &str) {
+        self.value(6, "- name", name, from);
+        if let Reach::Ssh(ssh) = reach {
+            self.line("        reach:\n          ssh:");
+            self.value(12, "to", &ssh.to, "");
+            if let Some(port) = ssh.port {
+                self.value(12, "port", port, "");
+            }
+            if let Some(sudo) = &ssh.sudo {
+                self.value(12, "sudo", sudo, "sudo needs no password");
+            }
+            if ssh.same_machine {
+                self.commented_line(12, "same_machine: true", "several schedulers share it");
+            }
+        } else {
+            self.line("        reach: local");
+        }
+        self.line("        vars:");
+    }
+}
+
+/// Returns a value as YAML on one line.
+fn scalar(value: Value) -> String {
+    let text = raw::to_yaml(&value);
+    let text = text.trim_end_matches('\n');
+    // JSON keeps a text of several lines on one line.
+    if text.contains('\n') {
+        value.to_string()
+    } else {
+        text.to_owned()
+    }
+}
+
+fn one_line(text: &str) -> String {
+    let text: String = text.chars().take(COMMENT_CHARS_MAX).collect();
+    text.replace(is_unprintable, " ").trim().to_owned()
+}
+
+/// Returns whether a character ends a line or moves the cursor, also according to YAML.
+pub fn is_unprintable(char: char) -> bool {
+    char.is_control() || matches!(char, '\u{2028}' | '\u{2029}' | '\u{feff}')
+}

@@ -1,0 +1,48 @@
+//! Reports a session that is at work on the cluster, because nobody else can start one.
+
+use super::{
+    Doctor,
+    check_up::{CheckKind, CheckRow},
+};
+use actions::LockLocations;
+use driver::{
+    cluster_locks::{
+        describe_lock, how_to_continue, state_from_copy, unfinished_work, with_local_copy,
+    },
+    locate,
+};
+
+/// Returns a row for each session that has locked the cluster, and whether one of them has begun to change the hosts.
+pub async fn rows(doctor: &Doctor) -> (Vec<CheckRow>, bool) {
+    let places = LockLocations::from_inventory(doctor.inventory(), &doctor.env.hosts).await;
+    // Another row reports a host that does not answer.
+    let (lock, _) = places.find_locks().await;
+    let mut rows: Vec<CheckRow> = Vec::new();
+    let mut has_begun = false;
+    for lock in lock {
+        let (lock, advice) = match locate::sessions() {
+            Ok(sessions) => {
+                let lock = with_local_copy(&sessions, lock);
+                let advice = how_to_continue(&sessions, &lock, &doctor.cluster_arg);
+                (lock, advice)
+            }
+            Err(error) => (lock, error.to_string()),
+        };
+        has_begun |= match state_from_copy(&lock) {
+            Ok(state) => unfinished_work(&state).is_some(),
+            // An empty copy is that of a session that has started nothing.
+            Err(_) => !lock.journal_copy.is_empty(),
+        };
+        if !rows
+            .iter()
+            .any(|row| row.seen.contains(&lock.owner.session))
+        {
+            rows.push(
+                CheckKind::Session
+                    .bad(describe_lock(&lock))
+                    .with_advice(advice),
+            );
+        }
+    }
+    (rows, has_begun)
+}

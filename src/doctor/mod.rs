@@ -1,0 +1,157 @@
+//! `doctor`: checks a cluster's health, and whether it could be restored. Changes nothing.
+//!
+//! All systems share [`host`], which checks hosts in parallel, and [`runbook_checks`], which takes checks from the
+//! procedures. [`other_system`] needs nothing else. A system with more checks implements `System::check_up`.
+
+pub mod active_session;
+pub mod check_up;
+pub mod excluded_hosts;
+pub mod host;
+pub mod metrics;
+pub mod other_system;
+pub mod runbook_checks;
+pub mod text;
+
+use std::{path::Path, sync::Arc, time::Duration};
+
+use crate::system::System;
+use actions::{Environment, Secrets, check};
+use check_up::CheckState;
+use driver::{
+    connect,
+    exit::Exit,
+    locate,
+    output::{print, print_json},
+    runtime,
+};
+use runbook::{
+    inventory::{Inventory, scalar_text},
+    kind::Kind,
+    model::{HostName, LOCAL, Runbook},
+};
+use session::{AttemptId, CheckPurpose, CheckRequest, EarlierOutputs, Report};
+
+pub use host::CheckedHost;
+pub use metrics::metrics_file;
+
+/// Longest time for one check.
+pub const CHECK_TIMEOUT: Duration = Duration::from_secs(20);
+
+/// Shown for all checks on an unreachable host.
+pub const NOT_CHECKED: &str = "not checked, because the host cannot be reached";
+
+/// The cluster to check, and how to reach it.
+pub struct Doctor {
+    pub env: Environment,
+    /// The cluster as the user named it: its name, or the path of its inventory.
+    pub cluster_arg: String,
+    /// The shipped runbooks for its groups.
+    pub shipped: Vec<Runbook>,
+}
+
+impl Doctor {
+    fn connect(
+        inventory: Inventory,
+        request: &str,
+        shipped: Vec<Runbook>,
+    ) -> anyhow::Result<Arc<Self>> {
+        let hosts = connect::to_hosts(&inventory)?;
+        Ok(Arc::new(Self {
+            env: Environment::with_hosts(Arc::new(inventory), Secrets::default(), hosts),
+            cluster_arg: request.to_owned(),
+            shipped,
+        }))
+    }
+
+    pub fn inventory(&self) -> &Inventory {
+        &self.env.inventory
+    }
+
+    pub fn cluster_var(&self, name: &str) -> Option<String> {
+        self.inventory().cluster_var(name).as_ref().map(scalar_text)
+    }
+
+    /// Runs one check, as a session does.
+    pub async fn check(&self, host: HostName, kind: Kind, within: Duration) -> Report {
+        let request = CheckRequest {
+            purpose: CheckPurpose::Happened {
+                attempt: AttemptId(0),
+            },
+            host,
+            kind,
+            earlier_outputs: EarlierOutputs::new(),
+            delay_ms: 0,
+            timeout_ms: within.as_millis() as u64,
+        };
+        check(&self.env, &request).await
+    }
+
+    /// Runs one check on this machine.
+    pub async fn check_here(&self, kind: Kind) -> Report {
+        self.check(LOCAL.into(), kind, CHECK_TIMEOUT).await
+    }
+}
+
+/// Runs all checks and prints the results. Also writes them to `metrics`, if given.
+pub fn doctor(
+    cluster: &str,
+    json: bool,
+    metrics: Option<&Path>,
+    systems: &[&dyn System],
+) -> anyhow::Result<Exit> {
+    let (file, inventory) = locate::inventory(cluster)?;
+    let shipped = runbook_checks::shipped(&inventory)?;
+    let values = runbook_checks::unreadable_values(&shipped, &file, &inventory);
+    let doctor = Doctor::connect(inventory, cluster, shipped)?;
+    let runtime = runtime()?;
+    let own = systems
+        .iter()
+        .find_map(|system| system.check_up(&runtime, &doctor, &values));
+    let check_up =
+        own.unwrap_or_else(|| runtime.block_on(other_system::check_up(&doctor, &file, values)));
+    runtime.block_on(doctor.env.hosts.close());
+    if let Some(file) = metrics {
+        metrics::write(file, &check_up)?;
+    }
+    if json {
+        print_json(&check_up)?;
+    } else {
+        print(&text::text(&check_up))?;
+    }
+    Ok(match check_up.state {
+        CheckState::Well => Exit::Done,
+        CheckState::Unknown => Exit::Unknown,
+        CheckState::NotWell => Exit::Unhealthy,
+    })
+}
+
+/// Problems of a host that was away.
+#[derive(Default)]
+pub struct ReturnedHostProblems {
+    /// Things that a session left and that have to be repaired: a blocked start, isolating flags, an old log.
+    pub leftovers: Vec<String>,
+    /// Why its log is not known to be good yet: it could not be read, or it still copies from the others.
+    pub log: Vec<String>,
+}
+
+/// Checks a host that was away. An unreachable host is not repaired.
+pub fn check_returned_host(
+    state: &session::State,
+    host: &HostName,
+    systems: &[&dyn System],
+) -> anyhow::Result<ReturnedHostProblems> {
+    let inventory = state.inventory();
+    let shipped = runbook_checks::shipped(inventory)?;
+
+    let doctor = Doctor::connect(inventory.clone(), &inventory.cluster, shipped)?;
+    let runtime = runtime()?;
+    let own = systems
+        .iter()
+        .find_map(|system| system.returned_host(&runtime, &doctor, host));
+    let problems = own.unwrap_or_else(|| ReturnedHostProblems {
+        leftovers: runtime.block_on(other_system::unrepaired(&doctor, state, host)),
+        log: Vec::new(),
+    });
+    runtime.block_on(doctor.env.hosts.close());
+    Ok(problems)
+}

@@ -1,0 +1,203 @@
+//! Takes checks from runbooks, as far as they are known without a session.
+
+use serde_json::Value;
+
+use super::{
+    CheckedHost, Doctor,
+    check_up::{CheckKind, CheckRow},
+};
+use driver::locate;
+use runbook::{
+    Mode,
+    inventory::Inventory,
+    kind::{Kind, LaterCheck, Possible, Spec},
+    load_runbook,
+    model::{Danger, GroupName, HostName, Runbook, Step, Target},
+    plan::HostLookup,
+    shipped::RUNBOOKS,
+    template::{self, Lookup, LookupError},
+};
+
+/// A check of a runbook, with its texts rendered for one host.
+pub struct RunbookCheck {
+    row: CheckKind,
+    kind: Kind,
+    /// The advice if it does not pass.
+    advice: String,
+}
+
+/// Runs the checks in order.
+pub async fn run(target: &CheckedHost, checks: Vec<RunbookCheck>) -> Vec<CheckRow> {
+    let mut rows = Vec::new();
+    for RunbookCheck { row, kind, advice } in checks {
+        rows.push(target.check(row, kind).await.with_advice(advice));
+    }
+    rows
+}
+
+/// Returns the last gate of this type in a step of a shipped runbook, with its texts rendered for a host.
+/// Fails if the inventory lacks one of its values.
+pub fn gate<S: Spec + Clone>(doctor: &Doctor, host: &HostName, step_id: &str) -> Result<S, String> {
+    let mut kind = (doctor.shipped.iter().flat_map(Runbook::steps_with_phases))
+        .filter(|(_, step)| step.id.as_str() == step_id)
+        .flat_map(|(_, step)| &step.gates)
+        .filter(|gate| gate.kind.get::<S>().is_some())
+        .last()
+        .map(|gate| gate.kind.clone());
+    if let Some(kind) = &mut kind {
+        let (inventory, host) = (doctor.inventory(), Some(host));
+        template::render_kind(kind, &HostLookup { inventory, host })
+            .map_err(|error| format!("the inventory is incomplete: {error}"))?;
+    }
+    kind.and_then(|kind| kind.get().cloned())
+        .ok_or_else(|| format!("the runbook has no such check in the step `{step_id}`"))
+}
+
+/// Returns whether the inventory has all groups of a runbook. Other runbooks are for other systems.
+pub fn fits(runbook: &Runbook, inventory: &Inventory) -> bool {
+    let mut groups = runbook.needs.groups.keys();
+    groups.all(|group| inventory.groups.contains_key(group))
+}
+
+/// Loads the shipped runbooks that fit the inventory.
+pub fn shipped(inventory: &Inventory) -> anyhow::Result<Vec<Runbook>> {
+    let mut all = Vec::new();
+    for shipped in RUNBOOKS {
+        all.push(load_runbook(shipped.file, &shipped.with_scripts())?);
+    }
+    all.retain(|runbook| fits(runbook, inventory));
+    Ok(all)
+}
+
+/// Returns a row for each value in the inventory that a runbook cannot read. A session checks this before it begins.
+pub fn unreadable_values(runbooks: &[Runbook], file: &str, inventory: &Inventory) -> Vec<CheckRow> {
+    let mut rows = Vec::new();
+    for runbook in runbooks {
+        for wrong in locate::unreadable_values(runbook, file, inventory, Mode::Recovery).0 {
+            let line = wrong
+                .position
+                .map(|place| format!(", line {}", place.line))
+                .unwrap_or_default();
+            let reads = wrong
+                .suggestion
+                .map(|reads| format!("; {reads}"))
+                .unwrap_or_default();
+            let summary = format!("{}: {}", wrong.path, wrong.message);
+            let advice = format!("correct it in {file}{line}; no session starts before{reads}");
+            rows.push(CheckKind::Inventory.bad(summary).with_advice(advice));
+        }
+    }
+    rows
+}
+
+/// Returns the checks of the steps that find out whether the later steps can run.
+pub fn before_first_stop(target: &CheckedHost) -> Vec<RunbookCheck> {
+    let names = lookup(target);
+    let mut checks = Vec::new();
+    for runbook in &target.doctor.shipped {
+        let preflight = checks_of(runbook, &names, &|step| {
+            let mut gates = step.gates.iter();
+            gates.any(|gate| gate.kind.get::<Possible>().is_some())
+        });
+        for LaterCheck { mut kind, .. } in preflight {
+            // A login has its own row.
+            if kind.name() == "aurora_login" {
+                continue;
+            }
+            if let Some(possible) = kind.get::<Possible>() {
+                let later_checks =
+                    checks_of(runbook, &names, &|step| possible.steps.contains(&step.id.0));
+                kind = Kind::from(Possible {
+                    checks: later_checks,
+                    ..possible.clone()
+                });
+            }
+            checks.push(RunbookCheck {
+                row: CheckKind::Inventory,
+                kind,
+                advice: "correct the inventory; no restore starts before".to_owned(),
+            });
+        }
+    }
+    checks
+}
+
+fn checks_of(
+    runbook: &Runbook,
+    names: &dyn Lookup,
+    is_wanted: &dyn Fn(&Step) -> bool,
+) -> Vec<LaterCheck> {
+    runbook
+        .steps_with_phases()
+        .filter(|(_, step)| is_wanted(step))
+        .flat_map(|(_, step)| LaterCheck::for_step(step, Mode::Recovery, names))
+        .collect()
+}
+
+/// Returns the checks of the steps that runbooks run on a host of this group before their first change, and at their
+/// end. Leaves out checks that need results of other steps.
+pub fn first_and_last(
+    target: &CheckedHost,
+    runbooks: &[Runbook],
+    group: &GroupName,
+) -> Vec<RunbookCheck> {
+    let mut checks: Vec<RunbookCheck> = Vec::new();
+    for runbook in runbooks {
+        let names = Variables {
+            runbook,
+            on: target,
+        };
+        let first = runbook
+            .steps_with_phases()
+            .take_while(|(_, step)| step.danger == Danger::Reads)
+            .map(|(_, step)| (CheckKind::Ready, step));
+        let last = runbook
+            .steps_with_phases()
+            .filter(|(phase, _)| phase.serves)
+            .map(|(_, step)| (CheckKind::Serves, step));
+        for (row, step) in first.chain(last) {
+            let advice = format!(
+                "\u{201c}{}\u{201d} failed. To list the procedures that can repair it, run `firstlight runbooks`",
+                step.title
+            );
+            // The procedures for one system end with the same step.
+            let is_new = checks.iter().all(|check| check.advice != advice);
+            if !is_new || !matches!(&step.on, Target::Group(of) if of == group) {
+                continue;
+            }
+            for gate in step.gates.iter().filter(|gate| gate.when.is_none()) {
+                let mut kind = gate.kind.clone();
+                if template::render_kind(&mut kind, &names).is_ok() {
+                    let advice = advice.clone();
+                    checks.push(RunbookCheck { row, kind, advice });
+                }
+            }
+        }
+    }
+    checks
+}
+
+fn lookup(target: &CheckedHost) -> HostLookup<'_> {
+    HostLookup {
+        inventory: target.doctor.inventory(),
+        host: Some(&target.name),
+    }
+}
+
+/// The variables of a host as a runbook sees them: an optional one is empty if the host does not have it.
+struct Variables<'a> {
+    runbook: &'a Runbook,
+    on: &'a CheckedHost,
+}
+
+impl Lookup for Variables<'_> {
+    fn get(&self, path: &[&str]) -> Result<Value, LookupError> {
+        match path {
+            ["host", var] => self
+                .runbook
+                .host_var(self.on.doctor.inventory(), &self.on.name, var)
+                .ok_or(LookupError::Undefined),
+            _ => lookup(self.on).get(path),
+        }
+    }
+}

@@ -1,0 +1,174 @@
+//! Prints the results of `doctor` in 80 columns, problems first. Hosts with the same result share a row.
+
+use std::fmt::Write as _;
+
+use super::{
+    NOT_CHECKED,
+    check_up::{CheckRow, CheckState, CheckUp, Readiness},
+};
+use driver::page::TextPage;
+use text::words;
+
+/// Columns of a check's name.
+const NAME_WIDTH: usize = 14;
+
+pub fn text(check_up: &CheckUp) -> String {
+    let mut page = TextPage::default();
+    let (cluster, all) = (&check_up.cluster, check_up.rows.len());
+    let [bad, unknown, good] = [CheckState::NotWell, CheckState::Unknown, CheckState::Well]
+        .map(|state| check_up.count(state));
+    let headline = match check_up.state {
+        CheckState::Well => format!("{cluster}: healthy, all {all} checks pass"),
+        CheckState::Unknown => format!("{cluster}: {unknown} of {all} checks are unknown"),
+        CheckState::NotWell => {
+            format!("{cluster}: NOT HEALTHY. To fix: {bad}; unknown: {unknown}; good: {good}")
+        }
+    };
+    page.hanging("", &headline);
+    for (state, mark) in [
+        (CheckState::NotWell, '✗'),
+        (CheckState::Unknown, '?'),
+        (CheckState::Well, '✓'),
+    ] {
+        let (missed, rows): (Vec<&CheckRow>, Vec<&CheckRow>) = check_up
+            .rows
+            .iter()
+            .filter(|row| row.state == state)
+            .partition(|row| row.seen == NOT_CHECKED);
+        let rows = merged(&rows);
+        if !rows.is_empty() || !missed.is_empty() {
+            page.blank();
+        }
+        // One line for all unknown checks of an unreachable host.
+        let mut hosts: Vec<&str> = missed
+            .iter()
+            .filter_map(|row| row.host.as_deref())
+            .collect();
+        hosts.dedup();
+        if !hosts.is_empty() {
+            page.hanging(
+                &format!("  {mark} {:<NAME_WIDTH$}", "all else"),
+                &format!("{}: {NOT_CHECKED}", hosts.join(", ")),
+            );
+        }
+        for (row, hosts) in rows {
+            let hosts = if hosts.is_empty() {
+                String::new()
+            } else {
+                format!("{}: ", hosts.join(", "))
+            };
+            let lead = format!("  {mark} {:<NAME_WIDTH$}", row.check.label());
+            page.hanging(&lead, &format!("{hosts}{}", row.seen));
+            if let Some(advice) = &row.mend {
+                page.hanging(&format!("{}→ ", " ".repeat(NAME_WIDTH + 4)), advice);
+            }
+        }
+    }
+    if let Some(readiness) = &check_up.readiness {
+        page.blank();
+        page.hanging("", &cost(readiness));
+        page.hanging("", &readiness.restores.describe());
+    }
+    page.text().to_owned()
+}
+
+/// Tells what restoring the newest usable backup would cost.
+fn cost(readiness: &Readiness) -> String {
+    let Some(loss) = &readiness.loss else {
+        let why = readiness.unknown.as_deref().unwrap_or("it was not checked");
+        return format!("It is unknown what a restore would cost now: {why}.");
+    };
+    let tasks = match loss.kills {
+        0 => "no running task".to_owned(),
+        kills => words::count(kills, "running task"),
+    };
+    let at_least = if readiness.unknown.is_some() {
+        "at least "
+    } else {
+        ""
+    };
+    let mut text = format!("Restoring the newest backup now would kill {at_least}{tasks}");
+    if loss.new_jobs > 0 {
+        let jobs = words::count(loss.new_jobs, "job");
+        let _ = write!(text, ", and you would have to create {jobs} again");
+    }
+    let owners: Vec<&str> = loss
+        .owners
+        .iter()
+        .map(|owner| owner.owner.as_str())
+        .collect();
+    if !owners.is_empty() {
+        let _ = write!(text, ". Owners: {}", owners.join(", "));
+    }
+    if loss.jobs_without_owner > 0 {
+        let jobs = words::count(loss.jobs_without_owner, "job");
+        let _ = write!(text, ". The owner of {jobs} is unknown");
+    }
+    if let Some(why) = &readiness.unknown {
+        let _ = write!(text, ". It may kill more: {why}");
+    }
+    text.push('.');
+    text
+}
+
+/// Merges rows that differ only in their hosts.
+fn merged<'a>(rows: &[&'a CheckRow]) -> Vec<(&'a CheckRow, Vec<&'a str>)> {
+    let mut all: Vec<(&CheckRow, Vec<&str>)> = Vec::new();
+    for row in rows {
+        let same = all.iter_mut().find(|(other, _)| {
+            other.check == row.check && other.seen == row.seen && other.mend == row.mend
+        });
+        match same {
+            Some((_, hosts)) => hosts.extend(row.host.as_deref()),
+            None => all.push((row, Vec::from_iter(row.host.as_deref()))),
+        }
+    }
+    all.sort_by_key(|(row, _)| row.check);
+    all
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::doctor::check_up::CheckKind;
+
+    #[test]
+    fn problems_come_first_and_equal_rows_are_merged() {
+        let row = |check, host: &str, state, summary: &str, advice: Option<&str>| CheckRow {
+            check,
+            host: Some(host.to_owned()),
+            state,
+            seen: summary.to_owned(),
+            mend: advice.map(str::to_owned),
+        };
+        let check_up = CheckUp::new(
+            "west",
+            vec![
+                row(CheckKind::Clock, "s1", CheckState::Well, "as here", None),
+                row(CheckKind::Clock, "s2", CheckState::Well, "as here", None),
+                row(
+                    CheckKind::User,
+                    "s2",
+                    CheckState::NotWell,
+                    "sudo\u{1b}[2J wants a password",
+                    Some("let it ask for none"),
+                ),
+                row(
+                    CheckKind::Version,
+                    "s1",
+                    CheckState::Unknown,
+                    "no answer",
+                    None,
+                ),
+            ],
+        );
+        assert_eq!(
+            text(&check_up),
+            "west: NOT HEALTHY. To fix: 1; unknown: 1; good: 2\n\n\
+             \x20 ✗ user          s2: sudo wants a password\n\
+             \x20                 → let it ask for none\n\n\
+             \x20 ? release       s1: no answer\n\n\
+             \x20 ✓ clock         s1, s2: as here\n"
+        );
+    }
+}

@@ -1,0 +1,670 @@
+//! Computes the debrief of a drill from the records of its session. Pure: the same records always give the same debrief.
+//!
+//! It judges the recovery, not the person. Anything that was not recorded is left out.
+
+use serde_json::Value;
+
+use super::{
+    activity::{self, ActivityEntry},
+    fault::{DrillFault, DrillSystem},
+    participants::{Participants, WaitTimes},
+    reactions::{Incident, list_incidents},
+    record::{DrillRecord, DrillResult},
+    surprise::TriggeredSurprise,
+};
+use engine::journal::JournalRecord;
+use runbook::model::{Confirm, Input, InputKind, Step, StepId};
+use session::{Availability, Event, RecordedAnswer, RenderContext, State};
+use text::units::Stamp;
+use ui::report::title;
+
+/// No person decides faster than this. Shorter times belong to Firstlight itself.
+const PERSON_MS_MIN: u64 = 200;
+/// A step that was confirmed with an earlier one starts within this time, unless it waits for a person after all.
+const COVERED_MS_MAX: u64 = 3_000;
+
+/// The results of a drill.
+#[derive(Debug)]
+pub struct Debrief {
+    /// When the drill began, in milliseconds UTC.
+    pub began_ms: i64,
+    /// From the first record to the last one.
+    pub took_ms: u64,
+    /// From the start to the first decision about the recovery.
+    pub diagnosis_ms: Option<u64>,
+    pub outage: Outage,
+    /// Lost tasks or revisions.
+    pub lost: DrillLoss,
+    /// The loss of the best recovery, as far as the session's own checks show it.
+    pub best_loss: Option<u64>,
+    pub decisions: Vec<TimedDecision>,
+    pub deviations: Vec<Deviation>,
+    /// Overridden checks, skipped steps, and answers that contradicted the evidence.
+    pub overrides: Vec<OverrideNote>,
+    /// Surprises, and hosts that came back.
+    pub incidents: Vec<Incident>,
+    /// Everyone who took part, in order.
+    pub people: Vec<String>,
+    /// True if somebody else continued the session.
+    pub was_handed_over: bool,
+    /// How many times faster than a real cluster this one waited.
+    pub speed: Option<f64>,
+}
+
+/// How long the cluster was down.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Outage {
+    None,
+    /// It was down this long. True if it was already down when the drill began.
+    Ended(u64, bool),
+    /// It was still down at the end.
+    Ongoing,
+    Unknown,
+}
+
+/// How much was lost.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum DrillLoss {
+    /// It was checked.
+    Counted(u64),
+    /// Firstlight predicted it, and nobody has checked since.
+    Predicted(u64),
+    Unknown,
+}
+
+/// A decision, and how long it took.
+#[derive(Debug)]
+pub struct TimedDecision {
+    /// From the start of the drill to the decision.
+    pub at_ms: u64,
+    /// While the question was open, someone was there, and nothing ran.
+    pub took_ms: u64,
+    /// Who decided.
+    pub by: String,
+    pub title: String,
+    pub answers: Vec<String>,
+}
+
+/// An answer that was not the recommended one.
+#[derive(Debug, PartialEq)]
+pub struct Deviation {
+    /// Who answered.
+    pub by: String,
+    pub question: String,
+    pub chosen: String,
+    pub recommended: String,
+}
+
+/// A decision against a check or the evidence: the person's name (empty if unknown), and the rest of the sentence.
+pub type OverrideNote = (String, String);
+
+impl DrillLoss {
+    pub fn number(self) -> Option<u64> {
+        match self {
+            Self::Counted(number) | Self::Predicted(number) => Some(number),
+            Self::Unknown => None,
+        }
+    }
+}
+
+impl Debrief {
+    /// The numbers for the list of drills.
+    pub fn result(&self, fault: &DrillFault, activity: Option<&[ActivityEntry]>) -> DrillResult {
+        let mistyped = activity.map(|activity| activity::mistyped(activity).count());
+        let outage_ms = match self.outage {
+            Outage::None => Some(0),
+            Outage::Ended(ms, _) => Some(ms),
+            Outage::Ongoing | Outage::Unknown => None,
+        };
+        DrillResult {
+            scenario: fault.name(),
+            took_ms: self.took_ms,
+            diagnosis_ms: self.diagnosis_ms,
+            outage_ms,
+            still_down: self.outage == Outage::Ongoing,
+            lost: self.lost.number(),
+            best: self.best_loss,
+            people: self.people.clone(),
+            not_recommended: Some(self.deviations.len() + self.overrides.len()),
+            mistyped,
+            help_pages: activity.zip(mistyped).map(|(all, typed)| all.len() - typed),
+        }
+    }
+}
+
+/// Computes the debrief. Returns `None` if the records are not those of a session.
+pub fn compute_debrief(
+    records: &[JournalRecord],
+    drill: &DrillRecord,
+    fault: &DrillFault,
+) -> Option<Debrief> {
+    let (first, rest) = records.split_first()?;
+    let Event::Opened(opened) = &first.event else {
+        return None;
+    };
+    let began = first.at;
+    let mut reader = DebriefBuilder {
+        drill,
+        state: State::open((**opened).clone(), began).ok()?,
+        people: Participants::new(drill, &opened.operator),
+        waits: WaitTimes::new(began),
+        diagnosis: None,
+        decisions: Vec::new(),
+        deviations: Vec::new(),
+        overrides: Vec::new(),
+    };
+    for record in rest {
+        reader.push(record);
+        reader.state.apply(record.at, &record.event).ok()?;
+    }
+    let (state, system, happened) = (&reader.state, &drill.system, &drill.happened);
+    for verdict in register_outputs(state, "verdict") {
+        if str_member(verdict, "contradicted") == Some("yes")
+            && let Some(challenge) = str_member(verdict, "challenge")
+        {
+            let description = format!("contradicted the evidence: {challenge}");
+            reader.overrides.push((String::new(), description));
+        }
+    }
+    Some(Debrief {
+        began_ms: began.utc_ms,
+        took_ms: ended_at(records)
+            .unwrap_or(state.last_event_at)
+            .since(began),
+        diagnosis_ms: reader.diagnosis.map(|(_, at)| at.since(began)),
+        outage: compute_outage(state, system, fault),
+        lost: compute_loss(state, system),
+        best_loss: smallest_loss(state, system, fault, happened),
+        incidents: list_incidents(records, state, happened),
+        speed: state.inventory().vars.get("speed").and_then(Value::as_f64),
+        decisions: reader.decisions,
+        deviations: reader.deviations,
+        overrides: reader.overrides,
+        was_handed_over: reader.people.was_handed_over(),
+        people: reader.people.into_names(),
+    })
+}
+
+/// Reads the records in order, with the state at that moment.
+struct DebriefBuilder<'a> {
+    drill: &'a DrillRecord,
+    state: State,
+    people: Participants<'a>,
+    waits: WaitTimes,
+    /// The step that decided how to recover, and when it was answered for the last time.
+    diagnosis: Option<(StepId, Stamp)>,
+    decisions: Vec<TimedDecision>,
+    deviations: Vec<Deviation>,
+    overrides: Vec<OverrideNote>,
+}
+
+impl DebriefBuilder<'_> {
+    fn push(&mut self, record: &JournalRecord) {
+        let at = record.at;
+        self.waits.push(&self.state, record);
+        let current = self.state.current_step().map(|step| step.id.clone());
+        let current = current.as_ref();
+        match &record.event {
+            Event::Resumed { operator, .. } => {
+                let previous = self.people.current.clone();
+                self.people.on_resumed(operator, at);
+                // If somebody else continues, the time at the open question so far belongs to the earlier person.
+                if let Some(step) = current
+                    && self.people.current != previous
+                    && let Some(decision) = self.add_reaction(
+                        current,
+                        at,
+                        format!("Handed over: {}", title(&self.state, step)),
+                    )
+                {
+                    decision.by = previous;
+                }
+            }
+            Event::Began => {
+                let took_ms = self.waits.before_start_ms;
+                self.add_decision(took_ms, at, "Start the session".to_owned(), Vec::new());
+            }
+            Event::Confirmed { step, .. } => {
+                if let Some((_, model)) = self.state.phase_and_step(step) {
+                    self.on_confirmed(&model.clone(), at);
+                }
+            }
+            Event::HostExcluded { host, .. } => {
+                self.add_reaction(current, at, format!("Exclude {host}"));
+            }
+            Event::WentBack { step, .. } => {
+                self.add_reaction(
+                    current,
+                    at,
+                    format!("Go back to: {}", title(&self.state, step)),
+                );
+            }
+            Event::Overridden { step, reason, .. } | Event::Waived { step, reason, .. } => {
+                let title = title(&self.state, step);
+                self.add_reaction(Some(step), at, format!("Override a check: {title}"));
+                let description =
+                    format!("overrode a failed check of \u{201c}{title}\u{201d}: {reason}");
+                self.overrides
+                    .push((self.people.current.clone(), description));
+            }
+            Event::StepSkipped { step, reason } => {
+                let title = title(&self.state, step);
+                self.add_reaction(Some(step), at, format!("Skip: {title}"));
+                let description = format!("skipped \u{201c}{title}\u{201d}: {reason}");
+                self.overrides
+                    .push((self.people.current.clone(), description));
+            }
+            _ => {}
+        }
+    }
+
+    fn on_confirmed(&mut self, model: &Step, at: Stamp) {
+        let took_ms = self.waits.take_ms(&model.id);
+        let context = RenderContext::local(&self.state);
+        let inputs: Vec<_> = self.state.questions_of(model).collect();
+        let needs_decision = model.decision.is_some()
+            || !inputs.is_empty()
+            || !model.checklist.is_empty()
+            || matches!(model.confirm, Confirm::Phrase(_));
+        // An earlier confirmation covers it, unless the session was resumed in between.
+        if !model.with.is_empty() || !needs_decision {
+            if took_ms > COVERED_MS_MAX {
+                self.add_decision(took_ms, at, model.title.clone(), Vec::new());
+            }
+            return;
+        }
+        let is_own = matches!(self.drill.system, DrillSystem::Own(_));
+        let (mut answers, mut is_diagnosis) = (Vec::new(), false);
+        for input in inputs {
+            let Some(answer) = context.answer(input) else {
+                continue;
+            };
+            let shown = answer_label(&context, input, &answer);
+            let has_advice = context
+                .offered_choices(input)
+                .iter()
+                .any(|choice| choice.advised.is_some());
+            // A procedure of the user may recommend no answer.
+            is_diagnosis |= (has_advice || is_own) && model.decision.is_some();
+            let recommended = other_recommendation(&context, input, &answer, &self.drill.happened);
+            self.deviations
+                .extend(recommended.map(|recommended| Deviation {
+                    by: self.people.current.clone(),
+                    question: input.title.clone(),
+                    chosen: shown.clone(),
+                    recommended,
+                }));
+            answers.extend(Some(shown).filter(|shown| !shown.is_empty()));
+        }
+        // An answer such as "check again" asks the same question again.
+        let is_open = self
+            .diagnosis
+            .as_ref()
+            .is_none_or(|(step, _)| *step == model.id && !self.state.has_changed_anything());
+        if is_diagnosis && is_open {
+            self.diagnosis = Some((model.id.clone(), at));
+        }
+
+        self.add_decision(took_ms, at, model.title.clone(), answers);
+    }
+
+    fn add_decision(&mut self, took_ms: u64, at: Stamp, what: String, answers: Vec<String>) {
+        self.decisions.push(TimedDecision {
+            at_ms: at.since(self.state.session.opened_at),
+            took_ms,
+            by: self.people.current.clone(),
+            title: what,
+            answers,
+        });
+    }
+
+    /// Adds a decision that no question asked for, if a step waited for it.
+    fn add_reaction(
+        &mut self,
+        step: Option<&StepId>,
+        at: Stamp,
+        what: String,
+    ) -> Option<&mut TimedDecision> {
+        let took_ms = self.waits.take_ms(step?);
+        if took_ms < PERSON_MS_MIN {
+            return None;
+        }
+        self.add_decision(took_ms, at, what, Vec::new());
+        self.decisions.last_mut()
+    }
+}
+
+pub fn ended_at(records: &[JournalRecord]) -> Option<Stamp> {
+    let ended = records
+        .iter()
+        .rfind(|record| matches!(record.event, Event::Ended { .. }))?;
+    Some(ended.at)
+}
+
+/// An answer as the screen showed it.
+fn answer_label(context: &RenderContext<'_>, input: &Input, answer: &RecordedAnswer) -> String {
+    match answer {
+        RecordedAnswer::Text(text) => context
+            .offered_choices(input)
+            .into_iter()
+            .find(|choice| &choice.value == text)
+            .map_or_else(|| text.clone(), |choice| context.choice_label(choice)),
+        RecordedAnswer::Picked { value, entry } => entry_name(entry, value),
+        RecordedAnswer::Secret => String::new(),
+    }
+}
+
+fn entry_name(entry: &Value, value: &str) -> String {
+    str_member(entry, "name")
+        .or(str_member(entry, "what"))
+        .unwrap_or(value)
+        .to_owned()
+}
+
+/// The recommended answer, if it is another one.
+fn other_recommendation(
+    context: &RenderContext<'_>,
+    input: &Input,
+    answer: &RecordedAnswer,
+    happened: &[TriggeredSurprise],
+) -> Option<String> {
+    match (answer, &input.kind) {
+        (RecordedAnswer::Text(text), _) => {
+            let advised = context.recommended_choice(input)?;
+            (&advised.value != text).then(|| context.choice_label(advised))
+        }
+        // These lists begin with the entry that loses the least.
+        (RecordedAnswer::Picked { value, .. }, InputKind::Pick { value: member, .. }) => {
+            let entries = context.pick_entries(input);
+            let usable = entries.iter().find(|entry| is_usable(entry, happened))?;
+            let usable_value = str_member(usable, member)?;
+            // Nobody could know that a surprise had damaged the first entry.
+            let seemed_best = entries.first().is_some_and(|first| {
+                str_member(first, member) == Some(value) && is_damaged(first, happened)
+            });
+            (usable_value != value && !seemed_best).then(|| entry_name(usable, usable_value))
+        }
+        _ => None,
+    }
+}
+
+/// True if an entry of a list, such as a backup, can be restored.
+fn is_usable(entry: &Value, happened: &[TriggeredSurprise]) -> bool {
+    str_member(entry, "fit").is_none_or(|fit| fit == "yes") && !is_damaged(entry, happened)
+}
+
+/// True if a surprise damaged the file of this entry.
+fn is_damaged(entry: &Value, happened: &[TriggeredSurprise]) -> bool {
+    let names = ["name", "path"].map(|member| str_member(entry, member));
+    let mut names = names.into_iter().flatten();
+    names.any(|name| happened.iter().any(|surprise| surprise.has_damaged(name)))
+}
+
+/// The outputs of a register on every host.
+fn register_outputs<'a>(state: &'a State, register: &str) -> impl Iterator<Item = &'a Value> {
+    let by_host = state.outputs.get(&register.into());
+    by_host.into_iter().flat_map(|hosts| hosts.values())
+}
+
+fn str_member<'a>(value: &'a Value, member: &str) -> Option<&'a str> {
+    value.get(member)?.as_str()
+}
+
+fn u64_member(value: &Value, member: &str) -> Option<u64> {
+    value
+        .get(member)?
+        .as_u64()
+        .or_else(|| str_member(value, member)?.parse().ok())
+}
+
+fn array_member<'a>(value: &'a Value, member: &str) -> &'a [Value] {
+    value
+        .get(member)
+        .and_then(Value::as_array)
+        .map_or(&[], Vec::as_slice)
+}
+
+/// Whether the cluster was up when the drill began.
+fn was_up(state: &State, system: &DrillSystem) -> Option<bool> {
+    match system {
+        DrillSystem::Aurora => {
+            Some(str_member(register_outputs(state, "before").next()?, "registered")? == "yes")
+        }
+        DrillSystem::Etcd => {
+            let members = register_outputs(state, "seen").next()?;
+            let majority = u64_member(members, "majority")?;
+            // Members without data can elect a leader, and then serve an empty cluster.
+            let has_data = u64_member(members, "with_their_data")
+                .is_none_or(|count_with_data| count_with_data >= majority);
+            Some(has_data && u64_member(members, "with_a_leader")? >= majority)
+        }
+        DrillSystem::Own(_) => None,
+    }
+}
+
+fn compute_outage(state: &State, system: &DrillSystem, fault: &DrillFault) -> Outage {
+    let serves = state.cluster_health().map(|service| service.availability);
+    if let DrillSystem::Own(_) = system {
+        return match serves {
+            // It was damaged when the drill began.
+            Some(Availability::Up) if fault.is_false_alarm() => Outage::None,
+            Some(Availability::Up) => {
+                Outage::Ended(state.last_event_at.since(state.session.opened_at), true)
+            }
+            Some(Availability::Down | Availability::Degraded) => Outage::Ongoing,
+            _ => Outage::Unknown,
+        };
+    }
+    let was_stopped = state.outage().is_some();
+    let is_up = matches!(serves, Some(Availability::Up | Availability::Degraded));
+    match (was_up(state, system), serves) {
+        (_, Some(Availability::Down)) => Outage::Ongoing,
+        _ if !state.is_over() && state.downtime().is_some_and(|(_, still)| still) => {
+            Outage::Ongoing
+        }
+        (Some(true), _) if !was_stopped => Outage::None,
+        (Some(was_up), _) if is_up => match (state.outage(), last_started_at(state)) {
+            (Some((_, from, _)), Some(to)) if was_up => Outage::Ended(to.since(from), false),
+            // Nothing was left to stop if every process was already gone.
+            (_, Some(to)) => Outage::Ended(to.since(state.session.opened_at), true),
+            _ => Outage::Unknown,
+        },
+        (Some(false), _) if !was_stopped => Outage::Ongoing,
+        _ => Outage::Unknown,
+    }
+}
+
+/// When the cluster was started for the last time, and the checks of that step had passed.
+fn last_started_at(state: &State) -> Option<Stamp> {
+    let last = state
+        .service_changes
+        .last()
+        .filter(|last| last.is_start && state.is_over())?;
+    let checked = state.step(&last.step).and_then(|step| step.closed_at);
+    Some(
+        checked
+            .filter(|at| at.utc_ms > last.finished_at.utc_ms)
+            .unwrap_or(last.finished_at),
+    )
+}
+
+fn compute_loss(state: &State, system: &DrillSystem) -> DrillLoss {
+    let is_untouched = !state.has_changed_anything() && state.outage().is_none();
+    match system {
+        DrillSystem::Own(_) => DrillLoss::Unknown,
+        _ if is_untouched => DrillLoss::Counted(0),
+        DrillSystem::Aurora => lost_tasks(state),
+        DrillSystem::Etcd => {
+            let source = state.runbook().input(&"source".into());
+            let restored = source.and_then(|(_, input)| RenderContext::local(state).answer(input));
+            match restored {
+                Some(RecordedAnswer::Picked { entry, .. }) => {
+                    u64_member(&entry, "lacks").map_or(DrillLoss::Unknown, DrillLoss::Counted)
+                }
+                _ => DrillLoss::Unknown,
+            }
+        }
+    }
+}
+
+fn lost_tasks(state: &State) -> DrillLoss {
+    if let Some(impact) = register_outputs(state, "happened").next() {
+        if str_member(impact, "unknown").is_some() {
+            return DrillLoss::Unknown;
+        }
+        // The numbers of the confirmation, the later kills, and surprises.
+        let parts = ["killed", "killed_besides", "gone_unpredicted"]
+            .map(|part| u64_member(impact, part).unwrap_or(0));
+        return DrillLoss::Counted(parts.iter().sum());
+    }
+    let predicted = register_outputs(state, "unknown")
+        .next()
+        .and_then(predicted_kills);
+    predicted.map_or(DrillLoss::Unknown, DrillLoss::Predicted)
+}
+
+/// The tasks that a prediction kills, now or later.
+fn predicted_kills(predicted: &Value) -> Option<u64> {
+    let per_job = array_member(predicted, "killed_jobs")
+        .iter()
+        .filter_map(|job| u64_member(job, "kills"));
+    Some(u64_member(predicted, "kills")?.max(per_job.sum()))
+}
+
+/// The smallest loss among everything that the session found.
+fn smallest_loss(
+    state: &State,
+    system: &DrillSystem,
+    fault: &DrillFault,
+    happened: &[TriggeredSurprise],
+) -> Option<u64> {
+    if fault.loses_nothing() {
+        return Some(0);
+    }
+    match system {
+        DrillSystem::Aurora => {
+            let rebuilt = register_outputs(state, "rebuilt")
+                .filter(|output| str_member(output, "fit") == Some("yes"))
+                .filter_map(predicted_kills);
+            let backups = register_outputs(state, "early")
+                .chain(register_outputs(state, "found"))
+                .flat_map(|output| array_member(output, "backups"))
+                .filter(|backup| is_usable(backup, happened))
+                .filter_map(|backup| u64_member(backup, "kills"));
+            rebuilt.chain(backups).min()
+        }
+        DrillSystem::Etcd => register_outputs(state, "found")
+            .flat_map(|output| array_member(output, "files"))
+            .filter(|file| is_usable(file, happened))
+            .filter_map(|file| u64_member(file, "lacks"))
+            .min(),
+        DrillSystem::Own(_) => None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io::Read as _;
+
+    use super::{super::surprise::SurpriseKind, *};
+    use practice::Scenario;
+
+    /// Restored a backup although one replica still had the log.
+    const AGAINST: &[u8] = include_bytes!("../../tests/data/drills/lost-quorum.jsonl.gz");
+    /// A session of the released version 0.1.0.
+    const RELEASED: &[u8] = include_bytes!("../../tests/data/released/corrupt-log.jsonl.gz");
+    const UNFINISHED: &[u8] = include_bytes!("../../tests/data/released/unfinished.jsonl.gz");
+
+    fn records(packed: &[u8]) -> Vec<JournalRecord> {
+        let mut text = Vec::new();
+        flate2::read::GzDecoder::new(packed)
+            .read_to_end(&mut text)
+            .unwrap();
+        engine::journal::read(text.as_slice(), "journal.jsonl".as_ref())
+            .unwrap()
+            .0
+    }
+
+    fn drill(happened: &[TriggeredSurprise]) -> DrillRecord {
+        serde_json::from_value(serde_json::json!({
+            "format": 1, "system": "aurora", "seed": 5354, "names": ["Ada"], "happened": happened
+        }))
+        .unwrap()
+    }
+
+    fn told(packed: &[u8], scenario: Scenario, happened: &[TriggeredSurprise]) -> Debrief {
+        let records = records(packed);
+        compute_debrief(&records, &drill(happened), &DrillFault::Aurora(scenario)).unwrap()
+    }
+
+    #[test]
+    fn restoring_a_backup_despite_a_good_log_is_a_deviation() {
+        let debrief = told(AGAINST, Scenario::LostQuorum, &[]);
+        assert_eq!(debrief.lost, DrillLoss::Counted(7));
+        assert_eq!(debrief.best_loss, Some(0));
+        let against = Deviation {
+            by: "Ada".to_owned(),
+            question: "What do you want to do?".to_owned(),
+            chosen: "restore a backup instead".to_owned(),
+            recommended: "recover the log".to_owned(),
+        };
+        assert_eq!(debrief.deviations, [against]);
+        assert!(matches!(debrief.outage, Outage::Ended(_, true)));
+        assert!(debrief.diagnosis_ms.unwrap() < debrief.took_ms);
+    }
+
+    #[test]
+    fn the_page_fits_a_terminal() {
+        let debrief = told(AGAINST, Scenario::LostQuorum, &[]);
+        let fault = DrillFault::Aurora(Scenario::LostQuorum);
+        let page = super::super::page::render(&drill(&[]), &fault, &debrief, None, &[]);
+        assert!(page.lines().count() <= 24, "{page}");
+        assert!(
+            page.lines().all(|line| line.chars().count() <= 80),
+            "{page}"
+        );
+        for expected in [
+            "DEBRIEF of the drill with Ada",
+            "(lost-quorum)",
+            "7 tasks; the best recovery loses 0",
+            "You chose \u{201c}restore a backup instead\u{201d}",
+            "Best recovery: Recover the log from the last good copy",
+            "firstlight drill --seed 5354",
+        ] {
+            assert!(page.contains(expected), "{expected}: {page}");
+        }
+    }
+
+    #[test]
+    fn journals_of_an_earlier_release_get_a_debrief() {
+        let debrief = told(RELEASED, Scenario::CorruptLog, &[]);
+        assert_eq!(debrief.lost, DrillLoss::Counted(6));
+        assert!(debrief.deviations.is_empty() && !debrief.decisions.is_empty());
+        let debrief = told(UNFINISHED, Scenario::CorruptLog, &[]);
+        assert_eq!(
+            (debrief.lost, debrief.outage),
+            (DrillLoss::Unknown, Outage::Ongoing)
+        );
+    }
+
+    #[test]
+    fn an_unnoticed_surprise_still_needs_a_reaction() {
+        let records = records(AGAINST);
+        let ended = ended_at(&records).unwrap().utc_ms;
+        let died = TriggeredSurprise {
+            number: 0,
+            at_ms: ended - 1,
+            what: SurpriseKind::HostDies,
+            host: Some("s3".to_owned()),
+            damage: None,
+            file: None,
+            failed: None,
+        };
+        let debrief = told(AGAINST, Scenario::LostQuorum, &[died]);
+        let [died] = debrief.incidents.as_slice() else {
+            panic!("{:?}", debrief.incidents);
+        };
+        assert_eq!((died.noticed_ms, &died.reaction), (None, &None));
+        assert!(died.needs_reaction);
+    }
+}

@@ -1,0 +1,525 @@
+//! `firstlight drill`: a practice cluster with a hidden fault, and a debrief at the end.
+//!
+//! A drill is a session on a practice cluster with one more file, `drill.json`. The fault is
+//! secret until the session is over: the seed stands for it.
+
+mod activity;
+mod debrief;
+mod fault;
+mod hand_over;
+mod list;
+mod page;
+mod participants;
+mod reactions;
+mod record;
+mod report;
+mod surprise;
+#[cfg(test)]
+mod tests;
+mod watch;
+
+use std::{
+    fs,
+    io::{Write as _, stderr},
+    path::{Path, PathBuf},
+    time::Duration,
+};
+
+use anyhow::Context as _;
+
+use crate::cli::{
+    practice_session::{
+        close_replaced, confirm_resume, open_session, print_resume_hint, resumable_session,
+        run_then_stop, scenario_answers, with_practice_cluster,
+    },
+    practice_system::RunningSystem,
+    systems::HOOKS,
+};
+use driver::{
+    exit::{Exit, bad_input},
+    headless::{AnswersFile, run as headless},
+    locate::{self, RunbookSource},
+    output::{print, print_exact, prompt},
+    page::TextPage,
+    plain::terminal as plain,
+    run::{Frontend, OpenSession, reopen, run_session},
+};
+use engine::{
+    journal::{SessionStore, StoredStatus},
+    system_clock,
+};
+use fault::{DrillFault, DrillSystem, choose_seed};
+use practice::{Cluster, Options, Scenario, default_dir};
+use record::{DEBRIEF_FILE, DrillRecord, DrillResult, FORMAT, LateParticipant};
+use runbook::{Mode, model::HostName};
+use surprise::SurpriseKind;
+use watch::{DrillCluster, SurpriseThread, spawn_watcher};
+
+pub use activity::recorder;
+pub use hand_over::adopt_drill;
+pub use list::DrillListFormat;
+pub use report::build_report;
+
+pub use surprise::{is_surprises_file, load_surprises, new_surprises, surprises_schema};
+
+/// Longest wait of a check if there are surprises and no person: a dead host never answers.
+const HEADLESS_WAIT_MAX: Duration = Duration::from_secs(100);
+
+/// Options of `drill`.
+#[derive(clap::Args)]
+pub struct DrillArgs {
+    /// `aurora`, `etcd`, or the directory of your own practice system.
+    #[arg(default_value = "aurora", value_parser = DrillSystem::parse)]
+    system: DrillSystem,
+    /// Repeat the drill with this number. The page at the end of each drill shows it.
+    #[arg(long)]
+    seed: Option<u64>,
+    /// Choose the fault instead of leaving it to chance; `firstlight practice --list` shows those of Aurora, and `practice etcd --list` those of etcd.
+    #[arg(long)]
+    scenario: Option<String>,
+    /// The people who take part, separated by commas. Without it, you are asked.
+    #[arg(long)]
+    names: Option<String>,
+    /// More things that go wrong: a file, or one of host-dies, helpful-colleague, damaged-backup, full-disk, next-person, bad-day
+    /// and random.
+    #[arg(long, value_name = "FILE|NAME")]
+    surprises: Option<String>,
+    /// Start nothing, and print a command for the trainee that does not name the fault.
+    #[arg(long)]
+    prepare: bool,
+    /// Recover without a terminal, to try the drill out.
+    #[arg(long)]
+    headless: bool,
+    /// Continue a drill whose session was killed by a surprise.
+    #[arg(long, hide = true, value_name = "ID")]
+    take_over: Option<String>,
+    /// Start a new drill, even if the last one is unfinished.
+    #[arg(long)]
+    fresh: bool,
+}
+
+/// Runs `drill`.
+pub fn run_drill(args: &DrillArgs) -> anyhow::Result<Exit> {
+    let sessions = locate::sessions()?;
+    let has_person = !args.headless && plain::has_person();
+    if let Some(id) = &args.take_over {
+        return take_over(&sessions, id, has_person);
+    }
+    let mut record = plan_drill(args).map_err(|error| bad_input(format!("{error:#}")))?;
+    if args.prepare {
+        print(&format!("{}\n", record.repeat_command()))?;
+        return Ok(Exit::Done);
+    }
+    let dir = cluster_dir(&record.system)?;
+    if !has_person && let Some(why) = surprise::why_person_is_needed(&record.surprises) {
+        return Err(bad_input(why));
+    }
+    if !args.fresh
+        && let Some(id) = find_unfinished(&sessions, &dir)?
+    {
+        if !has_person {
+            return Err(bad_input(format!(
+                "the drill {id} is not finished. Continue it with `firstlight resume {id}`, or start a new one with --fresh"
+            )));
+        }
+        if confirm_resume(&sessions, &id)? {
+            let question = "Who continues? A name, or only [Enter] if it is the same person: ";
+            ask_who_continues(&sessions, &id, question)?;
+            return with_practice_cluster(reopen(&sessions, &id)?, |session| {
+                drive_session(&sessions, session, None)
+            });
+        }
+    }
+    record.names = welcome(args, &dir, has_person)?;
+    let answers = (!has_person)
+        .then(|| headless_answers(&record))
+        .transpose()?;
+    start_drill(&sessions, &record, dir, answers)
+}
+
+/// Chooses the seed and reads the surprises.
+fn plan_drill(args: &DrillArgs) -> anyhow::Result<DrillRecord> {
+    let system = &args.system;
+    let wanted = args
+        .scenario
+        .as_ref()
+        .map(|name| DrillFault::from_name(system, name))
+        .transpose()?;
+    let seed = match args.seed {
+        Some(seed) => seed,
+        None => choose_seed(system, wanted.as_ref())?,
+    };
+    let fault = DrillFault::from_seed(system, seed)?;
+    anyhow::ensure!(
+        wanted.is_none_or(|wanted| wanted == fault),
+        "the seed {seed} means another fault than --scenario: leave out one of them"
+    );
+    Ok(DrillRecord {
+        format: FORMAT,
+        system: system.clone(),
+        seed,
+        surprises_from: args.surprises.clone(),
+        surprises: match &args.surprises {
+            Some(from) => surprise::find(from, system, seed)?,
+            None => Vec::new(),
+        },
+        ..DrillRecord::default()
+    })
+}
+
+/// The directory of the cluster. It is the same for every fault, so that it reveals nothing.
+fn cluster_dir(system: &DrillSystem) -> anyhow::Result<PathBuf> {
+    match system.scripts() {
+        Some(system) => system.run_dir("drill-"),
+        None => Ok(default_dir("drill")?),
+    }
+}
+
+/// Finds the newest unfinished session on the cluster of an earlier drill.
+fn find_unfinished(sessions: &SessionStore, dir: &Path) -> anyhow::Result<Option<String>> {
+    let (inventory, created_ms) = match (Cluster::open(dir), RunningSystem::open(dir)) {
+        (Ok(cluster), _) => (cluster.inventory_path(), cluster.plan().created_ms),
+        (_, Some(cluster)) => (cluster.inventory_path(), cluster.created_ms()),
+        _ => return Ok(None),
+    };
+    resumable_session(sessions, &inventory, created_ms)
+}
+
+/// Explains the drill, and asks who takes part.
+fn welcome(args: &DrillArgs, dir: &Path, has_person: bool) -> anyhow::Result<Vec<String>> {
+    let mut page = TextPage::default();
+    page.paragraph(
+        "This is a drill on a practice cluster. Something may be broken: find out what, and recover the cluster. At the \
+         end you see what it was, and how long each decision took.",
+    );
+    if args.system == DrillSystem::Aurora {
+        page.paragraph(
+            "If you want a colleague in the data centre to switch a dead host on, type this in another terminal:",
+        );
+        let dir = dir.display().to_string();
+        page.command(&[
+            "firstlight",
+            "practice",
+            "machine",
+            "on",
+            "HOST",
+            "--dir",
+            &dir,
+        ]);
+    }
+    write!(stderr(), "{}", page.text())?;
+    match &args.names {
+        Some(names) => Ok(split_names(names)),
+        None if has_person => ask_names("Who takes part? Names with commas, or only [Enter]: "),
+        None => Ok(Vec::new()),
+    }
+}
+
+fn ask_names(question: &str) -> anyhow::Result<Vec<String>> {
+    Ok(split_names(&prompt(question)?.unwrap_or_default()))
+}
+
+fn split_names(names: &str) -> Vec<String> {
+    let names = names.split(',').map(|name| text::clean::line(name.trim()));
+    names.filter(|name| !name.is_empty()).collect()
+}
+
+/// Asks who continues a drill, so that the debrief can tell the people apart.
+fn ask_who_continues(sessions: &SessionStore, id: &str, question: &str) -> anyhow::Result<()> {
+    let dir = sessions.dir(id)?;
+    let names = ask_names(question)?;
+    if let Some(mut record) = DrillRecord::read(dir.path())?
+        && !names.is_empty()
+    {
+        record.joined.push(LateParticipant {
+            at_ms: system_clock().utc_ms,
+            name: names.join(", "),
+        });
+        record.write(dir.path())?;
+    }
+    Ok(())
+}
+
+/// The answers for a drill without a person.
+fn headless_answers(record: &DrillRecord) -> anyhow::Result<AnswersFile> {
+    let system = &record.system;
+    let (mut answers, course) = match record.fault()? {
+        DrillFault::Aurora(Scenario::Healthy) => (
+            scenario_answers(Scenario::CorruptLog)?,
+            Some("do not restore"),
+        ),
+        DrillFault::Aurora(scenario) => (scenario_answers(scenario)?, None),
+        // The other files are for practice with a known damage, and have another runbook or mode.
+        DrillFault::Etcd(damage) if damage.name != "all-lost" => {
+            let is_up = matches!(damage.name.as_str(), "healthy" | "lost-member");
+            (
+                system.require_scripts()?.answers("lost-quorum")?,
+                is_up.then_some("leave it"),
+            )
+        }
+        DrillFault::Etcd(damage) | DrillFault::Own(damage) => {
+            (system.require_scripts()?.answers(&damage.name)?, None)
+        }
+    };
+    if let Some(course) = course {
+        answers.inputs.insert("course".into(), course.to_owned());
+    }
+    if !record.surprises.is_empty() {
+        answers.wait = Some(HEADLESS_WAIT_MAX);
+    }
+    Ok(answers)
+}
+
+/// Starts the cluster and the session, and stops the cluster at the end.
+fn start_drill(
+    sessions: &SessionStore,
+    record: &DrillRecord,
+    dir: PathBuf,
+    answers: Option<AnswersFile>,
+) -> anyhow::Result<Exit> {
+    tell!("firstlight: starting the cluster …");
+    let runbook = record.system.runbook()?;
+    let (cluster, inventory) = create_cluster(record, dir, &runbook)?;
+    close_replaced(sessions, &inventory)?;
+    let mut session_id = None;
+    let exit = run_then_stop(
+        cluster.dir(),
+        || cluster.stop(),
+        || {
+            if let DrillCluster::Aurora(cluster) = &cluster {
+                cluster.start()?;
+            }
+            let session = open_session(sessions, &runbook, &inventory, Mode::Recovery)?;
+            let dir = sessions.dir(&session.id)?;
+            record.write(dir.path())?;
+            hand_over::write_pointer(cluster.dir(), dir.path())?;
+            session_id = Some(session.id.clone());
+            let _watch = start_surprises(sessions, &session);
+            drive_session(sessions, session, answers)
+        },
+    )?;
+    if let Some(id) = session_id {
+        finish(sessions, &id);
+    }
+    Ok(exit)
+}
+
+/// Continues a drill after its session was killed. The cluster still runs.
+fn take_over(sessions: &SessionStore, id: &str, has_person: bool) -> anyhow::Result<Exit> {
+    let record = require_drill(sessions, id)?;
+    let mut page = TextPage::default();
+    page.blank();
+    page.paragraph(
+        "The session was KILLED, as if this machine had lost its power. The cluster is as it was at that moment. The next \
+         person takes over, and continues at the same action.",
+    );
+    write!(stderr(), "{}", page.text())?;
+    let answers = if has_person {
+        ask_who_continues(sessions, id, "Who takes over? A name, or only [Enter]: ")?;
+        None
+    } else {
+        Some(headless_answers(&record)?)
+    };
+    let session = reopen(sessions, id)?;
+    let cluster = DrillCluster::for_session(&session.state.session.opened)
+        .context("the cluster of this drill no longer exists")?;
+    let exit = run_then_stop(
+        cluster.dir(),
+        || cluster.stop(),
+        || {
+            cluster.start()?;
+            let _watch = start_surprises(sessions, &session);
+            drive_session(sessions, session, answers)
+        },
+    )?;
+    finish(sessions, id);
+    Ok(exit)
+}
+
+/// Reads a drill that the user named.
+fn require_drill(sessions: &SessionStore, id: &str) -> anyhow::Result<DrillRecord> {
+    DrillRecord::for_session(sessions, id)?
+        .ok_or_else(|| bad_input(format!("the session {id} is no drill")))
+}
+
+/// Creates the damaged cluster. Returns the path of its inventory, too.
+fn create_cluster(
+    record: &DrillRecord,
+    dir: PathBuf,
+    runbook: &RunbookSource,
+) -> anyhow::Result<(DrillCluster, PathBuf)> {
+    let scenario = match record.fault()? {
+        DrillFault::Aurora(scenario) => scenario,
+        DrillFault::Etcd(damage) | DrillFault::Own(damage) => {
+            let system = record.system.require_scripts()?;
+            system.check(runbook)?;
+            let cluster = RunningSystem::create(&system, &dir, &damage.name)?;
+            let inventory = cluster.inventory_path();
+            return Ok((DrillCluster::Scripts(cluster), inventory));
+        }
+    };
+    // A drill that was killed leaves its cluster running.
+    if let Ok(old) = Cluster::open(&dir)
+        && !old.has_live_starter()
+    {
+        old.down()?;
+    }
+    let program = std::env::current_exe().context("finding this program")?;
+    let options = Options {
+        dir: Some(dir),
+        scenario,
+        seed: record.seed,
+        hide_scenario: true,
+        ..Options::new(program)
+    };
+    let cluster = Cluster::create(&options).context("making the cluster")?;
+    let inventory = cluster.inventory_path();
+    Ok((DrillCluster::Aurora(Box::new(cluster)), inventory))
+}
+
+fn drive_session(
+    sessions: &SessionStore,
+    session: OpenSession,
+    answers: Option<AnswersFile>,
+) -> anyhow::Result<Exit> {
+    if let Some(answers) = answers {
+        return drive_headless(sessions, session, answers);
+    }
+    let id = session.id.clone();
+    let exit = run_session(sessions, session, Frontend::Wizard, &HOOKS)?;
+    print_resume_hint(exit, &id);
+    Ok(exit)
+}
+
+/// Recovers without a person. If a host has died meanwhile, excludes it and continues. If a disk has filled up, frees
+/// space and continues.
+fn drive_headless(
+    sessions: &SessionStore,
+    session: OpenSession,
+    mut answers: AnswersFile,
+) -> anyhow::Result<Exit> {
+    let id = session.id.clone();
+    let cluster = DrillCluster::for_session(&session.state.session.opened);
+    let mut exit = headless::run_with_answers(sessions, session, answers.clone(), false, &HOOKS)?;
+    while sessions.listing(&id).status == StoredStatus::Unfinished {
+        let record = DrillRecord::for_session(sessions, &id)?.unwrap_or_default();
+        let mut has_reacted = false;
+        for surprise in record.happened {
+            let host = HostName(surprise.host.unwrap_or_default());
+            has_reacted |= match (surprise.what, &cluster) {
+                (SurpriseKind::HostDies, _) => answers
+                    .leave_out
+                    .insert(host, "it died during the drill".to_owned())
+                    .is_none(),
+                (SurpriseKind::DiskFills, Some(DrillCluster::Aurora(cluster))) => {
+                    let file = cluster.layout().home(host.as_str()).full_file();
+                    fs::remove_file(file).is_ok()
+                }
+                _ => false,
+            };
+        }
+        if !has_reacted {
+            break;
+        }
+        exit = headless::run_with_answers(
+            sessions,
+            reopen(sessions, &id)?,
+            answers.clone(),
+            false,
+            &HOOKS,
+        )?;
+    }
+    Ok(exit)
+}
+
+/// Watches a session for its surprises, if it is a drill. The session continues without them if their file is damaged.
+pub fn start_surprises(sessions: &SessionStore, session: &OpenSession) -> Option<SurpriseThread> {
+    let header = &session.state.session;
+    let cluster = DrillCluster::for_session(&header.opened).filter(|_| session.is_driver())?;
+    spawn_watcher(cluster, sessions, &session.id, header.opened_at.utc_ms).unwrap_or_else(|error| {
+        tell!("firstlight: no more surprises: {error:#}");
+        None
+    })
+}
+
+/// Prints and saves the debrief, if this session is a drill that is over.
+pub fn finish(sessions: &SessionStore, id: &str) {
+    if let Err(error) = write_debrief(sessions, id) {
+        tell!("firstlight: the debrief is incomplete: {error:#}");
+    }
+}
+
+fn write_debrief(sessions: &SessionStore, id: &str) -> anyhow::Result<()> {
+    let dir = sessions.dir(id)?;
+    if let Some(mut record) = DrillRecord::read(dir.path())?
+        && let Some((page, result)) = render_debrief(sessions, id, &record, false)?
+    {
+        record.result = Some(result);
+        save_debrief(dir.path(), &record, &page)?;
+        driver::write_report::rewrite(sessions, id, &HOOKS);
+        print(&format!("\n{page}"))?;
+        tell!("debrief: {}", dir.path().join(DEBRIEF_FILE).display());
+        for dir in &record.earlier_dirs {
+            save_debrief(dir, &record, &page)?;
+        }
+    }
+    Ok(())
+}
+
+fn save_debrief(dir: &Path, record: &DrillRecord, page: &str) -> anyhow::Result<()> {
+    let path = dir.join(DEBRIEF_FILE);
+    fs::write(&path, page).with_context(|| format!("writing {}", path.display()))?;
+    record.write(dir)
+}
+
+/// The page of a drill. `None` if the drill is not over.
+fn render_debrief(
+    sessions: &SessionStore,
+    id: &str,
+    record: &DrillRecord,
+    reveal: bool,
+) -> anyhow::Result<Option<(String, DrillResult)>> {
+    let (records, _) = sessions.open_read_only(id)?;
+    if !reveal && debrief::ended_at(&records).is_none() {
+        return Ok(None);
+    }
+    let fault = record.fault()?;
+    let debrief = debrief::compute_debrief(&records, record, &fault)
+        .context("the records contradict each other")?;
+    let activity = activity::read(sessions.dir(id)?.path());
+    let result = debrief.result(&fault, activity.as_deref());
+    let earlier = list::describe_earlier(sessions, id, &result.scenario)?;
+    let page = page::render(record, &fault, &debrief, activity.as_deref(), &earlier);
+    Ok(Some((page, result)))
+}
+
+/// Runs `drills`: lists all drills, or prints the debrief of one.
+pub fn run_drills(id: Option<&str>, format: DrillListFormat, reveal: bool) -> anyhow::Result<()> {
+    let sessions = locate::sessions()?;
+    match id {
+        Some(id) => print(&debrief_page(
+            &sessions,
+            &list::resolve(&sessions, id)?,
+            reveal,
+        )?),
+        None if format == DrillListFormat::Table => print(&list::render_list(&sessions, format)?),
+        None => print_exact(&list::render_list(&sessions, format)?),
+    }
+}
+
+fn debrief_page(sessions: &SessionStore, id: &str, reveal: bool) -> anyhow::Result<String> {
+    let record = require_drill(sessions, id)?;
+    let dir = sessions.dir(id)?;
+    // A colleague has finished it, so the journal here is incomplete.
+    if dir.continued_elsewhere().is_some()
+        && let Ok(page) = fs::read_to_string(dir.path().join(DEBRIEF_FILE))
+    {
+        return Ok(page);
+    }
+    match render_debrief(sessions, id, &record, reveal)? {
+        Some((page, _)) => Ok(page),
+        None => Err(bad_input(format!(
+            "the drill {id} is not finished. `firstlight resume {id}` continues it; --reveal shows its fault"
+        ))),
+    }
+}

@@ -1,0 +1,534 @@
+//! Surprises: things that go wrong during a drill, from a small YAML file.
+
+use std::{fs::File, io::Write as _, path::Path};
+
+use anyhow::Context as _;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::fault::{DrillFault, DrillSystem};
+use driver::{headless::load_yaml, locate};
+use practice::Scenario;
+use runbook::{
+    Problems,
+    checker::Checker,
+    inventory::scalar_text,
+    model::Danger,
+    parse_duration_ms,
+    problem::{DocPath, most_similar, one_of},
+};
+
+/// The files that are included, by name.
+const BUILTIN: [(&str, &str); 6] = [
+    (
+        "host-dies",
+        include_str!("../../assets/practice/drills/host-dies.yaml"),
+    ),
+    (
+        "helpful-colleague",
+        include_str!("../../assets/practice/drills/helpful-colleague.yaml"),
+    ),
+    (
+        "damaged-backup",
+        include_str!("../../assets/practice/drills/damaged-backup.yaml"),
+    ),
+    (
+        "next-person",
+        include_str!("../../assets/practice/drills/next-person.yaml"),
+    ),
+    (
+        "full-disk",
+        include_str!("../../assets/practice/drills/full-disk.yaml"),
+    ),
+    (
+        "bad-day",
+        include_str!("../../assets/practice/drills/bad-day.yaml"),
+    ),
+];
+/// The value of `--surprises` that lets the seed choose.
+const RANDOM: &str = "random";
+/// The only included one that every system has.
+const NEXT_PERSON: &str = "next-person";
+/// The text that `firstlight new --drill` writes.
+const TEMPLATE: &str = include_str!("../../assets/new-drill.yaml");
+
+/// An event that a drill can trigger.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum SurpriseKind {
+    /// A host does not answer any more.
+    HostDies,
+    /// A dead host is back, with its old log and a running scheduler.
+    HostReturns,
+    /// A colleague starts a scheduler, or a member of etcd.
+    ColleagueStartsScheduler,
+    /// The second half of the newest backup is missing.
+    NewestBackupDamaged,
+    /// A disk is full until someone deletes a file. Only Aurora's practice cluster can do this without root.
+    DiskFills,
+    /// The trainee's session is killed, and the next person takes over.
+    SessionKilled,
+    /// A damage of the user's own practice system.
+    Damage,
+}
+
+/// When an event comes.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum SurpriseTrigger {
+    /// When this step is done.
+    After(String),
+    /// When this step waits for the trainee.
+    While(String),
+    /// This many milliseconds after the start.
+    At(u64),
+}
+
+/// A planned event.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Surprise {
+    pub when: SurpriseTrigger,
+    pub what: SurpriseKind,
+    pub host: Option<String>,
+    /// The name of the damage.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub damage: Option<String>,
+}
+
+/// An event that has happened.
+#[derive(Debug, PartialEq, Serialize, Deserialize)]
+pub struct TriggeredSurprise {
+    /// Its position in the list of surprises.
+    pub number: usize,
+    /// When, in milliseconds UTC.
+    pub at_ms: i64,
+    pub what: SurpriseKind,
+    pub host: Option<String>,
+    /// The name of the damage.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub damage: Option<String>,
+    /// The name of the damaged file.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub file: Option<String>,
+    /// Why it did not happen after all.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub failed: Option<String>,
+}
+
+/// Generates the schema that is saved in `assets`.
+pub fn surprises_schema() -> schemars::Schema {
+    schemars::schema_for!(RawSurprises)
+}
+
+/// Surprises for a drill.
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct RawSurprises {
+    /// Version of this format: 1.
+    #[serde(rename = "format")]
+    _format: u64,
+    /// `aurora`, `etcd`, or the directory of your practice system, relative to this file. The default is `aurora`.
+    #[serde(default)]
+    system: Option<String>,
+    /// The events.
+    surprises: Vec<RawSurprise>,
+}
+
+/// An event. It has exactly one of `after`, `while` and `at`.
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct RawSurprise {
+    /// What happens. For your own practice system, the name of a damage.
+    event: String,
+    /// The host to which it happens.
+    #[serde(default)]
+    host: Option<String>,
+    /// It happens when this step is done.
+    #[serde(default)]
+    after: Option<String>,
+    /// It happens when this step is on the screen and waits for the trainee.
+    #[serde(default)]
+    r#while: Option<String>,
+    /// It happens this long after the start of the drill, such as `5min`.
+    #[serde(default)]
+    #[schemars(with = "Option<String>")]
+    at: Option<serde_json::Value>,
+}
+
+impl TriggeredSurprise {
+    /// True if this event damaged the file with this name or path.
+    pub fn has_damaged(&self, path: &str) -> bool {
+        self.file
+            .as_ref()
+            .is_some_and(|file| path.ends_with(file.trim()))
+    }
+
+    /// The event as a sentence without a full stop.
+    pub fn describe(&self) -> String {
+        let host = self.host.as_deref().unwrap_or("a host");
+        let sentence = match self.what {
+            SurpriseKind::HostDies => format!("{host} died"),
+            SurpriseKind::HostReturns => format!("{host} returned with its old log"),
+            SurpriseKind::ColleagueStartsScheduler => format!("A colleague started {host}"),
+            SurpriseKind::NewestBackupDamaged => "The newest backup was damaged".to_owned(),
+            SurpriseKind::DiskFills => format!("The disk of {host} filled up"),
+            SurpriseKind::SessionKilled => "The session was killed".to_owned(),
+            SurpriseKind::Damage => {
+                let name = self.damage.as_deref().unwrap_or_default();
+                format!("The damage \u{201c}{name}\u{201d} was added")
+            }
+        };
+        match &self.failed {
+            Some(why) => format!("Planned, but it did not happen: {sentence} ({why})"),
+            None => sentence,
+        }
+    }
+}
+
+impl SurpriseKind {
+    const ALL: [Self; 6] = [
+        Self::HostDies,
+        Self::HostReturns,
+        Self::ColleagueStartsScheduler,
+        Self::NewestBackupDamaged,
+        Self::DiskFills,
+        Self::SessionKilled,
+    ];
+
+    /// Its name in a file with surprises.
+    pub fn name(self) -> String {
+        scalar_text(&serde_json::json!(self))
+    }
+
+    fn needs_host(self) -> bool {
+        !matches!(
+            self,
+            Self::NewestBackupDamaged | Self::SessionKilled | Self::Damage
+        )
+    }
+}
+
+/// Reads the surprises that `--surprises` names: a file, an included one, or `random`.
+pub fn find(word: &str, system: &DrillSystem, seed: u64) -> anyhow::Result<Vec<Surprise>> {
+    if let DrillSystem::Own(_) = system
+        && [RANDOM, NEXT_PERSON].contains(&word)
+    {
+        return own_system_surprises(system, seed, word == RANDOM);
+    }
+    if word == RANDOM {
+        return random_surprises(system, seed);
+    }
+    let bytes = match BUILTIN.iter().find(|(name, _)| *name == word) {
+        Some(&(_, text)) => text.into(),
+        None => driver::input_file::read_yaml(word).with_context(|| {
+            let names = BUILTIN.map(|(name, _)| name).join(", ");
+            format!("reading the surprises {word} (included are {names}, and {RANDOM} chooses one)")
+        })?,
+    };
+    let (file_system, surprises) = load_surprises(word, &bytes)?;
+    anyhow::ensure!(
+        file_system == *system,
+        "{word} has surprises for {}, and this drill is for {}",
+        file_system.name(),
+        system.name()
+    );
+    Ok(surprises)
+}
+
+/// Why a drill with these surprises needs a person. `None` if Firstlight can play the trainee.
+pub fn why_person_is_needed(surprises: &[Surprise]) -> Option<String> {
+    surprises.iter().find_map(|surprise| {
+        let task = match surprise.what {
+            SurpriseKind::NewestBackupDamaged => "choose another backup",
+            SurpriseKind::HostReturns => "decide what to do with the host",
+            _ => return None,
+        };
+        Some(format!(
+            "this drill needs a person, who has to {task} after {}; without a person, use host-dies, helpful-colleague, \
+             full-disk or next-person",
+            surprise.what.name()
+        ))
+    })
+}
+
+/// The same seed always brings the same surprises, so that a colleague can repeat the drill.
+fn random_surprises(system: &DrillSystem, seed: u64) -> anyhow::Result<Vec<Surprise>> {
+    let hash = text::digest::sha256_hex(format!("surprises {seed}").as_bytes());
+    let mut digits = hash.bytes();
+    let [dies, is_early, is_second] =
+        [(); 3].map(|()| digits.next().unwrap_or(0).is_multiple_of(2));
+    // Not the first host, which may have the only good data.
+    let (stop, second, third) = match system {
+        DrillSystem::Etcd => ("stop", "m2", "m3"),
+        _ => ("stop-schedulers", "s2", "s3"),
+    };
+    // Without a second host there would be no quorum.
+    let may_die = DrillFault::from_seed(system, seed)? != DrillFault::Aurora(Scenario::DeadHost);
+    Ok(vec![Surprise {
+        when: SurpriseTrigger::After(if is_early { stop } else { "hold" }.to_owned()),
+        what: if dies && may_die {
+            SurpriseKind::HostDies
+        } else {
+            SurpriseKind::ColleagueStartsScheduler
+        },
+        host: Some(if is_second { second } else { third }.to_owned()),
+        damage: None,
+    }])
+}
+
+/// A surprise for the user's own practice system, after the first step that changes something: another damage, or the
+/// end of the session.
+fn own_system_surprises(
+    system: &DrillSystem,
+    seed: u64,
+    wants_damage: bool,
+) -> anyhow::Result<Vec<Surprise>> {
+    let runbook = locate::parse_runbook(&system.runbook()?)?;
+    let (_, step) = runbook
+        .steps_with_phases()
+        .find(|(_, step)| step.danger != Danger::Reads)
+        .with_context(|| format!("the runbook of {} changes nothing", system.name()))?;
+    let fault = DrillFault::from_seed(system, seed)?.name();
+    let mut others = damage_names(system)?;
+    others.retain(|name| wants_damage && *name != fault);
+    let damage = others
+        .get(usize::try_from(seed)? % others.len().max(1))
+        .cloned();
+    Ok(vec![Surprise {
+        when: SurpriseTrigger::After(step.id.to_string()),
+        what: if damage.is_some() {
+            SurpriseKind::Damage
+        } else {
+            SurpriseKind::SessionKilled
+        },
+        host: None,
+        damage,
+    }])
+}
+
+/// The names of all damages of a system.
+fn damage_names(system: &DrillSystem) -> anyhow::Result<Vec<String>> {
+    let faults = system.faults()?;
+    let broken = faults.iter().filter(|fault| !fault.is_false_alarm());
+    Ok(broken.map(DrillFault::name).collect())
+}
+
+/// Creates a file with surprises to fill in.
+pub fn new_surprises(path: &str) -> anyhow::Result<()> {
+    let created = File::create_new(path);
+    created
+        .and_then(|mut file| file.write_all(TEMPLATE.as_bytes()))
+        .with_context(|| format!("writing {path}"))?;
+    tell!(
+        "{path}\nCheck it with `firstlight lint {path}`, and use it with `firstlight drill --surprises {path}`."
+    );
+    Ok(())
+}
+
+/// True if a file has surprises and is no runbook.
+pub fn is_surprises_file(bytes: &[u8]) -> bool {
+    String::from_utf8_lossy(bytes)
+        .lines()
+        .any(|line| line.starts_with("surprises:"))
+}
+
+/// Reads and checks a file with surprises.
+pub fn load_surprises(name: &str, bytes: &[u8]) -> Result<(DrillSystem, Vec<Surprise>), Problems> {
+    load_yaml(
+        name,
+        bytes,
+        "a file with surprises",
+        include_str!("../../assets/surprises.schema.json"),
+        |raw: RawSurprises, checker| {
+            let names = ValidNames::for_system(Path::new(name), raw.system)
+                .map_err(|error| {
+                    checker.report(&DocPath::root().key("system"), format!("{error:#}"), None);
+                })
+                .ok()?;
+            let numbered = raw.surprises.into_iter().enumerate();
+            let surprises = numbered
+                .filter_map(|(index, surprise)| names.check(checker, index, surprise))
+                .collect();
+            Some((names.system, surprises))
+        },
+    )
+}
+
+/// The names that surprises for a system can use.
+struct ValidNames {
+    system: DrillSystem,
+    hosts: Vec<&'static str>,
+    steps: Vec<String>,
+    events: Vec<(String, SurpriseKind)>,
+}
+
+impl ValidNames {
+    /// Reads the `system` of a file. A path begins at the directory of the file.
+    fn for_system(file: &Path, system: Option<String>) -> anyhow::Result<Self> {
+        let mut system = system.map(DrillSystem::from).unwrap_or_default();
+        if let DrillSystem::Own(dir) = &system {
+            let dir = file.parent().unwrap_or(Path::new(".")).join(dir);
+            system = DrillSystem::parse(&dir.display().to_string())?;
+        }
+        let runbook = locate::parse_runbook(&system.runbook()?)?;
+        let mut events = SurpriseKind::ALL.map(|what| (what.name(), what)).to_vec();
+        let hosts = match system {
+            DrillSystem::Aurora => vec!["s1", "s2", "s3"],
+            DrillSystem::Etcd => {
+                events.retain(|(_, what)| *what != SurpriseKind::DiskFills);
+                vec!["m1", "m2", "m3"]
+            }
+            DrillSystem::Own(_) => {
+                events = damage_names(&system)?
+                    .into_iter()
+                    .map(|name| (name, SurpriseKind::Damage))
+                    .collect();
+                events.push((
+                    SurpriseKind::SessionKilled.name(),
+                    SurpriseKind::SessionKilled,
+                ));
+                Vec::new()
+            }
+        };
+        let steps = runbook
+            .steps_with_phases()
+            .map(|(_, step)| step.id.to_string())
+            .collect();
+        Ok(Self {
+            system,
+            hosts,
+            steps,
+            events,
+        })
+    }
+
+    /// Checks the surprise at this position of its file.
+    fn check(&self, checker: &mut Checker<'_>, index: usize, raw: RawSurprise) -> Option<Surprise> {
+        let path = DocPath::root().key("surprises").index(index);
+        let Some(&(_, what)) = self.events.iter().find(|(name, _)| *name == raw.event) else {
+            let known = one_of(self.events.iter().map(|(name, _)| name.as_str()));
+            checker.report(
+                &path.key("event"),
+                format!("there is no event {}", raw.event),
+                Some(known),
+            );
+            return None;
+        };
+        let hosts = Some(one_of(self.hosts.iter().copied()));
+        match raw.host.as_deref() {
+            Some(_) if self.hosts.is_empty() => {
+                let message = "`host` has no effect here: the script `damage` chooses the host";
+                checker.report(&path.key("host"), message, None);
+            }
+            Some(host) if !self.hosts.contains(&host) => {
+                checker.report(
+                    &path.key("host"),
+                    format!("there is no host {host} in this drill"),
+                    hosts,
+                );
+            }
+            None if what.needs_host() => {
+                checker.report(
+                    &path,
+                    "`host` is missing: this event happens to a host",
+                    hosts,
+                );
+            }
+            _ => {}
+        }
+        let when = match (raw.after, raw.r#while, raw.at) {
+            (Some(step), None, None) => {
+                SurpriseTrigger::After(self.check_step(checker, &path.key("after"), step)?)
+            }
+            (None, Some(step), None) => {
+                SurpriseTrigger::While(self.check_step(checker, &path.key("while"), step)?)
+            }
+            (None, None, Some(time)) => parse_duration_ms(&scalar_text(&time))
+                .map(SurpriseTrigger::At)
+                .map_err(|why| checker.report(&path.key("at"), why, None))
+                .ok()?,
+            _ => {
+                checker.report(
+                    &path,
+                    "an event has exactly one of `after`, `while` and `at`",
+                    None,
+                );
+                return None;
+            }
+        };
+        Some(Surprise {
+            when,
+            what,
+            host: raw.host,
+            damage: (what == SurpriseKind::Damage).then_some(raw.event),
+        })
+    }
+
+    /// Returns the step if the runbook has it.
+    fn check_step(
+        &self,
+        checker: &mut Checker<'_>,
+        path: &DocPath,
+        step: String,
+    ) -> Option<String> {
+        if self.steps.contains(&step) {
+            return Some(step);
+        }
+        let hint = match most_similar(&step, self.steps.iter().map(String::as_str)) {
+            Some(step) => format!("did you mean {step}?"),
+            None => format!("the steps are {}", self.steps.join(", ")),
+        };
+        checker.report(path, format!("there is no step {step}"), Some(hint));
+        None
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_built_in_files_and_the_template_are_valid() {
+        for (name, text) in BUILTIN.iter().copied().chain([("new", TEMPLATE)]) {
+            let (_, surprises) = load_surprises(name, text.as_bytes()).unwrap();
+            assert!(!surprises.is_empty(), "{name}");
+            assert!(is_surprises_file(text.as_bytes()));
+        }
+    }
+
+    #[test]
+    fn mistakes_are_reported_with_file_and_line() {
+        let text = "format: 1\nsurprises:\n  - { event: host-dies, after: stop-scheduler, host: s3 }\n  \
+                    - { event: host-dies, at: 5min }\n  - { event: host-dies, host: s9, after: commit, at: 1min }\n  \
+                    - { event: session-killed, at: 10 }\n  - { event: session-killed, after: zzz }\n";
+        let problems = load_surprises("mine.yaml", text.as_bytes())
+            .unwrap_err()
+            .to_string();
+        for expected in [
+            "mine.yaml:3",
+            "did you mean stop-schedulers?",
+            "`host` is missing",
+            "there is no host s9",
+            "exactly one of",
+            "mine.yaml:6",
+            "the steps are running-tasks, early-backups",
+        ] {
+            assert!(problems.contains(expected), "{expected}: {problems}");
+        }
+    }
+
+    #[test]
+    fn the_seed_determines_the_random_surprises() {
+        let random = |system: &DrillSystem, seed| random_surprises(system, seed).unwrap();
+        for seed in 1000..1020 {
+            assert_eq!(
+                random(&DrillSystem::Aurora, seed),
+                random(&DrillSystem::Aurora, seed)
+            );
+        }
+        let all: std::collections::BTreeSet<String> = (1000..1020)
+            .map(|seed| format!("{:?}", random(&DrillSystem::Etcd, seed)))
+            .collect();
+        assert!(all.len() > 3, "{all:?}");
+    }
+}

@@ -1,0 +1,76 @@
+//! Gives a corrected inventory to an unfinished session.
+//!
+//! Errors, and changes that the session does not allow, are reported before anything is recorded. If the log
+//! directories change, the session's locks move with them.
+
+use anyhow::Result;
+
+use super::{cluster_locks::session_lock, connect, locate, output::print_notices};
+use crate::{exit::bad_input, run::OpenSession};
+use actions::{LockLocations, lock_paths};
+use engine::system_clock;
+use runbook::inventory::Inventory;
+use session::{Command, State, decide, inventory_differences};
+
+/// A corrected inventory for a session.
+pub struct CorrectedInventory {
+    /// Descriptions of the differences from the session's inventory.
+    pub differences: Vec<String>,
+    command: Command,
+    inventory: Inventory,
+}
+
+/// Reads an inventory for a session, and checks that it fits what the session has done.
+pub fn load_corrected(state: &State, cluster: &str) -> Result<CorrectedInventory> {
+    let (name, inventory) = locate::inventory(cluster)?;
+    let opened = &state.session.opened;
+    locate::ensure_usable(state.runbook(), &name, &inventory, opened.mode)?;
+    let differences = inventory_differences(state.inventory(), &inventory);
+    let command = Command::ReplaceInventory {
+        operator: locate::operator(),
+        name,
+        inventory: Box::new(inventory.clone()),
+    };
+    decide(state, system_clock(), &command)
+        .map_err(|why| bad_input(format!("the session cannot use {cluster}: {why}")))?;
+    Ok(CorrectedInventory {
+        differences,
+        command,
+        inventory,
+    })
+}
+
+/// Returns the session with another inventory. It must not run yet.
+pub fn replace_inventory(mut session: OpenSession, cluster: &str) -> Result<OpenSession> {
+    let CorrectedInventory {
+        differences,
+        command,
+        inventory,
+    } = load_corrected(&session.state, cluster)?;
+    if differences.is_empty() {
+        tell!("firstlight: the session already has this version of {cluster}");
+        return Ok(session);
+    }
+    if lock_paths(session.state.inventory()) != lock_paths(&inventory) {
+        remove_locks(&session)?;
+    }
+    session.record(&command)?;
+    tell!(
+        "firstlight: the session continues with {cluster}: {}",
+        differences.join("; ")
+    );
+    Ok(session)
+}
+
+/// Removes the locks from the old directories. `run_session` sets them again.
+fn remove_locks(session: &OpenSession) -> Result<()> {
+    let old = session.state.inventory();
+    let lock = session_lock(old, &session.dir)?;
+    print_notices(connect::with_hosts(old, async |hosts| {
+        LockLocations::from_inventory(old, hosts)
+            .await
+            .release(&lock)
+            .await
+    })?);
+    Ok(session.dir.remove_claim()?)
+}

@@ -1,0 +1,225 @@
+//! Reads and checks the answers file.
+
+use std::{collections::BTreeMap, time::Duration};
+
+use schemars::JsonSchema;
+use serde::{Deserialize, de::DeserializeOwned};
+
+use runbook::{
+    Mode, Problems,
+    checker::Checker,
+    load::{Document, merge_problems, read_document},
+    model::{HostName, InputId, StepId},
+    parse_duration_ms,
+    problem::DocPath,
+};
+use text::{decode, phrase};
+
+/// Longest wait for the checks of one step if the file has no `wait`. A check for which the runbook allows more gets
+/// its time.
+pub(super) const WAIT_DEFAULT: Duration = Duration::from_mins(10);
+
+/// A summary of the answers file for `--help`.
+pub const ANSWERS_HELP: &str = "\
+To print an answers file with every id and its meaning:
+  firstlight plan RUNBOOK --cluster CLUSTER --mode MODE --answers
+
+The format:
+  format: 1
+  runbook: aurora-restore-from-backup
+  mode: recovery
+  plan: DIGEST                    printed by `firstlight plan --digest --mode MODE`
+  acknowledge: { all: true }      or { only: [id, …] }
+  run: { all: true }              steps that may run without a phrase
+  inputs: { input: answer }
+  secrets: { input: { env: VARIABLE } }   or { file: PATH }, readable only by its owner
+  tick: { all: true }             checklist items that are true
+  type: { step: the phrase that it asks for }
+  skip: { step: the reason }
+  override: { step: the reason why its failed checks count as passed }
+  leave_out: { host: the reason }  dead hosts to exclude
+  kill: { host: the reason }       hosts where SIGKILL may end a service that ignores its stop command
+  retries: 1                      how often a failed action runs again
+  wait: 10min                     longest wait for the checks of one step, even if a check allows more";
+
+/// The `plan` of answers that count for any plan, but only on a practice cluster.
+pub const PRACTICE_PLAN: &str = "practice";
+
+/// How the schema sees a map from ids to texts.
+type Texts = BTreeMap<String, String>;
+
+pub const ANSWERS_SCHEMA: &str = include_str!("../../../assets/answers.schema.json");
+
+/// Everything that a person would type, prepared in a file.
+#[derive(Debug, Clone, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct AnswersFile {
+    /// Version of this format: 1.
+    format: u64,
+    /// The id of the runbook.
+    pub runbook: String,
+    /// `recovery` or `training`.
+    pub mode: Mode,
+    /// SHA-256 of the plan, as `firstlight plan` prints it, or `practice`.
+    pub plan: String,
+    /// Accepted consequences: `all`, or their ids.
+    #[serde(default)]
+    pub acknowledge: IdSelection,
+    /// The answer to each question, by its id. An empty text is no answer.
+    #[serde(default)]
+    #[schemars(with = "Texts")]
+    pub inputs: BTreeMap<InputId, String>,
+    /// The place of the secret for each question, by its id.
+    #[serde(default)]
+    #[schemars(with = "BTreeMap<String, SecretSource>")]
+    pub secrets: BTreeMap<InputId, SecretSource>,
+    /// Steps that may run without a phrase: `all`, or their ids.
+    #[serde(default)]
+    pub run: IdSelection,
+    /// The phrase for each step that asks for one, by its id. An empty text is no phrase.
+    #[serde(default, rename = "type")]
+    #[schemars(with = "Texts")]
+    pub phrases: BTreeMap<StepId, String>,
+    /// Checklist items that are true: `all`, or their ids.
+    #[serde(default)]
+    pub tick: IdSelection,
+    /// Why each of these steps is skipped, by its id.
+    #[serde(default)]
+    #[schemars(with = "Texts")]
+    pub skip: BTreeMap<StepId, String>,
+    /// Why the failed checks of each of these steps count as passed, by its id.
+    #[serde(default, rename = "override")]
+    #[schemars(with = "Texts")]
+    pub overrides: BTreeMap<StepId, String>,
+    /// Why each of these dead hosts is excluded, by its name.
+    #[serde(default)]
+    #[schemars(with = "Texts")]
+    pub leave_out: BTreeMap<HostName, String>,
+    /// Why SIGKILL may end a service on each of these hosts if it ignores its stop command. A file that it is writing
+    /// may be incomplete afterwards.
+    #[serde(default)]
+    #[schemars(with = "Texts")]
+    pub kill: BTreeMap<HostName, String>,
+    /// How often a failed action runs again. The default is 0.
+    #[serde(default)]
+    pub retries: u32,
+    /// Longest wait for the checks of one step, such as `10min`, even if a check allows more.
+    #[serde(default, rename = "wait")]
+    wait_text: String,
+    /// The same as a duration; `None` if the file does not say it.
+    #[serde(skip)]
+    pub wait: Option<Duration>,
+}
+
+/// The place of a secret.
+#[derive(Debug, Clone, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum SecretSource {
+    /// In this environment variable.
+    Env(String),
+    /// In the first line of this file. Only its owner may have access to it.
+    File(String),
+}
+
+/// All entries, or only some of them.
+#[derive(Debug, Clone, Default, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct IdSelection {
+    /// True for all.
+    #[serde(default)]
+    all: bool,
+    /// Only these.
+    #[serde(default)]
+    pub(super) only: Vec<String>,
+}
+
+impl IdSelection {
+    pub(super) fn contains(&self, id: &String) -> bool {
+        self.all || self.only.contains(id)
+    }
+
+    /// Returns the entries that are named one by one.
+    pub(super) fn listed_ids(&self) -> impl Iterator<Item = &String> {
+        self.only.iter().filter(|_| !self.all)
+    }
+}
+
+/// Reads and checks an answers file.
+pub fn load_answers(name: &str, bytes: &[u8]) -> Result<AnswersFile, Problems> {
+    // Answers may be pasted from pages with unusual spaces.
+    let decoded = decode::to_utf8(bytes);
+    let plain = std::str::from_utf8(&decoded).map(phrase::normalize);
+    let bytes = plain.as_ref().map_or(&*decoded, |text| text.as_bytes());
+    load_yaml(
+        name,
+        bytes,
+        "an answers file",
+        ANSWERS_SCHEMA,
+        |mut answers: AnswersFile, checker| {
+            answers.check(checker);
+            Some(answers)
+        },
+    )
+}
+
+/// Reads a YAML file, checks it against `schema`, and returns all its problems at once. `check` reports those that the schema
+/// cannot find. `what` names the kind of file in messages.
+pub fn load_yaml<T: DeserializeOwned, U>(
+    name: &str,
+    bytes: &[u8],
+    what: &str,
+    schema: &str,
+    check: impl FnOnce(T, &mut Checker<'_>) -> Option<U>,
+) -> Result<U, Problems> {
+    let schema = runbook::schema::parse(schema);
+    let Document { node, value, shape } = read_document(name, bytes, what, &schema)?;
+    let mut checker = Checker::new(name, &node);
+    let checked = match serde_json::from_value(value) {
+        Ok(raw) => check(raw, &mut checker),
+        Err(error) if shape.problems.0.is_empty() => {
+            let message = format!("it does not have the shape of {what}: {error}");
+            checker.report(&DocPath::root(), message, None);
+            None
+        }
+        Err(_) => None,
+    };
+    let problems = merge_problems(shape, checker.problems);
+    checked.filter(|_| problems.0.is_empty()).ok_or(problems)
+}
+
+impl AnswersFile {
+    /// Checks what the schema cannot, and brings the values into their normal form.
+    fn check(&mut self, checker: &mut Checker<'_>) {
+        let root = DocPath::root();
+        if self.format != 1 {
+            let message = format!(
+                "format {} is not known; this version reads format 1",
+                self.format
+            );
+            checker.report(&root.key("format"), message, None);
+        }
+        let is_digest =
+            self.plan.len() == 64 && self.plan.bytes().all(|byte| byte.is_ascii_hexdigit());
+        if !is_digest && self.plan != PRACTICE_PLAN {
+            let message =
+                "the plan is `practice`, or the 64 hex digits that `firstlight plan` prints";
+            checker.report(&root.key("plan"), message, None);
+        }
+        self.plan.make_ascii_lowercase();
+        if !self.wait_text.is_empty() {
+            match parse_duration_ms(&self.wait_text) {
+                Ok(ms) => self.wait = Some(Duration::from_millis(ms)),
+                Err(why) => checker.report(&root.key("wait"), why, None),
+            }
+        }
+        drop_empty(&mut self.inputs);
+        drop_empty(&mut self.phrases);
+        drop_empty(&mut self.leave_out);
+        drop_empty(&mut self.kill);
+    }
+}
+
+/// An empty text is no answer.
+fn drop_empty(texts: &mut BTreeMap<impl Ord, String>) {
+    texts.retain(|_, text| !text.trim().is_empty());
+}

@@ -1,0 +1,22 @@
+//! Runs a session without a terminal, with the answers from a file.
+//!
+//! The engine and its rules are the same as in the wizard. If the file has no answer for a question, the session ends
+//! with a specific exit code and says which answer is missing; Firstlight never guesses. Most missing answers are found
+//! before the start. A phrase counts only for the plan for which it was written.
+
+mod answers;
+mod answers_template;
+mod drive;
+mod event_line;
+mod other_versions;
+pub mod run;
+mod validate;
+mod validate_selections;
+
+pub use answers::{
+    ANSWERS_HELP, ANSWERS_SCHEMA, AnswersFile, PRACTICE_PLAN, SecretSource, load_answers, load_yaml,
+};
+pub use answers_template::answers_template;
+pub use drive::{AnswersDriver, DriverMove, drive, final_exit};
+pub use event_line::event_line;
+pub use validate::{AnswerProblems, late_answers, validate_answers};

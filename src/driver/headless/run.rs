@@ -1,0 +1,199 @@
+//! Runs a session with an answers file, and checks that file first.
+
+use std::{fs, os::unix::fs::PermissionsExt as _, path::Path};
+
+use anyhow::{Context as _, Result, ensure};
+
+use crate::{
+    Hooks,
+    exit::Exit,
+    headless::{
+        AnswerProblems, AnswersFile, PRACTICE_PLAN, SecretSource, drive, event_line, load_answers,
+        validate_answers,
+    },
+    output::{prefixed, print, print_exact, print_notices},
+    plain::describe_not_undone,
+    run::{Frontend, OpenSession, RunningSession, SessionSetup, run_and_print_paths},
+    sessions::{remaining_changes, repairs_on_return},
+};
+use actions::{Secrets, keep_memory_private};
+use engine::journal::SessionStore;
+use runbook::{plan::plan_digest, released::Release, shipped};
+use session::State;
+
+/// Permissions of everybody but the file's owner.
+const GROUP_AND_OTHERS: u32 = 0o077;
+/// The largest file with a secret in its first line.
+const SECRET_FILE_BYTES_MAX: usize = 1024 * 1024;
+
+/// Runs a session with answers, and prints the path of its record.
+pub fn run_with_answers(
+    sessions: &SessionStore,
+    session: OpenSession,
+    answers: AnswersFile,
+    json: bool,
+    hooks: &'static Hooks,
+) -> Result<Exit> {
+    let answers = Box::new(answers);
+    run_and_print_paths(
+        sessions,
+        session,
+        Frontend::Headless { answers, json },
+        hooks,
+    )
+}
+
+/// Answers and prints the events until the session is over or cannot continue.
+pub async fn run(running: &RunningSession, answers: &AnswersFile, json: bool) -> Exit {
+    let driving = drive(
+        running.handle.clone(),
+        answers,
+        |(seq, at, event), state| {
+            // A closed standard output must not stop a recovery.
+            if json {
+                let line = serde_json::json!({ "seq": seq, "utc_ms": at.utc_ms, "event": event });
+                drop(print_exact(&format!("{line}\n")));
+            } else if let Some(line) = event_line(state, event, "the answers file") {
+                drop(print(&(line + "\n")));
+            }
+        },
+    );
+    let ended = running.until_signal(driving).await;
+    let (exit, why) = ended.unwrap_or_else(|why| (Exit::Left, why));
+    let state = running.state();
+    tell!("firstlight: {why}");
+    print_notices(describe_not_undone(&state));
+    print_notices(repairs_on_return(&state));
+    if !state.is_over() {
+        running.leave(&why).await;
+        tell!(
+            "firstlight: the session is not finished{}. Continue it with `firstlight resume {}`, without a terminal add `--answers FILE`",
+            prefixed(": ", remaining_changes(&state)),
+            state.session.opened.session
+        );
+    }
+    exit
+}
+
+/// Reads an answers file.
+pub fn read_answers(path: &Path) -> Result<AnswersFile> {
+    let name = path.display().to_string();
+    let bytes = crate::input_file::read_yaml(path)
+        .with_context(|| format!("reading the answers {name}"))?;
+    let answers = load_answers(&name, &bytes)?;
+    // Read the secrets now, because a missing one would stop the session in the middle.
+    read_secrets(&answers)?;
+    Ok(answers)
+}
+
+/// Reads the secrets that the answers file names.
+pub fn read_secrets(answers: &AnswersFile) -> Result<Secrets> {
+    keep_memory_private();
+    let secrets = Secrets::default();
+    for (input, source) in &answers.secrets {
+        let secret = read_secret(source).map_err(|error| {
+            Exit::MissingAnswer.error(format!("the secret `{input}`: {error:#}"))
+        })?;
+        secrets.insert(input.clone(), secret);
+    }
+    Ok(secrets)
+}
+
+fn read_secret(source: &SecretSource) -> Result<String> {
+    let secret = match source {
+        SecretSource::Env(name) => {
+            std::env::var(name).with_context(|| format!("the environment variable {name}"))?
+        }
+        SecretSource::File(path) => {
+            let mode = fs::metadata(path)
+                .with_context(|| format!("reading {path}"))?
+                .permissions()
+                .mode();
+            ensure!(
+                mode & GROUP_AND_OTHERS == 0,
+                "other users can read {path}: chmod 600 {path}"
+            );
+            let text = crate::input_file::read_text(path, SECRET_FILE_BYTES_MAX)
+                .with_context(|| format!("reading {path}"))?;
+            text.lines().next().unwrap_or_default().to_owned()
+        }
+    };
+    ensure!(!secret.is_empty(), "it is empty");
+    Ok(secret)
+}
+
+/// Refuses answers for another runbook or plan. Phrases count only for the plan that they were written for: the
+/// digest is today's, or one that an earlier release printed for the same runbook and inventory.
+pub fn ensure_same_plan(answers: &AnswersFile, setup: &SessionSetup) -> Result<()> {
+    let (runbook, inventory) = (setup.checked_runbook()?, &setup.inventory);
+    let why = if runbook.id != answers.runbook {
+        format!(
+            "the answers are for the runbook {}, not for {}",
+            answers.runbook, runbook.id
+        )
+    } else if answers.plan == PRACTICE_PLAN {
+        if inventory.practice {
+            return Ok(());
+        }
+        format!(
+            "the answers are for a practice cluster, and {} is a real one. Write the digest that `firstlight plan --digest` \
+             prints into `plan:`",
+            inventory.cluster
+        )
+    } else {
+        let modes = [Some(answers.mode), None];
+        let [digest, any_mode] =
+            modes.map(|mode| plan_digest(&setup.source.bytes, &runbook, Some(inventory), mode));
+        let was_printed = |release: Release, source: &[u8]| {
+            let mut digests = modes
+                .iter()
+                .filter_map(|mode| release.digest(source, inventory, *mode));
+            digests.any(|digest| digest == answers.plan)
+        };
+        let releases = || Release::ALL.into_iter().rev();
+        if [&digest, &any_mode].contains(&&answers.plan)
+            || releases().any(|release| was_printed(release, &setup.source.bytes))
+        {
+            return Ok(());
+        }
+        let shipped = shipped::by_file(&setup.source.name);
+        let advice = format!(
+            "Read the new plan with `firstlight plan {} --cluster {} --mode {}`, and then write `plan: {digest}`",
+            shipped.map_or(setup.source.name.as_str(), |shipped| shipped.name),
+            setup.inventory_name,
+            answers.mode.as_str(),
+        );
+        // The user has changed nothing if only a shipped runbook has.
+        let was_shipped = |release: Release| {
+            let source = shipped.and_then(|shipped| release.shipped_runbook(shipped.name));
+            source.is_some_and(|source| was_printed(release, &source))
+        };
+        if releases().any(was_shipped) {
+            tell!(
+                "firstlight: the answers are for this cluster and an earlier version of {}, and still count. {advice}",
+                runbook.id
+            );
+            return Ok(());
+        }
+        format!(
+            "the answers are for another plan ({}). {advice}",
+            answers.plan
+        )
+    };
+    Err(Exit::MissingAnswer.error(why))
+}
+
+/// Refuses answers that are incomplete before anything begins.
+pub fn ensure_complete(state: &State, answers: &AnswersFile) -> Result<()> {
+    let AnswerProblems { certain, possible } = validate_answers(state, answers);
+    for problem in possible {
+        tell!("firstlight: warning: the session stops if this is asked: {problem}");
+    }
+    if certain.is_empty() {
+        return Ok(());
+    }
+    Err(Exit::MissingAnswer.error(format!(
+        "nothing was started, because answers are missing or do not fit:\n  {}",
+        certain.join("\n  ")
+    )))
+}

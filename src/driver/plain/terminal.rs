@@ -1,0 +1,87 @@
+//! Runs a session line by line (`--plain`).
+
+use std::{
+    io::{IsTerminal as _, stdin, stdout},
+    sync::atomic::{AtomicBool, Ordering},
+};
+
+use anyhow::Context as _;
+use rustix::termios::{LocalModes, OptionalActions, tcgetattr, tcsetattr};
+use tokio::task::JoinHandle;
+
+use crate::{
+    exit::Exit,
+    output::{print, print_exact},
+    plain,
+    run::{RunningSession, has_terminal},
+};
+
+/// Whether `--plain` was given.
+static REQUESTED: AtomicBool = AtomicBool::new(false);
+
+pub fn set_requested(plain: bool) {
+    REQUESTED.store(plain, Ordering::Relaxed);
+}
+
+pub fn is_requested() -> bool {
+    REQUESTED.load(Ordering::Relaxed)
+}
+
+/// Returns whether a person can answer questions.
+pub fn has_person() -> bool {
+    has_terminal() || is_requested()
+}
+
+/// Returns whether to ask line by line: because of `--plain`, or because the terminal cannot place its cursor.
+pub fn is_enabled() -> bool {
+    let term = std::env::var("TERM").unwrap_or_default();
+    is_requested() || matches!(term.as_str(), "" | "dumb")
+}
+
+/// Shows or hides typed characters.
+fn set_echo(shown: bool) {
+    if let Ok(mut modes) = tcgetattr(stdin()) {
+        modes.local_modes.set(LocalModes::ECHO, shown);
+        let _ = tcsetattr(stdin(), OptionalActions::Now, &modes);
+    }
+}
+
+/// Rings the terminal's bell.
+fn ring_bell() {
+    if stdout().is_terminal() {
+        drop(print_exact("\u{7}"));
+    }
+}
+
+/// Prints a line. A closed standard output must not stop a recovery.
+fn print_line(text: &str) {
+    drop(print(&format!("{text}\n")));
+}
+
+/// Asks line by line until the session is over, or is left.
+pub async fn run(running: &RunningSession) -> anyhow::Result<Exit> {
+    if let Some(warning) = &running.warning {
+        print_line(&format!("! {warning}"));
+    }
+    let lines = plain::spawn_line_reader().context("reading the terminal")?;
+    let watching = (running.hooks.watch_cluster)(running);
+    let terminal = plain::Terminal {
+        print: print_line,
+        echo: set_echo,
+        ring: ring_bell,
+        on_activity: (running.hooks.observer)(running.dir.path()),
+    };
+    let dialogue = plain::run(
+        running.handle.clone(),
+        lines,
+        running.secrets.clone(),
+        terminal,
+    );
+    let exit = match running.until_signal(dialogue).await {
+        Ok(exit) => exit,
+        Err(why) => running.leave(&why).await,
+    };
+    watching.inspect(JoinHandle::abort);
+    set_echo(true);
+    Ok(exit)
+}

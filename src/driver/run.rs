@@ -1,0 +1,539 @@
+//! Opens or resumes a session, runs it with the wizard, line by line or with an answers file, and closes it.
+
+use std::{
+    io::{IsTerminal as _, stdin, stdout},
+    string::FromUtf8Error,
+    sync::{Arc, OnceLock},
+    time::Duration,
+};
+
+use anyhow::{Context as _, Result};
+use tokio::{task::JoinHandle, time::timeout};
+
+use super::{
+    cluster_locks::{ClusterLocks, UnfinishedPolicy},
+    connect,
+    corrected_inventory::replace_inventory,
+    intact_copy,
+    locate::{self, RunbookSource},
+    output::print_notices,
+    sessions::{describe_torn, replay},
+    wizard,
+    write_report::{self, ReportWriter},
+};
+use crate::{
+    Hooks,
+    exit::{Exit, bad_input},
+    headless::{AnswersFile, run as headless},
+    plain::terminal as plain,
+};
+use actions::{Environment, HostExecutor, Secrets};
+use engine::{
+    Engine, EngineHandle, Executor, Observer, WriteAccess,
+    journal::{Journal, JournalError, SessionDir, SessionStore, session_id},
+    system_clock,
+};
+use hosts::Hosts;
+use runbook::{
+    Mode,
+    inventory::{Inventory, load_inventory},
+    model::Runbook,
+};
+use session::{Command, SessionStart, State, decide};
+
+/// After a signal, running actions may finish within this time. Then they are ended.
+const FINISH_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Longest wait for actions that were ended.
+const STOP_TIMEOUT: Duration = Duration::from_secs(8);
+
+/// Everything that a new session is made of.
+pub struct SessionSetup {
+    pub source: RunbookSource,
+    pub inventory_name: String,
+    pub inventory: Inventory,
+    pub mode: Mode,
+}
+
+impl SessionSetup {
+    /// Finds the runbook and the cluster of a command line.
+    pub fn find(runbook: &str, cluster: &str, mode: Mode) -> Result<Self> {
+        let source = locate::runbook(runbook)?;
+        let (inventory_name, inventory) = locate::inventory(cluster)?;
+        Ok(Self {
+            source,
+            inventory_name,
+            inventory,
+            mode,
+        })
+    }
+
+    /// Loads the runbook and checks that the inventory has what it needs.
+    pub fn checked_runbook(&self) -> Result<Runbook> {
+        locate::parse_runbook_for(&self.source, &self.inventory_name, &self.inventory)
+    }
+
+    /// Returns the state of a session at its beginning, without a record on the disk.
+    pub fn initial_state(&self) -> Result<State> {
+        Ok(State::open(self.first_record("dry-run")?, system_clock())?)
+    }
+
+    fn first_record(&self, id: &str) -> Result<SessionStart, FromUtf8Error> {
+        Ok(SessionStart {
+            session: id.to_owned(),
+            mode: self.mode,
+            operator: locate::operator(),
+            machine: locate::machine(),
+            version: env!("CARGO_PKG_VERSION").to_owned(),
+            runbook_name: self.source.name.clone(),
+            runbook: String::from_utf8(self.source.bytes.clone())?,
+            runbook_sha256: text::digest::sha256_hex(&self.source.bytes),
+            inventory_name: self.inventory_name.clone(),
+            inventory: self.inventory.clone(),
+        })
+    }
+
+    /// Opens a new session, unless another one has locked the cluster.
+    pub fn open(&self, sessions: &SessionStore, policy: UnfinishedPolicy) -> Result<OpenSession> {
+        let Self {
+            source, inventory, ..
+        } = self;
+        let runbook = locate::parse_runbook(source)?;
+        let dangers = runbook::lint::destructive_step_errors(&source.name, &source.bytes, &runbook);
+        if dangers.has_errors() {
+            return Err(bad_input(format!(
+                "{dangers}\nNo session starts with these errors in steps that destroy something. `firstlight lint` shows them, too"
+            )));
+        }
+        locate::ensure_usable(&runbook, &self.inventory_name, inventory, self.mode)?;
+        // Before the session exists, because it would keep an inventory with wrong hosts.
+        let hosts = connect::to_hosts(inventory)?;
+        let now = system_clock();
+        let id = session_id(now, &inventory.cluster, fastrand::u32(..));
+        let opened = self.first_record(&id).context("the runbook is not UTF-8")?;
+        let journal = sessions.create(&opened, now)?;
+        let state = State::open(opened, now)?;
+        let dir = sessions.dir(&id)?;
+        match ClusterLocks::acquire(sessions, &state, &hosts, &dir, policy) {
+            Ok(locks) => Ok(OpenSession {
+                id,
+                state,
+                resumed: false,
+                journal: Ok(journal),
+                dir,
+                hosts: Some(hosts),
+                locks: Some(locks),
+            }),
+            Err(error) => {
+                sessions.discard(journal)?;
+                connect::close(&hosts)?;
+                Err(error)
+            }
+        }
+    }
+}
+
+/// Resumes a session. If another process has it open, it can only be read.
+pub fn reopen(sessions: &SessionStore, id: &str) -> Result<OpenSession> {
+    let dir = sessions.dir(id)?;
+    let (journal, records) = match sessions.open_for_writing(id, &locate::journal_holder()) {
+        Ok((journal, records, torn)) => {
+            if let Some(torn) = torn {
+                tell!("firstlight: session {id}: {}", describe_torn(&torn));
+            }
+            (Ok(journal), records)
+        }
+        Err(JournalError::Locked { by: holder, .. }) => {
+            let why = format!(
+                "{} has this session open on {} (process {}); here you can only read it",
+                holder.operator, holder.machine, holder.pid
+            );
+            (Err(why), sessions.open_read_only(id)?.0)
+        }
+        Err(error) => return Err(intact_copy::suggest_copy(sessions, id, error)),
+    };
+    Ok(OpenSession {
+        id: id.to_owned(),
+        state: replay(records)?,
+        resumed: true,
+        journal,
+        dir,
+        hosts: None,
+        locks: None,
+    })
+}
+
+/// A session that is ready to run.
+pub struct OpenSession {
+    pub id: String,
+    pub state: State,
+    /// True if another process began it.
+    resumed: bool,
+    /// The journal, or why this process can only read it.
+    journal: Result<Journal, String>,
+    pub dir: SessionDir,
+    /// The connected hosts. A resumed session connects later, in `run_session`.
+    pub hosts: Option<Hosts>,
+    /// The locks on its cluster's hosts. A resumed session sets them later, in `run_session`.
+    locks: Option<ClusterLocks>,
+}
+
+impl OpenSession {
+    /// True if this process drives the session. Another one only reads it.
+    pub fn is_driver(&self) -> bool {
+        self.journal.is_ok()
+    }
+
+    /// Records the events of a command before the session runs. Starts no action.
+    pub fn record(&mut self, command: &Command) -> Result<()> {
+        let journal = self
+            .journal
+            .as_mut()
+            .map_err(|why| Exit::Journal.error(why.clone()))?;
+        let now = system_clock();
+        let decision = decide(&self.state, now, command)?;
+        journal.append(now, &decision.events)?;
+        self.state = decision.next;
+        Ok(())
+    }
+
+    /// Checks that the hosts are the same machines as before. Locks them for a resumed session, unless it is over.
+    fn lock(&mut self, sessions: &SessionStore, hosts: &Hosts) -> Result<()> {
+        connect::ensure_same_machines(hosts, &self.dir)?;
+        if self.locks.is_none() && !self.state.is_over() && self.is_driver() {
+            let policy = UnfinishedPolicy::AllowUnchanged;
+            self.locks = Some(ClusterLocks::acquire(
+                sessions,
+                &self.state,
+                hosts,
+                &self.dir,
+                policy,
+            )?);
+        }
+        Ok(())
+    }
+}
+
+/// The source of the answers to the session's questions.
+pub enum Frontend {
+    /// A person at the terminal.
+    Wizard,
+    Headless {
+        answers: Box<AnswersFile>,
+        /// Prints events as lines of JSON.
+        json: bool,
+    },
+}
+
+/// Runs a session, and then prints the paths of its record and its report.
+pub fn run_and_print_paths(
+    sessions: &SessionStore,
+    session: OpenSession,
+    frontend: Frontend,
+    hooks: &'static Hooks,
+) -> Result<Exit> {
+    let (id, dir) = (session.id.clone(), session.dir.clone());
+    let exit = run_session(sessions, session, frontend, hooks)?;
+    tell!("session: {id} in {}", dir.path().display());
+    tell!("report:  {}", write_report::describe_paths(&dir));
+    Ok(exit)
+}
+
+/// Runs a session until its end, or until it is left.
+pub fn run_session(
+    sessions: &SessionStore,
+    mut session: OpenSession,
+    frontend: Frontend,
+    hooks: &'static Hooks,
+) -> Result<Exit> {
+    let id = session.id.clone();
+    loop {
+        if let Some(exit) = connect_and_run(sessions, session, &frontend, hooks)? {
+            return Ok(exit);
+        }
+        let resumed = reopen(sessions, &id)?;
+        let name = resumed.state.session.opened.inventory_name.clone();
+        session = replace_inventory(resumed, &name)?;
+    }
+}
+
+/// Returns `None` if the wizard wants to resume the session with its corrected inventory.
+fn connect_and_run(
+    sessions: &SessionStore,
+    mut session: OpenSession,
+    frontend: &Frontend,
+    hooks: &'static Hooks,
+) -> Result<Option<Exit>> {
+    if session.resumed && session.is_driver() {
+        warn_if_inventory_changed(&session.state);
+    }
+    if session.hosts.is_none() && session.is_driver() {
+        session.hosts = Some(connect::to_hosts(session.state.inventory())?);
+    }
+    let hosts = session.hosts.clone();
+    if let Some(hosts) = &hosts
+        && let Err(error) = session.lock(sessions, hosts)
+    {
+        connect::close(hosts)?;
+        return Err(error);
+    }
+    // Children die with the thread that started them, so everything runs on this one.
+    let runtime = super::runtime().context("starting the runtime")?;
+    let exit = runtime.block_on(async {
+        let exit = run_engine(sessions, session, frontend, hooks).await;
+        if let Some(hosts) = hosts {
+            hosts.close().await;
+        }
+        exit
+    });
+    // A check that hangs in a blocking call must not keep the process.
+    runtime.shutdown_timeout(Duration::from_millis(500));
+    exit
+}
+
+async fn run_engine(
+    sessions: &SessionStore,
+    session: OpenSession,
+    frontend: &Frontend,
+    hooks: &'static Hooks,
+) -> Result<Option<Exit>> {
+    let OpenSession {
+        id,
+        state,
+        resumed,
+        journal,
+        dir,
+        hosts,
+        locks,
+    } = session;
+    // Read the secrets before the first check that needs one.
+    let secrets = match frontend {
+        Frontend::Headless { answers, .. } => headless::read_secrets(answers)?,
+        Frontend::Wizard => Secrets::default(),
+    };
+    let locks = locks.map(|locks| (locks.journal_copies(&dir), locks));
+    let (handle, executor, engine) = match journal {
+        Ok(journal) => {
+            let inventory = Arc::new(state.inventory().clone());
+            let hosts = hosts
+                .clone()
+                .unwrap_or_else(|| Hosts::new(&inventory, None));
+            let env = Environment::with_hosts(inventory, secrets.clone(), hosts)
+                .with_journal(journal.file());
+            let executor: Arc<dyn Executor> = Arc::new(HostExecutor::new(env, dir.clone()));
+            let (mut engine, handle) = Engine::new(state, journal, executor.clone(), system_clock);
+            if let Some((copies, _)) = &locks {
+                engine = engine.with_mirror(copies.clone());
+            }
+            let engine = tokio::spawn(async move {
+                engine.run().await;
+            });
+            (handle, Some(executor), engine)
+        }
+        Err(why) => {
+            let (observer, handle) = Observer::new(state, why, journal_reader(sessions, &id));
+            (handle, None, tokio::spawn(observer.run()))
+        }
+    };
+    let warning = warn_of_other_sessions(hosts.as_ref(), &id).await;
+    let running = RunningSession {
+        handle,
+        executor,
+        secrets,
+        dir,
+        resumed,
+        warning,
+        hooks,
+    };
+    // The wizard would cover the warning. A resumed session must not continue before it is read.
+    let is_covered = matches!(frontend, Frontend::Wizard) && !plain::is_enabled() && has_terminal();
+    let stops_here = running.warning.is_some() && is_covered && !confirm_warning().await;
+    let is_driver = running.executor.is_some();
+    if resumed && is_driver && !stops_here {
+        let resume = Command::Resume {
+            operator: locate::operator(),
+            machine: locate::machine(),
+            version: env!("CARGO_PKG_VERSION").to_owned(),
+            pid: std::process::id(),
+        };
+        running.handle.send(resume).await?;
+    }
+    let report = is_driver.then(|| ReportWriter::new(sessions, &id, &running.dir, hooks));
+    let following = report
+        .as_ref()
+        .map(|report| report.follow(running.handle.snapshots.clone()));
+    let exit = match frontend {
+        _ if stops_here && resumed => Some(Exit::Left),
+        _ if stops_here => Some(
+            running
+                .leave("left at the warning that someone else may be at work")
+                .await,
+        ),
+        Frontend::Wizard if plain::is_enabled() => Some(plain::run(&running).await?),
+        Frontend::Wizard => wizard::run(&running).await?,
+        Frontend::Headless { answers, json } => Some(headless::run(&running, answers, *json).await),
+    };
+    following.inspect(JoinHandle::abort);
+    if let Some(report) = report {
+        report.finish().await;
+    }
+    if let Some(hosts) = hosts
+        && running.state().is_over()
+    {
+        print_notices(hosts.remove_session_files(&id).await);
+    }
+    let final_state = running.state();
+    drop(running.handle);
+    // The engine ends when the session was left. Actions that it still waits for have an unknown result.
+    drop(timeout(Duration::from_secs(1), engine).await);
+    if let Some((copies, locks)) = locks {
+        locks.release(&copies, &running.dir, &final_state).await;
+    }
+    Ok(exit)
+}
+
+/// A session whose engine runs, as the wizard, line mode and an answers file see it.
+pub struct RunningSession {
+    pub handle: EngineHandle,
+    /// Runs the actions. `None` if this process only reads the session.
+    pub executor: Option<Arc<dyn Executor>>,
+    pub secrets: Secrets,
+    pub dir: SessionDir,
+    /// True if another process began it.
+    pub resumed: bool,
+    /// A warning about other sessions that may be active on the hosts.
+    pub warning: Option<String>,
+    pub hooks: &'static Hooks,
+}
+
+impl RunningSession {
+    pub fn state(&self) -> Arc<State> {
+        self.handle.snapshots.borrow().state.clone()
+    }
+
+    /// Records why the session is left before its end.
+    pub async fn leave(&self, why: &str) -> Exit {
+        let why = why.to_owned();
+        drop(self.handle.send(Command::Leave { why }).await);
+        Exit::Left
+    }
+
+    /// Waits for `frontend`. If a signal comes first, lets the running actions finish, and returns the reason to leave.
+    pub async fn until_signal<T>(&self, frontend: impl Future<Output = T>) -> Result<T, String> {
+        let signal = tokio::select! {
+            end = frontend => return Ok(end),
+            signal = wait_for_signal() => signal,
+        };
+        self.finish_actions().await;
+        Err(format!("stopped by {signal}; the session can be resumed"))
+    }
+
+    /// Starts no new action, waits for the running ones, and ends them after some time.
+    pub async fn finish_actions(&self) {
+        drop(self.handle.send(Command::Pause).await);
+        if !self.wait_until_idle(FINISH_TIMEOUT).await
+            && let Some(executor) = &self.executor
+        {
+            executor.stop();
+            self.wait_until_idle(STOP_TIMEOUT).await;
+        }
+    }
+
+    async fn wait_until_idle(&self, limit: Duration) -> bool {
+        let mut snapshots = self.handle.snapshots.clone();
+        let idle = snapshots.wait_for(|snapshot| {
+            !snapshot.state.is_busy() || snapshot.access != WriteAccess::Writable
+        });
+        matches!(timeout(limit, idle).await, Ok(Ok(_)))
+    }
+}
+
+/// Warns if the inventory file has changed, because the session keeps its own copy.
+fn warn_if_inventory_changed(state: &State) {
+    let opened = &state.session.opened;
+    let name = &opened.inventory_name;
+    let current = super::input_file::read_regular_yaml(name)
+        .and_then(|bytes| load_inventory(name, &bytes).ok());
+    if !state.is_over() && current.is_some_and(|current| current != opened.inventory) {
+        tell!(
+            "firstlight: {name} has changed, but the session keeps the old version. To use the new one: \
+             firstlight resume {} --inventory {name}",
+            opened.session
+        );
+    }
+}
+
+/// Warns of other sessions that left running commands on the hosts.
+async fn warn_of_other_sessions(hosts: Option<&Hosts>, id: &str) -> Option<String> {
+    let warnings = hosts?.other_session_warnings(id).await;
+    print_notices(warnings.clone());
+    (!warnings.is_empty()).then(|| warnings.join(". "))
+}
+
+/// Waits until the user has read a warning. Returns false if the user stops here.
+async fn confirm_warning() -> bool {
+    tell!("\nPress [Enter] to continue anyway, or Ctrl-C to stop here.");
+    let typed = tokio::task::spawn_blocking(|| stdin().read_line(&mut String::new()));
+    tokio::select! {
+        typed = typed => matches!(typed, Ok(Ok(1..))),
+        _ = wait_for_signal() => false,
+    }
+}
+
+fn journal_reader(sessions: &SessionStore, id: &str) -> engine::RereadState {
+    let (sessions, id) = (sessions.clone(), id.to_owned());
+    let mut record_count = 0;
+    Box::new(move || {
+        let (records, _) = sessions.open_read_only(&id).ok()?;
+        if records.len() == record_count {
+            return None;
+        }
+        record_count = records.len();
+        replay(records).ok()
+    })
+}
+
+/// Waits for a signal that ends this process, and returns its name.
+pub async fn wait_for_signal() -> &'static str {
+    use tokio::signal::unix::{SignalKind, signal};
+    let (Ok(mut int), Ok(mut term)) = (
+        signal(SignalKind::interrupt()),
+        signal(SignalKind::terminate()),
+    ) else {
+        return std::future::pending().await;
+    };
+    let hangup_received = async {
+        // Without a handler, child processes ignore it, too.
+        if !ignores_hangup()
+            && let Ok(mut hangup) = signal(SignalKind::hangup())
+        {
+            hangup.recv().await
+        } else {
+            std::future::pending().await
+        }
+    };
+    tokio::select! {
+        _ = int.recv() => "SIGINT",
+        _ = term.recv() => "SIGTERM",
+        _ = hangup_received => "SIGHUP",
+    }
+}
+
+/// Returns true if this process was started with SIGHUP ignored, as by `nohup`, so that it continues when the
+/// connection drops. Read only once, because a handler hides it.
+fn ignores_hangup() -> bool {
+    static AT_START: OnceLock<bool> = OnceLock::new();
+    *AT_START.get_or_init(|| {
+        let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
+        let ignored = status
+            .lines()
+            .find_map(|line| u64::from_str_radix(line.strip_prefix("SigIgn:")?.trim(), 16).ok());
+        // The lowest bit is that of signal 1.
+        ignored.is_some_and(|ignored| ignored & 1 == 1)
+    })
+}
+
+/// Returns whether standard input and output are a terminal.
+pub fn has_terminal() -> bool {
+    stdin().is_terminal() && stdout().is_terminal()
+}

@@ -1,0 +1,258 @@
+//! Reads the sessions of this machine, and describes them.
+
+use std::{fmt::Write as _, path::Path};
+
+use serde_json::{Value, json};
+use thiserror::Error;
+
+use super::output::prefixed;
+use engine::journal::{
+    JournalError, JournalRecord, SessionListing, SessionStore, StoredStatus, TornTail, utc_text,
+};
+use session::{ApplyError, REPAIR_MARKER, State};
+use text::clean;
+
+/// Number of old sessions that are read before a new one begins. Older ones that changed something still have their
+/// lock on the cluster's hosts.
+pub const RECENT_SESSIONS_MAX: usize = 300;
+
+/// Why a session cannot be shown.
+#[derive(Debug, Error)]
+pub enum SessionsError {
+    /// The journal cannot be read.
+    #[error(transparent)]
+    Journal(#[from] JournalError),
+    /// Its records contradict each other.
+    #[error("session {session}: {source}; `firstlight journal show` prints its records")]
+    Fold {
+        session: String,
+        /// The contradiction.
+        source: ApplyError,
+    },
+}
+
+/// Lists every session in one line, newest first. Each line begins with the id.
+pub fn list_sessions(root: &Path, as_json: bool) -> Result<String, SessionsError> {
+    let listings = SessionStore::new(root).list()?;
+    if as_json {
+        let list = listings
+            .iter()
+            .map(|listing| listing_json(listing, remaining_work(root, listing)));
+        return Ok(format!("{:#}\n", list.collect::<Value>()));
+    }
+    if listings.is_empty() {
+        return Ok(format!("no sessions in {}\n", root.display()));
+    }
+    let lines = listings
+        .iter()
+        .map(|listing| match remaining_work(root, listing) {
+            Some(work) => format!("{}; {work}\n", listing_line(listing, true).trim_end()),
+            None => listing_line(listing, false),
+        });
+    Ok(lines.collect())
+}
+
+/// Returns whether a session is unfinished, or ended with a host to repair. Other sessions leave nothing to do.
+pub fn may_leave_work(listing: &SessionListing) -> bool {
+    match &listing.status {
+        StoredStatus::Unfinished => true,
+        StoredStatus::Ended { outcome } => outcome.contains(REPAIR_MARKER),
+        StoredStatus::Damaged { .. } => false,
+    }
+}
+
+/// Describes what an unfinished session left on its cluster.
+fn remaining_work(root: &Path, listing: &SessionListing) -> Option<String> {
+    if listing.continued_elsewhere.is_some() || !may_leave_work(listing) {
+        return None;
+    }
+    match load(root, &listing.id) {
+        Ok((_, state)) => {
+            let work: Vec<String> = remaining_changes(&state)
+                .into_iter()
+                .chain(repairs_on_return(&state))
+                .collect();
+            (!work.is_empty()).then(|| work.join("; "))
+        }
+        Err(error) => Some(format!(
+            "it is unknown what it left changed: {}",
+            clean::line(error.to_string())
+        )),
+    }
+}
+
+/// Describes what a session has left on its cluster: changes that are not undone, a service that it stopped.
+pub fn remaining_changes(state: &State) -> Option<String> {
+    let changes = match state.open_change_count() {
+        0 => None,
+        1 => Some("1 of its changes is not undone".to_owned()),
+        count => Some(format!("{count} of its changes are not undone")),
+    };
+    let stopped = state.step_that_left_stopped().map(|step| {
+        let service = step
+            .actions
+            .iter()
+            .rev()
+            .find_map(|action| Some(action.kind.stopped_service()?.as_str()));
+        let (service, title) = (service.unwrap_or("a service"), clean::line(&step.title));
+        format!("{service} is STOPPED since \u{201c}{title}\u{201d}")
+    });
+    // After the end, this data belongs to the person who put it there.
+    let count = state.changes_left_as_found().count();
+    let blocked = (count > 0 && !state.is_over()).then(|| {
+        format!("{count} of its changes cannot be undone, because someone else put data there")
+    });
+    let down = state.describe_downtime().map(clean::line);
+    let parts: Vec<_> = [down, changes, blocked, stopped]
+        .into_iter()
+        .flatten()
+        .collect();
+    (!parts.is_empty()).then(|| parts.join(", and "))
+}
+
+/// Lists what to do on each excluded host when it returns.
+pub fn repairs_on_return(state: &State) -> Vec<String> {
+    let id = &state.session.opened.session;
+    let lines = state.follow_ups().into_iter().map(|follow_up| {
+        let (host, todo) = (&follow_up.host, clean::line(follow_up.describe()));
+        format!(
+            "when {host} returns: {todo} Then: `firstlight settle {host} --session {id} --because HOW`"
+        )
+    });
+    lines.collect()
+}
+
+/// Describes a session in one line. `needs_repair` is true if an excluded host still has to be repaired.
+pub fn listing_line(listing: &SessionListing, needs_repair: bool) -> String {
+    let mut line = listing.id.clone();
+    if let Some(heading) = &listing.header {
+        // All practice clusters have the same name.
+        let practice = match &heading.directory {
+            Some(directory) if heading.practice => {
+                format!(" on the practice cluster {}", clean::line(directory))
+            }
+            _ if heading.practice => " on a practice cluster".to_owned(),
+            _ => String::new(),
+        };
+        let [cluster, runbook, operator] =
+            [&heading.cluster, &heading.runbook, &heading.operator].map(clean::line);
+        let (mode, since) = (heading.mode.as_str(), utc_text(heading.started.utc_ms));
+        let _ = write!(
+            line,
+            "  {cluster}  {mode}{practice}  {runbook}  by {operator} since {since}"
+        );
+    }
+    let status = match &listing.status {
+        StoredStatus::Ended { outcome } if !needs_repair => {
+            format!(
+                "ended: {}",
+                clean::line(outcome.replace(REPAIR_MARKER, "has been repaired"))
+            )
+        }
+        StoredStatus::Ended { outcome } => format!("ended: {}", clean::line(outcome)),
+        StoredStatus::Unfinished => match &listing.continued_elsewhere {
+            Some(why) => format!("not finished on this machine: {}", clean::line(why)),
+            None => "unfinished".to_owned(),
+        },
+        StoredStatus::Damaged { why } => format!("DAMAGED: {}", clean::line(why)),
+    };
+    let _ = write!(line, "  {status}");
+    if let Some(last) = listing.last
+        && listing.status == StoredStatus::Unfinished
+    {
+        let _ = write!(line, ", last record {}", utc_text(last.utc_ms));
+    }
+    if listing.is_torn {
+        line.push_str(", its last record is incomplete");
+    }
+    if let Some(holder) = &listing.held_by {
+        let _ = write!(line, ", in use by {}", clean::line(holder.to_string()));
+    }
+    line + "\n"
+}
+
+fn listing_json(listing: &SessionListing, leaves: Option<String>) -> Value {
+    let (status, detail) = match &listing.status {
+        StoredStatus::Ended { outcome } => ("ended", Some(outcome)),
+        StoredStatus::Unfinished => ("unfinished", None),
+        StoredStatus::Damaged { why } => ("damaged", Some(why)),
+    };
+    let heading = listing.header.as_ref();
+    json!({
+        "id": listing.id,
+        "cluster": heading.map(|heading| &heading.cluster),
+        "practice": heading.map(|heading| heading.practice),
+        "mode": heading.map(|heading| heading.mode),
+        "runbook": heading.map(|heading| &heading.runbook),
+        "operator": heading.map(|heading| &heading.operator),
+        "started": heading.map(|heading| utc_text(heading.started.utc_ms)),
+        "last": listing.last.map(|last| utc_text(last.utc_ms)),
+        "records": listing.records,
+        "standing": status,
+        "said": detail,
+        "leaves": leaves,
+        "torn": listing.is_torn,
+        "went_on": listing.continued_elsewhere,
+        "driven_by": listing.held_by.as_ref().map(ToString::to_string),
+    })
+}
+
+/// Describes an incomplete last record.
+pub fn describe_torn(torn: &TornTail) -> String {
+    let (len, offset, what) = (torn.bytes.len(), torn.offset, &torn.damage);
+    format!(
+        "the last record is incomplete: {len} bytes from byte {offset} on ({what}). When the session is resumed, they are moved \
+         to another file in its directory"
+    )
+}
+
+/// Reads a session for a person. Warns if it was continued on another machine, so that the record on this one is old.
+pub fn load_and_warn(
+    root: &Path,
+    id: &str,
+) -> anyhow::Result<(Vec<JournalRecord>, State, SessionListing)> {
+    let (records, state) = load(root, id)?;
+    let listing = SessionStore::new(root).listing(&state.session.opened.session);
+    if let Some(why) = &listing.continued_elsewhere {
+        tell!(
+            "firstlight: THIS RECORD IS OLD. The cluster may be in another state: {}",
+            clean::line(why)
+        );
+    }
+    Ok((records, state, listing))
+}
+
+/// Reads the records of a session, and its state.
+pub fn load(root: &Path, id: &str) -> Result<(Vec<JournalRecord>, State), SessionsError> {
+    let sessions = SessionStore::new(root);
+    let session = sessions.resolve_to_read(id)?;
+    let (records, _) = sessions.open_read_only(&session)?;
+    let state = replay_borrowed(&session, &records)?;
+    Ok((records, state))
+}
+
+/// Returns the status of a session in one line.
+pub fn status_line(sessions: &SessionStore, id: &str) -> String {
+    match load(sessions.root(), id) {
+        Ok((_, state)) => {
+            clean::line(ui::report::outcome(&state)) + &prefixed("; ", remaining_changes(&state))
+        }
+        Err(error) => clean::line(error.to_string()),
+    }
+}
+
+/// Returns the state after these records.
+pub fn replay(records: Vec<JournalRecord>) -> Result<State, ApplyError> {
+    State::from_events(records.into_iter().map(|record| (record.at, record.event)))
+}
+
+/// Returns the state after records that the caller still needs. The error names the session.
+pub fn replay_borrowed(session: &str, records: &[JournalRecord]) -> Result<State, SessionsError> {
+    let events = records
+        .iter()
+        .map(|record| (record.at, record.event.clone()));
+    State::from_events(events).map_err(|source| SessionsError::Fold {
+        session: session.to_owned(),
+        source,
+    })
+}

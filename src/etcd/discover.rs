@@ -1,0 +1,135 @@
+//! Finds an etcd cluster by asking the hosts of its members.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::survey::{EtcdMember, SCRIPT as SCRIPT_OF_ETCD, draft_etcd_inventory};
+use crate::discover::{DiscoverArgs, connect::command_stdout, not_found_error, write};
+use driver::{connect, exit::Exit, runtime};
+use hosts::{HostIdentity, Hosts};
+use runbook::inventory::{Reach, SshConfig};
+
+/// Runs the script as root if sudo needs no password, and prints `SUDO` then.
+const SUDO_WRAPPER: &str = r#"if [ "$(id -u)" != 0 ] && [ "$2" != none ] && sudo -n true 2>/dev/null; then
+  echo SUDO; exec sudo -n sh -c "$1"; fi; exec sh -c "$1""#;
+
+/// The client ports that the user named on each host. No port means all members there.
+type PortsByHost<'a> = BTreeMap<&'a str, Vec<Option<u16>>>;
+
+/// Finds the members and writes the inventory.
+pub fn discover(args: &DiscoverArgs) -> anyhow::Result<Exit> {
+    let mut ports_by_host = PortsByHost::new();
+    for place in &args.etcd {
+        let (host, port) = crate::discover::connect::split_host_port(place);
+        ports_by_host.entry(host).or_default().push(port);
+    }
+    let ssh = crate::discover::connect::ssh_settings(args, SshConfig::default());
+    let reached = ports_by_host
+        .keys()
+        .map(|&host| (host.into(), crate::discover::connect::reach(args, host)));
+    let hosts = connect::to_hosts(&crate::discover::connect::connection_inventory(
+        "members", reached, &ssh,
+    ))?;
+    let runtime = runtime()?;
+    let (members, notes) = runtime.block_on(search(args, &hosts, ports_by_host));
+    runtime.block_on(hosts.close());
+    if members.is_empty() {
+        return Err(not_found_error(format!(
+            "found no member of {}: {}",
+            args.cluster,
+            notes.join("; ")
+        )));
+    }
+    if let Some(why) = describe_duplicate_names(&members) {
+        return Err(not_found_error(why));
+    }
+    let mut draft = draft_etcd_inventory(&args.cluster, &members, &ssh, args.snapshots.as_deref());
+    draft.findings.extend(notes);
+    let file = driver::locate::ConfigEnv::read().inventory_path(&args.cluster);
+    write::write(args, file.as_ref(), false, &draft)
+}
+
+/// Returns the members on these hosts, and the problems of the search.
+async fn search(
+    args: &DiscoverArgs,
+    hosts: &Hosts,
+    ports_by_host: PortsByHost<'_>,
+) -> (Vec<EtcdMember>, Vec<String>) {
+    let (mut members, mut notes) = (Vec::new(), Vec::new());
+    let mut machines: Vec<(HostIdentity, &str)> = Vec::new();
+    let sudo = args.sudo.as_deref().unwrap_or_default();
+    for (name, ports) in ports_by_host {
+        let Some(host) = hosts.get(&name.into()) else {
+            continue;
+        };
+        let mut alias = None;
+        if let Ok(own) = host.identity().await {
+            alias = machines
+                .iter()
+                .find_map(|(other, name)| other.is_same_machine(&own).then_some(*name));
+            machines.push((own, name));
+        }
+        let stdout = match command_stdout(
+            &*host,
+            &["sh", "-c", SUDO_WRAPPER, "sh", SCRIPT_OF_ETCD, sudo],
+        )
+        .await
+        {
+            Ok(stdout) => stdout,
+            Err(why) => {
+                notes.push(format!("{name}: {why}"));
+                continue;
+            }
+        };
+        let mut reach = crate::discover::connect::reach(args, name);
+        if let Reach::Ssh(ssh) = &mut reach {
+            ssh.same_machine = false;
+            ssh.sudo = stdout.starts_with("SUDO").then(|| "root".to_owned());
+        }
+        let mut on_host = EtcdMember::parse_all(&reach, &stdout);
+        on_host.retain(|member| {
+            ports
+                .iter()
+                .any(|port| port.is_none_or(|port| member.has_client_port(port)))
+        });
+        if on_host.is_empty() {
+            notes.push(format!(
+                "no etcd is running on {name}, and no file that starts one was found"
+            ));
+        } else if let Some(other) = alias
+            && on_host.iter().any(|member| is_among(member, &members))
+        {
+            on_host.retain(|member| !is_among(member, &members));
+            notes.push(format!(
+                "{other} and {name} are names of the same machine, so the inventory has its members once. If they are \
+                 different machines, correct their `HostName` in your ssh configuration"
+            ));
+        }
+        members.extend(on_host);
+    }
+    (members, notes)
+}
+
+fn is_among(member: &EtcdMember, known: &[EtcdMember]) -> bool {
+    known
+        .iter()
+        .any(|other| other.name() == member.name() && other.client_url() == member.client_url())
+}
+
+/// Describes members with the same name, which must belong to different clusters.
+fn describe_duplicate_names(members: &[EtcdMember]) -> Option<String> {
+    let mut names = BTreeSet::new();
+    let name = members
+        .iter()
+        .map(EtcdMember::name)
+        .find(|name| !names.insert(*name))?;
+    let places: Vec<&str> = members
+        .iter()
+        .filter(|member| member.name() == name)
+        .map(EtcdMember::client_url)
+        .collect();
+    Some(format!(
+        "{} are both called {name}, so they are members of different clusters: name only those of one, each with its port, \
+         as in --etcd HOST:2379",
+        places.join(" and ")
+    ))
+}

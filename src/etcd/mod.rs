@@ -1,0 +1,15 @@
+//! etcd: its part of `discover`. Its procedures are in `runbooks`, and its practice cluster is in `assets/practice/etcd`.
+
+mod discover;
+pub mod survey;
+
+use crate::{discover::DiscoverArgs, system::System};
+use driver::exit::Exit;
+
+pub struct Etcd;
+
+impl System for Etcd {
+    fn discover(&self, args: &DiscoverArgs) -> Option<anyhow::Result<Exit>> {
+        (!args.etcd.is_empty()).then(|| discover::discover(args))
+    }
+}

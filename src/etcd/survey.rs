@@ -1,0 +1,511 @@
+//! An etcd cluster: from what each member is started with to an inventory for `etcd-restore`.
+
+use std::{cmp::Reverse, collections::BTreeSet};
+
+use serde_json::json;
+
+use crate::discover::{
+    draft::{InventoryDraft, MissingValue, VERBS, Variable},
+    yaml::YamlWriter,
+};
+use runbook::inventory::{Reach, SshConfig, UNSEEN};
+
+/// Prints the settings of the members on a host, from their processes, or else from the files that start them. Changes nothing.
+pub const SCRIPT: &str = r#"
+said() { tr '\0' '\n' | sed "s/^/$1 /"; }
+# Prints where the directories of a container are on this host. If several mounts have one, the nearest counts. Those that a
+# container runtime makes end with the container.
+mounts() {
+  awk 'FILENAME == ARGV[1] { same[$3, $4, $5] }
+    FILENAME == ARGV[1] && $5 ~ /^\/(run|var\/lib\/(kubelet|docker|contain[a-z]*))\// { next }
+    FILENAME == ARGV[1] { all++; device[all] = $3; root[all] = $4; place[all] = $5; next }
+    ($3, $4, $5) in same || $5 ~ /^\/(proc|sys|dev|$)/ { next }
+    { longest = -1
+      for (i = 1; i <= all; i++) {
+        above = root[i] == "/" ? "" : root[i]
+        if (device[i] == $3 && index($4 "/", above "/") == 1 && length(above) > longest) {
+          longest = length(above)
+          outside = (place[i] == "/" ? "" : place[i]) substr($4 == "/" ? "" : $4, longest + 1)
+        } }
+      if (longest >= 0 && outside != $5) print "MOUNT", $5, outside }' /proc/self/mountinfo "$1/mountinfo" 2>/dev/null
+}
+# A configuration file has the flags for clients' certificates in a part of its own.
+configured() {
+  awk -v file="$2" '/^[a-z]/ { part = $1 } /^ / && part != "client-transport-security:" { next }
+    match($0, /^ *[a-z0-9-]+: *[^ ]/) { gsub(/["\047]/, ""); sub(/^ */, ""); sub(/: */, "="); print "ARG --" $0 }
+    END { print "FILE " file }' "$1"
+}
+# Prints the directories that a manifest mounts.
+volumes() {
+  awk 'function put() { if (name && inside) at[name] = inside; if (name && host) of[name] = path; name = inside = host = path = "" }
+    /^ *- / { put() }
+    { sub(/^ *(- )?/, "") }
+    /^name:/ { name = $2 } /^mountPath:/ { inside = $2 } /^hostPath:/ { host = 1 } /^path:/ { path = $2 }
+    END { put(); for (name in at) if (name in of) print "MOUNT", at[name], of[name] }' "$1"
+}
+found=no manifest=/etc/kubernetes/manifests/etcd.yaml
+for process in /proc/[0-9]*; do
+  [ "$(cat "$process/comm" 2>/dev/null)" = etcd ] || continue
+  # A member that keeps crashing has no command line between two starts. Its settings are in the files.
+  started=$(said ARG <"$process/cmdline") && [ -n "$started" ] || continue
+  found=yes; echo "MEMBER running process ${process#/proc/}"; printf '%s\n' "$started"
+  printf '%s\n' "$started" | sed -n '1s/^ARG/PROGRAM/p'
+  file=$(tr '\0' '\n' <"$process/cmdline" | sed -n '/^--*config-file$/{n;p;}; s/^--*config-file=//p')
+  [ -z "$file" ] || configured "$process/root$file" "$file"
+  grep -z ^ETCD_ "$process/environ" | said ENV
+  mounts "$process"
+  peer=$(printf '%s\n' "$started" | sed -n 's/^ARG \(--initial-advertise-peer-urls=.*\)/\1/p')
+  if grep -q kubepods "$process/cgroup" || grep -qsF -e "${peer:-no address}" $manifest; then
+    echo "POD yes"; echo "FILE $manifest"; continue
+  fi
+  sed -n 's/.*\/\([^/]*\.service\)$/UNIT \1/p' "$process/cgroup" | head -n 1
+  for file in /etc/default/etcd /etc/etcd/etcd.conf /etc/etcd.env; do
+    [ ! -f "$file" ] || { echo "FILE $file"; break; }
+  done
+done
+[ $found = no ] || exit 0
+if [ -r $manifest ]; then
+  echo "MEMBER $manifest"; sed -n 's/^ *- \(--[a-z].*\)$/ARG \1/p' $manifest
+  volumes $manifest; echo "POD yes"; echo "FILE $manifest"; exit 0
+fi
+for file in /etc/default/etcd /etc/etcd/etcd.conf /etc/etcd.env; do
+  [ -r "$file" ] || continue
+  echo "MEMBER $file"; sed -n 's/^\(ETCD_[A-Z_]*\)="*\([^"]*\)"*$/ENV \1=\2/p' "$file"; echo "UNIT etcd.service"; echo "FILE $file"
+  # Other settings can be in the unit.
+  systemctl show etcd.service -p ExecStart 2>/dev/null | sed -n 's/.*{ path=\([^ ]*\) .*/PROGRAM \1/p'
+  systemctl show etcd.service -p Environment 2>/dev/null | tr ' ' '\n' | sed -n 's/^\(Environment=\)*\(ETCD_[A-Z_]*=.*\)/ENV \2/p'
+  exit 0
+done
+"#;
+
+// Values that the user has to fill in if they are not found.
+const MEMBER: Variable = (
+    "member",
+    "its --name and its peer address, as in --initial-cluster",
+);
+const CLIENT_URL: Variable = ("client", "its client URL");
+const DATA_DIR: Variable = ("data_dir", "its --data-dir");
+const SNAPSHOTS: Variable = (
+    "snapshots",
+    "the directory of its snapshots; an empty one if there are none",
+);
+const UNIT: Variable = (
+    "unit",
+    "what starts and stops it; for scripts write `start`, `stop` and `status` in place of `manager` and `unit`",
+);
+const MATCHES: Variable = (
+    "matches",
+    "a text that only its command line has, or `pid_file`; {{ host.NAME }} is a variable of its host",
+);
+
+/// The certificates with which etcdctl asks a member, each with the flag that names it.
+const CERTIFICATES: [(&str, &str); 3] = [
+    ("ca_file", "trusted-ca-file"),
+    ("cert_file", "cert-file"),
+    ("key_file", "key-file"),
+];
+
+/// The flags that contain a member's client URL.
+const CLIENT_URL_FLAGS: [&str; 2] = ["advertise-client-urls", "listen-client-urls"];
+
+/// The commands for a static pod, in the order of [`VERBS`].
+const POD_COMMANDS: [&str; 3] = [
+    "cd /etc/kubernetes && find manifests.stopped -type f -exec mv -t manifests {} +",
+    "cd /etc/kubernetes && mkdir -p manifests.stopped && find manifests -type f -exec mv -t manifests.stopped {} +",
+    "pgrep -x etcd >/dev/null || exit 3",
+];
+
+/// How a member is started and stopped.
+enum StartMethod {
+    /// By systemd.
+    Unit(String),
+    /// By kubelet, while its manifest is there.
+    Pod,
+}
+
+/// An etcd member with the settings that it is started with.
+pub struct EtcdMember {
+    reach: Reach,
+    source: String,
+    program: Option<String>,
+    /// True if its command line has `--data-dir=`.
+    has_data_dir_arg: bool,
+    /// True if its command line has `--name=`.
+    has_name_arg: bool,
+    settings: Vec<(String, String)>,
+    file: Option<String>,
+    /// Directories of its container, each followed by a blank and its path on the host.
+    mounts: Vec<String>,
+    start_method: Option<StartMethod>,
+}
+
+impl EtcdMember {
+    /// Reads the output of [`SCRIPT`].
+    pub fn parse_all(reach: &Reach, stdout: &str) -> Vec<Self> {
+        let mut members: Vec<Self> = Vec::new();
+        for line in stdout.lines() {
+            let (word, rest) = line.split_once(' ').unwrap_or((line, ""));
+            if word == "MEMBER" {
+                members.push(Self {
+                    reach: reach.clone(),
+                    source: rest.to_owned(),
+                    program: None,
+                    has_data_dir_arg: false,
+                    has_name_arg: false,
+                    settings: Vec::new(),
+                    file: None,
+                    mounts: Vec::new(),
+                    start_method: None,
+                });
+            } else if let Some(member) = members.last_mut() {
+                member.add_line(word, rest.to_owned());
+            }
+        }
+        members
+    }
+
+    /// Adds a line of the script's output.
+    fn add_line(&mut self, word: &str, rest: String) {
+        match word {
+            "ARG" => self.add_argument(&rest),
+            "ENV" => {
+                let (name, value) = rest.split_once('=').unwrap_or((&rest, ""));
+                let name = name
+                    .trim_start_matches("ETCD_")
+                    .to_ascii_lowercase()
+                    .replace('_', "-");
+                // The command line comes first, and wins.
+                if self.setting(&name).is_none() {
+                    self.settings.push((name, value.to_owned()));
+                }
+            }
+            "PROGRAM" => self.program = rest.starts_with('/').then_some(rest),
+            "UNIT" => self.start_method = Some(StartMethod::Unit(rest)),
+            // The member reads the first one.
+            "FILE" if self.file.is_none() => self.file = Some(rest),
+            "MOUNT" => self.mounts.push(rest),
+            "POD" => self.start_method = Some(StartMethod::Pod),
+            _ => {}
+        }
+    }
+
+    /// Adds a word of the command line: `--name=m1`, or `--name` with its value as the next word.
+    fn add_argument(&mut self, word: &str) {
+        self.has_data_dir_arg |= word.starts_with("--data-dir=");
+        self.has_name_arg |= word.starts_with("--name=");
+        match (word.strip_prefix('-'), self.settings.last_mut()) {
+            (Some(flag), _) => {
+                let flag = flag.trim_start_matches('-');
+                let (name, value) = flag.split_once('=').unwrap_or((flag, ""));
+                self.settings.push((name.to_owned(), value.to_owned()));
+            }
+            (None, Some((_, value))) if value.is_empty() => word.clone_into(value),
+            (None, _) => {}
+        }
+    }
+
+    fn setting(&self, name: &str) -> Option<&str> {
+        let (_, value) = self.settings.iter().find(|(known, _)| known == name)?;
+        (!value.is_empty()).then_some(value)
+    }
+
+    /// Returns a path setting, translated from the member's container to its host.
+    fn host_path(&self, name: &str) -> Option<String> {
+        let path = self.setting(name)?;
+        let (outside, rest) = self
+            .mounts
+            .iter()
+            .filter_map(|mount| {
+                let (inside, outside) = mount.split_once(' ')?;
+                Some((outside, path.strip_prefix(inside)?))
+            })
+            .filter(|(_, rest)| rest.is_empty() || rest.starts_with('/'))
+            // The nearest mount counts.
+            .max_by_key(|(_, rest)| Reverse(rest.len()))
+            .unwrap_or(("", path));
+        Some(format!("{outside}{rest}"))
+    }
+
+    /// Returns its name; `default` if it has none.
+    pub fn name(&self) -> &str {
+        self.setting("name").unwrap_or("default")
+    }
+
+    pub fn has_client_port(&self, port: u16) -> bool {
+        let client = self.first_address(CLIENT_URL_FLAGS).unwrap_or_default();
+        client.trim_end_matches('/').rsplit(':').next() == Some(port.to_string().as_str())
+    }
+
+    /// Returns its client URL, for messages.
+    pub fn client_url(&self) -> &str {
+        self.first_address(CLIENT_URL_FLAGS)
+            .unwrap_or("an unknown address")
+    }
+
+    /// Returns the first URL in the first of these settings that it has.
+    fn first_address(&self, names: [&str; 2]) -> Option<&str> {
+        names
+            .iter()
+            .find_map(|name| self.setting(name))?
+            .split(',')
+            .next()
+    }
+}
+
+/// Writes the inventory. Only the engineer knows the directory of the snapshots.
+pub fn draft_etcd_inventory(
+    cluster: &str,
+    members: &[EtcdMember],
+    ssh: &SshConfig,
+    snapshots: Option<&str>,
+) -> InventoryDraft {
+    let mut lines = YamlWriter::default();
+    let mut missing = Vec::new();
+    lines.comment(
+        0,
+        &format!("The etcd cluster {cluster}, as `firstlight discover` found it."),
+    );
+    lines.line("format: 1\ncluster:");
+    lines.value(2, "name", cluster, "");
+    let (shared, own): (Vec<_>, Vec<_>) = CERTIFICATES
+        .into_iter()
+        .partition(|(_, flag)| is_shared(members, flag));
+    if !shared.is_empty() {
+        lines.line("  vars:");
+    }
+    for (key, flag) in shared {
+        match members
+            .iter()
+            .find_map(|member| Some((member.name(), member.host_path(flag)?)))
+        {
+            Some((name, path)) => lines.value(4, key, path, &format!("{name}: --{flag}")),
+            None => lines.value(4, key, "", "none: plain HTTP"),
+        }
+    }
+    lines.ssh(ssh);
+    write_service(&mut lines, members, &mut missing);
+    lines.line("groups:\n  members:\n    hosts:");
+    for member in members {
+        let name = member.name();
+        lines.begin_host(name, &member.reach, &member.source);
+        let peer = member
+            .first_address(["initial-advertise-peer-urls", "listen-peer-urls"])
+            .map(|peer| format!("{name}={peer}"));
+        let data = member
+            .host_path("data-dir")
+            .filter(|path| path.starts_with('/'));
+        for (variable, value) in [
+            (MEMBER, peer.as_deref()),
+            (CLIENT_URL, member.first_address(CLIENT_URL_FLAGS)),
+            (DATA_DIR, data.as_deref()),
+            (SNAPSHOTS, snapshots),
+        ] {
+            lines.value(10, variable.0, value.unwrap_or(UNSEEN), "");
+            if value.is_none() {
+                missing.push(MissingValue::new(Some(name), variable));
+            }
+        }
+        for (key, flag) in &own {
+            lines.value(
+                10,
+                key,
+                member.host_path(flag).unwrap_or_default(),
+                &format!("--{flag}"),
+            );
+        }
+        let data = data.as_deref().unwrap_or(UNSEEN);
+        if let Some(log) = member.host_path("wal-dir")
+            && log.trim_end_matches('/') != format!("{data}/member/wal")
+        {
+            lines.value(10, "wal_dir", log, "its write-ahead log: --wal-dir");
+        }
+        if let Some(file) = &member.file {
+            lines.value(10, "settings_file", file, "its settings");
+        }
+        if let Some((parent, _)) = data.trim_end_matches('/').rsplit_once('/')
+            && !parent.is_empty()
+        {
+            lines.value(10, "session_dir", parent, "for the lock of a session");
+        }
+    }
+    InventoryDraft {
+        yaml: lines.0,
+        findings: missing_member_notes(members),
+        missing,
+    }
+}
+
+/// True if no two members have different values of a flag.
+fn is_shared(members: &[EtcdMember], flag: &str) -> bool {
+    let values: BTreeSet<_> = members
+        .iter()
+        .filter_map(|member| member.host_path(flag))
+        .collect();
+    values.len() <= 1
+}
+
+/// Writes how members are started, stopped and recognised.
+fn write_service(lines: &mut YamlWriter, members: &[EtcdMember], missing: &mut Vec<MissingValue>) {
+    lines.line("services:\n  etcd:");
+    match members
+        .iter()
+        .find_map(|member| Some((&member.source, member.start_method.as_ref()?)))
+    {
+        Some((from, StartMethod::Unit(unit))) => {
+            lines.line("    manager: systemd");
+            lines.value(4, "unit", unit, from);
+            lines.line("    # Without --no-block, systemd waits until a member is ready, which needs most of the others.");
+            lines.line("    program: [systemctl, --no-block]");
+        }
+        Some((_, StartMethod::Pod)) => {
+            lines.line("    # A static pod runs while its manifest is there. The API server must not run during a restore, so all manifests are moved.");
+            for (verb, shell) in VERBS.into_iter().zip(POD_COMMANDS) {
+                lines.line(&format!("    {verb}: [sh, -c, {}]", json!(shell)));
+            }
+        }
+        None => {
+            lines.line("    manager: systemd");
+            lines.value(4, "unit", UNSEEN, "");
+            missing.push(MissingValue::new(None, UNIT));
+        }
+    }
+    let matches = process_pattern(members).unwrap_or_else(|| {
+        missing.push(MissingValue::new(None, MATCHES));
+        UNSEEN
+    });
+    lines.value(4, "matches", matches, "its process, as the host sees it");
+}
+
+/// Returns a text that only a member's command line has: its directory, its name, or the path of its program.
+fn process_pattern(members: &[EtcdMember]) -> Option<&str> {
+    if members.iter().all(|member| {
+        member.has_data_dir_arg
+            && member.setting("data-dir") == member.host_path("data-dir").as_deref()
+    }) {
+        return Some("--data-dir={{ host.data_dir }}");
+    }
+    if members.iter().all(|member| member.has_name_arg) {
+        return Some("--name={{ host.name }}");
+    }
+    let program = members.first()?.program.as_deref()?;
+    // If several members run on one host, they have the same program.
+    let is_distinct = members.iter().all(|own| {
+        let neighbors = members.iter().filter(|other| other.reach == own.reach);
+        neighbors.count() == 1 && own.program.as_deref() == Some(program)
+    });
+    is_distinct.then_some(program)
+}
+
+/// Names the members whose hosts are missing.
+fn missing_member_notes(members: &[EtcdMember]) -> Vec<String> {
+    let missing: BTreeSet<&str> = members
+        .iter()
+        .filter_map(|member| member.setting("initial-cluster"))
+        .flat_map(|list| list.split(','))
+        .filter_map(|entry| entry.split('=').next())
+        .filter(|name| !name.is_empty() && members.iter().all(|member| member.name() != *name))
+        .collect();
+    missing
+        .iter()
+        .map(|name| format!("the member {name} was not found: name its host with --etcd as well"))
+        .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use runbook::inventory::{load_inventory, load_unfinished};
+
+    const SERVICE: &str = "MEMBER /etc/default/etcd\nENV ETCD_NAME=e1\nENV ETCD_DATA_DIR=/var/lib/etcd\nENV \
+                           ETCD_INITIAL_ADVERTISE_PEER_URLS=http://10.0.0.1:2380\nENV \
+                           ETCD_ADVERTISE_CLIENT_URLS=http://10.0.0.1:2379\nUNIT etcd.service\nPROGRAM /usr/bin/etcd\n";
+
+    #[test]
+    fn members_are_read_from_command_line_environment_or_files() {
+        let pod = "MEMBER running process 7\nARG etcd\nARG --name=e2\nARG --data-dir=/var/lib/etcd\nARG \
+                   --initial-advertise-peer-urls=https://10.0.0.2:2380\nARG --listen-client-urls=https://10.0.0.2:2379,x\nARG \
+                   --cert-file=/pki/server.crt\nARG --initial-cluster=e2=https://10.0.0.2:2380,e3=https://10.0.0.3:2380\nENV \
+                   ETCD_NAME=other\nPOD yes\n";
+        for (stdout, name, manager) in [
+            (SERVICE, "e1", "unit: etcd.service"),
+            (pod, "e2", "mkdir -p manifests.stopped"),
+        ] {
+            let members = EtcdMember::parse_all(&Reach::Local, stdout);
+            let draft =
+                draft_etcd_inventory("west", &members, &SshConfig::default(), Some("/backups"));
+            assert_eq!(draft.missing, [], "{}", draft.yaml);
+            let inventory = load_inventory("west.yaml", draft.yaml.as_bytes())
+                .unwrap_or_else(|why| panic!("{why}\n{}", draft.yaml));
+            let member = inventory.host_var(&name.into(), "member").unwrap();
+            assert!(
+                member
+                    .as_str()
+                    .unwrap()
+                    .starts_with(&format!("{name}=http")),
+                "{member}"
+            );
+            assert!(draft.yaml.contains(manager), "{}", draft.yaml);
+            let runbook = runbook::shipped::RUNBOOKS
+                .iter()
+                .find(|runbook| runbook.name == "etcd-restore")
+                .unwrap();
+            let runbook = runbook::load_runbook(runbook.file, &runbook.with_scripts()).unwrap();
+            runbook::inventory::check_needs("west.yaml", &runbook, &inventory).unwrap();
+        }
+        assert_eq!(
+            missing_member_notes(&EtcdMember::parse_all(&Reach::Local, pod)).len(),
+            1,
+            "e3 is somewhere else"
+        );
+    }
+
+    #[test]
+    fn wal_dir_and_per_host_certificates_become_host_variables() {
+        let member = |name: &str| {
+            format!(
+                "MEMBER running process 7\nARG etcd\nARG --name={name}\nARG --data-dir=/data\nARG --wal-dir=/fast/wal\nARG \
+                 --initial-advertise-peer-urls=https://{name}:2380\nARG --listen-client-urls=https://{name}:2379\nARG \
+                 --trusted-ca-file=/pki/ca.pem\nARG --cert-file=/pki/{name}.pem\nARG --key-file=/pki/{name}-key.pem\nUNIT \
+                 etcd.service\n"
+            )
+        };
+        let members = EtcdMember::parse_all(&Reach::Local, &(member("e1") + &member("e2")));
+        let draft = draft_etcd_inventory("west", &members, &SshConfig::default(), Some("/backups"));
+        let inventory = load_inventory("west.yaml", draft.yaml.as_bytes())
+            .unwrap_or_else(|why| panic!("{why}\n{}", draft.yaml));
+        for (var, value) in [
+            ("wal_dir", "/fast/wal"),
+            ("ca_file", "/pki/ca.pem"),
+            ("cert_file", "/pki/e2.pem"),
+            ("key_file", "/pki/e2-key.pem"),
+        ] {
+            assert_eq!(
+                inventory.host_text(&"e2".into(), var).as_deref(),
+                Some(value),
+                "{}",
+                draft.yaml
+            );
+        }
+        assert_eq!(inventory.cluster_var("cert_file"), None, "{}", draft.yaml);
+    }
+
+    #[test]
+    fn missing_values_are_marked_and_refused() {
+        let members = EtcdMember::parse_all(&Reach::Local, "MEMBER running process 7\nARG etcd\n");
+        let draft = draft_etcd_inventory("west", &members, &SshConfig::default(), None);
+        let missing: Vec<&str> = draft.missing.iter().map(|missing| missing.name).collect();
+        assert_eq!(
+            missing,
+            [
+                "unit",
+                "matches",
+                "member",
+                "client",
+                "data_dir",
+                "snapshots"
+            ]
+        );
+        assert!(load_inventory("west.yaml", draft.yaml.as_bytes()).is_err());
+        load_unfinished("west.yaml", draft.yaml.as_bytes()).unwrap();
+    }
+}

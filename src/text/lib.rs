@@ -1,0 +1,17 @@
+//! The basics of all other packages: texts for people, units, tables, digests, and the bytes of a directory.
+
+mod archive_format;
+pub mod clean;
+pub mod decode;
+pub mod diff;
+pub mod digest;
+pub mod directory;
+pub mod phrase;
+pub mod secret;
+pub mod table;
+pub mod units;
+pub mod words;
+mod wrap;
+
+pub use archive_format::ArchiveFormat;
+pub use wrap::{truncate, truncate_start, wrap, wrap_hanging};
