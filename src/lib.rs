@@ -40,7 +40,7 @@
 //!    change.
 //! 6. "Unknown" is a result of its own. It never counts as good or bad. A person can waive an unknown guard, but not one
 //!    that fails.
-//! 7. Views ([`ui`], [`headless`], [`plain`]) never change the session's state, and the state does not know the views. The code
+//! 7. Views (the wizard, line mode and answers files) never change the session's state, and the state does not know the views. The code
 //!    that blocks a step also writes the reason, and views show it unchanged.
 //! 8. Live output may lose lines. It is never an event, and no gate depends on it. The full output of each attempt is
 //!    in a file.
@@ -49,12 +49,14 @@
 //! 10. Secrets are never part of a command, an event or the state. Texts contain a placeholder instead. The code that runs an action
 //!     inserts the secret, only into the environment, a header or a body.
 //! 11. [`session`], [`engine`], [`hosts`] and [`ui`] know no procedure, no system and no kind of action by name.
-//!     Procedures are runbooks. Kinds are in [`actions`], and tell the session what they do through `Spec`. There are
+//!     Procedures are runbooks. Kinds are in [`actions`] and in each system's package, and tell the session what they do through `Spec`. There are
 //!     two exceptions: the session fills in `possible`, which is part of the runbook language, and the table and the
 //!     report of killed tasks (`task_fates.rs` and `report/impact.rs` in [`ui`]) know the outputs of Aurora's kinds.
 //! 12. `State::outdated` is the only function that decides whether the result of an earlier step is still valid.
 //! 13. Decoders are pure functions over bytes. They return errors and never panic, and they check every length before
 //!     they allocate memory for it.
+//! 14. Code decides on a failure's `Cause`, never on its message. Only `session/old_journals.rs` reads the sentences of
+//!     events that have no cause.
 //!
 //! # Words in the code
 //!
@@ -85,53 +87,41 @@
 //! Events, YAML keys and JSON members never change, so some have older words than the code around them, such as `seen`
 //! for a message, `look` for a check and `mend` for advice.
 //!
-//! # Packages
+//! # Packages and folders
 //!
-//! Ten packages and the program itself. Each package is in the folder of its name below `src/`. Its `Cargo.toml` names the packages that it can
-//! use, so the compiler prevents other dependencies, and a change rebuilds only what depends on it.
+//! A package's `Cargo.toml` names the packages that it can use, so the compiler keeps the generic ones from using a system.
 //!
 //! ```text
-//! text ◀── runbook ◀── session ◀── engine ◀── ui
-//!   ▲                     ▲           ▲
-//!   │                   hosts ◀───── actions        an arrow points to a package that is used;
-//!   │                     ▲           │             it may also use those behind it
-//!   │                  practice       │
-//!   │                     ▼           │
-//! aurora ◀────────────── logs ◀───────┘
+//! generic   text ◀── runbook ◀── session ◀── engine ◀── ui ◀──── driver      an arrow points to a package that is used;
+//!                                   ▲           ▲                  │         it may also use those behind it
+//!                                 hosts ◀─── actions ◀─────────────┘
+//!                                   ▲           ▲
+//! Aurora    formats ◀── logs ◀── practice     kinds ──▶ logs
 //! ```
 //!
-//! | package | contents | I/O |
+//! | folder in `src` | contents | I/O |
 //! |---|---|---|
-//! | [`text`] | text for people: safe for a terminal, well worded, wrapped to lines | no |
-//! | - [`units`] | values with a unit: durations, time zones, hosts, versions, yes and no | no |
-//! | - [`table`] | tables to search: filter, sort, groups, marks, and their file format | no |
-//! | - [`digest`] | SHA-256, hex | no |
-//! | - [`text::directory`] | the bytes of a directory, for parsers that do no I/O | no |
-//! | [`runbook`] | reads and checks runbooks: texts, lint, plan, and the interface of a kind | no |
-//! | - [`inventory`] | hosts, groups, services, variables | no |
-//! | - [`shipped`] | the runbooks in the binary | no |
-//! | [`session`] | commands, events, effects, state, decisions, gates, live output | no |
-//! | [`engine`] | the main loop, clocks, observers | journal |
-//! | - [`journal`] | the record on disk: format, hash chain, lock, incomplete ends | disk |
-//! | [`aurora`] | Thrift, backups, log entries, flags, leader | no |
-//! | - [`backups`] | reports about backup files: one, a list, or differences | no |
-//! | - [`mesos`] | the state of the Mesos master | no |
-//! | - [`impact`] | predicts what restoring a backup does to the running tasks | no |
-//! | `logs` | the replicated log and log files | no |
-//! | - [`replog`] | reads LevelDB and the replicated log, and judges the replicas | no |
-//! | - [`logscan`] | reads logs of schedulers and Mesos: counts, elections | no |
+//! | [`text`] | text for people, values with a unit, tables to search, digests | no |
+//! | [`runbook`] | reads and checks runbooks and inventories: texts, lint, plan, and the interface of a kind | no |
+//! | [`session`] | commands, events, effects, state, decisions, gates, causes, problems and their answers | no |
+//! | [`engine`] | the main loop, clocks, observers, and the journal on disk | journal |
 //! | [`hosts`] | access to machines: programs, files, processes | yes |
-//! | [`actions`] | the kinds of actions and checks, each in one file, and the code that runs and predicts them | yes |
-//! | - [`client`] | calls to schedulers, the Mesos master and ZooKeeper | network |
-//! | [`practice`] | the practice cluster: schedulers, master, damage | yes |
-//! | [`ui`] | the wizard: terminal, keymap, views | terminal |
-//! | - [`report`] | the report of a session in Markdown, HTML and JSON, and a summary in ten lines | no |
-//! | `firstlight` | the program | |
-//! | - [`cli`] | the commands: from arguments to exit code | yes |
-//! | - [`exit`] | the exit codes | no |
-//! | - [`headless`] | runs a session with an answers file | no |
-//! | - [`plain`] | runs a session line by line, in any terminal | terminal |
-//! | - [`discovery`] | makes an inventory from what was found on a cluster | no |
+//! | [`actions`] | the general kinds of actions and checks, and the code that runs and predicts every kind | yes |
+//! | [`ui`] | the wizard, and the report in Markdown, HTML and JSON | terminal |
+//! | [`driver`] | opens, locks and takes over a session, and connects the wizard, line mode or an answers file | yes |
+//! | `aurora/formats` ([`aurora`]) | Thrift, backups, log entries, flags, the Mesos master's state, predictions | no |
+//! | `aurora/logs` ([`logs`]) | LevelDB, the replicated log and its verdict, the schedulers' log files | no |
+//! | `aurora/kinds` ([`aurora_kinds`]) | Aurora's actions and checks, and its clients | yes |
+//! | `aurora/practice` ([`practice`]) | the practice cluster: schedulers, master, damage | yes |
+//!
+//! The program itself has these modules:
+//!
+//! | folder in `src` | contents |
+//! |---|---|
+//! | [`cli`] | from arguments to exit code, and the one list of systems (`cli/systems.rs`) |
+//! | [`discover`], [`doctor`] | the general parts of these commands |
+//! | [`drills`] | observes sessions through `driver::Hooks`; the driver does not know it |
+//! | `aurora/commands` ([`aurora_commands`]), [`etcd`] | each system's commands, and its implementation of `System` |
 //!
 //! `tests/it/tidy.rs` checks the rules that the compiler cannot check.
 //!
@@ -141,7 +131,8 @@
 //!   and the inverse that undoes it have the same type. The journal therefore contains exactly what ran, and the complete undo
 //!   is known before the action begins.
 //! - *The kinds are registered at link time.* `runbook` and `session` read kinds from YAML and from journals, but must
-//!   not depend on the code that runs them. `actions` therefore registers its list, and a `Kind` is a trait object.
+//!   not depend on the code that runs them. Each package with kinds therefore registers its list, and a `Kind` is a
+//!   trait object. A list that is passed in would have to reach every `Deserialize` of a runbook or an event.
 //!   Only `command`, `possible` and `undo` have their fields in `runbook`, because they are part of its language.
 //! - *This machine reads without a shell.* All hosts make changes with the same scripts, over ssh or in a local `sh`.
 //!   `LocalHost` adds direct reads of files and processes, because a session makes hundreds of them, and direct starts

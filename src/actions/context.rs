@@ -21,7 +21,7 @@ use runbook::{
     text::Text,
 };
 use session::{
-    ActionPrediction, EXCLUDED_HOSTS_REGISTER, EarlierOutputs, Finding, Outcome, Report,
+    ActionPrediction, Cause, EXCLUDED_HOSTS_REGISTER, EarlierOutputs, Finding, Outcome, Report,
 };
 
 /// Everything that one action or check can use.
@@ -86,6 +86,7 @@ impl<'a> Context<'a> {
     }
 
     /// Returns the context for a check of another host. It saves nothing.
+    #[must_use]
     pub fn for_host(&self, name: &'a HostName, host: Arc<dyn Host>) -> Self {
         Self {
             host_name: name,
@@ -212,7 +213,11 @@ impl<'a> Context<'a> {
 
     /// Runs a program on this host.
     pub async fn exec(&self, run: &Run, output: &dyn OutputSink) -> Result<RunResult, HostError> {
-        self.host.exec(run, output, &self.stop).await
+        let started = Instant::now();
+        let result = self.host.exec(run, output, &self.stop).await;
+        // A secret is never an argument.
+        tracing::debug!(host = %self.host_name, argv = ?run.argv, end = ?result.as_ref().ok().map(|ran| &ran.end), took = ?started.elapsed(), "program");
+        result
     }
 
     /// Cancels the action if a stop was requested.
@@ -325,13 +330,22 @@ pub enum ActionError {
     Cancelled(String),
     /// Necessary information could not be read; nothing was done.
     Unreadable(String),
+    /// One of the others, with a cause that somebody can act on.
+    Caused(Box<Self>, Cause),
 }
 
 impl ActionError {
+    #[must_use]
+    pub fn with_cause(self, cause: Cause) -> Self {
+        Self::Caused(Box::new(self), cause)
+    }
+
     /// Converts the error to a refusal, because nothing had been changed yet and nothing must be undone.
+    #[must_use]
     pub fn into_refusal(self) -> Self {
         match self {
             Self::Failed(why) | Self::InDoubt(why) => Self::Refused(why),
+            Self::Caused(error, cause) => error.into_refusal().with_cause(cause),
             _ => self,
         }
     }
@@ -339,6 +353,7 @@ impl ActionError {
     /// Converts the error to a prediction, if it occurs while predicting.
     pub fn into_prediction(self) -> ActionPrediction {
         let possible = match &self {
+            Self::Caused(error, _) => return error.clone().into_prediction(),
             Self::Refused(_) | Self::Failed(_) => Finding::Fails,
             _ => Finding::Unknown,
         };
@@ -418,6 +433,7 @@ impl From<ActionError> for String {
             | ActionError::InDoubt(why)
             | ActionError::Cancelled(why)
             | ActionError::Unreadable(why) => why,
+            ActionError::Caused(error, _) => Self::from(*error),
         }
     }
 }
@@ -426,7 +442,8 @@ impl From<ActionError> for Outcome {
     fn from(error: ActionError) -> Self {
         match error {
             ActionError::Refused(why) | ActionError::Unreadable(why) => Self::refused(why),
-            ActionError::Failed(why) => Self::Failed { why },
+            ActionError::Failed(why) => Self::failed(why),
+            ActionError::Caused(error, cause) => Self::from(*error).with_cause(Some(cause)),
             ActionError::InDoubt(why) => Self::InDoubt { why },
             ActionError::Cancelled(why) => Self::Cancelled { why },
         }

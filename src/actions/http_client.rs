@@ -61,7 +61,14 @@ pub enum HttpError {
 pub async fn send(request: RequestBuilder) -> Result<Response, HttpError> {
     let (client, request) = request.build_split();
     let request = request.map_err(|error| HttpError::NotSent(root_cause(&error.without_url())))?;
-    let mut response = client.execute(request).await.map_err(classify_error)?;
+    // The path and the headers may contain a secret.
+    let (server, started) = (
+        request.url().origin().ascii_serialization(),
+        std::time::Instant::now(),
+    );
+    let response = client.execute(request).await;
+    tracing::debug!(server, status = ?response.as_ref().ok().map(reqwest::Response::status), took = ?started.elapsed(), "request");
+    let mut response = response.map_err(classify_error)?;
     let location = response
         .headers()
         .get("location")

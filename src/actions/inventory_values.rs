@@ -7,13 +7,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use reqwest::Url;
-use tokio::io::AsyncReadExt as _;
 
 use crate::{
     credentials::zookeeper_credentials,
     environment::all_host_names,
     kinds::{Port, Process, Service, kind_lists, port::parse_address, zookeeper::NO_ENSEMBLE},
-    prelude::*,
     wording::error_text,
 };
 use runbook::{

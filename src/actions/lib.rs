@@ -8,6 +8,7 @@
 //! and all knowledge of steps, journals and screens belong to other crates.
 
 pub mod action;
+mod causes;
 pub mod context;
 pub mod credentials;
 pub mod declare;
@@ -25,6 +26,7 @@ pub mod predicted_host;
 pub mod prediction_copies;
 pub mod prelude;
 pub mod program;
+pub mod program_cache;
 pub mod restarts;
 pub mod run;
 pub mod secret_notations;

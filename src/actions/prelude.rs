@@ -16,9 +16,9 @@ pub use crate::{
 pub use hosts::clean;
 pub use runbook::{
     checker::Checker,
-    kind::{ChangeSpec, Kind, Reference, ReportRole, Role, Spec, ValueFormat},
+    kind::{ChangeSpec, Kind, KindFacts, Reference, ReportRole, Role, Spec, ValueFormat},
     model::HostName,
     problem::DocPath,
     text::Text,
 };
-pub use session::{ActionPrediction, Finding, Report};
+pub use session::{ActionPrediction, Cause, Finding, Report};

@@ -10,12 +10,13 @@ use super::{
     predicted_host::EarlierActions, slow_host::slow_start_warning,
 };
 use crate::{
+    causes,
     kinds::{action_of, check_once},
     prelude::*,
 };
 use hosts::{Host, StopSignal};
 use runbook::text::TextSlot;
-use session::{ActionRequest, CheckPurpose, CheckRequest, EarlierOutputs, Outcome, UNKNOWN_PREFIX};
+use session::{ActionRequest, CheckPurpose, CheckRequest, EarlierOutputs, Outcome};
 
 /// Longest time for one safety check, because it runs right before the action.
 const GUARD_MAX: Duration = Duration::from_secs(30);
@@ -35,19 +36,15 @@ pub async fn attempt(
     sink: &Sink,
     stop: &StopSignal,
 ) -> Outcome {
-    match check_guards(env, request, sink, stop).await {
-        Ok(host) => {
-            let result = run_action(env, request, host, AttemptPrograms::default(), sink, stop);
-            finish_attempt(env, sink, result.await)
-        }
-        Err(Hindrance {
-            error,
-            unknown_guard,
-        }) => match finish_attempt(env, sink, Err(error)) {
-            Outcome::Refused { why, .. } => Outcome::Refused { why, unknown_guard },
-            other => other,
-        },
-    }
+    let started = Instant::now();
+    let outcome = match check_guards(env, request, sink, stop).await {
+        Ok(host) => run_action(env, request, host, AttemptPrograms::default(), sink, stop).await,
+        Err(refused) => *refused,
+    };
+    let (attempt, step, host) = (request.attempt, &request.step, &request.host);
+    let is_done = matches!(outcome, Outcome::Done(_));
+    tracing::debug!(%attempt, %step, %host, kind = request.kind.name(), is_done, took = ?started.elapsed(), "action");
+    finish_attempt(env, sink, outcome)
 }
 
 /// Takes over an action that an earlier process may have started. Follows the same steps as [`attempt`], but
@@ -65,7 +62,13 @@ pub async fn reattach(
         .get(&request.host)
         .filter(|_| request.kind.can_reattach())
     else {
-        return finish_attempt(env, sink, in_doubt("nothing recorded its result"));
+        return finish_attempt(
+            env,
+            sink,
+            Outcome::InDoubt {
+                why: "nothing recorded its result".to_owned(),
+            },
+        );
     };
     sink.note("started by a process that has ended. This is the output that its host has kept, from the first line");
     let result = run_action(
@@ -80,28 +83,16 @@ pub async fn reattach(
     finish_attempt(env, sink, result)
 }
 
-fn finish_attempt(env: &Environment, sink: &Sink, result: ActionResult) -> Outcome {
-    if let Err(error) = &result {
-        sink.note(&String::from(error.clone()));
+fn finish_attempt(env: &Environment, sink: &Sink, outcome: Outcome) -> Outcome {
+    if let Outcome::Refused { why, .. }
+    | Outcome::Failed { why, .. }
+    | Outcome::InDoubt { why }
+    | Outcome::Cancelled { why } = &outcome
+    {
+        sink.note(why);
     }
     sink.flush();
-    env.secrets
-        .redact_outcome(result.map_or_else(Outcome::from, Outcome::Done))
-}
-
-/// Why an action does not start.
-struct Hindrance {
-    error: ActionError,
-    unknown_guard: Option<Kind>,
-}
-
-impl From<ActionError> for Hindrance {
-    fn from(error: ActionError) -> Self {
-        Self {
-            error,
-            unknown_guard: None,
-        }
-    }
+    env.secrets.redact_outcome(outcome)
 }
 
 /// Returns the host of an action that may start. It checks the guards' preconditions again with each change.
@@ -110,7 +101,7 @@ async fn check_guards(
     request: &ActionRequest,
     sink: &Sink,
     stop: &StopSignal,
-) -> Result<Arc<dyn Host>, Hindrance> {
+) -> Result<Arc<dyn Host>, Box<Outcome>> {
     check_secrets(&request.kind).map_err(ActionError::Failed)?;
     let host = env.host(&request.host).map_err(ActionError::Failed)?;
     let timeout = Duration::from_millis(request.timeout_ms).min(GUARD_MAX);
@@ -126,14 +117,8 @@ async fn check_guards(
         context.stop = stop.clone();
         context.cancel_if_stopped(NOT_STARTED)?;
         let report = check_until_deadline(&context, guard).await;
-        if let Some(Outcome::Refused { why, unknown_guard }) =
-            Outcome::from_guard(request, guard, &report)
-        {
-            let error = ActionError::Refused(why);
-            return Err(Hindrance {
-                error,
-                unknown_guard,
-            });
+        if let Some(refused) = Outcome::from_guard(request, guard, &report) {
+            return Err(Box::new(refused));
         }
         if report.finding == Finding::Unknown {
             sink.note(&format!("continues without this check: {}", report.seen));
@@ -162,7 +147,7 @@ async fn run_action(
     programs: AttemptPrograms,
     sink: &Sink,
     stop: &StopSignal,
-) -> ActionResult {
+) -> Outcome {
     let (kind, timeout) = (&request.kind, Duration::from_millis(request.timeout_ms));
     let context = Context {
         sink: sink.clone(),
@@ -181,7 +166,7 @@ async fn run_action(
     )
     .await;
     foreign_data::after_action(&context, kind).await;
-    match result {
+    let result = match result {
         // The host has the result, but it was not read.
         Ok(Err(error)) if context.programs.is_reattached && context.programs.count() == 0 => {
             in_doubt(format!(
@@ -194,25 +179,33 @@ async fn run_action(
             "no result within {}; it may have happened",
             time_text(timeout)
         )),
-    }
+    };
+    let cause = result.as_ref().err().and_then(|error| {
+        causes::silent_host(env, &request.host, kind, &request.earlier_outputs)
+            // After a part of the action, the host's return must not start it again by itself.
+            .filter(|_| {
+                matches!(error, ActionError::Unreadable(_) | ActionError::Refused(_))
+                    || context.programs.count() <= 1
+            })
+            .or_else(|| causes::from_system_message(&String::from(error.clone())))
+    });
+    result
+        .map_or_else(Outcome::from, Outcome::Done)
+        .with_cause(cause)
 }
 
 /// Runs a check as an action. Its result is never unknown, because it changes nothing.
-async fn run_check_as_action(context: &Context<'_>, kind: &Kind) -> ActionResult {
+async fn run_check_as_action(context: &Context<'_>, kind: &Kind) -> Outcome {
     let report = tokio::select! {
         report = check_until_deadline(context, kind) => report,
         () = context.stop.stopped() => {
-            return Err(ActionError::Cancelled("stopped; it only reads, so nothing was changed".to_owned()));
+            return Outcome::Cancelled { why: "stopped; it only reads, so nothing was changed".to_owned() };
         }
     };
     for line in &report.details {
         context.sink.note(line);
     }
-    match report.finding {
-        Finding::Holds => Ok(report),
-        Finding::Fails => failed(report.seen),
-        Finding::Unknown => failed(format!("{UNKNOWN_PREFIX}{}", report.seen)),
-    }
+    Outcome::from_read(report)
 }
 
 /// Checks once. If the time is over, the result is unknown.
@@ -242,7 +235,8 @@ async fn check_until_deadline(context: &Context<'_>, kind: &Kind) -> Report {
     if let Err(why) = check_secrets(kind) {
         return Report::unknown(why);
     }
-    let time_limit = time_text(context.time_left());
+    let (started, limit) = (Instant::now(), context.time_left());
+    let time_limit = time_text(limit);
     // A slow host may be the only reason for a timeout. Its delay is measured while the check runs, at no extra cost.
     let mut slow_note = None;
     let measure = async {
@@ -255,7 +249,24 @@ async fn check_until_deadline(context: &Context<'_>, kind: &Kind) -> Report {
         never = measure => never,
     };
     let slow_note = phrase(". ", slow_note, "");
-    result.unwrap_or_else(|_| Report::unknown(format!("no answer within {time_limit}{slow_note}")))
+    let mut report = result.unwrap_or_else(|_| {
+        let ms = limit.as_secs_f64().round() as u64 * 1_000;
+        Report::unknown(format!("no answer within {time_limit}{slow_note}"))
+            .with_cause(Cause::TimeLimit { ms })
+    });
+    if report.finding == Finding::Unknown {
+        let silent = causes::silent_host(
+            context.env,
+            context.host_name,
+            kind,
+            context.earlier_outputs,
+        );
+        report.cause = silent
+            .or(report.cause)
+            .or_else(|| causes::from_system_message(&report.seen));
+    }
+    tracing::debug!(host = %context.host_name, kind = kind.name(), finding = ?report.finding, took = ?started.elapsed(), "check");
+    report
 }
 
 /// Predicts what an action would do after the earlier ones, each given with its host. Only reads.
@@ -340,4 +351,10 @@ fn check_secrets(kind: &Kind) -> Result<(), String> {
         ));
     }
     Ok(())
+}
+
+impl From<ActionError> for Box<Outcome> {
+    fn from(error: ActionError) -> Self {
+        Self::new(error.into())
+    }
 }

@@ -187,7 +187,7 @@ impl Secrets {
         match outcome {
             Outcome::Done(report) => return Outcome::Done(self.redact_report(report)),
             Outcome::Refused { ref mut why, .. }
-            | Outcome::Failed { ref mut why }
+            | Outcome::Failed { ref mut why, .. }
             | Outcome::InDoubt { ref mut why }
             | Outcome::Cancelled { ref mut why } => *why = self.redact(why),
         }

@@ -83,10 +83,10 @@ pub fn run(args: &ResumeArgs) -> anyhow::Result<Exit> {
     };
     let opened = &session.state.session.opened;
     let setup = SessionSetup {
-        source: RunbookSource {
-            name: opened.runbook_name.clone(),
-            bytes: opened.runbook.clone().into_bytes(),
-        },
+        source: RunbookSource::new(
+            opened.runbook_name.clone(),
+            opened.runbook.clone().into_bytes(),
+        ),
         inventory_name: opened.inventory_name.clone(),
         inventory: opened.inventory.clone(),
         mode: opened.mode,

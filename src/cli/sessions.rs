@@ -1,9 +1,5 @@
 //! `sessions`: lists the sessions of this machine, or those at work on a cluster.
 
-use std::fmt::Write as _;
-
-use serde_json::json;
-
 use super::cluster_sessions;
 use driver::{
     locate,

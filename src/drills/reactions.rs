@@ -159,7 +159,7 @@ fn reveals(event: &Event, happened: &TriggeredSurprise) -> bool {
         } if *finding != Finding::Holds => (from_ref(host), seen.as_str()),
         Event::AttemptFinished {
             outcome:
-                Outcome::Refused { why, .. } | Outcome::Failed { why } | Outcome::InDoubt { why },
+                Outcome::Refused { why, .. } | Outcome::Failed { why, .. } | Outcome::InDoubt { why },
             ..
         } => (&[][..], why.as_str()),
         Event::RowStopped { host, why, .. } => (from_ref(host), why.as_str()),

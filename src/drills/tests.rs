@@ -305,7 +305,7 @@ fn decision_time_counts_only_while_a_question_is_open() {
     drill.wait(30);
     let request = drill.actions.remove(0);
     let why = "b3 cannot be read".to_owned();
-    drill.finish(&request, Outcome::Failed { why });
+    drill.finish(&request, Outcome::failed(why));
     drill.wait(8);
     drill.restore("b2");
     let debrief = drill.debrief();
@@ -453,7 +453,7 @@ fn the_debrief_shows_the_reaction_to_a_surprise() {
     drill.confirm("shown");
     let request = drill.actions.remove(0);
     let why = "b3 cannot be read".to_owned();
-    drill.finish(&request, Outcome::Failed { why });
+    drill.finish(&request, Outcome::failed(why));
     drill.wait(12);
     drill.restore("b2");
     let debrief = drill.debrief();

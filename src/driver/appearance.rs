@@ -8,6 +8,7 @@ Environment variables for the wizard:
   FIRSTLIGHT_THEME  dark or light; without it, the terminal is asked
   NO_COLOR          no colours
   FIRSTLIGHT_ASCII  only ASCII characters
+  FIRSTLIGHT_LOG    a session writes debug.log into its directory
 ";
 
 /// Returns whether this is Linux's own console, which has no window title and few characters.

@@ -1,7 +1,5 @@
 //! The table of exit codes. Scripts rely on it: a number, once given, keeps its meaning.
 
-use clap::FromArgMatches as _;
-
 /// How a command ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Exit {

@@ -14,6 +14,7 @@ pub mod cluster_identity;
 pub mod cluster_locks;
 pub mod connect;
 pub mod corrected_inventory;
+mod debug_log;
 pub mod exit;
 pub mod headless;
 pub mod input_file;

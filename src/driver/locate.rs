@@ -5,7 +5,7 @@ use std::{
     env,
     ffi::OsString,
     fs,
-    io::{ErrorKind, Read as _},
+    io::ErrorKind,
     path::{Component, Path, PathBuf},
 };
 
@@ -40,6 +40,18 @@ pub struct RunbookSource {
     /// The file name of a shipped runbook, or a path.
     pub name: String,
     pub bytes: Vec<u8>,
+    /// Before the first screen, the same text is needed to choose it, to check it, and to open the session.
+    loaded: std::sync::OnceLock<Runbook>,
+}
+
+impl RunbookSource {
+    pub fn new(name: String, bytes: Vec<u8>) -> Self {
+        Self {
+            name,
+            bytes,
+            loaded: std::sync::OnceLock::new(),
+        }
+    }
 }
 
 pub fn sessions() -> Result<SessionStore> {
@@ -86,10 +98,10 @@ pub fn time_zone() -> TimeZone {
 /// Reads a runbook: a shipped one, one of the user's or the team's by its name, or a file.
 pub fn runbook(name: &str) -> Result<RunbookSource> {
     match runbook::shipped::find(name) {
-        RunbookRef::Shipped(embedded) => Ok(RunbookSource {
-            name: embedded.file.to_owned(),
-            bytes: embedded.with_scripts(),
-        }),
+        RunbookRef::Shipped(embedded) => Ok(RunbookSource::new(
+            embedded.file.to_owned(),
+            embedded.with_scripts(),
+        )),
         RunbookRef::Path(path) => {
             let bytes = input_file::read_yaml(path)
                 .with_context(|| format!("reading the runbook {path}"))?;
@@ -100,10 +112,10 @@ pub fn runbook(name: &str) -> Result<RunbookSource> {
             } else {
                 name.to_owned()
             };
-            Ok(RunbookSource {
+            Ok(RunbookSource::new(
                 name,
-                bytes: with_scripts(Path::new(path), bytes)?,
-            })
+                with_scripts(Path::new(path), bytes)?,
+            ))
         }
         RunbookRef::Unknown => {
             if let Some(path) = own_runbooks::find(name) {
@@ -274,7 +286,11 @@ fn is_path(cluster: &str) -> bool {
 }
 
 pub fn parse_runbook(source: &RunbookSource) -> Result<Runbook> {
-    Ok(load_runbook(&source.name, &source.bytes)?)
+    if let Some(runbook) = source.loaded.get() {
+        return Ok(runbook.clone());
+    }
+    let runbook = load_runbook(&source.name, &source.bytes)?;
+    Ok(source.loaded.get_or_init(|| runbook).clone())
 }
 
 /// Loads a runbook and checks that the inventory has what it needs.

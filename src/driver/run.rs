@@ -112,7 +112,7 @@ impl SessionSetup {
         let id = session_id(now, &inventory.cluster, fastrand::u32(..));
         let opened = self.first_record(&id).context("the runbook is not UTF-8")?;
         let journal = sessions.create(&opened, now)?;
-        let state = State::open(opened, now)?;
+        let state = State::with_runbook(opened, runbook, now);
         let dir = sessions.dir(&id)?;
         match ClusterLocks::acquire(sessions, &state, &hosts, &dir, policy) {
             Ok(locks) => Ok(OpenSession {
@@ -247,6 +247,7 @@ pub fn run_session(
     hooks: &'static Hooks,
 ) -> Result<Exit> {
     let id = session.id.clone();
+    crate::debug_log::start(session.dir.path());
     loop {
         if let Some(exit) = connect_and_run(sessions, session, &frontend, hooks)? {
             return Ok(exit);

@@ -74,7 +74,7 @@ pub enum HostError {
     #[error("the safety check no longer passes: {0}")]
     PreconditionFailed(String),
     /// The host cannot be reached; nothing was requested.
-    #[error("{why}; {}", session::UNREACHABLE_SUFFIX)]
+    #[error("{why}; nothing was done there")]
     Unreachable {
         /// The reason, and what to do about it.
         why: String,
@@ -196,6 +196,11 @@ impl From<HostError> for String {
 pub trait Host: Debug + Send + Sync {
     /// Returns the host's name in the inventory.
     fn name(&self) -> &HostName;
+
+    /// True if the last attempt to reach it has failed. Sends nothing.
+    fn is_silent(&self) -> bool {
+        false
+    }
 
     /// Returns which machine answers, and as which user.
     async fn identity(&self) -> Result<HostIdentity>;

@@ -69,7 +69,7 @@ impl LocalHost {
 
     /// Returns the host for scripts, or an error if the machine is switched off.
     fn shell(&self) -> Result<&ShellHost> {
-        if self.off_file.as_ref().is_some_and(|off| off.exists()) {
+        if self.is_silent() {
             return Err(HostError::unreachable(format!(
                 "{} does not answer: it is switched off",
                 self.name()
@@ -107,6 +107,10 @@ pub(super) fn stub_path(stub: Option<&Path>) -> PathBuf {
 
 #[async_trait]
 impl Host for LocalHost {
+    fn is_silent(&self) -> bool {
+        self.off_file.as_ref().is_some_and(|off| off.exists())
+    }
+
     fn name(&self) -> &HostName {
         self.shell.name()
     }

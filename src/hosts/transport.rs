@@ -25,6 +25,11 @@ pub type ScriptEndFuture = Pin<Box<dyn Future<Output = ScriptEnd> + Send>>;
 /// Runs scripts on one machine. Cheap to share; scripts can run in parallel.
 #[async_trait]
 pub trait Transport: Debug + Send + Sync {
+    /// True if the last attempt to connect has failed.
+    fn is_silent(&self) -> bool {
+        false
+    }
+
     /// Starts a POSIX sh script without a terminal, in its own shell and with `LC_ALL=C`. Returns as soon as it
     /// is on its way.
     async fn start(&self, script: &str) -> Result<RunningScript>;

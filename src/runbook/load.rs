@@ -4,10 +4,7 @@
 //! values (here), names (`names`). All problems are reported together, in the order of the file. If a value was
 //! repaired so that the checks could continue, it is reported only once. This code reads no files and knows no hosts.
 
-use std::{
-    collections::BTreeMap,
-    sync::{Mutex, PoisonError},
-};
+use std::collections::BTreeMap;
 
 use serde_json::Value;
 
@@ -130,18 +127,6 @@ pub(crate) fn read_runbook_values(bytes: &[u8]) -> Option<Value> {
 /// # Errors
 /// Everything that is wrong with it.
 pub fn load_runbook(name: &str, bytes: &[u8]) -> Result<Runbook, Problems> {
-    /// Before the first screen, the same file is loaded to choose it, to check it, and to open the session.
-    static LAST: Mutex<Option<(Vec<u8>, Runbook)>> = Mutex::new(None);
-    let last = || LAST.lock().unwrap_or_else(PoisonError::into_inner);
-    if let Some((_, runbook)) = last().as_ref().filter(|(file, _)| file == bytes) {
-        return Ok(runbook.clone());
-    }
-    let runbook = parse_runbook(name, bytes)?;
-    *last() = Some((bytes.to_vec(), runbook.clone()));
-    Ok(runbook)
-}
-
-fn parse_runbook(name: &str, bytes: &[u8]) -> Result<Runbook, Problems> {
     let what = "a runbook";
     let Document {
         node,

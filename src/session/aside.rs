@@ -1,6 +1,6 @@
 //! Files and directories that this session has renamed for good, and whether they are still there.
 
-use super::{Finding, REPLACED_PATH_PREFIX, RenderContext, RowStatus, State, UndoStatus};
+use super::{Finding, RenderContext, RowStatus, State, UndoStatus};
 use runbook::{kind::Role, model::HostName};
 
 /// A file or directory that was renamed and that no undo restores.
@@ -22,10 +22,7 @@ pub fn aside_paths(state: &State) -> Vec<AsidePath> {
         .filter(|entry| matches!(entry.status, UndoStatus::Settled { .. }) && !entry.is_partial);
     // An undo also renames what it finds in its way.
     let replaced = state.undo.iter().filter_map(|entry| match &entry.status {
-        UndoStatus::Undone { message: seen, .. } => {
-            let (_, path) = seen.split_once(REPLACED_PATH_PREFIX)?;
-            Some((entry.host.clone(), path.split(';').next()?.to_owned()))
-        }
+        UndoStatus::Undone { replaced, .. } => Some((entry.host.clone(), replaced.clone()?)),
         _ => None,
     });
     let moved = settled.filter_map(|entry| match entry.kind.role()? {

@@ -44,6 +44,8 @@ pub enum Command {
         host: HostName,
         reason: String,
     },
+    /// Stop a service that must not run, also on an excluded host.
+    StopService { host: HostName, service: String },
     /// Go back to a completed step. Possible until something has been changed since.
     GoBack { step: StepId, reason: String },
     /// Skip a step.

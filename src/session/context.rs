@@ -423,7 +423,8 @@ impl<'a> RenderContext<'a> {
                 .map(|action| (&action.register, &action.kind));
             let gates = step.gates.iter().map(|gate| (&gate.register, &gate.kind));
             actions.chain(gates).any(|(name, kind)| {
-                name.as_ref().is_some_and(|name| name.as_str() == register) && kind.prints_outputs()
+                name.as_ref().is_some_and(|name| name.as_str() == register)
+                    && kind.facts().prints_outputs
             })
         })
     }

@@ -138,10 +138,10 @@ impl State {
         guard: &Kind,
         action: &Kind,
     ) -> bool {
-        if guard.guards_only_starts() {
+        if guard.facts().guards_only_starts {
             return action.starts_service();
         }
-        let Some(baseline) = guard.unchanged_since() else {
+        let Some(baseline) = guard.facts().unchanged_since else {
             return true;
         };
         let names = template::names(baseline.as_str()).unwrap_or_default();

@@ -90,6 +90,8 @@ pub enum CheckPurpose {
     DidNotHappen { attempt: AttemptId },
     /// To find out whether the host can be asked for the result of an action.
     HostReachable { attempt: AttemptId },
+    /// To find out whether a host answers again, for which the current step waits.
+    HostAnswers { host: HostName },
     /// To find out whether the service of an excluded host runs again.
     HostReturned {
         host: HostName,

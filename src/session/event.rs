@@ -5,16 +5,13 @@
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::{AttemptId, Finding, Outcome, UndoId};
+use super::{AttemptId, Cause, Finding, Outcome, UndoId};
 use runbook::{
     Mode,
     inventory::Inventory,
     kind::Kind,
     model::{HostName, InputId, ItemId, Register, StepId},
 };
-
-/// The prefix of the explanation if a person, not a check, decided whether an action had happened.
-pub const OPERATOR_SAYS_PREFIX: &str = "the engineer says: ";
 
 /// Everything with which a session starts.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -152,6 +149,9 @@ pub enum Event {
         attempt: AttemptId,
         happened: bool,
         how: String,
+        /// True if a person said so, not a check.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        by_person: bool,
         /// Its outputs, if they differ from those that were known before the start.
         #[serde(default, skip_serializing_if = "Value::is_null")]
         outputs: Value,
@@ -174,6 +174,8 @@ pub enum Event {
         details: Vec<String>,
         #[serde(default, skip_serializing_if = "Value::is_null")]
         outputs: Value,
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        cause: Option<Cause>,
     },
     /// A check has the same finding again, maybe in other words. This event is not in the journal: after a crash, the
     /// check runs again.
@@ -282,6 +284,17 @@ pub enum Event {
     /// An excluded host is repaired. This event may follow the end of the session.
     #[serde(rename = "host_seen_to")]
     HostRepaired { host: HostName, how: String },
+    /// A service that must not run is about to be stopped, outside of any step.
+    StopRequested {
+        attempt: AttemptId,
+        host: HostName,
+        kind: Kind,
+    },
+    /// That stop has ended. `failure` says why the service may still run.
+    StopFinished {
+        host: HostName,
+        failure: Option<String>,
+    },
     /// The session is paused.
     #[serde(rename = "held")]
     Paused,

@@ -1,7 +1,7 @@
 //! Services that ignore their stop command. A person can have them ended with SIGKILL.
 
 use super::{
-    Event, RowStatus, State, UndoEntry,
+    Cause, Event, State, UndoEntry,
     decide::{DecideResult, DecisionDraft, not_yet, require_reason},
 };
 use runbook::{
@@ -9,19 +9,13 @@ use runbook::{
     model::{Action, HostName, StepId},
 };
 
-/// Marks the result of a stop command that the service ignored.
-pub const IGNORES_STOP: &str = "ignores its stop command";
-
 impl State {
     /// The action that would end the service with SIGKILL; `None` if no service ignores its stop command.
     pub fn force_stop_action(&self, step: &StepId, host: &HostName) -> Option<Kind> {
         let row = self.row(step, host)?;
-        let RowStatus::Stopped { why, .. } = &row.status else {
-            return None;
-        };
         let model = self
             .runbook_step(step)
-            .filter(|_| why.contains(IGNORES_STOP))?;
+            .filter(|_| row.stop_cause() == Some(&Cause::IgnoresStop))?;
         let action = &model.actions.get(row.next_action)?.kind;
         if action.is_undo() {
             // An abort stops again what the session had started.
@@ -34,7 +28,7 @@ impl State {
 impl DecisionDraft<'_> {
     pub(super) fn kill(&mut self, id: &StepId, host: &HostName, reason: &str) -> DecideResult {
         let Some(kind) = self.state.force_stop_action(id, host) else {
-            return not_yet(format!("nothing on {host} {IGNORES_STOP}"));
+            return not_yet(format!("nothing on {host} ignores its stop command"));
         };
         require_reason(reason)?;
         let model = self.runbook_step(id)?;

@@ -120,7 +120,7 @@ impl State {
     fn is_replaced(&self, model: &Step, host: &HostName) -> bool {
         let mut changes = model
             .changes()
-            .filter(|kind| !kind.only_saves_data())
+            .filter(|kind| !kind.facts().only_saves_data)
             .peekable();
         changes.peek().is_some() && changes.all(|kind| self.is_kind_replaced(model, host, kind))
     }

@@ -18,6 +18,7 @@
 mod answer;
 mod apply;
 mod aside;
+mod cause;
 mod cluster_health;
 mod command;
 mod confirmations;
@@ -34,21 +35,27 @@ mod inventory_change;
 mod irreversible;
 mod later_actions;
 mod missing_values;
+pub mod old_journals;
 mod outdated;
 mod output;
 mod prediction;
+mod problem;
 mod questions;
 mod recovered_results;
+mod remedies;
 mod returned_hosts;
 mod service_changes;
+mod silent_hosts;
 mod state;
 mod step_status;
+mod stop_service;
 mod undo;
 mod waiver;
 
 pub use answer::normalize_answer;
 pub use apply::ApplyError;
 pub use aside::{AsidePath, aside_paths, backup_copies, remaining_aside_paths};
+pub use cause::Cause;
 pub use cluster_health::{Availability, ClusterHealth, HealthCheck, worst_finding};
 pub use command::{Command, GivenAnswer};
 pub use confirmations::{Confirmations, begin_commands, last_answered_step, steps_confirmed_with};
@@ -58,11 +65,13 @@ pub use effect::{
     ActionRequest, CheckPurpose, CheckRequest, EXCLUDED_HOSTS_REGISTER, EarlierOutputs, Effect,
     OWN_STOPS_REGISTER, PATH_CREATOR_REGISTER,
 };
-pub use event::{
-    Event, GateEvidence, OPERATOR_SAYS_PREFIX, RecordedAnswer, RenderedGate, SessionStart,
-};
+pub use event::{Event, GateEvidence, RecordedAnswer, RenderedGate, SessionStart};
 pub use excluded_hosts::{Exclusion, FollowUp, REPAIR_MARKER};
-pub use force_stop::IGNORES_STOP;
+pub use old_journals::is_said_by_person;
+pub use problem::{Problem, ProblemKind};
+pub use remedies::{ONLY_COPY_OUTPUT, Remedy, RemedyAction};
+pub use stop_service::ServiceStop;
+
 pub use gate::{GateView, gate_view};
 pub use ids::{AttemptId, UndoId};
 pub use inventory_change::inventory_differences;
@@ -81,7 +90,7 @@ pub use state::{
     StepStatus, UndoEntry, UndoStatus,
 };
 pub use step_status::{
-    Countdown, REPLACED_PATH_PREFIX, StepDisplayStatus, active_countdowns, awaits_recheck,
+    Countdown, REPLACED_OUTPUT, StepDisplayStatus, active_countdowns, awaits_recheck,
     block_reasons, countdowns_after_end, display_status, row_gates, why_cannot_go_back,
 };
 pub use text::units::Stamp;
@@ -115,13 +124,10 @@ pub struct Report {
     /// Outputs for later steps: an object or null.
     #[serde(default, skip_serializing_if = "serde_json::Value::is_null")]
     pub outputs: serde_json::Value,
+    /// Why it did not pass.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cause: Option<Cause>,
 }
-
-/// Ends the reason of every action and check whose host could not be reached. The journal keeps only the text.
-pub const UNREACHABLE_SUFFIX: &str = "nothing was done there";
-
-/// Begins the reason of a failed action that only reads, if it has no result. The journal keeps only the text.
-pub const UNKNOWN_PREFIX: &str = "unknown: ";
 
 /// The result of an action.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -135,10 +141,14 @@ pub enum Outcome {
         /// The guard, if it has not failed, but has no result. A person may continue without it.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         unknown_guard: Option<Kind>,
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        cause: Option<Cause>,
     },
     /// It failed, and it is known what it has changed.
     Failed {
         why: String,
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        cause: Option<Cause>,
     },
     /// It is unknown whether it has happened.
     InDoubt {
@@ -157,14 +167,54 @@ impl Outcome {
         Self::Refused {
             why: why.into(),
             unknown_guard: None,
+            cause: None,
         }
+    }
+
+    pub fn failed(why: impl Into<String>) -> Self {
+        Self::Failed {
+            why: why.into(),
+            cause: None,
+        }
+    }
+
+    /// The outcome of an action that only reads.
+    pub fn from_read(report: Report) -> Self {
+        match report.finding {
+            Finding::Holds => Self::Done(report),
+            Finding::Fails => Self::failed(report.seen).with_cause(report.cause),
+            Finding::Unknown => {
+                let cause = report
+                    .cause
+                    .filter(Cause::leaves_unknown)
+                    .unwrap_or(Cause::NoResult);
+                Self::failed(format!("unknown: {}", report.seen)).with_cause(Some(cause))
+            }
+        }
+    }
+
+    /// Sets the cause of a refusal or a failure, unless it has one.
+    #[must_use]
+    pub fn with_cause(mut self, found: Option<Cause>) -> Self {
+        if let Self::Refused {
+            cause: cause @ None,
+            ..
+        }
+        | Self::Failed {
+            cause: cause @ None,
+            ..
+        } = &mut self
+        {
+            *cause = found;
+        }
+        self
     }
 
     /// The outcome if a guard with this report keeps the action from running; `None` if it may run.
     pub fn from_guard(request: &ActionRequest, guard: &Kind, report: &Report) -> Option<Self> {
         match report.finding {
             Finding::Holds => None,
-            Finding::Fails => Some(Self::refused(&report.seen)),
+            Finding::Fails => Some(Self::refused(&report.seen).with_cause(report.cause.clone())),
             Finding::Unknown if request.waived_guards.contains(guard) => None,
             Finding::Unknown => Some(Self::Refused {
                 why: format!(
@@ -173,6 +223,7 @@ impl Outcome {
                     report.seen
                 ),
                 unknown_guard: Some(guard.clone()),
+                cause: report.cause.clone(),
             }),
         }
     }
@@ -201,6 +252,7 @@ impl Report {
             seen: seen.into(),
             details: Vec::new(),
             outputs: serde_json::Value::Null,
+            cause: None,
         }
     }
 
@@ -208,6 +260,12 @@ impl Report {
     #[must_use]
     pub fn with_outputs(mut self, outputs: serde_json::Value) -> Self {
         self.outputs = outputs;
+        self
+    }
+
+    #[must_use]
+    pub fn with_cause(mut self, cause: Cause) -> Self {
+        self.cause = Some(cause).filter(|_| self.finding != Finding::Holds);
         self
     }
 

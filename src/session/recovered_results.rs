@@ -1,7 +1,7 @@
 //! Actions whose results were lost, as after a crash of Firstlight, and that a check found to have happened. The next
 //! page says so, because the engineer may still believe that nothing has happened.
 
-use super::{Attempt, OPERATOR_SAYS_PREFIX, State, irreversible::on_hosts};
+use super::{Attempt, State, irreversible::on_hosts};
 use runbook::model::{HostName, StepId};
 
 /// A step whose action was found to have happened.
@@ -14,12 +14,8 @@ pub struct RecoveredResult {
 }
 
 impl State {
-    /// Keeps a result that a check has recovered, until the engineer confirms another step. The engineer's own
-    /// statements are not kept.
+    /// Keeps a result that a check has recovered, until the engineer confirms another step.
     pub(super) fn record_recovered_result(&mut self, attempt: &Attempt, explanation: &str) {
-        if explanation.starts_with(OPERATOR_SAYS_PREFIX) {
-            return;
-        }
         let (step, host) = (attempt.step.clone(), attempt.host.clone());
         match self
             .recovered_results

@@ -173,7 +173,7 @@ impl State {
     pub fn has_prepared_flags(&self) -> bool {
         self.open_changes()
             .filter_map(|entry| self.runbook_step(&entry.step))
-            .any(|model| model.action_kinds().any(|kind| kind.hides_service()))
+            .any(|model| model.action_kinds().any(|kind| kind.facts().hides_service))
     }
 
     /// True if a later step starts services. Its result may be lost after a crash, although the services run.

@@ -9,8 +9,8 @@ use foldhash::fast::FixedState;
 use serde_json::Value;
 
 use super::{
-    AttemptId, Exclusion, Finding, RecordedAnswer, RecoveredResult, RenderedGate, ServiceChange,
-    SessionStart, Stamp, UndoId, UnknownCheck,
+    AttemptId, Cause, Exclusion, Finding, RecordedAnswer, RecoveredResult, RenderedGate,
+    ServiceChange, ServiceStop, SessionStart, Stamp, UndoId, UnknownCheck,
 };
 use runbook::{
     inventory::{Inventory, Reach},
@@ -72,6 +72,8 @@ pub struct State {
     pub excluded_hosts: Vec<Exclusion>,
     /// Lost results that checks have recovered, until the engineer has seen them.
     pub recovered_results: Vec<RecoveredResult>,
+    /// The last stop of a service outside of the steps, while it runs or if it has failed.
+    pub service_stop: Option<ServiceStop>,
     pub is_paused: bool,
     /// The time of the last resume.
     pub resumed_at: Option<Stamp>,
@@ -200,6 +202,8 @@ pub struct StepRow {
     pub reads_left: Vec<usize>,
     /// The check without a result, if one has stopped it.
     pub stopped_by: Option<UnknownCheck>,
+    /// Why it has stopped, if somebody can act on that.
+    pub cause: Option<Cause>,
     /// Guards whose result may be unknown, as a person has decided.
     pub waived_guards: Vec<Kind>,
     /// True once an action may have changed the cluster. Refused actions have not.
@@ -298,6 +302,7 @@ pub struct GateObservation {
     pub message: String,
     /// Further lines.
     pub details: Vec<String>,
+    pub cause: Option<Cause>,
     /// The time since which the finding has not changed.
     pub since: Stamp,
     /// When it was last checked.
@@ -355,6 +360,8 @@ pub enum UndoStatus {
         at: Stamp,
         /// The report of the action.
         message: String,
+        /// The new path of what was in its way.
+        replaced: Option<String>,
     },
     /// It was not undone, because someone else has put something in its place.
     LeftAsFound {
@@ -530,9 +537,11 @@ impl State {
 
     /// True while an action is running.
     pub fn is_busy(&self) -> bool {
-        self.attempts
-            .values()
-            .any(|attempt| attempt.doubt.is_none())
+        self.is_stopping_service()
+            || self
+                .attempts
+                .values()
+                .any(|attempt| attempt.doubt.is_none())
     }
 
     /// The changes that are still in place, newest first. Changes on excluded hosts are in [`Self::follow_ups`]

@@ -359,5 +359,5 @@ fn render_countdown(state: &State, clock: &runbook::model::RunbookClock) -> Opti
     })
 }
 
-/// An undo action writes this before the path of the files that it has replaced.
-pub const REPLACED_PATH_PREFIX: &str = "what stood there is at ";
+/// The output in which an undo names the new path of what it found in its way.
+pub const REPLACED_OUTPUT: &str = "replaced";

@@ -2,24 +2,20 @@
 
 use super::{dialog::ReasonFor, handlers::Situation, ui_state::UiState};
 use runbook::model::LOCAL;
-use session::{Finding, RowStatus, StepRow, UNREACHABLE_SUFFIX};
-
-/// [`UNREACHABLE_SUFFIX`] in journals of earlier versions.
-const NOT_REACHED_LEGACY: &str = "nothing was asked of it";
+use session::{Finding, RowStatus, StepRow};
 
 /// True if the status of this host suggests that it is dead.
 pub fn seems_dead(row: &StepRow) -> bool {
     match &row.status {
-        RowStatus::Stopped { why, .. } => {
-            why.contains(UNREACHABLE_SUFFIX) || why.contains(NOT_REACHED_LEGACY)
-        }
+        RowStatus::Stopped { .. } => row.silent_host() == Some(&row.host),
         RowStatus::InDoubt { .. } => true,
         RowStatus::Verifying { .. } => {
             let mut observation = row
                 .gates
                 .iter()
                 .filter_map(|gate| gate.observation.as_ref());
-            observation.any(|observation| observation.finding == Finding::Unknown)
+            row.silent_host().is_none_or(|silent| *silent == row.host)
+                && observation.any(|observation| observation.finding == Finding::Unknown)
         }
         _ => false,
     }

@@ -84,6 +84,9 @@ pub fn handle_key(situation: Situation<'_>, ui: &mut UiState, pressed: KeyPress)
     }
     ui.message = None;
     ui.decided = None;
+    if dialog::ProblemPage::handle_key(situation, ui, pressed) {
+        return;
+    }
     let context = ui.key_context(situation.state);
     match keymap::intent_for(context, pressed.event) {
         Some(Intent::Interrupt) => handle_interrupt(situation, ui, pressed.read_at),
@@ -200,6 +203,7 @@ pub fn handle_state_change(situation: Situation<'_>, ui: &mut UiState) {
         ui.dialog = None;
     }
     secret::ask_for_lost(situation, ui);
+    dialog::ProblemPage::follow(situation, ui);
     let is_rechecking = !state.rechecking.is_empty();
     if ui.is_rechecking && !is_rechecking && ui.is_showing(messages::RESUMED) {
         let is_reopened = state

@@ -56,7 +56,7 @@ pub use app::{
 pub use correction::{
     commands as corrections, correctable_questions, correctable_step, correctable_step_of_input,
 };
-pub use dialog::{abandon_text, by_hand_text, undo_text};
+pub use dialog::{abandon_text, by_hand_text, problem_text, undo_text};
 pub use exclusion::seems_dead;
 pub use messages::mode_sentence;
 pub use pending_decision::{Offer, decision_question, offers, proposed_answer};

@@ -28,13 +28,15 @@ pub trait ScriptedSession {
     fn send(&mut self, command: &Command) -> Result<(), Refusal>;
 }
 
-/// A wizard on a screen of 80 by 24.
+/// A wizard on a screen of 80 by 24, unless it has another size.
 #[derive(Default)]
 pub struct ScriptedWizard {
     ui: UiState,
     output: OutputStore,
     clock: Duration,
     notified_seq: u64,
+    /// Columns and lines.
+    pub size: Option<(u16, u16)>,
 }
 
 impl ScriptedWizard {
@@ -42,7 +44,8 @@ impl ScriptedWizard {
     pub fn screen(&mut self, session: &mut dyn ScriptedSession) -> String {
         self.follow(session);
         loop {
-            let area = Rect::new(0, 0, 80, 24);
+            let (columns, lines) = self.size.unwrap_or((80, 24));
+            let area = Rect::new(0, 0, columns, lines);
             let mut buffer = Buffer::empty(area);
             let situation = situation(session, &self.output);
             let scene = Scene {

@@ -127,6 +127,9 @@ pub fn send_proposed_answers(state: &State, ui: &mut UiState, model: &Step) -> b
 
 /// Handles Enter on the page of a step.
 pub fn activate(situation: Situation<'_>, ui: &mut UiState) {
+    if ui.selected.is_none() && dialog::ProblemPage::reopen(situation, ui) {
+        return;
+    }
     match selected_item(situation, ui) {
         _ if enter_runs_step(situation, ui) => run(situation, ui),
         Some(PageItem::Question(id)) => match evidence_files::table_for_input(situation.state, &id)

@@ -63,6 +63,8 @@ pub struct UiState {
     pub is_rechecking: bool,
     /// How many changed results were already listed in a dialog.
     pub drift_shown: usize,
+    /// The problem whose page the engineer has closed.
+    pub dismissed_problem: Option<session::ProblemKind>,
     /// Secrets for which the wizard has opened the question again.
     pub secrets_asked: Vec<InputId>,
     /// Secrets that the engineer will enter later.

@@ -159,6 +159,7 @@ fn round(list: &mut Vec<Event>, attempt: AttemptId, host: &str, kind: &Kind, gat
     });
     for n in 0..6 {
         list.push(Event::Observed {
+            cause: None,
             step: step(),
             host: host.into(),
             gate: 0,

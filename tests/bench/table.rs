@@ -349,6 +349,7 @@ fn walk(list: &mut Vec<Event>, kept: serde_json::Value) -> Result<()> {
     });
     let seen = "/bin/sh is there".to_owned();
     list.push(Event::Observed {
+        cause: None,
         step: step(),
         host: host(),
         gate: 0,

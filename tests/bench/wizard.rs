@@ -534,6 +534,7 @@ fn done_step(list: &mut Vec<Event>, number: usize) -> Result<()> {
         });
         let seen = "/bin/sh is there".to_owned();
         list.push(Event::Observed {
+            cause: None,
             step: step(),
             host: host.into(),
             gate: 0,

@@ -121,7 +121,7 @@ impl Bench {
 
     async fn failed(&self, kind: Kind) -> String {
         match self.attempt(kind).await {
-            Outcome::Refused { why, .. } | Outcome::Failed { why } => why,
+            Outcome::Refused { why, .. } | Outcome::Failed { why, .. } => why,
             other => panic!("{other:?}"),
         }
     }
@@ -229,7 +229,7 @@ async fn command_outcome_is_done_failed_or_in_doubt() {
         let shown = format!("{kind:?}");
         let found = match bench.attempt(kind).await {
             Outcome::Done(_) => "done".to_owned(),
-            Outcome::Failed { why } => format!("failed: {why}"),
+            Outcome::Failed { why, .. } => format!("failed: {why}"),
             Outcome::InDoubt { why } => format!("in doubt: {why}"),
             other => format!("{other:?}"),
         };

@@ -302,7 +302,7 @@ async fn backup_is_staged_trimmed_and_committed_once() {
         Outcome::Failed { .. }
     ));
     assert!(
-        matches!(run(&world, delete("a, nobody")).await, Outcome::Failed { why } if why.contains("nobody"))
+        matches!(run(&world, delete("a, nobody")).await, Outcome::Failed { why, .. } if why.contains("nobody"))
     );
     assert!(matches!(run(&world, delete("a")).await, Outcome::Done(_)));
     let commit = |tasks: &str| json!({ "aurora": { "commit": at(json!({ "tasks": tasks })) } });

@@ -104,7 +104,7 @@ impl Bench {
 
     async fn failed(&self, kind: Kind) -> String {
         match self.attempt(kind).await {
-            Outcome::Refused { why, .. } | Outcome::Failed { why } => why,
+            Outcome::Refused { why, .. } | Outcome::Failed { why, .. } => why,
             other => panic!("{other:?}"),
         }
     }

@@ -90,6 +90,7 @@ fn decisions() -> Vec<Vec<Event>> {
                 took_ms: 12,
             },
             Event::Observed {
+                cause: None,
                 step: "stop".into(),
                 host: "s1".into(),
                 gate: 0,

@@ -9,7 +9,6 @@ use crate::{
     session::sim::{Healthy, Sim},
 };
 use runbook::Mode;
-use session;
 use ui::{abandon_text, report, undo_text};
 
 /// One host with a dummy service and a data directory.

@@ -78,9 +78,9 @@ struct Late {
 impl World for Late {
     fn attempt(&mut self, order: &ActionRequest) -> Outcome {
         match (typed(&order.kind), order.host.as_str()) {
-            (Typed::Files(Files::Remove { .. }), "s2") => Outcome::Failed {
-                why: "permission denied".to_owned(),
-            },
+            (Typed::Files(Files::Remove { .. }), "s2") => {
+                Outcome::failed("permission denied".to_owned())
+            }
             (_, host) => Outcome::Done(report(&order.kind, host)),
         }
     }

@@ -9,7 +9,6 @@ use schemars::{
 };
 use serde_json::{Map, Value, json};
 
-use actions::kinds;
 use aurora::{backups, impact};
 use driver::headless::AnswersFile;
 use firstlight::{aurora_commands::log, doctor::check_up::schema as check_up_schema, drills};

@@ -79,7 +79,7 @@ impl Bench {
 
     async fn not_done(&self, kind: Kind) -> String {
         match self.attempt_with(kind, Vec::new()).await {
-            Outcome::Refused { why, .. } | Outcome::Failed { why } => why,
+            Outcome::Refused { why, .. } | Outcome::Failed { why, .. } => why,
             other => panic!("{other:?}"),
         }
     }

@@ -115,6 +115,7 @@ pub async fn check_once(context: &Context<'_>, kind: &Kind) -> Report {
 runbook::kind::register! {
     BuiltInChecks {
         host_answers: || Files::Exists { path: "/".into() }.into(),
+        stop_service: |service| Service::Stop(service).into(),
         has_no_process: |service| Process::Absent(service).into(),
     }
 }

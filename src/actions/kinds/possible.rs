@@ -50,6 +50,7 @@ impl Probe for Possible {
                 Report::fails(format!(
                     "{MISSING_PROGRAMS}: {missing}. To continue without them, run this step again"
                 ))
+                .with_cause(Cause::MissingPrograms)
             });
         }
         let check_problems: Vec<(String, Finding, String)> = contradictions

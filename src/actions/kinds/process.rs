@@ -78,7 +78,12 @@ impl Probe for Process {
         match self {
             Process::Present(name) | Process::Absent(name) => {
                 let processes = find_processes(context, context.host_name, name).await?;
-                Ok(processes.report(matches!(self, Process::Present(_)), name))
+                Ok(match self {
+                    Process::Present(_) => processes.report(true, name),
+                    _ => processes
+                        .report(false, name)
+                        .with_cause(runs(context.host_name, name)),
+                })
             }
             Process::AbsentEverywhere { service, group } => {
                 check_absent_everywhere(context, service, group).await
@@ -124,6 +129,11 @@ async fn check_absent_everywhere(
             );
         reports.extend(join_all(checks).await);
     }
+    let running = hosts
+        .iter()
+        .zip(&reports)
+        .find(|(_, report)| report.finding == Finding::Fails);
+    let cause = running.map(|(host, _)| runs(host, service));
     for (host, report) in hosts.iter().zip(reports) {
         worst = worse_finding(worst, report.finding);
         let line = format!("{host}: {}", report.seen);
@@ -146,7 +156,10 @@ async fn check_absent_everywhere(
         );
         format!("{}{way_on}", lines.first().cloned().unwrap_or_default())
     };
-    Ok(Report::new(worst, summary).with_details(lines))
+    Ok(Report {
+        cause,
+        ..Report::new(worst, summary).with_details(lines)
+    })
 }
 
 /// Returns an excluded host whose service is running again: nobody has checked its data, but it influences the
@@ -338,4 +351,11 @@ async fn find_by_pid_file(
         ));
     }
     Ok((Some(process.clone()), String::new()))
+}
+
+fn runs(host: &HostName, service: &Text) -> Cause {
+    Cause::ServiceRuns {
+        host: host.clone(),
+        service: service.to_string(),
+    }
 }

@@ -1,7 +1,7 @@
 //! Finds an Aurora cluster by its inventory, or in the `clusters.json` of Aurora's client.
 
 use std::{
-    env, fs,
+    fs,
     io::{self, ErrorKind, Read as _},
     path::{Path, PathBuf},
     time::Duration,

@@ -31,7 +31,11 @@ impl Spec for Backup {
 #[async_trait]
 impl Probe for Backup {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
-        Ok(remote_check::check(context, FileProbe::Backup(self.clone())).await)
+        let report = remote_check::check(context, FileProbe::Backup(self.clone())).await;
+        Ok(match report.finding {
+            Finding::Fails => report.with_cause(Cause::UnusableFile),
+            _ => report,
+        })
     }
 }
 

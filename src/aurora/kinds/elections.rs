@@ -47,8 +47,11 @@ impl Spec for Elections {
         register_names(&self.logs, &[&self.watched])
     }
 
-    fn needs_own_stops(&self) -> bool {
-        true
+    fn facts(&self) -> KindFacts<'_> {
+        KindFacts {
+            needs_own_stops: true,
+            ..KindFacts::default()
+        }
     }
 }
 

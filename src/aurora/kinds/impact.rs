@@ -140,8 +140,11 @@ impl Spec for Impact {
         }
     }
 
-    fn needs_own_stops(&self) -> bool {
-        true
+    fn facts(&self) -> KindFacts<'_> {
+        KindFacts {
+            needs_own_stops: true,
+            ..KindFacts::default()
+        }
     }
 
     fn report_role(&self) -> Option<ReportRole> {

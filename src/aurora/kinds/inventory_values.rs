@@ -3,13 +3,11 @@
 use std::collections::BTreeSet;
 
 use reqwest::Url;
-use tokio::io::AsyncReadExt as _;
 
 use crate::{Backups, Master, reach::client_options};
 use actions::{
     inventory_values::{InvalidValue, StepOnHost, top_level_error, url_error},
     kinds::{Files, Port},
-    prelude::*,
 };
 use aurora::version::AuroraVersion;
 use hosts::Hosts;

@@ -72,8 +72,11 @@ impl Spec for LogFits {
         register_names(&self.judged, &[&self.running, &self.brought_back])
     }
 
-    fn guards_only_starts(&self) -> bool {
-        true
+    fn facts(&self) -> KindFacts<'_> {
+        KindFacts {
+            guards_only_starts: true,
+            ..KindFacts::default()
+        }
     }
 }
 

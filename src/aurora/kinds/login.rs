@@ -111,6 +111,16 @@ impl AuroraLogin {
 #[async_trait]
 impl Probe for AuroraLogin {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
+        let report = self.try_login(context).await?;
+        Ok(match report.finding {
+            Finding::Fails => report.with_cause(Cause::LoginRefused),
+            _ => report,
+        })
+    }
+}
+
+impl AuroraLogin {
+    async fn try_login(&self, context: &Context<'_>) -> CheckResult {
         let api = &context.env.inventory.api;
         let client = match self.client(context) {
             Err(error @ ClientError::Credentials(_)) => {
@@ -119,7 +129,7 @@ impl Probe for AuroraLogin {
             client => client?,
         };
         let (access, mechanism) =
-            tokio::join!(client.check_admin_access(), self.mechanism(context));
+            futures_util::future::join(client.check_admin_access(), self.mechanism(context)).await;
         let problem = refusal(&access, &client, api)
             .or_else(|| unmet_mechanism(*mechanism.as_ref().ok()?, &client, api, &self.file));
         if let Some(problem) = problem {

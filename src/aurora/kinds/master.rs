@@ -90,8 +90,11 @@ impl Spec for Master {
         }
     }
 
-    fn needs_own_stops(&self) -> bool {
-        self.among.is_some()
+    fn facts(&self) -> KindFacts<'_> {
+        KindFacts {
+            needs_own_stops: self.among.is_some(),
+            ..KindFacts::default()
+        }
     }
 
     fn needed_registers(&self) -> Vec<&str> {

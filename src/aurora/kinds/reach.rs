@@ -3,8 +3,6 @@
 //!
 //! Passwords are read when a call is made, and only passed to the client.
 
-use std::io::Read as _;
-
 use crate::client::{AdminTool, BasicLogin, ClientError, ClientOptions, Credentials};
 use actions::credentials::{read_pem, read_secret};
 use hosts::{Hosts, tls::Trust};

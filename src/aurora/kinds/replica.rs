@@ -131,8 +131,11 @@ impl Spec for Replica {
         &["path", "owner"]
     }
 
-    fn unchanged_since(&self) -> Option<&Text> {
-        self.unchanged.as_ref()
+    fn facts(&self) -> KindFacts<'_> {
+        KindFacts {
+            unchanged_since: self.unchanged.as_ref(),
+            ..KindFacts::default()
+        }
     }
 }
 

@@ -76,6 +76,8 @@ outputs! {
         initialize: bool,
         reason: String,
         host: String,
+        /// The host with the last good copy; see `session::ONLY_COPY_OUTPUT`.
+        only_copy: Option<String>,
         path: String,
         headline: String,
         diagnosis: Value,
@@ -124,8 +126,11 @@ impl Spec for Verdict {
         )
     }
 
-    fn needs_own_stops(&self) -> bool {
-        true
+    fn facts(&self) -> KindFacts<'_> {
+        KindFacts {
+            needs_own_stops: true,
+            ..KindFacts::default()
+        }
     }
 }
 
@@ -216,6 +221,7 @@ impl Probe for Verdict {
             initialize: judged.decision == LogDecision::Reinitialize,
             reason: reason.to_owned(),
             host: host.unwrap_or_default().to_owned(),
+            only_copy: host.filter(|_| decision == "survivor").map(str::to_owned),
             path: host
                 .and_then(|host| replica_path(context, &self.replicas, host))
                 .unwrap_or_default()

@@ -13,10 +13,7 @@ use super::{
 };
 use crate::exit::Exit;
 use engine::{EngineHandle, WriteAccess, system_clock};
-use runbook::{
-    kind::MISSING_PROGRAMS,
-    model::{Confirm, HostName, Input, Step, StepId, Target},
-};
+use runbook::model::{Confirm, HostName, Input, Step, StepId, Target};
 use session::{
     AttemptId, Availability, Command, EndReason, Event, GateState, GivenAnswer, RenderContext,
     RowStatus, SessionLifecycle, State, StepRow, StepState, StepStatus, block_reasons, row_gates,
@@ -87,6 +84,7 @@ pub enum DriverMove {
 pub struct AnswersDriver<'a> {
     answers: Cow<'a, AnswersFile>,
     tried: RetryState,
+    blocked_since: Option<Stamp>,
 }
 
 impl<'a> AnswersDriver<'a> {
@@ -100,6 +98,7 @@ impl<'a> AnswersDriver<'a> {
         };
         Self {
             answers: answers.for_session(state),
+            blocked_since: None,
             tried: RetryState {
                 interrupted: rows_where(state, is_open),
                 ..RetryState::default()
@@ -116,8 +115,21 @@ impl<'a> AnswersDriver<'a> {
         } else if state.lifecycle == SessionLifecycle::Opening {
             next_before_begin(state, answers)
         } else {
-            next_in_step(state, answers, now, &mut self.tried).unwrap_or(DriverMove::Wait)
+            self.returned_host(state, now)
+                .or_else(|| next_in_step(state, &self.answers, now, &mut self.tried))
+                .unwrap_or(DriverMove::Wait)
         }
+    }
+
+    /// Ends the run if the service of an excluded host blocks the step for longer than the file allows.
+    fn returned_host(&mut self, state: &State, now: Stamp) -> Option<DriverMove> {
+        let warning = state
+            .returned_host_warning()
+            .filter(|_| state.unwanted_service().is_some());
+        self.blocked_since = warning.as_ref().map(|_| self.blocked_since.unwrap_or(now));
+        let waited = Duration::from_millis(now.since(self.blocked_since?));
+        (waited > self.answers.wait.unwrap_or(WAIT_DEFAULT))
+            .then_some(DriverMove::End(Exit::Blocked, warning?))
     }
 }
 
@@ -533,7 +545,10 @@ impl CurrentStep<'_> {
             ..
         } = self;
         let key = (model.id.clone(), host.clone());
-        let hint = if why.contains(MISSING_PROGRAMS) && !tried.is_inherited(&key) {
+        let hint = if state.row(&model.id, host).and_then(StepRow::stop_cause)
+            == Some(&session::Cause::MissingPrograms)
+            && !tried.is_inherited(&key)
+        {
             // Another run would ignore the missing programs. Only a person may decide that.
             String::new()
         } else if state.force_stop_action(&model.id, host).is_some() {
@@ -707,6 +722,7 @@ phases:
         let seen = GateObservation {
             finding: Finding::Fails,
             message: text,
+            cause: None,
             details,
             since: at(0),
             checked_at: at(seen),

@@ -32,6 +32,8 @@ pub fn event_line(state: &State, event: &Event, by: &str) -> Option<String> {
         | Event::HostIncluded { .. }
         | Event::ExcludedHostObserved { .. }
         | Event::HostRepaired { .. }
+        | Event::StopRequested { .. }
+        | Event::StopFinished { .. }
         | Event::Abandoned { .. }
         | Event::InventoryReplaced { .. }
         | Event::ClockJumped { .. } => "!! ",

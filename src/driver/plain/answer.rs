@@ -1,10 +1,10 @@
 //! Interprets a typed line: an answer to the question, or a command that starts with a colon.
 
 use super::question::{self, ExpectedAnswer, LineQuestion};
-use runbook::model::{HostName, InputId, InputKind, StepId};
+use runbook::model::{Confirm, HostName, InputId, InputKind, StepId};
 use session::{
-    Command, GivenAnswer, MissingValue, RowStatus, State, StepState, begin_commands,
-    last_answered_step, normalize_answer, row_gates, why_cannot_go_back,
+    Command, GivenAnswer, MissingValue, Remedy, RemedyAction, RenderContext, RowStatus, State,
+    StepState, begin_commands, last_answered_step, normalize_answer, row_gates, why_cannot_go_back,
 };
 use text::{
     phrase,
@@ -151,7 +151,7 @@ pub fn parse_line(
                 false => send_answer(input, GivenAnswer::Text(value)),
             }
         }
-        ExpectedAnswer::Remedy => print(HELP),
+        ExpectedAnswer::Remedy => choose_remedy(state, line, now),
     }
 }
 
@@ -395,4 +395,80 @@ fn go_back(state: &State, current: &StepId, mut reason: String) -> ParsedInput {
         reason = "no reason given".to_owned();
     }
     send(Command::GoBack { step, reason })
+}
+
+/// Interprets the number of an answer to a problem, and the reason after it.
+fn choose_remedy(state: &State, line: &str, now: Stamp) -> ParsedInput {
+    let Some(problem) = state.problem(now) else {
+        return print("the problem is gone");
+    };
+    let (number, text) = line.split_once(char::is_whitespace).unwrap_or((line, ""));
+    let chosen = number
+        .parse::<usize>()
+        .ok()
+        .and_then(|number| problem.remedies.get(number.checked_sub(1)?));
+    let Some(Remedy { action, label, .. }) = chosen else {
+        return print(format!(
+            "type a number from 1 to {}",
+            problem.remedies.len()
+        ));
+    };
+    let (step, text) = (&problem.step, text.trim());
+    let ask = |before: String, words: &str| {
+        ParsedInput::Prompt(format!("{before}\nType: {number} {words}"))
+    };
+    match action {
+        RemedyAction::Wait => ParsedInput::Prompt(
+            "Waiting. Firstlight continues when the problem is gone.".to_owned(),
+        ),
+        RemedyAction::CorrectInventory => {
+            let opened = &state.session.opened;
+            print(format!(
+                "Edit {0}, type :leave, and run: firstlight resume {1} --inventory {0}",
+                opened.inventory_name, opened.session
+            ))
+        }
+        RemedyAction::Retry(_) if let Some(phrase) = phrase_to_repeat(state, step) => match text {
+            "" => ask("This step has to be confirmed again.".to_owned(), &phrase),
+            _ => run_step(state, step.clone(), Some(text.to_owned())),
+        },
+        RemedyAction::Retry(_) => {
+            let used = state
+                .runbook_step(step)
+                .into_iter()
+                .flat_map(|model| state.used_secrets(model));
+            let (secrets, retries): (Vec<InputId>, _) = (
+                used.map(|input| input.id.clone()).collect(),
+                action.commands(step, "", ""),
+            );
+            if secrets.is_empty() {
+                ParsedInput::Send(retries)
+            } else {
+                ParsedInput::AskSecrets(secrets, retries)
+            }
+        }
+        RemedyAction::Waive(_) => match text.split_once(':') {
+            Some((typed, reason)) => ParsedInput::Send(action.commands(step, reason.trim(), typed)),
+            None => ask(
+                "Make this check yourself first.".to_owned(),
+                &format!("{}: WHY", state.waiver_phrase()),
+            ),
+        },
+        _ if !text.is_empty() || !action.needs_text() => {
+            ParsedInput::Send(action.commands(step, text, ""))
+        }
+        RemedyAction::Abort => ask(abandon_text(state, question::WIDTH), "WHY"),
+        RemedyAction::ByHand => ask(by_hand_text(state, step, UNWRAPPED_WIDTH), "WHAT YOU DID"),
+        RemedyAction::EnterValue(value) => ask(format!("Find out {}.", value.describe()), "VALUE"),
+        _ => ask(format!("{label}: the record needs your reason."), "WHY"),
+    }
+}
+
+/// What confirms a step again, if a resume or work by hand has made that necessary.
+fn phrase_to_repeat(state: &State, id: &StepId) -> Option<String> {
+    let (step, model) = (state.step(id)?, state.runbook_step(id)?);
+    (step.needs_phrase_again() || step.is_unconfirmed(model)).then(|| match &model.confirm {
+        Confirm::Phrase(phrase) => RenderContext::local(state).display(phrase),
+        Confirm::None | Confirm::Key => "yes".to_owned(),
+    })
 }

@@ -7,7 +7,6 @@ mod question;
 pub mod terminal;
 
 use std::{
-    collections::BTreeSet,
     io::BufRead as _,
     time::{Duration, Instant},
 };
@@ -20,17 +19,17 @@ use crate::{
 };
 use actions::Secrets;
 use engine::{EngineHandle, WriteAccess, system_clock};
+use question::{ExpectedAnswer, LineQuestion, secret_question};
 use runbook::model::{InputId, StepId};
 use session::{
     Command, Confirmations, Event, Finding, GivenAnswer, Outcome, Refusal, State,
     active_countdowns, awaits_recheck,
 };
 use text::{units::Stamp, words::duration, wrap_hanging};
+use ui::{Activity, LONG_WAIT, OnActivity, awaited_check, cluster_text, question_text};
 
 pub use answer::{ParsedInput, parse_line};
-use question::{ExpectedAnswer, LineQuestion, secret_question};
 pub use question::{current_question, describe_not_undone};
-use ui::{Activity, LONG_WAIT, OnActivity, awaited_check, cluster_text, question_text};
 
 /// How often the state is read if nothing changes, because checks can run out of time.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
@@ -91,7 +90,7 @@ pub async fn run(
         decided_step: None,
         pending_secrets: None,
         cluster_status: None,
-        printed_blockers: BTreeSet::new(),
+        printed_problem: None,
     };
     dialogue.print(
         "Answer each question with one line. An empty line accepts the answer in brackets.\n:help lists all commands.",
@@ -156,8 +155,8 @@ struct Dialogue {
     pending_secrets: Option<(Vec<InputId>, Vec<Command>)>,
     /// The last printed status of the cluster.
     cluster_status: Option<String>,
-    /// The printed lines about the blocked step, without their numbers.
-    printed_blockers: BTreeSet<String>,
+    /// The headline and the answers of the problem that was printed last.
+    printed_problem: Option<(String, Vec<session::Remedy>)>,
 }
 
 impl Dialogue {
@@ -228,7 +227,7 @@ impl Dialogue {
         (self.terminal.echo)(!next.as_ref().is_some_and(LineQuestion::is_secret));
         let mut since = Instant::now();
         if let Some(question) = &next
-            && let Some(text) = self.unprinted_text(question)
+            && let Some(text) = self.unprinted_text(state, question)
         {
             self.print_cluster_status();
             if let Some(step) = &question.step
@@ -247,25 +246,16 @@ impl Dialogue {
         self.last_question = next.map(|question| (question, since));
     }
 
-    /// Returns the text of a question, or only the new lines if a step is still blocked. Numbers are ignored, because
-    /// process ids and times change with every check.
-    fn unprinted_text(&mut self, next: &LineQuestion) -> Option<String> {
-        if next.expects != ExpectedAnswer::Remedy {
-            self.printed_blockers.clear();
-            return Some(next.text.clone());
-        }
-        let is_first = self.printed_blockers.is_empty();
-        let mut news = Vec::new();
-        for line in next.text.lines() {
-            let key = line.chars().filter(|char| !char.is_ascii_digit()).collect();
-            if self.printed_blockers.insert(key) {
-                news.push(line);
-            }
-        }
-        if is_first {
-            return Some(next.text.clone());
-        }
-        (!news.is_empty()).then(|| news.join("\n"))
+    /// Returns the text of a question, unless it is the last problem in other words: process ids and times change with
+    /// every check.
+    fn unprinted_text(&mut self, state: &State, next: &LineQuestion) -> Option<String> {
+        let problem = state
+            .problem(system_clock())
+            .filter(|_| next.expects == ExpectedAnswer::Remedy);
+        let key = problem.map(|problem| (problem.headline, problem.remedies));
+        let is_printed = key.is_some() && key == self.printed_problem;
+        self.printed_problem = key;
+        (!is_printed).then(|| next.text.clone())
     }
 
     /// Prints the leader and the number of running schedulers, if they have changed.

@@ -1,10 +1,7 @@
 //! Finds the current question, and formats it with its possible answers.
 
 use runbook::model::{Confirm, Input, InputId, InputKind, ItemId, Step, StepId};
-use session::{
-    Finding, RenderContext, RowStatus, SessionLifecycle, State, StepDisplayStatus, StepRow,
-    StepState, StepStatus, UndoStatus, block_reasons, display_status,
-};
+use session::{RenderContext, SessionLifecycle, State, StepStatus, UndoStatus};
 use text::{units::Stamp, wrap_hanging};
 use ui::{
     correctable_questions, correctable_step, decision_question, mode_sentence, offers, offers_text,
@@ -77,26 +74,18 @@ pub fn current_question(state: &State, now: Stamp) -> Option<LineQuestion> {
     let step = state.current_step()?;
     let model = state.runbook_step(&step.id)?;
     let id = &step.id;
-    if step.status != StepStatus::Ready {
-        let is_stuck = matches!(
-            display_status(state, step, now),
-            StepDisplayStatus::Blocked | StepDisplayStatus::Failed | StepDisplayStatus::InDoubt
-        );
-        if !is_stuck {
-            return None;
-        }
-        return match state.lost_secrets(model).next() {
-            Some(input) => Some(secret_question(state, Some(id), input)),
-            None => step_question(
-                id,
-                ExpectedAnswer::Remedy,
-                why_blocked(state, step, model, now),
-            ),
-        };
-    }
-    if let Some(hint) = missing_value_hint(state, id) {
-        let text = format!("! {} is blocked:\n{}", model.title, hint.trim_end());
+    if let Some(problem) = state.problem(now) {
+        let text = ui::problem_text(state, &problem, WIDTH);
+        let text =
+            format!("{text}\n:e shows the evidence, and :help all commands. Choose a number");
         return step_question(id, ExpectedAnswer::Remedy, text);
+    }
+    if step.status != StepStatus::Ready {
+        let lost = state
+            .lost_secrets(model)
+            .next()
+            .filter(|_| !state.is_busy());
+        return lost.map(|input| secret_question(state, Some(id), input));
     }
     let context = RenderContext::local(state);
     if let Some(item) = state
@@ -351,94 +340,12 @@ fn wrapped(lead: &str, text: &str) -> String {
         .collect()
 }
 
-/// Why a step is blocked, and what can be done.
-fn why_blocked(state: &State, step: &StepState, model: &Step, now: Stamp) -> String {
-    let id = &step.id;
-    let mut text = format!("! {} is blocked:\n", model.title);
-    for (host, why) in block_reasons(state, id, now) {
-        let host = host.map(|host| format!("{host}: ")).unwrap_or_default();
-        text += &wrapped("  ", &format!("{host}{why}"));
-    }
-    // A failed or refused action only runs again on request.
-    let stopped: Vec<_> = step
-        .rows
-        .iter()
-        .filter(|row| matches!(row.status, RowStatus::Stopped { .. }))
-        .collect();
-    for row in &stopped {
-        let host = &row.host;
-        if ui::seems_dead(row) && state.why_cannot_exclude(host).is_none() {
-            let hint = format!(":x {host} WHY excludes {host}, if it is dead.");
-            text += &wrapped("", &hint);
-        }
-    }
-    for StepRow { host, .. } in &stopped {
-        if state.force_stop_action(id, host).is_some() {
-            let hint = format!(
-                ":kill {host} WHY ends it with SIGKILL. :abort aborts the session and undoes its changes."
-            );
-            text += &wrapped("", &hint);
-        }
-    }
-    let mut gates = step
-        .rows
-        .iter()
-        .filter(|row| row.status.is_verifying())
-        .flat_map(|row| &row.gates);
-    if gates.any(|gate| {
-        gate.override_reason.is_none()
-            && gate
-                .observation
-                .as_ref()
-                .is_some_and(|seen| seen.finding == Finding::Unknown)
-    }) {
-        text += &wrapped(
-            "",
-            "If a result stays unknown, check it yourself. :override WHY then counts the first of these checks as passed.",
-        );
-    }
-    text += &missing_value_hint(state, id).unwrap_or_default();
-    if stopped.iter().any(|row| row.unknown_check().is_some()) {
-        text += &waiver_hint(state);
-        text.push('\n');
-    }
-    let is_stopped = !stopped.is_empty();
-    for input in state.used_secrets(model) {
-        // Checks are repeated automatically, so a new answer is enough.
-        let how = if is_stopped {
-            ":retry".to_owned()
-        } else {
-            format!(":answer {}", input.id)
-        };
-        let hint = format!(
-            "If \u{201c}{}\u{201d} was mistyped, {how} lets you enter it again. It is not shown.",
-            input.title
-        );
-        text += &wrapped("", &hint);
-    }
-    text.push_str(if is_stopped {
-        "Fix the problem, then :retry runs the step again. :help lists all commands."
-    } else {
-        "Firstlight continues when the problem is gone. :help lists all commands."
-    });
-    text
-}
-
 /// How to continue without a check that has no result.
 pub fn waiver_hint(state: &State) -> String {
     format!(
         "To continue without this check, make it yourself, and type:\n  :override {}: WHY",
         state.waiver_phrase()
     )
-}
-
-fn missing_value_hint(state: &State, step: &StepId) -> Option<String> {
-    let mut missing = state.missing_values(step).into_iter();
-    let value = missing.find(|value| value.entered.is_none())?;
-    Some(wrapped(
-        "",
-        &format!(":value TEXT enters {}.", value.describe()),
-    ))
 }
 
 /// The last text of a session.

@@ -268,6 +268,10 @@ impl ShellHost {
 
 #[async_trait]
 impl Host for ShellHost {
+    fn is_silent(&self) -> bool {
+        self.transport.is_silent()
+    }
+
     fn name(&self) -> &HostName {
         &self.name
     }

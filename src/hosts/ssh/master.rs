@@ -10,7 +10,10 @@ use std::{
     os::fd::OwnedFd,
     path::PathBuf,
     process::Stdio,
-    sync::{Arc, Weak},
+    sync::{
+        Arc, Weak,
+        atomic::{AtomicBool, Ordering},
+    },
     time::{Duration, Instant},
 };
 
@@ -165,6 +168,7 @@ pub struct SshMaster {
     /// The jump host on this route.
     jump_host: OnceCell<Option<Arc<Self>>>,
     state: Mutex<LinkState>,
+    is_silent: AtomicBool,
     pub(super) session_permits: Arc<Semaphore>,
     /// A shell that has run a script and can run another one. It does not count as a running command.
     idle_shell: std::sync::Mutex<Option<IdleShell>>,
@@ -244,6 +248,7 @@ impl SshMaster {
             route: OnceCell::new(),
             jump_host: OnceCell::new(),
             state: Mutex::default(),
+            is_silent: AtomicBool::new(false),
             session_permits: Arc::new(Semaphore::new(SESSIONS_MAX)),
             idle_shell: std::sync::Mutex::default(),
         }
@@ -272,9 +277,14 @@ impl SshMaster {
 
     /// Returns a working connection, and opens one without asking the user if necessary.
     pub async fn link(&self) -> Result<SshLink> {
-        self.open(LoginMode::Batch)
-            .await
-            .map_err(|error| HostError::Unreachable { why: error.why })
+        let link = self.open(LoginMode::Batch).await;
+        self.is_silent.store(link.is_err(), Ordering::Relaxed);
+        link.map_err(|error| HostError::Unreachable { why: error.why })
+    }
+
+    /// True if the last attempt to get a connection has failed.
+    pub fn is_silent(&self) -> bool {
+        self.is_silent.load(Ordering::Relaxed)
     }
 
     /// Returns a working connection, and a stream to its control socket.

@@ -131,6 +131,10 @@ impl SshTransport {
 
 #[async_trait]
 impl Transport for SshTransport {
+    fn is_silent(&self) -> bool {
+        self.master.is_silent()
+    }
+
     async fn start(&self, script: &str) -> Result<RunningScript> {
         let markers = Markers::new(fastrand::u128(..));
         let command = self.command(&markers.wrap_script(script))?;

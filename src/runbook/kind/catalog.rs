@@ -29,6 +29,8 @@ pub struct BuiltInChecks {
     pub host_answers: fn() -> Kind,
     /// Creates a check that passes if no process of this service runs.
     pub has_no_process: fn(Text) -> Kind,
+    /// Creates an action that stops this service.
+    pub stop_service: fn(Text) -> Kind,
 }
 
 inventory_registry::collect!(KindTypes);

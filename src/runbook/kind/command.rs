@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, iter::once};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{ChangeSpec, Fields, KindField, Spec};
+use super::{ChangeSpec, Fields, KindFacts, KindField, Spec};
 use crate::{
     checker::Checker,
     describe::{command_line, quote_word},
@@ -119,8 +119,11 @@ impl Spec for Command {
         &["env"]
     }
 
-    fn prints_outputs(&self) -> bool {
-        self.capture == CaptureMode::Json
+    fn facts(&self) -> KindFacts<'_> {
+        KindFacts {
+            prints_outputs: self.capture == CaptureMode::Json,
+            ..KindFacts::default()
+        }
     }
 
     fn programs(&self, _: &HostVars<'_>) -> Vec<String> {

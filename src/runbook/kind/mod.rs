@@ -21,7 +21,7 @@ pub use possible::{
     LaterAction, LaterCheck, MISSING_PROGRAMS, NeededProgram, PlannedAction, Possible,
 };
 pub use programs::{file_name, shell_words};
-pub use spec::{ChangeSpec, Reference, ReportRole, Role, Spec, ValueFormat};
+pub use spec::{ChangeSpec, KindFacts, Reference, ReportRole, Role, Spec, ValueFormat};
 pub use undo::Undo;
 
 use std::{any::Any, fmt, ops::Deref, sync::Arc};

@@ -81,11 +81,6 @@ pub trait Spec: Fields + ErasedSpec {
         false
     }
 
-    /// True if a program prints its outputs, so that only the runbook's author knows their names.
-    fn prints_outputs(&self) -> bool {
-        false
-    }
-
     /// Names a part of the inventory that it uses outside of its texts, and that differs in these two.
     fn changed_setting(&self, _old: &Inventory, _new: &Inventory) -> Option<&'static str> {
         None
@@ -102,34 +97,13 @@ pub trait Spec: Fields + ErasedSpec {
         Vec::new()
     }
 
+    fn facts(&self) -> KindFacts<'_> {
+        KindFacts::default()
+    }
+
     /// Returns the role of its outputs in the report.
     fn report_role(&self) -> Option<ReportRole> {
         None
-    }
-
-    /// True if it has to know when this session had stopped services.
-    fn needs_own_stops(&self) -> bool {
-        false
-    }
-
-    /// True if it only protects the start of a service, and no other action.
-    fn guards_only_starts(&self) -> bool {
-        false
-    }
-
-    /// Returns the earlier state with which it compares data, as a text with a placeholder.
-    fn unchanged_since(&self) -> Option<&Text> {
-        None
-    }
-
-    /// True if a service with this change must not be found by its users.
-    fn hides_service(&self) -> bool {
-        false
-    }
-
-    /// True if it only saves data next to the original. Such a copy is no change that anyone has to undo.
-    fn only_saves_data(&self) -> bool {
-        false
     }
 
     /// Fills in the names that depend only on the attempt.
@@ -170,6 +144,27 @@ impl<S: Spec + Clone + PartialEq + Serialize + Debug + Send + Sync> ErasedSpec f
     fn to_json(&self) -> serde_json::Result<Value> {
         serde_json::to_value(self)
     }
+}
+
+/// Properties that few kinds have.
+#[derive(Default)]
+#[expect(
+    clippy::struct_excessive_bools,
+    reason = "the properties are independent"
+)]
+pub struct KindFacts<'a> {
+    /// True if a program prints its outputs, so that only the runbook's author knows their names.
+    pub prints_outputs: bool,
+    /// True if it has to know when this session had stopped services.
+    pub needs_own_stops: bool,
+    /// True if it only protects the start of a service, and no other action.
+    pub guards_only_starts: bool,
+    /// The earlier state with which it compares data, as a text with a placeholder.
+    pub unchanged_since: Option<&'a Text>,
+    /// True if a service with this change must not be found by its users.
+    pub hides_service: bool,
+    /// True if it only saves data next to the original. Such a copy is no change that anyone has to undo.
+    pub only_saves_data: bool,
 }
 
 /// The effect of an action on a service or a file, or the state that a check expects. From these, the session knows which

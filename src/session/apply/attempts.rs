@@ -6,8 +6,9 @@ use serde_json::Value;
 
 use super::{ApplyError, ApplyResult};
 use crate::{
-    AttemptId, Event, Finding, OPERATOR_SAYS_PREFIX, Outcome, Report, ServiceChange, Stamp,
-    UNKNOWN_PREFIX, UnknownCheck,
+    AttemptId, Cause, Event, Finding, Outcome, REPLACED_OUTPUT, Report, ServiceChange, Stamp,
+    UnknownCheck,
+    old_journals::{cause_in, replaced_path_in},
     state::{Attempt, RowStatus, State, UndoStatus},
 };
 use runbook::model::{HostName, Register, StepId};
@@ -42,7 +43,7 @@ impl State {
                 "a row starts an action while another is open",
             ));
         }
-        row.stopped_by = None;
+        (row.stopped_by, row.cause) = (None, None);
         row.status = RowStatus::Running {
             attempt: *attempt,
             since: at,
@@ -88,24 +89,30 @@ impl State {
         let attempt = self.attempts.remove(&id).ok_or(ApplyError::Attempt(id))?;
         match outcome {
             Outcome::Done(report) => self.attempt_done(attempt, report, at)?,
-            Outcome::Refused { why, unknown_guard } => {
+            Outcome::Refused {
+                why,
+                unknown_guard,
+                cause,
+            } => {
                 self.begin_recheck();
                 self.stop_row(&attempt, format!("refused, nothing was done: {why}"), false)?;
-                self.row_mut(&attempt.step, &attempt.row_host)?.stopped_by =
-                    unknown_guard.clone().map(UnknownCheck::Guard);
+                let row = self.row_mut(&attempt.step, &attempt.row_host)?;
+                row.stopped_by = unknown_guard.clone().map(UnknownCheck::Guard);
+                row.cause = cause.clone().or_else(|| cause_in(why, &attempt.host));
             }
-            Outcome::Failed { why } => {
+            Outcome::Failed { why, cause } => {
                 self.mark_acted(&attempt, &Value::Null)?;
                 // A failed action may have made a part of its change.
                 self.register_undo(&attempt, false);
                 self.begin_recheck();
                 self.stop_row(&attempt, why.clone(), false)?;
+                let row = self.row_mut(&attempt.step, &attempt.row_host)?;
+                row.cause = cause.clone().or_else(|| cause_in(why, &attempt.host));
                 if attempt.kind.is_read_only()
                     && attempt.undoes.is_none()
-                    && why.starts_with(UNKNOWN_PREFIX)
+                    && row.cause.as_ref().is_some_and(Cause::leaves_unknown)
                 {
-                    self.row_mut(&attempt.step, &attempt.row_host)?.stopped_by =
-                        Some(UnknownCheck::Read(attempt.kind));
+                    row.stopped_by = Some(UnknownCheck::Read(attempt.kind));
                 }
             }
             Outcome::Cancelled { why } => {
@@ -152,7 +159,17 @@ impl State {
         if let Some(entry) = attempt.undoes {
             let seen = report.seen.clone();
             self.undo_mut(entry)?.status = match report.finding {
-                Finding::Holds => UndoStatus::Undone { at, message: seen },
+                Finding::Holds => {
+                    let replaced = report.outputs.get(REPLACED_OUTPUT).and_then(Value::as_str);
+                    let replaced = replaced
+                        .or_else(|| replaced_path_in(&report.seen))
+                        .map(str::to_owned);
+                    UndoStatus::Undone {
+                        at,
+                        message: seen,
+                        replaced,
+                    }
+                }
                 Finding::Fails | Finding::Unknown => UndoStatus::LeftAsFound { at, message: seen },
             };
         } else if !changed_nothing {
@@ -181,7 +198,7 @@ impl State {
     fn stop_row(&mut self, attempt: &Attempt, why: String, auto_retry: bool) -> ApplyResult {
         let row = self.row_mut(&attempt.step, &attempt.row_host)?;
         row.report = Some(why.clone());
-        row.stopped_by = None;
+        (row.stopped_by, row.cause) = (None, None);
         row.status = if row.reads_left.contains(&attempt.action) {
             // The work was done by hand, so a read that fails only leaves its outputs unknown.
             if !auto_retry {
@@ -218,13 +235,15 @@ impl State {
         &mut self,
         id: AttemptId,
         happened: bool,
-        explanation: &str,
+        (explanation, by_person): (&str, bool),
         outputs: &Value,
         at: Stamp,
     ) -> ApplyResult {
         let attempt = self.attempts.remove(&id).ok_or(ApplyError::Attempt(id))?;
         if happened {
-            self.record_recovered_result(&attempt, explanation);
+            if !by_person {
+                self.record_recovered_result(&attempt, explanation);
+            }
             let outputs = if outputs.is_null() {
                 attempt.kind.predicted_outputs()
             } else {
@@ -238,8 +257,8 @@ impl State {
         let has_in_doubt_check = self
             .runbook_step(&attempt.step)
             .is_some_and(|step| step.in_doubt.is_some());
-        let was_checked = attempt.kind.happened_check().is_some()
-            || has_in_doubt_check && !explanation.starts_with(OPERATOR_SAYS_PREFIX);
+        let was_checked =
+            attempt.kind.happened_check().is_some() || has_in_doubt_check && !by_person;
         let may_have_happened =
             !attempt.kind.is_read_only() && attempt.undoes.is_none() && !was_checked;
         if attempt.kind.may_leave_partial() || may_have_happened {

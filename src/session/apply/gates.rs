@@ -50,6 +50,7 @@ impl State {
             seen,
             details,
             outputs,
+            cause,
         } = event
         else {
             return Ok(());
@@ -68,6 +69,9 @@ impl State {
             finding: *finding,
             message: seen.clone(),
             details: details.clone(),
+            cause: cause.clone().or_else(|| {
+                crate::old_journals::cause_in(seen, host).filter(|_| *finding == Finding::Unknown)
+            }),
             since,
             checked_at: at,
         });

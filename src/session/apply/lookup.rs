@@ -56,6 +56,7 @@ impl StepRow {
             by_hand: None,
             reads_left: Vec::new(),
             stopped_by: None,
+            cause: None,
             waived_guards: Vec::new(),
             has_acted: false,
             doubt_count: 0,

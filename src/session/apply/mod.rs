@@ -145,9 +145,16 @@ impl State {
                 attempt,
                 happened,
                 how,
+                by_person,
                 outputs,
             } => {
-                self.doubt_settled(*attempt, *happened, how, outputs, at)?;
+                self.doubt_settled(
+                    *attempt,
+                    *happened,
+                    (how, *by_person || crate::is_said_by_person(how)),
+                    outputs,
+                    at,
+                )?;
             }
             Event::RowVerifying {
                 step,
@@ -183,7 +190,7 @@ impl State {
             }
             Event::RowStopped { step, host, why } => {
                 let row = self.row_mut(step, host)?;
-                row.stopped_by = None;
+                (row.stopped_by, row.cause) = (None, None);
                 row.status = RowStatus::Stopped {
                     why: why.clone(),
                     auto_retry: false,
@@ -286,6 +293,8 @@ impl State {
                 seen,
             } => self.host_returned(host, *finding, seen)?,
             Event::HostRepaired { host, how } => self.host_repaired(host, how)?,
+            Event::StopRequested { attempt, host, .. } => self.stop_requested(*attempt, host)?,
+            Event::StopFinished { failure, .. } => self.stop_finished(failure.as_ref()),
             Event::Paused => self.is_paused = true,
             Event::Continued => self.is_paused = false,
             Event::Left { why: _ } => {}
@@ -295,6 +304,7 @@ impl State {
                 self.driver = format!("{operator} on {machine}");
                 self.is_paused = false;
                 self.resumed_at = Some(at);
+                self.service_stop = None;
                 self.attempts
                     .values_mut()
                     .for_each(|attempt| attempt.host_was_asked = false);

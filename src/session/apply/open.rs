@@ -2,7 +2,7 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet, HashMap},
-    sync::{Arc, Mutex, PoisonError},
+    sync::Arc,
 };
 
 use super::ApplyError;
@@ -11,35 +11,41 @@ use crate::{
     state::{SessionDefinition, SessionLifecycle, State, StepState},
     undo,
 };
+use runbook::model::Runbook;
 
 /// Practice clusters run checks more often, but not more often than this.
 const CHECK_INTERVAL_MS_MIN: u64 = 250;
 
-/// The last session of this process. Reports build their state from the first event, and parsing the runbook again
-/// would be slow.
-static LAST_SESSION: Mutex<Option<Arc<SessionDefinition>>> = Mutex::new(None);
-
 impl State {
     /// The state after the first event.
     pub fn open(opened: SessionStart, at: Stamp) -> Result<Self, ApplyError> {
-        let last = || LAST_SESSION.lock().unwrap_or_else(PoisonError::into_inner);
-        let cached = last()
-            .clone()
-            .filter(|last| last.opened_at == at && last.opened == opened);
-        let session = match cached {
-            Some(session) => session,
-            None => {
-                let created = Arc::new(SessionDefinition::new(opened, at)?);
-                *last() = Some(created.clone());
-                created
-            }
-        };
+        let runbook = runbook::load_runbook(&opened.runbook_name, opened.runbook.as_bytes())
+            .map_err(|problems| ApplyError::Runbook(problems.to_string()))?;
+        Ok(Self::with_runbook(opened, runbook, at))
+    }
+
+    /// As [`Self::open`], for a caller who has loaded the event's runbook.
+    pub fn with_runbook(opened: SessionStart, runbook: Runbook, at: Stamp) -> Self {
+        Self::initial(SessionDefinition::new(opened, runbook, at))
+    }
+
+    /// This session right after its first event, without loading its runbook again.
+    #[must_use]
+    pub fn rewound(&self, opened: SessionStart) -> Self {
+        Self::initial(SessionDefinition {
+            opened,
+            ..(*self.session).clone()
+        })
+    }
+
+    fn initial(session: SessionDefinition) -> Self {
+        let (at, session) = (session.opened_at, Arc::new(session));
         let steps = session
             .runbook
             .all_steps()
             .map(|step| Arc::new(StepState::new(step.id.clone())))
             .collect();
-        Ok(Self {
+        Self {
             driver: format!("{} on {}", session.opened.operator, session.opened.machine),
             steps,
             session,
@@ -59,20 +65,19 @@ impl State {
             excluded_hosts: Vec::new(),
             recovered_results: Vec::new(),
             is_paused: false,
+            service_stop: None,
             resumed_at: None,
             // Numbers are those of the journal.
             seq: 1,
             last_event_at: at,
             next_attempt: 1,
             next_epoch: 1,
-        })
+        }
     }
 }
 
 impl SessionDefinition {
-    fn new(opened: SessionStart, at: Stamp) -> Result<Self, ApplyError> {
-        let runbook = runbook::load_runbook(&opened.runbook_name, opened.runbook.as_bytes())
-            .map_err(|problems| ApplyError::Runbook(problems.to_string()))?;
+    fn new(opened: SessionStart, runbook: Runbook, at: Stamp) -> Self {
         let mut runbook = undo::with_undo_phase(runbook);
         let pace = u64::from(opened.inventory.speedup());
         for gate in runbook
@@ -94,12 +99,12 @@ impl SessionDefinition {
                 phase_positions.push((phase_index, step_index));
             }
         }
-        Ok(Self {
+        Self {
             opened,
             opened_at: at,
             runbook: Arc::new(runbook),
             step_positions: index,
             phase_positions,
-        })
+        }
     }
 }

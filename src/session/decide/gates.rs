@@ -203,7 +203,7 @@ impl DecisionDraft<'_> {
         let unchanged = gate_state
             .observation
             .as_ref()
-            .is_some_and(|seen| seen.finding == report.finding);
+            .is_some_and(|seen| (seen.finding, &seen.cause) == (report.finding, &report.cause));
         if unchanged && (outputs.is_null() || stored_outputs == Some(&outputs)) {
             let seen = report.seen.clone();
             self.emit(Event::Refreshed {
@@ -220,6 +220,7 @@ impl DecisionDraft<'_> {
                 finding: report.finding,
                 seen: report.seen.clone(),
                 details: report.details.clone(),
+                cause: report.cause.clone(),
                 outputs,
             })?;
         }

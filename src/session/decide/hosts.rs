@@ -19,7 +19,7 @@ impl DecisionDraft<'_> {
         self.check_all_gates();
         self.recheck();
         self.poll_excluded_host(host, 0, 0);
-        Ok(())
+        self.continue_after_silence(host)
     }
 
     pub(super) fn include_host(&mut self, host: &HostName, reason: &str) -> DecideResult {

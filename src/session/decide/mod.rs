@@ -124,7 +124,7 @@ pub(super) struct DecisionDraft<'a> {
     /// The state before the command. Only its runbook is used, which never changes.
     before: &'a State,
     pub(super) state: State,
-    now: Stamp,
+    pub(super) now: Stamp,
     events: Vec<Event>,
     effects: Vec<Effect>,
 }
@@ -167,7 +167,12 @@ impl<'a> DecisionDraft<'a> {
         Ok(self.phase_and_step(id)?.1)
     }
 
-    fn stop_row(&mut self, step: &StepId, host: &HostName, why: impl Into<String>) -> DecideResult {
+    pub(super) fn stop_row(
+        &mut self,
+        step: &StepId,
+        host: &HostName,
+        why: impl Into<String>,
+    ) -> DecideResult {
         self.emit(Event::RowStopped {
             step: step.clone(),
             host: host.clone(),
@@ -192,6 +197,7 @@ impl<'a> DecisionDraft<'a> {
             } => self.run(step, typed.as_deref(), shown, *seen_seq),
             Command::Retry { step, host } => self.retry(step, host),
             Command::Kill { step, host, reason } => self.kill(step, host, reason),
+            Command::StopService { host, service } => self.stop_service(host, service),
             Command::Skip { step, reason } => self.skip(step, reason),
             Command::GoBack { step, reason } => self.go_back(step, reason),
             Command::ByHand { step, host, reason } => {

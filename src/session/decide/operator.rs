@@ -7,8 +7,7 @@ use super::{
     require_reason,
 };
 use crate::{
-    AttemptId, Command, Event, GivenAnswer, OPERATOR_SAYS_PREFIX, RecordedAnswer, RenderContext,
-    UndoId,
+    AttemptId, Command, Event, GivenAnswer, RecordedAnswer, RenderContext, UndoId,
     context::{is_usable, member_text, why_unusable},
     normalize_answer,
     outdated::OutdatedCause,
@@ -565,7 +564,8 @@ impl DecisionDraft<'_> {
         self.emit(Event::DoubtSettled {
             attempt,
             happened,
-            how: format!("{OPERATOR_SAYS_PREFIX}{reason}"),
+            how: format!("the engineer says: {reason}"),
+            by_person: true,
             outputs,
         })
     }
@@ -617,6 +617,7 @@ impl DecisionDraft<'_> {
             self.emit(Event::DoubtSettled {
                 attempt,
                 happened: false,
+                by_person: false,
                 how,
                 outputs: Value::Null,
             })?;

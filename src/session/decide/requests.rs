@@ -7,13 +7,11 @@ use serde_json::json;
 use super::DecisionDraft;
 use crate::{
     CheckPurpose, CheckRequest, EXCLUDED_HOSTS_REGISTER, EarlierOutputs, OWN_STOPS_REGISTER,
-    PATH_CREATOR_REGISTER, RenderContext,
-    gate::CHECK_TIMEOUT_MS,
-    later_actions::needed_programs,
-    state::{RowStatus, SessionLifecycle},
+    PATH_CREATOR_REGISTER, RenderContext, gate::CHECK_TIMEOUT_MS, later_actions::needed_programs,
+    state::SessionLifecycle,
 };
 use runbook::{
-    kind::{Kind, MISSING_PROGRAMS, Role},
+    kind::{Kind, Role},
     model::{HostName, LOCAL, Register, StepId},
     template::render_known_kind,
 };
@@ -53,7 +51,7 @@ impl DecisionDraft<'_> {
                 .unwrap_or_default();
             outputs.insert(register, Arc::unwrap_or_clone(by_host));
         }
-        if kind.needs_own_stops() {
+        if kind.facts().needs_own_stops {
             outputs.insert(Register::from(OWN_STOPS_REGISTER), self.state.own_stops());
         }
         if !self.state.excluded_hosts.is_empty() {
@@ -86,8 +84,8 @@ impl DecisionDraft<'_> {
     /// some are missing, the engineer can run the step again to continue without them.
     pub(super) fn programs_guard(&self, id: &StepId, host: &HostName) -> Option<Kind> {
         let row = self.state.row(id, host);
-        let was_reported = row
-            .is_some_and(|row| matches!(&row.status, RowStatus::Stopped { why, .. } if why.contains(MISSING_PROGRAMS)));
+        let was_reported =
+            row.is_some_and(|row| row.stop_cause() == Some(&crate::Cause::MissingPrograms));
         if was_reported
             || self.state.has_run_a_change()
             || self.state.lifecycle != SessionLifecycle::Running

@@ -22,8 +22,9 @@ impl DecisionDraft<'_> {
     pub(super) fn attempt_finished(&mut self, id: AttemptId, outcome: &Outcome) -> DecideResult {
         let Some(attempt) = self.state.attempts.get(&id) else {
             // Only the first result of an attempt counts.
-            return Ok(());
+            return self.finish_stop(id, outcome);
         };
+        let polled = self.state.silent_hosts();
         let (took_ms, host_was_asked) =
             (self.now.since(attempt.started_at), attempt.host_was_asked);
         self.emit(Event::AttemptFinished {
@@ -37,6 +38,7 @@ impl DecisionDraft<'_> {
             // The cause may be a changed result of an earlier step.
             Outcome::Refused { .. } | Outcome::Failed { .. } => {
                 self.recheck();
+                self.poll_silent_hosts(&polled);
                 Ok(())
             }
             Outcome::Done(_) | Outcome::Cancelled { .. } => Ok(()),
@@ -58,6 +60,7 @@ impl DecisionDraft<'_> {
             CheckPurpose::Happened { attempt } => self.happened_checked(*attempt, report),
             CheckPurpose::DidNotHappen { attempt } => self.did_not_happen_checked(*attempt, report),
             CheckPurpose::HostReachable { attempt } => self.reachability_checked(*attempt, report),
+            CheckPurpose::HostAnswers { host } => self.silent_host_checked(host, report),
             CheckPurpose::HostReturned {
                 host,
                 absent_count: missed,
@@ -84,6 +87,7 @@ impl DecisionDraft<'_> {
                 self.emit(Event::DoubtSettled {
                     attempt: id,
                     happened: true,
+                    by_person: false,
                     how: report.seen.clone(),
                     outputs,
                 })
@@ -174,6 +178,7 @@ impl DecisionDraft<'_> {
         self.emit(Event::DoubtSettled {
             attempt: id,
             happened: false,
+            by_person: false,
             how: explanation.clone(),
             outputs,
         })?;

@@ -42,6 +42,7 @@ impl DecisionDraft<'_> {
         self.check_all_gates();
         self.recheck();
         self.poll_excluded_hosts();
+        self.poll_silent_hosts(&[]);
         Ok(())
     }
 
@@ -101,7 +102,7 @@ impl DecisionDraft<'_> {
     }
 
     /// True if the phrase of a step is too old to start anything.
-    pub(super) fn is_phrase_expired(&self, step: &StepId, typed_at: Stamp) -> bool {
+    pub(crate) fn is_phrase_expired(&self, step: &StepId, typed_at: Stamp) -> bool {
         let has_phrase = self
             .state
             .runbook_step(step)

@@ -17,6 +17,7 @@ mod manual;
 mod new_inventory;
 mod palette;
 mod preview;
+mod problem;
 mod reason;
 mod run;
 mod search;
@@ -53,6 +54,7 @@ pub use manual::{Manual, by_hand_text};
 pub use new_inventory::NewInventory;
 pub use palette::Palette;
 pub use preview::Preview;
+pub use problem::{ProblemPage, problem_text};
 pub use reason::{ReasonFor, TypeReason, ask_reason};
 pub use run::Run;
 pub use search::Search;
@@ -91,7 +93,7 @@ macro_rules! dialogs {
 }
 
 dialogs! {
-    Abandon Answer Begin Brief Choose Drift Evidence Help Leave Manual NewInventory Palette Preview Run Search TakeRows
+    Abandon Answer Begin Brief Choose Drift Evidence Help Leave Manual NewInventory Palette Preview ProblemPage Run Search TakeRows
     TypeReason Waive
 }
 
@@ -270,6 +272,7 @@ pub fn handle_key(
             let closed = dialog.kind.clone();
             ui.dialog = None;
             closed.content().on_cancelled(ui);
+            ProblemPage::follow(situation, ui);
         }
         Some(Intent::Submit) if dialog.pending_request.is_some() => {}
         Some(Intent::Submit) => {

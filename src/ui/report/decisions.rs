@@ -13,12 +13,12 @@ use runbook::{
     model::{Danger, Input, InputKind, LOCAL, Step, StepId},
     plan::describe_on,
 };
-use session::{Event, OPERATOR_SAYS_PREFIX, RecordedAnswer, RenderContext, State, StepState};
+use session::{Event, RecordedAnswer, RenderContext, State, StepState};
 use text::{units::Stamp, words::duration};
 
 /// Lists the decisions. This rebuilds the state event by event, because a text may have had other values when the
 /// decision was made.
-pub fn gather(records: &[JournalRecord]) -> Vec<DecisionEntry> {
+pub fn gather(records: &[JournalRecord], last: &State) -> Vec<DecisionEntry> {
     let mut decisions = Vec::new();
     let [
         JournalRecord {
@@ -31,9 +31,7 @@ pub fn gather(records: &[JournalRecord]) -> Vec<DecisionEntry> {
     else {
         return decisions;
     };
-    let Ok(mut state) = State::open((**opened).clone(), *at) else {
-        return decisions;
-    };
+    let mut state = last.rewound((**opened).clone());
     let mut driver = &opened.operator;
     let mut last_driven = *at;
     for JournalRecord { at, event, .. } in rest {
@@ -176,9 +174,10 @@ fn decision_for_event(state: &State, event: &Event, away_ms: u64) -> Option<Deci
         Event::DoubtSettled {
             attempt,
             happened: true,
+            by_person: false,
             how,
             ..
-        } if !how.starts_with(OPERATOR_SAYS_PREFIX) => {
+        } if !session::is_said_by_person(how) => {
             let attempt = state.attempts.get(attempt)?;
             (
                 format!(

@@ -85,7 +85,7 @@ fn empty_report(records: &[JournalRecord], state: &State) -> SessionReport {
             .unwrap_or_default(),
         summary,
         drill: None,
-        decisions: decisions::gather(records),
+        decisions: decisions::gather(records, state),
         presences: Vec::new(),
         acknowledged: Vec::new(),
         answers: Vec::new(),
@@ -436,6 +436,7 @@ impl<'a> Gatherer<'a> {
                 seen,
                 details,
                 outputs,
+                ..
             } => {
                 if let Some(entry) = self.evidence(step, host, *gate) {
                     entry.finding = Some(*finding);

@@ -241,6 +241,17 @@ fn describe_session_event(names: &dyn EventNames, event: &Event) -> String {
         Event::HostRepaired { host, how } => {
             format!("{by} confirmed that {host} is repaired: {how}")
         }
+        Event::StopRequested { host, kind, .. } => {
+            format!("{by} ordered on {host}: {}", kind.describe())
+        }
+        Event::StopFinished {
+            host,
+            failure: None,
+        } => format!("the service on {host} is stopped"),
+        Event::StopFinished {
+            host,
+            failure: Some(why),
+        } => format!("the service on {host} could not be stopped: {why}"),
         Event::Paused => format!("{by} paused: nothing new is started"),
         Event::Continued => format!("{by} continued"),
         Event::Left { why } => format!("{by} left: {why}"),
@@ -340,7 +351,7 @@ pub fn outcome_message(outcome: &Outcome) -> &str {
     match outcome {
         Outcome::Done(report) => &report.seen,
         Outcome::Refused { why, .. }
-        | Outcome::Failed { why }
+        | Outcome::Failed { why, .. }
         | Outcome::InDoubt { why }
         | Outcome::Cancelled { why } => why,
     }

@@ -297,9 +297,7 @@ fn a_failure_stops_the_automatic_steps() {
     fixture.key(KeyCode::Null);
     assert_eq!(current(&fixture), "copy");
     fixture.finish_attempts(|order| match order.host.as_str() {
-        "s2" => Outcome::Failed {
-            why: "no space left".to_owned(),
-        },
+        "s2" => Outcome::failed("no space left".to_owned()),
         _ => Outcome::Done(Report::passes("exit 0")),
     });
     let screen = fixture.screen();

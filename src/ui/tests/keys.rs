@@ -310,6 +310,7 @@ fn the_next_page_says_that_an_action_with_a_lost_result_has_happened() {
     let attempt = *fixture.state.attempts.keys().next().unwrap();
     let how = "the unit is stopped".to_owned();
     let settled = Event::DoubtSettled {
+        by_person: false,
         attempt,
         happened: true,
         how,

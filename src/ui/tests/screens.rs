@@ -150,9 +150,7 @@ pub fn blocked() -> Fixture {
 fn failed() -> Fixture {
     let mut fixture = running();
     fixture.finish_attempts(|order| match order.host.as_str() {
-        "s2" => Outcome::Failed {
-            why: "exit 1: unit aurora-scheduler.service not loaded".to_owned(),
-        },
+        "s2" => Outcome::failed("exit 1: unit aurora-scheduler.service not loaded".to_owned()),
         _ => Outcome::Done(Report::passes("exit 0")),
     });
     fixture
@@ -200,9 +198,7 @@ fn many_running() -> Fixture {
 fn many_trouble() -> Fixture {
     let mut fixture = many_running();
     fixture.finish_attempts(|order| match order.host.as_str() {
-        "h17" | "h23" | "h24" => Outcome::Failed {
-            why: "exit 1: no such unit".to_owned(),
-        },
+        "h17" | "h23" | "h24" => Outcome::failed("exit 1: no such unit".to_owned()),
         "h32" => Outcome::InDoubt {
             why: "no result within 60s".to_owned(),
         },
@@ -222,9 +218,7 @@ fn changed() -> Fixture {
     let mut fixture = ready_at("initialize");
     fixture.run(&"initialize".into());
     fixture.finish_attempts(|_| Outcome::Done(Report::passes("moved aside, 14 files")));
-    fixture.finish_attempts(|_| Outcome::Failed {
-        why: "exit 1: permission denied".to_owned(),
-    });
+    fixture.finish_attempts(|_| Outcome::failed("exit 1: permission denied".to_owned()));
     fixture
 }
 

@@ -102,9 +102,7 @@ fn a_mistyped_secret_is_entered_again_before_a_retry() {
     fixture.begin();
     fixture.settle();
     fixture.char('r');
-    fixture.finish_attempts(|_| Outcome::Failed {
-        why: "access denied".to_owned(),
-    });
+    fixture.finish_attempts(|_| Outcome::failed("access denied".to_owned()));
     fixture.assert_shows("R asks for its password");
     fixture.char('R');
     assert!(
@@ -116,9 +114,7 @@ fn a_mistyped_secret_is_entered_again_before_a_retry() {
     fixture.enter();
     assert_eq!(given(&fixture), ["wrong", "right"]);
     assert_eq!(fixture.actions.len(), 1);
-    fixture.finish_attempts(|_| Outcome::Failed {
-        why: "the network is down".to_owned(),
-    });
+    fixture.finish_attempts(|_| Outcome::failed("the network is down".to_owned()));
     // With an empty answer, the same secret is used again.
     fixture.char('R');
     fixture.enter();

@@ -11,7 +11,7 @@ use super::{
 use crate::typed::{Typed, typed};
 use actions::kinds::{Files, Firewall, Service};
 use aurora_kinds::{Aurora, Flags as FlagsKind};
-use session::{ActionRequest, Finding, Outcome, Report, UNKNOWN_PREFIX};
+use session::{ActionRequest, Outcome, Report};
 
 /// Suffix for the log that an undo replaced.
 const REPLACED: &str = ".replaced";
@@ -27,20 +27,16 @@ pub fn attempt(cluster: &mut Cluster, order: &ActionRequest) -> Outcome {
     }
     if order.kind.is_read_only() {
         let report = run_check(cluster, &order.kind, host, &order.earlier_outputs);
-        return match report.finding {
-            Finding::Holds => Outcome::Done(report),
-            Finding::Fails => Outcome::Failed { why: report.seen },
-            Finding::Unknown => Outcome::Failed {
-                why: format!("{UNKNOWN_PREFIX}{}", report.seen),
-            },
-        };
+        return Outcome::from_read(report);
     }
     let at = host_index(host)
         .unwrap_or_else(|| panic!("{} changes something on {host}", order.kind.name()));
     if !(cluster.machines[at].on && cluster.machines[at].answers) {
-        return Outcome::Failed {
-            why: "the host does not answer; nothing was changed".to_owned(),
-        };
+        return Outcome::refused("the host does not answer; nothing was changed")
+            .with_cause(super::looks::silence(host).cause);
+    }
+    if let Some(outcome) = cluster.next_outcome.take() {
+        return outcome;
     }
     let outcome = act(cluster, at, order);
     if matches!(outcome, Outcome::Done(_)) && !cluster.acted.insert(order.attempt) {
@@ -96,9 +92,7 @@ pub fn act(cluster: &mut Cluster, at: usize, order: &ActionRequest) -> Outcome {
                 };
             }
             if machine.log.is_some() {
-                return Outcome::Failed {
-                    why: "there is a log already".to_owned(),
-                };
+                return Outcome::failed("there is a log already".to_owned());
             }
             cluster.recovered = None;
             machine.log = Some(Log {
@@ -160,9 +154,7 @@ fn switch(cluster: &mut Cluster, at: usize, order: &ActionRequest, service: &Ser
     match service {
         Service::Stop(_) => cluster.stop(at),
         Service::Start(_) if machine.start_blocked_by.is_some() => {
-            return Outcome::Failed {
-                why: "its manager does not start it: it is held down".to_owned(),
-            };
+            return Outcome::failed("its manager does not start it: it is held down".to_owned());
         }
         Service::Start(_) => {
             if machine.on && machine.process.is_none() && machine.flags == Flags::Own {
@@ -240,9 +232,7 @@ fn move_files(cluster: &mut Cluster, at: usize, order: &ActionRequest, files: &F
             .filter(|from| cluster.machines[*from].on)
             .map(|from| cluster.machines[from].log);
         return match (from, cluster.machines[at].log) {
-            (None, _) => Outcome::Failed {
-                why: "the source does not answer".to_owned(),
-            },
+            (None, _) => Outcome::failed("the source does not answer".to_owned()),
             (Some(source), Some(there)) if source != Some(there) => {
                 Outcome::refused("something else is there already".to_owned())
             }
@@ -335,20 +325,14 @@ fn call(cluster: &mut Cluster, at: usize, order: &ActionRequest, aurora: &Aurora
         if let Aurora::Unload { .. } = aurora {
             return done("what was staged is gone with its process");
         }
-        return Outcome::Failed {
-            why: "it does not answer; nothing was sent".to_owned(),
-        };
+        return Outcome::failed("it does not answer; nothing was sent".to_owned());
     };
     match aurora {
         Aurora::Stage { .. } if staged.is_some() => {
-            return Outcome::Failed {
-                why: "another backup is already loaded".to_owned(),
-            };
+            return Outcome::failed("another backup is already loaded".to_owned());
         }
         Aurora::Stage { .. } if !machine.has_backup => {
-            return Outcome::Failed {
-                why: "the backup does not exist".to_owned(),
-            };
+            return Outcome::failed("the backup does not exist".to_owned());
         }
         Aurora::Stage { .. } => *staged = Some(TASKS_IN_BACKUP),
         Aurora::Unload { .. } => *staged = None,

@@ -133,6 +133,8 @@ pub struct Cluster {
     pub recovered: Option<ModelContent>,
     /// A replica that came back replaced the recovered log.
     pub undone: bool,
+    /// The next change does nothing, and ends like this.
+    pub next_outcome: Option<Outcome>,
 }
 
 fn ends(holds: ModelContent) -> u32 {
@@ -192,6 +194,7 @@ impl Cluster {
             twice: None,
             recovered: None,
             undone: false,
+            next_outcome: None,
         }
     }
 

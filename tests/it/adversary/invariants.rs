@@ -15,6 +15,13 @@ const UNATTENDED_CHANGES_MAX: usize = 120;
 /// was judged.
 pub fn before(walk: &Simulation, order: &ActionRequest) -> Result<(), String> {
     let state = &walk.sim.state;
+    if state
+        .service_stop
+        .as_ref()
+        .is_some_and(|stop| stop.attempt == order.attempt)
+    {
+        return Ok(());
+    }
     if !state.attempts.contains_key(&order.attempt) {
         return Err(format!("{} begins without a record", order.attempt));
     }

@@ -16,7 +16,7 @@ use aurora_kinds::{
     ReplicaStatus, Vars, Verdict,
 };
 use runbook::kind::Kind;
-use session::{EXCLUDED_HOSTS_REGISTER, EarlierOutputs, Finding, Report, UNREACHABLE_SUFFIX};
+use session::{Cause, EXCLUDED_HOSTS_REGISTER, EarlierOutputs, Finding, Report};
 
 /// The time of the one backup.
 const BACKUP_MS: i64 = 1_772_334_000_000;
@@ -53,7 +53,7 @@ pub fn run_check(cluster: &mut Cluster, kind: &Kind, host: &str, known: &Earlier
     if let Some(at) = at
         && !(cluster.machines[at].on && cluster.machines[at].answers)
     {
-        return Report::unknown(format!("the host does not answer; {UNREACHABLE_SUFFIX}"));
+        return silence(host);
     }
     let listing = if cluster.master {
         cluster.listing
@@ -220,7 +220,7 @@ fn everywhere_down(cluster: &Cluster, known: &EarlierOutputs) -> Report {
         return Report::fails("a scheduler runs");
     }
     match hosts().find(|(_, machine)| !(machine.on && machine.answers)) {
-        Some((name, _)) => Report::unknown(format!("{name} does not answer; {UNREACHABLE_SUFFIX}")),
+        Some((name, _)) => silence(name),
         None => Report::passes("no scheduler runs"),
     }
 }
@@ -267,6 +267,7 @@ fn verdict_over(verdict: &Verdict, known: &EarlierOutputs) -> Report {
         .is_some_and(|log| log.is_good());
     let host = meant.map_or("", |at| HOSTS[at]);
     Report::passes(decision).with_outputs(json!({
+        "only_copy": if decision == "survivor" { host } else { "" },
         "decision": decision, "headline": decision, "diagnosis": decision, "host": host, "path": "/var/lib/aurora/scheduler/db", "reason": decision,
         "contrary": if contrary { "one" } else { "none" }, "contradicted": "no", "challenge": "", "initialize": "no", "new_begin": 0,
     }))
@@ -590,4 +591,9 @@ fn file(machine: &Machine, files: &Files) -> Report {
         Files::MovedBack { from, .. } => is(!there(from.as_str()), "whether it is back"),
         _ => panic!("the model does not know this look at files: {files:?}"),
     }
+}
+
+pub fn silence(host: &str) -> Report {
+    Report::unknown(format!("{host} does not answer"))
+        .with_cause(Cause::HostUnreachable { host: host.into() })
 }

@@ -17,6 +17,7 @@ mod log;
 mod looks;
 mod mischief;
 mod operator;
+mod problems;
 mod stories;
 mod walk;
 mod way_on;

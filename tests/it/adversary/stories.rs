@@ -18,18 +18,18 @@ use practice::Scenario;
 use runbook::Mode;
 use session::{Command, Event};
 
-const HEALTHY: [Option<ModelContent>; 3] = [Some(Original); 3];
-const SURVIVOR: [Option<ModelContent>; 3] = [Some(Original), None, None];
+pub const HEALTHY: [Option<ModelContent>; 3] = [Some(Original); 3];
+pub const SURVIVOR: [Option<ModelContent>; 3] = [Some(Original), None, None];
 const MOVES_MAX: usize = 40_000;
 
 /// The answers of a scenario, for the model's cluster.
-fn answers(scenario: Scenario) -> String {
+pub fn answers(scenario: Scenario) -> String {
     let text = scenario.answers().1.replace(" practice", " west");
     text.replace("plan: west", "plan: practice")
         .replace("kill 6", "kill 3")
 }
 
-fn story(logs: [Option<ModelContent>; 3], tell: impl FnOnce(&mut Simulation)) {
+pub fn story(logs: [Option<ModelContent>; 3], tell: impl FnOnce(&mut Simulation)) {
     let start = Sim::new(RUNBOOK, Mode::Recovery, Healthy);
     let mut walk = Simulation::over(logs, &start, fastrand::Rng::with_seed(1), true);
     walk.steady = true;
@@ -37,13 +37,17 @@ fn story(logs: [Option<ModelContent>; 3], tell: impl FnOnce(&mut Simulation)) {
 }
 
 impl Simulation<'_> {
-    /// Follows an answers file until it ends. Returns `None` if `stop` is reached first.
-    fn follow_file(&mut self, text: &str, stop: Option<&str>) -> Option<(Exit, String)> {
+    /// Follows an answers file until it ends. Returns `None` if `stop` becomes true first.
+    pub fn follow_file(
+        &mut self,
+        text: &str,
+        stop: &dyn Fn(&Self) -> bool,
+    ) -> Option<(Exit, String)> {
         let answers = load_answers("answers.yaml", text.as_bytes()).unwrap();
         let mut driver = AnswersDriver::new(&answers, &self.sim.state);
         for _ in 0..MOVES_MAX {
             self.check().unwrap();
-            if stop.is_some() && self.sim.current().as_deref() == stop {
+            if stop(self) {
                 return None;
             }
             match driver.next_move(&self.sim.state, self.sim.now) {
@@ -61,9 +65,9 @@ impl Simulation<'_> {
     }
 
     #[track_caller]
-    fn reach(&mut self, text: &str, step: &str) {
+    pub fn reach(&mut self, text: &str, step: &str) {
         assert_eq!(
-            self.follow_file(text, Some(step)),
+            self.follow_file(text, &|walk| walk.sim.current().as_deref() == Some(step)),
             None,
             "{}",
             self.ending()
@@ -71,13 +75,13 @@ impl Simulation<'_> {
     }
 
     #[track_caller]
-    fn end_with(&mut self, text: &str, wanted: Exit) -> String {
-        let (exit, why) = self.follow_file(text, None).unwrap();
+    pub fn end_with(&mut self, text: &str, wanted: Exit) -> String {
+        let (exit, why) = self.follow_file(text, &|_| false).unwrap();
         assert_eq!(exit, wanted, "{why}\n{}", self.ending());
         why
     }
 
-    fn ending(&self) -> String {
+    pub fn ending(&self) -> String {
         let lines = self.trace_lines();
         lines[lines.len().saturating_sub(5)..].join("\n")
     }
@@ -87,21 +91,21 @@ impl Simulation<'_> {
         self.try_command(&Command::Abandon { reason }).unwrap();
     }
 
-    fn has_started(&self, wanted: &str) -> bool {
+    pub fn has_started(&self, wanted: &str) -> bool {
         let mut events = self.sim.events.iter();
         events.any(|(_, event)| matches!(event, Event::AttemptStarted { step, .. } if step.as_str() == wanted))
     }
 
     /// Asserts that the cluster serves, after this many commits, with this many tasks.
     #[track_caller]
-    fn assert_serves(&self, commits: usize, tasks: u32) {
+    pub fn assert_serves(&self, commits: usize, tasks: u32) {
         let cluster = &self.sim.world;
         assert!(cluster.serves() && !cluster.orphaned, "{}", self.ending());
         assert_eq!((cluster.commits.len(), cluster.tasks), (commits, tasks));
     }
 }
 
-fn power_off(cluster: &mut Cluster, at: usize) {
+pub fn power_off(cluster: &mut Cluster, at: usize) {
     cluster.machines[at].on = false;
     cluster.stop(at);
 }
@@ -201,7 +205,7 @@ fn an_abort_starts_nothing_if_the_old_logs_were_removed() {
                 .world
                 .machines
                 .iter_mut()
-                .for_each(|host| host.aside.clear())
+                .for_each(|host| host.aside.clear());
         };
         abort_after(walk, remove, Exit::NotServing);
         for host in &walk.sim.world.machines {
@@ -244,7 +248,7 @@ fn a_host_that_returns_early_blocks_the_normal_start() {
         power_off(&mut walk.sim.world, 2);
         walk.reach(&text, "put-back");
         boot(&mut walk.sim.world, 2);
-        let (exit, why) = walk.follow_file(&text, None).unwrap();
+        let (exit, why) = walk.follow_file(&text, &|_| false).unwrap();
         assert!(exit != Exit::Done && why.contains("s3"), "{why}");
         assert!(!walk.has_started("start-normal"));
         walk.sim.world.stop(2);

@@ -121,16 +121,14 @@ impl<'a> Simulation<'a> {
         if self.fixes_login(&text)? {
             return Ok(());
         }
-        let line = if text.contains(":x s3 WHY") {
-            ":x s3 it is dead".to_owned()
-        } else if text.contains(":value TEXT") {
-            format!(":value {}", self.leader_name())
-        } else if text.contains("type: :override") {
-            ":override continue unchecked on west: I checked it".to_owned()
-        } else if text.contains(":override WHY") {
-            ":override I checked it".to_owned()
-        } else if text.contains(" is blocked: ") {
-            return Err(format!("no way on is offered: {text}"));
+        let line = if text.starts_with("! ") {
+            match way_past(&text)? {
+                (number, "Enter it") => format!("{number} {}", self.leader_name()),
+                (number, _) if text.contains("and a phrase") => {
+                    format!("{number} continue unchecked on west: I checked it")
+                }
+                (number, _) => format!("{number} I checked it"),
+            }
         } else if let Some((_, phrase)) = text.rsplit_once("Type: ") {
             phrase.to_owned()
         } else if text.ends_with("Choose a number") {
@@ -165,10 +163,8 @@ impl<'a> Simulation<'a> {
             "I checked it\n".to_owned()
         } else if text.contains("─ Changed since ─") {
             "\u{1b}".to_owned()
-        } else if text.contains("x excludes this host") {
-            "x".to_owned()
-        } else if keys.contains("o override") {
-            "o\n".to_owned()
+        } else if text.contains(" Problem") {
+            format!("{}\n", way_past(&text)?.0)
         } else if text.contains("irst tick ") {
             " ".to_owned()
         } else if text.contains("no answer is recommended here") {
@@ -243,4 +239,19 @@ fn the_wizard_offers_a_way_to_a_running_cluster_with_each_trouble() {
         let mut wizard = ScriptedWizard::default();
         walk.follow(|walk| walk.answer_in_wizard(&mut wizard))
     });
+}
+
+/// The answer that gets past a trouble that does not go away, with its number.
+fn way_past(page: &str) -> Result<(&str, &'static str), String> {
+    let mut ways = ["Continue without s3", "Enter it", "Continue anyway"].into_iter();
+    let found = ways.find_map(|label| {
+        Some((
+            page.split_once(&format!(" {label}"))?
+                .0
+                .rsplit(' ')
+                .next()?,
+            label,
+        ))
+    });
+    found.ok_or_else(|| format!("no way on is offered: {page}"))
 }

@@ -455,7 +455,7 @@ async fn foreign_rules(bench: &Bench) {
         (Finding::Unknown, Finding::Unknown)
     );
     let outcome = bench.act(unblock(SESSION)).await;
-    let (Outcome::Refused { why, .. } | Outcome::Failed { why }) = outcome else {
+    let (Outcome::Refused { why, .. } | Outcome::Failed { why, .. }) = outcome else {
         panic!("{outcome:?}")
     };
     assert!(why.contains("is incompatible"), "{why}");

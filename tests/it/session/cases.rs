@@ -1007,9 +1007,8 @@ phases:
 #[test]
 fn done_by_hand_on_one_host_applies_only_to_that_host() {
     let fails_on_s2 = |order: &ActionRequest| {
-        (order.host.as_str() == "s2").then(|| Outcome::Failed {
-            why: "it is not as it was judged".to_owned(),
-        })
+        (order.host.as_str() == "s2")
+            .then(|| Outcome::failed("it is not as it was judged".to_owned()))
     };
     let mut sim = Sim::new(
         ASIDE,
@@ -1300,9 +1299,7 @@ impl World for PutBack {
         if matches!(typed(&order.kind), Typed::Files(Files::MoveBack { .. })) {
             if order.host.as_str() == "s1" && !self.failed {
                 self.failed = true;
-                return Outcome::Failed {
-                    why: "no space left".to_owned(),
-                };
+                return Outcome::failed("no space left".to_owned());
             }
             self.back.push(order.host.clone());
         }

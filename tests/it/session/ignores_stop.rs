@@ -5,7 +5,7 @@ use super::sim::{Sim, World, report};
 use crate::typed::{Typed, typed};
 use actions::kinds::Service;
 use runbook::{Mode, model::HostName};
-use session::{ActionRequest, CheckRequest, Command, Effect, IGNORES_STOP, Outcome, Report};
+use session::{ActionRequest, CheckRequest, Command, Effect, Outcome, Report};
 
 const RUNBOOK: &str = r#"
 format: 1
@@ -58,9 +58,8 @@ impl World for Deadlocked {
             Typed::Service(Service::Stop(_) | Service::Restart(_))
         );
         if stops && order.host.as_str() == "s2" {
-            return Outcome::Failed {
-                why: format!("scheduler {IGNORES_STOP}: process 7 still runs"),
-            };
+            return Outcome::failed("process 7 still runs")
+                .with_cause(Some(session::Cause::IgnoresStop));
         }
         Outcome::Done(report(&order.kind, order.host.as_str()))
     }

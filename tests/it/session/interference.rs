@@ -81,9 +81,9 @@ impl World for Started {
         }
         match typed(&order.kind) {
             // The log was read while a process had it open.
-            Typed::Verdict(verdict) if self.up && verdict.replicas == "last" => Outcome::Failed {
-                why: "a replica was open in a process while it was read".to_owned(),
-            },
+            Typed::Verdict(verdict) if self.up && verdict.replicas == "last" => {
+                Outcome::failed("a replica was open in a process while it was read".to_owned())
+            }
             _ => Outcome::Done(report(&order.kind, order.host.as_str())),
         }
     }

@@ -137,7 +137,7 @@ impl World for Cluster {
         if seen.finding == Finding::Holds {
             Outcome::Done(seen)
         } else {
-            Outcome::Failed { why: seen.seen }
+            Outcome::failed(seen.seen)
         }
     }
 

@@ -100,10 +100,8 @@ impl World for Programs {
         self.ran.push(format!("{}: {}", order.host, report.seen));
         match report.finding {
             Finding::Holds => Outcome::Done(report),
-            Finding::Fails => Outcome::Failed { why: report.seen },
-            Finding::Unknown => Outcome::Failed {
-                why: "unknown: no answer".to_owned(),
-            },
+            Finding::Fails => Outcome::failed(report.seen),
+            Finding::Unknown => Outcome::failed("unknown: no answer".to_owned()),
         }
     }
 
@@ -154,7 +152,11 @@ impl Sim<Programs> {
 fn an_unknown_guard_blocks_until_a_person_types_the_phrase_and_a_reason() {
     let mut sim = Sim::after_count(&[("is-idle", Finding::Unknown)]);
     sim.type_line("drop 7 rows").unwrap();
-    assert!(sim.question().contains(PHRASE), "{}", sim.question());
+    assert!(
+        sim.question().contains("2  Continue anyway"),
+        "{}",
+        sim.question()
+    );
     for (line, refusal) in [
         (":override it is idle", PHRASE),
         (":override go on: it is idle", "this is not the phrase"),
@@ -255,4 +257,17 @@ fn after_a_change_by_hand_the_step_still_reads_what_later_ones_need() {
     assert!(sim.question().contains("`left.rows` on s2"));
     sim.type_line(":value 0").unwrap();
     assert_eq!(sim.world.ran.last().unwrap(), "s2: tell 0");
+}
+
+#[test]
+fn in_an_old_journal_a_silent_host_is_not_mistaken_for_the_host_of_the_action() {
+    use session::{Cause, old_journals::cause_in};
+    let silent = |host: &str| Some(Cause::HostUnreachable { host: host.into() });
+    let guard = "the result of its safety check (process) is unknown: s2: s2 does not answer; nothing was done there";
+    assert_eq!(cause_in(guard, &"s1".into()), silent("s2"));
+    assert_eq!(
+        cause_in("ssh failed; nothing was asked of it", &"s1".into()),
+        silent("s1")
+    );
+    assert_eq!(cause_in("exit code 1", &"s1".into()), None);
 }

@@ -305,9 +305,7 @@ impl World for Elects {
             Typed::Impact(impact)
                 if impact.staged.is_some() && !(self.staged && self.leads(host)) =>
             {
-                return Outcome::Failed {
-                    why: "nothing is staged".to_owned(),
-                };
+                return Outcome::failed("nothing is staged".to_owned());
             }
             _ => {}
         }
@@ -315,7 +313,7 @@ impl World for Elects {
         if seen.finding == Finding::Holds {
             Outcome::Done(seen)
         } else {
-            Outcome::Failed { why: seen.seen }
+            Outcome::failed(seen.seen)
         }
     }
 

@@ -165,14 +165,14 @@ async fn a_lost_connection_makes_action_and_check_results_unknown() {
     // Exit code 255 of a program is not an error of ssh. A host that is down was not asked.
     let outcome = attempted(&world, shell("exit 255")).await;
     assert!(
-        matches!(&outcome, Outcome::Failed { why } if why.contains("exit code 255")),
+        matches!(&outcome, Outcome::Failed { why, .. } if why.contains("exit code 255")),
         "{outcome:?}"
     );
     let mut rig = rig;
     rig.hosts[0].stop();
     let down = attempted(&world, shell("exit 0")).await;
     assert!(
-        matches!(&down, Outcome::Failed { why } if why.contains("nothing was done there")),
+        matches!(&down, Outcome::Failed { why, .. } if why.contains("nothing was done there")),
         "{down:?}"
     );
     let report = run_check(

@@ -356,7 +356,7 @@ async fn output_is_not_fetched_if_its_secret_is_no_longer_known() {
     );
     let outcome = reattach(&forgot, &order(CaptureMode::Text), &sink, &never).await;
     assert!(
-        matches!(&outcome, Outcome::Failed { why } if why.contains("may contain a secret")),
+        matches!(&outcome, Outcome::Failed { why, .. } if why.contains("may contain a secret")),
         "{outcome:?}"
     );
     store.with_lines(|lines| assert!(lines.iter().all(|line| !line.text.contains("s3cret"))));
@@ -392,7 +392,7 @@ async fn reattach_does_not_finish_an_interrupted_restart() {
     let outcome = reattach(&world, &first, &none, &never).await;
     let said = "stopped it, but the process that ran it had ended before this program started";
     assert!(
-        matches!(&outcome, Outcome::Failed { why } if why.starts_with(said)),
+        matches!(&outcome, Outcome::Failed { why, .. } if why.starts_with(said)),
         "{outcome:?}"
     );
     assert!(!started.exists());

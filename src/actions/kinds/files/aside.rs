@@ -23,7 +23,6 @@ use hosts::{
     AsidePlan, Host, PathKind, RenameSurvey, Stat, TreeEntry, parent_dir, total_file_size,
 };
 use runbook::kind::file_name;
-use session::REPLACED_PATH_PREFIX;
 
 /// Maximum number of bytes to digest for a manifest. More would turn a quick rename into minutes.
 const DIGEST_BYTES_MAX: u64 = 2 * 1024 * 1024 * 1024;
@@ -274,7 +273,7 @@ pub async fn move_back(
         Err(ActionError::Failed(why)) => return failed(format!("{why}; {from} was not touched")),
         replaced => text_if(
             replaced?,
-            format!("; {REPLACED_PATH_PREFIX}{replaced_path}"),
+            format!("; what stood there is at {replaced_path}"),
         ),
     };
     foreign_data::stop_tracking(context, from);
@@ -284,7 +283,11 @@ pub async fn move_back(
     );
     Ok(
         Report::passes(format!("renamed {from} back to {to}{replaced}{changed}"))
-            .with_details(differences),
+            .with_details(differences)
+            .with_outputs(replaced_output(
+                !replaced.is_empty(),
+                replaced_path.as_ref(),
+            )),
     )
 }
 
@@ -296,6 +299,7 @@ async fn restore_absence(
     stat: Option<&Stat>,
     replaced_path: &str,
 ) -> ActionResult {
+    let mut is_replaced = false;
     let mut summary = format!("{to} did not exist before, and does not exist now");
     if let Some(stat) = stat {
         let is_directory = stat.kind == PathKind::Directory;
@@ -314,7 +318,8 @@ async fn restore_absence(
             host.remove(to).await?;
         } else {
             host.rename(to, replaced_path).await?;
-            let _ = write!(summary, "; {REPLACED_PATH_PREFIX}{replaced_path}");
+            let _ = write!(summary, "; what stood there is at {replaced_path}");
+            is_replaced = true;
         }
     }
     // The move back is not complete while the manifest exists.
@@ -323,7 +328,7 @@ async fn restore_absence(
             .await
             .map_err(|error| partly_done(error, &summary))?;
     }
-    Ok(Report::passes(summary))
+    Ok(Report::passes(summary).with_outputs(replaced_output(is_replaced, replaced_path)))
 }
 
 /// Returns whether a manifest says that the path did not exist.
@@ -523,4 +528,12 @@ pub async fn predict_move_back(
         describe_size(&entries)
     ))
     .with_details(file_lines(&entries)))
+}
+
+fn replaced_output(is_replaced: bool, path: &str) -> Value {
+    if is_replaced {
+        json!({ session::REPLACED_OUTPUT: path })
+    } else {
+        Value::Null
+    }
 }

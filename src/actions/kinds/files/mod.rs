@@ -213,8 +213,11 @@ impl Spec for Files {
         }
     }
 
-    fn only_saves_data(&self) -> bool {
-        matches!(self, Self::SaveDeleted { .. })
+    fn facts(&self) -> KindFacts<'_> {
+        KindFacts {
+            only_saves_data: matches!(self, Self::SaveDeleted { .. }),
+            ..KindFacts::default()
+        }
     }
 
     fn role(&self) -> Option<Role<'_>> {

@@ -15,7 +15,6 @@ use crate::{
     program::sh,
 };
 use hosts::{DiscardOutput, ProcessInfo, ProgramEnd, Run};
-use session::IGNORES_STOP;
 use text::words::utc_time;
 
 /// Time between two messages that a service still runs.
@@ -145,13 +144,13 @@ impl StopWatcher {
             return Ok(());
         };
         failed(format!(
-            "{name} {IGNORES_STOP}: process {}, started at {}, still runs {}s after it was told to stop. It may be \
+            "{name} ignores its stop command: process {}, started at {}, still runs {}s after it was told to stop. It may be \
              in a deadlock, which happens if a program is stopped while it starts. SIGKILL ends it at once; data \
              that it is writing at that moment may be incomplete",
             process.pid,
             utc_time(process.started_ms),
             self.since.elapsed().as_secs()
-        ))
+)).map_err(|error| error.with_cause(Cause::IgnoresStop))
     }
 }
 

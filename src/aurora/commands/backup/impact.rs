@@ -17,7 +17,6 @@ use aurora_kinds::client::mesos::fetch_first_state;
 use driver::{
     cluster_identity,
     exit::Exit,
-    locate,
     output::{print, print_exact, print_json},
     page::WIDTH,
 };

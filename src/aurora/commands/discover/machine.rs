@@ -24,6 +24,7 @@ use crate::{
         },
     },
 };
+use actions::program_cache::ProgramCache;
 use aurora::{
     flags::Flags,
     flags_file::{FlagsFile, FlagsFileForm},
@@ -416,7 +417,7 @@ async fn flags_if_master_is_set(
     path: &str,
     file: &FlagsFile,
 ) -> Option<(FlagsFileForm, Flags)> {
-    let handed = evaluate_flags_file(host, path, file, COMMAND_TIMEOUT)
+    let handed = evaluate_flags_file(host, &ProgramCache::default(), path, file, COMMAND_TIMEOUT)
         .await
         .ok()?;
     handed.flags.get(MASTER_FLAG)?;

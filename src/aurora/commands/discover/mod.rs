@@ -10,13 +10,10 @@ mod practice;
 mod search;
 mod trust;
 
-use std::path::PathBuf;
-
 use super::survey::{ClusterSurvey, draft_inventory};
-use crate::discover::{DiscoverArgs, is_safe_host_name, not_found_error, write};
+use crate::discover::{DiscoverArgs, not_found_error, write};
 use driver::{
-    exit::{Exit, ExitError, bad_input},
-    locate,
+    exit::{Exit, bad_input},
     run::has_terminal,
 };
 use runbook::inventory::Reach;

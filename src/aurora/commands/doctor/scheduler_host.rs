@@ -15,10 +15,7 @@ use crate::{
         runbook_checks,
     },
 };
-use actions::{
-    kinds::{self, Port},
-    slow_start_warning,
-};
+use actions::{kinds::Port, slow_start_warning};
 use aurora_kinds::{Flags, ReplicaStatus, read_replica_with_digests, replica_evidence};
 use hosts::{Host, PathKind, parent_dir};
 use logs::replog::verdict::ReplicaEvidence;

@@ -22,7 +22,7 @@ pub use service::{
     service_from_process, supervisor_program_name, unit_of_process,
 };
 
-use crate::discover::{is_made_of, is_safe_host_name};
+use crate::discover::is_made_of;
 use aurora::flags::Flags;
 
 /// The group of schedulers in an inventory.
@@ -75,6 +75,7 @@ fn host_of(server: &str) -> &str {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::discover::is_safe_host_name;
 
     #[test]
     fn releases_are_normalized_for_runbooks() {

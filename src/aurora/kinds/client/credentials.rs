@@ -4,9 +4,7 @@
 //! and errors never contain what was read.
 
 use std::{
-    env,
-    io::{self, Read as _},
-    os::unix::fs::MetadataExt as _,
+    env, io,
     path::{Path, PathBuf},
 };
 
@@ -14,8 +12,7 @@ use super::{
     netrc::{self, NETRC_BYTES_MAX},
     options::BasicLogin,
 };
-use actions::credentials::{check_mode, check_size, read_limited, read_secret};
-use runbook::inventory::PasswordSource;
+use actions::credentials::{check_mode, check_size, read_limited};
 use text::decode;
 
 /// Returns the entry for a host in `$NETRC` or `~/.netrc`. A missing file means no credentials.
@@ -50,6 +47,9 @@ fn netrc_login(path: &Path, host: &str) -> Result<Option<BasicLogin>, String> {
 mod tests {
     use super::*;
     use std::os::unix::fs::PermissionsExt as _;
+
+    use actions::credentials::read_secret;
+    use runbook::inventory::PasswordSource;
 
     fn file(text: &str, mode: u32) -> (tempfile::TempDir, PathBuf) {
         let dir = tempfile::tempdir().unwrap();

@@ -107,12 +107,16 @@ impl HttpClient {
         url: &Url,
         limit: usize,
     ) -> Result<RawResponse, ClientError> {
-        with_wait_message(
+        let started = std::time::Instant::now();
+        let response = with_wait_message(
             self.base.as_str(),
             self.read_timeout,
             send(request, url, limit),
         )
-        .await
+        .await;
+        let server = url.origin().ascii_serialization();
+        tracing::debug!(server, path = url.path(), is_answered = response.is_ok(), took = ?started.elapsed(), "request");
+        response
     }
 }
 

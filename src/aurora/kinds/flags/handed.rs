@@ -2,13 +2,14 @@
 //!
 //! The shell there evaluates the script. Nothing is started or written.
 
-use std::{collections::VecDeque, sync::Mutex, time::Duration};
+use std::time::Duration;
 
+use actions::program_cache::{ProgramCache, ProgramOutput};
 use aurora::flags_file::{
     FlagsFile, StartScript,
     evaluated_flags::{EvaluatedFlags, ShellProbe},
 };
-use hosts::{DiscardOutput, Host, ProgramEnd, Run, StopSignal, lock};
+use hosts::{DiscardOutput, Host, ProgramEnd, Run, StopSignal};
 
 /// Longest time until the shell reaches the scheduler's command; a real start takes less.
 const SHELL_TIMEOUT: Duration = Duration::from_secs(10);
@@ -21,6 +22,7 @@ const ANSWER_BYTES_MAX: usize = 1 << 20;
 /// The reason why this is unknown.
 pub async fn evaluate_flags_file(
     host: &dyn Host,
+    cache: &ProgramCache,
     path: &str,
     file: &FlagsFile,
     timeout: Duration,
@@ -28,7 +30,7 @@ pub async fn evaluate_flags_file(
     let handed = match file.probe(path) {
         None => file.evaluate_text(),
         Some(question) => {
-            let (stdout, stderr) = ask_shell_cached(host, path, question, timeout).await?;
+            let (stdout, stderr) = ask_shell_cached(host, cache, path, question, timeout).await?;
             file.evaluate_probe(&stdout, &stderr)
         }
     };
@@ -38,6 +40,7 @@ pub async fn evaluate_flags_file(
 /// Returns the flags that a start script passes if the flags file has this text.
 pub(super) async fn evaluate_start_script(
     host: &dyn Host,
+    cache: &ProgramCache,
     script: &StartScript,
     (path, file): (&str, &FlagsFile),
     timeout: Duration,
@@ -45,39 +48,27 @@ pub(super) async fn evaluate_start_script(
     let Some(question) = script.probe(file, path) else {
         return Ok(None);
     };
-    let (stdout, stderr) = ask_shell_cached(host, script.path(), question, timeout).await?;
+    let (stdout, stderr) = ask_shell_cached(host, cache, script.path(), question, timeout).await?;
     let flags = script.evaluate_probe(&stdout, &stderr);
     flags
         .map(Some)
         .map_err(|error| format!("{}, which reads {path}: {error}", script.path()))
 }
 
-/// Standard output and standard error of the shell.
-type ShellOutput = (Vec<u8>, Vec<u8>);
-
-/// Cache of the newest answers. An answer depends only on its question.
-static CACHE: Mutex<VecDeque<(ShellProbe, ShellOutput)>> = Mutex::new(VecDeque::new());
-/// Maximum number of cached answers: the files of some hosts, before and after an edit.
-const CACHE_MAX: usize = 64;
-
 async fn ask_shell_cached(
     host: &dyn Host,
+    cache: &ProgramCache,
     path: &str,
     question: ShellProbe,
     timeout: Duration,
-) -> Result<ShellOutput, String> {
-    let cached = lock(&CACHE)
-        .iter()
-        .find(|(key, _)| *key == question)
-        .cloned();
-    if let Some((_, answer)) = cached {
+) -> Result<ProgramOutput, String> {
+    let call = (question.argv.clone(), question.input.clone());
+    if let Some(answer) = cache.get(&call) {
         return Ok(answer);
     }
     let answer = ask_shell(host, path, question.clone(), timeout).await?;
     if question.is_deterministic {
-        let mut cache = lock(&CACHE);
-        cache.push_front((question, answer.clone()));
-        cache.truncate(CACHE_MAX);
+        cache.insert(call, answer.clone());
     }
     Ok(answer)
 }
@@ -87,7 +78,7 @@ async fn ask_shell(
     path: &str,
     question: ShellProbe,
     timeout: Duration,
-) -> Result<ShellOutput, String> {
+) -> Result<ProgramOutput, String> {
     let mut run = Run::new(question.argv, timeout.min(SHELL_TIMEOUT));
     run.stdin = Some(question.input);
     run.stdout_limit = ANSWER_BYTES_MAX;

@@ -364,8 +364,11 @@ impl Spec for Flags {
         }
     }
 
-    fn hides_service(&self) -> bool {
-        true
+    fn facts(&self) -> KindFacts<'_> {
+        KindFacts {
+            hides_service: true,
+            ..KindFacts::default()
+        }
     }
 }
 

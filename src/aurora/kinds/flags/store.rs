@@ -180,10 +180,23 @@ impl<'a> FlagsStore<'a> {
         let file = script
             .iter()
             .fold(file, |file, script| script.with_same_shell(file));
-        let mut flags = evaluate_flags_file(host, self.path, &file, timeout).await?;
+        let mut flags = evaluate_flags_file(
+            host,
+            &self.context.env.program_cache,
+            self.path,
+            &file,
+            timeout,
+        )
+        .await?;
         if let Some(script) = script
-            && let Some(by_script) =
-                evaluate_start_script(host, script, (self.path, &file), timeout).await?
+            && let Some(by_script) = evaluate_start_script(
+                host,
+                &self.context.env.program_cache,
+                script,
+                (self.path, &file),
+                timeout,
+            )
+            .await?
         {
             flags = flags.with_script_flags(by_script);
         }

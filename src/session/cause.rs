@@ -1,0 +1,51 @@
+//! Why an action failed, or a check did not pass. The session and the views decide on this, never on a message.
+
+use serde::{Deserialize, Serialize};
+
+use runbook::model::HostName;
+
+/// A cause that somebody can act on. Other failures have only their message.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Cause {
+    /// This host does not answer, so nothing was done. It need not be the host of the action: a guard can ask all hosts.
+    HostUnreachable {
+        host: HostName,
+    },
+    /// A service runs that has to be stopped.
+    ServiceRuns {
+        host: HostName,
+        service: String,
+    },
+    IgnoresStop,
+    /// Programs that later steps need are not installed.
+    MissingPrograms,
+    LoginRefused,
+    DiskFull,
+    PermissionDenied,
+    /// A file that was chosen, such as a backup, cannot be used.
+    UnusableFile,
+    /// There was no answer within this time.
+    TimeLimit {
+        ms: u64,
+    },
+    /// A check had no result, for another reason.
+    NoResult,
+}
+
+impl Cause {
+    /// True if nothing is known about what the check asked.
+    pub fn leaves_unknown(&self) -> bool {
+        matches!(
+            self,
+            Self::HostUnreachable { .. } | Self::TimeLimit { .. } | Self::NoResult
+        )
+    }
+
+    pub fn silent_host(&self) -> Option<&HostName> {
+        match self {
+            Self::HostUnreachable { host } => Some(host),
+            _ => None,
+        }
+    }
+}

@@ -1,0 +1,238 @@
+//! The one problem that keeps the current step from continuing. Every front end shows these texts.
+
+use super::{
+    AttemptId, Cause, Finding, MissingValue, Remedy, RowStatus, Stamp, State, StepDisplayStatus,
+    StepRow, StepState, StepStatus, display_status, row_gates,
+};
+use runbook::model::{HostName, LOCAL, Step, StepId};
+use text::words::duration;
+
+#[derive(Debug, Clone, PartialEq)]
+pub struct Problem {
+    pub step: StepId,
+    pub kind: ProblemKind,
+    /// The cause, in one sentence.
+    pub headline: String,
+    /// The host's or the check's own message.
+    pub detail: String,
+    /// The ways on that the session accepts now. At most one is recommended.
+    pub remedies: Vec<Remedy>,
+}
+
+#[derive(Debug, Clone, PartialEq)]
+pub enum ProblemKind {
+    SilentHost(HostName),
+    /// A service runs that has to be stopped.
+    ServiceRuns {
+        host: HostName,
+        service: String,
+    },
+    /// It is unknown whether an action has happened.
+    InDoubt(HostName, AttemptId),
+    MissingValue(MissingValue),
+    /// An action has failed or was refused.
+    Stopped(HostName, Option<Cause>),
+    /// A check before an action has no result.
+    UnknownCheck(HostName),
+    /// A gate has not passed in its time.
+    Gate {
+        host: HostName,
+        gate: usize,
+        finding: Finding,
+        cause: Option<Cause>,
+    },
+}
+
+impl State {
+    /// Returns `None` while the step works, waits for an ordinary answer, or an earlier step has to run again.
+    pub fn problem(&self, now: Stamp) -> Option<Problem> {
+        let step = self
+            .current_step()
+            .filter(|_| !self.is_over() && !self.is_paused)?;
+        let model = self.runbook_step(&step.id)?;
+        let (kind, detail) = self.find_problem(step, model, now)?;
+        Some(Problem {
+            step: step.id.clone(),
+            headline: self.headline(model, &kind),
+            remedies: self.remedies(step, model, &kind, now),
+            kind,
+            detail,
+        })
+    }
+
+    fn find_problem(
+        &self,
+        step: &StepState,
+        model: &Step,
+        now: Stamp,
+    ) -> Option<(ProblemKind, String)> {
+        let service_runs = self.unwanted_service().filter(|_| !self.is_busy()).map(|(host, service)| {
+            let failure = self.service_stop.as_ref().filter(|stop| &stop.host == host).and_then(|stop| stop.failure.as_ref());
+            let detail = match (failure, self.exclusion(host)) {
+                (Some(why), _) => format!("It could not be stopped: {why}"),
+                (None, Some(_)) => "It was excluded, so nobody has checked its data. It could outvote the others.".to_owned(),
+                (None, None) => format!("“{}” needs it stopped, and has changed nothing.", model.title),
+            };
+            (ProblemKind::ServiceRuns { host: host.clone(), service: service.to_owned() }, detail)
+        });
+        let missing_value = || {
+            let value = self
+                .missing_values(&step.id)
+                .into_iter()
+                .find(|value| value.entered.is_none())?;
+            Some((
+                ProblemKind::MissingValue(value),
+                "An earlier step did not find it.".to_owned(),
+            ))
+        };
+        match step.status {
+            StepStatus::Ready => {
+                return service_runs
+                    .filter(|_| model.has_changes())
+                    .or_else(missing_value);
+            }
+            StepStatus::Active => {}
+            StepStatus::Locked | StepStatus::Closed(_) => return None,
+        }
+        let is_stuck = matches!(
+            display_status(self, step, now),
+            StepDisplayStatus::Blocked | StepDisplayStatus::Failed | StepDisplayStatus::InDoubt
+        );
+        if !is_stuck || self.is_busy() || self.lost_secrets(model).next().is_some() {
+            return None;
+        }
+        let in_doubt = step.rows.iter().find_map(|row| match &row.status {
+            RowStatus::InDoubt { attempt, why } => Some((
+                ProblemKind::InDoubt(row.host.clone(), *attempt),
+                why.clone(),
+            )),
+            _ => None,
+        });
+        let silent = self.silent_host_problem(step);
+        // The checks of earlier steps may show the real cause. They cannot while a host is silent.
+        if in_doubt.is_none()
+            && silent.is_none()
+            && step.rows.iter().any(|row| row.status.is_stopped())
+            && !self.rechecking.is_empty()
+        {
+            return None;
+        }
+        if in_doubt.is_none() && self.first_invalidated_step().is_some() {
+            return None;
+        }
+        let mut stopped = step.rows.iter().filter_map(stopped_problem);
+        in_doubt
+            .or(silent)
+            .or(service_runs)
+            .or_else(|| stopped.clone().next().and_then(|_| missing_value()))
+            .or_else(|| stopped.next())
+            .or_else(|| {
+                step.rows
+                    .iter()
+                    .find_map(|row| gate_problem(model, row, now))
+            })
+    }
+
+    fn silent_host_problem(&self, step: &StepState) -> Option<(ProblemKind, String)> {
+        let mut silent = step.rows.iter().filter_map(StepRow::silent_host);
+        let host = silent
+            .find(|host| self.exclusion(host).is_none() && self.inventory().host(host).is_some())?;
+        let detail = format!("“{}” waits for it.", self.step_title(&step.id));
+        Some((ProblemKind::SilentHost(host.clone()), detail))
+    }
+
+    fn headline(&self, model: &Step, kind: &ProblemKind) -> String {
+        let title = &model.title;
+        match kind {
+            ProblemKind::SilentHost(host) => format!("{host} does not answer"),
+            ProblemKind::ServiceRuns { host, service } if self.exclusion(host).is_some() => {
+                format!("{host} is back, and its {service} runs")
+            }
+            ProblemKind::ServiceRuns { host, service } => {
+                format!("Somebody has started the {service} on {host}")
+            }
+            ProblemKind::InDoubt(host, _) => {
+                format!("It is unknown whether “{title}” has happened{}", on(host))
+            }
+            ProblemKind::MissingValue(value) => format!("“{title}” needs {}", value.describe()),
+            ProblemKind::UnknownCheck(host) => {
+                format!("A check for “{title}” has no result{}", on(host))
+            }
+            ProblemKind::Stopped(host, cause) => cause_headline(cause.as_ref(), host)
+                .unwrap_or_else(|| format!("“{title}” has stopped{}", on(host))),
+            ProblemKind::Gate {
+                host,
+                gate,
+                finding,
+                cause,
+            } => cause_headline(cause.as_ref(), host).unwrap_or_else(|| {
+                let say = self
+                    .gate(&model.id, host, *gate)
+                    .map_or("", |(_, gate)| &gate.rendered.say);
+                let result = if *finding == Finding::Unknown {
+                    "has no result"
+                } else {
+                    "has not passed"
+                };
+                format!("The check “{say}” {result}{}", on(host))
+            }),
+        }
+    }
+}
+
+fn on(host: &HostName) -> String {
+    if host.as_str() == LOCAL {
+        String::new()
+    } else {
+        format!(" on {host}")
+    }
+}
+
+fn cause_headline(cause: Option<&Cause>, host: &HostName) -> Option<String> {
+    let on = on(host);
+    Some(match cause? {
+        Cause::IgnoresStop => format!("The service{on} ignores its stop command"),
+        Cause::MissingPrograms => format!("Programs that later steps need are missing{on}"),
+        Cause::LoginRefused => format!("A login is refused{on}"),
+        Cause::DiskFull => format!("A disk is full{on}"),
+        Cause::PermissionDenied => format!("Permission is denied{on}"),
+        Cause::UnusableFile => "The chosen file cannot be used".to_owned(),
+        Cause::TimeLimit { ms } => format!("There was no answer within {}{on}", duration(*ms)),
+        Cause::HostUnreachable { .. } | Cause::ServiceRuns { .. } | Cause::NoResult => return None,
+    })
+}
+
+fn stopped_problem(row: &StepRow) -> Option<(ProblemKind, String)> {
+    let RowStatus::Stopped {
+        why,
+        auto_retry: false,
+    } = &row.status
+    else {
+        return None;
+    };
+    let kind = match row.unknown_check() {
+        Some(_) => ProblemKind::UnknownCheck(row.host.clone()),
+        None => ProblemKind::Stopped(row.host.clone(), row.cause.clone()),
+    };
+    Some((kind, why.clone()))
+}
+
+fn gate_problem(model: &Step, row: &StepRow, now: Stamp) -> Option<(ProblemKind, String)> {
+    let views = row_gates(model, row, now);
+    let gates = views.into_iter().zip(&row.gates).enumerate();
+    let mut overdue = gates.filter(|(_, (view, _))| view.overdue && row.status.is_verifying());
+    // A check that has not run yet, or is passing, needs no decision.
+    overdue.find_map(|(gate, (_, state))| {
+        let seen = state
+            .observation
+            .as_ref()
+            .filter(|seen| seen.finding != Finding::Holds)?;
+        let kind = ProblemKind::Gate {
+            host: row.host.clone(),
+            gate,
+            finding: seen.finding,
+            cause: seen.cause.clone(),
+        };
+        Some((kind, seen.message.clone()))
+    })
+}

@@ -1,0 +1,417 @@
+//! The answers to a problem, with their costs. Only answers that the session accepts are offered.
+
+use super::{
+    AttemptId, Cause, Command, Finding, MissingValue, ProblemKind, RowStatus, Stamp, State,
+    StepState, decide, last_answered_step,
+};
+use runbook::model::{HostName, InputKind, Step, StepId};
+use text::words::count;
+
+/// The output in which a check names the host that has the only good copy of the data.
+pub const ONLY_COPY_OUTPUT: &str = "only_copy";
+
+#[derive(Debug, Clone, PartialEq)]
+pub struct Remedy {
+    pub action: RemedyAction,
+    pub label: String,
+    pub cost: String,
+    pub is_recommended: bool,
+}
+
+#[derive(Debug, Clone, PartialEq)]
+pub enum RemedyAction {
+    /// Do nothing: the session keeps checking.
+    Wait,
+    /// Run the step again on these hosts. It may need its phrase and its secrets again.
+    Retry(Vec<HostName>),
+    Exclude(HostName),
+    StopService(HostName, String),
+    Kill(HostName),
+    CheckAgain(AttemptId),
+    /// Say whether the action has happened.
+    Resolve(AttemptId, bool),
+    EnterValue(MissingValue),
+    Override(HostName, usize),
+    /// Continue without an unknown check. It also needs [`State::waiver_phrase`].
+    Waive(HostName),
+    ChooseAgain(StepId),
+    /// Read the inventory again, after a person has edited it. No command does this.
+    CorrectInventory,
+    ByHand,
+    Skip,
+    Abort,
+}
+
+impl RemedyAction {
+    /// True if a person has to type a reason, or a value.
+    pub fn needs_text(&self) -> bool {
+        !matches!(
+            self,
+            Self::Wait
+                | Self::Retry(_)
+                | Self::StopService(..)
+                | Self::CheckAgain(_)
+                | Self::ChooseAgain(_)
+                | Self::CorrectInventory
+        )
+    }
+
+    /// The commands that carry it out. `typed` is the waiver's phrase.
+    pub fn commands(&self, step: &StepId, text: &str, typed: &str) -> Vec<Command> {
+        let (step, reason) = (step.clone(), text.to_owned());
+        vec![match self.clone() {
+            Self::Wait | Self::CorrectInventory => return Vec::new(),
+            Self::Retry(hosts) => {
+                return hosts
+                    .into_iter()
+                    .map(|host| Command::Retry {
+                        step: step.clone(),
+                        host,
+                    })
+                    .collect();
+            }
+            Self::Exclude(host) => Command::ExcludeHost { host, reason },
+            Self::StopService(host, service) => Command::StopService { host, service },
+            Self::Kill(host) => Command::Kill { step, host, reason },
+            Self::CheckAgain(attempt) => Command::CheckAgain { attempt },
+            Self::Resolve(attempt, happened) => Command::ResolveDoubt {
+                attempt,
+                happened,
+                reason,
+            },
+            Self::EnterValue(MissingValue { name, host, .. }) => Command::EnterValue {
+                step,
+                host,
+                name,
+                value: reason,
+            },
+            Self::Override(host, gate) => Command::Override {
+                step,
+                host,
+                gate,
+                reason,
+            },
+            Self::Waive(host) => Command::Waive {
+                step,
+                host,
+                typed: typed.to_owned(),
+                reason,
+            },
+            Self::ChooseAgain(step) => Command::GoBack {
+                step,
+                reason: "the chosen entry cannot be used".to_owned(),
+            },
+            Self::ByHand => Command::ByHand {
+                step,
+                host: None,
+                reason,
+            },
+            Self::Skip => Command::Skip { step, reason },
+            Self::Abort => Command::Abandon { reason },
+        }]
+    }
+
+    /// An answer that takes a person's word for something is never recommended.
+    fn may_be_recommended(&self) -> bool {
+        !matches!(
+            self,
+            Self::Resolve(..)
+                | Self::Override(..)
+                | Self::Waive(_)
+                | Self::ByHand
+                | Self::Skip
+                | Self::Abort
+        )
+    }
+}
+
+fn remedy(action: RemedyAction, label: impl Into<String>, cost: impl Into<String>) -> Remedy {
+    Remedy {
+        action,
+        label: label.into(),
+        cost: cost.into(),
+        is_recommended: false,
+    }
+}
+
+impl State {
+    /// The first answer is recommended, if it may be.
+    pub(super) fn remedies(
+        &self,
+        step: &StepState,
+        model: &Step,
+        kind: &ProblemKind,
+        now: Stamp,
+    ) -> Vec<Remedy> {
+        let mut remedies = self.own_remedies(step, model, kind);
+        remedies.push(remedy(
+            RemedyAction::Skip,
+            "Skip this step",
+            "the runbook allows it; needs a reason",
+        ));
+        let undoes = match self.open_change_count() {
+            _ if self.passed_point_of_no_return().is_some() => {
+                "cleans up; what is permanent stays".to_owned()
+            }
+            0 => "ends the session; shows first what that does".to_owned(),
+            changes => format!(
+                "undoes {}; shows them first",
+                count(changes as u64, "change")
+            ),
+        };
+        remedies.push(remedy(RemedyAction::Abort, "Abort", undoes));
+        remedies.retain(|remedy| self.accepts(step, model, &remedy.action, now));
+        if let Some(first) = remedies.first_mut() {
+            first.is_recommended = first.action.may_be_recommended();
+        }
+        remedies
+    }
+
+    fn accepts(&self, step: &StepState, model: &Step, action: &RemedyAction, now: Stamp) -> bool {
+        match action {
+            RemedyAction::EnterValue(_) => true,
+            // The front end asks for the confirmation.
+            RemedyAction::Retry(hosts)
+                if step.needs_phrase_again() || step.is_unconfirmed(model) =>
+            {
+                !hosts.is_empty()
+            }
+            RemedyAction::Retry(hosts) if hosts.is_empty() => false,
+            _ => {
+                let commands = action.commands(&step.id, "any reason", &self.waiver_phrase());
+                commands
+                    .first()
+                    .is_none_or(|command| decide(self, now, command).is_ok())
+            }
+        }
+    }
+
+    fn own_remedies(&self, step: &StepState, model: &Step, kind: &ProblemKind) -> Vec<Remedy> {
+        use RemedyAction as Do;
+        let stopped = step.hosts_where(|row| row.status.is_stopped());
+        let retry = |cost: &str| remedy(Do::Retry(stopped.clone()), "Try again", cost);
+        let by_hand = remedy(
+            Do::ByHand,
+            "Do it by hand",
+            "shows the commands; the checks still run",
+        );
+        let inventory = remedy(
+            Do::CorrectInventory,
+            "Correct the inventory",
+            "edit its file, then choose this",
+        );
+        match kind {
+            ProblemKind::SilentHost(host) => self.for_silent_host(step, host),
+            ProblemKind::ServiceRuns { host, service } => vec![
+                remedy(
+                    Do::StopService(host.clone(), service.clone()),
+                    format!("Stop the {service} on {host}"),
+                    "its data stays as it is",
+                ),
+                retry("if you have stopped it yourself"),
+            ],
+            ProblemKind::InDoubt(host, attempt) => vec![
+                remedy(Do::CheckAgain(*attempt), "Check again", "changes nothing"),
+                remedy(
+                    Do::Resolve(*attempt, true),
+                    "It has happened",
+                    "say how you know; it does not run again",
+                ),
+                remedy(
+                    Do::Resolve(*attempt, false),
+                    "It has not happened",
+                    "say how you know; then it can run again",
+                ),
+                self.exclude(host),
+            ],
+            ProblemKind::MissingValue(value) => vec![remedy(
+                Do::EnterValue(value.clone()),
+                "Enter it",
+                "Firstlight cannot check it",
+            )],
+            ProblemKind::UnknownCheck(host) => vec![
+                retry("runs the check again"),
+                remedy(
+                    Do::Waive(host.clone()),
+                    "Continue anyway",
+                    "check it yourself; needs a reason and a phrase",
+                ),
+                inventory,
+            ],
+            ProblemKind::Stopped(host, Some(Cause::IgnoresStop)) => vec![
+                remedy(
+                    Do::Kill(host.clone()),
+                    "End it with SIGKILL",
+                    "a file that it is writing may be incomplete",
+                ),
+                remedy(
+                    Do::Retry(stopped.clone()),
+                    "Wait longer",
+                    "sends the stop command again",
+                ),
+            ],
+            ProblemKind::Stopped(_, Some(Cause::MissingPrograms)) => vec![
+                remedy(
+                    Do::Wait,
+                    "Install them first",
+                    "then choose the next answer",
+                ),
+                remedy(
+                    Do::Retry(stopped.clone()),
+                    "Continue",
+                    "a step that lacks a program will stop",
+                ),
+            ],
+            ProblemKind::Stopped(_, cause) => {
+                let retry = retry(match cause {
+                    Some(Cause::DiskFull) => "after you have freed some space",
+                    Some(Cause::PermissionDenied) => "after you have corrected the permissions",
+                    Some(Cause::LoginRefused) => "reads the password again",
+                    _ => "if the cause is gone",
+                });
+                self.choose_again(model, cause.as_ref())
+                    .into_iter()
+                    .chain([retry, inventory, by_hand])
+                    .collect()
+            }
+            ProblemKind::Gate {
+                host,
+                gate,
+                finding,
+                cause,
+            } => {
+                let may_rerun =
+                    model.idempotent && model.has_changes() && *finding == Finding::Fails;
+                let again = remedy(
+                    Do::Retry(vec![host.clone()]),
+                    "Run the step again",
+                    "the runbook allows that",
+                );
+                let unknown = *finding == Finding::Unknown;
+                let risk = if unknown {
+                    "check it yourself; needs a reason"
+                } else {
+                    "the check FAILS; needs a reason"
+                };
+                let mut remedies = self.choose_again(model, cause.as_ref());
+                remedies.extend(may_rerun.then_some(again));
+                remedies.push(remedy(
+                    Do::Wait,
+                    "Wait longer",
+                    "continues when the check passes",
+                ));
+                remedies.push(remedy(
+                    Do::Override(host.clone(), *gate),
+                    "Continue anyway",
+                    risk,
+                ));
+                remedies.extend(
+                    matches!(cause, Some(Cause::TimeLimit { .. })).then(|| self.exclude(host)),
+                );
+                remedies.push(inventory);
+                remedies
+            }
+        }
+    }
+
+    fn for_silent_host(&self, step: &StepState, host: &HostName) -> Vec<Remedy> {
+        let has_only_copy = self.has_only_copy(host);
+        let cost = if has_only_copy {
+            "it has the only good copy"
+        } else {
+            "continues when it answers"
+        };
+        let mut remedies = vec![
+            self.exclude(host),
+            remedy(RemedyAction::Wait, format!("Wait for {host}"), cost),
+        ];
+        if has_only_copy {
+            remedies.reverse();
+        }
+        // Too few hosts may be left to exclude it.
+        if self.why_cannot_exclude(host).is_some() {
+            let anyway = step.rows.iter().find_map(|row| match row.status {
+                RowStatus::Verifying { .. } => {
+                    let is_unknown = |gate: &super::GateState| {
+                        gate.is_required()
+                            && gate
+                                .observation
+                                .as_ref()
+                                .is_some_and(|seen| seen.finding == Finding::Unknown)
+                    };
+                    Some(RemedyAction::Override(
+                        row.host.clone(),
+                        row.gates.iter().position(is_unknown)?,
+                    ))
+                }
+                _ => row
+                    .unknown_check()
+                    .map(|_| RemedyAction::Waive(row.host.clone())),
+            });
+            remedies.extend(anyway.map(|action| {
+                remedy(
+                    action,
+                    "Continue anyway",
+                    "check it yourself; needs a reason",
+                )
+            }));
+        }
+        remedies
+    }
+
+    fn has_only_copy(&self, host: &HostName) -> bool {
+        let mut outputs = self.outputs.values().flat_map(|by_host| by_host.values());
+        self.passed_point_of_no_return().is_none()
+            && outputs.any(|outputs| {
+                outputs
+                    .get(ONLY_COPY_OUTPUT)
+                    .is_some_and(|name| name == host.as_str())
+            })
+    }
+
+    fn exclude(&self, host: &HostName) -> Remedy {
+        let group = self.inventory().host(host).map(|(group, ..)| group);
+        let (left, all) = group.map_or((0, 0), |group| {
+            (
+                self.included_hosts(group).len(),
+                self.inventory().hosts_of(group).len(),
+            )
+        });
+        let cost = if self.has_only_copy(host) {
+            "LOSES the only good copy".to_owned()
+        } else {
+            format!("{} of {all} hosts are enough", left.saturating_sub(1))
+        };
+        remedy(
+            RemedyAction::Exclude(host.clone()),
+            format!("Continue without {host}"),
+            cost,
+        )
+    }
+
+    /// Goes back to the step that made the last list to choose from, so that the list shows what can be used now.
+    fn choose_again(&self, model: &Step, cause: Option<&Cause>) -> Vec<Remedy> {
+        let chooser =
+            last_answered_step(self, &model.id).filter(|_| cause == Some(&Cause::UnusableFile));
+        let inputs = chooser
+            .iter()
+            .filter_map(|step| self.runbook_step(step))
+            .flat_map(|step| &step.inputs);
+        let listers = inputs.filter_map(|input| match &input.kind {
+            InputKind::Pick { from, .. } => self
+                .runbook()
+                .all_steps()
+                .find(|step| step.registers().any(|register| register == from)),
+            _ => None,
+        });
+        listers
+            .map(|step| {
+                remedy(
+                    RemedyAction::ChooseAgain(step.id.clone()),
+                    "Choose another one",
+                    "reads the list again",
+                )
+            })
+            .collect()
+    }
+}

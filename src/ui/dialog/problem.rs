@@ -1,0 +1,245 @@
+//! The page of a problem: its cause in one sentence, and numbered answers with their costs.
+//!
+//! It opens by itself, and closes when the problem is gone. The keys of the step's own page keep their meaning.
+
+use crossterm::event::{KeyCode, KeyEventKind, KeyModifiers};
+
+use super::{
+    Abandon, DialogContent, DialogKind, DialogOptions, Manual, NewInventory, ReasonFor, Waive,
+    ask_reason,
+};
+use crate::{
+    doc::Doc,
+    handlers::{self, KeyPress, Situation},
+    keymap::KeyContext,
+    model::{self, PageItem},
+    secret, step_keys,
+    theme::TextRole,
+    ui_state::UiState,
+    view::Scene,
+};
+use session::{Problem, ProblemKind, RemedyAction, State};
+
+/// Lines of the host's own message. The step's page has all of it.
+const DETAIL_LINES_MAX: usize = 4;
+
+#[derive(Clone)]
+pub struct ProblemPage {
+    problem: Problem,
+    selected: usize,
+}
+
+impl ProblemPage {
+    /// Opens, updates or closes the page, so that it shows the session's problem.
+    pub fn follow(situation: Situation<'_>, ui: &mut UiState) {
+        let problem = situation
+            .state
+            .problem(situation.now)
+            .filter(|_| situation.is_writing());
+        let Some(problem) = problem else {
+            // Checks of earlier steps hide a problem for a moment.
+            ui.dismissed_problem
+                .take_if(|_| situation.state.rechecking.is_empty());
+            ui.dialog
+                .take_if(|dialog| matches!(dialog.kind, DialogKind::ProblemPage(_)));
+            return;
+        };
+        let is_followed = ui.viewing.is_none()
+            && !ui.shows_details
+            && ui.output.is_none()
+            && ui.open_table().is_none();
+        match ui.dialog.as_mut().map(|dialog| &mut dialog.kind) {
+            Some(DialogKind::ProblemPage(page)) if page.has_same_answers(&problem) => {
+                return page.problem = problem;
+            }
+            // With other answers it is a new page, so that no key confirms what nobody has read.
+            Some(DialogKind::ProblemPage(_)) => {}
+            // A silent host explains why earlier results are unknown.
+            Some(DialogKind::Drift(_)) if matches!(problem.kind, ProblemKind::SilentHost(_)) => {}
+            None if is_followed
+                && !ui.is_leaving
+                && ui.dismissed_problem.as_ref() != Some(&problem.kind) => {}
+            _ => return,
+        }
+        ui.open_dialog(Self {
+            problem,
+            selected: 0,
+        });
+    }
+
+    /// Opens the page again after it was closed. Returns false if there is no problem.
+    pub fn reopen(situation: Situation<'_>, ui: &mut UiState) -> bool {
+        let problem = situation
+            .state
+            .problem(situation.now)
+            .filter(|_| ui.viewing.is_none() && situation.is_writing());
+        ui.dismissed_problem = None;
+        problem
+            .map(|problem| {
+                ui.open_dialog(Self {
+                    problem,
+                    selected: 0,
+                });
+            })
+            .is_some()
+    }
+
+    /// Handles a digit, and passes a letter on to the step's page. Returns false for the keys of a list.
+    pub fn handle_key(situation: Situation<'_>, ui: &mut UiState, pressed: KeyPress) -> bool {
+        let (Some(dialog), KeyCode::Char(key)) = (&mut ui.dialog, pressed.event.code) else {
+            return false;
+        };
+        let DialogKind::ProblemPage(page) = &mut dialog.kind else {
+            return false;
+        };
+        if matches!(key, 'j' | 'k')
+            || pressed.event.modifiers.contains(KeyModifiers::CONTROL)
+            || pressed.event.kind == KeyEventKind::Release
+        {
+            return false;
+        }
+        match key.to_digit(10).map(|number| number as usize) {
+            Some(number) if (1..=page.problem.remedies.len()).contains(&number) => {
+                page.selected = number - 1;
+                dialog.revision += 1;
+            }
+            Some(number) => ui.show_message(&format!("there is no answer {number}")),
+            None => {
+                ui.dialog = None;
+                handlers::handle_key(situation, ui, pressed);
+                Self::follow(situation, ui);
+            }
+        }
+        true
+    }
+
+    fn has_same_answers(&self, other: &Problem) -> bool {
+        let actions = |problem: &Problem| {
+            problem
+                .remedies
+                .iter()
+                .map(|remedy| remedy.action.clone())
+                .collect::<Vec<_>>()
+        };
+        self.problem.kind == other.kind && actions(&self.problem) == actions(other)
+    }
+}
+
+/// The problem as text of this width, for line mode.
+pub fn problem_text(state: &State, problem: &Problem, width: u16) -> String {
+    Doc::render_text(width, |doc| {
+        doc.text(TextRole::Bad, &format!("! {}", problem.headline));
+        write_problem(state, problem, doc, usize::MAX);
+    })
+}
+
+fn write_problem(state: &State, problem: &Problem, doc: &mut Doc, detail_lines: usize) {
+    doc.truncated_text(&problem.detail, detail_lines);
+    doc.gap();
+    write_hosts(state, problem, doc);
+    doc.text(TextRole::Dim, "What do you want to do?");
+    let widest = problem
+        .remedies
+        .iter()
+        .map(|remedy| remedy.label.chars().count())
+        .max()
+        .unwrap_or(0);
+    for (index, remedy) in problem.remedies.iter().enumerate() {
+        let label = format!("{}  {:<widest$}  ", index + 1, remedy.label);
+        let recommended = if remedy.is_recommended {
+            " (recommended)"
+        } else {
+            ""
+        };
+        doc.item(
+            PageItem::ListEntry(index),
+            TextRole::Strong,
+            &label,
+            TextRole::Plain,
+            &format!("{}{recommended}", remedy.cost),
+        );
+    }
+}
+
+fn write_hosts(_: &State, _: &Problem, _: &mut Doc) {}
+
+impl DialogContent for ProblemPage {
+    fn options(&self) -> DialogOptions {
+        DialogOptions {
+            context: KeyContext::Choose,
+            submit_label: "choose",
+            delays_steps: false,
+            ..DialogOptions::FULL_SCREEN
+        }
+    }
+
+    fn show(&self, scene: Scene<'_>, doc: &mut Doc) -> String {
+        *doc = Doc::with_selection(
+            doc.theme,
+            doc.width,
+            Some(PageItem::ListEntry(self.selected)),
+        );
+        doc.text(TextRole::Bad, &self.problem.headline);
+        write_problem(scene.state(), &self.problem, doc, DETAIL_LINES_MAX);
+        format!(
+            "Problem: {}",
+            model::title(scene.state(), &self.problem.step)
+        )
+    }
+
+    fn list_selection(&mut self, _: Situation<'_>) -> Option<(&mut usize, usize)> {
+        Some((&mut self.selected, self.problem.remedies.len()))
+    }
+
+    fn submit(&self, situation: Situation<'_>, ui: &mut UiState) {
+        let Some(action) = self
+            .problem
+            .remedies
+            .get(self.selected)
+            .map(|remedy| remedy.action.clone())
+        else {
+            return;
+        };
+        let step = self.problem.step.clone();
+        let reason = match action {
+            RemedyAction::Exclude(host) => ReasonFor::ExcludeHost(host),
+            RemedyAction::Kill(host) => ReasonFor::Kill(step, host),
+            RemedyAction::Resolve(attempt, happened) => ReasonFor::ResolveDoubt(attempt, happened),
+            RemedyAction::EnterValue(value) => ReasonFor::EnterValue(step, value),
+            RemedyAction::Override(host, gate) => ReasonFor::Override(step, host, gate),
+            RemedyAction::Skip => ReasonFor::Skip(step),
+            RemedyAction::Wait => {
+                return ui.show_message("waiting: this page closes when the problem is gone");
+            }
+            RemedyAction::Waive(host) => return ui.open_dialog(Waive::new(step, host)),
+            RemedyAction::CorrectInventory => return NewInventory::open(ui),
+            RemedyAction::ByHand => return ui.open_dialog(Manual { step, host: None }),
+            RemedyAction::Abort => return ui.open_dialog(Abandon::default()),
+            RemedyAction::Retry(hosts) => {
+                let must_confirm =
+                    model::step(situation.state, &step).is_some_and(|(step, model)| {
+                        step.needs_phrase_again() || step.is_unconfirmed(model)
+                    });
+                return if must_confirm {
+                    step_keys::run(situation, ui);
+                } else {
+                    secret::retry(situation, ui, &step, hosts);
+                };
+            }
+            RemedyAction::StopService(..)
+            | RemedyAction::CheckAgain(_)
+            | RemedyAction::ChooseAgain(_) => {
+                return action
+                    .commands(&step, "", "")
+                    .into_iter()
+                    .for_each(|command| ui.send_and_wait(command));
+            }
+        };
+        ask_reason(situation, ui, reason);
+    }
+
+    fn on_cancelled(&self, ui: &mut UiState) {
+        ui.dismissed_problem = Some(self.problem.kind.clone());
+        ui.show_message("Enter shows the answers to this problem again");
+    }
+}

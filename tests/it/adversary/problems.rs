@@ -1,0 +1,269 @@
+//! The page of each kind of problem, and where its recommended answer leads.
+
+use ratatui::crossterm::event::KeyCode;
+
+use super::{
+    cluster::{TASKS, TASKS_IN_BACKUP},
+    log::ModelContent::{Damaged, Original},
+    looks::HOSTS,
+    mischief::boot,
+    stories::{HEALTHY, SURVIVOR, answers, power_off, story},
+    walk::Simulation,
+};
+use driver::{exit::Exit, plain::current_question};
+use practice::Scenario;
+use session::{Cause, Command, Event, Outcome, Problem, ProblemKind, RemedyAction};
+use ui::ScriptedWizard;
+
+impl Simulation<'_> {
+    fn problem(&self) -> Option<Problem> {
+        self.sim.state.problem(self.sim.now)
+    }
+
+    /// Follows the answers file until there is a problem; `None` at the end of the session.
+    fn next_problem(&mut self, text: &str) -> Option<Problem> {
+        let ended = self.follow_file(text, &|walk| walk.problem().is_some());
+        assert!(
+            ended.is_none() || self.sim.state.is_over(),
+            "{ended:?}\n{}",
+            self.ending()
+        );
+        self.problem()
+    }
+
+    fn take(&mut self, problem: &Problem, action: &RemedyAction) {
+        for command in action.commands(&problem.step, "it was recommended", "") {
+            if self.sim.state.is_current(&problem.step) {
+                drop(self.try_command(&command));
+            }
+        }
+        self.run_next();
+    }
+
+    /// Compares the page in both sizes, and the question of line mode, with the recorded ones.
+    fn assert_pages(&mut self, name: &str) {
+        let mut pages = Vec::new();
+        for size in [(80, 24), (120, 30)] {
+            let mut wizard = ScriptedWizard::default();
+            wizard.size = Some(size);
+            if wizard.screen(self).contains("Changed since") {
+                wizard.press(self, &[KeyCode::Esc]);
+            }
+            pages.push(wizard.screen(self));
+            assert!(
+                pages.last().unwrap().contains("What do you want to do?"),
+                "{name}: {pages:#?}"
+            );
+        }
+        pages.push(
+            current_question(&self.sim.state, self.sim.now)
+                .unwrap()
+                .text,
+        );
+        insta::assert_snapshot!(name, pages.join("\n"));
+    }
+}
+
+fn recommended(problem: &Problem) -> RemedyAction {
+    let found = problem.remedies.iter().find(|remedy| remedy.is_recommended);
+    found
+        .unwrap_or_else(|| panic!("{problem:#?}"))
+        .action
+        .clone()
+}
+
+#[test]
+fn a_silent_host_is_named_once_and_the_others_continue_when_it_answers() {
+    story([Some(Damaged); 3], |walk| {
+        let text = answers(Scenario::CorruptLog);
+        walk.reach(&text, "move-aside");
+        walk.sim.world.machines[1].answers = false;
+        let problem = walk.next_problem(&text).unwrap();
+        assert_eq!(problem.kind, ProblemKind::SilentHost("s2".into()));
+        walk.assert_pages("silent_host");
+        walk.sim.world.machines[1].answers = true;
+        for _ in 0..2_000 {
+            walk.run_next();
+        }
+        assert!(
+            walk.has_started("move-aside") && walk.sim.world.moved.len() == 3,
+            "{}",
+            walk.ending()
+        );
+    });
+}
+
+#[test]
+fn a_returned_host_is_stopped_by_the_recommended_answer() {
+    story([None, None, Some(Original)], |walk| {
+        let text = answers(Scenario::DeadHost);
+        power_off(&mut walk.sim.world, 2);
+        walk.reach(&text, "put-back");
+        boot(&mut walk.sim.world, 2);
+        let problem = walk.next_problem(&text).unwrap();
+        walk.assert_pages("returned_host");
+        walk.take(&problem, &recommended(&problem));
+        walk.end_with(&text, Exit::Done);
+        assert_eq!(walk.sim.world.machines[2].process, None);
+        walk.assert_serves(1, TASKS_IN_BACKUP);
+    });
+}
+
+#[test]
+fn each_cause_of_a_failed_action_has_its_page() {
+    let failed = |why: &str, cause| Outcome::failed(why).with_cause(cause);
+    for (name, step, outcome) in [
+        (
+            "ignores_stop",
+            "stop-schedulers",
+            failed("process 7 still runs", Some(Cause::IgnoresStop)),
+        ),
+        (
+            "disk_full",
+            "initialize",
+            failed(
+                "cannot write /var/lib/aurora: No space left on device",
+                Some(Cause::DiskFull),
+            ),
+        ),
+        (
+            "permission_denied",
+            "set-flags",
+            failed(
+                "cannot write /etc/default: Permission denied",
+                Some(Cause::PermissionDenied),
+            ),
+        ),
+        (
+            "login_refused",
+            "stage",
+            failed("HTTP 401", Some(Cause::LoginRefused)),
+        ),
+        (
+            "unusable_file",
+            "stage",
+            failed("the backup is cut off", Some(Cause::UnusableFile)),
+        ),
+        ("other_failure", "hold", failed("sv exited with 111", None)),
+    ] {
+        story([Some(Damaged); 3], |walk| {
+            let text = answers(Scenario::CorruptLog);
+            walk.reach(&text, step);
+            walk.sim.world.next_outcome = Some(outcome);
+            let problem = walk.next_problem(&text).unwrap();
+            walk.assert_pages(name);
+            walk.take(&problem, &recommended(&problem));
+            walk.end_with(&text, Exit::Done);
+        });
+    }
+}
+
+#[test]
+fn unknown_results_and_failed_checks_have_their_pages() {
+    let text = answers(Scenario::CorruptLog);
+    story([Some(Damaged); 3], |walk| {
+        walk.reach(&text, "move-aside");
+        walk.sim.world.hides_zookeeper = true;
+        walk.next_problem(&text).unwrap();
+        walk.assert_pages("unknown_check");
+    });
+    story([Some(Damaged); 3], |walk| {
+        walk.sim.world.refuses_login = true;
+        walk.next_problem(&text).unwrap();
+        walk.assert_pages("failed_check");
+    });
+    story([Some(Damaged); 3], |walk| {
+        walk.reach(&text, "commit");
+        walk.sim.world.next_outcome = Some(Outcome::InDoubt {
+            why: "the connection broke".to_owned(),
+        });
+        let problem = walk.next_problem(&text).unwrap();
+        assert!(
+            matches!(problem.kind, ProblemKind::InDoubt(..)),
+            "{problem:?}"
+        );
+        walk.assert_pages("in_doubt");
+    });
+}
+
+/// The steps that an undisturbed session starts.
+fn path(logs: [Option<super::log::ModelContent>; 3], text: &str) -> Vec<String> {
+    let mut steps = Vec::new();
+    story(logs, |walk| {
+        walk.follow_file(text, &|_| false);
+        steps.extend(walk.sim.events.iter().filter_map(|(_, event)| match event {
+            Event::StepStarted { step, hosts } if hosts.len() > 1 => Some(step.to_string()),
+            _ => None,
+        }));
+    });
+    steps
+}
+
+/// Each host dies before each step on all hosts. It returns only if the recommended answer is to wait for it.
+#[test]
+fn the_recommended_answers_exclude_only_a_dead_host_and_keep_the_only_good_log() {
+    for (logs, scenario) in [
+        (HEALTHY, Scenario::Healthy),
+        (SURVIVOR, Scenario::LostQuorum),
+    ] {
+        let text = answers(scenario);
+        for (step, dead) in path(logs, &text)
+            .iter()
+            .flat_map(|step| [(step, 0), (step, 1)])
+        {
+            story(logs, |walk| {
+                walk.sim.world.machines[2].has_backup = true;
+                walk.reach(&text, step);
+                let is_known = walk
+                    .sim
+                    .state
+                    .step(&"judge".into())
+                    .is_some_and(session::StepState::is_done);
+                if logs == SURVIVOR && dead == 0 && !is_known {
+                    // Nobody can know what a log has that was never read.
+                    return;
+                }
+                power_off(&mut walk.sim.world, dead);
+                for _ in 0..500 {
+                    let Some(problem) = walk.next_problem(&text) else {
+                        break;
+                    };
+                    let action = recommended(&problem);
+                    match &action {
+                        RemedyAction::Exclude(host) => {
+                            assert_eq!(host.as_str(), HOSTS[dead], "{step}");
+                        }
+                        RemedyAction::Wait
+                            if matches!(problem.kind, ProblemKind::SilentHost(_)) =>
+                        {
+                            boot(&mut walk.sim.world, dead);
+                        }
+                        _ => {}
+                    }
+                    walk.take(&problem, &action);
+                }
+                assert!(
+                    walk.sim.state.is_over() && walk.sim.world.serves(),
+                    "{step}, {dead}: {:?}\n{}",
+                    walk.problem(),
+                    walk.ending()
+                );
+                if logs == SURVIVOR {
+                    assert_eq!(walk.sim.world.tasks, TASKS, "{step}, {dead}");
+                }
+            });
+        }
+    }
+}
+
+#[test]
+fn a_service_is_not_stopped_unless_it_blocks_the_step() {
+    story(HEALTHY, |walk| {
+        walk.reach(&answers(Scenario::Healthy), "decide");
+        let (host, service) = ("s1".into(), "scheduler".to_owned());
+        assert!(
+            walk.try_command(&Command::StopService { host, service })
+                .is_err()
+        );
+    });
+}
