@@ -70,6 +70,51 @@ clocks:
 abandon: >-
   {{ cluster.name }} {{ outputs.verdict.if_left }}.
 
+outline:
+  - title: Prepare
+    items:
+      - { title: Look at the cluster, from: running-tasks }
+      - { title: Decide what to do, from: decide }
+      - { title: Stop the schedulers, from: stop-schedulers }
+  - title: Assess log damage
+    items:
+      - { title: Check every replica, from: replicas-stopped }
+      - { title: Give up the log, from: copies-fail, when: { text: "{{ inputs.survivor }}", is: [restore] } }
+      - { title: Isolate from Mesos, from: block-traffic }
+      - { title: Reinitialize the log, from: move-aside }
+  - title: Restore
+    items:
+      - { title: Write the recovered log, from: set-lost-aside, when: { text: "{{ outputs.verdict.decision }}", is: [survivor] } }
+      - { title: Elect a leader, from: start-initialized }
+      - { title: Choose a backup, from: list-backups }
+      - { title: Stage it on the leader, from: copy-backup }
+      - { title: Commit it, from: commit }
+  - title: Clean up
+    items:
+      - { title: Undo temporary changes, from: stop-for-cleanup }
+      - { title: Start the schedulers, from: start-normal }
+      - { title: Check the result, from: sweep-time }
+
+host_columns:
+  - title: log
+    on: schedulers
+    after:
+      judge: { from: verdict, list: replicas, show: [log] }
+      judge-stopped: { from: final, list: replicas, show: [log] }
+      set-lost-aside: renamed
+      copy-log: recovered
+      move-aside: renamed
+      initialize: new
+      new-leader: restored
+      put-back: ""
+      log-is-meant: { from: meant, list: replicas, show: [log] }
+  - title: flags
+    on: schedulers
+    after: { way-is-open: normal, set-flags: isolated }
+  - title: users
+    on: schedulers
+    after: { block-traffic: blocked }
+
 phases:
   - id: look
     title: Diagnose
@@ -252,12 +297,12 @@ phases:
           {{ outputs.verdict.headline }}.
         expect: >-
           Either you missed something, or you know something that the evidence does not show. Write down which it is. To
-          answer again, press b.
+          answer again, go back (b).
         by_hand: compare your answers with the lines and findings of the steps before
         when: { text: "{{ outputs.verdict.contradicted }}", is: ["yes"] }
         decision:
           headline: The evidence contradicts your answer
-          means: "Check this: {{ outputs.verdict.challenge }}. Firstlight follows the evidence. To correct your answer, press b."
+          means: "Check this: {{ outputs.verdict.challenge }}. Firstlight follows the evidence. To correct your answer, go back (b)."
           table: { from: verdict, list: replicas, show: [host, log, holds] }
           evidence:
             - { step: watch-leader, as: leader }
@@ -474,7 +519,7 @@ phases:
           headline: "SIMULATION: {{ outputs.simulated_loss.kills_text }}"
           means: >-
             This is the cost of committing {{ inputs.simulated.name }}. Whom would you tell, and how? b: try another backup.
-          table: { from: simulated_loss, list: killed_jobs, show: [first, later, job, after, owners] }
+          table: { from: simulated_loss, list: killed_jobs, show: [kills, job, after, owners] }
         danger: reads
         confirm: key
         ends:
@@ -762,7 +807,7 @@ phases:
           headline: "{{ outputs.final.diagnosis }}"
           means: "Every scheduler is stopped. No log has been changed. If you recover the log: {{ outputs.rebuilt.kills_text }}."
           costs: "{{ outputs.rebuilt.costs }}."
-          table: { from: rebuilt, list: killed_jobs, show: [first, later, job, owners] }
+          table: { from: rebuilt, list: killed_jobs, show: [kills, job, owners] }
           evidence: [{ step: replicas-stopped, as: log }]
         danger: reads
         inputs:
@@ -969,6 +1014,10 @@ phases:
           all:
             - { text: "{{ inputs.keep_log }}", is: ["no"] }
             - { text: "{{ outputs.final.decision }}", is: [survivor] }
+        decision:
+          headline: The log can still be recovered. Give it up?
+          warns: true
+          means: A backup loses every later change. The old logs are renamed and kept. To recover the log, go back (b).
         danger: reads
         checklist:
           - id: survivor-considered
@@ -1028,7 +1077,7 @@ phases:
           A scheduler with an empty log kills all tasks that it does not know, as soon as it reaches the Mesos master.
           It must therefore not find the master, must not give up waiting for it, and must not clean up.
         expect: >-
-          Press w first to see which lines change. Firstlight keeps the original. The value is 360mins, because the
+          The preview (w) shows which lines change. Firstlight keeps the original. The value is 360mins, because the
           scheduler refuses 360min. The new master address has a path, and nothing answers there.
         by_hand: |-
           sudo cp -a {{ host.flags_file }} {{ host.flags_file }}.original
@@ -1098,8 +1147,8 @@ phases:
           headline: Reinitialize the replicated log on every host
           means: The old logs are renamed and kept.
           costs: >-
-            {{ session.returned }} IS BACK, and nobody has checked its log. It may be the only good one. Press A to
-            abort: no log has been changed yet, and another session checks all logs.
+            {{ session.unread }} IS BACK, and nobody has checked its log. It may be the only good one. To use it,
+            abort (A): no log has been changed yet, and another session checks all logs.
         danger: destroys
         confirm: { type: "move the log of {{ cluster.name }} aside" }
         undo: inverse
@@ -1416,8 +1465,8 @@ phases:
           means: >-
             Later changes are lost. Aurora kills running tasks that are not in it, and restarts tasks that have ended since.
           costs: >-
-            {{ session.returned }} IS BACK, and nobody has checked its log. It may be the only good one. Press A to
-            abort: another session checks all logs.
+            {{ session.unread }} IS BACK, and nobody has checked its log. It may be the only good one. To use it,
+            abort (A): another session checks all logs.
         danger: reads
         confirm: key
         holds_until: commit
@@ -1476,7 +1525,7 @@ phases:
         decision:
           headline: This backup is {{ outputs.chosen.age }} old, past your limit of {{ inputs.max_backup_age }}
           means: >-
-            Every task that was started since then is killed. To choose another backup, press b. The newest is on top.
+            Every task that was started since then is killed. To choose another backup, go back (b). The newest is on top.
         danger: reads
         checklist:
           - id: owners-told
@@ -1655,18 +1704,18 @@ phases:
         decision:
           headline: Overwrite the log. {{ outputs.doomed.kills_text }}. There is no undo.
           means: >-
-            {{ outputs.doomed.gone_text }} {{ outputs.doomed.unknown_text }} {{ outputs.doomed.goes_on }} Too much? b: choose
-            another backup.
+            {{ outputs.doomed.gone_text }} {{ outputs.doomed.unknown_text }} {{ outputs.doomed.goes_on }}
           costs: >-
-            {{ session.returned }} IS BACK, and nobody has checked its log. It may be the only good one. Press A to
-            abort: another session checks all logs.
-          table: { from: doomed, list: killed_jobs, show: [first, later, job, after, owners] }
+            {{ session.unread }} IS BACK, and nobody has checked its log. It may be the only good one. To use it,
+            abort (A): another session checks all logs.
+          table: { from: doomed, list: killed_jobs, show: [kills, job, after, owners] }
         checklist:
           - id: list-sent
-            text: "The owners have been told (m: file to send)."
+            text: The owners have been told.
             when: { not: { text: "{{ outputs.doomed.kills }}", is: ["0"] } }
         danger: point_of_no_return
-        confirm: { type: "overwrite {{ cluster.name }} and kill {{ outputs.doomed.kills }} tasks" }
+        confirm: { type: "overwrite {{ cluster.name }} and kill {{ outputs.doomed.total }}" }
+        former_phrase: "overwrite {{ cluster.name }} and kill {{ outputs.doomed.kills }} tasks"
         timeout: 300s
         undo: { none: "the log is overwritten. To go back, restore another backup, or the old log by hand" }
         settles: [set-lost-aside, move-aside, stage]
@@ -1850,7 +1899,7 @@ phases:
           scheduler from ever reconciling. A committed backup stays. After an earlier abort, the old logs come back too.
         expect: Each change is undone, and compared with the original. The list is then empty.
         by_hand: >-
-          Press u for the list. Undo by hand what is STILL CHANGED, newest first, and confirm each change there. What is
+          Open the list (u). Undo by hand what is STILL CHANGED, newest first, and confirm each change there. What is
           permanent stays.
         when: { text: "{{ session.changed }}", is: ["yes"] }
         danger: changes
@@ -2133,7 +2182,7 @@ phases:
           headline: Start {{ cluster.name }} normally
           means: "{{ outputs.unknown.when_text }} {{ outputs.unknown.spares }}"
           costs: "{{ outputs.unknown.costs }}."
-          table: { from: unknown, list: killed_jobs, show: [first, later, job] }
+          table: { from: unknown, list: killed_jobs, show: [kills, job] }
           evidence: [{ step: logs-at-rest, as: log }, { step: copy-damaged-logs, as: copy }]
         danger: changes
         confirm: { type: "start {{ cluster.name }}" }
@@ -2228,6 +2277,11 @@ phases:
           The top line counts down to it, if its time is known. You may stop waiting if you give a reason. The report then
           does not say what was lost.
         by_hand: curl -s http://{{ host.http_at }}/vars | grep reconciliation_implicit_runs
+        meanwhile: "{{ outputs.doomed.drain_commands }}"
+        offer:
+          say: pause the resumed update of {{ outputs.doomed.updated_jobs }}
+          aurora: { pause_updates: { url: "{{ host.api_url }}", cluster: "{{ cluster.name }}", updates: "{{ outputs.doomed.updates }}" } }
+          when: { not: { text: "{{ outputs.doomed.updates }}", is: [""] } }
         on: { host: "{{ outputs.final.name }}" }
         when:
           all:
@@ -2306,6 +2360,9 @@ phases:
             - { text: "{{ session.ending }}", is: [none] }
             - { text: "{{ inputs.keep_old_log }}", is: ["no"] }
             - { text: "{{ inputs.keep_log }}", is: ["no"] }
+        decision:
+          headline: Delete the old logs on every host
+          means: They are gone for good. To keep them, skip this step (s).
         danger: destroys
         confirm: { type: "remove the old logs of {{ cluster.name }}" }
         may_skip: true

@@ -40,6 +40,26 @@ commands:
     capture: json
     prints: [seen, state, leader, well, gone, data, revision, keys, version, needed, size]
 
+outline:
+  - title: Prepare
+    items:
+      - { title: Look at the cluster, from: members }
+      - { title: Choose the member, from: choose }
+  - title: Replace
+    items:
+      - { title: Stop it, from: stop }
+      - { title: Rename its data, from: aside }
+      - { title: Add it again, from: file }
+      - { title: Start it, from: start }
+  - title: Clean up
+    items:
+      - { title: Check the result, from: serves }
+
+host_columns:
+  - title: data
+    on: members
+    after: { members: "{{ outputs.member.data }}", aside: renamed, start: copied }
+
 phases:
   - id: look
     title: Check

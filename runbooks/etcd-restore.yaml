@@ -52,6 +52,39 @@ commands:
     capture: json
     prints: [seen, state, leader, well, gone, data, revision, keys, version, needed, size]
 
+outline:
+  - title: Prepare
+    items:
+      - { title: Look at the cluster, from: members }
+      - { title: Decide what to do, from: decide }
+      - { title: Stop the members, from: tools }
+  - title: Assess the damage
+    items:
+      - { title: Read what is left, from: survivors }
+      - { title: Choose what to restore, from: choose }
+  - title: Restore
+    items:
+      - { title: Copy it to each member, from: copy }
+      - { title: Replace the data, from: aside }
+      - { title: Start the members, from: start }
+  - title: Clean up
+    items:
+      - { title: Restart the clients, from: watchers, when: { text: "{{ inputs.source.what }}", is: snapshot } }
+      - { title: Undo temporary changes, from: put-back }
+      - { title: Check the result, from: serves }
+
+host_columns:
+  - title: data
+    on: members
+    after: { members: "{{ outputs.member.data }}", aside: renamed, restore: restored, put-back: "" }
+  - title: revision
+    on: members
+    after:
+      members: "{{ outputs.member.revision }}"
+      survivors: "{{ outputs.survivor.revision }}"
+      aside: ""
+      start: "{{ outputs.after.revision }}"
+
 phases:
   - id: look
     title: Check
@@ -153,8 +186,8 @@ phases:
         by_hand: decide, and write down why
         decision:
           headline: >-
-            {{ cluster.name }}: {{ outputs.seen.with_a_leader }} of {{ outputs.seen.hosts }} members with a leader,
-            {{ outputs.seen.with_their_data }} with data
+            Members that see a leader: {{ outputs.seen.with_a_leader }} of {{ outputs.seen.hosts }}. Members that have their
+            data: {{ outputs.seen.with_their_data }}
           means: "A quorum needs {{ outputs.etcd.most }} members. Nothing has been changed."
           table: { from: seen, list: rows, show: [host, state, data, revision, keys] }
           evidence: [{ step: snapshots, as: snapshots }]
@@ -530,6 +563,11 @@ phases:
           all:
             - { not: { text: "{{ inputs.source.what }}", is: surviving data } }
             - { text: "{{ outputs.marks.marked }}", less_than: "{{ outputs.marks.hosts }}" }
+        decision:
+          headline: Restart the clients that watch {{ cluster.name }}
+          means: >-
+            The revision is lower than before, so they would miss changes. For Kubernetes, restart kube-apiserver, then
+            kube-controller-manager, kube-scheduler and every kubelet.
         danger: reads
         checklist:
           - id: restarted

@@ -183,7 +183,15 @@ pub fn main() -> ExitCode {
 }
 
 fn parse() -> Result<Cli, clap::Error> {
-    let matches = help::command().try_get_matches_from(pasted_args::arguments())?;
+    let args = pasted_args::arguments();
+    let matches = help::command()
+        .try_get_matches_from(&args)
+        .or_else(|error| {
+            let other = super::cluster_arg::other_form(args);
+            other
+                .and_then(|args| help::command().try_get_matches_from(args).ok())
+                .ok_or(error)
+        })?;
     let cli = Cli::from_arg_matches(&matches)?;
     unused_options::warn(&matches);
     Ok(cli)

@@ -33,9 +33,14 @@ pub fn run(names: &[String]) -> anyhow::Result<Exit> {
             continue;
         }
         let problems = if drills::is_surprises_file(&source.bytes) {
-            drills::load_surprises(&source.name, &source.bytes)
-                .err()
-                .unwrap_or_default()
+            let loaded = drills::load_surprises(&source.name, &source.bytes);
+            for warning in loaded
+                .iter()
+                .flat_map(|(_, all)| drills::surprise_warnings(all))
+            {
+                writeln!(out, "{}: warning: {warning}", source.name)?;
+            }
+            loaded.err().unwrap_or_default()
         } else {
             lint_source(&source.name, &source.bytes)
         };

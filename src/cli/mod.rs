@@ -28,6 +28,7 @@ pub(crate) mod practice_system;
 
 // For all commands.
 pub(crate) mod args;
+mod cluster_arg;
 mod help;
 mod pasted_args;
 mod static_binary;

@@ -15,5 +15,6 @@ pub static HOOKS: Hooks = Hooks {
     },
     remaining_repairs: |state, host| super::settle::check_repaired(state, host).err(),
     observer: drills::recorder,
+    debrief: drills::debrief_of,
     build_report: drills::build_report,
 };

@@ -231,6 +231,17 @@ impl DebriefBuilder<'_> {
             }
             Event::HostExcluded { host, .. } => {
                 self.add_reaction(current, at, format!("Exclude {host}"));
+                let has_died = self.drill.happened.iter().any(|surprise| {
+                    surprise.what == super::surprise::SurpriseKind::HostDies
+                        && surprise.host.as_deref() == Some(host.as_str())
+                });
+                let row = current.and_then(|step| self.state.row(step, host));
+                if !has_died && row.is_some_and(|row| !ui::seems_dead(row)) {
+                    self.overrides.push((
+                        self.people.current.clone(),
+                        format!("excluded {host}, although nothing showed that it was dead."),
+                    ));
+                }
             }
             Event::WentBack { step, .. } => {
                 self.add_reaction(
@@ -266,6 +277,11 @@ impl DebriefBuilder<'_> {
             || !inputs.is_empty()
             || !model.checklist.is_empty()
             || matches!(model.confirm, Confirm::Phrase(_));
+        // A procedure of the user may ask nothing: then its first change is the decision.
+        let is_own = matches!(self.drill.system, DrillSystem::Own(_));
+        if is_own && model.has_changes() && self.diagnosis.is_none() {
+            self.diagnosis = Some((model.id.clone(), at));
+        }
         // An earlier confirmation covers it, unless the session was resumed in between.
         if !model.with.is_empty() || !needs_decision {
             if took_ms > COVERED_MS_MAX {
@@ -273,7 +289,6 @@ impl DebriefBuilder<'_> {
             }
             return;
         }
-        let is_own = matches!(self.drill.system, DrillSystem::Own(_));
         let (mut answers, mut is_diagnosis) = (Vec::new(), false);
         for input in inputs {
             let Some(answer) = context.answer(input) else {

@@ -60,7 +60,9 @@ pub use hand_over::adopt_drill;
 pub use list::DrillListFormat;
 pub use report::build_report;
 
-pub use surprise::{is_surprises_file, load_surprises, new_surprises, surprises_schema};
+pub use surprise::{
+    is_surprises_file, load_surprises, new_surprises, surprise_warnings, surprises_schema,
+};
 
 /// Longest wait of a check if there are surprises and no person: a dead host never answers.
 const HEADLESS_WAIT_MAX: Duration = Duration::from_secs(100);
@@ -80,11 +82,11 @@ pub struct DrillArgs {
     /// The people who take part, separated by commas. Without it, you are asked.
     #[arg(long)]
     names: Option<String>,
-    /// More things that go wrong: a file, or one of host-dies, helpful-colleague, damaged-backup, full-disk, next-person, bad-day
-    /// and random.
+    /// More things that go wrong: a file, or host-dies, helpful-colleague, damaged-backup, full-disk, next-person, bad-day
+    /// or random. Join several names with commas.
     #[arg(long, value_name = "FILE|NAME")]
     surprises: Option<String>,
-    /// Start nothing, and print a command for the trainee that does not name the fault.
+    /// Start nothing, and print a command for the trainee that names neither the fault nor an included surprise.
     #[arg(long)]
     prepare: bool,
     /// Recover without a terminal, to try the drill out.
@@ -107,6 +109,10 @@ pub fn run_drill(args: &DrillArgs) -> anyhow::Result<Exit> {
     }
     let mut record = plan_drill(args).map_err(|error| bad_input(format!("{error:#}")))?;
     if args.prepare {
+        record.surprises_from = args
+            .surprises
+            .as_ref()
+            .map(|names| surprise::disguise(names, record.seed));
         print(&format!("{}\n", record.repeat_command()))?;
         return Ok(Exit::Done);
     }
@@ -440,6 +446,11 @@ pub fn start_surprises(sessions: &SessionStore, session: &OpenSession) -> Option
         tell!("firstlight: no more surprises: {error:#}");
         None
     })
+}
+
+/// The debrief for the wizard. [`finish`] reports a record that cannot be read.
+pub fn debrief_of(id: &str) -> Option<String> {
+    debrief_page(&locate::sessions().ok()?, id, false).ok()
 }
 
 /// Prints and saves the debrief, if this session is a drill that is over.

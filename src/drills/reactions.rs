@@ -61,7 +61,16 @@ pub fn list_incidents(
             let reaction = records_since(records, at_ms).find_map(|record| {
                 Some(Reaction {
                     after_ms: elapsed_ms(at_ms, record.at.utc_ms),
-                    description: describe_host_event(&record.event, host.as_str())?,
+                    description: match &record.event {
+                        Event::ExcludedHostObserved {
+                            host: on,
+                            finding: Finding::Holds,
+                            ..
+                        } if on == host && *finding == Finding::Fails => {
+                            format!("Stop the service on {host}")
+                        }
+                        event => describe_host_event(event, host.as_str())?,
+                    },
                 })
             });
             Some(Incident {
@@ -70,7 +79,7 @@ pub fn list_incidents(
                 at_ms: elapsed_ms(began_ms, at_ms),
                 noticed_ms: Some(0),
                 reaction,
-                needs_reaction: true,
+                needs_reaction: *finding == Finding::Fails,
             })
         }
         _ => None,
@@ -188,6 +197,9 @@ fn describe_host_event(event: &Event, host: &str) -> Option<String> {
         Event::HostExcluded { host, .. } => ("Exclude", host),
         Event::HostIncluded { host, .. } => ("Include", host),
         Event::HostRepaired { host, .. } => ("Repair", host),
+        Event::SideActionStarted { host, kind, .. } if kind.stopped_service().is_some() => {
+            ("Stop the service on", host)
+        }
         _ => return None,
     };
     (subject.as_str() == host).then(|| format!("{verb} {host}"))

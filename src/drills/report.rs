@@ -29,6 +29,10 @@ fn drill_section(sessions: &SessionStore, id: &str) -> anyhow::Result<Option<Dri
     };
     let debrief = fs::read_to_string(dir.path().join(DEBRIEF_FILE)).unwrap_or_default();
     Ok(Some(DrillSection {
+        people: record
+            .result
+            .map(|result| result.people)
+            .unwrap_or_default(),
         debrief: debrief.lines().map(str::to_owned).collect(),
         drills: list::comparable_drills(sessions, id, record.system)?,
     }))

@@ -208,8 +208,68 @@ impl SurpriseKind {
     }
 }
 
-/// Reads the surprises that `--surprises` names: a file, an included one, or `random`.
-pub fn find(word: &str, system: &DrillSystem, seed: u64) -> anyhow::Result<Vec<Surprise>> {
+/// Begins a number that stands for included surprises, so that the trainee's command does not name them.
+const DISGUISED: &str = "set-";
+
+/// Replaces names of included surprises by a number. It has one bit for each, mixed with the seed.
+pub fn disguise(names: &str, seed: u64) -> String {
+    let bits = names.split(',').try_fold(0, |bits, name| {
+        Some(bits | 1 << BUILTIN.iter().position(|(known, _)| *known == name)?)
+    });
+    bits.map_or_else(
+        || names.to_owned(),
+        |bits: u64| format!("{DISGUISED}{}", bits ^ seed),
+    )
+}
+
+/// Reads the surprises that `--surprises` names: a file, included ones, or `random`.
+pub fn find(words: &str, system: &DrillSystem, seed: u64) -> anyhow::Result<Vec<Surprise>> {
+    let number = words
+        .strip_prefix(DISGUISED)
+        .and_then(|number| number.parse::<u64>().ok());
+    let names: Vec<&str> = match number.map(|number| number ^ seed) {
+        _ if Path::new(words).exists() => vec![words],
+        Some(bits) => {
+            anyhow::ensure!(
+                (1..1 << BUILTIN.len()).contains(&bits),
+                "{words} belongs to another seed: use the whole command that you were given"
+            );
+            (0..)
+                .zip(BUILTIN)
+                .filter(|(bit, _)| bits >> bit & 1 == 1)
+                .map(|(_, (name, _))| name)
+                .collect()
+        }
+        None => words.split(',').collect(),
+    };
+    let mut all = Vec::new();
+    for name in names {
+        let mut found = find_one(name, system, seed)?;
+        found.retain(|surprise| !all.contains(surprise));
+        all.extend(found);
+    }
+    Ok(all)
+}
+
+/// An included surprise, with the steps and the hosts of etcd. `None` if it has no such step.
+fn for_etcd(mut surprise: Surprise) -> Option<Surprise> {
+    if let SurpriseTrigger::After(step) | SurpriseTrigger::While(step) = &mut surprise.when {
+        let steps = [
+            ("stop-schedulers", "stop"),
+            ("choose-backup", "choose"),
+            ("set-flags", "hold"),
+        ];
+        *step = steps
+            .iter()
+            .find(|(aurora, _)| aurora == step)?
+            .1
+            .to_owned();
+    }
+    surprise.host = surprise.host.map(|host| host.replace('s', "m"));
+    Some(surprise)
+}
+
+fn find_one(word: &str, system: &DrillSystem, seed: u64) -> anyhow::Result<Vec<Surprise>> {
     if let DrillSystem::Own(_) = system
         && [RANDOM, NEXT_PERSON].contains(&word)
     {
@@ -226,6 +286,15 @@ pub fn find(word: &str, system: &DrillSystem, seed: u64) -> anyhow::Result<Vec<S
         })?,
     };
     let (file_system, surprises) = load_surprises(word, &bytes)?;
+    if *system == DrillSystem::Etcd && BUILTIN.iter().any(|(name, _)| *name == word) {
+        anyhow::ensure!(
+            surprises
+                .iter()
+                .all(|surprise| surprise.what != SurpriseKind::DiskFills),
+            "the disks of etcd's practice cluster cannot fill up: choose another surprise than {word}"
+        );
+        return Ok(surprises.into_iter().filter_map(for_etcd).collect());
+    }
     anyhow::ensure!(
         file_system == *system,
         "{word} has surprises for {}, and this drill is for {}",
@@ -233,6 +302,19 @@ pub fn find(word: &str, system: &DrillSystem, seed: u64) -> anyhow::Result<Vec<S
         system.name()
     );
     Ok(surprises)
+}
+
+/// Names the surprises that will have no effect.
+pub fn surprise_warnings(surprises: &[Surprise]) -> Vec<String> {
+    let hosts = |what| {
+        surprises
+            .iter()
+            .filter(move |surprise| surprise.what == what)
+            .filter_map(|surprise| surprise.host.as_ref())
+    };
+    let never_died = hosts(SurpriseKind::HostReturns)
+        .filter(|host| !hosts(SurpriseKind::HostDies).any(|dead| dead == *host));
+    never_died.map(|host| format!("{host} returns, but no surprise lets it die: add host-dies, unless the scenario begins without it")).collect()
 }
 
 /// Why a drill with these surprises needs a person. `None` if Firstlight can play the trainee.
@@ -515,6 +597,26 @@ mod tests {
         ] {
             assert!(problems.contains(expected), "{expected}: {problems}");
         }
+    }
+
+    #[test]
+    fn included_surprises_can_be_combined_disguised_and_used_for_etcd() {
+        let names = "host-dies,damaged-backup";
+        let code = disguise(names, 4711);
+        assert!(!code.contains("dies") && disguise("mine.yaml", 1) == "mine.yaml");
+        let found = find(&code, &DrillSystem::Etcd, 4711).unwrap();
+        assert_eq!(found, find(names, &DrillSystem::Etcd, 4711).unwrap());
+        assert_eq!((found.len(), found[0].host.as_deref()), (2, Some("m3")));
+        assert_eq!(found[1].when, SurpriseTrigger::While("choose".to_owned()));
+        assert!(find(&code, &DrillSystem::Etcd, 1000).is_err());
+    }
+
+    #[test]
+    fn the_return_of_a_host_that_never_died_gets_a_warning() {
+        let mut day = find("bad-day", &DrillSystem::Aurora, 1).unwrap();
+        assert_eq!(surprise_warnings(&day), [""; 0]);
+        day.remove(0);
+        assert!(surprise_warnings(&day)[0].starts_with("s3 returns"));
     }
 
     #[test]

@@ -17,6 +17,7 @@ pub mod corrected_inventory;
 mod debug_log;
 pub mod exit;
 pub mod headless;
+mod host_watch;
 pub mod input_file;
 pub mod intact_copy;
 pub mod locate;
@@ -50,6 +51,8 @@ pub struct Hooks {
     pub remaining_repairs: fn(&State, &HostName) -> Option<String>,
     /// Returns the observer of a person's activity in the session with this directory.
     pub observer: fn(&Path) -> Option<OnActivity>,
+    /// Returns a page to show at the end of the session with this id.
+    pub debrief: fn(&str) -> Option<String>,
     /// Builds the report. The path is the directory of all sessions.
     pub build_report: fn(&Path, &[JournalRecord], &State) -> SessionReport,
 }

@@ -5,7 +5,10 @@ use std::{fmt::Write as _, path::Path};
 use serde_json::{Value, json};
 use thiserror::Error;
 
-use super::output::prefixed;
+use super::{
+    output::prefixed,
+    page::{ColumnAlign, TextPage},
+};
 use engine::journal::{
     JournalError, JournalRecord, SessionListing, SessionStore, StoredStatus, TornTail, utc_text,
 };
@@ -31,7 +34,7 @@ pub enum SessionsError {
     },
 }
 
-/// Lists every session in one line, newest first. Each line begins with the id.
+/// Lists every session in one line, newest first. Each line begins with the id. A terminal gets a table.
 pub fn list_sessions(root: &Path, as_json: bool) -> Result<String, SessionsError> {
     let listings = SessionStore::new(root).list()?;
     if as_json {
@@ -43,6 +46,9 @@ pub fn list_sessions(root: &Path, as_json: bool) -> Result<String, SessionsError
     if listings.is_empty() {
         return Ok(format!("no sessions in {}\n", root.display()));
     }
+    if std::io::IsTerminal::is_terminal(&std::io::stdout()) {
+        return Ok(sessions_table(root, &listings));
+    }
     let lines = listings
         .iter()
         .map(|listing| match remaining_work(root, listing) {
@@ -50,6 +56,37 @@ pub fn list_sessions(root: &Path, as_json: bool) -> Result<String, SessionsError
             None => listing_line(listing, false),
         });
     Ok(lines.collect())
+}
+
+fn sessions_table(root: &Path, listings: &[SessionListing]) -> String {
+    let mut rows = vec![["session", "by", "state"].map(str::to_owned).to_vec()];
+    let mut notes = TextPage::default();
+    for listing in listings {
+        let status = match &listing.status {
+            StoredStatus::Ended { outcome } => text::truncate(&clean::line(outcome), 36, '~'),
+            StoredStatus::Damaged { .. } => "DAMAGED".to_owned(),
+            StoredStatus::Unfinished if listing.held_by.is_some() => "in use".to_owned(),
+            StoredStatus::Unfinished if listing.continued_elsewhere.is_some() => {
+                "not finished on this machine".to_owned()
+            }
+            StoredStatus::Unfinished => "UNFINISHED".to_owned(),
+        };
+        let by = listing
+            .header
+            .as_ref()
+            .map(|header| clean::line(&header.operator));
+        rows.push(vec![listing.id.clone(), by.unwrap_or_default(), status]);
+        if let Some(work) = remaining_work(root, listing) {
+            notes.hanging("! ", &format!("{}: {work}", listing.id));
+        }
+    }
+    let mut page = TextPage::default();
+    page.table(&[ColumnAlign::Left; 3], &rows);
+    format!(
+        "{}\n{}`firstlight brief SESSION` says more.\n",
+        page.text(),
+        notes.text()
+    )
 }
 
 /// Returns whether a session is unfinished, or ended with a host to repair. Other sessions leave nothing to do.

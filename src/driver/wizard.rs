@@ -22,6 +22,7 @@ use ui::{TuiExit, TuiOptions};
 pub async fn run(running: &RunningSession) -> anyhow::Result<Option<Exit>> {
     let (remote, wakes) = ui::wakeup_channel();
     let watching = (running.hooks.watch_cluster)(running);
+    let watching_hosts = crate::host_watch::spawn(running);
     let options = wizard_options(running, wakes);
     let redrawing = tokio::spawn(redraw_after_stops(remote.clone()));
     let (ended, mut end) = oneshot::channel();
@@ -39,6 +40,7 @@ pub async fn run(running: &RunningSession) -> anyhow::Result<Option<Exit>> {
         }
     };
     watching.inspect(JoinHandle::abort);
+    watching_hosts.inspect(JoinHandle::abort);
     redrawing.abort();
     let state = running.state();
     let end = end.context("the wizard crashed")?;
@@ -47,9 +49,17 @@ pub async fn run(running: &RunningSession) -> anyhow::Result<Option<Exit>> {
             running.finish_actions().await;
             Some(running.leave("the terminal is gone").await)
         }
-        _ if state.is_over() => Some(final_exit(&state)),
+        _ if state.is_over() => {
+            tell!("{}", text::clean::line(ui::report::outcome(&state)));
+            Some(final_exit(&state))
+        }
         TuiExit::InventoryChanged => None,
-        TuiExit::Over | TuiExit::Left => Some(Exit::Left),
+        TuiExit::Over | TuiExit::Left => {
+            if let Some(changes) = crate::sessions::remaining_changes(&state) {
+                tell!("{changes}");
+            }
+            Some(Exit::Left)
+        }
     })
 }
 
@@ -97,6 +107,7 @@ fn wizard_options(running: &RunningSession, wakes: ui::Wakeups) -> TuiOptions {
             .then(|| (running.hooks.outage_note)(&state))
             .flatten(),
         report_path: Some(write_report::describe_paths(dir)),
+        debrief: running.hooks.debrief,
         open_table: Some(table_opener(dir)),
         on_activity: (running.hooks.observer)(dir.path()),
         store_secret: Some(Box::new(move |input, secret| {

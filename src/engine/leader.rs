@@ -1,7 +1,11 @@
-//! The current leader for the screen. This is never recorded, and no check uses it.
+//! The current leader and the state of the hosts, for the screen. This is never recorded, and no check uses it.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::{
+    collections::BTreeMap,
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
+};
 
+use runbook::model::HostName;
 use text::units::Stamp;
 
 /// Whether a member of the cluster leads.
@@ -23,6 +27,8 @@ pub enum LeaderPhase {
 pub struct LeaderDisplay {
     /// A description without control characters.
     pub description: String,
+    /// The host that leads.
+    pub host: Option<String>,
     pub phase: LeaderPhase,
     /// Since when.
     pub since: Stamp,
@@ -38,13 +44,41 @@ pub struct LeaderDisplay {
     pub running_members: Option<String>,
 }
 
+/// What a host answered when it was last asked.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct HostSight {
+    /// Whether it answers; `None` if the check failed for another reason.
+    pub answers: Option<bool>,
+    /// Whether its service runs, if that is known.
+    pub runs: Option<bool>,
+    /// When it was asked.
+    pub at: Stamp,
+}
+
+pub type HostSights = BTreeMap<HostName, HostSight>;
+
 /// Shares the leader between threads. Cheap to clone.
 #[derive(Debug, Clone, Default)]
 pub struct SharedLeader {
     latest: Arc<Mutex<(Option<LeaderDisplay>, Option<String>)>>,
+    hosts: Arc<Mutex<HostSights>>,
 }
 
 impl SharedLeader {
+    pub fn set_host(&self, host: HostName, sight: HostSight) {
+        self.hosts
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .insert(host, sight);
+    }
+
+    pub fn hosts(&self) -> HostSights {
+        self.hosts
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .clone()
+    }
+
     /// Replaces the leader.
     pub fn set(&self, status: LeaderDisplay) {
         self.lock().0 = Some(status);

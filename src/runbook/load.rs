@@ -249,6 +249,7 @@ impl Checker<'_> {
             }
         }
         self.check_unique_ids(runbook);
+        self.check_overview(runbook);
     }
 
     fn check_id_and_title(&mut self, id: &str, title: &str, path: &DocPath) {

@@ -14,67 +14,12 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     kind::{Command, Kind},
+    overview::{HostColumn, OfferedAction, OutlineSection},
     raw,
     text::Text,
 };
 
-macro_rules! id_type {
-    ($(#[$meta:meta])* $name:ident) => {
-        $(#[$meta])*
-        #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize, JsonSchema)]
-        #[serde(transparent)]
-        #[schemars(inline, description = "")]
-        pub struct $name(pub String);
-
-        impl $name {
-            /// The id as text.
-            pub fn as_str(&self) -> &str {
-                &self.0
-            }
-        }
-
-        impl From<&str> for $name {
-            fn from(text: &str) -> Self {
-                Self(text.to_owned())
-            }
-        }
-
-        impl std::fmt::Display for $name {
-            fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-                f.write_str(&self.0)
-            }
-        }
-    };
-}
-
-id_type! {
-    /// Names a phase within a runbook.
-    PhaseId
-}
-id_type! {
-    /// Names a step within a runbook.
-    StepId
-}
-id_type! {
-    /// Names an input; unique within a runbook, so that `inputs.NAME` is unambiguous.
-    InputId
-}
-id_type! {
-    /// Names an item to acknowledge or tick.
-    ItemId
-}
-id_type! {
-    /// Names the outputs of an action, so that later steps can use them as `outputs.NAME`.
-    Register
-}
-id_type! {
-    /// Names a group of hosts of the inventory.
-    GroupName
-}
-id_type! {
-    /// Names a host of the inventory; `local` is the engineer's own machine.
-    HostName
-}
+pub use super::ids::{GroupName, HostName, InputId, ItemId, PhaseId, Register, StepId};
 
 /// The engineer's own machine. A step without `on` runs there.
 pub const LOCAL: &str = "local";
@@ -113,6 +58,12 @@ pub struct Runbook {
     pub clocks: Vec<RunbookClock>,
     /// The state of the cluster after an abort, in one sentence. It is shown before someone aborts.
     pub abandon: Option<Text>,
+    /// The wizard's checklist. Without it, each phase is a heading and each step an item.
+    #[serde(default)]
+    pub outline: Vec<OutlineSection>,
+    /// More columns for the wizard's table of hosts.
+    #[serde(default)]
+    pub host_columns: Vec<HostColumn>,
     /// The parts of the procedure, in order.
     pub phases: Vec<Phase>,
 }
@@ -240,6 +191,12 @@ pub struct Step {
     /// How the engineer confirms the step. Needed unless it only reads.
     #[serde(default)]
     pub confirm: Confirm,
+    /// An earlier wording of the phrase. It is accepted too, so that existing answers files stay valid.
+    pub former_phrase: Option<Text>,
+    /// What a person can do while this step waits. Hidden while one of its values is unknown.
+    pub meanwhile: Option<Text>,
+    /// An action that a person can choose while this step waits.
+    pub offer: Option<OfferedAction>,
     /// An earlier confirmation that includes this step: the id of an earlier step, `begin` for the beginning of the
     /// session, or `abandon` for an abort. The engineer is not asked again if everything goes as expected. With a
     /// list, any one of them is enough. Only for steps with `confirm: key`.

@@ -15,6 +15,7 @@ use super::{
         Condition, Confirm, ConfirmedWith, GroupName, Input, InputKind, Register, Runbook, Step,
         Target,
     },
+    overview::HostCell,
     problem::{DocPath, did_you_mean},
     shell,
     template::{self, PlaceholderName, TemplatePart},
@@ -27,7 +28,7 @@ const ROOTS: [&str; 7] = [
     "cluster", "host", "hosts", "inputs", "outputs", "service", "session",
 ];
 /// The names below `session`.
-const SESSION_NAMES: [&str; 10] = [
+const SESSION_NAMES: [&str; 11] = [
     "id",
     "operator",
     "mode",
@@ -38,6 +39,7 @@ const SESSION_NAMES: [&str; 10] = [
     "left_out",
     "back",
     "returned",
+    "unread",
 ];
 
 /// Returns every step in order, with its path.
@@ -151,6 +153,27 @@ impl<'a> NameChecker<'a, '_> {
         // A clock is shown once its time is known, so it can use the results of all steps.
         scope.step = Some(self.steps.len());
         self.check_texts(&runbook.abandon, &root.key("abandon"), &scope);
+        for (path, section) in root.list("outline", &runbook.outline) {
+            for (path, item) in path.list("items", &section.items) {
+                self.find_step(&item.from.0, &path.key("from"));
+                self.check_condition(&item.when, &path.key("when"), &scope);
+            }
+        }
+        for (path, column) in root.list("host_columns", &runbook.host_columns) {
+            self.check_group(&column.on.0, &path.key("on"));
+            let mut scope = scope.clone();
+            scope.row = HostScope::Group(&column.on);
+            for (step, cell) in &column.after {
+                let path = path.key("after").key(&step.0);
+                self.find_step(&step.0, &path);
+                match cell {
+                    HostCell::Text(text) => self.check_texts([text], &path, &scope),
+                    HostCell::Entry(of) => {
+                        self.check_list_source(&of.from, &of.list, "list", &path, &scope);
+                    }
+                }
+            }
+        }
         for (path, clock) in root.list("clocks", &runbook.clocks) {
             self.check_texts([&clock.at], &path.key("at"), &scope);
             self.check_texts(&clock.means, &path.key("means"), &scope);
@@ -232,6 +255,8 @@ impl<'a> NameChecker<'a, '_> {
         if let Confirm::Phrase(phrase) = &step.confirm {
             self.check_texts([phrase], &path.key("confirm").key("type"), &scope);
         }
+        self.check_texts(&step.former_phrase, &path.key("former_phrase"), &scope);
+        self.check_texts(&step.meanwhile, &path.key("meanwhile"), &scope);
 
         scope.row = match &step.on {
             Target::Local => HostScope::None,
@@ -246,6 +271,12 @@ impl<'a> NameChecker<'a, '_> {
         };
         for (path, kind) in path.list("guard", &step.guard) {
             self.check_kind(kind, &path, &scope);
+        }
+        if let Some(offer) = &step.offer {
+            let path = path.key("offer");
+            self.check_kind(&offer.kind, &path, &scope);
+            self.check_texts([&offer.say], &path.key("say"), &scope);
+            self.check_condition(&offer.when, &path.key("when"), &scope);
         }
         if let Some(in_doubt) = &step.in_doubt {
             let path = path.key("in_doubt");

@@ -338,6 +338,12 @@ impl<'a> Planner<'a> {
                 .map(|input| step_context.describe_input(input)),
         );
         let rows = step_context.rows(&step.on);
+        self.push_for_each_row("offers", &rows, Block::List, &|row| {
+            step.offer
+                .iter()
+                .map(|offer| row.describe_kind(&offer.kind))
+                .collect()
+        });
         self.push_for_each_row("refused unless", &rows, Block::List, &|row| {
             step.guard
                 .iter()

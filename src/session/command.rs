@@ -46,6 +46,8 @@ pub enum Command {
     },
     /// Stop a service that must not run, also on an excluded host.
     StopService { host: HostName, service: String },
+    /// Run the action that this step offers while it waits.
+    TakeOffer { step: StepId },
     /// Go back to a completed step. Possible until something has been changed since.
     GoBack { step: StepId, reason: String },
     /// Skip a step.

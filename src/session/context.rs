@@ -485,6 +485,16 @@ impl<'a> RenderContext<'a> {
                     .iter()
                     .filter(|excluded| excluded.has_returned()),
             ),
+            "unread" => {
+                let excluded = self.state.excluded_hosts.iter();
+                let mut unread = excluded
+                    .filter(|excluded| {
+                        excluded.has_returned() && self.state.may_have_best_data(&excluded.host)
+                    })
+                    .peekable();
+                unread.peek().ok_or(LookupError::NotYet)?;
+                join_host_names(unread)
+            }
             "changed" => yes_or_no(self.state.has_changed_anything()),
             "no_way_back" => yes_or_no(self.state.passed_point_of_no_return().is_some()),
             _ => return Err(LookupError::Undefined),

@@ -284,16 +284,17 @@ pub enum Event {
     /// An excluded host is repaired. This event may follow the end of the session.
     #[serde(rename = "host_seen_to")]
     HostRepaired { host: HostName, how: String },
-    /// A service that must not run is about to be stopped, outside of any step.
-    StopRequested {
+    /// An action that a person chose beside the steps is about to run.
+    SideActionStarted {
         attempt: AttemptId,
         host: HostName,
         kind: Kind,
     },
-    /// That stop has ended. `failure` says why the service may still run.
-    StopFinished {
+    /// That action has ended.
+    SideActionFinished {
         host: HostName,
-        failure: Option<String>,
+        succeeded: bool,
+        seen: String,
     },
     /// The session is paused.
     #[serde(rename = "held")]

@@ -45,10 +45,10 @@ mod recovered_results;
 mod remedies;
 mod returned_hosts;
 mod service_changes;
+mod side_action;
 mod silent_hosts;
 mod state;
 mod step_status;
-mod stop_service;
 mod undo;
 mod waiver;
 
@@ -70,7 +70,7 @@ pub use excluded_hosts::{Exclusion, FollowUp, REPAIR_MARKER};
 pub use old_journals::is_said_by_person;
 pub use problem::{Problem, ProblemKind};
 pub use remedies::{ONLY_COPY_OUTPUT, Remedy, RemedyAction};
-pub use stop_service::ServiceStop;
+pub use side_action::{OpenOffer, SideAction};
 
 pub use gate::{GateView, gate_view};
 pub use ids::{AttemptId, UndoId};

@@ -27,6 +27,8 @@ pub enum ProblemKind {
         host: HostName,
         service: String,
     },
+    /// The result of a completed step has changed, so it has to run again.
+    Outdated,
     /// It is unknown whether an action has happened.
     InDoubt(HostName, AttemptId),
     MissingValue(MissingValue),
@@ -60,21 +62,59 @@ impl State {
         })
     }
 
+    /// As [`Self::problem`], for a step that has to run again. Line mode asks for its confirmation directly.
+    pub fn rerun_problem(&self, now: Stamp) -> Option<Problem> {
+        let step = self
+            .current_step()
+            .filter(|step| step.status == StepStatus::Ready && !self.is_paused)?;
+        let model = self.runbook_step(&step.id)?;
+        let why = step
+            .reopen_reason
+            .as_ref()
+            .filter(|_| super::block_reasons(self, &step.id, now).is_empty())?;
+        let kind = ProblemKind::Outdated;
+        Some(Problem {
+            step: step.id.clone(),
+            headline: self.headline(model, &kind),
+            remedies: self.remedies(step, model, &kind, now),
+            detail: text::words::capitalized(why),
+            kind,
+        })
+    }
+
     fn find_problem(
         &self,
         step: &StepState,
         model: &Step,
         now: Stamp,
     ) -> Option<(ProblemKind, String)> {
-        let service_runs = self.unwanted_service().filter(|_| !self.is_busy()).map(|(host, service)| {
-            let failure = self.service_stop.as_ref().filter(|stop| &stop.host == host).and_then(|stop| stop.failure.as_ref());
-            let detail = match (failure, self.exclusion(host)) {
-                (Some(why), _) => format!("It could not be stopped: {why}"),
-                (None, Some(_)) => "It was excluded, so nobody has checked its data. It could outvote the others.".to_owned(),
-                (None, None) => format!("“{}” needs it stopped, and has changed nothing.", model.title),
-            };
-            (ProblemKind::ServiceRuns { host: host.clone(), service: service.to_owned() }, detail)
-        });
+        let service_runs =
+            self.unwanted_service()
+                .filter(|_| !self.is_busy())
+                .map(|(host, service)| {
+                    let failure = self
+                        .current_side_action()
+                        .filter(|stop| &stop.host == host)
+                        .and_then(|stop| stop.result.as_ref()?.as_ref().err());
+                    let detail = match (failure, self.exclusion(host)) {
+                    (Some(why), _) => format!("It could not be stopped: {why}"),
+                    (None, Some(_)) => {
+                        "It was excluded, and still has its old data. It could outvote the others."
+                            .to_owned()
+                    }
+                    (None, None) => format!(
+                        "“{}” needs it stopped, and has changed nothing.",
+                        model.title
+                    ),
+                };
+                    (
+                        ProblemKind::ServiceRuns {
+                            host: host.clone(),
+                            service: service.to_owned(),
+                        },
+                        detail,
+                    )
+                });
         let missing_value = || {
             let value = self
                 .missing_values(&step.id)
@@ -151,13 +191,28 @@ impl State {
             ProblemKind::ServiceRuns { host, service } => {
                 format!("Somebody has started the {service} on {host}")
             }
+            ProblemKind::Outdated => {
+                let stopped = model.action_kinds().find_map(|kind| kind.stopped_service());
+                let changed = self
+                    .drift
+                    .iter()
+                    .find(|drift| drift.step == model.id && drift.finding == Finding::Fails);
+                match stopped.zip(changed) {
+                    Some((service, drift)) => {
+                        format!("The {service} on {} is no longer stopped", drift.host)
+                    }
+                    None => format!("“{title}” has to run again"),
+                }
+            }
             ProblemKind::InDoubt(host, _) => {
                 format!("It is unknown whether “{title}” has happened{}", on(host))
             }
             ProblemKind::MissingValue(value) => format!("“{title}” needs {}", value.describe()),
-            ProblemKind::UnknownCheck(host) => {
-                format!("A check for “{title}” has no result{}", on(host))
-            }
+            ProblemKind::UnknownCheck(host) => cause_headline(
+                self.row(&model.id, host).and_then(StepRow::stop_cause),
+                host,
+            )
+            .unwrap_or_else(|| format!("A check for “{title}” has no result{}", on(host))),
             ProblemKind::Stopped(host, cause) => cause_headline(cause.as_ref(), host)
                 .unwrap_or_else(|| format!("“{title}” has stopped{}", on(host))),
             ProblemKind::Gate {

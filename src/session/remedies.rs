@@ -5,10 +5,12 @@ use super::{
     StepState, decide, last_answered_step,
 };
 use runbook::model::{HostName, InputKind, Step, StepId};
-use text::words::count;
+use text::words::{count, duration};
 
 /// The output in which a check names the host that has the only good copy of the data.
 pub const ONLY_COPY_OUTPUT: &str = "only_copy";
+/// The output in which a check lists the hosts whose data it has read, and cannot recover anything from.
+const USELESS_OUTPUT: &str = "useless";
 
 #[derive(Debug, Clone, PartialEq)]
 pub struct Remedy {
@@ -25,6 +27,9 @@ pub enum RemedyAction {
     /// Run the step again on these hosts. It may need its phrase and its secrets again.
     Retry(Vec<HostName>),
     Exclude(HostName),
+    Include(HostName),
+    /// Confirm a completed step again. No command does this.
+    Rerun,
     StopService(HostName, String),
     Kill(HostName),
     CheckAgain(AttemptId),
@@ -48,6 +53,7 @@ impl RemedyAction {
         !matches!(
             self,
             Self::Wait
+                | Self::Rerun
                 | Self::Retry(_)
                 | Self::StopService(..)
                 | Self::CheckAgain(_)
@@ -60,7 +66,7 @@ impl RemedyAction {
     pub fn commands(&self, step: &StepId, text: &str, typed: &str) -> Vec<Command> {
         let (step, reason) = (step.clone(), text.to_owned());
         vec![match self.clone() {
-            Self::Wait | Self::CorrectInventory => return Vec::new(),
+            Self::Wait | Self::Rerun | Self::CorrectInventory => return Vec::new(),
             Self::Retry(hosts) => {
                 return hosts
                     .into_iter()
@@ -71,6 +77,7 @@ impl RemedyAction {
                     .collect();
             }
             Self::Exclude(host) => Command::ExcludeHost { host, reason },
+            Self::Include(host) => Command::IncludeHost { host, reason },
             Self::StopService(host, service) => Command::StopService { host, service },
             Self::Kill(host) => Command::Kill { step, host, reason },
             Self::CheckAgain(attempt) => Command::CheckAgain { attempt },
@@ -153,6 +160,12 @@ impl State {
             _ if self.passed_point_of_no_return().is_some() => {
                 "cleans up; what is permanent stays".to_owned()
             }
+            _ if let ProblemKind::ServiceRuns { host, .. } = kind
+                && self.exclusion(host).is_some()
+                && self.may_have_best_data(host) =>
+            {
+                format!("if {host} may have better data: a new session reads it")
+            }
             0 => "ends the session; shows first what that does".to_owned(),
             changes => format!(
                 "undoes {}; shows them first",
@@ -189,7 +202,21 @@ impl State {
     fn own_remedies(&self, step: &StepState, model: &Step, kind: &ProblemKind) -> Vec<Remedy> {
         use RemedyAction as Do;
         let stopped = step.hosts_where(|row| row.status.is_stopped());
-        let retry = |cost: &str| remedy(Do::Retry(stopped.clone()), "Try again", cost);
+        let slow = step
+            .rows
+            .iter()
+            .find(|row| row.time_outs > 0 && row.status.is_stopped());
+        let retry = |cost: &str| match slow {
+            Some(row) => remedy(
+                Do::Retry(stopped.clone()),
+                "Wait longer",
+                format!(
+                    "runs it again, for up to {}",
+                    duration(self.time_limit_ms(model, &row.host))
+                ),
+            ),
+            None => remedy(Do::Retry(stopped.clone()), "Try again", cost),
+        };
         let by_hand = remedy(
             Do::ByHand,
             "Do it by hand",
@@ -202,11 +229,21 @@ impl State {
         );
         match kind {
             ProblemKind::SilentHost(host) => self.for_silent_host(step, host),
+            ProblemKind::Outdated => vec![remedy(
+                Do::Rerun,
+                format!("{} again", model.title.trim_end_matches(" again")),
+                "you confirm it first",
+            )],
             ProblemKind::ServiceRuns { host, service } => vec![
                 remedy(
                     Do::StopService(host.clone(), service.clone()),
                     format!("Stop the {service} on {host}"),
                     "its data stays as it is",
+                ),
+                remedy(
+                    Do::Include(host.clone()),
+                    format!("Include {host} again"),
+                    "runs the steps that it missed",
                 ),
                 retry("if you have stopped it yourself"),
             ],
@@ -280,38 +317,47 @@ impl State {
                 finding,
                 cause,
             } => {
-                let may_rerun =
-                    model.idempotent && model.has_changes() && *finding == Finding::Fails;
-                let again = remedy(
-                    Do::Retry(vec![host.clone()]),
-                    "Run the step again",
-                    "the runbook allows that",
-                );
-                let unknown = *finding == Finding::Unknown;
-                let risk = if unknown {
-                    "check it yourself; needs a reason"
-                } else {
-                    "the check FAILS; needs a reason"
-                };
-                let mut remedies = self.choose_again(model, cause.as_ref());
-                remedies.extend(may_rerun.then_some(again));
-                remedies.push(remedy(
-                    Do::Wait,
-                    "Wait longer",
-                    "continues when the check passes",
-                ));
-                remedies.push(remedy(
-                    Do::Override(host.clone(), *gate),
-                    "Continue anyway",
-                    risk,
-                ));
-                remedies.extend(
-                    matches!(cause, Some(Cause::TimeLimit { .. })).then(|| self.exclude(host)),
-                );
+                let mut remedies = self.for_gate(model, (host, *gate), *finding, cause.as_ref());
                 remedies.push(inventory);
                 remedies
             }
         }
+    }
+
+    fn for_gate(
+        &self,
+        model: &Step,
+        (host, gate): (&HostName, usize),
+        finding: Finding,
+        cause: Option<&Cause>,
+    ) -> Vec<Remedy> {
+        use RemedyAction as Do;
+        let may_rerun = model.idempotent && model.has_changes() && finding == Finding::Fails;
+        let again = remedy(
+            Do::Retry(vec![host.clone()]),
+            "Run the step again",
+            "the runbook allows that",
+        );
+        let unknown = finding == Finding::Unknown;
+        let risk = if unknown {
+            "check it yourself; needs a reason"
+        } else {
+            "the check FAILS; needs a reason"
+        };
+        let mut remedies = self.choose_again(model, cause);
+        remedies.extend(may_rerun.then_some(again));
+        remedies.push(remedy(
+            Do::Wait,
+            "Wait longer",
+            "continues when the check passes",
+        ));
+        remedies.push(remedy(
+            Do::Override(host.clone(), gate),
+            "Continue anyway",
+            risk,
+        ));
+        remedies.extend(matches!(cause, Some(Cause::TimeLimit { .. })).then(|| self.exclude(host)));
+        remedies
     }
 
     fn for_silent_host(&self, step: &StepState, host: &HostName) -> Vec<Remedy> {
@@ -357,6 +403,16 @@ impl State {
             }));
         }
         remedies
+    }
+
+    /// False if this session has read the data of this host and found it useless.
+    pub(super) fn may_have_best_data(&self, host: &HostName) -> bool {
+        let mut outputs = self.outputs.values().flat_map(|by_host| by_host.values());
+        !outputs.any(|outputs| {
+            outputs[USELESS_OUTPUT]
+                .as_array()
+                .is_some_and(|hosts| hosts.iter().any(|name| name == host.as_str()))
+        })
     }
 
     fn has_only_copy(&self, host: &HostName) -> bool {

@@ -66,9 +66,11 @@ impl State {
         let stop_command = stop_command.unwrap_or_default();
         // Do not offer an abort during an abort: the engineer already knows, and another session can read the log. Do
         // not offer one after a change that cannot be undone either, because it would lead to the same question.
-        let may_abort = self.end_reason().is_none() && self.passed_point_of_no_return().is_none();
+        let may_abort = self.may_have_best_data(host)
+            && self.end_reason().is_none()
+            && self.passed_point_of_no_return().is_none();
         let abort = if may_abort {
-            "If it may have the good log, press A to abort: another session reads it. Else stop"
+            "If it may have the good log, abort (A): another session reads it. Else stop"
         } else {
             "Stop"
         };
@@ -81,10 +83,11 @@ impl State {
     /// Warns of excluded hosts that have not come back, before a step destroys data. Only the engineer knows
     /// whether one of them has the only good copy. After a change that cannot be undone, the warning comes too late.
     pub fn absent_hosts_warning(&self, model: &Step) -> Option<String> {
-        let away = self
-            .excluded_hosts
-            .iter()
-            .filter(|excluded| excluded.repair_note.is_none() && !excluded.has_returned());
+        let away = self.excluded_hosts.iter().filter(|excluded| {
+            excluded.repair_note.is_none()
+                && !excluded.has_returned()
+                && self.may_have_best_data(&excluded.host)
+        });
         let away: Vec<&str> = away.map(|excluded| excluded.host.as_str()).collect();
         let warns = model.danger >= Danger::Destroys
             && !away.is_empty()
@@ -96,8 +99,8 @@ impl State {
         };
         warns.then(|| {
             format!(
-                "{} {verb} EXCLUDED and not back, and may have the only good copy. To recover with {pronoun}, press A to \
-                 abort, and start again when you have {pronoun} back.",
+                "{} {verb} EXCLUDED and not back, and may have the only good copy. To recover with {pronoun}, abort \
+                 (A), and start again when you have {pronoun} back.",
                 away.join(" and ")
             )
         })
@@ -117,7 +120,7 @@ impl State {
             && (!phase.always || model.starts_service() || requires_all_stopped(model))
     }
 
-    pub(super) fn main_service(&self) -> Option<&str> {
+    pub fn main_service(&self) -> Option<&str> {
         self.runbook().needs.services.first().map(String::as_str)
     }
 }

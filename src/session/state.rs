@@ -10,7 +10,7 @@ use serde_json::Value;
 
 use super::{
     AttemptId, Cause, Exclusion, Finding, RecordedAnswer, RecoveredResult, RenderedGate,
-    ServiceChange, ServiceStop, SessionStart, Stamp, UndoId, UnknownCheck,
+    ServiceChange, SessionStart, SideAction, Stamp, UndoId, UnknownCheck,
 };
 use runbook::{
     inventory::{Inventory, Reach},
@@ -72,8 +72,8 @@ pub struct State {
     pub excluded_hosts: Vec<Exclusion>,
     /// Lost results that checks have recovered, until the engineer has seen them.
     pub recovered_results: Vec<RecoveredResult>,
-    /// The last stop of a service outside of the steps, while it runs or if it has failed.
-    pub service_stop: Option<ServiceStop>,
+    /// The last action that a person chose beside the steps.
+    pub side_action: Option<SideAction>,
     pub is_paused: bool,
     /// The time of the last resume.
     pub resumed_at: Option<Stamp>,
@@ -210,11 +210,13 @@ pub struct StepRow {
     pub has_acted: bool,
     /// How often the result of an action was unknown since the last resume.
     pub doubt_count: u8,
+    /// How often an action has used up its time. Each time doubles the limit of the next try.
+    pub time_outs: u8,
 }
 
 /// How often an action runs again without asking after an unknown result, counted since the last resume. The limit
 /// stops an action that never ends in time.
-const REPEATS_MAX: u8 = 2;
+pub(super) const REPEATS_MAX: u8 = 2;
 
 /// The progress of a step on one host.
 #[derive(Debug, Clone, PartialEq)]
@@ -537,7 +539,7 @@ impl State {
 
     /// True while an action is running.
     pub fn is_busy(&self) -> bool {
-        self.is_stopping_service()
+        self.runs_side_action()
             || self
                 .attempts
                 .values()
@@ -567,6 +569,12 @@ impl State {
         let row = self.row(&attempt.step, &attempt.row_host);
         self.is_idempotent(attempt)
             && row.is_some_and(|row| attempt.undoes.is_some() || row.doubt_count <= REPEATS_MAX)
+    }
+
+    /// The longest time for the next action of a row.
+    pub(super) fn time_limit_ms(&self, model: &Step, host: &HostName) -> u64 {
+        let time_outs = self.row(&model.id, host).map_or(0, |row| row.time_outs);
+        model.timeout_ms.saturating_mul(1 << time_outs.min(10))
     }
 
     /// True if the runbook allows another run of this action.

@@ -233,7 +233,7 @@ pub(super) fn not_ready_reasons(state: &State, step: &StepState, model: &Step) -
     );
     missing.extend(state.excluded_target(model).map(|excluded| {
         format!(
-            "{}, and this step would run there: press b to choose another host",
+            "{}, and this step would run there: go back (b) to choose another host",
             excluded.describe()
         )
     }));

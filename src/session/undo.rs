@@ -130,6 +130,9 @@ fn undo_step(id: &str) -> Step {
             "Open the list of changes (u). Undo each one that is still in place, newest first, and confirm it there.",
         ),
         by_hand_when: None,
+        former_phrase: None,
+        meanwhile: None,
+        offer: None,
         on: Target::Local,
         order: RowOrder::Parallel,
         when: Some(Condition::Is {

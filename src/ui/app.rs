@@ -104,6 +104,8 @@ pub struct TuiOptions {
     pub outage_note: Option<String>,
     /// Path of the report.
     pub report_path: Option<String>,
+    /// Returns the debrief of the session with this id, if it is a drill.
+    pub debrief: fn(&str) -> Option<String>,
     /// Opens tables. Without it, tables cannot be shown.
     pub open_table: Option<OpenTableFn>,
     /// Makes previews. Without it, there are none.
@@ -132,6 +134,7 @@ impl TuiOptions {
             practice_note: None,
             outage_note: None,
             report_path: None,
+            debrief: |_| None,
             open_table: None,
             preview: None,
             reload_inventory: None,
@@ -436,6 +439,9 @@ impl App {
 
     fn handle_state_change(&mut self) {
         self.snapshot = self.snapshots.borrow_and_update().clone();
+        if self.snapshot.state.is_over() && self.ui.debrief.is_none() {
+            self.ui.debrief = (self.options.debrief)(&self.snapshot.state.session.opened.session);
+        }
         self.with_ui(handlers::handle_state_change);
         self.ring_bell_if_needed();
         self.dirty = true;
@@ -553,6 +559,9 @@ impl App {
     }
 
     fn draw(&mut self) -> io::Result<()> {
+        self.ui.hosts = self.leader_board.hosts();
+        // A check that runs out of time causes no event.
+        self.with_ui(crate::dialog::ProblemPage::follow);
         let theme = self.options.theme;
         let situation = Situation {
             state: &self.snapshot.state,
@@ -585,8 +594,7 @@ impl App {
         self.screen
             .set_title(&theme.clean(&window_title::title(self.situation(), &self.ui)))?;
         self.last_frame = Instant::now();
-        let opened_dialog =
-            self.ui.decided.is_some() && self.with_ui(pending_decision::ask_for_phrase);
+        let opened_dialog = self.with_ui(crate::phrase_field::follow);
         (self.dirty, self.urgent) = (opened_dialog, opened_dialog);
         Ok(())
     }

@@ -71,6 +71,8 @@ pub fn is_available(
         Intent::ToggleDetails => is_current && pending_decision::has_decisions(state),
         Intent::Activate => {
             context == KeyContext::Plan
+                || ui.debrief.is_some()
+                || crate::step_keys::enter_runs_step(situation, ui)
                 || on_host
                 || is_current && matches!(selected, Some(PageItem::Question(_)))
         }
@@ -96,6 +98,8 @@ pub fn is_available(
             is_current
                 && (!failed_checks(situation, &step.id).is_empty() || has_unknowns(state, &step.id))
         }
+        Intent::TakeOffer => state.open_offer().is_some(),
+        Intent::Owners => !crate::dialog::owner_messages(state).is_empty(),
         Intent::ByHand => in_steps && !step.is_closed(),
         Intent::Skip => is_current && model.may_skip,
         Intent::ExcludeHost => exclusion::is_available(situation, ui),

@@ -1,6 +1,11 @@
 //! The frame that is being drawn, and functions that divide its area.
 
-use ratatui::{buffer::Buffer, layout::Rect};
+use ratatui::{
+    buffer::Buffer,
+    layout::{Margin, Rect},
+    symbols::border,
+    widgets::{Block, Widget as _},
+};
 
 use crate::{
     doc::Doc,
@@ -49,6 +54,31 @@ impl Canvas<'_> {
             &self.theme.cut(title, width.saturating_sub(2)),
         );
         below(area, 1)
+    }
+
+    /// Draws a border with a title. Returns the area for the contents.
+    pub fn draw_panel(&mut self, area: Rect, title: &str) -> Rect {
+        let theme = self.theme;
+        let [top_left, top_right, bottom_left, bottom_right] =
+            theme.symbol(["╭", "╮", "╰", "╯"], ["+"; 4]);
+        let (vertical, horizontal) = (theme.vertical_bar(), theme.horizontal_bar());
+        let border = border::Set {
+            top_left,
+            top_right,
+            bottom_left,
+            bottom_right,
+            vertical_left: vertical,
+            vertical_right: vertical,
+            horizontal_top: horizontal,
+            horizontal_bottom: horizontal,
+        };
+        Block::bordered()
+            .border_set(border)
+            .border_style(theme.style(TextRole::Dim))
+            .render(area, self.buf);
+        let title = theme.fit(title, area.width.saturating_sub(4).into());
+        self.write(right_of(area, 1), TextRole::Dim, &format!(" {title} "));
+        area.inner(Margin::new(2, 1))
     }
 
     /// Draws a page like [`Doc::draw`], with marks at the right edge if there is more text above or below. Its

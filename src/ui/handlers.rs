@@ -83,8 +83,9 @@ pub fn handle_key(situation: Situation<'_>, ui: &mut UiState, pressed: KeyPress)
         return;
     }
     ui.message = None;
-    ui.decided = None;
-    if dialog::ProblemPage::handle_key(situation, ui, pressed) {
+    if dialog::ProblemPage::handle_key(situation, ui, pressed)
+        || crate::phrase_field::handle_key(situation, ui, pressed)
+    {
         return;
     }
     let context = ui.key_context(situation.state);
@@ -110,7 +111,15 @@ pub fn handle_key(situation: Situation<'_>, ui: &mut UiState, pressed: KeyPress)
         _ if context.is_page() && secret::handle_key(situation, ui, pressed) => {}
         None => {
             ui.message = keymap::step_page_binding(pressed.event)
-                .map(|binding| messages::not_available(binding.label));
+                .map(|binding| messages::not_available(binding.label))
+                .or_else(|| {
+                    Some(format!(
+                        "{} does nothing here; ? lists the keys",
+                        pressed.event.code.as_char().filter(
+                            |_| context.is_page() && !secret::may_be_typed(situation.state)
+                        )?
+                    ))
+                });
         }
         Some(Intent::SelectNumber) => {
             pending_decision::select_number(situation, ui, pressed.event.code);
@@ -187,6 +196,11 @@ pub fn handle_state_change(situation: Situation<'_>, ui: &mut UiState) {
     let current_step = state.current_step().map(|step| step.id.clone());
     if ui.last_current_step != current_step {
         ui.last_current_step = current_step;
+        (ui.closed_phrase, ui.dismissed_problem) = (None, None);
+        ui.dialog.take_if(|dialog| {
+            matches!(&dialog.kind, DialogKind::Run(open) if !state.is_current(&open.step))
+                && dialog.pending_request.is_none()
+        });
         // A refusal on the last step does not apply to the new one.
         ui.message.take_if(|message| message != messages::RESUMED);
         if ui.viewing.is_none() {
@@ -195,7 +209,15 @@ pub fn handle_state_change(situation: Situation<'_>, ui: &mut UiState) {
     }
     let drift_count = state.relevant_drift().count();
     ui.drift_shown = ui.drift_shown.min(drift_count);
-    if drift_count > ui.drift_shown && ui.dialog.is_none() && model::is_in_progress(state) {
+    // A result that is only unknown has its line below the page.
+    let has_changed = state
+        .relevant_drift()
+        .any(|drift| drift.finding == session::Finding::Fails);
+    if has_changed
+        && drift_count > ui.drift_shown
+        && ui.dialog.is_none()
+        && model::is_in_progress(state)
+    {
         ui.drift_shown = drift_count;
         ui.open_dialog(dialog::Drift);
     }
@@ -244,6 +266,11 @@ pub fn handle_intent(situation: Situation<'_>, ui: &mut UiState, intent: Intent)
             ui.output.get_or_insert_default();
             ui.open_dialog(dialog::Search::default());
         }
+        Intent::Checklist => ui.open_dialog(dialog::Checklist::new(situation)),
+        Intent::Owners => dialog::OwnerMessages::open(state, ui),
+        Intent::TakeOffer => dialog::TakeOffer::open(state, ui),
+        Intent::Activate if ui.debrief.is_some() && ui.viewing.is_none() => (ui.shows_details, ui.scroll) = (!ui.shows_details, 0),
+        Intent::Activate if pending_decision::shows_progress(situation, ui) => ui.show_message("Firstlight is working, and needs no answer now"),
         Intent::Palette => ui.open_dialog(dialog::Palette::new(situation, ui)),
         Intent::Help => ui.open_dialog(dialog::Help),
         Intent::Brief => ui.open_dialog(dialog::Brief(report::brief(state, situation.now, true))),

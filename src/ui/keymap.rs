@@ -60,13 +60,13 @@ impl Intent {
 
 commands! {
     Continue "Continue":
-        Run Activate Acknowledge SelectNumber Submit NextField UseAsAnswer;
+        Run Activate Acknowledge SelectNumber Submit NextField UseAsAnswer TakeOffer;
     Understand "See more before you decide":
-        ToggleDetails Evidence Preview OpenTable Output UndoList Drift;
+        Checklist ToggleDetails Evidence Preview OpenTable Output UndoList Drift;
     Trouble "Solve a problem":
         Retry ResolveDoubt Override ByHand DidByHand Skip ExcludeHost ReloadInventory;
     Record "Report and take notes":
-        Note Brief Copy;
+        Note Brief Owners Copy;
     Stop "Stop, go back, leave":
         Pause GoBack Abandon Leave Interrupt Close StepOut;
     Move "Move around":
@@ -197,7 +197,9 @@ table! {
     Acknowledge [' '] [Plan Running] "tick"
         "Accept a consequence; tick or untick an item of the checklist.";
     Activate [Enter] PAGES "open"
-        "Choose the selected answer, or open the selected host or check.";
+        "Go on: choose the selected answer, tick the box, run the step, or open what is selected.";
+    TakeOffer ['P'] RUNNING "offer"
+        "Run the action that a waiting step offers, such as pausing updates. Asks first.";
     ToggleDetails ['m'] RUNNING "more"
         "Show the details of the step, with every command and check. The same key goes back.";
     SelectNumber ['1' '2' '3' '4' '5' '6' '7' '8' '9'] RUNNING "choose"
@@ -220,6 +222,10 @@ table! {
         "Abort the session and undo its changes. Shows first what that would do.";
     Evidence ['e'] STARTED "evidence"
         "Show everything that was found on the selected host or check.";
+    Checklist ['L'] STARTED "checklist"
+        "Show the checklist. Enter opens the steps of an item.";
+    Owners ['O'] STARTED "owners"
+        "Show a message for each owner of a killed task, ready to paste.";
     Skip ['s'] RUNNING "skip"
         "Skip the step, if the runbook allows it. Asks for a reason.";
     Drift ['D'] RUNNING "changed since"
@@ -328,6 +334,8 @@ table! {
         "In a dialog: go to the next field or entry.";
     Close [Esc] DIALOGS "close"
         "Close the dialog without doing anything.";
+    Close [Enter] [Read] "close"
+        "Close a page that only shows a text.";
     Close ['q'] [Output Table Row Read Choose] "close"
         "Close the page or table.";
     Redraw [(ctrl 'l')] EVERYWHERE "redraw"

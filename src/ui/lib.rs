@@ -12,6 +12,7 @@ mod app;
 mod available_keys;
 mod background_colour;
 mod canvas;
+mod checklist;
 mod compose;
 mod correction;
 mod dialog;
@@ -29,6 +30,7 @@ mod model;
 mod mouse;
 mod output_search;
 mod pending_decision;
+mod phrase_field;
 mod pick_list;
 pub mod report;
 mod scripted;
@@ -53,10 +55,11 @@ pub use app::{
     LONG_WAIT, OpenTableFn, PreviewFn, ReloadInventoryFn, RemainingRepairsFn, TuiExit, TuiOptions,
     run,
 };
+pub use checklist::checklist_text;
 pub use correction::{
     commands as corrections, correctable_questions, correctable_step, correctable_step_of_input,
 };
-pub use dialog::{abandon_text, by_hand_text, problem_text, undo_text};
+pub use dialog::{abandon_text, by_hand_text, messages_text, problem_text, undo_text};
 pub use exclusion::seems_dead;
 pub use messages::mode_sentence;
 pub use pending_decision::{Offer, decision_question, offers, proposed_answer};
@@ -65,7 +68,7 @@ pub use svg::snapshot_svg;
 pub use terminal::restore_terminal;
 pub use theme::{Colours, SymbolSet, Theme};
 pub use view::{
-    RECORD_WIDTH, awaited_check, cluster_text, evidence_text, offers_text, page_text,
-    question_text, tables_text,
+    RECORD_WIDTH, awaited_check, cluster_text, evidence_text, meanwhile_text, offers_text,
+    page_text, question_text, table_hosts, tables_text,
 };
 pub use wakeup::{UiWaker, Wakeups, wakeup_channel};

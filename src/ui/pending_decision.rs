@@ -4,14 +4,14 @@ use super::{
     correction,
     handlers::{KeyPress, Situation},
     messages,
-    model::{self, DONE, PageItem},
+    model::{self, PageItem},
     selection::{self, selected_item},
     step_keys,
     ui_state::{QuestionId, UiState},
 };
 use crossterm::event::KeyCode;
 use runbook::model::{
-    Confirm, ConfirmedWith, Danger, DecisionScreen, Input, InputId, InputKind, Step, StepId,
+    ConfirmedWith, Danger, DecisionScreen, Input, InputId, InputKind, Step, StepId,
 };
 use session::{
     Command, GivenAnswer, RecordedAnswer, RenderContext, State, StepDisplayStatus, StepState,
@@ -104,14 +104,13 @@ fn followed_step<'a>(state: &'a State, ui: &UiState) -> Option<(&'a StepState, &
         .filter(|_| !ui.shows_details && ui.viewing.is_none() && model::is_in_progress(state))
 }
 
-/// The decision on the screen. Steps that run again or are already confirmed do not ask.
+/// The decision on the screen. A step that is already confirmed asks only if it runs again.
 pub fn pending_decision<'a>(situation: Situation<'a>, ui: &UiState) -> Option<PendingDecision<'a>> {
     let state = situation.state;
     let (step, model) = followed_step(state, ui)?;
     let decision = model.decision.as_ref()?;
     if step.status != StepStatus::Ready
-        || step.reopen_reason.is_some()
-        || ui.confirmations.confirmed.covers(state, model)
+        || step.reopen_reason.is_none() && ui.confirmations.confirmed.covers(state, model)
     {
         return None;
     }
@@ -347,13 +346,15 @@ pub fn accept_answer(situation: Situation<'_>, ui: &mut UiState, pending: Pendin
     let (state, id) = (situation.state, &pending.step.id);
     match selected_item(situation, ui) {
         Some(PageItem::Correction(earlier)) => correction::open_dialog(state, ui, earlier),
+        _ if step_keys::is_open_box_selected(situation, ui) => {
+            step_keys::acknowledge(situation, ui);
+        }
         None if is_undecided(situation, ui) => ui.show_message(messages::CHOOSE_AN_ANSWER),
         Some(PageItem::Offer(input, value))
             if let Some(question) = decision_question(state, pending.model)
                 && !(state.answers.contains_key(&input)
                     && current_answer(state, question).as_ref() == Some(&value)) =>
         {
-            ui.decided = Some(id.clone());
             answer_then_run(ui, id, vec![(input, given_for_offer(question, value))]);
         }
         _ => step_keys::run(situation, ui),
@@ -366,33 +367,6 @@ pub fn given_for_offer(question: &Input, value: String) -> GivenAnswer {
         InputKind::Pick { .. } => GivenAnswer::Pick(value),
         _ => GivenAnswer::Text(value),
     }
-}
-
-/// Asks for the phrase of the step to which the chosen answer leads, because that is one decision for the engineer. The
-/// page of that step must be visible completely, and nothing else may have run in between. Returns whether it asks.
-pub fn ask_for_phrase(situation: Situation<'_>, ui: &mut UiState) -> bool {
-    let state = situation.state;
-    let Some(pending) = pending_decision(situation, ui) else {
-        return false;
-    };
-    let Some(decided) = ui.decided.take_if(|id| *id != pending.step.id) else {
-        return false;
-    };
-    let between = state
-        .position(&decided)
-        .and_then(|from| state.steps.get(from + 1..state.position(&pending.step.id)?));
-    let is_direct = between.is_some_and(|steps| steps.iter().all(|step| step.status != DONE));
-    let was_visible = ui
-        .visible_question
-        .is_some_and(|(visible, _)| Some(visible) == pending.question_id(state));
-    let needs_phrase = pending.runs_step() && matches!(pending.model.confirm, Confirm::Phrase(_));
-    if !(is_direct && was_visible && needs_phrase && ui.dialog.is_none() && ui.output.is_none()) {
-        return false;
-    }
-    step_keys::run(situation, ui);
-    // No key was pressed for this step, so only its dialog may open.
-    ui.requests.clear();
-    ui.dialog.is_some()
 }
 
 /// Records answers, then runs the step.

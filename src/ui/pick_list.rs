@@ -278,10 +278,10 @@ fn describe_change(part: &str) -> String {
         return part.to_owned();
     }
     let counts = counts.join(" and ");
-    match rest.split_once(" since ") {
-        Some((what, since)) => format!("{what}: {counts}, since {since}"),
-        None => format!("{rest}: {counts}"),
-    }
+    let (what, since) = rest.split_at(rest.find(" since ").unwrap_or(rest.len()));
+    let is_one = counts.starts_with("1 ") && !counts.contains(" and ");
+    let what = what.strip_suffix('s').filter(|_| is_one).unwrap_or(what);
+    format!("{counts} {what}{since}")
 }
 
 fn cell(entry: &Value, name: &str) -> String {
@@ -399,7 +399,7 @@ mod tests {
         for (given, expected) in [
             (
                 "+4 tasks, +2 -1 updates, ~1 hosts since the previous one",
-                "tasks: 4 more, updates: 2 more and 1 fewer, hosts: 1 changed, since the previous one",
+                "4 more tasks, 2 more and 1 fewer updates, 1 changed host since the previous one",
             ),
             (
                 "nothing changed since the previous one",
@@ -407,7 +407,7 @@ mod tests {
             ),
             (
                 "-1,200 tasks since the previous one",
-                "tasks: 1,200 fewer, since the previous one",
+                "1,200 fewer tasks since the previous one",
             ),
             ("", ""),
         ] {

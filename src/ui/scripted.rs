@@ -10,7 +10,7 @@ use ratatui::{
 
 use crate::{
     handlers::{self, KeyPress, Situation, UiRequest},
-    pending_decision::ask_for_phrase,
+    phrase_field,
     theme::Theme,
     ui_state::UiState,
     view::{Scene, StaticInfo, draw},
@@ -48,6 +48,7 @@ impl ScriptedWizard {
             let area = Rect::new(0, 0, columns, lines);
             let mut buffer = Buffer::empty(area);
             let situation = situation(session, &self.output);
+            crate::dialog::ProblemPage::follow(situation, &mut self.ui);
             let scene = Scene {
                 situation,
                 ui: &self.ui,
@@ -56,7 +57,7 @@ impl ScriptedWizard {
             };
             let layout = draw(scene, area, &mut buffer);
             self.ui.record_frame(layout, self.clock);
-            if !ask_for_phrase(situation, &mut self.ui) {
+            if !phrase_field::follow(situation, &mut self.ui) {
                 return text_of(&buffer);
             }
         }

@@ -88,6 +88,14 @@ pub fn selected_item(situation: Situation<'_>, ui: &UiState) -> Option<PageItem>
     if open.is_some() || pending_decision::is_undecided(situation, ui) {
         return open.cloned();
     }
+    // If the questions need no answer, Enter has to go on with the step.
+    let is_optional = |id| model::input(situation.state, id).is_some_and(|input| input.optional);
+    if let Some(PageItem::Question(id)) = items.first()
+        && is_optional(id)
+        && let Some(row) = items.iter().find(|item| item.host().is_some())
+    {
+        return Some(row.clone());
+    }
     items.into_iter().find(
         |item| !matches!(item, PageItem::Question(id) if secret::is_secret(situation.state, id)),
     )

@@ -132,6 +132,7 @@ pub fn activate(situation: Situation<'_>, ui: &mut UiState) {
     }
     match selected_item(situation, ui) {
         _ if enter_runs_step(situation, ui) => run(situation, ui),
+        _ if is_open_box_selected(situation, ui) => acknowledge(situation, ui),
         Some(PageItem::Question(id)) => match evidence_files::table_for_input(situation.state, &id)
         {
             Some(file) => table_viewer::open(ui, file, Some(id)),
@@ -185,7 +186,19 @@ pub fn enter_runs_step(situation: Situation<'_>, ui: &UiState) -> bool {
     let is_ready = ui.shown_step(situation.state).is_some_and(|(step, _)| {
         step.status == StepStatus::Ready && situation.state.is_current(&step.id)
     });
-    is_ready && selected_item(situation, ui).is_none_or(|item| item.host().is_some())
+    is_ready
+        && selected_item(situation, ui)
+            .is_none_or(|item| item.host().is_some() || matches!(item, PageItem::ChecklistItem(_)))
+        && !is_open_box_selected(situation, ui)
+}
+
+/// True if the selected item is a box of the current step that is not ticked yet.
+pub fn is_open_box_selected(situation: Situation<'_>, ui: &UiState) -> bool {
+    let step = situation
+        .state
+        .current_step()
+        .filter(|_| ui.viewing.is_none());
+    matches!((selected_item(situation, ui), step), (Some(PageItem::ChecklistItem(id)), Some(step)) if !step.ticked.contains(&id))
 }
 
 /// Accepts the selected consequence or ticks the selected item, and selects the next one that is open.

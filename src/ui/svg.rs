@@ -1,4 +1,4 @@
-//! Draws a frame as an SVG picture for the documentation. Every cell has a fixed position, so the columns fit with any
+//! Draws frames as an SVG picture for the documentation. Every cell has a fixed position, so the columns fit with any
 //! font.
 
 use ratatui::{
@@ -6,7 +6,7 @@ use ratatui::{
     style::{Color, Modifier},
 };
 
-use crate::compose::only_if;
+use crate::compose::{JoinDisplay, only_if};
 
 const CELL_WIDTH: usize = 9;
 const CELL_HEIGHT: usize = 19;
@@ -14,19 +14,23 @@ const MARGIN: usize = 14;
 const BACKGROUND: &str = "#16181d";
 const FOREGROUND: &str = "#d8dee9";
 
-/// Draws a frame as an SVG picture. Screen readers get the title.
-pub fn snapshot_svg(buffer: &Buffer, title: &str) -> String {
-    let columns = usize::from(buffer.area.width);
-    let width = columns * CELL_WIDTH + 2 * MARGIN;
-    let height = usize::from(buffer.area.height) * CELL_HEIGHT + 2 * MARGIN;
-    let mut body = String::new();
-    for (row, cells) in buffer.content.chunks(columns.max(1)).enumerate() {
-        let mut left = MARGIN;
-        for run in cells.chunk_by(|cell, next| cell_style(cell) == cell_style(next)) {
-            body += &elements(run, left, MARGIN + row * CELL_HEIGHT);
-            left += run.len() * CELL_WIDTH;
-        }
-    }
+/// How long each frame of an animation is shown.
+const FRAME_SECONDS: usize = 4;
+
+/// Draws frames of one size as a picture that shows them in turn. Screen readers get the title. A viewer that does not
+/// animate shows the first frame.
+pub fn snapshot_svg(frames: &[Buffer], title: &str) -> String {
+    let area = frames.first().map(|buffer| buffer.area).unwrap_or_default();
+    let width = usize::from(area.width) * CELL_WIDTH + 2 * MARGIN;
+    let height = usize::from(area.height) * CELL_HEIGHT + 2 * MARGIN;
+    let groups = frames.iter().enumerate().map(|(index, buffer)| {
+        let display = |shown| if shown == index { "inline" } else { "none" };
+        format!(
+            "<g display=\"{}\"><animate attributeName=\"display\" values=\"{}\" dur=\"{}s\" repeatCount=\"indefinite\"/>\n{}</g>\n",
+            display(0), (0..frames.len()).map(display).joined(";"), frames.len() * FRAME_SECONDS, frame(buffer)
+        )
+    });
+    let body = groups.joined("");
     format!(
         "<svg xmlns=\"http://www.w3.org/2000/svg\" viewBox=\"0 0 {width} {height}\" width=\"{width}\" \
          height=\"{height}\" role=\"img\">\n<title>{}</title>\n\
@@ -35,6 +39,22 @@ pub fn snapshot_svg(buffer: &Buffer, title: &str) -> String {
          xml:space=\"preserve\">\n{body}</g>\n</svg>\n",
         escaped(title)
     )
+}
+
+fn frame(buffer: &Buffer) -> String {
+    let mut body = String::new();
+    for (row, cells) in buffer
+        .content
+        .chunks(buffer.area.width.max(1).into())
+        .enumerate()
+    {
+        let mut left = MARGIN;
+        for run in cells.chunk_by(|cell, next| cell_style(cell) == cell_style(next)) {
+            body += &elements(run, left, MARGIN + row * CELL_HEIGHT);
+            left += run.len() * CELL_WIDTH;
+        }
+    }
+    body
 }
 
 /// Neighbouring cells with the same style become one text that is stretched to their width.

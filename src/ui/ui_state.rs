@@ -33,8 +33,12 @@ pub struct UiState {
     pub last_current_step: Option<StepId>,
     /// Confirmations that also cover later steps.
     pub confirmations: ConfirmationTracker,
-    /// The decision that the engineer has just made, until the next page is on the screen.
-    pub decided: Option<StepId>,
+    /// The position of the step whose phrase field the engineer has closed, to use other keys.
+    pub closed_phrase: Option<usize>,
+    /// What the hosts answered last.
+    pub hosts: engine::HostSights,
+    /// The debrief, once a drill is over.
+    pub debrief: Option<String>,
     /// True while the page of the step is shown instead of its decision.
     pub shows_details: bool,
     /// The question that was last visible to its end, and since when. Keys pressed before that were not meant for it.
@@ -106,8 +110,6 @@ pub struct FrameLayout {
     pub page_height: usize,
     /// First visible line of the page.
     pub page_scroll: usize,
-    /// The end of the page's text: its first column, and the row below its last line.
-    pub page_end: (u16, u16),
     /// Lines of the whole page.
     pub page_lines: usize,
     /// First and last line of each item that can be selected.

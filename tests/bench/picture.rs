@@ -1,11 +1,6 @@
-//! Draws `assets/screen.svg`: the screen of a real run, not of a mock-up. Run it with `cargo bench picture`.
-//!
-//! This starts a practice cluster, runs the wizard against it on a pty, and captures the screen at
-//! the first decision, the diagnosis. All files are below [`PLACE`], whose name may appear in the
-//! picture, and are removed afterwards. The picture changes with the runbook and the wizard, and
-//! the times in it differ from run to run.
+//! Records `assets/screen.svg`: the screens of a real drill, as an animation. Run it with `cargo bench picture`.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use portable_pty::CommandBuilder;
 use ratatui::{
@@ -15,17 +10,29 @@ use ratatui::{
 };
 
 use crate::pty::{Pty, Result};
-use practice::{Cluster, Options, SPEED_DEFAULT, Scenario};
 use ui::snapshot_svg;
 
-const PLACE: &str = "/var/tmp/firstlight";
 const PICTURE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/assets/screen.svg");
-const SIZE: (u16, u16) = (96, 26);
+const SIZE: (u16, u16) = (120, 30);
 const TITLE: &str =
-    "The wizard on a practice cluster: the diagnosis, the findings, and the possible answers";
-
-/// Where the program is run from.
-const OWN: &str = "/var/tmp/firstlight/bin/firstlight";
+    "A drill: the diagnosis, a host that dies, the commit, the wait, and the debrief";
+/// A text to wait for, the keys to type, and whether the screen is a frame. Enter follows each.
+const SCRIPT: [(&str, &str, bool); 12] = [
+    ("and starts the session", "", false),
+    ("What do you want to do?", "", true),
+    ("confirm: stop", "stop practice", false),
+    ("Continue without s3", "", true),
+    ("Exclude this host", "", false),
+    ("confirm: move", "move the log of practice aside", false),
+    ("Which backup?", "", true),
+    ("tick the box", "", false),
+    ("[x]", "overwrite practice and kill 7 tasks", true),
+    ("confirm: start", "start practice", false),
+    ("[P] pause", "", true),
+    ("DEBRIEF", "", true),
+];
+/// The wizard ignores an Enter that comes before a person could have read the screen.
+const READING_TIME: std::time::Duration = std::time::Duration::from_secs(1);
 
 /// The program that `cargo bench` builds, or the build that `FIRSTLIGHT_BENCH_PROGRAM` names.
 fn program() -> PathBuf {
@@ -34,54 +41,32 @@ fn program() -> PathBuf {
 }
 
 pub fn run() -> Result<()> {
-    let place = Path::new(PLACE);
-    // Fails if the directory exists, so that nothing that was there before gets removed.
-    std::fs::create_dir(place).map_err(|error| format!("making {PLACE}: {error}"))?;
-    let made = picture(place);
-    std::fs::remove_dir_all(place)?;
-    std::fs::write(PICTURE, made?)?;
+    let place = tempfile::tempdir()?;
+    let mut command = CommandBuilder::new(program());
+    command.args([
+        "drill",
+        "--scenario",
+        "corrupt-log",
+        "--surprises",
+        "host-dies",
+        "--names",
+        "on-call",
+    ]);
+    command.env("XDG_STATE_HOME", place.path());
+    let mut pty = Pty::start(command, SIZE)?;
+    let mut frames = Vec::new();
+    for (text, keys, is_frame) in SCRIPT {
+        pty.shows(text)?;
+        pty.send(keys)?;
+        std::thread::sleep(READING_TIME);
+        frames.extend(is_frame.then(|| buffer(pty.screen().screen())));
+        pty.send("\r")?;
+    }
+    pty.send("q")?;
+    pty.shows("debrief: ")?;
+    std::fs::write(PICTURE, snapshot_svg(&frames, TITLE))?;
     println!("wrote {PICTURE}");
     Ok(())
-}
-
-fn picture(place: &Path) -> Result<String> {
-    // The program's path appears on the screen, in the cluster's commands.
-    std::fs::create_dir(place.join("bin"))?;
-    std::fs::copy(program(), OWN)?;
-    let options = Options {
-        machines: None,
-        dir: Some(place.join("practice")),
-        scenario: Scenario::CorruptLog,
-        schedulers: 3,
-        seed: 1,
-        speed: SPEED_DEFAULT,
-        zookeeper: false,
-        hide_scenario: false,
-        program: PathBuf::from(OWN),
-    };
-    let cluster = Cluster::create(&options)?;
-    let walked = cluster
-        .start()
-        .map_err(Into::into)
-        .and_then(|()| walk(place, &cluster));
-    cluster.down()?;
-    walked
-}
-
-fn walk(place: &Path, cluster: &Cluster) -> Result<String> {
-    let mut command = CommandBuilder::new(OWN);
-    command.args(["start", "--cluster"]);
-    command.arg(cluster.inventory_path());
-    command.env("XDG_STATE_HOME", place);
-    command.env("USER", "ada");
-    command.env_remove("SUDO_USER");
-    let mut pty = Pty::start(command, SIZE)?;
-    pty.shows("and starts the session")?;
-    pty.send("\r")?;
-    pty.shows("What do you want to do?")?;
-    // The screen is stable after the next tick of the wizard's clocks.
-    pty.shows("step 00:02")?;
-    Ok(snapshot_svg(&buffer(pty.screen().screen()), TITLE))
 }
 
 /// Converts the screen to a ratatui buffer.

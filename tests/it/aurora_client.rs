@@ -798,7 +798,7 @@ async fn again(
             .await
             .map(drop),
         ApiMethod::MaintenanceStatus => client.maintenance_status(&["h"]).await.map(drop),
-        ApiMethod::CommitRecovery => return None,
+        ApiMethod::CommitRecovery | ApiMethod::PauseJobUpdate => return None,
     })
 }
 

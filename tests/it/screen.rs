@@ -78,9 +78,23 @@ pub fn program(args: &[&str], state: &Path) -> CommandBuilder {
 /// Returns the hint for Enter if the screen shows a decision: Enter then answers it, or runs the step.
 pub fn decision_hint(text: &str) -> Option<&'static str> {
     let keys = text.lines().rev().find(|line| !line.trim().is_empty())?;
-    ["Enter choose", "Enter continue", "Enter run  "]
-        .into_iter()
-        .find(|offered| keys.contains(offered))
+    [
+        "[Enter] choose",
+        "[Enter] continue",
+        "[Enter] run  ",
+        "[Enter] tick",
+    ]
+    .into_iter()
+    .find(|offered| keys.contains(offered))
+}
+
+/// The part of a line that belongs to the page, without the checklist and the borders.
+pub fn in_page(line: &str) -> &str {
+    line.trim_end_matches([' ', '│'])
+        .rsplit('│')
+        .next()
+        .unwrap_or_default()
+        .trim()
 }
 
 impl Terminal {
@@ -155,6 +169,14 @@ impl Terminal {
         std::thread::sleep(POLL_INTERVAL);
     }
 
+    /// Closes the field for a phrase, so that letters are commands.
+    #[track_caller]
+    pub fn leave_field(&mut self) {
+        self.wait("type to confirm: ");
+        self.press("\u{1b}");
+        self.wait("Enter, then type");
+    }
+
     /// Types into a dialog, and confirms once the text is visible.
     #[track_caller]
     pub fn confirm(&mut self, typed: &str) {
@@ -178,37 +200,35 @@ impl Terminal {
             let phrase = text
                 .lines()
                 .find_map(|line| line.split_once("type to confirm: "));
-            if let Some((_, phrase)) = phrase {
+            if text.contains("[Enter] tick the box") {
+                self.press("\r");
+                self.wait_until_gone("[Enter] tick the box");
+            } else if let Some((_, phrase)) = phrase {
+                let phrase = in_page(phrase);
                 // Keys that arrive before the dialog is drawn are refused. So clear the input, type the phrase, and
                 // confirm once it is visible.
-                let typed = format!("> {}", phrase.trim());
+                let typed = format!("> {phrase}");
                 self.press("\u{15}");
-                self.press(phrase.trim());
+                self.press(phrase);
                 let late = Instant::now() + PHRASE;
                 while Instant::now() < late
-                    && !self
-                        .text()
-                        .lines()
-                        .any(|line| line.trim_matches([' ', '│']) == typed)
+                    && !self.text().lines().any(|line| in_page(line) == typed)
                 {
                     std::thread::sleep(POLL_INTERVAL);
                 }
                 self.press("\r");
-                self.wait_until_gone("type to confirm: ");
+                self.wait_until_gone(&typed);
             } else if text.contains("─ Changed since ─")
-                || text.lines().any(|line| line.trim() == "Esc close")
+                || text.lines().any(|line| line.trim() == "[Esc] close")
             {
                 self.press("\u{1b}");
-            } else if text.contains("irst tick ") {
-                // The first item is the selected one.
-                self.press(" ");
             } else if text.contains("no answer is recommended here") {
                 // The user has to choose. The first answer continues the session.
                 self.press("1");
                 self.wait_until_gone("no answer is recommended here");
             } else if text.contains("PgDn shows it") {
                 self.press("\u{1b}[6~");
-            } else if let Some(offered) = ["Enter run it", "Enter do it"]
+            } else if let Some(offered) = ["[Enter] run it", "[Enter] do it"]
                 .iter()
                 .find(|words| text.contains(**words))
             {
@@ -219,18 +239,6 @@ impl Terminal {
                 self.wait_until_gone(offered);
             } else if text.contains("r shows what will run") || text.contains("r runs it") {
                 self.press("r");
-            } else if text.contains("Run it again on which host?") {
-                self.press("\r");
-                self.wait_until_gone("Run it again on which host?");
-            } else if text.contains("FAILED: ")
-                && text
-                    .lines()
-                    .last()
-                    .is_some_and(|keys| keys.contains("R run again"))
-            {
-                // Retry an action that was refused because a host was briefly unreachable.
-                self.press("R");
-                std::thread::sleep(POLL_INTERVAL);
             }
             std::thread::sleep(POLL_INTERVAL);
         }

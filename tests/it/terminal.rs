@@ -268,7 +268,7 @@ fn resized_while_it_runs(terminal: &mut Terminal, go: &Path) {
         text.contains("1.3 Wait for") && text.contains("r shows what will run")
     });
     terminal.press("r");
-    terminal.wait("Enter run it");
+    terminal.wait("[Enter] run it");
     terminal.press("\r");
     terminal.wait("runs  ");
     for round in 0..80u16 {
@@ -277,7 +277,7 @@ fn resized_while_it_runs(terminal: &mut Terminal, go: &Path) {
     // Only the output after the resizes is checked.
     terminal.reset_screen((30, 100));
     terminal.until("a whole frame", |text| {
-        text.contains("runs  ") && text.contains("q leave") && text.contains("attic")
+        text.contains("runs  ") && text.contains("[q] leave") && text.contains("attic")
     });
     // A key that arrives together with a resize works like any other.
     for cols in 101..109 {

@@ -2,15 +2,13 @@
 //! size. The tests then check the cluster itself, not the program's messages.
 
 use std::{
-    collections::BTreeSet,
     path::{Path, PathBuf},
     process::Command,
-    time::{Duration, Instant},
 };
 
 use rustix::process::Signal;
 
-use crate::screen::{PROGRAM, Terminal, decision_hint, program};
+use crate::screen::{PROGRAM, Terminal, decision_hint, in_page, program};
 use practice::Cluster;
 
 pub struct Home(tempfile::TempDir);
@@ -129,12 +127,8 @@ impl Drop for Home {
 
 /// Returns whether the screen shows the decision with this headline.
 pub fn shows_decision(text: &str, headline: &str) -> bool {
-    let heading = |line: &str| {
-        line.rsplit('│')
-            .next()
-            .is_some_and(|right| right.trim_start().starts_with(headline))
-    };
-    decision_hint(text).is_some() && text.lines().any(heading)
+    let asks = decision_hint(text).is_some() || text.contains("type to confirm: ");
+    asks && text.lines().any(|line| in_page(line).starts_with(headline))
 }
 
 /// Returns whether the screen shows that every log was renamed, or already shows the next question.
@@ -199,7 +193,8 @@ fn a_recovery_in_the_wizard_survives_a_typo_and_a_kill() {
     terminal.wait("is not the phrase");
     terminal.press("\u{15}");
     terminal.confirm("stop practice");
-    terminal.wait("✓ Stop every");
+    terminal.wait("type to confirm: move");
+    terminal.leave_field();
     terminal.press("n");
     terminal.confirm("the pager woke me");
     terminal.follow_until(is_moved);
@@ -211,6 +206,7 @@ fn a_recovery_in_the_wizard_survives_a_typo_and_a_kill() {
     terminal.press("\r");
     terminal.wait("resumed: ");
     terminal.follow_until(|text| shows_decision(text, "Overwrite the log"));
+    terminal.leave_field();
     terminal.press("t");
     terminal.wait("what happens to each task");
     terminal.press("\u{1b}");
@@ -288,87 +284,54 @@ const WORDS_MAX: usize = 700;
 fn a_recovery_takes_few_decisions_keys_and_words() {
     let home = Home::new();
     let mut terminal = home.open((24, 80));
-    let (mut decisions, mut keys, mut lines) = (BTreeSet::new(), 0, BTreeSet::new());
-    let (mut words, mut seen) = (0, Vec::new());
-    let end = Instant::now() + Duration::from_mins(4);
+    let (mut pages, mut keys) = (Vec::new(), 0);
     loop {
-        let text = terminal.text();
-        assert!(Instant::now() < end, "{text}");
-        // A line counts when it first appears. A changed number does not make a new line.
-        let body = text.lines().count().saturating_sub(1);
-        // Skip the lines for waiting and progress, because their number depends on the speed of the machine.
-        let passes = |line: &&str| {
-            line.trim().starts_with(['◐', '◓', '◑', '◒', '✓', '·'])
-                || line.trim().starts_with("waits for: ")
-        };
-        for line in text.lines().take(body).skip(3).filter(|line| !passes(line)) {
-            // Symbols and progress figures do not make a new line either.
-            let signs = |char: char| char.is_ascii_digit() || "◐◓◑◒✓·▸[x ]".contains(char);
-            let same = line
-                .trim_matches(signs)
-                .split("   ")
-                .next()
-                .unwrap_or_default();
-            let same: String = same.chars().filter(|char| !char.is_ascii_digit()).collect();
-            if lines.insert(same.trim().to_owned()) {
-                seen.push(line.to_owned());
-                words += line
-                    .split_whitespace()
-                    .filter(|word| word.chars().any(char::is_alphabetic))
-                    .count();
-            }
-        }
+        let text = terminal.until("a decision or the end", |text| {
+            [
+                "and starts the session",
+                "[Enter] choose",
+                "type to confirm: ",
+                "The session is over",
+            ]
+            .iter()
+            .any(|words| text.contains(words))
+        });
         if text.contains("The session is over") {
             break;
         }
-        if shows_decision(&text, "The cluster goes back to the moment of a backup") {
-            assert!(
-                !text.contains("! s"),
-                "a prepared leader is as it should be: {text}"
-            );
-        }
-        let headline = text
+        // Without the lines about the cluster, the table of hosts and the keys.
+        let body = text
             .lines()
-            .skip(3)
-            .find(|line| !line.trim().is_empty())
-            .unwrap_or_default()
-            .trim()
-            .to_owned();
+            .skip(if pages.is_empty() { 2 } else { 3 })
+            .take_while(|line| !line.starts_with('╭') && !line.starts_with(" ["));
+        let page = body.collect::<Vec<_>>().join("\n");
+        if text.contains("[Enter] tick") {
+            terminal.press("\r");
+            terminal.wait("[x]");
+            keys += 1;
+        }
         if let Some((_, phrase)) = text
             .lines()
             .find_map(|line| line.split_once("type to confirm: "))
         {
             terminal.press(phrase.trim());
             terminal.wait(&format!("> {}", phrase.trim()));
-            terminal.press("\r");
-            keys += 1;
-            terminal.until("the phrase is taken", |text| {
-                !text.contains("type to confirm: ")
-            });
-        } else if text.contains("[ ]") && text.contains("space tick") {
-            terminal.press(" ");
-            keys += 1;
-            terminal.wait("[x]");
-        } else if text.contains("and starts the session") || decision_hint(&text).is_some() {
-            decisions.insert(headline.clone());
-            terminal.press("\r");
-            keys += 1;
-            terminal.until("it goes on", |text| {
-                !text.contains(&headline) || text.contains("type to confirm: ")
-            });
         }
-        std::thread::sleep(Duration::from_millis(60));
+        terminal.press("\r");
+        keys += 1;
+        let headline = page.trim().lines().next().unwrap().to_owned();
+        terminal.until("it goes on", |text| !text.contains(&headline));
+        pages.push(page);
     }
-    println!(
-        "{}\n{} decisions, {keys} keys outside of phrases, {words} words",
-        seen.join("\n"),
-        decisions.len()
-    );
-    assert!(
-        decisions.len() <= 6 && keys <= 20 && words <= WORDS_MAX,
-        "{decisions:#?}\n{keys} keys, {words} words\n{}",
-        seen.join("\n")
-    );
+    let all = pages.join("\n");
+    let words = all
+        .split_whitespace()
+        .filter(|word| word.contains(char::is_alphabetic))
+        .count();
+    // The first page only starts the session.
+    let decisions = pages.len() - 1;
+    println!("{all}\n{decisions} decisions, {keys} keys outside of phrases, {words} words");
+    assert!(decisions <= 6 && keys <= 12 && words <= WORDS_MAX);
     terminal.press("q");
     assert_eq!(terminal.code(), 0);
 }

@@ -190,7 +190,7 @@ fn marked_rows_of_a_saved_table_become_the_answer() {
     terminal.wait("process will be KILLED");
     // Cancel, go back to the rows, and try again.
     terminal.press("\x1b");
-    terminal.wait("space mark");
+    terminal.wait("[space] mark");
     assert_eq!(answer(place.path()), None);
     terminal.press("t");
     terminal.wait("Answer with these rows?");

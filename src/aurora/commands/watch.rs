@@ -77,6 +77,7 @@ fn placeholder_status(description: String, tone: LeaderPhase) -> LeaderDisplay {
     let now = system_clock();
     LeaderDisplay {
         description,
+        host: None,
         phase: tone,
         since: now,
         began_earlier: false,
@@ -104,6 +105,10 @@ fn leader_status(history: &LeaderHistory) -> Option<LeaderDisplay> {
         .filter(|_| tone == LeaderPhase::Unknown);
     Some(LeaderDisplay {
         description: clean::line(span.status.summary()),
+        host: match &span.status {
+            LeaderStatus::Advertised(host) | LeaderStatus::Elected(host) => Some(host.clone()),
+            _ => None,
+        },
         phase: tone,
         since: span.from,
         began_earlier: !span.is_start_known,

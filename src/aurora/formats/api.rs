@@ -50,11 +50,13 @@ pub enum ApiMethod {
     GetJobUpdateSummaries,
     /// Maintenance of hosts.
     MaintenanceStatus,
+    /// Pauses a job update. From 0.6.
+    PauseJobUpdate,
 }
 
 impl ApiMethod {
     /// Every method.
-    pub const ALL: [Self; 15] = [
+    pub const ALL: [Self; 16] = [
         Self::StageRecovery,
         Self::QueryRecovery,
         Self::DeleteRecoveryTasks,
@@ -70,6 +72,7 @@ impl ApiMethod {
         Self::GetQuota,
         Self::GetJobUpdateSummaries,
         Self::MaintenanceStatus,
+        Self::PauseJobUpdate,
     ];
 
     /// Name in messages.
@@ -90,6 +93,7 @@ impl ApiMethod {
             Self::GetQuota => "getQuota",
             Self::GetJobUpdateSummaries => "getJobUpdateSummaries",
             Self::MaintenanceStatus => "maintenanceStatus",
+            Self::PauseJobUpdate => "pauseJobUpdate",
         }
     }
 
@@ -104,6 +108,7 @@ impl ApiMethod {
             Self::StageRecovery
             | Self::QueryRecovery
             | Self::DeleteRecoveryTasks
+            | Self::PauseJobUpdate
             | Self::MaintenanceStatus => Some(2),
             Self::CommitRecovery
             | Self::UnloadRecovery
@@ -117,7 +122,7 @@ impl ApiMethod {
     /// Returns the feature that a release needs for this call; `None` if all releases have it.
     pub const fn required_feature(self) -> Option<Feature> {
         match self {
-            Self::GetJobUpdateSummaries => Some(Feature::JobUpdates),
+            Self::PauseJobUpdate | Self::GetJobUpdateSummaries => Some(Feature::JobUpdates),
             _ => None,
         }
     }

@@ -74,6 +74,15 @@ fields! {
             /// Cluster name.
             cluster: Text,
         },
+        /// Pause job updates, if they are rolling.
+        PauseUpdates {
+            /// Base URL.
+            url: Text,
+            /// Cluster name.
+            cluster: Text,
+            /// The output `updates` of `impact`.
+            updates: Text,
+        },
         /// Check: what is staged.
         ///
         /// Outputs:
@@ -185,6 +194,7 @@ impl Spec for Aurora {
                 ..ChangeSpec::new("replaces the whole state of the scheduler")
             },
             Self::Backup { .. } => ChangeSpec::new("requests a backup"),
+            Self::PauseUpdates { .. } => ChangeSpec::new("pauses job updates"),
             Self::Staged { .. } | Self::Ready { .. } | Self::Committed { .. } => return None,
         })
     }
@@ -217,6 +227,7 @@ impl Spec for Aurora {
                 format!("commitRecovery() in {cluster}, {tasks} tasks staged")
             }
             Self::Backup { .. } => format!("performBackup() in {cluster}"),
+            Self::PauseUpdates { updates, .. } => format!("pauseJobUpdate({updates}) in {cluster}"),
             Self::Staged { tasks, digest, .. } => {
                 let same = text_if(digest.is_some(), ", the same tasks as before");
                 format!(
@@ -331,6 +342,10 @@ impl ActionImpl for Aurora {
                 caller.commit(tasks.as_str(), digest.as_ref()).await
             }
             Aurora::Backup { .. } => caller.backup().await,
+            Aurora::PauseUpdates { updates, .. } => {
+                caller.verify_identity().await?;
+                super::aftermath::pause_updates(&caller.client, updates.as_str()).await
+            }
             _ => not_an_action(),
         }
     }
@@ -405,7 +420,7 @@ fn refusal_before_change(error: ClientError) -> ActionError {
 }
 
 /// Converts the error of a changing call.
-fn change_error(error: ClientError) -> ActionError {
+pub(super) fn change_error(error: ClientError) -> ActionError {
     let is_in_doubt = match error {
         ClientError::Status { status, .. } => status >= 500,
         ClientError::NotThrift { .. }
@@ -425,6 +440,7 @@ fn url_and_cluster(aurora: &Aurora) -> (&Text, &Text) {
     | Aurora::DeleteStaged { url, cluster, .. }
     | Aurora::Commit { url, cluster, .. }
     | Aurora::Backup { url, cluster }
+    | Aurora::PauseUpdates { url, cluster, .. }
     | Aurora::Staged { url, cluster, .. }
     | Aurora::Ready { url, cluster, .. }
     | Aurora::Committed { url, cluster, .. }) = aurora;

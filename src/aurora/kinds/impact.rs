@@ -11,6 +11,7 @@ use std::{
 };
 
 use super::{
+    aftermath::{drain_commands, owner_messages, resumed},
     api::{api_url, fetch_staged_tasks},
     backups::{decode_file, read_with_digest},
     earlier_outputs::own_stops,
@@ -39,6 +40,10 @@ fields! {
     /// - `verdict`, `headline`, `warnings`, `framework_id`
     /// - `kills`, `starts`, `kept`, `unknown`, `running`: numbers of tasks. `kills` are those of the first implicit
     ///   reconciliation. If the master does not list every task, `kills` is `at least N` or `an unknown number of`
+    /// - `total`: all killed tasks, for a phrase, such as `7 tasks`
+    /// - `messages`: a `text` for each owner (`to`), which the wizard offers
+    /// - `updates`, `updated_jobs`: the updates that resume, for `pause_updates`, and their jobs; `drain_commands`: how to
+    ///   end the drains that resume
     /// - `unknown_text`: what is unknown, with the tasks on unreachable agents
     /// - `kills_text`: the tasks killed first, the tasks killed later, and the total
     /// - `killed_jobs`: the jobs of these tasks, with `first`, `later` and `after` (`GONE` if the job itself is lost)
@@ -77,6 +82,11 @@ outputs! {
         headline: String,
         kills: Value,
         kills_text: String,
+        total: String,
+        messages: Vec<Value>,
+        updates: String,
+        updated_jobs: String,
+        drain_commands: String,
         unknown_text: String,
         goes_on: String,
         starts: u64,
@@ -190,7 +200,7 @@ impl Probe for Impact {
         let confirmed = confirmed.map(|text| KillCount::parse(text.as_str()));
         let report = summary_report(&impact, kills, confirmed.transpose()?);
         let mut details = Vec::new();
-        let mut outputs = build_outputs(&impact, kills);
+        let mut outputs = build_outputs(&impact, kills, &context.env.inventory.cluster);
         // A check that only compares with the confirmed number keeps no evidence.
         if self.kills_at_most.is_none() {
             outputs.files = Some(save_evidence(context, &impact, &prediction, &mut details).await);
@@ -323,7 +333,7 @@ pub(super) fn framework_refusal(entry: &Value, live: &LiveSide) -> Option<String
     refusal(&assess(&side, live))
 }
 
-fn build_outputs(impact: &Assessment, kills: KillCount) -> Outputs {
+fn build_outputs(impact: &Assessment, kills: KillCount, cluster: &str) -> Outputs {
     let counts: BTreeMap<&str, u64> = impact
         .counts
         .nonzero()
@@ -361,6 +371,7 @@ fn build_outputs(impact: &Assessment, kills: KillCount) -> Outputs {
             "owners": job.owners,
         })
     });
+    let updates = resumed(&impact.reverted.updates);
     Outputs {
         besides: clean::line(format!("{later}{going_on}").trim()),
         gone: gone.iter().take(GROUPS_MAX).cloned().collect(),
@@ -369,6 +380,14 @@ fn build_outputs(impact: &Assessment, kills: KillCount) -> Outputs {
         verdict: json!(impact.verdict),
         headline: clean::line(impact.headline()),
         kills: kills.to_output(),
+        total: kills.total_with(impact.counts.get(TaskFate::PendingRuns)),
+        messages: owner_messages(cluster, &affected, &gone),
+        updated_jobs: updates
+            .iter()
+            .filter_map(|name| name.split(' ').next())
+            .joined(", "),
+        updates: updates.join(","),
+        drain_commands: drain_commands(cluster, &resumed(&impact.reverted.maintenance)),
         kills_text: impact.describe_kills(),
         unknown_text: describe_unknowns(impact),
         goes_on: going_on.trim().to_owned(),
@@ -506,10 +525,12 @@ pub(super) fn join_owners(mut owners: Vec<String>, without_owner: usize) -> Stri
     let more = owners.len().saturating_sub(OWNERS_SHOWN_MAX);
     owners.truncate(OWNERS_SHOWN_MAX);
     owners.extend((more > 0).then(|| format!("{more} more")));
-    owners.extend(
-        (without_owner > 0)
-            .then(|| format!("the owners of {without_owner} jobs without a contact")),
-    );
+    owners.extend((without_owner > 0).then(|| {
+        format!(
+            "the owners of {} without a contact",
+            text::words::count(without_owner as u64, "job")
+        )
+    }));
     owners.iter().joined_or(", ", "nobody")
 }
 

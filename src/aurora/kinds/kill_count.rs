@@ -40,6 +40,15 @@ impl KillCount {
         }
     }
 
+    /// Returns these tasks and those that are killed later, to complete "kill …".
+    pub fn total_with(self, later: u64) -> String {
+        match self {
+            Self::Exact(kills) => text::words::count(kills + later, "task").replace(',', ""),
+            Self::AtLeast(kills) => format!("{AT_LEAST}{}", Self::Exact(kills).total_with(later)),
+            Self::Unknown => format!("{UNKNOWN_NUMBER} tasks"),
+        }
+    }
+
     /// Returns the number, or words that fit in its place in "kill … tasks".
     pub fn to_output(self) -> Value {
         match self {

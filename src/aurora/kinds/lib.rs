@@ -1,5 +1,6 @@
 //! Actions and checks for Aurora and Mesos, and their shared code.
 
+mod aftermath;
 mod api;
 mod backup;
 mod backups;

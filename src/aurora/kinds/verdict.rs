@@ -28,6 +28,7 @@ fields! {
     /// - `copy_loses`: what is lost if the last good copy is written to the others
     /// - `if_left`: what happens to the cluster if nothing is done
     /// - `host`, `path`: the replica that the decision is about, and its log
+    /// - `only_copy`, `useless`: the host with the last good log, and the hosts whose logs were read and are lost
     /// - `initialize`: `yes` or `no`
     /// - `replicas`: a table with `host`, `log`, `holds` and `fit`
     /// - `flapping`, `messages`, `damaged`: the evidence's answer to each question, `yes`, `no` or `unsure`; `seen` has
@@ -78,6 +79,7 @@ outputs! {
         host: String,
         /// The host with the last good copy; see `session::ONLY_COPY_OUTPUT`.
         only_copy: Option<String>,
+useless: Vec<String>,
         path: String,
         headline: String,
         diagnosis: Value,
@@ -137,6 +139,16 @@ impl Spec for Verdict {
 /// Added to the advice to back up the survivor.
 const MANUAL_BACKUP_NOTE: &str =
     "you need that backup only if you work by hand: Firstlight renames the old logs and keeps them";
+
+fn hosts_with_lost_logs(decision: &LogDecision, evidence: &VerdictInput) -> Vec<String> {
+    let read = evidence
+        .replicas
+        .iter()
+        .filter(|replica| replica.summary.is_some());
+    read.filter(|_| *decision == LogDecision::Reinitialize)
+        .map(|replica| replica.host.clone())
+        .collect()
+}
 
 #[async_trait]
 impl Probe for Verdict {
@@ -221,7 +233,8 @@ impl Probe for Verdict {
             initialize: judged.decision == LogDecision::Reinitialize,
             reason: reason.to_owned(),
             host: host.unwrap_or_default().to_owned(),
-            only_copy: host.filter(|_| decision == "survivor").map(str::to_owned),
+            useless: hosts_with_lost_logs(&judged.decision, &evidence),
+            only_copy: host.filter(|_| is_survivor).map(str::to_owned),
             path: host
                 .and_then(|host| replica_path(context, &self.replicas, host))
                 .unwrap_or_default()

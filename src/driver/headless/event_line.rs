@@ -32,8 +32,8 @@ pub fn event_line(state: &State, event: &Event, by: &str) -> Option<String> {
         | Event::HostIncluded { .. }
         | Event::ExcludedHostObserved { .. }
         | Event::HostRepaired { .. }
-        | Event::StopRequested { .. }
-        | Event::StopFinished { .. }
+        | Event::SideActionStarted { .. }
+        | Event::SideActionFinished { .. }
         | Event::Abandoned { .. }
         | Event::InventoryReplaced { .. }
         | Event::ClockJumped { .. } => "!! ",

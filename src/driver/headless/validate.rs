@@ -188,8 +188,14 @@ fn missing_confirmation(
             match answers.phrases.get(id) {
                 None => Some(format!("{message}: {title}")),
                 // A phrase with unknown values is compared when its step runs.
-                Some(typed) => template::render(phrase, known)
-                    .is_ok_and(|phrase| !phrase::is_same(typed, &phrase))
+                Some(typed) => step
+                    .former_phrase
+                    .iter()
+                    .chain([phrase])
+                    .all(|phrase| {
+                        template::render(phrase, known)
+                            .is_ok_and(|phrase| !phrase::is_same(typed, &phrase))
+                    })
                     .then(|| format!("{message}, not \u{201c}{typed}\u{201d}")),
             }
         }

@@ -21,6 +21,8 @@ const HELP: &str = "\
 :e               the evidence;  :t  the saved tables
 :list            every answer to the question
 :B               a short status, for the incident channel
+:L               the checklist;  :O  a message for each owner
+:P               run the action that a waiting step offers
 :hand WHY        you did it by hand; Firstlight still runs the checks
 :retry [HOST]    run again what failed
 :kill HOST WHY   end with SIGKILL a service that ignores its stop command
@@ -207,6 +209,8 @@ fn parse_command(state: &State, command: &str, now: Stamp) -> ParsedInput {
             question::all_answers(state)
                 .unwrap_or_else(|| "this question takes any text".to_owned()),
         ),
+        "L" | "checklist" => print(ui::checklist_text(state, now)),
+        "O" | "owners" => print(ui::messages_text(state)),
         "n" | "note" => send(Command::Note { text: reason }),
         "p" | "pause" | "hold" => send(Command::Pause),
         "go" => send(Command::Continue),
@@ -291,6 +295,7 @@ fn parse_step_command(
             }),
             None => print("name the host and the reason, as in `:kill s2 it deadlocked`"),
         },
+        "P" | "offer" => send(Command::TakeOffer { step: id }),
         "skip" => send(Command::Skip { step: id, reason }),
         "hand" if model.is_question_only() => {
             print("there is nothing to do by hand: answer the question")

@@ -283,6 +283,9 @@ impl Dialogue {
                 format!("; {} in {}", clock.title, duration(remaining_ms))
             });
             self.print(&format!("   {awaited}{}", clocks.collect::<String>()));
+            for line in ui::meanwhile_text(state).lines() {
+                self.print(&format!("   {line}"));
+            }
         }
     }
 

@@ -75,7 +75,7 @@ pub fn current_question(state: &State, now: Stamp) -> Option<LineQuestion> {
     let model = state.runbook_step(&step.id)?;
     let id = &step.id;
     if let Some(problem) = state.problem(now) {
-        let text = ui::problem_text(state, &problem, WIDTH);
+        let text = ui::problem_text(&problem, WIDTH);
         let text =
             format!("{text}\n:e shows the evidence, and :help all commands. Choose a number");
         return step_question(id, ExpectedAnswer::Remedy, text);

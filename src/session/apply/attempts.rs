@@ -83,6 +83,7 @@ impl State {
         outcome: &Outcome,
         at: Stamp,
     ) -> ApplyResult {
+        self.count_time_out(id, outcome, at)?;
         if let Outcome::InDoubt { why } = outcome {
             return self.attempt_doubted(id, why, false);
         }
@@ -119,6 +120,30 @@ impl State {
                 self.stop_row(&attempt, format!("not started: {why}"), true)?;
             }
             Outcome::InDoubt { .. } => {}
+        }
+        Ok(())
+    }
+
+    /// An action that is repeated without a question keeps its time limit.
+    fn count_time_out(&mut self, id: AttemptId, outcome: &Outcome, at: Stamp) -> ApplyResult {
+        let attempt = self.attempts.get(&id).ok_or(ApplyError::Attempt(id))?;
+        let ran_out = match outcome {
+            Outcome::Failed { cause, .. } => matches!(cause, Some(Cause::TimeLimit { .. })),
+            Outcome::InDoubt { .. } => {
+                let has_repeated = self
+                    .row(&attempt.step, &attempt.row_host)
+                    .is_some_and(|row| row.doubt_count >= crate::state::REPEATS_MAX);
+                let limit = self
+                    .runbook_step(&attempt.step)
+                    .map(|model| self.time_limit_ms(model, &attempt.row_host));
+                (has_repeated || !self.is_idempotent(attempt))
+                    && limit.is_some_and(|ms| at.since(attempt.started_at) >= ms)
+            }
+            _ => false,
+        };
+        if ran_out {
+            let row = self.row_mut(&attempt.step.clone(), &attempt.row_host.clone())?;
+            row.time_outs = row.time_outs.saturating_add(1);
         }
         Ok(())
     }

@@ -60,6 +60,7 @@ impl StepRow {
             waived_guards: Vec::new(),
             has_acted: false,
             doubt_count: 0,
+            time_outs: 0,
         }
     }
 

@@ -293,8 +293,14 @@ impl State {
                 seen,
             } => self.host_returned(host, *finding, seen)?,
             Event::HostRepaired { host, how } => self.host_repaired(host, how)?,
-            Event::StopRequested { attempt, host, .. } => self.stop_requested(*attempt, host)?,
-            Event::StopFinished { failure, .. } => self.stop_finished(failure.as_ref()),
+            Event::SideActionStarted {
+                attempt,
+                host,
+                kind,
+            } => self.side_action_started(*attempt, host, kind)?,
+            Event::SideActionFinished {
+                succeeded, seen, ..
+            } => self.side_action_finished(*succeeded, seen),
             Event::Paused => self.is_paused = true,
             Event::Continued => self.is_paused = false,
             Event::Left { why: _ } => {}
@@ -304,7 +310,7 @@ impl State {
                 self.driver = format!("{operator} on {machine}");
                 self.is_paused = false;
                 self.resumed_at = Some(at);
-                self.service_stop = None;
+                self.side_action = None;
                 self.attempts
                     .values_mut()
                     .for_each(|attempt| attempt.host_was_asked = false);

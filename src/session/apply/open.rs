@@ -65,7 +65,7 @@ impl State {
             excluded_hosts: Vec::new(),
             recovered_results: Vec::new(),
             is_paused: false,
-            service_stop: None,
+            side_action: None,
             resumed_at: None,
             // Numbers are those of the journal.
             seq: 1,

@@ -139,7 +139,7 @@ impl DecisionDraft<'_> {
             guards: Vec::new(),
             waived_guards: self.waived_guards(model, host),
             earlier_outputs: EarlierOutputs::new(),
-            timeout_ms: model.timeout_ms,
+            timeout_ms: self.state.time_limit_ms(model, host),
         }
     }
 

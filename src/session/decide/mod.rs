@@ -198,6 +198,7 @@ impl<'a> DecisionDraft<'a> {
             Command::Retry { step, host } => self.retry(step, host),
             Command::Kill { step, host, reason } => self.kill(step, host, reason),
             Command::StopService { host, service } => self.stop_service(host, service),
+            Command::TakeOffer { step } => self.take_offer(step),
             Command::Skip { step, reason } => self.skip(step, reason),
             Command::GoBack { step, reason } => self.go_back(step, reason),
             Command::ByHand { step, host, reason } => {

@@ -23,7 +23,8 @@ use runbook::model::{
 use text::words::count;
 
 /// The engineer marked the step as done by hand, and never confirmed that Firstlight runs it.
-pub(super) const NOT_CONFIRMED: &str = "you said that it was done by hand, so nobody has confirmed that Firstlight runs it: r asks for that";
+pub(super) const NOT_CONFIRMED: &str =
+    "you said that it was done by hand, so nobody has confirmed that Firstlight runs it";
 /// The phrase is from before the last resume.
 const PHRASE_BEFORE_RESUME: &str =
     "its phrase was typed before this session was resumed: r asks for it again";
@@ -283,7 +284,17 @@ impl DecisionDraft<'_> {
             let phrase = RenderContext::local(&self.state)
                 .render_phrase(phrase)
                 .map_err(cannot_render("the phrase"))?;
-            if !typed.is_some_and(|typed| text::phrase::is_same(typed, &phrase)) {
+            let former = model
+                .former_phrase
+                .as_ref()
+                .and_then(|former| RenderContext::local(&self.state).render_phrase(former).ok());
+
+            if !typed.is_some_and(|typed| {
+                former
+                    .iter()
+                    .chain([&phrase])
+                    .any(|phrase| text::phrase::is_same(typed, phrase))
+            }) {
                 return Err(Refusal::WrongPhrase { phrase });
             }
         }

@@ -22,7 +22,7 @@ impl DecisionDraft<'_> {
     pub(super) fn attempt_finished(&mut self, id: AttemptId, outcome: &Outcome) -> DecideResult {
         let Some(attempt) = self.state.attempts.get(&id) else {
             // Only the first result of an attempt counts.
-            return self.finish_stop(id, outcome);
+            return self.finish_side_action(id, outcome);
         };
         let polled = self.state.silent_hosts();
         let (took_ms, host_was_asked) =

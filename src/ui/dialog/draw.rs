@@ -17,21 +17,11 @@ use crate::{
 
 /// In a smaller area nobody can read a dialog, so it cannot be confirmed.
 const READABLE_SIZE_MIN: (u16, u16) = (20, 5);
-/// Height of the smallest dialog, such as one that only asks for the phrase of a decision.
+/// Height of the smallest dialog.
 const HEIGHT_MIN: u16 = 6;
 
 /// Draws the open dialog.
-pub fn draw(scene: Scene<'_>, dialog: &Dialog, mut area: Rect, canvas: &mut Canvas<'_>) {
-    // Put the field for a phrase right below the decision, which stays visible, on screens of any height.
-    let is_decided = scene.ui.is_confirming_run() && scene.decision().is_some();
-    let (left, row) = canvas.layout.page_end;
-    if is_decided
-        && row > area.y
-        && row + HEIGHT_MIN < area.bottom()
-        && (area.x..area.right()).contains(&left)
-    {
-        area = Rect::new(left, row + 1, area.right() - left, HEIGHT_MIN);
-    }
+pub fn draw(scene: Scene<'_>, dialog: &Dialog, area: Rect, canvas: &mut Canvas<'_>) {
     if area.is_empty() {
         return;
     }
@@ -43,7 +33,6 @@ pub fn draw(scene: Scene<'_>, dialog: &Dialog, mut area: Rect, canvas: &mut Canv
     let text_height =
         u16::try_from(doc.len() + footer.doc.len() + 1 + usize::from(!refused)).unwrap_or(u16::MAX);
     let height = match dialog.options().height {
-        _ if is_decided => HEIGHT_MIN,
         DialogHeight::Text => text_height,
         DialogHeight::WithDetails => text_height
             .max(area.height * 2 / 3)
@@ -55,25 +44,39 @@ pub fn draw(scene: Scene<'_>, dialog: &Dialog, mut area: Rect, canvas: &mut Canv
     let (_, area) = split_bottom(area, height.max(HEIGHT_MIN));
     Clear.render(area, canvas.buf);
     let inner = canvas.draw_rule(area, &format!(" {} ", scene.theme.clean(&title)));
+    draw_contents(dialog, &doc, &footer, (area, inner), canvas);
+}
+
+/// Draws a dialog in the place of the page, without its title.
+pub fn draw_as_page(scene: Scene<'_>, dialog: &Dialog, area: Rect, canvas: &mut Canvas<'_>) {
+    let mut doc = Doc::new(scene.theme, text_width(area));
+    dialog.kind.content().show(scene, &mut doc);
+    draw_contents(
+        dialog,
+        &doc,
+        &DialogFooter::new(scene, dialog, area),
+        (area, area),
+        canvas,
+    );
+}
+
+fn draw_contents(
+    dialog: &Dialog,
+    doc: &Doc,
+    footer: &DialogFooter,
+    (area, inner): (Rect, Rect),
+    canvas: &mut Canvas<'_>,
+) {
     let (upper, lower) = split_bottom(inner, footer.doc.len() as u16);
     let height = usize::from(upper.height);
     let scroll = match doc.selected_lines {
         Some(range) if height > 0 => scroll_to(dialog.scroll, height, range),
         _ => dialog.scroll,
     };
-    let scroll = canvas.draw_scrolled(&doc, upper, scroll);
-    footer.doc.draw(lower, canvas.buf, usize::MAX);
-    let footer_fits = usize::from(lower.height) >= footer.doc.len();
-    let layout = &mut canvas.layout;
-    layout.dialog_height = height;
-    layout.dialog_scroll = scroll;
-    layout.is_dialog_readable = area.width >= READABLE_SIZE_MIN.0
-        && area.height >= READABLE_SIZE_MIN.1
-        && footer_fits
-        && height > 0;
-    if footer_fits && let Some((column, line)) = footer.cursor {
-        layout.cursor = Some(((area.x + column).min(area.right() - 1), lower.y + line));
-    }
+    canvas.layout.dialog_scroll = canvas.draw_scrolled(doc, upper, scroll);
+    canvas.layout.dialog_height = height;
+    footer.draw(lower, area, canvas);
+    canvas.layout.is_dialog_readable &= height > 0;
 }
 
 /// The last lines of a dialog: a refusal and the text fields. If they do not fit, nothing can be confirmed.
@@ -84,7 +87,21 @@ pub struct DialogFooter {
 }
 
 impl DialogFooter {
-    fn new(scene: Scene<'_>, dialog: &Dialog, area: Rect) -> Self {
+    /// Draws it at the top of an area. `whole` is the area of everything that it confirms.
+    pub fn draw(&self, area: Rect, whole: Rect, canvas: &mut Canvas<'_>) {
+        self.doc.draw(area, canvas.buf, usize::MAX);
+        let fits = usize::from(area.height) >= self.doc.len();
+        canvas.layout.is_dialog_readable =
+            fits && whole.width >= READABLE_SIZE_MIN.0 && whole.height >= READABLE_SIZE_MIN.1;
+        if fits
+            && !area.is_empty()
+            && let Some((column, line)) = self.cursor
+        {
+            canvas.layout.cursor = Some(((area.x + column).min(area.right() - 1), area.y + line));
+        }
+    }
+
+    pub fn new(scene: Scene<'_>, dialog: &Dialog, area: Rect) -> Self {
         let mut doc = Doc::new(scene.theme, area.width);
         let content = dialog.kind.content();
         content.show_details(scene, &mut doc, area.height);

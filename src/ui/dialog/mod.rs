@@ -7,6 +7,7 @@ mod abandon;
 mod answer;
 mod begin;
 mod brief;
+mod checklist;
 mod choose;
 mod draw;
 mod drift;
@@ -15,6 +16,8 @@ mod help;
 mod leave;
 mod manual;
 mod new_inventory;
+mod offer;
+mod owners;
 mod palette;
 mod preview;
 mod problem;
@@ -44,18 +47,21 @@ pub use abandon::{Abandon, abandon_text};
 pub use answer::Answer;
 pub use begin::Begin;
 pub use brief::Brief;
+pub use checklist::Checklist;
 pub use choose::{Choices, Choose, undo_text};
-pub use draw::{DialogFooter, draw};
+pub use draw::{DialogFooter, draw, draw_as_page};
 pub use drift::Drift;
 pub use evidence::{Evidence, show_findings, show_item_findings};
 pub use help::Help;
 pub use leave::Leave;
 pub use manual::{Manual, by_hand_text};
 pub use new_inventory::NewInventory;
+pub use offer::TakeOffer;
+pub use owners::{OwnerMessages, messages_text, owner_messages};
 pub use palette::Palette;
 pub use preview::Preview;
 pub use problem::{ProblemPage, problem_text};
-pub use reason::{ReasonFor, TypeReason, ask_reason};
+pub use reason::{ReasonFor, TypeReason, ask_reason, propose_reason};
 pub use run::Run;
 pub use search::Search;
 pub use take_rows::TakeRows;
@@ -94,7 +100,7 @@ macro_rules! dialogs {
 
 dialogs! {
     Abandon Answer Begin Brief Choose Drift Evidence Help Leave Manual NewInventory Palette Preview ProblemPage Run Search TakeRows
-    TypeReason Waive
+    Checklist OwnerMessages TakeOffer TypeReason Waive
 }
 
 /// The size of a dialog, its keys, and what it prevents.

@@ -6,22 +6,23 @@ use crossterm::event::{KeyCode, KeyEventKind, KeyModifiers};
 
 use super::{
     Abandon, DialogContent, DialogKind, DialogOptions, Manual, NewInventory, ReasonFor, Waive,
-    ask_reason,
+    propose_reason,
 };
 use crate::{
     doc::Doc,
     handlers::{self, KeyPress, Situation},
     keymap::KeyContext,
     model::{self, PageItem},
+    pending_decision::pending_decision,
     secret, step_keys,
     theme::TextRole,
     ui_state::UiState,
     view::Scene,
 };
-use session::{Problem, ProblemKind, RemedyAction, State};
+use session::{Problem, ProblemKind, RemedyAction};
 
 /// Lines of the host's own message. The step's page has all of it.
-const DETAIL_LINES_MAX: usize = 4;
+const DETAIL_LINES_MAX: usize = 3;
 
 #[derive(Clone)]
 pub struct ProblemPage {
@@ -32,10 +33,7 @@ pub struct ProblemPage {
 impl ProblemPage {
     /// Opens, updates or closes the page, so that it shows the session's problem.
     pub fn follow(situation: Situation<'_>, ui: &mut UiState) {
-        let problem = situation
-            .state
-            .problem(situation.now)
-            .filter(|_| situation.is_writing());
+        let problem = current_problem(situation).filter(|_| situation.is_writing());
         let Some(problem) = problem else {
             // Checks of earlier steps hide a problem for a moment.
             ui.dismissed_problem
@@ -54,8 +52,15 @@ impl ProblemPage {
             }
             // With other answers it is a new page, so that no key confirms what nobody has read.
             Some(DialogKind::ProblemPage(_)) => {}
-            // A silent host explains why earlier results are unknown.
-            Some(DialogKind::Drift(_)) if matches!(problem.kind, ProblemKind::SilentHost(_)) => {}
+            // The problem explains why earlier results have changed.
+            Some(DialogKind::Drift(_)) => {}
+            // No phrase would be accepted now.
+            Some(DialogKind::Run(_))
+                if ui.dismissed_problem.as_ref() != Some(&problem.kind)
+                    && situation
+                        .state
+                        .current_step()
+                        .is_some_and(|step| step.status == session::StepStatus::Ready) => {}
             None if is_followed
                 && !ui.is_leaving
                 && ui.dismissed_problem.as_ref() != Some(&problem.kind) => {}
@@ -69,11 +74,10 @@ impl ProblemPage {
 
     /// Opens the page again after it was closed. Returns false if there is no problem.
     pub fn reopen(situation: Situation<'_>, ui: &mut UiState) -> bool {
-        let problem = situation
-            .state
-            .problem(situation.now)
-            .filter(|_| ui.viewing.is_none() && situation.is_writing());
-        ui.dismissed_problem = None;
+        let problem = current_problem(situation).filter(|problem| {
+            problem.kind != ProblemKind::Outdated && ui.viewing.is_none() && situation.is_writing()
+        });
+        ui.dismissed_problem.take_if(|_| problem.is_some());
         problem
             .map(|problem| {
                 ui.open_dialog(Self {
@@ -104,7 +108,14 @@ impl ProblemPage {
                 dialog.revision += 1;
             }
             Some(number) => ui.show_message(&format!("there is no answer {number}")),
+            None if key == 'm' => {
+                page.clone().on_cancelled(ui);
+                ui.dialog = None;
+            }
             None => {
+                if key == 'r' && page.problem.kind == ProblemKind::Outdated {
+                    ui.dismissed_problem = Some(ProblemKind::Outdated);
+                }
                 ui.dialog = None;
                 handlers::handle_key(situation, ui, pressed);
                 Self::follow(situation, ui);
@@ -126,17 +137,16 @@ impl ProblemPage {
 }
 
 /// The problem as text of this width, for line mode.
-pub fn problem_text(state: &State, problem: &Problem, width: u16) -> String {
+pub fn problem_text(problem: &Problem, width: u16) -> String {
     Doc::render_text(width, |doc| {
         doc.text(TextRole::Bad, &format!("! {}", problem.headline));
-        write_problem(state, problem, doc, usize::MAX);
+        write_problem(problem, doc, usize::MAX);
     })
 }
 
-fn write_problem(state: &State, problem: &Problem, doc: &mut Doc, detail_lines: usize) {
+fn write_problem(problem: &Problem, doc: &mut Doc, detail_lines: usize) {
     doc.truncated_text(&problem.detail, detail_lines);
     doc.gap();
-    write_hosts(state, problem, doc);
     doc.text(TextRole::Dim, "What do you want to do?");
     let widest = problem
         .remedies
@@ -161,7 +171,9 @@ fn write_problem(state: &State, problem: &Problem, doc: &mut Doc, detail_lines: 
     }
 }
 
-fn write_hosts(_: &State, _: &Problem, _: &mut Doc) {}
+fn current_problem(Situation { state, now, .. }: Situation<'_>) -> Option<Problem> {
+    state.problem(now).or_else(|| state.rerun_problem(now))
+}
 
 impl DialogContent for ProblemPage {
     fn options(&self) -> DialogOptions {
@@ -180,7 +192,7 @@ impl DialogContent for ProblemPage {
             Some(PageItem::ListEntry(self.selected)),
         );
         doc.text(TextRole::Bad, &self.problem.headline);
-        write_problem(scene.state(), &self.problem, doc, DETAIL_LINES_MAX);
+        write_problem(&self.problem, doc, DETAIL_LINES_MAX);
         format!(
             "Problem: {}",
             model::title(scene.state(), &self.problem.step)
@@ -203,6 +215,14 @@ impl DialogContent for ProblemPage {
         let step = self.problem.step.clone();
         let reason = match action {
             RemedyAction::Exclude(host) => ReasonFor::ExcludeHost(host),
+            RemedyAction::Include(host) => ReasonFor::IncludeHost(host),
+            RemedyAction::Rerun => {
+                (ui.dialog, ui.dismissed_problem) = (None, Some(ProblemKind::Outdated));
+                if pending_decision(situation, ui).is_none() {
+                    step_keys::run(situation, ui);
+                }
+                return;
+            }
             RemedyAction::Kill(host) => ReasonFor::Kill(step, host),
             RemedyAction::Resolve(attempt, happened) => ReasonFor::ResolveDoubt(attempt, happened),
             RemedyAction::EnterValue(value) => ReasonFor::EnterValue(step, value),
@@ -235,11 +255,27 @@ impl DialogContent for ProblemPage {
                     .for_each(|command| ui.send_and_wait(command));
             }
         };
-        ask_reason(situation, ui, reason);
+        // The problem is the reason for these answers. Others need the engineer's own words.
+        let is_obvious = matches!(
+            (&reason, &self.problem.kind),
+            (ReasonFor::ExcludeHost(_), ProblemKind::SilentHost(_)) | (ReasonFor::Kill(..), _)
+        );
+        propose_reason(
+            situation,
+            ui,
+            reason,
+            if is_obvious {
+                &self.problem.headline
+            } else {
+                ""
+            },
+        );
     }
 
     fn on_cancelled(&self, ui: &mut UiState) {
         ui.dismissed_problem = Some(self.problem.kind.clone());
-        ui.show_message("Enter shows the answers to this problem again");
+        if self.problem.kind != ProblemKind::Outdated {
+            ui.show_message("Enter shows the answers to this problem again");
+        }
     }
 }

@@ -139,12 +139,17 @@ pub struct TypeReason {
 
 /// Opens the dialog for a reason, unless the session would refuse the command anyway.
 pub fn ask_reason(situation: Situation<'_>, ui: &mut UiState, reason: ReasonFor) {
+    propose_reason(situation, ui, reason, "");
+}
+
+/// As [`ask_reason`], with a reason that the engineer can accept or edit.
+pub fn propose_reason(situation: Situation<'_>, ui: &mut UiState, reason: ReasonFor, text: &str) {
     let command = reason.clone().into_command("any reason".to_owned());
     // No made-up value can be tried in advance.
     if matches!(reason, ReasonFor::EnterValue(..)) || check_command(situation, ui, &command) {
         ui.open_dialog(TypeReason {
             purpose: reason,
-            editor: Editor::default(),
+            editor: Editor::with_text(text),
         });
     }
 }

@@ -9,6 +9,8 @@ use text::words::duration;
 /// A drill that is over.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct DrillSection {
+    /// Everyone who took part.
+    pub people: Vec<String>,
     /// The lines of the debrief.
     pub debrief: Vec<String>,
     /// This drill and others like it, oldest first.
@@ -82,6 +84,7 @@ mod tests {
             lost: Some(3),
         };
         let drill = DrillSection {
+            people: Vec::new(),
             debrief: vec!["DEBRIEF".to_owned()],
             drills: vec![
                 done("a", Some(60_000), false),

@@ -116,6 +116,9 @@ fn write_outcome(report: &SessionReport, page: &mut ReportPage) {
         .presences
         .iter()
         .map(|presence| format!("{} on {}", presence.operator, presence.machine));
+    let people = report.drill.iter().flat_map(|drill| drill.people.clone());
+    let has_people = people.clone().next().is_some();
+    let drivers = people.chain(drivers.filter(|_| !has_people));
     let last = summary.ended.as_ref().unwrap_or(&report.last);
     page.text(plain(format!(
         "{} {}to {}: {}, {} of it waiting for decisions. Driven by {}.",

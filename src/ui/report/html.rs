@@ -130,10 +130,40 @@ fn class(tone: Tone) -> &'static str {
 
 fn line(ReportLine(spans): &ReportLine) -> String {
     let parts = spans.iter().map(|span| match span {
-        ReportSpan::Plain(text) => escaped(text),
+        ReportSpan::Plain(text) => with_code(text),
         ReportSpan::Strong(text) => element("strong", escaped(text)),
         ReportSpan::Code(text) if clean::line(text).trim().is_empty() => "(nothing)".to_owned(),
         ReportSpan::Code(text) => element("code", escaped(text)),
     });
     parts.collect()
+}
+
+/// Messages put commands between backticks.
+fn with_code(text: &str) -> String {
+    let text = escaped(text);
+    if !text.matches('`').count().is_multiple_of(2) {
+        return text;
+    }
+    let parts = text.split('`').zip([false, true].into_iter().cycle());
+    parts
+        .map(|(part, is_code)| {
+            if is_code {
+                element("code", part.to_owned())
+            } else {
+                part.to_owned()
+            }
+        })
+        .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn pairs_of_backticks_become_code() {
+        assert_eq!(
+            super::with_code("run `a <b>` now"),
+            "run <code>a &lt;b&gt;</code> now"
+        );
+        assert_eq!(super::with_code("a ` alone"), "a ` alone");
+    }
 }

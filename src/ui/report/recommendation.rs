@@ -1,11 +1,6 @@
 //! Recommends the next commands to type if the cluster is down after a session.
 
-use std::path::Path;
-
-use crate::{
-    compose::{only_if, prefixed},
-    model::is_done,
-};
+use crate::{compose::only_if, model::is_done};
 use runbook::{
     model::{Step, Target},
     shipped::RUNBOOKS,
@@ -109,16 +104,7 @@ fn practice_place(state: &State) -> String {
     if state.inventory().cluster_var("speed").is_none() {
         return "practice: this cluster stops with the session. To try again, repeat your `firstlight practice` or `drill` command".to_owned();
     }
-    // The cluster of a scenario is in a directory with its name.
-    let parents = Path::new(&state.session.opened.inventory_name)
-        .ancestors()
-        .skip(1);
-    let mut names = parents.filter_map(|path| path.file_name()?.to_str());
-    let scenario = names.next().filter(|_| names.next() == Some("practice"));
-    format!(
-        "practice: type it in another terminal while this cluster is up, or start over with firstlight practice{}",
-        prefixed(" --scenario ", scenario)
-    )
+    "practice: type it in another terminal while this cluster is up, or repeat your `firstlight practice` or `drill` command".to_owned()
 }
 
 /// Quotes a word for a shell.

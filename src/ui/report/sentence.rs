@@ -241,17 +241,17 @@ fn describe_session_event(names: &dyn EventNames, event: &Event) -> String {
         Event::HostRepaired { host, how } => {
             format!("{by} confirmed that {host} is repaired: {how}")
         }
-        Event::StopRequested { host, kind, .. } => {
+        Event::SideActionStarted { host, kind, .. } => {
             format!("{by} ordered on {host}: {}", kind.describe())
         }
-        Event::StopFinished {
+        Event::SideActionFinished {
             host,
-            failure: None,
-        } => format!("the service on {host} is stopped"),
-        Event::StopFinished {
-            host,
-            failure: Some(why),
-        } => format!("the service on {host} could not be stopped: {why}"),
+            succeeded: true,
+            seen,
+        } => format!("{host}: {seen}"),
+        Event::SideActionFinished { host, seen, .. } => {
+            format!("{host}: it did not succeed: {seen}")
+        }
         Event::Paused => format!("{by} paused: nothing new is started"),
         Event::Continued => format!("{by} continued"),
         Event::Left { why } => format!("{by} left: {why}"),

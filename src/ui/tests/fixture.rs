@@ -289,7 +289,7 @@ impl Fixture {
         self.clock += Duration::from_millis(50);
         let at = self.clock;
         self.ui.record_frame(facts, at);
-        if self.with_ui(crate::pending_decision::ask_for_phrase) {
+        if self.with_ui(crate::phrase_field::follow) {
             self.frame()
         } else {
             buffer

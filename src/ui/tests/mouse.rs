@@ -14,7 +14,7 @@ fn a_click_selects_an_answer_and_a_click_on_the_hint_chooses_it() {
     let mut fixture = choice();
     fixture.click("restore");
     assert!(fixture.state.answers.is_empty(), "a click answers nothing");
-    fixture.click("Enter choose");
+    fixture.click("[Enter] choose");
     assert_eq!(
         fixture.state.answers.get(&"way".into()),
         Some(&RecordedAnswer::Text("restore".to_owned()))
@@ -36,9 +36,9 @@ fn clicks_tick_and_open_but_do_not_reach_behind_a_dialog() {
         fixture.ui.dialog.as_ref().map(|dialog| dialog.scroll),
         Some(1)
     );
-    fixture.click("Esc close");
+    fixture.click("[Esc] close");
     assert!(fixture.ui.dialog.is_none());
-    fixture.click("q leave");
+    fixture.click("[q] leave");
     fixture.mouse(
         MouseEventKind::Down(crossterm::event::MouseButton::Left),
         (10, 6),

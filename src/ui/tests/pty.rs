@@ -338,7 +338,7 @@ fn rapid_resizes_end_with_a_complete_frame() {
     pty.wait_for("a whole frame", |screen| {
         let lines: Vec<String> = screen.rows(0, 80).collect();
         lines[0].contains("PRACTICE")
-            && lines[23].contains("q leave")
+            && lines[23].contains("[q] leave")
             && lines[0].contains("session 00")
     });
     pty.send("q");
@@ -353,7 +353,7 @@ fn a_terminal_without_a_size_is_treated_as_80_by_24() {
         let mut pty = Pty::start("walk", rows, cols);
         pty.wait_for("a whole frame", |screen| {
             let lines: Vec<String> = screen.rows(0, 80).collect();
-            lines[0].contains("RECOVERY") && lines[23].contains("q leave")
+            lines[0].contains("RECOVERY") && lines[23].contains("[q] leave")
         });
         pty.send("q");
         pty.confirm("Leave?");

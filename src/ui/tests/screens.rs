@@ -83,6 +83,7 @@ fn leader() -> Fixture {
     let (confirmed, words) = (fixture.now, "s1 leads, advertised".to_owned());
     let (tone, before) = (LeaderPhase::Leading, None);
     fixture.leader = Some(LeaderDisplay {
+        host: None,
         description: words,
         phase: tone,
         since,
@@ -106,6 +107,7 @@ fn leader_unknown() -> Fixture {
     let before = Some("s1 leads, advertised".to_owned());
     let (tone, confirmed) = (LeaderPhase::Unknown, fixture.now);
     fixture.leader = Some(LeaderDisplay {
+        host: None,
         description: words,
         phase: tone,
         since,

@@ -54,6 +54,7 @@ fn at(step: &str, found: &[(&str, &str, Value)]) -> Fixture {
         since,
         began_earlier: false,
         last_checked: confirmed,
+        host: None,
         last_leader: None,
         elections: 0,
         running_members: beside,
@@ -156,7 +157,7 @@ fn the_permanent_losses_of_a_commit_are_visible() {
         json!({ "job": format!("team{at}/prod/service{at}"), "first": 3, "later": 0, "after": "goes on", "owners": owner })
     };
     let doomed = json!({
-        "kills": 120, "kills_text": "134 running tasks will be KILLED: 120 at the first implicit reconciliation, 14 later",
+        "kills": 120, "total": "134 tasks", "kills_text": "134 running tasks will be KILLED: 120 at the first implicit reconciliation, 14 later",
         "unknown_text": "",
         "gone_text": "payments/prod/refunds will be GONE: someone has to create it again.",
         "goes_on": "3 updates and drains from the backup resume, and may kill more tasks: media/prod/origin, \

@@ -75,7 +75,7 @@ fn the_selection_is_scrolled_into_view() {
 fn a_frame_is_exported_as_svg() {
     let mut fixture = Fixture::recovery();
     fixture.run_to("stop");
-    let svg = snapshot_svg(&fixture.frame(), "the wizard & <its> step");
+    let svg = snapshot_svg(&[fixture.frame()], "the wizard & <its> step");
     assert!(svg.starts_with("<svg ") && svg.ends_with("</svg>\n"));
     assert!(svg.contains("&amp;\u{a0}&lt;its&gt;") && svg.contains("RECOVERY"));
 }

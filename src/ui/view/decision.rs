@@ -121,10 +121,7 @@ fn build_with_limits(
 /// The question of a step as text of this width: its decision if the runbook has one, else the step itself.
 pub fn question_text(state: &State, id: &StepId, width: u16) -> String {
     Doc::render_text(width, |doc| match model::step(state, id) {
-        Some((step, model))
-            if step.reopen_reason.is_none()
-                && let Some(decision) = &model.decision =>
-        {
+        Some((step, model)) if let Some(decision) = &model.decision => {
             write_body(
                 state,
                 PendingDecision {
@@ -165,6 +162,9 @@ fn write_body(
         TextRole::Strong
     };
     doc.text(role, context.display(&decision.headline).trim_end());
+    if let Some(why) = &step.reopen_reason {
+        doc.warning("again, because ", why);
+    }
     if let Some(means) = &decision.means {
         doc.truncated_text(context.display(means).trim(), explanation);
     }

@@ -3,7 +3,7 @@
 use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
-use super::Scene;
+use super::{Scene, screen::PageKind};
 use crate::{
     available_keys::is_available,
     canvas::{Canvas, GAP, right_of},
@@ -29,10 +29,17 @@ pub fn draw(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
     };
     // These keys are always at the end of the line.
     let close = (keys.context == KeyContext::Table).then_some(Intent::Close);
+    // A problem passes letters on to the page of its step.
+    let is_problem = scene.problem_page().is_some();
+    let context = if is_problem {
+        KeyContext::Running
+    } else {
+        keys.context
+    };
     let last: Vec<_> = [Intent::Help, Intent::Leave]
         .into_iter()
         .chain(close)
-        .filter_map(|intent| keymap::binding(keys.context, intent))
+        .filter_map(|intent| keymap::binding(context, intent))
         .map(|binding| (keys.hint(binding), binding))
         .collect();
     let last_width = last.iter().map(|(hint, _)| hint.width() + GAP).sum();
@@ -47,7 +54,9 @@ pub fn draw(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
     }
     let mut rest = right_of(area, 1);
     for (hint, binding) in hints.into_iter().chain(last) {
-        let after = canvas.write(rest, TextRole::Strong, &hint);
+        let (key, label) = hint.split_at(hint.find(' ').unwrap_or(0));
+        let after = canvas.write(rest, TextRole::Strong, key);
+        let after = canvas.write(after, TextRole::Dim, label);
         if !rest.is_empty()
             && let Some(key) = binding.keys.first()
         {
@@ -92,8 +101,14 @@ impl KeyHints<'_> {
             | Intent::SelectNumber
             | Intent::Help
             | Intent::Leave => false,
+            Intent::Acknowledge if scene.decision().is_some() => false,
             // On the page of a step, Enter opens the evidence.
             Intent::Evidence if scene.decision().is_none() => false,
+            Intent::NextStep | Intent::PreviousStep
+                if context.is_page() && !matches!(scene.page(), PageKind::Step) =>
+            {
+                false
+            }
             Intent::Run if step_keys::enter_runs_step(situation, ui) => false,
             _ if context.is_page() => is_available(situation, ui, self.selected.as_ref(), intent),
             Intent::Close => context != KeyContext::Table,
@@ -112,6 +127,9 @@ impl KeyHints<'_> {
             Intent::UseAsAnswer => ui
                 .open_table()
                 .is_some_and(|table| table.question.is_some()),
+            Intent::NextField if scene.phrase_field().is_some() => {
+                !crate::dialog::owner_messages(situation.state).is_empty()
+            }
             Intent::NextField => self.dialog_options.has_fields,
             Intent::Submit => self.dialog_options.can_submit,
             _ => true,
@@ -124,8 +142,19 @@ impl KeyHints<'_> {
         let Scene { situation, ui, .. } = scene;
         let label = match binding.intent {
             Intent::ExcludeHost if let Some(label) = exclusion::key_label(situation, ui) => {
-                return format!("{} {label}", binding.key_name());
+                return format!("[{}] {label}", binding.key_name());
             }
+            Intent::Activate if matches!(scene.page(), PageKind::Debrief(_)) => "result",
+            Intent::Activate if ui.debrief.is_some() && ui.viewing.is_none() => "debrief",
+            Intent::Activate | Intent::Submit
+                if (ui.dialog.is_none() || scene.phrase_field().is_some())
+                    && step_keys::is_open_box_selected(situation, ui) =>
+            {
+                "tick the box"
+            }
+            Intent::NextField if scene.phrase_field().is_some() => "messages to owners",
+            Intent::Close if scene.phrase_field().is_some() => "back, abort, more",
+            Intent::Close if scene.problem_page().is_some() => "details",
             Intent::Acknowledge if context == KeyContext::Plan => "accept",
             Intent::Activate if matches!(self.selected, Some(PageItem::Question(_))) => "answer",
             Intent::Run | Intent::Activate if context == KeyContext::Plan => "start",
@@ -153,6 +182,6 @@ impl KeyHints<'_> {
             }
             _ => binding.label,
         };
-        format!("{} {label}", binding.key_name())
+        format!("[{}] {label}", binding.key_name())
     }
 }

@@ -1,26 +1,30 @@
 //! Draws the parts of the screen. These functions read the state and write into a buffer; they change nothing else.
 //! Each of them works with an area of any size, even an empty one.
 
+mod checklist;
 mod decision;
 mod excluded_hosts;
+mod hosts;
 mod key_hints;
 mod leader;
 mod line_mode;
+mod meanwhile;
 mod notices;
 mod offers;
 mod output;
-mod phases;
 mod plan;
 mod progress;
 mod screen;
-mod step_list;
 mod step_page;
 mod summary;
 mod table;
 mod top_line;
 
+pub use checklist::item_mark;
 pub use decision::{RECORD_WIDTH, question_text, write_decision_table};
+pub use hosts::table_hosts;
 pub use line_mode::{cluster_text, evidence_text, tables_text};
+pub use meanwhile::meanwhile_text;
 pub use offers::offers_text;
 pub use progress::awaited_check;
 pub use screen::{Scene, StaticInfo, draw};

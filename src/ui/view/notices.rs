@@ -25,7 +25,9 @@ const NOT_BY_HAND: &str = "if it was not done by hand, r runs it";
 
 pub fn build(scene: Scene<'_>, page: PageKind<'_>, width: u16) -> Doc {
     let mut doc = Doc::new(scene.theme, width);
-    if let Some(message) = &scene.ui.message {
+    if let Some(message) = &scene.ui.message
+        && scene.phrase_field().is_none()
+    {
         doc.message(message);
     }
     if let WriteAccess::ReadOnly(why) = scene.situation.health {
@@ -48,6 +50,9 @@ pub fn build(scene: Scene<'_>, page: PageKind<'_>, width: u16) -> Doc {
             );
             write_session_notices(scene, page, &mut doc);
         }
+        SessionLifecycle::Ended { .. } if matches!(page, PageKind::Debrief(_)) => {
+            doc.text(TextRole::Dim, "The session is over. Enter shows its result");
+        }
         SessionLifecycle::Ended { .. } => {}
     }
     doc
@@ -69,9 +74,9 @@ fn how_to_start(scene: Scene<'_>) -> String {
                 count(unaccepted as u64, "consequence")
             );
         }
-        0 => "r starts the session",
-        1 => "r starts the session; the question below keeps its default",
-        _ => "r starts the session; the questions below keep their defaults",
+        0 => "Enter starts the session",
+        1 => "Enter starts the session; the question below keeps its default",
+        _ => "Enter starts the session; the questions below keep their defaults",
     }
     .to_owned()
 }
@@ -98,6 +103,9 @@ fn write_session_notices(scene: Scene<'_>, page: PageKind<'_>, doc: &mut Doc) {
     // The other pages already say what comes next.
     if !matches!(page, PageKind::Step) {
         return;
+    }
+    if step.status == StepStatus::Active {
+        super::meanwhile::write(state, doc, |key| format!("[{key}] "));
     }
     if !step.is_closed() {
         let is_free = write_blockers(scene, doc, step, model);
@@ -236,9 +244,19 @@ fn write_returned_host(scene: Scene<'_>, page: PageKind<'_>, doc: &mut Doc, id: 
 
 fn write_next(scene: Scene<'_>, doc: &mut Doc, step: &StepState, model: &Step) {
     let (state, now) = (scene.state(), scene.situation.now);
+    // On a selected question, Enter answers it.
+    let key = if crate::step_keys::enter_runs_step(scene.situation, scene.ui) {
+        "Enter"
+    } else {
+        "r"
+    };
     match step.status {
         StepStatus::Ready if model.danger > Danger::Reads => {
-            doc.labelled(NEXT, TextRole::Strong, "r shows what will run, then asks");
+            doc.labelled(
+                NEXT,
+                TextRole::Strong,
+                &format!("{key} shows what will run, then asks"),
+            );
             let covered = steps_confirmed_with(state, model);
             if !covered.is_empty() {
                 doc.fact(
@@ -247,7 +265,11 @@ fn write_next(scene: Scene<'_>, doc: &mut Doc, step: &StepState, model: &Step) {
                 );
             }
         }
-        StepStatus::Ready => doc.labelled(NEXT, TextRole::Strong, "r runs it; it changes nothing"),
+        StepStatus::Ready => doc.labelled(
+            NEXT,
+            TextRole::Strong,
+            &format!("{key} runs it; it changes nothing"),
+        ),
         StepStatus::Active => {
             let runs = step.rows.iter().filter_map(|row| match row.status {
                 RowStatus::Running { since, .. } => Some((&row.host, now.since(since))),

@@ -1,8 +1,8 @@
-//! The first page: what the runbook does, its consequences, its questions and all steps.
+//! The first page: what the runbook does, its consequences, its questions and its outline.
 
 use super::{Scene, step_page};
 use crate::{
-    compose::{only_if, prefixed},
+    compose::{JoinDisplay, only_if, prefixed},
     doc::Doc,
     messages,
     model::PageItem,
@@ -63,6 +63,21 @@ pub fn write_page(scene: Scene<'_>, doc: &mut Doc) {
         TextRole::Dim,
         "the plan (until you start, Firstlight writes only its lock on the hosts)",
     );
+    if !runbook.outline.is_empty() {
+        for section in crate::checklist::sections(state, scene.situation.now) {
+            let items = section
+                .items
+                .iter()
+                .map(|item| format!("{}{}", item.title, only_if(item.has_no_undo, " (NO UNDO)")));
+            doc.marked(
+                TextRole::Strong,
+                &format!("{}: ", section.title),
+                TextRole::Plain,
+                &items.joined(" · "),
+            );
+        }
+        return;
+    }
     for (number, phase) in (1..).zip(&runbook.phases) {
         let always = only_if(phase.always, "  (always runs, also after an abort)");
         doc.text(

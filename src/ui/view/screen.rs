@@ -1,14 +1,17 @@
 //! Draws the whole frame.
 
-use ratatui::{buffer::Buffer, layout::Rect};
+use ratatui::{
+    buffer::Buffer,
+    layout::{Margin, Rect},
+};
 
 use super::{
-    decision, key_hints, leader, notices, output, phases, plan, progress, step_list, step_page,
+    checklist, decision, hosts, key_hints, leader, notices, output, plan, progress, step_page,
     summary, table, top_line,
 };
 use crate::{
-    canvas::{Canvas, below, last_columns, right_of, split_bottom, split_top, text_width},
-    dialog,
+    canvas::{Canvas, below, right_of, split_bottom, split_top, text_width},
+    dialog::{self, DialogFooter, DialogKind},
     doc::{Doc, scroll_to},
     handlers::Situation,
     model::PageItem,
@@ -20,8 +23,11 @@ use crate::{
 use runbook::model::Step;
 use session::{SessionLifecycle, State, StepState};
 
-/// From this width on, the list of steps is next to the page. Narrower screens show one line with the phases.
-const STEP_LIST_WIDTH_MIN: u16 = 110;
+/// From this width on, the checklist is next to every page. Narrower screens show one line with its headings.
+const WIDE_MIN: u16 = 110;
+/// From this width on, the checklist is next to the page between decisions.
+const PROGRESS_WIDE_MIN: u16 = 78;
+const CHECKLIST_WIDTH: (u16, u16) = (36, 48);
 /// Shorter screens do not show that line.
 const PHASES_HEIGHT_MIN: u16 = 14;
 /// Shorter screens have no space for the line about the leader.
@@ -59,6 +65,8 @@ pub enum PageKind<'a> {
     Progress,
     Step,
     Summary,
+    /// The debrief of a drill.
+    Debrief(&'a str),
 }
 
 impl<'a> Scene<'a> {
@@ -78,9 +86,31 @@ impl<'a> Scene<'a> {
         selection::selected_item(self.situation, self.ui)
     }
 
+    /// The dialog for the phrase of a decision. Its field is part of the decision's page.
+    pub fn phrase_field(self) -> Option<&'a dialog::Dialog> {
+        self.ui
+            .dialog
+            .as_ref()
+            .filter(|_| self.ui.is_confirming_run() && self.decision().is_some())
+    }
+
+    /// The dialog of a problem. It takes the place of the page.
+    pub fn problem_page(self) -> Option<&'a dialog::Dialog> {
+        self.ui
+            .dialog
+            .as_ref()
+            .filter(|open| matches!(open.kind, DialogKind::ProblemPage(_)))
+    }
+
     pub fn page(self) -> PageKind<'a> {
         match self.state().lifecycle {
             SessionLifecycle::Opening => PageKind::Plan,
+            _ if let Some(debrief) = &self.ui.debrief
+                && self.ui.viewing.is_none()
+                && !self.ui.shows_details =>
+            {
+                PageKind::Debrief(debrief)
+            }
             SessionLifecycle::Ended { .. } if self.ui.viewing.is_none() => PageKind::Summary,
             _ if pending_decision::shows_progress(self.situation, self.ui) => PageKind::Progress,
             _ => self.decision().map_or(PageKind::Step, PageKind::Decision),
@@ -114,7 +144,9 @@ pub fn draw(scene: Scene<'_>, area: Rect, buf: &mut Buffer) -> FrameLayout {
     } else {
         draw_body(scene, body, &mut canvas);
     }
-    if let Some(open) = &scene.ui.dialog {
+    if let Some(open) = &scene.ui.dialog
+        && scene.phrase_field().or(scene.problem_page()).is_none()
+    {
         // The page below a dialog does not react to clicks.
         canvas.layout.click_targets.clear();
         dialog::draw(scene, open, body, &mut canvas);
@@ -125,43 +157,84 @@ pub fn draw(scene: Scene<'_>, area: Rect, buf: &mut Buffer) -> FrameLayout {
 
 fn draw_body(scene: Scene<'_>, mut body: Rect, canvas: &mut Canvas<'_>) {
     let page = scene.page();
-    let has_begun = !matches!(page, PageKind::Plan);
-    let is_wide = body.width >= STEP_LIST_WIDTH_MIN;
-    if has_begun && !is_wide && body.height >= PHASES_HEIGHT_MIN {
-        phases::draw(scene, body, canvas);
+    let problem = scene.problem_page();
+    let is_tall = body.height >= PHASES_HEIGHT_MIN;
+    let is_progress = matches!(page, PageKind::Progress) && problem.is_none();
+    let has_panels = is_tall
+        && body.width
+            >= if is_progress {
+                PROGRESS_WIDE_MIN
+            } else {
+                WIDE_MIN
+            };
+    if has_panels {
+        let width = (body.width * 3 / 10).clamp(CHECKLIST_WIDTH.0, CHECKLIST_WIDTH.1);
+        checklist::draw(scene, Rect { width, ..body }, canvas);
+        body = right_of(body, width.into());
+    } else if is_tall && !matches!(page, PageKind::Plan | PageKind::Debrief(_)) {
+        checklist::draw_headings(scene, body, canvas);
         body = below(body, 1);
     }
     // The height of the output with its border.
     let output_height = match body.height {
-        _ if !matches!(page, PageKind::Step) => 0,
+        _ if !matches!(page, PageKind::Step) || problem.is_some() => 0,
         ..OUTPUT_HEIGHT_MIN => 0,
-        _ if scene.situation.output.is_empty() => 1,
+        _ if scene.situation.output.is_empty() => u16::from(!has_panels),
         height @ 34.. => height * 3 / 10,
         height => (height / 5).max(3),
     };
-    let (mut upper, lower) = split_bottom(body, output_height);
-    if has_begun && is_wide {
-        // The list of steps, its border, and an empty column.
-        let width = (upper.width / 3).min(42);
-        step_list::draw(
-            scene,
-            Rect {
-                width: width - 1,
-                ..upper
-            },
-            canvas,
-        );
-        for line in (Rect { width, ..upper }).rows() {
-            canvas.write(
-                last_columns(line, 1),
-                TextRole::Dim,
-                scene.theme.vertical_bar(),
-            );
-        }
-        upper = right_of(upper, usize::from(width + 1));
-    }
-    draw_page(scene, page, upper, canvas);
+    let (upper, lower) = split_bottom(body, output_height);
     output::draw_strip(scene, lower, canvas);
+    // The page comes first: the hosts get only the space that it does not need.
+    let border = 2 * u16::from(has_panels);
+    let hosts_height = hosts::height(scene.state());
+    let needed = needed_height(scene, page, text_width(upper).saturating_sub(border));
+    let has_hosts = needed + usize::from(border + hosts_height) <= upper.height.into();
+    let (mut area, hosts_area) = split_bottom(upper, if has_hosts { hosts_height } else { 0 });
+    hosts::draw(scene, hosts_area, canvas);
+    if has_panels {
+        canvas.draw_panel(area, page_title(scene, page));
+        area = area.inner(Margin::new(1, 1));
+    } else if (has_hosts || area.height >= HEADLINE_GAP_HEIGHT_MIN)
+        && (problem.is_some() || !matches!(page, PageKind::Plan | PageKind::Step))
+    {
+        // Separate the headline of a question from the lines above it.
+        area = below(area, 1);
+    }
+    if scene.ui.dialog.is_some() {
+        canvas.layout.click_targets.clear();
+    }
+    match problem {
+        Some(open) => dialog::draw_as_page(scene, open, area, canvas),
+        None => draw_page(scene, page, area, canvas),
+    }
+}
+
+fn page_title(scene: Scene<'_>, page: PageKind<'_>) -> &'static str {
+    match page {
+        _ if scene.problem_page().is_some() => "Problem",
+        PageKind::Plan => "Before you start",
+        PageKind::Decision(_) => "Decision",
+        PageKind::Progress => "Now",
+        PageKind::Step => "Step",
+        PageKind::Summary => "Result",
+        PageKind::Debrief(_) => "Debrief",
+    }
+}
+
+/// The lines that a page needs to be read well. Long pages scroll anyway.
+fn needed_height(scene: Scene<'_>, page: PageKind<'_>, width: u16) -> usize {
+    match page {
+        _ if scene.problem_page().is_some() => 14,
+        PageKind::Decision(pending) => {
+            let empty = Doc::with_selection(scene.theme, width, scene.selected());
+            let field = if scene.phrase_field().is_some() { 3 } else { 0 };
+            decision::build_page(scene, pending, &empty, usize::MAX).len() + field + 2
+        }
+        PageKind::Progress => 10,
+        PageKind::Plan | PageKind::Step | PageKind::Summary => 19,
+        PageKind::Debrief(text) => text.lines().count() + 3,
+    }
 }
 
 fn draw_page(scene: Scene<'_>, page: PageKind<'_>, full_area: Rect, canvas: &mut Canvas<'_>) {
@@ -170,7 +243,6 @@ fn draw_page(scene: Scene<'_>, page: PageKind<'_>, full_area: Rect, canvas: &mut
     let max_height = full_area.height / if full_area.height > 8 { 3 } else { 2 };
     let (area, notices_area) = split_bottom(full_area, max_height.min(notices.len() as u16));
     let area = match page {
-        PageKind::Plan => area,
         PageKind::Step => {
             let head = step_page::build_header(scene, width);
             let gap = u16::from(area.height >= 14);
@@ -178,9 +250,16 @@ fn draw_page(scene: Scene<'_>, page: PageKind<'_>, full_area: Rect, canvas: &mut
             head.draw(head_area, canvas.buf, 0);
             rest
         }
-        // Separate the headline of a question from the lines above it.
-        _ => below(area, u16::from(full_area.height >= HEADLINE_GAP_HEIGHT_MIN)),
+        _ => area,
     };
+    let field_area = right_of(area, 2);
+    let field = scene
+        .phrase_field()
+        .map(|open| DialogFooter::new(scene, open, field_area));
+    let (area, _) = split_bottom(
+        area,
+        field.as_ref().map_or(0, |field| field.doc.len() as u16),
+    );
     let height = usize::from(area.height);
     let mut doc = Doc::with_selection(scene.theme, width, scene.selected());
     let mut question = None;
@@ -196,6 +275,12 @@ fn draw_page(scene: Scene<'_>, page: PageKind<'_>, full_area: Rect, canvas: &mut
         PageKind::Progress => progress::write_page(scene, &mut doc, height),
         PageKind::Step => step_page::write_page(scene, &mut doc),
         PageKind::Summary => summary::write_page(scene, &mut doc),
+        PageKind::Debrief(text) => {
+            doc = Doc::new(scene.theme, full_area.width);
+            let (headline, rest) = text.split_once('\n').unwrap_or((text, ""));
+            doc.text(TextRole::Strong, headline);
+            doc.text(TextRole::Plain, rest);
+        }
     }
     let scroll = match doc.selected_lines {
         Some(range) if scene.ui.follow_selected => scroll_to(scene.ui.scroll, height, range),
@@ -203,12 +288,18 @@ fn draw_page(scene: Scene<'_>, page: PageKind<'_>, full_area: Rect, canvas: &mut
     };
     let scroll = canvas.draw_scrolled(&doc, area, scroll);
     canvas.draw_scrolled(&notices, notices_area, 0);
+    if let Some(field) = field {
+        field.draw(
+            below(field_area, height.min(doc.len() - scroll + 1) as u16),
+            full_area,
+            canvas,
+        );
+    }
     let visible = scroll..scroll + height;
     let layout = &mut canvas.layout;
     layout.page_height = height;
     layout.page_scroll = scroll;
     layout.page_lines = doc.len();
-    layout.page_end = (area.x, area.y + height.min(doc.len() - scroll) as u16);
     layout.visible_question = question.filter(|_| visible.end >= doc.required_lines);
     layout.is_selection_visible = doc
         .selected_lines

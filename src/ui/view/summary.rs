@@ -187,12 +187,14 @@ fn write_checks(doc: &mut Doc, service: &ClusterHealth) {
         });
         let hosts: Vec<_> = alike.filter_map(|other| other.host.as_ref()).collect();
         let line = match &check.host {
+            None if finding == Finding::Fails => seen.clone(),
             None => format!("{description}: {seen}"),
             _ if hosts.len() > 1 && listed.contains(&(description, finding)) => continue,
             _ if finding == Finding::Holds => {
                 format!("{}: {description}", model::host_list(&hosts))
             }
             _ if hosts.len() > 1 => format!("{}: {description}: failed", model::host_list(&hosts)),
+            Some(host) if finding == Finding::Fails => format!("{host}: {seen}"),
             Some(host) => format!("{host}: {description}: {seen}"),
         };
         listed.push((description, finding));

@@ -343,7 +343,7 @@ fn call(cluster: &mut Cluster, at: usize, order: &ActionRequest, aurora: &Aurora
             let committed = cluster.commit(at).map(|tasks| (order.attempt, tasks));
             cluster.commits.extend(committed);
         }
-        Aurora::Backup { .. } => {}
+        Aurora::Backup { .. } | Aurora::PauseUpdates { .. } => {}
         _ => panic!("the model does not know this call: {aurora:?}"),
     }
     done("answered")

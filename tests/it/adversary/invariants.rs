@@ -16,7 +16,7 @@ const UNATTENDED_CHANGES_MAX: usize = 120;
 pub fn before(walk: &Simulation, order: &ActionRequest) -> Result<(), String> {
     let state = &walk.sim.state;
     if state
-        .service_stop
+        .side_action
         .as_ref()
         .is_some_and(|stop| stop.attempt == order.attempt)
     {

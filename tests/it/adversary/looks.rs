@@ -69,7 +69,7 @@ pub fn run_check(cluster: &mut Cluster, kind: &Kind, host: &str, known: &Earlier
             Report::passes("what was killed is unknown")
         }
         Typed::Impact(_) if listing != Listing::Complete => {
-            holds(json!({ "kills": "an unknown number of" }))
+            holds(json!({ "kills": "an unknown number of", "total": "an unknown number of tasks" }))
         }
         Typed::AuroraLogin(_) => is(
             !cluster.refuses_login,
@@ -147,7 +147,10 @@ pub fn run_check(cluster: &mut Cluster, kind: &Kind, host: &str, known: &Earlier
             let enough = |most: &str| most.parse().ok().is_none_or(|most: u32| kills <= most);
             let owners = "payments-oncall@example.com";
             is(impact.kills_at_most.as_ref().is_none_or(|most| enough(most.as_str())), "what would be killed")
-                .with_outputs(json!({ "kills": kills, "headline": "", "owners_text": owners, "list": "list.txt" }))
+                .with_outputs(json!({ "kills": kills, "total": format!("{} tasks", kills + 1), "headline": "",
+                    "updates": "www/prod/web 1", "updated_jobs": "www/prod/web", "drain_commands": "",
+                    "messages": [{ "to": owners, "text": "Three tasks of yours are killed." }],
+                    "owners_text": owners, "list": "list.txt" }))
         }
         Typed::UnknownTasks(_) => {
             holds(json!({ "kills": "unknown", "kills_text": "NOT KNOWN", "killed_jobs": [] }))

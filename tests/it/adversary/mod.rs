@@ -17,6 +17,7 @@ mod log;
 mod looks;
 mod mischief;
 mod operator;
+mod overview;
 mod problems;
 mod stories;
 mod walk;

@@ -46,9 +46,6 @@ impl Simulation<'_> {
         for size in [(80, 24), (120, 30)] {
             let mut wizard = ScriptedWizard::default();
             wizard.size = Some(size);
-            if wizard.screen(self).contains("Changed since") {
-                wizard.press(self, &[KeyCode::Esc]);
-            }
             pages.push(wizard.screen(self));
             assert!(
                 pages.last().unwrap().contains("What do you want to do?"),
@@ -144,6 +141,14 @@ fn each_cause_of_a_failed_action_has_its_page() {
             "stage",
             failed("the backup is cut off", Some(Cause::UnusableFile)),
         ),
+        (
+            "time_limit",
+            "stage",
+            failed(
+                "no answer within 5min",
+                Some(Cause::TimeLimit { ms: 300_000 }),
+            ),
+        ),
         ("other_failure", "hold", failed("sv exited with 111", None)),
     ] {
         story([Some(Damaged); 3], |walk| {
@@ -154,6 +159,8 @@ fn each_cause_of_a_failed_action_has_its_page() {
             walk.assert_pages(name);
             walk.take(&problem, &recommended(&problem));
             walk.end_with(&text, Exit::Done);
+            let is_doubled = |(_, event): &(_, Event)| matches!(event, Event::AttemptStarted { step: id, timeout_ms: 600_000, .. } if id.as_str() == step);
+            assert_eq!(walk.sim.events.iter().any(is_doubled), name == "time_limit");
         });
     }
 }
@@ -265,5 +272,26 @@ fn a_service_is_not_stopped_unless_it_blocks_the_step() {
             walk.try_command(&Command::StopService { host, service })
                 .is_err()
         );
+    });
+}
+
+#[test]
+fn a_scheduler_that_somebody_started_is_stopped_again() {
+    story([Some(Damaged); 3], |walk| {
+        let text = answers(Scenario::CorruptLog);
+        walk.reach(&text, "hold");
+        walk.sim.world.start(1);
+        assert_eq!(
+            walk.follow_file(&text, &|walk| walk
+                .sim
+                .state
+                .rerun_problem(walk.sim.now)
+                .is_some()),
+            None
+        );
+        walk.assert_pages("started_service");
+        let mut wizard = ScriptedWizard::default();
+        wizard.press(walk, &[KeyCode::Enter]);
+        assert!(wizard.screen(walk).contains("type to confirm: stop west"));
     });
 }

@@ -155,22 +155,20 @@ impl<'a> Simulation<'a> {
             .lines()
             .find_map(|line| line.split_once("type to confirm: "));
         let keys = screen.lines().last().unwrap_or_default();
-        let typed = if let Some((_, phrase)) = phrase {
+        let typed = if keys.contains("[Enter] tick") {
+            "\n".to_owned()
+        } else if let Some((_, phrase)) = phrase {
             format!("{}\n", phrase.trim_matches([' ', '│']))
         } else if text.contains("Enter a missing value") {
             format!("{}\n", self.leader_name())
-        } else if keys.contains("Enter save") || keys.contains("Enter next") {
+        } else if keys.contains("[Enter] save") || keys.contains("[Enter] next") {
             "I checked it\n".to_owned()
         } else if text.contains("─ Changed since ─") {
             "\u{1b}".to_owned()
-        } else if text.contains(" Problem") {
+        } else if keys.contains("[Esc] details") {
             format!("{}\n", way_past(&text)?.0)
-        } else if text.contains("irst tick ") {
-            " ".to_owned()
         } else if text.contains("no answer is recommended here") {
             "1\n".to_owned()
-        } else if text.contains("r shows what will run") || text.contains("r runs it") {
-            "r".to_owned()
         } else {
             "\n".to_owned()
         };

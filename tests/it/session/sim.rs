@@ -364,7 +364,7 @@ pub fn report(kind: &Kind, host: &str) -> Report {
         }),
         Typed::Aurora(_) => json!({ "tasks": 40, "active": 38, "digest": "1f2e" }),
         Typed::Impact(_) => json!({
-            "kills": 3,
+            "kills": 3, "total": "3 tasks",
             "kills_text": "3 running tasks will be KILLED at the first implicit reconciliation",
             "goes_on": "",
             "headline": "3 tasks of 2 jobs will be KILLED at the first implicit reconciliation",

@@ -84,7 +84,7 @@ impl RestoreImpact {
             return (later, String::new());
         }
         let resumed = format!(
-            " Aurora will resume {}, which may kill more tasks (see `firstlight manual pause`).",
+            " Aurora will resume {}, which may kill more tasks.",
             resumed.join(" and ")
         );
         (later, resumed)

@@ -259,11 +259,8 @@ impl RestoreOutcome {
             .count
             .saturating_sub(self.killed_assigned);
         let parts = [
-            (
-                self.killed.count,
-                "killed at the first reconciliation, as confirmed",
-            ),
-            (later, "more, as predicted"),
+            (self.killed.count, "killed at the first reconciliation"),
+            (later, "killed later"),
             (
                 self.killed_assigned,
                 "killed because their status came too late (ASSIGNED in the backup)",

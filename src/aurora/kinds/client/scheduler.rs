@@ -304,6 +304,23 @@ impl SchedulerClient {
             .await
     }
 
+    /// Pauses an update. Releases before 0.8 have no key for it, and take its job.
+    pub async fn pause_job_update(
+        &self,
+        update: &JobUpdateSummary,
+        message: &str,
+    ) -> ApiResult<()> {
+        let key = match (&update.key, &update.job_key) {
+            (Some(key), _) => key.to_struct(),
+            (None, job) => job.clone().unwrap_or_default().to_struct(),
+        };
+        self.call_without_result(
+            ApiMethod::PauseJobUpdate,
+            Struct::new().with(1, key).with(3, message),
+        )
+        .await
+    }
+
     /// Writes a snapshot to the log.
     pub async fn snapshot(&self) -> ApiResult<()> {
         self.call_without_result(ApiMethod::Snapshot, Struct::new())

@@ -147,7 +147,8 @@ async fn reply_to(core: &Core, message: &ThriftMessage) -> Result<ThriftMessage,
 }
 
 /// Calls that this scheduler answers.
-const METHODS: [&str; 24] = [
+const METHODS: [&str; 25] = [
+    "pauseJobUpdate",
     "stageRecovery",
     "queryRecovery",
     "deleteRecoveryTasks",
@@ -214,6 +215,7 @@ async fn perform(core: &Core, name: &str, args: &Struct) -> Result<Option<Struct
         "triggerImplicitTaskReconciliation" => core
             .check_ready()
             .map(|()| core.send_to_driver(DriverRequest::ReconcileImplicitly))?,
+        "pauseJobUpdate" => changes::pause_update(core, args).await?,
         "setQuota" => changes::set_quota(core, args).await?,
         "createJob" => changes::create_job(core, args).await?,
         "getTierConfigs" => return Ok(Some(field(27, tiers()))),

@@ -10,7 +10,7 @@ use super::{
         is_active, job_key, job_path, new_task, save_quota, save_tasks, status, task_id, task_job,
         with_status,
     },
-    thrift::{i32_of, struct_of, text, with_field},
+    thrift::{field, i32_of, struct_of, text, with_field},
 };
 use crate::plan::now_ms;
 
@@ -22,6 +22,18 @@ pub async fn set_quota(core: &Core, args: &Struct) -> Result<(), CallError> {
     core.check_ready()?;
     let op = save_quota(&text(args, 1), struct_of(args, 2));
     Ok(core.transact(vec![op]).await?)
+}
+
+/// Pauses an update. Those of a practice cluster only roll forward.
+pub async fn pause_update(core: &Core, args: &Struct) -> Result<(), CallError> {
+    const ROLL_FORWARD_PAUSED: i32 = 2;
+    core.check_ready()?;
+    let event = field(1, ROLL_FORWARD_PAUSED)
+        .with(2, now_ms())
+        .with(4, text(args, 3));
+    Ok(core
+        .transact(vec![field(15, field(1, event).with(3, struct_of(args, 1)))])
+        .await?)
 }
 
 /// Creates a job's tasks, which the driver then starts.

@@ -767,7 +767,7 @@ impl<'e> VerdictBuilder<'e> {
                  leader crashes, or starts without the old state"
             )
         } else if empty == total {
-            "no replica has any state: only a backup can restore it".to_owned()
+            "no replica has any state, so only a backup can restore it".to_owned()
         } else {
             let quorum = self.quorum();
             match self.count(ReplicaState::Good) {

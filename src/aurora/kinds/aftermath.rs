@@ -1,0 +1,116 @@
+//! What a restore leaves for people to do: tell the owners, and stop the updates and drains that resume.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::{api::change_error, client::SchedulerClient};
+use actions::prelude::*;
+use aurora::{
+    impact::{JobGroup, RevertedChange, RevertedSection},
+    types::{JobUpdateQuery, JobUpdateStatus, JobUpdateSummary},
+};
+use text::words::count;
+
+/// The journal keeps the messages. The saved list of tasks has all owners and jobs.
+const LISTED_MAX: usize = 50;
+
+/// The names of the updates or drains that continue after a restore.
+pub(super) fn resumed(section: &RevertedSection) -> Vec<String> {
+    let items = section
+        .items
+        .iter()
+        .filter(|item| item.change == RevertedChange::Resumes);
+    items.map(|item| clean::line(&item.name)).collect()
+}
+
+/// Empty without hosts.
+pub(super) fn drain_commands(cluster: &str, hosts: &[String]) -> String {
+    let hosts = hosts
+        .iter()
+        .map(|host| shlex::try_quote(host).unwrap_or_default())
+        .joined(",");
+    text_if(
+        !hosts.is_empty(),
+        format!(
+            "To end the drains that resumed:\naurora_admin host_activate --hosts={hosts} {cluster}"
+        ),
+    )
+}
+
+pub(super) fn owner_messages(
+    cluster: &str,
+    affected: &[(&JobGroup, u64)],
+    gone: &[String],
+) -> Vec<Value> {
+    let mut by_owner: BTreeMap<String, Vec<String>> = BTreeMap::new();
+    for (job, kills) in affected {
+        let name = clean::line(&job.job);
+        let todo = if gone.contains(&name) {
+            "The job is lost: create it again"
+        } else {
+            "Check its instances and its version"
+        };
+        let mut owners: Vec<String> = job.owners.iter().map(clean::line).collect();
+        if owners.is_empty() {
+            owners.push(format!(
+                "the role {}",
+                name.split('/').next().unwrap_or_default()
+            ));
+        }
+        for owner in owners {
+            by_owner
+                .entry(owner)
+                .or_default()
+                .push(format!("- {name}: {}. {todo}.", count(*kills, "task")));
+        }
+    }
+    let mut messages: Vec<Value> = by_owner.iter().take(LISTED_MAX).map(|(to, jobs)| {
+        let more = jobs.len().saturating_sub(LISTED_MAX);
+        let jobs = jobs.iter().take(LISTED_MAX).joined("\n") + &text_if(more > 0, format!("\n- and {more} more"));
+        json!({ "to": to, "text": format!("We are restoring Aurora on {cluster} from a backup. That kills tasks of yours:\n{jobs}") })
+    }).collect();
+    if let more @ 1.. = by_owner.len().saturating_sub(LISTED_MAX) {
+        messages.push(json!({ "to": count(more as u64, "more owner"), "text": "The table of tasks (t) lists them." }));
+    }
+    messages
+}
+
+/// Pauses those of the named updates that are rolling, and reads their state again.
+pub(super) async fn pause_updates(client: &SchedulerClient, names: &str) -> ActionResult {
+    let names: BTreeSet<&str> = names.split(',').map(str::trim).collect();
+    let rolling = rolling_updates(client, &names).await?;
+    for update in &rolling {
+        client
+            .pause_job_update(update, "paused after a restore from a backup")
+            .await
+            .map_err(change_error)?;
+    }
+    if let Some(update) = rolling_updates(client, &names).await?.first() {
+        return failed(format!("the update {} is still rolling", update.name()));
+    }
+    Ok(Report::passes(match rolling.len() {
+        0 => "none of these updates is rolling any more".to_owned(),
+        paused => format!(
+            "paused {}; owners continue with `aurora update resume`",
+            count(paused as u64, "update")
+        ),
+    }))
+}
+
+async fn rolling_updates(
+    client: &SchedulerClient,
+    names: &BTreeSet<&str>,
+) -> Result<Vec<JobUpdateSummary>, ActionError> {
+    let all = client
+        .get_job_update_summaries(&JobUpdateQuery::default())
+        .await;
+    let mut updates = all.or_else(|error| failed(error.to_string()))?.value;
+    updates.retain(|update| {
+        let status = update.state.as_ref().and_then(|state| state.status);
+        names.contains(update.name().as_str())
+            && matches!(
+                status,
+                Some(JobUpdateStatus::RollingForward | JobUpdateStatus::RollingBack)
+            )
+    });
+    Ok(updates)
+}

@@ -1,0 +1,206 @@
+//! Actions that a person chooses beside the steps: the offer of a waiting step, and the stop of a service that must not
+//! run, because somebody has started it or its excluded host is back.
+//!
+//! The cleanup starts the services of included hosts, and the repairs of an excluded host end with its start. So this
+//! stop has no undo. If its result is lost, the checks that asked for it still tell whether the service runs.
+
+use super::{
+    ActionRequest, ApplyError, AttemptId, Cause, EarlierOutputs, Effect, Event, Outcome,
+    RenderContext, State,
+    decide::{DecideResult, DecisionDraft, not_yet},
+};
+use runbook::{
+    kind::{Kind, catalog},
+    model::{HostName, StepId},
+};
+
+const TIMEOUT_MS: u64 = 120_000;
+
+#[derive(Debug, Clone, PartialEq)]
+pub struct SideAction {
+    pub attempt: AttemptId,
+    pub host: HostName,
+    /// The current step at its start.
+    pub step: Option<StepId>,
+    pub kind: Kind,
+    /// Its report, or why it has failed; `None` while it runs.
+    pub result: Option<Result<String, String>>,
+}
+
+/// The offer of the current step, with all values filled in.
+pub struct OpenOffer {
+    pub say: String,
+    pub host: HostName,
+    pub kind: Kind,
+}
+
+impl State {
+    /// The side action of the current step.
+    pub fn current_side_action(&self) -> Option<&SideAction> {
+        self.side_action.as_ref().filter(|action| {
+            action
+                .step
+                .as_ref()
+                .is_some_and(|step| self.is_current(step))
+        })
+    }
+
+    /// The offer stays open while the step's checks run, until it has succeeded.
+    pub fn open_offer(&self) -> Option<OpenOffer> {
+        let step = self.current_step()?;
+        let offer = self.runbook_step(&step.id)?.offer.as_ref()?;
+        let row = step.rows.iter().find(|row| row.status.is_verifying())?;
+        let context = RenderContext::new(self, &row.host);
+        let kind = context.render_kind(&offer.kind).ok()?;
+        let is_taken = self
+            .current_side_action()
+            .is_some_and(|action| action.kind == kind && !matches!(action.result, Some(Err(_))));
+        (context.applies_if_known(offer.when.as_ref())? && !is_taken).then(|| OpenOffer {
+            say: context.display(&offer.say),
+            host: row.host.clone(),
+            kind,
+        })
+    }
+
+    /// A host and a service that runs there, although the current step needs it stopped.
+    pub fn unwanted_service(&self) -> Option<(&HostName, &str)> {
+        let step = self.current_step()?;
+        if let Some(excluded) = self
+            .running_excluded_host()
+            .filter(|_| self.waits_for_returned_host(&step.id))
+        {
+            return Some((&excluded.host, self.main_service()?));
+        }
+        step.rows.iter().find_map(|row| match row.stop_cause()? {
+            Cause::ServiceRuns { host, service } => Some((host, service.as_str())),
+            _ => None,
+        })
+    }
+
+    pub(super) fn runs_side_action(&self) -> bool {
+        self.side_action
+            .as_ref()
+            .is_some_and(|stop| stop.result.is_none())
+    }
+
+    pub(super) fn side_action_started(
+        &mut self,
+        attempt: AttemptId,
+        host: &HostName,
+        kind: &Kind,
+    ) -> Result<(), ApplyError> {
+        if attempt.0 != self.next_attempt {
+            return Err(ApplyError::Attempt(attempt));
+        }
+        self.next_attempt += 1;
+        self.side_action = Some(SideAction {
+            attempt,
+            host: host.clone(),
+            step: self.current_step().map(|step| step.id.clone()),
+            kind: kind.clone(),
+            result: None,
+        });
+        Ok(())
+    }
+
+    pub(super) fn side_action_finished(&mut self, succeeded: bool, seen: &str) {
+        if let Some(action) = &mut self.side_action {
+            let seen = seen.to_owned();
+            action.result = Some(if succeeded { Ok(seen) } else { Err(seen) });
+        }
+    }
+}
+
+impl DecisionDraft<'_> {
+    pub(super) fn stop_service(&mut self, host: &HostName, service: &str) -> DecideResult {
+        if self.state.unwanted_service() != Some((host, service)) {
+            return not_yet(format!("{service} on {host} does not block this step"));
+        }
+        self.start_side_action(host, (catalog().built_in.stop_service)(service.into()))
+    }
+
+    pub(super) fn take_offer(&mut self, step: &StepId) -> DecideResult {
+        match self
+            .state
+            .open_offer()
+            .filter(|_| self.state.is_current(step))
+        {
+            Some(offer) => self.start_side_action(&offer.host, offer.kind),
+            None => not_yet("this step offers nothing now"),
+        }
+    }
+
+    fn start_side_action(&mut self, host: &HostName, kind: Kind) -> DecideResult {
+        let step = self
+            .state
+            .current_step()
+            .filter(|_| !self.state.runs_side_action());
+        let Some(step) = step.map(|step| step.id.clone()) else {
+            return not_yet("an action is still running: wait for it");
+        };
+        let attempt = AttemptId(self.state.next_attempt);
+        self.emit(Event::SideActionStarted {
+            attempt,
+            host: host.clone(),
+            kind: kind.clone(),
+        })?;
+        self.push_effect(Effect::Attempt(ActionRequest {
+            attempt,
+            step,
+            host: host.clone(),
+            kind,
+            guards: Vec::new(),
+            waived_guards: Vec::new(),
+            earlier_outputs: EarlierOutputs::new(),
+            timeout_ms: TIMEOUT_MS,
+        }));
+        Ok(())
+    }
+
+    pub(super) fn finish_side_action(&mut self, id: AttemptId, outcome: &Outcome) -> DecideResult {
+        let running = self
+            .state
+            .side_action
+            .as_ref()
+            .filter(|stop| stop.attempt == id && stop.result.is_none());
+        let Some(SideAction { host, kind, .. }) = running.cloned() else {
+            return Ok(());
+        };
+        let (succeeded, seen) = match outcome {
+            Outcome::Done(report) => (true, report.seen.clone()),
+            Outcome::InDoubt { why } => (false, format!("its result is unknown: {why}")),
+            Outcome::Refused { why, .. }
+            | Outcome::Failed { why, .. }
+            | Outcome::Cancelled { why } => (false, why.clone()),
+        };
+        self.emit(Event::SideActionFinished {
+            host: host.clone(),
+            succeeded,
+            seen: seen.clone(),
+        })?;
+        let Some(step) = self
+            .state
+            .current_step()
+            .filter(|_| succeeded && kind.stopped_service().is_some())
+        else {
+            return Ok(());
+        };
+        let id = step.id.clone();
+        let refused = step.hosts_where(|row| matches!(row.stop_cause(), Some(Cause::ServiceRuns { host: on, .. }) if *on == host));
+        if self.state.exclusion(&host).is_some() {
+            // The stop has waited for the end of the process, and a service manager does not restart what it stopped.
+            self.emit(Event::ExcludedHostObserved {
+                host: host.clone(),
+                finding: super::Finding::Holds,
+                seen,
+            })?;
+        }
+        refused.iter().try_for_each(|row| {
+            self.stop_row(
+                &id,
+                row,
+                format!("the service on {host} is stopped, so it can run again now"),
+            )
+        })
+    }
+}

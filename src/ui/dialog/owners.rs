@@ -1,0 +1,99 @@
+//! A message for each owner, ready to paste. Any action can write them, as its output `messages`.
+
+use super::{DialogContent, DialogOptions};
+use crate::{
+    compose::{JoinDisplay, non_empty},
+    doc::Doc,
+    handlers::Situation,
+    keymap::KeyContext,
+    model::PageItem,
+    theme::{TextRole, Theme},
+    ui_state::UiState,
+    view::Scene,
+};
+use session::State;
+
+const NONE: &str = "no step has found an owner to tell";
+
+/// Recipients and texts, from the last step that has such an output.
+pub fn owner_messages(state: &State) -> Vec<(&str, &str)> {
+    let registers = state
+        .runbook()
+        .all_steps()
+        .flat_map(runbook::model::Step::registers);
+    let outputs = registers.filter_map(|register| state.outputs.get(register)?.values().next());
+    let last = outputs
+        .filter_map(|outputs| outputs.get("messages")?.as_array())
+        .last();
+    last.into_iter()
+        .flatten()
+        .filter_map(|entry| Some((entry.get("to")?.as_str()?, entry.get("text")?.as_str()?)))
+        .collect()
+}
+
+/// All of them, for line mode.
+pub fn messages_text(state: &State) -> String {
+    let all = owner_messages(state)
+        .into_iter()
+        .map(|(to, text)| Theme::PLAIN_TEXT.clean(&format!("To {to}:\n{text}")));
+    non_empty(&all.joined("\n\n")).unwrap_or(NONE).to_owned()
+}
+
+#[derive(Clone)]
+pub struct OwnerMessages {
+    selected: usize,
+}
+
+impl OwnerMessages {
+    pub fn open(state: &State, ui: &mut UiState) {
+        if owner_messages(state).is_empty() {
+            ui.show_message(NONE);
+        } else {
+            ui.open_dialog(Self { selected: 0 });
+        }
+    }
+}
+
+impl DialogContent for OwnerMessages {
+    fn options(&self) -> DialogOptions {
+        DialogOptions {
+            context: KeyContext::Choose,
+            submit_label: "copy this message",
+            delays_steps: false,
+            ..DialogOptions::FULL_SCREEN
+        }
+    }
+
+    fn show(&self, scene: Scene<'_>, doc: &mut Doc) -> String {
+        *doc = Doc::with_selection(
+            doc.theme,
+            doc.width,
+            Some(PageItem::ListEntry(self.selected)),
+        );
+        for (index, (to, text)) in owner_messages(scene.state()).into_iter().enumerate() {
+            doc.item(
+                PageItem::ListEntry(index),
+                TextRole::Dim,
+                "To ",
+                TextRole::Strong,
+                to,
+            );
+            doc.text(TextRole::Plain, text);
+            if index == self.selected {
+                doc.selected_lines = doc.selected_lines.map(|(first, _)| (first, doc.len() - 1));
+            }
+            doc.gap();
+        }
+        "A message for each owner".to_owned()
+    }
+
+    fn list_selection(&mut self, situation: Situation<'_>) -> Option<(&mut usize, usize)> {
+        Some((&mut self.selected, owner_messages(situation.state).len()))
+    }
+
+    fn submit(&self, situation: Situation<'_>, ui: &mut UiState) {
+        if let Some((_, text)) = owner_messages(situation.state).get(self.selected) {
+            ui.copy(Theme::PLAIN_TEXT.clean(text));
+        }
+    }
+}

@@ -1,0 +1,150 @@
+//! Draws the checklist, or only its headings in one line.
+
+use ratatui::layout::Rect;
+use unicode_width::UnicodeWidthStr as _;
+
+use super::Scene;
+use crate::{
+    canvas::{Canvas, last_columns, right_of},
+    checklist::{Item, sections},
+    doc::centred_start,
+    mouse::ClickTarget,
+    theme::{TextRole, Theme},
+};
+use session::StepDisplayStatus;
+use text::words::clock;
+
+/// Spaces between two headings.
+const GAP: usize = 3;
+
+enum ListLine<'a> {
+    Blank,
+    Heading(&'a str),
+    NoUndo,
+    Item(&'a Item<'a>),
+}
+
+pub fn draw(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
+    let (state, theme) = (scene.state(), scene.theme);
+    let area = canvas.draw_panel(area, "Checklist");
+    let sections = sections(state, scene.situation.now);
+    let mut lines = Vec::new();
+    let mut can_undo = true;
+    for section in &sections {
+        lines.extend((!lines.is_empty()).then_some(ListLine::Blank));
+        lines.push(ListLine::Heading(section.title));
+        for item in &section.items {
+            lines.extend(
+                (item.has_no_undo && std::mem::take(&mut can_undo)).then_some(ListLine::NoUndo),
+            );
+            lines.push(ListLine::Item(item));
+        }
+    }
+    if lines.len() > area.height.into() {
+        lines.retain(|line| !matches!(line, ListLine::Blank));
+    }
+    let shown = scene
+        .shown_step()
+        .and_then(|(step, _)| state.position(&step.id))
+        .unwrap_or(0);
+    let index = lines
+        .iter()
+        .position(|line| matches!(line, ListLine::Item(item) if item.steps.contains(&shown)));
+    let from = centred_start(index.unwrap_or(0), area.height.into(), lines.len());
+    for (line, row) in lines.into_iter().skip(from).zip(area.rows()) {
+        let bar = theme.horizontal_bar();
+        let (role, text) = match line {
+            ListLine::Blank => continue,
+            ListLine::Heading(title) => (TextRole::Strong, theme.fit(title, row.width.into())),
+            ListLine::NoUndo => (
+                TextRole::Warn,
+                format!(
+                    "{bar} no undo below this line {}",
+                    bar.repeat(row.width.into())
+                ),
+            ),
+            ListLine::Item(item) => {
+                draw_item(
+                    item,
+                    scene.ui.viewing.is_some() && item.steps.contains(&shown),
+                    row,
+                    canvas,
+                );
+                continue;
+            }
+        };
+        canvas.write(row, role, &text);
+    }
+}
+
+/// The symbol of an item, and its role.
+pub fn item_mark(theme: Theme, item: &Item<'_>) -> (char, TextRole) {
+    let (symbol, _, role) = theme.condition(item.status);
+    match item.status {
+        StepDisplayStatus::Done if item.was_overridden => ('!', TextRole::Warn),
+        StepDisplayStatus::Running | StepDisplayStatus::Verifying => (theme.cursor(), role),
+        _ => (symbol, role),
+    }
+}
+
+fn draw_item(item: &Item<'_>, is_viewed: bool, row: Rect, canvas: &mut Canvas<'_>) {
+    let theme = canvas.theme;
+    let (symbol, role) = item_mark(theme, item);
+    let rest = canvas.write(row, role, &format!("{symbol} "));
+    let time = item
+        .took_ms
+        .map(|ms| format!(" {}", clock(ms)))
+        .unwrap_or_default();
+    let role = match item.status {
+        _ if is_viewed => TextRole::Selected,
+        _ if item.is_current => TextRole::Strong,
+        StepDisplayStatus::Locked => TextRole::Dim,
+        _ => TextRole::Plain,
+    };
+    canvas.write(
+        rest,
+        role,
+        &theme.fit(
+            item.title,
+            usize::from(rest.width).saturating_sub(time.len()),
+        ),
+    );
+    canvas.write(last_columns(rest, time.len()), TextRole::Dim, &time);
+    canvas.add_click_target(row, ClickTarget::Step(item.step.clone()));
+}
+
+pub fn draw_headings(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
+    let theme = scene.theme;
+    let mut parts = Vec::new();
+    for section in sections(scene.state(), scene.situation.now) {
+        let mut statuses = section.items.iter().map(|item| item.status);
+        let status = if section.items.iter().any(|item| item.is_current) {
+            StepDisplayStatus::Ready
+        } else {
+            statuses
+                .find(|status| *status != StepDisplayStatus::Done)
+                .unwrap_or(StepDisplayStatus::Done)
+        };
+        let (symbol, _, role) = theme.condition(status);
+        parts.push((
+            format!("{symbol} {}", theme.clean_line(section.title)),
+            role,
+        ));
+    }
+    // If there is not enough space, completed phases are omitted first.
+    while parts
+        .iter()
+        .map(|(text, _)| text.width() + GAP)
+        .sum::<usize>()
+        > usize::from(area.width)
+        && parts
+            .first()
+            .is_some_and(|(_, role)| *role != TextRole::Strong)
+    {
+        parts.remove(0);
+    }
+    let mut rest = right_of(area, 1);
+    for (text, role) in parts {
+        rest = right_of(canvas.write(rest, role, &text), GAP);
+    }
+}

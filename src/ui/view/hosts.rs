@@ -1,0 +1,212 @@
+//! The table of hosts: whether each one answers, its service, and the runbook's own columns.
+
+use ratatui::layout::Rect;
+use unicode_width::UnicodeWidthStr as _;
+
+use super::Scene;
+use crate::{
+    canvas::{Canvas, GAP, right_of},
+    compose::{JoinDisplay, only_if},
+    model,
+    theme::TextRole,
+};
+use runbook::{
+    inventory::scalar_text,
+    model::{HostName, Target},
+    overview::{HostCell, HostColumn},
+};
+use session::{Finding, RenderContext, State, StepRow, UndoStatus};
+
+/// Of more hosts, those with a problem come first, and the others are counted.
+const ROWS_MAX: usize = 7;
+const CELL_WIDTH_MAX: usize = 20;
+
+type Cell = (String, TextRole);
+
+/// The hosts that the runbook uses.
+pub fn table_hosts(state: &State) -> Vec<HostName> {
+    let groups = state.runbook().needs.groups.keys();
+    groups
+        .flat_map(|group| state.inventory().hosts_of(group))
+        .collect()
+}
+
+/// With its heading and its border; 0 without hosts.
+pub fn height(state: &State) -> u16 {
+    let rows = table_hosts(state).len().min(ROWS_MAX) as u16;
+    only_if(rows > 0, rows + 3)
+}
+
+pub fn draw(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
+    if area.is_empty() {
+        return;
+    }
+    let (state, theme) = (scene.state(), scene.theme);
+    let rows = state.current_step().into_iter().flat_map(|step| &step.rows);
+    let silent: Vec<&HostName> = rows
+        .filter_map(StepRow::silent_host)
+        .filter(|host| state.exclusion(host).is_none())
+        .collect();
+    let answers = |host: &HostName| {
+        if silent.contains(&host) {
+            Some(false)
+        } else {
+            scene.ui.hosts.get(host)?.answers
+        }
+    };
+    let mut hosts = table_hosts(state);
+    let mut title = "Hosts".to_owned();
+    if hosts.len() > ROWS_MAX {
+        title = format!("{ROWS_MAX} of {} hosts", hosts.len());
+        hosts.sort_by_cached_key(|host| {
+            answers(host) != Some(false) && state.exclusion(host).is_none()
+        });
+        hosts.truncate(ROWS_MAX);
+    }
+    let times = hosts
+        .iter()
+        .filter_map(|host| Some(scene.situation.now.since(scene.ui.hosts.get(host)?.at)));
+    if let Some(age) = times.max() {
+        title = format!("{title}, checked {} ago", model::duration_in_seconds(age));
+    }
+    let mut columns: Vec<(&str, Vec<Cell>)> = Vec::new();
+    let mut add = |heading, cell: &dyn Fn(&HostName) -> Cell| {
+        columns.push((heading, hosts.iter().map(cell).collect()));
+    };
+    add("", &|host| {
+        let (symbol, role) = theme.finding(match answers(host) {
+            Some(true) => Finding::Holds,
+            Some(false) => Finding::Fails,
+            None => Finding::Unknown,
+        });
+        (format!("{symbol} {host}"), role)
+    });
+    add(state.main_service().unwrap_or_default(), &|host| {
+        service_cell(scene, host, answers(host))
+    });
+    for column in &state.runbook().host_columns {
+        add(&column.title, &|host| {
+            let is_old = answers(host) == Some(false) || state.exclusion(host).is_some();
+            match column_value(state, column, host).unwrap_or_default() {
+                value if is_old && !value.is_empty() => (format!("was {value}"), TextRole::Dim),
+                value => (value, TextRole::Plain),
+            }
+        });
+    }
+    add("to undo", &|host| {
+        let open = state
+            .undo
+            .iter()
+            .filter(|entry| {
+                &entry.host == host
+                    && entry.status == UndoStatus::Open
+                    && state.replacing_step(entry).is_none()
+            })
+            .count();
+        (
+            only_if(open > 0, text::words::count(open as u64, "change")),
+            TextRole::Plain,
+        )
+    });
+    columns.retain(|(_, cells)| cells.iter().any(|(text, _)| !text.is_empty()));
+    let mut rest = canvas.draw_panel(area, &title);
+    for (heading, mut cells) in columns {
+        cells.insert(0, (heading.to_owned(), TextRole::Dim));
+        let width = cells
+            .iter()
+            .map(|(text, _)| text.width())
+            .max()
+            .unwrap_or(0)
+            .min(CELL_WIDTH_MAX);
+        if width > rest.width.into() {
+            break;
+        }
+        for ((text, role), row) in cells.iter().zip(rest.rows()) {
+            canvas.write(row, *role, &theme.fit(text, width));
+        }
+        rest = right_of(rest, width + GAP);
+    }
+}
+
+fn service_cell(scene: Scene<'_>, host: &HostName, answers: Option<bool>) -> Cell {
+    let state = scene.state();
+    let seen = scene.ui.hosts.get(host).map(|sight| (sight.at, sight.runs));
+    let changed = state
+        .service_changes
+        .iter()
+        .rfind(|change| &change.host == host && Some(&*change.service) == state.main_service());
+    let changed = changed.map(|change| (change.finished_at, Some(change.is_start)));
+    let runs = seen
+        .into_iter()
+        .chain(changed)
+        .max_by_key(|(at, _)| at.utc_ms)
+        .and_then(|(_, runs)| runs);
+    let leads = scene
+        .situation
+        .leader
+        .and_then(|leader| leader.host.as_deref())
+        == Some(host.as_str());
+    let (text, role) = match (state.exclusion(host), runs) {
+        (Some(excluded), _) if excluded.repair_note.is_none() => match excluded.last_finding() {
+            Finding::Fails => ("excluded, RUNS", TextRole::Bad),
+            Finding::Holds | Finding::Unknown => ("excluded", TextRole::Warn),
+        },
+        _ if answers == Some(false) => ("no answer", TextRole::Bad),
+        _ if state.unwanted_service().is_some_and(|(on, _)| on == host) => ("RUNS", TextRole::Bad),
+        (_, Some(true)) if leads => ("LEADER", TextRole::Strong),
+        (_, Some(true)) => ("runs", TextRole::Plain),
+        (_, Some(false)) => ("stopped", TextRole::Plain),
+        (_, None) => (
+            only_if(state.main_service().is_some(), "unknown"),
+            TextRole::Dim,
+        ),
+    };
+    (text.to_owned(), role)
+}
+
+fn column_value(state: &State, column: &HostColumn, host: &HostName) -> Option<String> {
+    state
+        .inventory()
+        .host(host)
+        .filter(|(group, ..)| **group == column.on)?;
+    let counts = |id| {
+        let (step, model) = model::step(state, id)?;
+        let excluded_at = state.exclusion(host).map(|excluded| excluded.at.utc_ms);
+        let is_done = match model.on {
+            Target::Local => {
+                step.is_done()
+                    && step
+                        .closed_at
+                        .is_some_and(|closed| excluded_at.is_none_or(|at| closed.utc_ms < at))
+            }
+            Target::Host(_) | Target::Group(_) => model::is_done_on(step, host),
+        };
+        let is_undone = state.undo.iter().any(|entry| {
+            (&entry.step, &entry.host) == (id, host)
+                && matches!(entry.status, UndoStatus::Undone { .. })
+        });
+        state.position(id).filter(|_| is_done && !is_undone)
+    };
+    let (_, cell) = column
+        .after
+        .iter()
+        .filter_map(|(id, cell)| Some((counts(id)?, cell)))
+        .max_by_key(|(position, _)| *position)?;
+    let context = RenderContext::new(state, host);
+    match cell {
+        HostCell::Text(text) => context.render(text).ok(),
+        HostCell::Entry(of) => {
+            let entries = context.list_entries(&of.from, &of.list);
+            let entry = entries
+                .iter()
+                .find(|entry| entry["host"] == host.as_str())?;
+            Some(
+                of.show
+                    .iter()
+                    .filter_map(|member| entry.get(member))
+                    .map(scalar_text)
+                    .joined(" "),
+            )
+        }
+    }
+}

@@ -1,0 +1,115 @@
+//! The checklist, the table of hosts, the phrase field and the long wait, on the model cluster.
+
+use ratatui::crossterm::event::KeyCode;
+
+use super::{
+    log::ModelContent::Damaged,
+    stories::{SURVIVOR, answers, story},
+    walk::Simulation,
+};
+use driver::exit::Exit;
+use practice::Scenario;
+use session::{Command, Event};
+use ui::{ScriptedWizard, checklist_text};
+
+impl Simulation<'_> {
+    fn checklist(&self) -> String {
+        checklist_text(&self.sim.state, self.sim.now)
+    }
+
+    fn type_keys(&mut self, wizard: &mut ScriptedWizard, keys: &str) -> String {
+        let keys = keys.chars().map(|key| match key {
+            '\n' => KeyCode::Enter,
+            '\t' => KeyCode::Tab,
+            '\u{1b}' => KeyCode::Esc,
+            key => KeyCode::Char(key),
+        });
+        wizard.press(self, &keys.collect::<Vec<_>>());
+        wizard.screen(self)
+    }
+}
+
+#[test]
+fn the_checklist_has_only_the_items_of_the_chosen_path() {
+    story(SURVIVOR, |walk| {
+        let text = answers(Scenario::LostQuorum);
+        assert!(walk.checklist().contains("Commit it: later, no undo"));
+        walk.reach(&text, "decide");
+        let ahead = walk.checklist();
+        walk.end_with(&text, Exit::EndedEarly);
+        insta::assert_snapshot!("recovered_log", format!("{ahead}\n\n{}", walk.checklist()));
+    });
+    story(SURVIVOR, |walk| {
+        walk.reach(
+            &answers(Scenario::LostQuorum).replace("survivor: copy", "survivor: restore"),
+            "copy-survivor",
+        );
+        let list = walk.checklist();
+        assert!(
+            list.contains("Commit it") && !list.contains("recovered log"),
+            "{list}"
+        );
+    });
+}
+
+#[test]
+fn after_an_abort_nothing_counts_as_done_that_was_not() {
+    story([Some(Damaged); 3], |walk| {
+        let text = answers(Scenario::CorruptLog);
+        walk.reach(&text, "initialize");
+        walk.try_command(&Command::Abandon {
+            reason: "not today".to_owned(),
+        })
+        .unwrap();
+        walk.end_with(&text, Exit::NotServing);
+        insta::assert_snapshot!("aborted", walk.checklist());
+    });
+}
+
+#[test]
+fn the_phrase_field_is_ready_and_asks_for_the_total() {
+    story([Some(Damaged); 3], |walk| {
+        walk.reach(&answers(Scenario::CorruptLog), "commit");
+        let mut wizard = ScriptedWizard::default();
+        wizard.size = Some((120, 30));
+        assert!(
+            walk.type_keys(&mut wizard, "\t")
+                .contains("Three tasks of yours")
+        );
+        // The first Enter only ticks the box, and keeps the phrase.
+        insta::assert_snapshot!(
+            "commit",
+            walk.type_keys(&mut wizard, "\u{1b}overwrite west and kill 4 tasks\n")
+        );
+        assert!(!walk.has_started("commit"));
+        let screen = walk.type_keys(&mut wizard, "\n");
+        assert!(walk.has_started("commit"), "{screen}");
+    });
+}
+
+#[test]
+fn the_long_wait_offers_once_to_pause_the_resumed_updates() {
+    story([Some(Damaged); 3], |walk| {
+        let text = answers(Scenario::CorruptLog);
+        let offer = Command::TakeOffer {
+            step: "reconciled".into(),
+        };
+        walk.reach(&text, "start-normal");
+        assert!(walk.try_command(&offer).is_err());
+        walk.reach(&text, "reconciled");
+        let mut wizard = ScriptedWizard::default();
+        insta::assert_snapshot!("wait", wizard.screen(walk));
+        walk.type_keys(&mut wizard, "P\n");
+        assert!(walk.try_command(&offer).is_err());
+        walk.end_with(&text, Exit::Done);
+        let mut events = walk.sim.events.iter();
+        assert!(events.any(|(_, event)| matches!(
+            event,
+            Event::SideActionFinished {
+                succeeded: true,
+                ..
+            }
+        )));
+        assert_eq!(walk.sim.replay().side_action, walk.sim.state.side_action);
+    });
+}
