@@ -498,7 +498,7 @@ phases:
             from: early
             list: backups
             value: path
-            show: [age, host, tasks, fit, impact, name]
+            show: [age, host, fit, impact, name]
             default: first
         do:
           - backup: { path: "{{ inputs.simulated.path }}", sha256: "{{ inputs.simulated.sha256 }}" }
@@ -1478,7 +1478,7 @@ phases:
             from: found
             list: backups
             value: path
-            show: [age, host, tasks, fit, impact, name]
+            show: [age, host, fit, impact, name]
             default: first
         do:
           - backup:

@@ -319,6 +319,8 @@ phases:
         with: stop
         idempotent: true
         timeout: 30min
+        guard:
+          - process: { absent: etcd }
         undo:
           - files: { remove: { path: "{{ host.data_dir }}.survived.db" } }
           - files: { remove: { path: "{{ host.data_dir }}.survived.db.keys" } }

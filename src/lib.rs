@@ -68,6 +68,8 @@
 //! | gate | a check that must pass before a row is done |
 //! | guard | a check right before an action. If it does not pass, the action does not run |
 //! | waive | continue without a check whose result is unknown, with a phrase and a reason |
+//! | problem, remedy | what blocks the current step, and an answer to it |
+//! | side action | an action that a person chooses beside the steps. It has no undo |
 //! | recheck | running the gates of earlier steps again, to find results that are outdated |
 //! | precondition | the part of a guard that the host checks itself, in the command that makes the change |
 //! | register | the name of a step's results. Later steps use them as `outputs.NAME` |

@@ -192,14 +192,12 @@ impl State {
                 format!("Somebody has started the {service} on {host}")
             }
             ProblemKind::Outdated => {
-                let stopped = model.action_kinds().find_map(|kind| kind.stopped_service());
-                let changed = self
-                    .drift
-                    .iter()
-                    .find(|drift| drift.step == model.id && drift.finding == Finding::Fails);
-                match stopped.zip(changed) {
-                    Some((service, drift)) => {
-                        format!("The {service} on {} is no longer stopped", drift.host)
+                let mut changes = self.service_changes.iter();
+                match changes.rfind(|change| {
+                    change.step == model.id && change.must_repeat && !model.starts_service()
+                }) {
+                    Some(stop) => {
+                        format!("The {} on {} is no longer stopped", stop.service, stop.host)
                     }
                     None => format!("“{title}” has to run again"),
                 }

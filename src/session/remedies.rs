@@ -447,27 +447,30 @@ impl State {
 
     /// Goes back to the step that made the last list to choose from, so that the list shows what can be used now.
     fn choose_again(&self, model: &Step, cause: Option<&Cause>) -> Vec<Remedy> {
-        let chooser =
-            last_answered_step(self, &model.id).filter(|_| cause == Some(&Cause::UnusableFile));
-        let inputs = chooser
-            .iter()
-            .filter_map(|step| self.runbook_step(step))
-            .flat_map(|step| &step.inputs);
-        let listers = inputs.filter_map(|input| match &input.kind {
-            InputKind::Pick { from, .. } => self
-                .runbook()
-                .all_steps()
-                .find(|step| step.registers().any(|register| register == from)),
-            _ => None,
+        let earlier = last_answered_step(self, &model.id).and_then(|id| self.runbook_step(&id));
+        let mut choosers = [model]
+            .into_iter()
+            .chain(earlier)
+            .filter(|_| cause == Some(&Cause::UnusableFile));
+        let target = choosers.find_map(|chooser| {
+            let lister = chooser.inputs.iter().find_map(|input| match &input.kind {
+                InputKind::Pick { from, .. } => self
+                    .runbook()
+                    .all_steps()
+                    .find(|step| step.has_register(from.as_str())),
+                _ => None,
+            })?;
+            // After a change, the session can go back only as far as the choice that confirmed it.
+            [lister, chooser]
+                .into_iter()
+                .find(|step| super::why_cannot_go_back(self, &step.id).is_none())
         });
-        listers
-            .map(|step| {
-                remedy(
-                    RemedyAction::ChooseAgain(step.id.clone()),
-                    "Choose another one",
-                    "reads the list again",
-                )
-            })
-            .collect()
+        Vec::from_iter(target.map(|step| {
+            remedy(
+                RemedyAction::ChooseAgain(step.id.clone()),
+                "Choose another one",
+                "shows the list again",
+            )
+        }))
     }
 }

@@ -178,15 +178,9 @@ impl DecisionDraft<'_> {
             succeeded,
             seen: seen.clone(),
         })?;
-        let Some(step) = self
-            .state
-            .current_step()
-            .filter(|_| succeeded && kind.stopped_service().is_some())
-        else {
+        let Some(service) = kind.stopped_service().filter(|_| succeeded) else {
             return Ok(());
         };
-        let id = step.id.clone();
-        let refused = step.hosts_where(|row| matches!(row.stop_cause(), Some(Cause::ServiceRuns { host: on, .. }) if *on == host));
         if self.state.exclusion(&host).is_some() {
             // The stop has waited for the end of the process, and a service manager does not restart what it stopped.
             self.emit(Event::ExcludedHostObserved {
@@ -195,12 +189,9 @@ impl DecisionDraft<'_> {
                 seen,
             })?;
         }
-        refused.iter().try_for_each(|row| {
-            self.stop_row(
-                &id,
-                row,
-                format!("the service on {host} is stopped, so it can run again now"),
-            )
+        self.continue_after(&Cause::ServiceRuns {
+            host,
+            service: service.to_string(),
         })
     }
 }

@@ -32,9 +32,12 @@ impl StepRow {
 }
 
 impl State {
-    /// The hosts whose silence has stopped an action of the current step.
+    /// The hosts whose silence has stopped an action. Its step may wait for an earlier one that runs again.
     pub(super) fn silent_hosts(&self) -> Vec<HostName> {
-        let rows = self.current_step().into_iter().flat_map(|step| &step.rows);
+        let rows = self
+            .all_steps()
+            .filter(|step| step.status == super::StepStatus::Active)
+            .flat_map(|step| &step.rows);
         let mut hosts: Vec<HostName> = rows
             .filter_map(|row| row.stop_cause()?.silent_host().cloned())
             .collect();
@@ -76,15 +79,21 @@ impl DecisionDraft<'_> {
         // A host that was off may have started its services: the earlier steps are checked first.
         let is_checked = self.state.rechecking.is_empty()
             && self.state.relevant_drift().all(|drift| &drift.host != host);
-        if report.finding == Finding::Unknown || !is_checked || self.state.is_paused {
-            self.poll_silent_host(host.clone());
-            return Ok(());
+        if report.finding != Finding::Unknown && is_checked && !self.state.is_paused {
+            self.continue_after_silence(host)?;
         }
-        self.continue_after_silence(host)
+        if self.state.silent_hosts().contains(host) {
+            self.poll_silent_host(host.clone());
+        }
+        Ok(())
     }
 
-    /// Runs the actions again that this host has stopped. An old confirmation starts nothing.
-    pub(super) fn continue_after_silence(&mut self, silent: &HostName) -> DecideResult {
+    pub(super) fn continue_after_silence(&mut self, host: &HostName) -> DecideResult {
+        self.continue_after(&Cause::HostUnreachable { host: host.clone() })
+    }
+
+    /// Runs the actions again that a cause has stopped, now that it is gone. An old confirmation starts nothing.
+    pub(super) fn continue_after(&mut self, cause: &Cause) -> DecideResult {
         let Some(step) = self.state.current_step() else {
             return Ok(());
         };
@@ -93,9 +102,7 @@ impl DecisionDraft<'_> {
             .started_at
             .is_some_and(|at| self.is_phrase_expired(&id, at))
             || self.state.first_invalidated_step().is_some();
-        for host in
-            step.hosts_where(|row| row.stop_cause().and_then(Cause::silent_host) == Some(silent))
-        {
+        for host in step.hosts_where(|row| row.stop_cause() == Some(cause)) {
             match if must_ask {
                 None
             } else {
@@ -105,7 +112,7 @@ impl DecisionDraft<'_> {
                     self.stop_row(
                         &id,
                         &host,
-                        format!("it has waited for {silent}, and can run again now"),
+                        "the cause is gone, so it can run again now".to_owned(),
                     )?;
                 }
                 Some(result) => result?,

@@ -24,6 +24,8 @@ const LINES_MAX: usize = 5_000;
 pub struct Doc {
     pub theme: Theme,
     pub width: u16,
+    /// The key to press before a letter, while a text field takes the letters.
+    pub key_prefix: &'static str,
     /// Columns for the mark of the selection.
     margin: usize,
     pub selected: Option<PageItem>,
@@ -111,7 +113,10 @@ impl Doc {
         self.text(TextRole::Plain, text);
         if self.len() - before > max_lines {
             self.lines.truncate(before + max_lines);
-            self.text(TextRole::Dim, "\u{2026} m shows the rest");
+            self.text(
+                TextRole::Dim,
+                &format!("\u{2026} {}m shows the rest", self.key_prefix),
+            );
         }
     }
 

@@ -144,6 +144,12 @@ pub fn shows_progress(situation: Situation<'_>, ui: &UiState) -> bool {
     };
     match display_status(state, step, situation.now) {
         StepDisplayStatus::Running | StepDisplayStatus::Verifying => !step.is_unconfirmed(model),
+        // The page of the problem follows, once the other hosts and the checks of earlier steps have answered.
+        StepDisplayStatus::Failed => {
+            (state.is_busy() || !state.rechecking.is_empty())
+                && ui.dismissed_problem.is_none()
+                && state.problem(situation.now).is_none()
+        }
         // The session is about to start it.
         StepDisplayStatus::Ready => {
             step.reopen_reason.is_none()

@@ -20,7 +20,7 @@ const HIDDEN_MEMBERS: [&str; 5] = ["rank", "timestamp_ms", "sha256", "path", "fr
 const PROBLEMS: &str = "problems";
 /// Members whose names do not say what they are.
 const LABELS: [(&str, &str); 10] = [
-    ("active", "active tasks"),
+    ("active", "of them active"),
     ("bytes", "size"),
     ("changes", "changed:"),
     ("first", "kills"),

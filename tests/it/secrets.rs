@@ -50,6 +50,8 @@ fn firstlight(home: &Path, args: &[&str]) -> Command {
         .current_dir(home)
         .env("HOME", home)
         .env("TERM", "dumb")
+        // The tests search all files of the session for the password, so they cover this log, too.
+        .env("FIRSTLIGHT_LOG", "1")
         .env_remove("XDG_STATE_HOME");
     command.env_remove("XDG_CONFIG_HOME");
     command
@@ -177,4 +179,28 @@ fn a_process_that_knows_a_password_dumps_no_core() {
     let status = walk.wait().unwrap();
     assert!(home.path().join("begun").exists());
     assert_eq!((status.signal(), status.core_dumped()), (Some(6), false));
+}
+
+#[test]
+fn the_debug_log_has_the_programs_and_no_password() {
+    let home = shop(&format!("inputs: [ {PASSWORD_INPUT} ]\n"), "", PRINTS);
+    let ran = firstlight(
+        home.path(),
+        &[
+            "run",
+            "./export.yaml",
+            "--cluster",
+            "./shop.yaml",
+            "--answers",
+            "answers.yaml",
+        ],
+    )
+    .output()
+    .unwrap();
+    assert!(
+        ran.status.success() && !format!("{ran:?}").contains("DEBUG"),
+        "{ran:?}"
+    );
+    let log = grep_state(home.path(), " DEBUG ");
+    assert!(log.contains("program") && !log.contains("sesame"), "{log}");
 }

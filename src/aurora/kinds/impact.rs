@@ -573,7 +573,7 @@ pub(super) async fn add_to_backup_list(
                 let tasks = text::words::count(kills, "task");
                 (
                     format!("kills {at_least}{kills}, restarts {restarts}"),
-                    format!("kills {at_least}{tasks}, restarts {restarts} ended ones"),
+                    format!("kills {at_least}{tasks}, restarts {restarts}"),
                 )
             }
             Err(why) => (why.clone(), why),

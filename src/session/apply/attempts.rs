@@ -307,7 +307,7 @@ impl State {
     ) -> ApplyResult {
         let actions = self
             .runbook_step(step)
-            .map(|actions| actions.actions.as_slice())
+            .map(|model| model.actions.as_slice())
             .unwrap_or_default();
         let action_count = actions.len();
         // What is read before a change cannot be read afterwards.

@@ -387,7 +387,7 @@ fn output_is_searched_and_followed() {
     fixture.char('f');
     fixture.assert_shows("entry 999");
     // Scrolling right reaches the end of a long line and stops there.
-    assert!(!fixture.screen().contains("Right scroll"));
+    assert!(!fixture.screen().contains("[Right] scroll"));
     fixture.push_output("s1", &format!("begin {} end", "\u{6f22}".repeat(200)));
     assert!(fixture.screen().contains("begin") && fixture.screen().contains("Right scroll"));
     for _ in 0..100 {
@@ -500,10 +500,11 @@ fn scrolling_with_arrow_keys_skips_no_text() {
             fixture.key(KeyCode::Down);
         }
         let said = |line: &&String| line.chars().filter(|char| char.is_alphabetic()).count() > 8;
-        let body = all_lines
-            .iter()
-            .filter(said)
-            .filter(|line| !line.contains("? help") && !line.contains("output: "));
+        let body = all_lines.iter().filter(said).filter(|line| {
+            !line.starts_with(['│', '╭'])
+                && !line.contains("[?] help")
+                && !line.contains("output: ")
+        });
         for line in body {
             let words = line.trim_start_matches(['>', '\u{25b8}', ' ']);
             assert!(

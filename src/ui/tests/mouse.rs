@@ -26,7 +26,7 @@ fn clicks_tick_and_open_but_do_not_reach_behind_a_dialog() {
     let mut fixture = Fixture::recovery();
     fixture.click("[ ]");
     assert_eq!(fixture.state.acknowledged.len(), 1);
-    fixture.click("? help");
+    fixture.click("[?] help");
     assert!(matches!(
         fixture.ui.dialog_kind(),
         Some(DialogKind::Help(_))

@@ -241,8 +241,7 @@ fn drift() -> Fixture {
     };
     fixture.send(&resume).unwrap();
     fixture.finish_checks(|_| Report::new(Finding::Unknown, "connection timed out"));
-    // The first key opens the list automatically, and the second closes it.
-    fixture.key(KeyCode::Esc);
+    fixture.key(KeyCode::Char('D'));
     assert!(fixture.ui.dialog.is_some());
     fixture.key(KeyCode::Esc);
     fixture

@@ -154,7 +154,7 @@ fn a_list_of_144_backups_starts_at_the_newest_and_scrolls() {
 fn the_permanent_losses_of_a_commit_are_visible() {
     let job = |at: usize| {
         let owner = format!("team{at}-oncall@example.com");
-        json!({ "job": format!("team{at}/prod/service{at}"), "first": 3, "later": 0, "after": "goes on", "owners": owner })
+        json!({ "job": format!("team{at}/prod/service{at}"), "kills": 3, "after": "goes on", "owners": owner })
     };
     let doomed = json!({
         "kills": 120, "total": "134 tasks", "kills_text": "134 running tasks will be KILLED: 120 at the first implicit reconciliation, 14 later",
@@ -178,8 +178,8 @@ fn the_permanent_losses_of_a_commit_are_visible() {
     shows(
         &mut fixture,
         &[
-            "First tick the box: space",
-            "Enter, then type  overwrite west and kill 120 tasks",
+            "[Enter] tick the box",
+            "type to confirm: overwrite west and kill 134 tasks",
         ],
     );
 }

@@ -78,6 +78,7 @@ fn build_with_limits(
 ) -> Doc {
     let (state, PendingDecision { step, model, .. }) = (scene.state(), pending);
     let mut doc = Doc::with_selection(empty.theme, empty.width, empty.selected.clone());
+    doc.key_prefix = only_if(scene.ui.is_confirming_run(), "Esc, then ");
     write_body(state, pending, &mut doc, limits, entries);
     // While the phrase is being typed, its field says what to do.
     if let Confirm::Phrase(phrase) = &model.confirm
@@ -228,7 +229,11 @@ pub fn write_decision_table(
     if entries.len() > max_rows {
         doc.text(
             TextRole::Dim,
-            &format!("  and {} more: e shows all", entries.len() - max_rows),
+            &format!(
+                "  and {} more: {}e shows all",
+                entries.len() - max_rows,
+                doc.key_prefix
+            ),
         );
     }
     doc.gap();
@@ -247,8 +252,15 @@ fn write_evidence(doc: &mut Doc, mut label: String, step: &StepState, max_rows: 
     }
     if reports.len() > max_rows || reports.is_empty() && !step.rows.is_empty() {
         match max_rows {
-            0 => doc.labelled(&label, TextRole::Dim, "e shows it"),
-            _ => doc.text(TextRole::Dim, "  and more: e shows all"),
+            0 => doc.labelled(
+                &label,
+                TextRole::Dim,
+                &format!("{}e shows it", doc.key_prefix),
+            ),
+            _ => doc.text(
+                TextRole::Dim,
+                &format!("  and more: {}e shows all", doc.key_prefix),
+            ),
         }
     }
 }

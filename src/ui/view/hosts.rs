@@ -19,7 +19,7 @@ use session::{Finding, RenderContext, State, StepRow, UndoStatus};
 
 /// Of more hosts, those with a problem come first, and the others are counted.
 const ROWS_MAX: usize = 7;
-const CELL_WIDTH_MAX: usize = 20;
+const CELL_WIDTH_MAX: usize = 30;
 
 type Cell = (String, TextRole);
 
@@ -50,6 +50,11 @@ pub fn draw(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
     let answers = |host: &HostName| {
         if silent.contains(&host) {
             Some(false)
+        } else if state
+            .exclusion(host)
+            .is_some_and(session::Exclusion::has_returned)
+        {
+            Some(true)
         } else {
             scene.ui.hosts.get(host)?.answers
         }
@@ -118,7 +123,8 @@ pub fn draw(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
             .max()
             .unwrap_or(0)
             .min(CELL_WIDTH_MAX);
-        if width > rest.width.into() {
+        let width = width.min(rest.width.into());
+        if width < heading.width() {
             break;
         }
         for ((text, role), row) in cells.iter().zip(rest.rows()) {
@@ -135,7 +141,12 @@ fn service_cell(scene: Scene<'_>, host: &HostName, answers: Option<bool>) -> Cel
         .service_changes
         .iter()
         .rfind(|change| &change.host == host && Some(&*change.service) == state.main_service());
-    let changed = changed.map(|change| (change.finished_at, Some(change.is_start)));
+    let changed = changed.map(|change| {
+        (
+            change.finished_at,
+            Some(change.is_start).filter(|_| !change.must_repeat),
+        )
+    });
     let runs = seen
         .into_iter()
         .chain(changed)

@@ -102,6 +102,8 @@ impl KeyHints<'_> {
             | Intent::Help
             | Intent::Leave => false,
             Intent::Acknowledge if scene.decision().is_some() => false,
+            // The details of a decision show how to do it by hand.
+            Intent::ByHand if scene.decision().is_some() => false,
             // On the page of a step, Enter opens the evidence.
             Intent::Evidence if scene.decision().is_none() => false,
             Intent::NextStep | Intent::PreviousStep

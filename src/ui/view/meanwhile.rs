@@ -29,7 +29,10 @@ pub fn write(state: &State, doc: &mut Doc, key: fn(char) -> String) {
             "a message for each owner",
         );
     }
-    if let Some(advice) = RenderContext::local(state).render_if_known(model.meanwhile.as_ref()) {
+    if let Some(advice) = RenderContext::local(state)
+        .render_if_known(model.meanwhile.as_ref())
+        .filter(|text| !text.is_empty())
+    {
         doc.text(TextRole::Plain, advice.trim());
     }
 }

@@ -52,6 +52,21 @@ pub fn write_page(scene: Scene<'_>, doc: &mut Doc, height: usize) {
         TextRole::Strong,
         &model.title,
     );
+    for host in step
+        .rows
+        .iter()
+        .filter(|row| {
+            model::is_stopped(row) && row.silent_host().is_none_or(|silent| *silent == row.host)
+        })
+        .take(model::NAMED_HOSTS_MAX)
+        .map(|row| &row.host)
+    {
+        doc.finding(
+            "  ",
+            Finding::Fails,
+            &format!("stopped{}", model::on_host(host)),
+        );
+    }
     if step.rows.len() > 1 {
         let done = step
             .rows
@@ -117,16 +132,19 @@ fn next_decision(state: &State) -> Option<&Step> {
 pub fn awaited_check(step: &StepState, model: &Step, now: Stamp) -> Option<String> {
     step.started_at
         .filter(|since| now.since(*since) >= SLOW_MS)?;
-    step.rows.iter().find_map(|row| {
-        let index = row_gates(model, row, now)
-            .iter()
-            .position(|view| !view.has_passed)?;
-        Some(format!(
-            "waits for: {} (at most {})",
-            row.gates.get(index)?.rendered.say,
-            duration(model.gates.get(index)?.within_ms)
-        ))
-    })
+    step.rows
+        .iter()
+        .filter(|row| row.status.is_verifying())
+        .find_map(|row| {
+            let index = row_gates(model, row, now)
+                .iter()
+                .position(|view| !view.has_passed)?;
+            Some(format!(
+                "waits for: {} (at most {})",
+                row.gates.get(index)?.rendered.say,
+                duration(model.gates.get(index)?.within_ms)
+            ))
+        })
 }
 
 /// True if the engineer has to confirm or answer something.

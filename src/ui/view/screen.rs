@@ -113,6 +113,15 @@ impl<'a> Scene<'a> {
             }
             SessionLifecycle::Ended { .. } if self.ui.viewing.is_none() => PageKind::Summary,
             _ if pending_decision::shows_progress(self.situation, self.ui) => PageKind::Progress,
+            // An answer to a problem has opened this dialog.
+            _ if self.ui.dialog.is_some()
+                && self.ui.dismissed_problem.is_none()
+                && self.ui.viewing.is_none()
+                && self.decision().is_none()
+                && self.state().problem(self.situation.now).is_some() =>
+            {
+                PageKind::Progress
+            }
             _ => self.decision().map_or(PageKind::Step, PageKind::Decision),
         }
     }

@@ -309,7 +309,13 @@ impl<W: World> Sim<W> {
     }
 
     pub fn replay(&self) -> State {
-        State::from_events(self.events.iter().cloned()).unwrap()
+        let [(_, Event::Opened(opened)), rest @ ..] = self.events.as_slice() else {
+            panic!("it was not opened")
+        };
+        let mut state = self.state.rewound((**opened).clone());
+        rest.iter()
+            .for_each(|(at, event)| state.apply(*at, event).unwrap());
+        state
     }
 }
 

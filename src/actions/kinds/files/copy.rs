@@ -85,7 +85,8 @@ impl<'a> Transfer<'a> {
         {
             return refused(format!(
                 "{from} on {from_host} has SHA-256 {digest}, not {expected}: it was not copied"
-            ));
+            ))
+            .map_err(|error: ActionError| error.with_cause(session::Cause::UnusableFile));
         }
         let copied = yes_no(target_site.stat.is_none());
         let outputs =
