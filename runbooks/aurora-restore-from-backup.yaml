@@ -402,6 +402,19 @@ phases:
         do:
           - newest_backup: { backups: early, max_age: "{{ inputs.max_backup_age }}", master: "{{ cluster.master_url }}" }
 
+      - id: early-replay
+        title: Look for changes after the backup
+        why: A damaged log usually still has transactions from after the backup. With them, a restore kills fewer tasks.
+        expect: How many there are, and what a restore with them would kill.
+        by_hand: firstlight backup replay FILE --log DIRECTORY --cluster {{ cluster.name }} --to NEW
+        when: { text: "{{ outputs.verdict.decision }}", is: [reinitialize] }
+        danger: reads
+        confirm: none
+        may_skip: true
+        timeout: 120s
+        do:
+          - replayed_backup: { backups: early, replicas: replicas, master: "{{ cluster.master_url }}" }
+
       - id: decide
         title: Choose what to do
         why: "Verdict: {{ outputs.verdict.headline }}. {{ outputs.verdict.reason }}"
@@ -427,6 +440,7 @@ phases:
           evidence:
             - { step: running-tasks, as: tasks }
             - { step: early-backups, as: backups }
+            - { step: early-replay, as: replay }
         danger: reads
         confirm: key
         inputs:
@@ -1451,6 +1465,20 @@ phases:
           - backups: { dir: "{{ host.backup_dir }}", master: "{{ cluster.master_url }}" }
             register: found
 
+      - id: replay
+        title: Add the later changes to the newest backup
+        why: The renamed logs may still have transactions from after the backup. With them, a restore kills fewer tasks.
+        expect: One more backup to choose, on this machine, with a list of its repairs. The other backups stay as they are.
+        by_hand: firstlight backup replay FILE --log DIRECTORY --cluster {{ cluster.name }} --to NEW
+        when: { text: "{{ outputs.final.decision }}", is: [reinitialize] }
+        danger: reads
+        confirm: none
+        may_skip: true
+        timeout: 300s
+        do:
+          - replayed_backup: { backups: found, replicas: stopped, master: "{{ cluster.master_url }}" }
+            register: replayed
+
       - id: choose-backup
         title: Choose the backup
         why: The cluster goes back to this backup. Use the newest unless you have a reason not to.
@@ -1467,15 +1495,17 @@ phases:
           costs: >-
             {{ session.unread }} IS BACK, and nobody has checked its log. It may be the only good one. To use it,
             abort (A): another session checks all logs.
+          evidence: [{ step: replay, as: replay }]
         danger: reads
         confirm: key
         holds_until: commit
         again_from: list-backups
         inputs:
           - id: backup
-            title: Which backup? Usually the newest
+            title: Which backup?
             type: pick
             from: found
+            also_from: replayed
             list: backups
             value: path
             show: [age, host, fit, impact, name]

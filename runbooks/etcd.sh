@@ -527,8 +527,13 @@ settings() { printf '{"file": "%s", "seen": "%s"}\n' "$(manifest)" "$(manifest)"
 with_leader() {
   for CLIENT in $(echo "$CLIENTS,$(echo "$list" | grep -v "^${out:-none}," | awk -F', ' '{ print $5 }')" | tr ', ' '\n\n' | sort -u); do
     [ "$CLIENT" != "$LOST_CLIENT" ] || continue
-    { said=$(ctl endpoint status -w fields 2>/dev/null) && [ "$(echo "$said" | field Leader)" != 0 ] &&
-      printf '%x\n' "$(echo "$said" | field MemberID)"; } &
+    # A busy member can miss one request, and an election leaves it without a leader for a moment.
+    for _ in 1 2 3; do
+      if said=$(ctl endpoint status -w fields 2>/dev/null) && [ "$(echo "$said" | field Leader)" != 0 ]; then
+        printf '%x\n' "$(echo "$said" | field MemberID)"; break
+      fi
+      sleep 1
+    done &
   done
   wait
 }

@@ -389,9 +389,13 @@ fn other_recommendation(
             (&advised.value != text).then(|| context.choice_label(advised))
         }
         // These lists begin with the entry that loses the least.
-        (RecordedAnswer::Picked { value, .. }, InputKind::Pick { value: member, .. }) => {
+        (RecordedAnswer::Picked { entry, .. }, InputKind::Pick { value: member, .. }) => {
+            let value = str_member(entry, member)?;
             let entries = context.pick_entries(input);
-            let usable = entries.iter().find(|entry| is_usable(entry, happened))?;
+            let usable = entries
+                .iter()
+                .filter(|entry| is_usable(entry, happened))
+                .min_by_key(|entry| !session::is_advised(entry))?;
             let usable_value = str_member(usable, member)?;
             // Nobody could know that a surprise had damaged the first entry.
             let seemed_best = entries.first().is_some_and(|first| {
@@ -563,6 +567,7 @@ fn smallest_loss(
                 .filter_map(predicted_kills);
             let backups = register_outputs(state, "early")
                 .chain(register_outputs(state, "found"))
+                .chain(register_outputs(state, "replayed"))
                 .flat_map(|output| array_member(output, "backups"))
                 .filter(|backup| is_usable(backup, happened))
                 .filter_map(|backup| u64_member(backup, "kills"));

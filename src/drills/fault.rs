@@ -48,6 +48,12 @@ const AURORA: [Scenario; 7] = [
     Scenario::Healthy,
 ];
 
+/// These faults have seeds of their own, far from those that are drawn by chance. Only `--scenario` chooses them.
+const AURORA_BY_NAME: [(u64, Scenario); 2] = [
+    (4_718_305_926, Scenario::BrokenSnapshot),
+    (6_092_481_753, Scenario::PowerCut),
+];
+
 impl From<String> for DrillSystem {
     fn from(name: String) -> Self {
         match name.as_str() {
@@ -116,6 +122,19 @@ impl DrillSystem {
     }
 
     pub fn faults(&self) -> anyhow::Result<Vec<DrillFault>> {
+        let mut faults = self.drawn_faults()?;
+        faults.extend(self.fixed_seeds().map(|(_, fault)| fault));
+        Ok(faults)
+    }
+
+    fn fixed_seeds(&self) -> impl Iterator<Item = (u64, DrillFault)> {
+        AURORA_BY_NAME
+            .into_iter()
+            .filter(move |_| matches!(self, Self::Aurora))
+            .map(|(seed, scenario)| (seed, DrillFault::Aurora(scenario)))
+    }
+
+    fn drawn_faults(&self) -> anyhow::Result<Vec<DrillFault>> {
         let fault = match self {
             Self::Aurora => return Ok(AURORA.map(DrillFault::Aurora).to_vec()),
             Self::Etcd => DrillFault::Etcd,
@@ -133,6 +152,9 @@ impl DrillSystem {
 impl DrillFault {
     /// The fault that a seed means. It is the same on every machine.
     pub fn from_seed(system: &DrillSystem, seed: u64) -> anyhow::Result<Self> {
+        if let Some((_, fault)) = system.fixed_seeds().find(|(fixed, _)| *fixed == seed) {
+            return Ok(fault);
+        }
         // The same system can be in different directories.
         let name = match system {
             DrillSystem::Own(dir) => dir
@@ -144,7 +166,7 @@ impl DrillFault {
         };
         let hash = text::digest::sha256_hex(format!("{name} {seed}").as_bytes());
         let number = usize::from_str_radix(&format!("{hash:.8}"), 16)?;
-        let faults = system.faults()?;
+        let faults = system.drawn_faults()?;
         let fault = faults.get(number % faults.len().max(1)).cloned();
         fault.with_context(|| format!("{} has no damage", system.name()))
     }
@@ -205,6 +227,12 @@ impl DrillFault {
 
 /// Chooses a seed: any with a fault, or any with the wanted one.
 pub fn choose_seed(system: &DrillSystem, wanted: Option<&DrillFault>) -> anyhow::Result<u64> {
+    if let Some((seed, _)) = system
+        .fixed_seeds()
+        .find(|(_, fixed)| Some(fixed) == wanted)
+    {
+        return Ok(seed);
+    }
     loop {
         let seed = fastrand::u64(SEEDS);
         let fault = DrillFault::from_seed(system, seed)?;

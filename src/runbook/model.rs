@@ -592,6 +592,8 @@ pub enum InputKind {
     Pick {
         /// The register.
         from: Register,
+        /// A second register with such a list.
+        also_from: Option<Register>,
         /// The output that is the list.
         list: String,
         /// The member that identifies an entry.

@@ -191,8 +191,15 @@ impl<'a> NameChecker<'a, '_> {
             self.check_condition_texts(&input.when, &path.key("when"), &scope);
             match &input.kind {
                 InputKind::Host(group) => self.check_group(&group.0, &path.key("group")),
-                InputKind::Pick { from, list, .. } => {
-                    self.check_list_source(from, list, "list", &path, &scope);
+                InputKind::Pick {
+                    from,
+                    also_from,
+                    list,
+                    ..
+                } => {
+                    for from in also_from.iter().chain([from]) {
+                        self.check_list_source(from, list, "list", &path, &scope);
+                    }
                 }
                 InputKind::Rows { from, table } => {
                     self.check_list_source(from, table, "table", &path, &scope);

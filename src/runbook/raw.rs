@@ -130,6 +130,8 @@ pub(crate) struct InputKeys {
     choices: Option<Vec<ChoiceForm>>,
     /// For `pick` and `rows`: the register.
     from: Option<Register>,
+    /// For `pick`: a second register with such a list. An entry whose member `advised` is true is selected first.
+    also_from: Option<Register>,
     /// For `pick`: the output that is the list.
     list: Option<String>,
     /// For `pick`: the member that identifies an entry.
@@ -170,6 +172,7 @@ impl From<InputKeys> for InputKind {
             }
             InputType::Pick => Self::Pick {
                 from: deserializer,
+                also_from: keys.also_from,
                 list: keys.list.unwrap_or_default(),
                 show: keys.show.unwrap_or_else(|| vec![value.clone()]),
                 value,

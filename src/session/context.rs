@@ -241,6 +241,14 @@ impl<'a> RenderContext<'a> {
         if let Some(choice) = self.recommended_choice(input) {
             return Some(RecordedAnswer::Text(choice.value.clone()));
         }
+        if let InputKind::Pick { value, .. } = &input.kind
+            && let Some(entry) = self.pick_entries(input).into_iter().find(is_advised)
+        {
+            return Some(RecordedAnswer::Picked {
+                value: member_text(&entry, value)?,
+                entry,
+            });
+        }
         self.answer(input).filter(|_| {
             !self
                 .offered_choices(input)
@@ -279,10 +287,22 @@ impl<'a> RenderContext<'a> {
     /// Returns the entries that a pick offers: the lists of all hosts, one after another, sorted by the member `rank`
     /// if the list has it.
     pub fn pick_entries(&self, input: &Input) -> Vec<Value> {
-        let InputKind::Pick { from, list, .. } = &input.kind else {
+        let InputKind::Pick {
+            from,
+            also_from,
+            list,
+            ..
+        } = &input.kind
+        else {
             return Vec::new();
         };
-        self.list_entries(from, list)
+        let mut entries: Vec<Value> = [from]
+            .into_iter()
+            .chain(also_from)
+            .flat_map(|from| self.list_entries(from, list))
+            .collect();
+        entries.sort_by_key(rank);
+        entries
     }
 
     /// Returns whether a host was excluded only after a change that cannot be undone. A choice that used its results
@@ -312,7 +332,7 @@ impl<'a> RenderContext<'a> {
             .flatten()
             .cloned()
             .collect();
-        entries.sort_by_key(|entry| entry.get("rank").and_then(Value::as_i64).unwrap_or(0));
+        entries.sort_by_key(rank);
         entries
     }
 
@@ -339,7 +359,7 @@ impl<'a> RenderContext<'a> {
             .ok_or(LookupError::Undefined)?;
         match (self.answer(input), rest) {
             (Some(RecordedAnswer::Text(text)), []) => Ok(Value::String(text)),
-            // The recorded answer may be `first`.
+            // The recorded answer may be `first` or `recommended`.
             (Some(RecordedAnswer::Picked { value, entry }), []) => {
                 Ok(Value::String(match &input.kind {
                     InputKind::Pick { value: key, .. } => member_text(&entry, key).unwrap_or(value),
@@ -552,6 +572,15 @@ fn join_host_names<'a>(hosts: impl Iterator<Item = &'a Exclusion>) -> String {
 fn nested_member(value: &Value, rest: &[&str]) -> Result<Value, LookupError> {
     let member = rest.iter().try_fold(value, |value, name| value.get(*name));
     member.cloned().ok_or(LookupError::NotYet)
+}
+
+fn rank(entry: &Value) -> i64 {
+    entry["rank"].as_i64().unwrap_or(0)
+}
+
+/// True if an entry of a list is recommended instead of the first one.
+pub fn is_advised(entry: &Value) -> bool {
+    entry["advised"] == true
 }
 
 /// Returns false if the member `fit` marks an entry as unusable.

@@ -59,7 +59,7 @@ pub use cause::Cause;
 pub use cluster_health::{Availability, ClusterHealth, HealthCheck, worst_finding};
 pub use command::{Command, GivenAnswer};
 pub use confirmations::{Confirmations, begin_commands, last_answered_step, steps_confirmed_with};
-pub use context::{RenderContext, is_usable};
+pub use context::{RenderContext, is_advised, is_usable};
 pub use decide::{Decision, Refusal, decide};
 pub use effect::{
     ActionRequest, CheckPurpose, CheckRequest, EXCLUDED_HOSTS_REGISTER, EarlierOutputs, Effect,

@@ -304,6 +304,9 @@ impl State {
                     Some(Cause::DiskFull) => "after you have freed some space",
                     Some(Cause::PermissionDenied) => "after you have corrected the permissions",
                     Some(Cause::LoginRefused) => "reads the password again",
+                    _ if self.used_secrets(model).next().is_some() => {
+                        "lets you correct a mistyped secret"
+                    }
                     _ => "if the cause is gone",
                 });
                 self.choose_again(model, cause.as_ref())

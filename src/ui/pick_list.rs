@@ -15,7 +15,14 @@ use text::truncate_start;
 /// Columns with long texts are not made narrower than this.
 const COLUMN_WIDTH_MIN: usize = 12;
 /// Members that are not shown.
-const HIDDEN_MEMBERS: [&str; 5] = ["rank", "timestamp_ms", "sha256", "path", "framework_id"];
+const HIDDEN_MEMBERS: [&str; 6] = [
+    "advised",
+    "rank",
+    "timestamp_ms",
+    "sha256",
+    "path",
+    "framework_id",
+];
 /// The member that lists why an entry is unusable or suspicious.
 const PROBLEMS: &str = "problems";
 /// Members whose names do not say what they are.

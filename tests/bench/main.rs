@@ -12,6 +12,7 @@ mod logscan;
 mod made;
 mod picture;
 mod pty;
+mod replay;
 mod replog;
 #[expect(
     dead_code,
@@ -37,8 +38,8 @@ use std::{
 };
 
 /// The names of all benchmarks.
-const ALL: [&str; 8] = [
-    "backup", "impact", "journal", "logscan", "replog", "ssh", "table", "wizard",
+const ALL: [&str; 9] = [
+    "backup", "impact", "journal", "logscan", "replay", "replog", "ssh", "table", "wizard",
 ];
 
 fn main() -> ExitCode {
@@ -66,6 +67,7 @@ fn measure(words: &[String]) -> Result<(), Box<dyn Error>> {
         "journal" => journal::run(),
         "logscan" => logscan::run(),
         "picture" => picture::run(),
+        "replay" => replay::run(),
         "replog" => replog::run(rest),
         "ssh" => {
             ssh::run();

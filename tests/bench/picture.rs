@@ -26,9 +26,9 @@ const SCRIPT: [(&str, &str, bool); 12] = [
     ("confirm: move", "move the log of practice aside", false),
     ("Which backup?", "", true),
     ("tick the box", "", false),
-    ("[x]", "overwrite practice and kill 7 tasks", true),
+    ("[x]", "overwrite practice and kill 3 tasks", true),
     ("confirm: start", "start practice", false),
-    ("[P] pause", "", true),
+    ("Check the result", "", true),
     ("DEBRIEF", "", true),
 ];
 /// The wizard ignores an Enter that comes before a person could have read the screen.
@@ -45,8 +45,8 @@ pub fn run() -> Result<()> {
     let mut command = CommandBuilder::new(program());
     command.args([
         "drill",
-        "--scenario",
-        "corrupt-log",
+        "--seed",
+        "3663",
         "--surprises",
         "host-dies",
         "--names",

@@ -50,7 +50,12 @@ pub fn run(args: &[String]) -> Result<()> {
     let megabytes = env::var("FIRSTLIGHT_BENCH_MB").map_or(Ok(MEGABYTES), |text| text.parse())?;
     let temp = tempfile::tempdir()?;
     let log = temp.path().join("log");
-    let tables = make(&log, megabytes)?;
+    let mut random = fastrand::Rng::with_seed(7);
+    let positions = 1..=(megabytes << 20) / VALUE_BYTES as u64;
+    let tables = write_log(
+        &log,
+        positions.map(|position| transaction(position, &mut random)),
+    )?;
     println!(
         "made {} MB in {tables} tables, values of {VALUE_BYTES} bytes, in {}",
         size(&log)? >> 20,
@@ -114,7 +119,7 @@ fn apply(dir: &Path, changes: FileChanges) -> Result<()> {
 }
 
 /// Writes the directory and returns its number of tables.
-fn make(dir: &Path, megabytes: u64) -> Result<usize> {
+pub fn write_log(dir: &Path, payloads: impl Iterator<Item = Vec<u8>>) -> Result<usize> {
     fs::create_dir(dir)?;
     let (mut writer, _, changes) =
         DbWriter::open(&MemoryDir::new("log", std::collections::BTreeMap::new()))?;
@@ -126,12 +131,7 @@ fn make(dir: &Path, megabytes: u64) -> Result<usize> {
         .create(true)
         .open(dir.join(name))?;
     open.write_all(&bytes)?;
-    let mut random = fastrand::Rng::with_seed(7);
-    let mut written = 0;
-    let mut position = 0;
-    while written < megabytes << 20 {
-        position += 1;
-        let payload = transaction(position, &mut random);
+    for (position, payload) in (1..).zip(payloads) {
         let kind = Some(ActionKind::Append {
             len: payload.len() as u64,
         });
@@ -143,7 +143,7 @@ fn make(dir: &Path, megabytes: u64) -> Result<usize> {
             kind,
         };
         let value = encode_action(&action, &payload);
-        written += value.len() as u64;
+
         let (_, bytes) = writer.append(&[(&encode_key(position), Some(&value))]);
         open.write_all(&bytes)?;
         if writer.is_full() {
@@ -196,12 +196,12 @@ fn measure(path: &Path) -> Result<()> {
     if summary.content.transactions == 0 {
         return Err(format!("{:?}", summary.findings).into());
     }
-    println!("{clock} {processor} {}", peak_mb()?);
+    println!("{clock} {processor} {}", peak_mb(std::process::id())?);
     Ok(())
 }
 
-fn peak_mb() -> Result<f64> {
-    let status = fs::read_to_string("/proc/self/status")?;
+pub fn peak_mb(pid: u32) -> Result<f64> {
+    let status = fs::read_to_string(format!("/proc/{pid}/status"))?;
     let line = status
         .lines()
         .find_map(|line| line.strip_prefix("VmHWM:"))
@@ -268,7 +268,7 @@ fn figures<const N: usize>(stdout: &[u8]) -> Result<[f64; N]> {
     words.try_into().map_err(|_| "a figure is missing".into())
 }
 
-fn middle(mut figures: Vec<f64>) -> f64 {
+pub fn middle(mut figures: Vec<f64>) -> f64 {
     figures.sort_by(f64::total_cmp);
     figures.get(figures.len() / 2).copied().unwrap_or(f64::NAN)
 }

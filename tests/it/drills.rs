@@ -175,7 +175,7 @@ fn drill_continues_when_a_colleague_takes_over() {
     let mut terminal = Terminal::run(program(&args, second.state()), (40, 120));
     terminal.wait("Who takes over?");
     terminal.confirm("Ben");
-    terminal.wait("[q] leave");
+    terminal.wait("Checklist");
     terminal.follow_until(|text| text.contains("The session is over"));
     terminal.press("?");
     terminal.wait("See more before you decide");

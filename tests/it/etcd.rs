@@ -280,6 +280,7 @@ fn abandon_restores_the_old_data() {
     terminal.wait("Enter accepts 3 consequences");
     terminal.press("\r");
     terminal.follow_until(|text| shows_decision(text, "Start practice-etcd from surviving data"));
+    terminal.leave_field();
     terminal.press("A");
     terminal.wait("Type “abort”");
     terminal.press("abort\t");

@@ -58,6 +58,7 @@ mod put_back;
 mod recorded_sessions;
 mod released;
 mod released_files;
+mod replay;
 mod replog;
 mod replog_compare;
 mod replog_disk;

@@ -445,7 +445,7 @@ fn the_html_report_is_escaped_and_self_contained() {
     for part in [
         "<title>RECOVERY: Stop, change | tell (west)</title>",
         "default-src 'none'; style-src",
-        "changed `it` &lt;b&gt;well&lt;/b&gt;",
+        "changed <code>it</code> &lt;b&gt;well&lt;/b&gt;",
         "checked right before: ",
         "<code>stop west</code>",
         "<details open>",

@@ -94,14 +94,11 @@ fn plain_mode_asks_for_a_password_and_accepts_a_correction() {
         let (code, said) = answered_with(&mut walk, |last| match last {
             _ if last.ends_with("lets you type a command)") => Some(":note mistyped"),
             _ if last.ends_with("keeps what you entered before)") => Some(":note me"),
-            _ if last.contains(":retry runs the step again") => Some(":retry"),
+            _ if last.contains("Choose a number") => Some("1"),
             _ => None,
         });
         assert_eq!(code, Some(0), "{said}");
-        assert!(
-            said.contains("If \u{201c}The password\u{201d} was mistyped, :retry"),
-            "{said}"
-        );
+        assert!(said.contains("correct a mistyped secret"), "{said}");
         let report = firstlight(home.path(), &["report", "last"])
             .output()
             .unwrap();

@@ -162,6 +162,12 @@ fn resume(place: &Path) -> Terminal {
     Terminal::run(program(&["resume", SESSION], place), (24, 80))
 }
 
+/// The question is optional, so the cursor starts below it.
+fn open_question(terminal: &mut Terminal) {
+    terminal.press("\x1b[A");
+    terminal.press("\r");
+}
+
 fn answer(place: &Path) -> Option<RecordedAnswer> {
     let (records, _) = SessionStore::new(place.join("firstlight/sessions"))
         .open_read_only(SESSION)
@@ -177,7 +183,7 @@ fn marked_rows_of_a_saved_table_become_the_answer() {
     session(place.path());
     let mut terminal = resume(place.path());
     terminal.wait("Which are left out? (none)");
-    terminal.press("\r");
+    open_question(&mut terminal);
     terminal.wait("staged tasks: 5,000");
     terminal.press("/");
     terminal.wait("filter >");
@@ -215,7 +221,7 @@ fn a_table_that_was_changed_on_the_disk_is_refused() {
     std::fs::write(&file, changed).unwrap();
     let mut terminal = resume(place.path());
     terminal.wait("Which are left out? (none)");
-    terminal.press("\r");
+    open_question(&mut terminal);
     terminal.wait("has changed since");
     terminal.press("q");
     terminal.wait("Which are left out? (none)");

@@ -17,6 +17,7 @@ pub mod leader;
 pub mod leadership;
 pub mod log_entry;
 pub mod mesos;
+pub mod replay;
 pub mod schema;
 pub mod selection;
 pub mod snapshot;

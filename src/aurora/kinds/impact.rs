@@ -566,23 +566,16 @@ pub(super) async fn add_to_backup_list(
             entry["impact"] = "".into();
             continue;
         };
-        let (short, long) = match kills_and_restarts(context, path, &live).await {
-            Ok((kills, restarts, is_exact)) => {
-                entry["kills"] = kills.into();
-                let at_least = text_if(!is_exact, "at least ");
-                let tasks = text::words::count(kills, "task");
-                (
-                    format!("kills {at_least}{kills}, restarts {restarts}"),
-                    format!("kills {at_least}{tasks}, restarts {restarts}"),
-                )
-            }
-            Err(why) => (why.clone(), why),
-        };
-        entry["impact"] = short.into();
+        let result = kills_and_restarts(context, path, &live).await;
+        if let Ok((kills, ..)) = result {
+            entry["kills"] = kills.into();
+        }
+        let cost = describe_listed_kills(&result);
+        entry["impact"] = cost.as_str().into();
         if compared == 0 {
             // The cost of restoring the newest backup is shown next to its age.
             report.seen += ": ";
-            report.seen += &long;
+            report.seen += &cost;
         }
         compared += 1;
     }
@@ -597,7 +590,25 @@ async fn kills_and_restarts(
 ) -> Result<(u64, u64, bool), String> {
     let side = read_backup_side(context, path, None).await;
     let side = side.map_err(|why| format!("unknown: {}", clean::line(&why)))?;
-    let impact = assess(&side, live);
+    kills_of_side(&side, live)
+}
+
+/// Describes such a result for the list of backups.
+pub(super) fn describe_listed_kills(result: &Result<(u64, u64, bool), String>) -> String {
+    match result {
+        Ok((kills, restarts, is_exact)) => format!(
+            "kills {}{kills}, restarts {restarts}",
+            text_if(!is_exact, "at least ")
+        ),
+        Err(why) => why.clone(),
+    }
+}
+
+pub(super) fn kills_of_side(
+    side: &BackupSide,
+    live: &LiveSide,
+) -> Result<(u64, u64, bool), String> {
+    let impact = assess(side, live);
     let kills = impact.kills() + impact.counts.get(TaskFate::PendingRuns);
     let restarts = impact.counts.sum(TaskFate::starts_new_task);
     match KillCount::new(&impact) {

@@ -32,6 +32,7 @@ mod reach;
 mod rebuilt_log;
 mod registration;
 mod remote_check;
+mod replayed_backup;
 mod replica;
 mod restored_log;
 mod roster;
@@ -70,6 +71,7 @@ actions::kinds! {
     "replica" = Replica in replica: "Read one replica of the log.",
     "backups" = Backups in backups: "Read all backups in a directory.",
     "backup" = Backup in backup: "Read one backup file.",
+    "replayed_backup" = ReplayedBackup in replayed_backup: "Add the later changes of a damaged log to the newest backup.",
     "master" = Master in master: "Ask the Mesos master for Aurora's running tasks.",
     "verdict" = Verdict in verdict: "Judge the replicated log from the results of earlier steps.",
     "elections" = Elections in elections: "Show who led when, from the logs of all hosts.",

@@ -281,7 +281,7 @@ async fn build_again(
 }
 
 /// Returns the readable entries of a host's old replica, even if this session has renamed it; none if it is empty.
-async fn fetch_readable_entries(
+pub(super) async fn fetch_readable_entries(
     context: &Context<'_>,
     name: &HostName,
     path: &str,

@@ -113,6 +113,15 @@ pub fn set_status(dir: &Path, status: VotingStatus) -> Result<String, StoreError
 /// Flips a bit in one chunk of a framed entry, and writes it back with valid checksums. LevelDB and Mesos accept it,
 /// but every elected scheduler crashes. Returns `None` if the log has no framed entry.
 pub fn break_frame(dir: &Path, seed: u64) -> Result<Option<String>, StoreError> {
+    break_chunk(dir, seed, usize::MAX)
+}
+
+/// The same for the snapshot, with which a truncated log begins.
+pub fn break_snapshot(dir: &Path, seed: u64) -> Result<Option<String>, StoreError> {
+    break_chunk(dir, seed, 1)
+}
+
+fn break_chunk(dir: &Path, seed: u64, among_first: usize) -> Result<Option<String>, StoreError> {
     let (mut store, restored) = ReplicaStore::open(dir)?;
     let chunks: Vec<_> = store
         .read(restored.begin..=restored.end)
@@ -121,6 +130,7 @@ pub fn break_frame(dir: &Path, seed: u64) -> Result<Option<String>, StoreError> 
             matches!(action.kind, Some(ActionKind::Append { .. }))
                 && matches!(classify(bytes), EntryClass::FrameChunk { len: 1.. })
         })
+        .take(among_first)
         .collect();
     let mut rng = Rng::with_seed(seed);
     let Some((action, mut bytes)) = rng.choice(chunks) else {

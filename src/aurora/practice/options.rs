@@ -79,7 +79,7 @@ scenarios! {
     /// Every replica is damaged, and no log can be recovered.
     "corrupt-log" CorruptLog "every scheduler's log is damaged; only a backup helps" {
         fault: "The replicated log was damaged on every scheduler, and could not be recovered.",
-        best_recovery: "Restore the newest backup. It loses the tasks that were started after it.",
+        best_recovery: "Restore the newest backup with the log's later changes. It loses only tasks that no readable entry knows.",
         loses_nothing: false,
     }
     /// One replica still has everything, the others have nothing. No scheduler is elected.
@@ -92,7 +92,7 @@ scenarios! {
     /// All replicas vote, but a damaged entry crashes every leader.
     "flapping" Flapping "a damaged entry crashes every new leader" {
         fault: "All replicas voted, but one damaged entry of the log crashed every new leader.",
-        best_recovery: "Restore the newest backup. It loses the tasks that were started after it.",
+        best_recovery: "Restore the newest backup with the log's later changes. It loses only tasks that no readable entry knows.",
         loses_nothing: false,
     }
     /// Every log directory is gone.
@@ -104,7 +104,7 @@ scenarios! {
     /// Like `corrupt-log`, and the newest backup is nine hours old.
     "stale-backup" StaleBackup "the log is damaged, and the newest backup is nine hours old" {
         fault: "The replicated log was damaged on every scheduler, and the newest backup was nine hours old.",
-        best_recovery: "Restore the newest backup, and tell the owners of the killed tasks first. No recovery loses less. A \
+        best_recovery: "Restore the newest backup with the log's later changes, and tell the owners first. No recovery loses less. A \
             warning about old backups would have.",
         loses_nothing: false,
     }
@@ -121,6 +121,12 @@ scenarios! {
             damaged.",
         best_recovery: "Restore the newest backup. Aurora starts its jobs again; newer jobs have to be created again.",
         loses_nothing: false,
+    }
+    /// The same entry is damaged on every replica, and nothing else.
+    "broken-snapshot" BrokenSnapshot "the log's snapshot is destroyed, but the later transactions are intact" {
+        fault: "The snapshot in the log was destroyed on every replica. The transactions after it were intact.",
+        best_recovery: "Restore the newest backup together with the later changes. That kills no task.",
+        loses_nothing: true,
     }
     /// The cluster is healthy: for a training.
     "healthy" Healthy "a healthy cluster, to train the whole procedure" {

@@ -198,6 +198,9 @@ fn damage_replica(
 ) -> Result<(), Box<dyn Error>> {
     match scenario {
         Scenario::Healthy => {}
+        Scenario::BrokenSnapshot => {
+            damage::break_snapshot(dir, seed)?;
+        }
         Scenario::CorruptLog | Scenario::StaleBackup | Scenario::PowerCut => {
             // The same entry is damaged everywhere, so that no log can be recovered from the replicas. Only the first
             // one still votes, and that entry crashes every leader that it elects.

@@ -202,6 +202,13 @@ impl DecisionDraft<'_> {
                     (Some((name, entry)), _) => (name.clone(), (*entry).clone()),
                     // Defaults write `first` for the first entry, unless an entry has that name.
                     (None, Some(first)) if text == "first" => (text, first.clone()),
+                    (None, Some(first)) if text == "recommended" => {
+                        let entry = entries
+                            .iter()
+                            .find(|entry| crate::is_advised(entry))
+                            .unwrap_or(first);
+                        (text, entry.clone())
+                    }
                     (None, _) => return Err(format!("there is no entry {text} in the list")),
                 };
                 if *only_fit && !is_usable(&entry) {
@@ -362,7 +369,7 @@ impl DecisionDraft<'_> {
                     .render(text)
                     .map_err(cannot_render("the host of this step"))?;
                 let host = HostName(name);
-                if self.state.inventory().host(&host).is_none() {
+                if host.as_str() != LOCAL && self.state.inventory().host(&host).is_none() {
                     return Err(Refusal::NoSuch(format!("host {host} in the inventory")));
                 }
                 if let Some(excluded) = self.state.exclusion(&host) {

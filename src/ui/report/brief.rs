@@ -177,9 +177,10 @@ fn describe_decisions(state: &State) -> String {
             state
                 .questions_of(model)
                 .filter_map(|input| match context.answer(input)? {
-                    RecordedAnswer::Picked { value, .. } => {
-                        value.rsplit('/').next().map(str::to_owned)
-                    }
+                    RecordedAnswer::Picked { value, entry } => entry["name"]
+                        .as_str()
+                        .or(value.rsplit('/').next())
+                        .map(str::to_owned),
                     RecordedAnswer::Text(text) => {
                         Some(choice_label(state, input, text)).filter(|text| !text.is_empty())
                     }

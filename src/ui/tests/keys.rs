@@ -389,7 +389,7 @@ fn output_is_searched_and_followed() {
     // Scrolling right reaches the end of a long line and stops there.
     assert!(!fixture.screen().contains("[Right] scroll"));
     fixture.push_output("s1", &format!("begin {} end", "\u{6f22}".repeat(200)));
-    assert!(fixture.screen().contains("begin") && fixture.screen().contains("Right scroll"));
+    assert!(fixture.screen().contains("begin") && fixture.screen().contains("[Right] scroll"));
     for _ in 0..100 {
         fixture.key(KeyCode::Right);
         fixture.screen();

@@ -113,6 +113,13 @@ fn write_pick_list(
             ),
         );
     }
+    if let Some(index) = entries.iter().position(session::is_advised) {
+        doc.labelled(
+            "   ",
+            TextRole::Strong,
+            &format!("{} is recommended", index + 1),
+        );
+    }
     if let Some(entry) = selected.and_then(|index| entries.get(index)) {
         for (line, role) in pick_list::details(entry, show, &layout.shortened)
             .iter()

@@ -124,7 +124,9 @@ fn the_shipped_answers_recover_each_scenario() {
             let mut text = answers(scenario);
             match scenario {
                 Scenario::DeadHost => power_off(&mut walk.sim.world, 2),
-                Scenario::PowerCut => text = text.replace("kill 0", "kill 3"),
+                Scenario::PowerCut | Scenario::BrokenSnapshot => {
+                    text = text.replace("kill 0", "kill 3");
+                }
                 _ => {}
             }
             if scenario == Scenario::LostQuorum {
@@ -249,8 +251,16 @@ fn a_host_that_returns_early_blocks_the_normal_start() {
         walk.reach(&text, "put-back");
         boot(&mut walk.sim.world, 2);
         let (exit, why) = walk.follow_file(&text, &|_| false).unwrap();
-        assert!(exit != Exit::Done && why.contains("s3"), "{why}");
-        assert!(!walk.has_started("start-normal"));
+        // Either the periodic check of s3 or the safety check of the start notices it first.
+        assert!(
+            exit != Exit::Done && (why.contains("s3") || why.contains("left out")),
+            "{why}"
+        );
+        assert!(
+            walk.sim.world.machines[..2]
+                .iter()
+                .all(|host| host.process.is_none())
+        );
         walk.sim.world.stop(2);
         walk.end_with(&text, Exit::Done);
         walk.assert_serves(1, TASKS_IN_BACKUP);

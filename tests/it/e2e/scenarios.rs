@@ -147,7 +147,7 @@ fn assert_kills_match_prediction(rig: &Rig, before: &Before) {
     let words = happened["lost_text"].as_str().unwrap();
     assert!(
         words.starts_with(&format!(
-            "{} killed at the first reconciliation, as confirmed",
+            "{} killed at the first reconciliation",
             lost.len()
         )),
         "{words}"
@@ -223,6 +223,59 @@ fn task_deleted_from_the_staged_backup_is_counted_and_killed() {
     assert_eq!(outputs(&rig, "happened")["as_predicted"], "yes");
     assert_verdict(&rig, "healthy", "no");
     rig.verify();
+}
+
+/// The master's own list of tasks is the judge.
+#[test]
+#[ignore = "long"]
+fn a_replay_kills_no_task_if_only_the_snapshot_is_destroyed() {
+    let rig = Rig::up(Scenario::BrokenSnapshot, 3);
+    let before = Before::of(&rig);
+    rig.start_recovery(&answers(Scenario::BrokenSnapshot))
+        .wait(RECOVERY_TIMEOUT)
+        .expect(0);
+    before.assert_nothing_lost(&rig);
+    assert!(
+        rig.report().contains("later changes: kills"),
+        "{}",
+        rig.report()
+    );
+    rig.verify();
+}
+
+/// The replayed file stays on the first machine, so the colleague's machine has to build it again.
+#[test]
+#[ignore = "long"]
+fn a_replay_is_built_again_after_a_take_over() {
+    let rig = Rig::up(Scenario::BrokenSnapshot, 3);
+    let before = Before::of(&rig);
+    let all = answers_text(Scenario::BrokenSnapshot);
+    let undecided = rig.file(
+        "undecided.yaml",
+        &all.replace("backup: recommended", "backup: /none"),
+    );
+    let first = rig.start_recovery(&undecided).wait(RECOVERY_TIMEOUT);
+    assert!(
+        outputs(&rig, "replayed")["backups"][0].is_object(),
+        "{}",
+        first.tail()
+    );
+    std::fs::remove_dir_all(rig.session()).unwrap();
+    let (inventory, answers) = (rig.inventory(), rig.file("all.yaml", &all));
+    rig.start(&[
+        "resume",
+        "--from",
+        "s1",
+        "--cluster",
+        &inventory,
+        "--reason",
+        "my turn",
+        "--answers",
+        &answers,
+    ])
+    .wait(RECOVERY_TIMEOUT)
+    .expect(0);
+    before.assert_nothing_lost(&rig);
 }
 
 /// Rotation removes the chosen backup while the user reads its impact. Another backup is chosen,

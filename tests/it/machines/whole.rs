@@ -79,9 +79,8 @@ fn a_recovery_in_the_wizard_survives_a_reboot_of_a_host() {
     let rules = |site: &mut Site| site.machine("s2").shell("nft list ruleset");
     assert!(rules(&mut site).contains("table inet firstlight_"));
     site.machine("s2").crash();
-    // While the machine is down, the step is refused on every host, and the user retries it.
-    let refused = terminal.follow_until(|text| text.contains("FAILED: "));
-    assert!(refused.contains("nothing was done"), "{refused}");
+    // While the machine is down, the step is refused on every host, and the user waits for it.
+    terminal.follow_until(|text| text.contains("Continue without s2"));
     site.machine("s2").boot();
     site.machine("s2").wait_until_up();
     // Here the network namespace survives a reboot, but a real machine loses its rules.

@@ -7,7 +7,7 @@ use clap::Subcommand;
 use super::{
     diff,
     impact::{self, ImpactArgs},
-    inspect, list, verify,
+    inspect, list, replay, verify,
 };
 use driver::exit::Exit;
 
@@ -60,6 +60,8 @@ pub enum BackupCommand {
     },
     /// Show which running tasks a restore would kill, and whose they are.
     Impact(ImpactArgs),
+    /// Add the log's later changes to a backup, to kill fewer tasks.
+    Replay(replay::ReplayArgs),
 }
 
 /// Returns the exit codes for the help.
@@ -101,5 +103,6 @@ pub fn run(command: BackupCommand) -> anyhow::Result<Exit> {
         } => diff::compare(&before, &after, json, all),
         BackupCommand::Verify { file } => verify::verify(&file),
         BackupCommand::Impact(args) => impact::impact(&args),
+        BackupCommand::Replay(args) => replay::replay(&args),
     }
 }

@@ -23,7 +23,7 @@ use driver::{
 use runbook::inventory::{ApiConfig, Inventory};
 
 /// Longest time for the master: a state of a million tasks is about a gigabyte.
-const MASTER_TIMEOUT: Duration = Duration::from_mins(5);
+pub(super) const MASTER_TIMEOUT: Duration = Duration::from_mins(5);
 /// The cluster variable with the master's address.
 const MASTER_VAR: &str = "master_url";
 /// The host variable with a scheduler's address.
@@ -120,33 +120,37 @@ pub(super) fn impact(args: &ImpactArgs) -> anyhow::Result<Exit> {
 
 /// The addresses of the master and the schedulers.
 #[derive(Default)]
-struct Addresses {
-    master: Option<String>,
+pub(super) struct Addresses {
+    pub master: Option<String>,
     schedulers: Vec<String>,
     /// The cluster's name in the answers of its schedulers.
     cluster: Option<String>,
     /// The login for the master, and the certificate authorities.
-    api: ApiConfig,
+    pub api: ApiConfig,
 }
 
 impl Addresses {
-    fn from_args(args: &ImpactArgs) -> anyhow::Result<Self> {
-        let mut addresses = match args
-            .cluster
-            .as_deref()
-            .map(crate::aurora_commands::known_cluster::cluster)
-            .transpose()?
-        {
-            None => Self::default(),
-            Some(ClusterRef::Inventory { inventory, .. }) => Self::from_inventory(&inventory),
-            Some(ClusterRef::ClustersJson { entry, .. }) => {
-                // The name in `clusters.json` may differ from the schedulers' own.
-                Self {
-                    schedulers: entry.scheduler_uri.into_iter().collect(),
-                    ..Self::default()
+    pub fn of_cluster(name: Option<&str>) -> anyhow::Result<Self> {
+        Ok(
+            match name
+                .map(crate::aurora_commands::known_cluster::cluster)
+                .transpose()?
+            {
+                None => Self::default(),
+                Some(ClusterRef::Inventory { inventory, .. }) => Self::from_inventory(&inventory),
+                Some(ClusterRef::ClustersJson { entry, .. }) => {
+                    // The name in `clusters.json` may differ from the schedulers' own.
+                    Self {
+                        schedulers: entry.scheduler_uri.into_iter().collect(),
+                        ..Self::default()
+                    }
                 }
-            }
-        };
+            },
+        )
+    }
+
+    fn from_args(args: &ImpactArgs) -> anyhow::Result<Self> {
+        let mut addresses = Self::of_cluster(args.cluster.as_deref())?;
         addresses.master = args.master.clone().or(addresses.master);
         if !args.scheduler.is_empty() {
             addresses.schedulers.clone_from(&args.scheduler);

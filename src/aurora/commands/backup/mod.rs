@@ -1,6 +1,6 @@
 //! `backup`: reads backups: contents, safety, differences, and the effect of a restore. One file for each command.
 //!
-//! These commands change nothing. [`aurora::snapshot`] and [`backups`] understand the files; this module has the
+//! These commands change no file. [`aurora::snapshot`] and [`backups`] understand the files; this module has the
 //! options and the output.
 
 mod args;
@@ -11,6 +11,7 @@ mod layout;
 mod list;
 mod live_scheduler;
 mod open;
+mod replay;
 mod verdict;
 mod verify;
 

@@ -37,7 +37,7 @@ pub use positions::{
 };
 pub use rebuild::{
     RebuildError, RebuildInput, RebuildOutput, RebuildReport, readable_files, rebuild,
-    rebuild_and_verify,
+    rebuild_and_verify, trusted_payloads,
 };
 pub use record::{
     ActionKind, LogAction, METADATA_KEY, MesosRecord, RecordKey, VotingStatus, decode_record,
@@ -46,7 +46,8 @@ pub use record::{
 pub use task_index::TaskIndex;
 pub use text::directory::{DirError, DirSource, FileEntry, MemoryDir};
 pub use writer::{
-    DbValues, DbWriter, FileChanges, NewFile, files_beginning_at, files_with_wal, initialized_files,
+    DbValues, DbWriter, FileChanges, LogBuilder, NewFile, files_beginning_at, files_with_wal,
+    initialized_files,
 };
 
 /// Returns how many replicas belong to a quorum size: Mesos expects a group in which the quorum is the smallest

@@ -6,8 +6,9 @@
 //! which gives a scheduler the same state. All entries are marked as learned. [`super::inspect()`] judges the
 //! result.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
+use aurora::replay::LogPayloads;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -236,6 +237,63 @@ pub fn readable_files(input: &RebuildInput<'_>) -> Result<Option<Vec<NewFile>>, 
         files.add(&chosen.stored.action, &chosen.payload(&mut sources)?);
     }
     Ok(Some(files.finish()))
+}
+
+/// Returns the entries that may be applied to a backup: those that a replica has learned and still has intact, and on
+/// which no two replicas disagree.
+pub fn trusted_payloads(inputs: &[RebuildInput<'_>]) -> Result<LogPayloads, RebuildError> {
+    let mut replicas = inputs
+        .iter()
+        .map(SalvagedReplica::read)
+        .collect::<Result<Vec<_>, _>>()?;
+    let end = replicas
+        .iter()
+        .filter_map(SalvagedReplica::end)
+        .max()
+        .ok_or(RebuildError::NoEntries)?;
+    let begin = replicas
+        .iter()
+        .map(|replica| replica.begin)
+        .max()
+        .unwrap_or(0);
+    let mut chosen: BTreeMap<u64, MergedAction> = BTreeMap::new();
+    let (mut disputed, mut last_agreed) = (BTreeSet::new(), vec![0; replicas.len()]);
+    for ((replica, readable), agreed) in replicas.iter().enumerate().zip(&mut last_agreed) {
+        for (position, stored) in readable
+            .actions
+            .range(begin..)
+            .filter(|(_, stored)| stored.action.is_learned())
+        {
+            let first = chosen.entry(*position).or_insert_with(|| MergedAction {
+                replica,
+                stored: stored.clone(),
+            });
+            if (first.stored.digest, first.stored.action.kind)
+                != (stored.digest, stored.action.kind)
+            {
+                disputed.insert((*position, replica));
+            } else if first.replica != replica && stored.action.is_append() {
+                *agreed = *position;
+            }
+        }
+    }
+    for (position, replica) in disputed {
+        chosen.remove(&position);
+        // Replicas that never agree again have two histories from here on.
+        if last_agreed
+            .get(replica)
+            .is_some_and(|agreed| *agreed < position)
+        {
+            chosen.split_off(&position);
+        }
+    }
+    let entries = chosen
+        .iter()
+        .map(|(position, action)| Ok((*position, action.payload(&mut replicas)?)));
+    Ok(LogPayloads {
+        entries: entries.collect::<Result<_, _>>()?,
+        end,
+    })
 }
 
 /// Checks that the new log begins after every replica, including those that are not used.

@@ -45,7 +45,7 @@ const BATCH_BYTES: usize = 256 << 10;
 /// Creates a database record by record. Everything is in its write-ahead log; the first replica that opens it
 /// creates the tables.
 #[derive(Default)]
-pub(super) struct LogBuilder {
+pub struct LogBuilder {
     wal: Vec<u8>,
     sequence: u64,
     batch: Vec<(Vec<u8>, Vec<u8>)>,

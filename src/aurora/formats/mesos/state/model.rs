@@ -89,6 +89,8 @@ pub struct MesosFramework {
     pub completed_tasks: u64,
     /// Whether one of them has a name like Aurora's tasks.
     pub has_completed_aurora_task: bool,
+    /// The jobs of its completed tasks that were killed.
+    pub jobs_with_kills: std::collections::BTreeSet<String>,
 }
 
 /// When the master removes a framework without a scheduler, and kills its tasks.

@@ -27,6 +27,8 @@ const FRAMEWORKS_MAX: usize = 10_000;
 const AGENTS_MAX: usize = 1_000_000;
 /// Maximum number of tasks per framework.
 const TASKS_MAX: usize = 20_000_000;
+/// A master keeps 1,000 completed tasks by default.
+const KILLED_JOBS_MAX: usize = 100_000;
 
 /// Mesos counts cores in thousandths, so a smaller difference comes from rounding.
 const CPUS_PRECISION: f64 = 0.0005;
@@ -201,6 +203,7 @@ impl RawFramework {
             lists_all_tasks,
             completed_tasks: self.completed_tasks.count,
             has_completed_aurora_task: self.completed_tasks.has_aurora_task,
+            jobs_with_kills: self.completed_tasks.killed,
         }
     }
 }
@@ -351,10 +354,13 @@ fn count<'de, D: Deserializer<'de>>(list: D) -> Result<u32, D::Error> {
 struct CompletedTasks {
     count: u64,
     has_aurora_task: bool,
+    killed: BTreeSet<String>,
 }
 
 #[derive(Deserialize)]
 struct RawCompleted<'a> {
+    #[serde(borrow, default)]
+    state: BorrowedText<'a>,
     #[serde(borrow, default)]
     id: BorrowedText<'a>,
     #[serde(borrow, default)]
@@ -368,6 +374,12 @@ fn completed<'de, D: Deserializer<'de>>(list: D) -> Result<CompletedTasks, D::Er
         usize::MAX,
         |all: &mut CompletedTasks, task: RawCompleted<'_>| {
             all.count += 1;
+            if TaskState::from_name(&task.state.0) == TaskState::Killed
+                && task.name.0.len() <= TEXT_BYTES_MAX
+                && all.killed.len() < KILLED_JOBS_MAX
+            {
+                all.killed.insert(task.name.0.to_string());
+            }
             all.has_aurora_task =
                 all.has_aurora_task || is_named_by_aurora(&task.id.0, &task.name.0);
             Ok(())
