@@ -1478,6 +1478,11 @@ phases:
         do:
           - replayed_backup: { backups: found, replicas: stopped, master: "{{ cluster.master_url }}" }
             register: replayed
+        holds_until: choose-backup
+        gates:
+          - files: { exists: { path: "{{ outputs.replayed.file }}" } }
+            say: the new backup is on this machine
+            when: { not: { text: "{{ outputs.replayed.file }}", is: [none] } }
 
       - id: choose-backup
         title: Choose the backup

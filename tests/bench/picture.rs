@@ -28,7 +28,7 @@ const SCRIPT: [(&str, &str, bool); 12] = [
     ("tick the box", "", false),
     ("[x]", "overwrite practice and kill 3 tasks", true),
     ("confirm: start", "start practice", false),
-    ("Check the result", "", true),
+    ("[O] a message", "", true),
     ("DEBRIEF", "", true),
 ];
 /// The wizard ignores an Enter that comes before a person could have read the screen.

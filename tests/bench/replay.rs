@@ -59,7 +59,10 @@ fn transactions() -> Result<impl Iterator<Item = Vec<u8>>> {
             ..SIZE
         },
     )?;
-    let tasks = decode_snapshot(&bytes)?.tasks.into_iter().flatten();
+    let tasks = decode_snapshot(&bytes)?
+        .tasks
+        .into_iter()
+        .flat_map(|set| set.0);
     Ok(tasks.zip(TAKEN_MS + 1..).map(|(mut task, timestamp_ms)| {
         let event = TaskEvent {
             timestamp_ms,

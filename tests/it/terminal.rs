@@ -238,6 +238,8 @@ fn a_wizard_whose_terminal_hangs_up_ends() {
 fn blocked_and_overridden(terminal: &mut Terminal) {
     terminal.wait("2  Continue anyway");
     terminal.press("2");
+    terminal.wait("▸ 2");
+    terminal.press("\r");
     terminal.wait("Why should it count as passed?");
     terminal.press("\r");
     terminal.wait("say why");

@@ -18,7 +18,7 @@ use aurora::{
     impact::{BackupSide, MasterAnswer},
     replay::{ReplayOptions, amend},
 };
-use logs::replog::{RebuildInput, trusted_payloads};
+use logs::replog::{MemoryDir, RebuildInput, trusted_payloads};
 use text::{digest::sha256_hex, words::count};
 
 fields! {
@@ -26,7 +26,8 @@ fields! {
     /// does. It also finds logs that this session has renamed. It always passes.
     ///
     /// Outputs `backups`: a list as that of `backups`, with the result on the host `local`, or empty. The entry is
-    /// `advised` if it kills fewer tasks than the backup alone. `page` lists what was applied and repaired.
+    /// `advised` if it kills fewer tasks than the backup alone. `file` is its path, or `none`.
+    /// `page` lists what was applied and repaired.
     pub struct ReplayedBackup {
         /// The register of `backups`.
         pub backups: String,
@@ -44,7 +45,11 @@ const LINES_MAX: usize = 200;
 
 impl Spec for ReplayedBackup {
     fn outputs(&self) -> Option<Vec<String>> {
-        Some(vec!["backups".to_owned(), "page".to_owned()])
+        Some(vec![
+            "backups".to_owned(),
+            "file".to_owned(),
+            "page".to_owned(),
+        ])
     }
 
     fn describe(&self) -> String {
@@ -70,30 +75,14 @@ impl Probe for ReplayedBackup {
         });
         Ok(replayed.unwrap_or_else(|why| {
             Report::passes(clean::line(format!("not possible: {why}")))
-                .with_outputs(json!({ "backups": [] }))
+                .with_outputs(json!({ "backups": [], "file": "none" }))
         }))
     }
 }
 
 impl ReplayedBackup {
     async fn replay(&self, context: &Context<'_>) -> CheckResult {
-        let hosts: Vec<_> = context
-            .results(&self.replicas)
-            .map(|(host, _)| host)
-            .filter(|host| !context.is_excluded(host))
-            .collect();
-        let fetched = join_all(hosts.iter().map(async |host| {
-            let path = replica_path(context, &self.replicas, host.as_str());
-            fetch_readable_entries(context, host, path.ok_or("its log is unknown")?).await
-        }))
-        .await;
-        let (mut logs, mut details) = (Vec::new(), Vec::new());
-        for (host, files) in hosts.into_iter().zip(fetched) {
-            match files {
-                Ok(files) => logs.extend(files.map(|files| (host.to_string(), files))),
-                Err(why) => details.push(format!("the log of {host} could not be read: {why}")),
-            }
-        }
+        let (logs, mut details) = self.fetch_logs(context).await;
         if logs.is_empty() {
             return Err(details.iter().joined_or("; ", "no log has an entry"));
         }
@@ -204,7 +193,29 @@ impl ReplayedBackup {
         };
         Ok(Report::passes(format!("{what}: {impact}{pauses}"))
             .with_details(details)
-            .with_outputs(json!({ "backups": [entry], "page": page })))
+            .with_outputs(json!({ "backups": [entry], "file": path, "page": page })))
+    }
+
+    /// Returns the logs by host, and a line for each one that cannot be read.
+    async fn fetch_logs(&self, context: &Context<'_>) -> (Vec<(String, MemoryDir)>, Vec<String>) {
+        let hosts: Vec<_> = context
+            .results(&self.replicas)
+            .map(|(host, _)| host)
+            .filter(|host| !context.is_excluded(host))
+            .collect();
+        let fetched = join_all(hosts.iter().map(async |host| {
+            let path = replica_path(context, &self.replicas, host.as_str());
+            fetch_readable_entries(context, host, path.ok_or("its log is unknown")?).await
+        }))
+        .await;
+        let (mut logs, mut details) = (Vec::new(), Vec::new());
+        for (host, files) in hosts.into_iter().zip(fetched) {
+            match files {
+                Ok(files) => logs.extend(files.map(|files| (host.to_string(), files))),
+                Err(why) => details.push(format!("the log of {host} could not be read: {why}")),
+            }
+        }
+        (logs, details)
     }
 
     async fn read_newest<'a>(&self, context: &Context<'a>) -> Result<(&'a Value, Vec<u8>), String> {

@@ -544,6 +544,10 @@ impl CurrentStep<'_> {
             answers,
             ..
         } = self;
+        if state.running_excluded_host().is_some() && state.unwanted_service().is_some() {
+            // Another run would be refused until that service is gone. `returned_host` limits the wait.
+            return DriverMove::Wait;
+        }
         let key = (model.id.clone(), host.clone());
         let hint = if state.row(&model.id, host).and_then(StepRow::stop_cause)
             == Some(&session::Cause::MissingPrograms)

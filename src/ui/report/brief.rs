@@ -177,8 +177,9 @@ fn describe_decisions(state: &State) -> String {
             state
                 .questions_of(model)
                 .filter_map(|input| match context.answer(input)? {
-                    RecordedAnswer::Picked { value, entry } => entry["name"]
-                        .as_str()
+                    RecordedAnswer::Picked { value, entry } => entry
+                        .get("name")
+                        .and_then(serde_json::Value::as_str)
                         .or(value.rsplit('/').next())
                         .map(str::to_owned),
                     RecordedAnswer::Text(text) => {

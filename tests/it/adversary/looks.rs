@@ -89,7 +89,7 @@ pub fn run_check(cluster: &mut Cluster, kind: &Kind, host: &str, known: &Earlier
         }
         Typed::Verdict(verdict) => verdict_over(verdict, known),
         Typed::RebuiltLog(rebuilt) => rebuilt_log(rebuilt, known),
-        Typed::ReplayedBackup(_) => holds(json!({ "backups": [] })),
+        Typed::ReplayedBackup(_) => holds(json!({ "backups": [], "file": "none" })),
         Typed::NewestBackup(_) => holds(
             json!({ "usable": "yes", "host": "s1", "name": BACKUP, "age": "1h 5min", "stale": "no" }),
         ),
