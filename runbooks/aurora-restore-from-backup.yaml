@@ -1478,6 +1478,7 @@ phases:
         do:
           - replayed_backup: { backups: found, replicas: stopped, master: "{{ cluster.master_url }}" }
             register: replayed
+        again_from: choose-backup
         holds_until: choose-backup
         gates:
           - files: { exists: { path: "{{ outputs.replayed.file }}" } }

@@ -224,6 +224,8 @@ pub struct Dialog {
     /// When the dialog could first be read. Keys pressed earlier were meant for the screen before. All later keys
     /// count, however fast they come: a slow connection delivers many at once.
     pub first_drawn: Option<Duration>,
+    /// The problem that it answers. It closes when that problem is gone.
+    pub answers_problem: Option<session::ProblemKind>,
     /// Why the engine refused the last command.
     pub refusal: Option<String>,
     /// The id of the request that has no reply yet.
@@ -242,6 +244,7 @@ impl Dialog {
             revision: 0,
             drawn: None,
             first_drawn: None,
+            answers_problem: None,
             refusal: None,
             pending_request: None,
             scroll: 0,

@@ -34,6 +34,15 @@ impl ProblemPage {
     /// Opens, updates or closes the page, so that it shows the session's problem.
     pub fn follow(situation: Situation<'_>, ui: &mut UiState) {
         let problem = current_problem(situation).filter(|_| situation.is_writing());
+        if situation.state.rechecking.is_empty() && !situation.state.is_busy() {
+            let kind = problem.as_ref().map(|problem| &problem.kind);
+            ui.dialog.take_if(|dialog| {
+                dialog
+                    .answers_problem
+                    .as_ref()
+                    .is_some_and(|answered| Some(answered) != kind)
+            });
+        }
         let Some(problem) = problem else {
             // Checks of earlier steps hide a problem for a moment.
             ui.dismissed_problem
@@ -270,6 +279,9 @@ impl DialogContent for ProblemPage {
                 ""
             },
         );
+        if let Some(dialog) = ui.dialog.as_mut().filter(|_| is_obvious) {
+            dialog.answers_problem = Some(self.problem.kind.clone());
+        }
     }
 
     fn on_cancelled(&self, ui: &mut UiState) {

@@ -78,10 +78,15 @@ fn a_silent_host_is_named_once_and_the_others_continue_when_it_answers() {
         let problem = walk.next_problem(&text).unwrap();
         assert_eq!(problem.kind, ProblemKind::SilentHost("s2".into()));
         walk.assert_pages("silent_host");
+        let mut wizard = ScriptedWizard::default();
+        wizard.screen(walk);
+        wizard.press(walk, &[KeyCode::Enter]);
+        assert!(wizard.screen(walk).contains("Exclude this host"));
         walk.sim.world.machines[1].answers = true;
         for _ in 0..2_000 {
             walk.run_next();
         }
+        assert!(!wizard.screen(walk).contains("Exclude this host"));
         assert!(
             walk.has_started("move-aside") && walk.sim.world.moved.len() == 3,
             "{}",
