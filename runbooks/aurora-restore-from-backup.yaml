@@ -440,7 +440,7 @@ phases:
           evidence:
             - { step: running-tasks, as: tasks }
             - { step: early-backups, as: backups }
-            - { step: early-replay, as: replay }
+            - { step: early-replay, as: with log }
         danger: reads
         confirm: key
         inputs:
@@ -1497,11 +1497,10 @@ phases:
         decision:
           headline: The cluster goes back to the moment of a backup
           means: >-
-            Later changes are lost. Aurora kills running tasks that are not in it, and restarts tasks that have ended since.
+            Aurora kills running tasks that are not in it, and restarts tasks that have ended since.
           costs: >-
             {{ session.unread }} IS BACK, and nobody has checked its log. It may be the only good one. To use it,
             abort (A): another session checks all logs.
-          evidence: [{ step: replay, as: replay }]
         danger: reads
         confirm: key
         holds_until: commit

@@ -5,7 +5,7 @@ use std::slice::from_ref;
 use super::surprise::{SurpriseKind, TriggeredSurprise};
 use engine::journal::JournalRecord;
 use runbook::model::HostName;
-use session::{Event, Finding, Outcome, RecordedAnswer, State};
+use session::{Cause, Event, Finding, Outcome, RecordedAnswer, State};
 
 /// Something that happened during the drill, and how long it took until someone reacted.
 #[derive(Debug)]
@@ -168,6 +168,15 @@ fn reveals(event: &Event, happened: &TriggeredSurprise) -> bool {
         } if *finding != Finding::Holds => (from_ref(host), seen.as_str()),
         Event::AttemptFinished {
             outcome:
+                Outcome::Refused {
+                    why,
+                    cause: Some(Cause::ServiceRuns { host, .. } | Cause::HostUnreachable { host }),
+                    ..
+                },
+            ..
+        } => (from_ref(host), why.as_str()),
+        Event::AttemptFinished {
+            outcome:
                 Outcome::Refused { why, .. } | Outcome::Failed { why, .. } | Outcome::InDoubt { why },
             ..
         } => (&[][..], why.as_str()),
@@ -203,4 +212,25 @@ fn describe_host_event(event: &Event, host: &str) -> Option<String> {
         _ => return None,
     };
     (subject.as_str() == host).then(|| format!("{verb} {host}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_refusal_reveals_the_host_of_its_cause() {
+        let refused = r#"{"attempt_finished": {"attempt": 1, "took_ms": 1, "outcome": {"refused":
+            {"why": "etcd is process 9", "cause": {"service_runs": {"host": "m2", "service": "etcd"}}}}}}"#;
+        for (host, is_revealed) in [("m2", true), ("m1", false)] {
+            let surprise = serde_json::json!({ "number": 0, "at_ms": 0, "what": "colleague-starts-scheduler", "host": host });
+            assert_eq!(
+                reveals(
+                    &serde_json::from_str(refused).unwrap(),
+                    &serde_json::from_value(surprise).unwrap()
+                ),
+                is_revealed
+            );
+        }
+    }
 }

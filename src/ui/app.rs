@@ -417,7 +417,9 @@ impl App {
     }
 
     fn report_activity(&self, activity: Activity) {
-        if let Some(on_activity) = &self.options.on_activity {
+        // After the end, the details are the session's result, and no help.
+        let is_result = activity == Activity::Details && self.snapshot.state.is_over();
+        if let Some(on_activity) = self.options.on_activity.as_ref().filter(|_| !is_result) {
             on_activity(&self.snapshot.state, activity);
         }
     }

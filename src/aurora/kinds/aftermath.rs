@@ -12,6 +12,8 @@ use text::words::count;
 
 /// The journal keeps the messages. The saved list of tasks has all owners and jobs.
 const LISTED_MAX: usize = 50;
+/// The report lists all paused updates.
+const PAUSED_MAX: usize = 2;
 
 /// The names of the updates or drains that continue after a restore.
 pub(super) fn resumed(section: &RevertedSection) -> Vec<String> {
@@ -20,6 +22,24 @@ pub(super) fn resumed(section: &RevertedSection) -> Vec<String> {
         .iter()
         .filter(|item| item.change == RevertedChange::Resumes);
     items.map(|item| clean::line(&item.name)).collect()
+}
+
+/// Names the jobs whose updates stay paused, in a sentence. Empty if there are none.
+pub(super) fn describe_paused(updates: &RevertedSection) -> String {
+    let paused = updates
+        .items
+        .iter()
+        .filter(|item| item.change == RevertedChange::Stays);
+    let jobs: Vec<&str> = paused
+        .filter_map(|item| item.name.split(' ').next())
+        .collect();
+    let more = jobs.len().saturating_sub(PAUSED_MAX);
+    let names = clean::line(jobs.iter().take(PAUSED_MAX).joined(", "))
+        + &text_if(more > 0, format!(" and {more} more"));
+    text_if(
+        !jobs.is_empty(),
+        format!(" Paused until the owner runs `aurora update resume`: {names}."),
+    )
 }
 
 /// Empty without hosts.
@@ -88,7 +108,7 @@ pub(super) async fn pause_updates(client: &SchedulerClient, names: &str) -> Acti
         return failed(format!("the update {} is still rolling", update.name()));
     }
     Ok(Report::passes(match rolling.len() {
-        0 => "none of these updates is rolling any more".to_owned(),
+        0 => "nothing to pause: these updates have already ended or are paused".to_owned(),
         paused => format!(
             "paused {}; owners continue with `aurora update resume`",
             count(paused as u64, "update")

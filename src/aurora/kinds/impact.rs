@@ -11,7 +11,7 @@ use std::{
 };
 
 use super::{
-    aftermath::{drain_commands, owner_messages, resumed},
+    aftermath::{describe_paused, drain_commands, owner_messages, resumed},
     api::{api_url, fetch_staged_tasks},
     backups::{decode_file, read_with_digest},
     earlier_outputs::own_stops,
@@ -390,7 +390,9 @@ fn build_outputs(impact: &Assessment, kills: KillCount, cluster: &str) -> Output
         drain_commands: drain_commands(cluster, &resumed(&impact.reverted.maintenance)),
         kills_text: impact.describe_kills(),
         unknown_text: describe_unknowns(impact),
-        goes_on: going_on.trim().to_owned(),
+        goes_on: (going_on + &describe_paused(&impact.reverted.updates))
+            .trim()
+            .to_owned(),
         starts: impact.counts.sum(TaskFate::starts_new_task),
         kept: impact.counts.sum(TaskFate::is_kept),
         unknown: impact.counts.unknown(),

@@ -162,7 +162,8 @@ impl ReplayedBackup {
             (
                 "replayed",
                 format!(
-                    "{what}, with {}",
+                    "{what}{}, with {}",
+                    text_if(report.has_holes(), " (some may be lost)"),
                     count(report.repairs.len() as u64, "repair")
                 )
                 .into(),
@@ -187,11 +188,7 @@ impl ReplayedBackup {
         }
         let page: Vec<String> = lines.into_iter().take(LINES_MAX).collect();
         details.extend(page.clone());
-        let pauses = match report.paused_updates.len() {
-            0 => String::new(),
-            updates => format!(", pauses {}", count(updates as u64, "update")),
-        };
-        Ok(Report::passes(format!("{what}: {impact}{pauses}"))
+        Ok(Report::passes(format!("{what}: {impact}"))
             .with_details(details)
             .with_outputs(json!({ "backups": [entry], "file": path, "page": page })))
     }

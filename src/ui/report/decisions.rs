@@ -98,11 +98,8 @@ fn decision_for_event(state: &State, event: &Event, away_ms: u64) -> Option<Deci
     let mut decision = DecisionEntry::default();
     let (what, because): (String, &str) = match event {
         Event::Began => {
-            let answered = state
-                .runbook()
-                .inputs
-                .iter()
-                .filter(|input| state.answers.contains_key(&input.id));
+            let inputs = state.runbook().inputs.iter();
+            let answered = inputs.filter(|input| state.answers.contains_key(&input.id));
             decision.answers = answered
                 .filter_map(|input| titled_answer(state, input))
                 .collect();
@@ -147,25 +144,15 @@ fn decision_for_event(state: &State, event: &Event, away_ms: u64) -> Option<Deci
         } => {
             let gate = state.row(step, host).and_then(|row| row.gates.get(*gate));
             let description = gate.map_or("a gate", |gate| &gate.rendered.say);
-            return Some(DecisionEntry {
-                what: format!(
-                    "Overrode the check \u{201c}{description}\u{201d}, {}{}",
-                    title(state, step),
-                    on_host(host)
-                ),
-                because: Some(reason.clone()),
-                on: vec![new_fact("found", seen.clone())],
-                ..decision
-            });
+            decision.on = vec![new_fact("found", seen.clone())];
+            let (title, host) = (title(state, step), on_host(host));
+            let what = format!("Overrode the check \u{201c}{description}\u{201d}, {title}{host}");
+            (what, reason)
         }
-        Event::RowByHand { step, host, reason } => (
-            format!(
-                "Did \u{201c}{}\u{201d} by hand{}",
-                title(state, step),
-                on_host(host)
-            ),
-            reason,
-        ),
+        Event::RowByHand { step, host, reason } => {
+            let (title, host) = (title(state, step), on_host(host));
+            (format!("Did \u{201c}{title}\u{201d} by hand{host}"), reason)
+        }
         Event::StepSkipped { step, reason } => (
             format!("Skipped \u{201c}{}\u{201d}", title(state, step)),
             reason,
@@ -211,6 +198,17 @@ fn decision_for_event(state: &State, event: &Event, away_ms: u64) -> Option<Deci
             format!("Switched to the inventory {name}"),
             &differs.join("; "),
         ),
+        Event::SideActionFinished {
+            host,
+            succeeded,
+            seen,
+        } => {
+            let verb = if *succeeded { "Ran" } else { "Tried" };
+            (
+                format!("{verb} an offered action{}: {seen}", on_host(host)),
+                "",
+            )
+        }
         Event::Noted { text } => ("Noted".to_owned(), text),
         _ => return None,
     };
@@ -316,7 +314,13 @@ fn known_facts(state: &State, model: &Step, step: &StepState) -> Vec<DecisionFac
             decision.means.as_ref().map(|means| context.display(means)),
             context.render_if_known(decision.costs.as_ref()),
         ];
-        facts.extend(texts.into_iter().flatten().map(|text| new_fact("", text)));
+        facts.extend(
+            texts
+                .into_iter()
+                .flatten()
+                .filter(|text| !text.trim().is_empty())
+                .map(|text| new_fact("", text)),
+        );
         for (label, id) in &decision.evidence {
             for (report, hosts) in state
                 .step(id)

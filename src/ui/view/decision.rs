@@ -242,6 +242,9 @@ pub fn write_decision_table(
 /// Adds the findings of an earlier step. Hosts with the same findings share a line.
 fn write_evidence(doc: &mut Doc, mut label: String, step: &StepState, max_rows: usize) {
     let reports = model::grouped_reports(step);
+    // One short finding needs no more room than a hint where to read it.
+    let is_short = matches!(reports.as_slice(), [(report, hosts)] if hosts.iter().all(|host| host.as_str() == LOCAL) && report.chars().count() <= doc.remaining_width(label.chars().count()));
+    let max_rows = max_rows.max(usize::from(is_short));
     for (report, hosts) in reports.iter().take(max_rows) {
         let named = hosts.iter().any(|host| host.as_str() != LOCAL);
         doc.fact(

@@ -235,11 +235,13 @@ fn a_replay_kills_no_task_if_only_the_snapshot_is_destroyed() {
         .wait(RECOVERY_TIMEOUT)
         .expect(0);
     before.assert_nothing_lost(&rig);
+    let report = rig.report();
     assert!(
-        rig.report().contains("later changes: kills"),
-        "{}",
-        rig.report()
+        report.contains("later changes: kills 0") && report.contains("aurora update resume"),
+        "{report}"
     );
+    let brief = rig.run(&["brief", &rig.id()]).out;
+    assert!(brief.contains("The replicated log"), "{brief}");
     rig.verify();
 }
 

@@ -65,10 +65,16 @@ fn parse_until(text: &str) -> Result<Until, &'static str> {
 }
 
 pub(super) fn replay(args: &ReplayArgs) -> anyhow::Result<Exit> {
-    if args.file == "-" || Path::new(&args.to).symlink_metadata().is_ok() {
+    if args.file == "-" {
         return Err(bad_input(
-            "name a backup file, and after --to a file that does not exist yet. Nothing was written",
+            "a replay cannot read standard input: name the backup file",
         ));
+    }
+    if Path::new(&args.to).symlink_metadata().is_ok() {
+        return Err(bad_input(format!(
+            "{} already exists: choose another name after --to. Nothing was written",
+            args.to
+        )));
     }
     let checked = open::read_report(&args.file).for_staging();
     verdict::ensure_opened(&checked)?;
@@ -157,8 +163,11 @@ fn read_logs(dirs: &[String]) -> anyhow::Result<LogPayloads> {
             source,
         })
         .collect();
-    trusted_payloads(&inputs)
-        .map_err(|error| Exit::Unreadable.error(format!("{error}. Nothing was written")))
+    trusted_payloads(&inputs).map_err(|error| {
+        Exit::Unreadable.error(format!(
+            "{error}. --log needs the directory with the file CURRENT. Nothing was written"
+        ))
+    })
 }
 
 fn ask_master(args: &ReplayArgs) -> anyhow::Result<Option<LiveSide>> {

@@ -103,6 +103,11 @@ pub(super) fn replay<'a>(
             .max(start);
     }
     report.may_have_gap = start == 0;
+    if start == entries.len() {
+        report
+            .warnings
+            .push("the log has nothing newer than the backup. Is it the right copy?".to_owned());
+    }
     for (position, entry) in entries.drain(start..end) {
         let at_ms = entry.time_ms().unwrap_or(0);
         match entry {

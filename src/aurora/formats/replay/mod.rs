@@ -144,7 +144,7 @@ impl ReplayReport {
                     count(self.applied.len() as u64, "transaction"),
                     span((*first, *last))
                 ),
-                None => "no transaction: the log has no later one".to_owned(),
+                None => "no transaction".to_owned(),
             },
         ));
         let mut missing: Vec<String> = self
