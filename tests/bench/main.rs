@@ -37,6 +37,9 @@ use std::{
     process::{Command, ExitCode},
 };
 
+// Links the kinds that runbooks use.
+use firstlight as _;
+
 /// The names of all benchmarks.
 const ALL: [&str; 9] = [
     "backup", "impact", "journal", "logscan", "replay", "replog", "ssh", "table", "wizard",

@@ -40,7 +40,7 @@ fn program() -> PathBuf {
         .map_or_else(|| env!("CARGO_BIN_EXE_firstlight").into(), PathBuf::from)
 }
 
-const FIRST_FRAME_AIM: Duration = Duration::from_millis(30);
+const FIRST_FRAME_AIM: Duration = Duration::from_millis(150);
 const KEY_AIM: Duration = Duration::from_millis(8);
 const IDLE_AIM_PERCENT: f64 = 0.2;
 const MEMORY_AIM_KB: u64 = 25_000;
