@@ -143,6 +143,9 @@ pub enum Event {
         /// True if its host answers, and is asked for a saved result.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         asked: bool,
+        /// True if the check failed because its host does not answer.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        silent: bool,
     },
     /// It is now known whether an action has happened.
     DoubtSettled {

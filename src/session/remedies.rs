@@ -199,6 +199,37 @@ impl State {
         }
     }
 
+    fn for_doubt(&self, host: &HostName, attempt: AttemptId) -> Vec<Remedy> {
+        let mut remedies = vec![
+            remedy(
+                RemedyAction::CheckAgain(attempt),
+                "Check again",
+                "changes nothing",
+            ),
+            remedy(
+                RemedyAction::Resolve(attempt, true),
+                "It has happened",
+                "say how you know; it does not run again",
+            ),
+            remedy(
+                RemedyAction::Resolve(attempt, false),
+                "It has not happened",
+                "say how you know; then it can run again",
+            ),
+            self.exclude(host),
+        ];
+        // No check can tell as long as the host is silent.
+        if self
+            .attempts
+            .get(&attempt)
+            .is_some_and(|open| open.is_host_silent)
+            && !self.has_only_copy(host)
+        {
+            remedies.rotate_right(1);
+        }
+        remedies
+    }
+
     fn own_remedies(&self, step: &StepState, model: &Step, kind: &ProblemKind) -> Vec<Remedy> {
         use RemedyAction as Do;
         let stopped = step.hosts_where(|row| row.status.is_stopped());
@@ -247,20 +278,7 @@ impl State {
                 ),
                 retry("if you have stopped it yourself"),
             ],
-            ProblemKind::InDoubt(host, attempt) => vec![
-                remedy(Do::CheckAgain(*attempt), "Check again", "changes nothing"),
-                remedy(
-                    Do::Resolve(*attempt, true),
-                    "It has happened",
-                    "say how you know; it does not run again",
-                ),
-                remedy(
-                    Do::Resolve(*attempt, false),
-                    "It has not happened",
-                    "say how you know; then it can run again",
-                ),
-                self.exclude(host),
-            ],
+            ProblemKind::InDoubt(host, attempt) => self.for_doubt(host, *attempt),
             ProblemKind::MissingValue(value) => vec![remedy(
                 Do::EnterValue(value.clone()),
                 "Enter it",

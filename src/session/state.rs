@@ -332,6 +332,8 @@ pub struct Attempt {
     pub started_at: Stamp,
     /// Why its result is unknown, if it is.
     pub doubt: Option<String>,
+    /// True if its host did not answer the last check of that doubt.
+    pub is_host_silent: bool,
     /// True once its host was asked for a saved result.
     pub host_was_asked: bool,
 }

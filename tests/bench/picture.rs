@@ -57,13 +57,20 @@ pub fn run() -> Result<()> {
     let mut frames = Vec::new();
     for (text, keys, is_frame) in SCRIPT {
         pty.shows(text)?;
+        // The host may die in the middle of an action.
+        if pty.screen().screen().contents().contains("1  Check again") {
+            std::thread::sleep(READING_TIME);
+            pty.send("\r")?;
+            pty.shows("1  Continue without")?;
+        }
         pty.send(keys)?;
         std::thread::sleep(READING_TIME);
         frames.extend(is_frame.then(|| buffer(pty.screen().screen())));
         pty.send("\r")?;
     }
     pty.send("q")?;
-    pty.shows("debrief: ")?;
+    // The program stops its cluster before it ends.
+    std::thread::sleep(10 * READING_TIME);
     std::fs::write(PICTURE, snapshot_svg(&frames, TITLE))?;
     println!("wrote {PICTURE}");
     Ok(())

@@ -65,6 +65,7 @@ impl State {
                 register: register.clone(),
                 started_at: at,
                 doubt: None,
+                is_host_silent: false,
                 host_was_asked: false,
             },
         );
@@ -85,7 +86,7 @@ impl State {
     ) -> ApplyResult {
         self.count_time_out(id, outcome, at)?;
         if let Outcome::InDoubt { why } = outcome {
-            return self.attempt_doubted(id, why, false);
+            return self.attempt_doubted(id, why, false, false);
         }
         let attempt = self.attempts.remove(&id).ok_or(ApplyError::Attempt(id))?;
         match outcome {
@@ -241,11 +242,13 @@ impl State {
         id: AttemptId,
         why: &str,
         host_was_asked: bool,
+        is_host_silent: bool,
     ) -> ApplyResult {
         let attempt = self.attempts.get_mut(&id).ok_or(ApplyError::Attempt(id))?;
         let is_new = attempt.doubt.is_none();
         attempt.doubt = Some(why.to_owned());
         attempt.host_was_asked = host_was_asked;
+        attempt.is_host_silent = is_host_silent;
         let attempt = attempt.clone();
         let row = self.row_mut(&attempt.step, &attempt.row_host)?;
         row.doubt_count = row.doubt_count.saturating_add(u8::from(is_new));

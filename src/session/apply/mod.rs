@@ -140,7 +140,8 @@ impl State {
                 attempt,
                 why,
                 asked,
-            } => self.attempt_doubted(*attempt, why, *asked)?,
+                silent,
+            } => self.attempt_doubted(*attempt, why, *asked, *silent)?,
             Event::DoubtSettled {
                 attempt,
                 happened,

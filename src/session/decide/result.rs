@@ -104,7 +104,7 @@ impl DecisionDraft<'_> {
                         0,
                     );
                 }
-                self.mark_in_doubt(id, format!("checked, but could not tell: {}", report.seen))
+                self.stays_in_doubt(id, "checked", report)
             }
         }
     }
@@ -116,10 +116,18 @@ impl DecisionDraft<'_> {
         if report.finding == Finding::Holds {
             return self.settle_as_not_happened(id, report.seen.clone());
         }
-        self.mark_in_doubt(
-            id,
-            format!("checked both ways, but could not tell: {}", report.seen),
-        )
+        self.stays_in_doubt(id, "checked both ways", report)
+    }
+
+    fn stays_in_doubt(&mut self, attempt: AttemptId, how: &str, report: &Report) -> DecideResult {
+        let silent = report.cause.as_ref().and_then(crate::Cause::silent_host);
+        let open = self.state.attempts.get(&attempt);
+        self.emit(Event::AttemptDoubted {
+            attempt,
+            why: format!("{how}, but could not tell: {}", report.seen),
+            asked: false,
+            silent: open.is_some_and(|open| silent == Some(&open.row_host)),
+        })
     }
 
     pub(super) fn mark_in_doubt(&mut self, attempt: AttemptId, why: String) -> DecideResult {
@@ -127,6 +135,7 @@ impl DecisionDraft<'_> {
             attempt,
             why,
             asked: false,
+            silent: false,
         })
     }
 
@@ -145,6 +154,7 @@ impl DecisionDraft<'_> {
             attempt: id,
             why,
             asked: true,
+            silent: false,
         })?;
         self.ask_host_for_result(id);
         Ok(())

@@ -96,6 +96,41 @@ fn a_silent_host_is_named_once_and_the_others_continue_when_it_answers() {
 }
 
 #[test]
+fn a_host_that_dies_during_an_action_is_not_checked_for_ever() {
+    story([Some(Damaged); 3], |walk| {
+        let text = answers(Scenario::CorruptLog);
+        walk.reach(&text, "hold");
+        walk.sim.world.next_outcome = Some(Outcome::InDoubt {
+            why: "the connection was lost".to_owned(),
+        });
+        let doubted = walk.next_problem(&text).unwrap();
+        let ProblemKind::InDoubt(host, _) = &doubted.kind else {
+            panic!("{doubted:?}")
+        };
+        power_off(
+            &mut walk.sim.world,
+            HOSTS
+                .iter()
+                .position(|name| *name == host.as_str())
+                .unwrap(),
+        );
+        for _ in 0..3 {
+            let problem = walk.next_problem(&text).unwrap();
+            if matches!(problem.kind, ProblemKind::InDoubt(..))
+                && recommended(&problem) == RemedyAction::Exclude(host.clone())
+            {
+                return;
+            }
+            walk.take(&problem, &recommended(&problem));
+            for _ in 0..50 {
+                walk.run_next();
+            }
+        }
+        panic!("{}", walk.ending());
+    });
+}
+
+#[test]
 fn a_returned_host_is_stopped_by_the_recommended_answer() {
     story([None, None, Some(Original)], |walk| {
         let text = answers(Scenario::DeadHost);
