@@ -22,7 +22,7 @@ const SCRIPT: [(&str, &str, bool); 12] = [
     ("What do you want to do?", "", true),
     ("confirm: stop", "stop practice", false),
     ("Continue without s3", "", true),
-    ("Exclude this host", "", false),
+    ("Exclude this host", " (switched off)", false),
     ("confirm: move", "move the log of practice aside", false),
     ("Which backup?", "", true),
     ("tick the box", "", false),
