@@ -171,6 +171,9 @@ pub fn handle_paste(situation: Situation<'_>, ui: &mut UiState, pasted: &str) {
 /// Handles the engine's reply to a command.
 pub fn handle_reply(ui: &mut UiState, request_id: u64, answer: Result<u64, Refusal>) {
     ui.confirmations.record_reply(request_id, answer.is_ok());
+    if let Ok(seq) = answer {
+        ui.accepted_seq = seq;
+    }
     match (
         answer,
         ui.dialog

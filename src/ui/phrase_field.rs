@@ -25,6 +25,7 @@ pub fn follow(situation: Situation<'_>, ui: &mut UiState) -> bool {
     };
     let was_visible = ui.visible_question.map(|(visible, _)| visible) == pending.question_id(state);
     let is_ready = was_visible
+        && state.seq >= ui.accepted_seq
         && situation.is_writing()
         && !state.is_paused
         && !ui.is_leaving

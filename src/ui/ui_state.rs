@@ -35,6 +35,8 @@ pub struct UiState {
     pub confirmations: ConfirmationTracker,
     /// The position of the step whose phrase field the engineer has closed, to use other keys.
     pub closed_phrase: Option<usize>,
+    /// The record of the last accepted command. Its reply can arrive before the state that includes it.
+    pub accepted_seq: u64,
     /// What the hosts answered last.
     pub hosts: engine::HostSights,
     /// The debrief, once a drill is over.

@@ -320,7 +320,11 @@ fn a_recovery_takes_few_decisions_keys_and_words() {
         terminal.press("\r");
         keys += 1;
         let headline = page.trim().lines().next().unwrap().to_owned();
-        terminal.until("it goes on", |text| !text.contains(&headline));
+        terminal.until("it goes on", |text| {
+            // The field keeps the typed phrase until the reply has arrived.
+            let has_typed = text.lines().any(|line| line.trim().starts_with("> "));
+            !text.contains(&headline) && !has_typed
+        });
         pages.push(page);
     }
     let all = pages.join("\n");
