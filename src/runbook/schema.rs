@@ -7,6 +7,9 @@ use std::sync::LazyLock;
 
 use serde_json::Value;
 
+/// Stands for `required` in the keys of a kind. Editors ignore it, because such a key can come from `defaults`.
+pub const NEEDED_KEYWORD: &str = "x-needed";
+
 /// The schema of a runbook, format 1.
 pub fn runbook_schema() -> &'static Value {
     static SCHEMA: LazyLock<Value> =

@@ -68,6 +68,7 @@ mod replog_verdict;
 mod report;
 mod report_since;
 mod runbook;
+mod runbook_definitions;
 mod runbook_reference;
 mod runbook_templates;
 mod schemas;

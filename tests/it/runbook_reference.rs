@@ -6,7 +6,10 @@ use std::fmt::Write as _;
 use serde_json::{Map, Value};
 
 use crate::schemas::{assert_committed, runbook};
-use runbook::kind::{KindType, catalog};
+use runbook::{
+    kind::{KindType, catalog},
+    schema::NEEDED_KEYWORD,
+};
 
 /// The parts of a runbook, in the order in which readers see them, by the names of their types.
 const PARTS: &[(&str, &str)] = &[
@@ -15,7 +18,7 @@ const PARTS: &[(&str, &str)] = &[
     ("Input", "A question (`inputs`)"),
     ("Choice", "An answer of a choice (`choices`)"),
     ("Decision", "A decision (`decision`)"),
-    ("Condition", "A condition (`when`)"),
+    ("ConditionKeys", "A condition (`when`)"),
     (
         "GroupNeeds",
         "A group that the inventory must have (`needs.groups`)",
@@ -145,7 +148,10 @@ impl<'a> Page<'a> {
     }
 
     fn keys(&mut self, schema: &'a Value, wanted: &dyn Fn(&str) -> bool) {
-        let needed = schema.get("required").and_then(Value::as_array);
+        let needed = schema
+            .get("required")
+            .or(schema.get(NEEDED_KEYWORD))
+            .and_then(Value::as_array);
         for (key, schema) in properties(schema)
             .into_iter()
             .flatten()
@@ -164,7 +170,10 @@ impl<'a> Page<'a> {
         let mut about = Some(one_line_description(schema))
             .filter(|about| !about.is_empty())
             .unwrap_or_else(|| one_line_description(whole));
-        about.push_str(&self.shapes(whole));
+        // Conditions have their own section.
+        if whole != self.definition("Condition") {
+            about.push_str(&self.shapes(whole));
+        }
         about
     }
 

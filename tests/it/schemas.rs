@@ -12,7 +12,7 @@ use serde_json::{Map, Value, json};
 use aurora::{backups, impact};
 use driver::headless::AnswersFile;
 use firstlight::{aurora_commands::log, doctor::check_up::schema as check_up_schema, drills};
-use runbook::{inventory::raw::RawInventory, model::Runbook};
+use runbook::{inventory::raw::RawInventory, model::Runbook, schema::NEEDED_KEYWORD};
 
 #[test]
 fn the_committed_schemas_match_the_types() {
@@ -93,12 +93,55 @@ pub fn runbook() -> Value {
         "description": "Names of the runbook's `checks`. They are added after the step's own gates.",
     });
     insert_before(&mut schema["$defs"]["Step"], "undo", "checks", checks);
+    add_definitions(&mut schema);
+    for (_, _, fields) in &kinds {
+        let pointer = fields.get("$ref").unwrap().as_str().unwrap();
+        allow_defaults(schema.pointer_mut(&pointer[1..]).unwrap());
+    }
 
     // serde needs a form without a tag last. Messages and the manual name the usual forms first.
     for (name, position) in [("Target", 0), ("Undo", 1)] {
         schema["$defs"][name]["anyOf"].as_array_mut().unwrap()[position..].rotate_right(1);
     }
     finish(schema, "Firstlight runbook, format 1")
+}
+
+/// Adds `conditions` and `defaults`, which the check of the shape inserts.
+fn add_definitions(schema: &mut Value) {
+    let conditions = json!({
+        "type": "object",
+        "additionalProperties": {
+            "$ref": "#/$defs/Condition"
+        },
+        "description": "Conditions by name. The name can stand for any condition, as in `when: NAME` or `not: NAME`."
+    });
+    insert_before(schema, "commands", "conditions", conditions);
+    let defaults = json!({
+        "type": "object",
+        "additionalProperties": {
+            "type": "object"
+        },
+        "description": "Keys for every action and check of a kind that leaves them out, as in `command: { strict: true }`."
+    });
+    insert_before(schema, "commands", "defaults", defaults);
+    schema["$defs"]["ConditionKeys"] = schema["$defs"]["Condition"].take();
+    schema["$defs"]["Condition"] = json!({
+        "anyOf": [{ "$ref": "#/$defs/ConditionKeys" }, { "type": "string", "description": "A name from `conditions`." }]
+    });
+}
+
+/// Keeps editors from asking for the keys of a kind, or of its verbs.
+fn allow_defaults(kind: &mut Value) {
+    let keywords = kind.as_object_mut().unwrap();
+    if let Some(at) = keywords.keys().position(|key| key == "required") {
+        let needed = keywords.shift_remove("required").unwrap();
+        keywords.shift_insert(at, NEEDED_KEYWORD.to_owned(), needed);
+    }
+    let verbs = kind.get_mut("oneOf").and_then(Value::as_array_mut);
+    (verbs.into_iter().flatten())
+        .filter_map(|verb| verb.get_mut("properties")?.as_object_mut())
+        .flat_map(Map::values_mut)
+        .for_each(allow_defaults);
 }
 
 fn inventory() -> Value {

@@ -9,11 +9,14 @@
 //! one, so that later checks can read the rest of the file. The paths of these repairs are kept, because later
 //! problems there would be about something that nobody wrote.
 
+mod definitions;
+
 use serde_json::{Map, Number, Value};
 
 use super::{
     locate::{YamlContent, YamlEntry, YamlNode},
     problem::{DocPath, FilePosition, Problem, Problems, did_you_mean, most_similar, one_of},
+    schema::NEEDED_KEYWORD,
 };
 use text::units::yes_no;
 
@@ -37,7 +40,9 @@ pub fn check_shape(file: &str, schema: &Value, value: &mut Value, node: &YamlNod
         file,
         root: schema,
         shape: ShapeReport::default(),
+        definitions: definitions::Definitions::default(),
     };
+    walker.take_definitions(value, node);
     walker.walk(CheckedValue {
         schema,
         value,
@@ -51,6 +56,7 @@ struct Walker<'a> {
     file: &'a str,
     root: &'a Value,
     shape: ShapeReport,
+    definitions: definitions::Definitions<'a>,
 }
 
 /// One value of the document, with the schema that it must fit.
@@ -120,7 +126,9 @@ impl<'a> Walker<'a> {
     fn walk(&mut self, spot: CheckedValue<'a, '_>) {
         let schema = self.resolve(spot.schema);
         let spot = CheckedValue { schema, ..spot };
-        if let Some(branches) = self.branches(schema) {
+        if let Some(name) = self.condition_name(&spot) {
+            self.insert_condition(name, spot);
+        } else if let Some(branches) = self.branches(schema) {
             self.check_alternatives(&branches, spot);
         } else if let Some(words) = allowed_words(schema) {
             self.check_word(&words, Vec::new(), spot);
@@ -268,6 +276,19 @@ impl<'a> Walker<'a> {
             let problem = Problem::new(self.file, Some(*place), &path, message);
             self.shape.problems.0.push(problem);
         }
+        self.insert_defaults(schema, map, &path);
+        self.check_needed_keys(schema, map, &unknown, node, path);
+    }
+
+    /// Reports keys that are missing, unless they were misspelt, and keys that exclude each other.
+    fn check_needed_keys(
+        &mut self,
+        schema: &'a Value,
+        map: &mut Map<String, Value>,
+        unknown: &[&String],
+        node: &YamlNode,
+        path: DocPath,
+    ) {
         for key in required(schema).unwrap_or_default() {
             if !map.contains_key(key)
                 && unknown
@@ -528,7 +549,7 @@ fn strings_at<'a>(schema: &'a Value, key: &str) -> Option<Vec<&'a str>> {
 }
 
 fn required(schema: &Value) -> Option<Vec<&str>> {
-    strings_at(schema, "required")
+    strings_at(schema, "required").or_else(|| strings_at(schema, NEEDED_KEYWORD))
 }
 
 fn types_of(schema: &Value) -> Vec<&str> {
