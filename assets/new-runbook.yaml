@@ -6,26 +6,24 @@ summary: What happens, for someone who reads it for the first time at 3 a.m.
 
 # You acknowledge these before the first step.
 consequences:
-  - id: outage
-    text: What users of {{ cluster.name }} cannot do in the meantime.
-
-# What the inventory must have. `vars` are variables of each host: a step uses them as `host.NAME`. Variables of the cluster
-# are listed under `cluster: [NAME]`.
-needs:
-  groups:
-    servers: { vars: [dir] }
+  - What users of {{ cluster.name }} cannot do in the meantime.
 
 phases:
   - id: look
     title: Check
     steps:
+      # A step needs only a title. Without `do`, a person does it, and Firstlight shows `by_hand`.
+      - title: Tell the team
+        by_hand: Write in the incident channel that you begin.
+        danger: reads
+
       # Start with checks. Change something only after a person has decided.
       - id: room
         title: Check the free disk space
         why: Why this is checked.
         expect: What is good, and what is not.
         by_hand: df -h {{ host.dir }}
-        # It runs on each host of the group. Without `on` it runs on your machine.
+        # It runs on each host of this group of the inventory, which also has `dir`. Without `on` it runs on your machine.
         on: servers
         danger: reads
         do:

@@ -138,6 +138,18 @@ impl<'a> Context<'a> {
             .flat_map(|group| &group.hosts)
             .map(|host| &host.name)
             .collect();
+        if let Some(writers) = self
+            .earlier_outputs
+            .get(&session::writers_register(register))
+        {
+            hosts = self
+                .env
+                .inventory
+                .all_hosts()
+                .map(|host| &host.name)
+                .filter(|host| writers.contains_key(host))
+                .collect();
+        }
         with_result.retain(|host| !hosts.contains(host));
         hosts.extend(with_result);
         hosts.into_iter().cloned().collect()

@@ -109,9 +109,5 @@ impl Environment {
 
 /// Returns the names of all hosts of an inventory.
 pub fn all_host_names(inventory: &Inventory) -> impl Iterator<Item = &HostName> {
-    inventory
-        .groups
-        .values()
-        .flat_map(|group| &group.hosts)
-        .map(|host| &host.name)
+    inventory.all_hosts().map(|host| &host.name)
 }

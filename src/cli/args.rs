@@ -126,7 +126,7 @@ enum Command {
     },
     /// List the runbooks: shipped, your own and your team's.
     Runbooks,
-    /// Create a runbook to fill in, with explanations.
+    /// Create a runbook to fill in, or from a Markdown page.
     New(new::NewArgs),
     /// Check runbooks for errors and unsafe steps.
     Lint {
@@ -184,14 +184,11 @@ pub fn main() -> ExitCode {
 
 fn parse() -> Result<Cli, clap::Error> {
     let args = pasted_args::arguments();
-    let matches = help::command()
-        .try_get_matches_from(&args)
-        .or_else(|error| {
-            let other = super::cluster_arg::other_form(args);
-            other
-                .and_then(|args| help::command().try_get_matches_from(args).ok())
-                .ok_or(error)
-        })?;
+    let other = super::cluster_arg::other_form(args.clone());
+    let matches = match other.and_then(|args| help::command().try_get_matches_from(args).ok()) {
+        Some(matches) => matches,
+        None => help::command().try_get_matches_from(&args)?,
+    };
     let cli = Cli::from_arg_matches(&matches)?;
     unused_options::warn(&matches);
     Ok(cli)

@@ -2,7 +2,7 @@
 
 use std::ffi::OsString;
 
-/// Returns a refused command line with the cluster in the other form.
+/// Returns the command line with the cluster in the form that its command takes, if it has the other one.
 pub fn other_form(mut args: Vec<OsString>) -> Option<Vec<OsString>> {
     let is_word = |arg: &OsString| !arg.as_encoded_bytes().starts_with(b"-");
     let command = 1 + args.iter().skip(1).position(is_word)?;
@@ -16,8 +16,16 @@ pub fn other_form(mut args: Vec<OsString>) -> Option<Vec<OsString>> {
                     .skip(command + 1)
                     .take_while(|arg| is_word(arg))
                     .count();
-            // A single word may be the runbook. Then the cluster is really missing.
-            driver::locate::inventory(args.get(at).filter(|_| at > command)?.to_str()?).ok()?;
+            let word = args.get(at).filter(|_| at > command)?.to_str()?;
+            // A single word may be the runbook, and a pipe can be read only once.
+            let is_runbook = at == command + 1
+                && args.get(command)? != "sessions"
+                && (driver::own_runbooks::find(word).is_some()
+                    || word.contains('/') && !std::path::Path::new(word).is_file());
+            if is_runbook {
+                return None;
+            }
+            driver::locate::inventory(word).ok()?;
             args.insert(at, "--cluster".into());
         }
         _ => return None,

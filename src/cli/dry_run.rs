@@ -27,8 +27,8 @@ use runbook::{
     model::{HostName, Input, InputKind, Step},
 };
 use session::{
-    ActionPrediction, AttemptId, CheckPurpose, CheckRequest, Command, EarlierOutputs, Event,
-    Finding, GivenAnswer, RecordedAnswer, RenderContext, State, decide, normalize_answer,
+    ActionPrediction, AttemptId, CheckPurpose, CheckRequest, Command, Event, Finding, GivenAnswer,
+    RecordedAnswer, RenderContext, State, decide, normalize_answer,
 };
 
 pub fn dry_run(setup: SessionSetup, answers: &AnswersFile) -> anyhow::Result<Exit> {
@@ -155,7 +155,15 @@ async fn predict_step(
     let predicted = predict::for_step(state, step, earlier, async |host, kind, earlier| {
         if !provides_outputs(kind) {
             let timeout = Duration::from_millis(step.timeout_ms);
-            return predict_within(env, host, kind, &EarlierOutputs::new(), earlier, timeout).await;
+            return predict_within(
+                env,
+                host,
+                kind,
+                &state.group_registers(kind),
+                earlier,
+                timeout,
+            )
+            .await;
         }
         let outputs = state.outputs.iter();
         let request = CheckRequest {
@@ -166,6 +174,7 @@ async fn predict_step(
             kind: kind.clone(),
             earlier_outputs: outputs
                 .map(|(register, hosts)| (register.clone(), (**hosts).clone()))
+                .chain(state.group_registers(kind))
                 .collect(),
             delay_ms: 0,
             timeout_ms: step.timeout_ms,

@@ -3,6 +3,7 @@
 use std::{
     fs::{self, File},
     io::Write as _,
+    path::{Path, PathBuf},
 };
 
 use anyhow::Context as _;
@@ -11,13 +12,19 @@ use super::practice_system;
 use crate::drills;
 use driver::{
     exit::bad_input,
+    input_file,
     own_runbooks::{names, search_dirs},
 };
+use runbook::{load_runbook, locate::FILE_BYTES_MAX, markdown::runbook_from_page};
+use text::words::count;
 
 #[derive(clap::Args)]
 pub struct NewArgs {
     /// Its name.
     name: String,
+    /// Make a checklist from this Markdown page, or from standard input with `-`. Its commands are shown, and never run.
+    #[arg(long, value_name = "PAGE", conflicts_with_all = ["drill", "practice"])]
+    from: Option<PathBuf>,
     /// Create a file with surprises for a drill instead. Its name is then a path, such as monday.yaml.
     #[arg(long)]
     drill: bool,
@@ -32,12 +39,12 @@ pub fn run(args: &NewArgs) -> anyhow::Result<()> {
     } else if args.practice {
         practice_system::create_from_template(&args.name)
     } else {
-        new_runbook(&args.name)
+        new_runbook(&args.name, args.from.as_deref())
     }
 }
 
-/// Creates a small runbook that already runs.
-fn new_runbook(name: &str) -> anyhow::Result<()> {
+/// Creates a runbook that already runs.
+fn new_runbook(name: &str, page: Option<&Path>) -> anyhow::Result<()> {
     let is_valid = name.starts_with(|char: char| char.is_ascii_lowercase())
         && name
             .chars()
@@ -52,19 +59,63 @@ fn new_runbook(name: &str) -> anyhow::Result<()> {
             "the runbook {name} exists already; `firstlight runbooks` shows where"
         )));
     }
+    let (text, advice) = match page {
+        Some(page) => import_page(name, page)?,
+        None => (
+            include_str!("../../assets/new-runbook.yaml").replace("NEW-RUNBOOK", name),
+            format!("Edit it, and check it with `firstlight lint {name}`."),
+        ),
+    };
     let dir = search_dirs()
         .into_iter()
         .next()
         .context("set HOME or XDG_CONFIG_HOME: runbooks are stored below it")?;
     fs::create_dir_all(&dir).with_context(|| format!("making {}", dir.display()))?;
     let path = dir.join(format!("{name}.yaml"));
-    let text = include_str!("../../assets/new-runbook.yaml").replace("NEW-RUNBOOK", name);
     let written = File::create_new(&path).and_then(|mut file| file.write_all(text.as_bytes()));
     written.with_context(|| format!("writing {}", path.display()))?;
     tell!(
-        "{}\nCheck it with `firstlight lint {name}`. `firstlight manual runbooks` has a complete example. Name the steps whose changes \
-         stay in `settles` of a later step, or the next run is refused.",
+        "{}\n{advice}\n`firstlight manual runbooks` shows how to automate one step at a time.",
         path.display()
     );
     Ok(())
+}
+
+/// Returns the runbook for a Markdown page, and what to do next.
+fn import_page(name: &str, page: &Path) -> anyhow::Result<(String, String)> {
+    let file = page.display();
+    let bytes = input_file::read_or_stdin(page, FILE_BYTES_MAX)
+        .with_context(|| format!("reading the page {file}"))?;
+    let bytes = text::decode::to_utf8(&bytes);
+    let markdown = str::from_utf8(&bytes)
+        .ok()
+        .filter(|text| !text.contains('\0'))
+        .ok_or_else(|| {
+            bad_input(format!(
+                "{file} is not text in UTF-8: save the page as Markdown in UTF-8"
+            ))
+        })?;
+    let beginning = markdown.trim_start().to_lowercase();
+    if beginning.starts_with("<!doctype") || beginning.starts_with("<html") {
+        return Err(bad_input(format!(
+            "{file} is HTML: export the page as Markdown, or convert it with `pandoc -t gfm`"
+        )));
+    }
+    let yaml = runbook_from_page(name, markdown).ok_or_else(|| {
+        bad_input(format!("{file} has no steps: begin each one with `- ` or `1. `, or put it below a heading with `## `"))
+    })?;
+    let yaml = format!(
+        "# A person does each step. Firstlight shows `by_hand`, and never runs it.\n{yaml}"
+    );
+    let runbook = load_runbook("the new runbook", yaml.as_bytes()).map_err(|problems| {
+        bad_input(format!(
+            "{problems}\nNothing was written. Use a shorter name, or split {file}"
+        ))
+    })?;
+    let advice = format!(
+        "It has {} in {}. Compare them with the page:\n  firstlight plan {name} --outline\n  firstlight start {name}",
+        count(runbook.all_steps().count() as u64, "step"),
+        count(runbook.phases.len() as u64, "phase"),
+    );
+    Ok((yaml, advice))
 }

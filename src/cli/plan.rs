@@ -1,4 +1,4 @@
-//! `plan`: prints the whole procedure, its digest, or an answers file for it. Needs no connection to the cluster.
+//! `plan`: prints the whole procedure, its outline, its digest, or an answers file for it. Needs no connection to the cluster.
 
 use anyhow::Context as _;
 
@@ -6,10 +6,11 @@ use super::args::{DEFAULT_RUNBOOK, parse_mode};
 use driver::{headless::answers_template, locate, output::print, run::SessionSetup};
 use runbook::{
     Mode, load_runbook,
-    plan::{KnownValues, make_plan, plan_digest},
+    plan::{KnownValues, make_plan, outline, plan_digest},
 };
 
 #[derive(clap::Args)]
+#[expect(clippy::struct_excessive_bools, reason = "each one is an option")]
 pub struct PlanArgs {
     /// The name of a runbook (`firstlight runbooks` lists them), or a file.
     #[arg(default_value = DEFAULT_RUNBOOK)]
@@ -20,6 +21,9 @@ pub struct PlanArgs {
     /// `recovery` or `training`.
     #[arg(long, value_parser = parse_mode)]
     mode: Option<Mode>,
+    /// Print one page: the phases, decisions, changes and branches.
+    #[arg(long, conflicts_with_all = ["markdown", "digest", "answers"])]
+    outline: bool,
     /// Print Markdown.
     #[arg(long, conflicts_with = "digest")]
     markdown: bool,
@@ -28,21 +32,16 @@ pub struct PlanArgs {
     digest: bool,
     /// Print an answers file for `firstlight run`, to fill in. It lists every id and its meaning, and is valid for
     /// this plan only.
-    #[arg(long, requires_all = ["cluster", "mode"], conflicts_with_all = ["markdown", "digest"])]
+    #[arg(long, requires = "mode", conflicts_with_all = ["markdown", "digest"])]
     answers: bool,
 }
 
 pub fn run(args: &PlanArgs) -> anyhow::Result<()> {
     let (source, runbook, inventory) = match (&args.cluster, args.mode) {
-        (Some(cluster), Some(mode)) if args.answers => {
-            let setup = SessionSetup::find(&args.runbook, cluster, mode)?;
+        (cluster, Some(mode)) if args.answers => {
+            let setup = SessionSetup::find(&args.runbook, cluster.as_deref(), mode)?;
             let runbook = setup.checked_runbook()?;
-            let digest = plan_digest(
-                &setup.source.bytes,
-                &runbook,
-                Some(&setup.inventory),
-                args.mode,
-            );
+            let digest = setup.digest(&runbook, args.mode);
             return print(&answers_template(&setup.initial_state()?, &digest));
         }
         (Some(cluster), mode) => {
@@ -68,7 +67,7 @@ pub fn run(args: &PlanArgs) -> anyhow::Result<()> {
             let source = locate::runbook(&args.runbook)?;
             let runbook =
                 load_runbook(&source.name, &source.bytes).context("loading the runbook")?;
-            if args.digest {
+            if args.digest && runbook.needs_inventory() {
                 tell!(
                     "firstlight: an answers file needs the digest for a cluster: add --cluster CLUSTER"
                 );
@@ -82,6 +81,9 @@ pub fn run(args: &PlanArgs) -> anyhow::Result<()> {
         mode: args.mode,
         ..KnownValues::default()
     };
+    if args.outline {
+        return print(&outline(&runbook, inventory.as_ref(), &known));
+    }
     let plan = make_plan(&runbook, inventory.as_ref(), &known);
     print(&if args.markdown {
         format!("{}\nPlan digest: `{digest}`\n", plan.markdown())

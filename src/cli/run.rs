@@ -20,9 +20,9 @@ use runbook::inventory::Inventory;
 pub struct RunArgs {
     /// The name of a runbook (`firstlight runbooks` lists them), or a file.
     runbook: String,
-    /// The cluster's name, or the path of its inventory.
+    /// The cluster's name, or the path of its inventory. A runbook without hosts needs none.
     #[arg(long)]
-    cluster: String,
+    cluster: Option<String>,
     /// The answers file. Its form is described below.
     #[arg(long)]
     answers: PathBuf,
@@ -40,7 +40,7 @@ pub struct RunArgs {
 
 pub fn run(args: &RunArgs) -> anyhow::Result<Exit> {
     let answers = read_answers(&args.answers)?;
-    let setup = SessionSetup::find(&args.runbook, &args.cluster, answers.mode)?;
+    let setup = SessionSetup::find(&args.runbook, args.cluster.as_deref(), answers.mode)?;
     if args.dry_run {
         return dry_run(setup, &answers);
     }

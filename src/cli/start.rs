@@ -42,9 +42,9 @@ pub struct StartArgs {
     /// The name of a runbook (`firstlight runbooks` lists them), or a file.
     #[arg(default_value = DEFAULT_RUNBOOK)]
     runbook: String,
-    /// The cluster's name, or the path of its inventory.
+    /// The cluster's name, or the path of its inventory. A runbook without hosts needs none.
     #[arg(long)]
-    cluster: String,
+    cluster: Option<String>,
     /// `recovery`, or `training` on a healthy cluster.
     #[arg(long, default_value = "recovery", value_parser = parse_mode)]
     mode: Mode,
@@ -54,7 +54,10 @@ pub struct StartArgs {
 pub fn run(args: &StartArgs) -> Result<Exit> {
     require_terminal("run RUNBOOK --cluster CLUSTER --answers FILE")?;
     let sessions = locate::sessions()?;
-    let (inventory_name, inventory) = locate::inventory(&args.cluster)?;
+    let (inventory_name, inventory) = match &args.cluster {
+        Some(cluster) => locate::inventory(cluster)?,
+        None => locate::no_inventory(&locate::runbook(&args.runbook)?)?,
+    };
     let (same, others): (Vec<_>, Vec<_>) = list_unfinished(&sessions)?
         .into_iter()
         .filter(|session| session.opened.inventory.cluster == inventory.cluster)
@@ -164,7 +167,9 @@ pub fn choose_unfinished(
             &status_line(sessions, &session.id),
         );
         page.hanging("     ", &line.trim_end().replace("  ", ", "));
-        page.hanging("     ", &cluster);
+        if !cluster.is_empty() {
+            page.hanging("     ", &cluster);
+        }
         write!(out, "{}", page.text())?;
     }
     if open_sessions.len() > offered.len() {

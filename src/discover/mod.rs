@@ -1,5 +1,6 @@
 //! `discover`: finds a cluster's hosts and writes its inventory. Changes no host, and loses no file.
 
+mod ansible;
 pub mod connect;
 pub mod draft;
 pub mod machine_facts;
@@ -27,8 +28,8 @@ pub fn is_safe_host_name(name: &str) -> bool {
 /// Options of `discover`.
 #[derive(Debug, Clone, Default, clap::Args)]
 pub struct DiscoverArgs {
-    /// The cluster's name: with --scheduler, the `-cluster_name` of its schedulers; with --etcd or --zookeeper, any name;
-    /// otherwise its name in `clusters.json` or in an earlier inventory.
+    /// The cluster's name: with --scheduler, the `-cluster_name` of its schedulers; with --ansible, --etcd or
+    /// --zookeeper, any name; otherwise its name in `clusters.json` or in an earlier inventory.
     pub cluster: String,
     /// The ZooKeeper servers, as `host:port,host:port`.
     #[arg(long)]
@@ -46,13 +47,19 @@ pub struct DiscoverArgs {
     /// With --etcd: the directory with snapshots on the members' hosts.
     #[arg(long, value_name = "DIR", requires = "etcd")]
     pub snapshots: Option<String>,
+    /// Take the hosts from the JSON of `ansible-inventory --list`, or from standard input with `-`. No host is contacted.
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["zookeeper", "serverset", "scheduler", "etcd"])]
+    pub ansible: Option<PathBuf>,
+    /// With --ansible: take only this group. Repeat the option for each group.
+    #[arg(long, value_name = "NAME", requires = "ansible")]
+    pub group: Vec<String>,
     /// An ssh configuration file, instead of your own.
     #[arg(long)]
     pub ssh_config: Option<PathBuf>,
     /// The user that ssh logs in as, if your ssh configuration names none.
     #[arg(long)]
     pub user: Option<String>,
-    /// Run commands as this user with `sudo -n`. Without it, root; `none` for no sudo.
+    /// Run commands as this user with `sudo -n`. Without it, root, or what Ansible says; `none` for no sudo.
     #[arg(long)]
     pub sudo: Option<String>,
     /// The file for the inventory, or `-` for standard output. Without it, ~/.config/firstlight/CLUSTER.yaml.
@@ -70,6 +77,9 @@ pub fn discover(args: &DiscoverArgs, systems: &[&dyn System]) -> anyhow::Result<
         if value.as_ref().is_some_and(|user| !is_safe_host_name(user)) {
             return Err(bad_input(format!("{name} needs the name of a user")));
         }
+    }
+    if let Some(file) = &args.ansible {
+        return ansible::discover(args, file);
     }
     let found = systems.iter().find_map(|system| system.discover(args));
     found.unwrap_or_else(|| Err(bad_input("name the hosts of the cluster")))

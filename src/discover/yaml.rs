@@ -35,6 +35,11 @@ impl YamlWriter {
         self.commented_line(indent, &format!("{key}: {}", scalar(json!(value))), from);
     }
 
+    /// Adds an entry of a list.
+    pub fn item(&mut self, indent: usize, value: &str) {
+        self.commented_line(indent, &format!("- {}", scalar(value.into())), "");
+    }
+
     /// Adds a value that may have parts, with its source as a comment.
     pub fn block(&mut self, indent: usize, key: &str, value: impl Serialize, from: &str) {
         let value = json!(value);

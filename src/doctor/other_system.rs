@@ -22,8 +22,10 @@ pub async fn check_up(doctor: &Arc<Doctor>, file: &str, mut rows: Vec<CheckRow>)
     let inventory = doctor.inventory();
     let runbooks = Arc::new(matching_runbooks(inventory, file, &mut rows));
     rows.extend(active_session::rows(doctor).await.0);
-    let groups = inventory.groups.keys();
-    let names: Vec<_> = groups.flat_map(|group| inventory.hosts_of(group)).collect();
+    let names: Vec<_> = inventory
+        .all_hosts()
+        .map(|host| host.name.clone())
+        .collect();
     let (of_hosts, _) = host::check_each(doctor, &names, |target| {
         let runbooks = runbooks.clone();
         async move { (check_host(&target, &runbooks).await, ()) }
@@ -103,12 +105,14 @@ async fn check_host(target: &CheckedHost, runbooks: &[Runbook]) -> Vec<CheckRow>
     for service in inventory.services.keys() {
         rows.push(target.service(service).await.with_advice("look at its log"));
     }
-    let Some((group, ..)) = inventory.host(&target.name) else {
-        return rows;
-    };
+    let groups: Vec<_> = inventory.groups_of(&target.name).collect();
     let needed: BTreeSet<&String> = runbooks
         .iter()
-        .filter_map(|runbook| runbook.needs.groups.get(group))
+        .flat_map(|runbook| {
+            groups
+                .iter()
+                .filter_map(|group| runbook.needs.groups.get(group))
+        })
         .flat_map(|needs| needs.vars.iter().chain(&needs.optional))
         .collect();
     for var in needed {
@@ -121,7 +125,10 @@ async fn check_host(target: &CheckedHost, runbooks: &[Runbook]) -> Vec<CheckRow>
             }
         }
     }
-    let checks = runbook_checks::first_and_last(target, runbooks, group);
+    let checks = groups
+        .iter()
+        .flat_map(|group| runbook_checks::first_and_last(target, runbooks, group))
+        .collect();
     rows.extend(runbook_checks::run(target, checks).await);
     rows
 }

@@ -45,7 +45,7 @@ fn addresses(inventory: &Inventory) -> BTreeSet<String> {
 
 /// Returns the hosts of all groups.
 pub fn all_hosts(inventory: &Inventory) -> impl Iterator<Item = &InventoryHost> {
-    inventory.groups.values().flat_map(|group| &group.hosts)
+    inventory.all_hosts()
 }
 
 fn cluster_text(inventory: &Inventory, name: &str) -> Option<String> {

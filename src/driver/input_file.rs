@@ -25,6 +25,18 @@ pub fn read_text(path: impl AsRef<Path>, bytes_max: usize) -> io::Result<String>
         .map_err(|_| io::Error::new(ErrorKind::InvalidData, "the file is not UTF-8"))
 }
 
+/// Reads a file, or standard input for `-`.
+pub fn read_or_stdin(path: &Path, bytes_max: usize) -> io::Result<Vec<u8>> {
+    read(
+        if path == "-" {
+            Path::new("/dev/stdin")
+        } else {
+            path
+        },
+        bytes_max,
+    )
+}
+
 fn read(path: &Path, bytes_max: usize) -> io::Result<Vec<u8>> {
     let too_large = |size: String| {
         let message = format!(

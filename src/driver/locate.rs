@@ -13,7 +13,7 @@ use anyhow::{Context as _, Result};
 use jiff::tz::TimeZone;
 
 use super::{input_file, own_runbooks};
-use crate::exit::bad_input;
+use crate::exit::{Exit, bad_input};
 use actions::find_invalid_values;
 use engine::{
     journal::{JournalHolder, SessionStore, sessions_root},
@@ -33,6 +33,9 @@ use runbook::{
 
 /// Longest script that is sent to a host. Linux allows arguments of 128 KB.
 const SCRIPT_BYTES_MAX: usize = 100 * 1024;
+
+/// The name of the inventory in a session without one.
+pub const NO_INVENTORY: &str = "none";
 
 /// The text of a runbook.
 #[derive(Clone)]
@@ -255,6 +258,24 @@ pub fn inventory(cluster: &str) -> Result<(String, Inventory)> {
             searched.join("; ")
         ))
     })
+}
+
+/// Returns an empty inventory for a runbook that needs none. Its sessions are listed under the runbook's id.
+pub fn no_inventory(source: &RunbookSource) -> Result<(String, Inventory)> {
+    let runbook = parse_runbook(source)?;
+    if runbook.needs_inventory() {
+        return Err(Exit::Usage.error(format!(
+            "{} needs an inventory: add `--cluster CLUSTER`. `firstlight discover` writes one",
+            runbook.id
+        )));
+    }
+    Ok((
+        NO_INVENTORY.to_owned(),
+        Inventory {
+            cluster: runbook.id,
+            ..Inventory::default()
+        },
+    ))
 }
 
 /// Returns every readable inventory in the user's configuration, with its file.

@@ -57,9 +57,10 @@ pub struct SessionSetup {
 
 impl SessionSetup {
     /// Finds the runbook and the cluster of a command line.
-    pub fn find(runbook: &str, cluster: &str, mode: Mode) -> Result<Self> {
+    pub fn find(runbook: &str, cluster: Option<&str>, mode: Mode) -> Result<Self> {
         let source = locate::runbook(runbook)?;
-        let (inventory_name, inventory) = locate::inventory(cluster)?;
+        let (inventory_name, inventory) =
+            cluster.map_or_else(|| locate::no_inventory(&source), locate::inventory)?;
         Ok(Self {
             source,
             inventory_name,
@@ -71,6 +72,12 @@ impl SessionSetup {
     /// Loads the runbook and checks that the inventory has what it needs.
     pub fn checked_runbook(&self) -> Result<Runbook> {
         locate::parse_runbook_for(&self.source, &self.inventory_name, &self.inventory)
+    }
+
+    /// Returns the digest that `plan` prints with the same arguments.
+    pub fn digest(&self, runbook: &Runbook, mode: Option<Mode>) -> String {
+        let inventory = (self.inventory_name != locate::NO_INVENTORY).then_some(&self.inventory);
+        runbook::plan::plan_digest(&self.source.bytes, runbook, inventory, mode)
     }
 
     /// Returns the state of a session at its beginning, without a record on the disk.

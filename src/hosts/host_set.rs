@@ -139,7 +139,7 @@ impl Hosts {
         });
         let binary = HelperBinary::from_setting(&inventory.ssh.helper, &shared.stub).map(Arc::new);
         let (mut ssh_hosts, mut local_hosts) = (Vec::new(), Vec::new());
-        for host in inventory.groups.values().flat_map(|group| &group.hosts) {
+        for host in inventory.all_hosts() {
             let implementation = match &host.reach {
                 Reach::Local => {
                     local_hosts.push(host.name.clone());

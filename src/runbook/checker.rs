@@ -83,6 +83,12 @@ impl<'a> Checker<'a> {
         self.value_at(&path.key(key)).is_some()
     }
 
+    /// True if the file itself has a value at this path, and Firstlight has not filled it in.
+    pub(crate) fn is_in_file(&self, path: &DocPath) -> bool {
+        self.node
+            .is_some_and(|node| path.0.iter().try_fold(node, YamlNode::child).is_some())
+    }
+
     /// Returns the path of the first scalar with this text below `path`, or else `path`.
     pub(crate) fn path_of(&self, text: &str, path: &DocPath) -> DocPath {
         let below = self

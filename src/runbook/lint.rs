@@ -9,7 +9,7 @@ use super::{
     compare::{disambiguation_advice, is_decimal_or_version},
     hidden_failure::{HiddenFailure, find_hidden_failure},
     kind::{Command, Kind, Role, file_name},
-    load::{CHANGES_NOTHING, has_inverse, load_runbook},
+    load::{CHANGES_NOTHING, has_inverse, load_repaired, merge_problems},
     locate::parse_structure,
     model::{Condition, Confirm, Danger, Runbook, Step, UNDO_STEP_ID, UndoPolicy},
     names::{is_secret, steps_with_paths},
@@ -27,20 +27,36 @@ const REEVALUATING_WORDS: [&str; 6] = ["eval", "ssh", "su", "sh -c", "bash -c", 
 
 /// Loads a runbook and checks the safety rules. Returns every problem with its place.
 pub fn lint_source(name: &str, bytes: &[u8]) -> Problems {
-    match load_runbook(name, bytes) {
-        Ok(runbook) => lint(name, bytes, &runbook),
-        Err(problems) => problems,
-    }
+    let (runbook, shape, mut problems) = match load_repaired(name, bytes) {
+        Ok(loaded) => loaded,
+        Err(problems) => return problems,
+    };
+    let unsafe_steps = runbook
+        .iter()
+        .flat_map(|runbook| lint(name, bytes, runbook).0);
+    // A warning can be about a key that was only misspelt.
+    problems.0.extend(
+        unsafe_steps.filter(|problem| {
+            problem.severity == ProblemSeverity::Error || shape.repaired.is_empty()
+        }),
+    );
+    merge_problems(shape, problems)
 }
 
 fn lint(name: &str, bytes: &[u8], runbook: &Runbook) -> Problems {
     let mut checker = Checker::without_positions(name);
     for (path, step) in steps_with_paths(runbook) {
-        if step.kinds().next().is_none() && !has_items_or_inputs(step) && step.decision.is_none() {
+        if step.kinds().next().is_none()
+            && !has_items_or_inputs(step)
+            && step.decision.is_none()
+            && step.confirm == Confirm::None
+            && step.ends.is_none()
+            && step.settles.is_empty()
+        {
             checker.warn(
                 &path,
-                "the step has no action, no check and no question",
-                None,
+                "the step does nothing and waits for nobody, so nobody sees it",
+                Some("write `confirm: key` if a person does it"),
             );
         }
         lint_danger(&mut checker, step, &path);
@@ -222,11 +238,12 @@ fn lint_danger(checker: &mut Checker<'_>, step: &Step, path: &DocPath) {
             checker.error_with_advice(
                 &path,
                 message,
-                &format!("write `danger: {}`", danger_name(minimum)),
+                &format!("write `danger: {}`", minimum.as_str()),
             );
         }
     }
-    if step.danger < Danger::Destroys {
+    // A guard is checked before an action, and the work of a person has none.
+    if step.danger < Danger::Destroys || step.actions.is_empty() {
         return;
     }
     if step.guard.is_empty() {
@@ -282,13 +299,6 @@ fn lint_gates(checker: &mut Checker<'_>, step: &Step, path: &DocPath) {
             path,
             "the step changes something, but no gate checks the result",
             "add `gates`",
-        );
-    }
-    if step.danger > Danger::Reads && step.kinds().next().is_none() {
-        checker.warn(
-            path,
-            "the step is done by hand, but no gate checks the result",
-            Some("add `gates`"),
         );
     }
     for (path, gate) in path.list("gates", &step.gates) {
@@ -478,14 +488,5 @@ fn lint_condition(checker: &mut Checker<'_>, condition: &Condition, path: &DocPa
         }
         Condition::Not(part) => lint_condition(checker, part, path),
         _ => {}
-    }
-}
-
-fn danger_name(danger: Danger) -> &'static str {
-    match danger {
-        Danger::Reads => "reads",
-        Danger::Changes => "changes",
-        Danger::Destroys => "destroys",
-        Danger::PointOfNoReturn => "point_of_no_return",
     }
 }

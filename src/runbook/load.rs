@@ -21,7 +21,7 @@ use super::{
     raw::{self, FORMAT},
     schema::runbook_schema,
     shape::{self, ShapeReport},
-    shared_parts,
+    shared_parts, short_form,
 };
 
 /// The longest time for one action, in milliseconds, if the step does not say.
@@ -117,10 +117,12 @@ fn parse_document(
     Ok(Document { node, value, shape })
 }
 
-/// Returns the values of a runbook as its author wrote them.
+/// Returns the values of a runbook as its author wrote them, with the short forms written out.
 pub(crate) fn read_runbook_values(bytes: &[u8]) -> Option<Value> {
     let document = read_document("", bytes, "a runbook", runbook_schema());
-    document.ok().map(|document| document.value)
+    let mut value = document.ok()?.value;
+    short_form::fill_in(&mut value);
+    Some(value)
 }
 
 /// Reads and checks a runbook. `name` is the beginning of every problem.
@@ -128,6 +130,17 @@ pub(crate) fn read_runbook_values(bytes: &[u8]) -> Option<Value> {
 /// # Errors
 /// Everything that is wrong with it.
 pub fn load_runbook(name: &str, bytes: &[u8]) -> Result<Runbook, Problems> {
+    let (runbook, shape, problems) = load_repaired(name, bytes)?;
+    let problems = merge_problems(shape, problems);
+    runbook.filter(|_| problems.0.is_empty()).ok_or(problems)
+}
+
+/// Reads a runbook as far as possible, and returns it with the problems of its shape and all others. If there are any,
+/// it is only good for finding more.
+pub(crate) fn load_repaired(
+    name: &str,
+    bytes: &[u8],
+) -> Result<(Option<Runbook>, ShapeReport, Problems), Problems> {
     let what = "a runbook";
     let Document {
         node,
@@ -135,6 +148,7 @@ pub fn load_runbook(name: &str, bytes: &[u8]) -> Result<Runbook, Problems> {
         shape,
     } = read_document(name, bytes, what, runbook_schema())?;
     let mut checker = Checker::new(name, &node);
+    short_form::fill_in(&mut value);
     shared_parts::insert_shared(&mut value, &mut checker);
     // Shared gates must be readable even if no step uses them.
     let readable = value.get("checks").is_none_or(|checks| {
@@ -149,28 +163,42 @@ pub fn load_runbook(name: &str, bytes: &[u8]) -> Result<Runbook, Problems> {
     if let Some(runbook) = &mut runbook {
         checker.check_runbook(runbook);
         if !has_repaired_definitions(&shape.repaired) {
-            names::check_names(runbook, &mut checker);
+            runbook.needs = names::check_names(runbook, &mut checker);
         }
     }
-    let problems = merge_problems(shape, checker.problems);
-    match runbook {
-        Some(runbook) if problems.0.is_empty() => Ok(runbook),
-        _ => Err(problems),
-    }
+    Ok((runbook, shape, checker.problems))
 }
 
 /// Joins the problems of shape with the later ones, except those about repaired values.
 pub fn merge_problems(shape: ShapeReport, later: Problems) -> Problems {
     let mut problems = shape.problems;
     let repaired: Vec<DocPath> = shape.repaired.iter().flat_map(affected_paths).collect();
-    let unrelated = later.0.into_iter().filter(|problem| {
-        !repaired
-            .iter()
-            .any(|path| path.contains(&problem.path) || problem.path.contains(path))
-    });
+    let unrelated = later
+        .0
+        .into_iter()
+        .filter(|problem| !repaired.iter().any(|path| may_cause(path, &problem.path)));
     problems.0.extend(unrelated);
     problems.sort_and_dedup();
     problems
+}
+
+/// True if a problem may only be the result of a repair. The rules for a whole step depend on a few of its keys.
+fn may_cause(repaired: &DocPath, problem: &DocPath) -> bool {
+    match (
+        problem.0.as_slice(),
+        repaired.0.strip_prefix(problem.0.as_slice()),
+    ) {
+        (
+            [.., PathSegment::Key(list), PathSegment::Index(_)],
+            Some([PathSegment::Key(key), below @ ..]),
+        ) if &**list == "steps" => {
+            matches!(
+                (&**key, below),
+                ("do" | "danger" | "confirm" | "undo", _) | ("guard" | "gates" | "checks", [])
+            )
+        }
+        (_, below) => below.is_some() || repaired.contains(problem),
+    }
 }
 
 /// Returns a repaired path, and the paths whose check depends on it.
@@ -189,7 +217,7 @@ fn affected_paths(path: &DocPath) -> Vec<DocPath> {
     if let Some(step) = actions.and_then(|at| path.0.get(..at)) {
         // The actions of a step decide how dangerous it is and how it is undone.
         let step = DocPath(step.to_vec());
-        paths.extend([step.key("danger"), step.key("undo")]);
+        paths.extend([step.key("danger"), step.key("undo"), step.key("confirm")]);
     }
     paths
 }
@@ -215,7 +243,9 @@ impl Checker<'_> {
     fn check_runbook(&mut self, runbook: &mut Runbook) {
         let root = DocPath::root();
         self.check_id_and_title(&runbook.id, &runbook.title, &root);
-        self.require_literal(&runbook.summary, &root.key("summary"));
+        if self.has_key(&root, "summary") {
+            self.require_literal(&runbook.summary, &root.key("summary"));
+        }
         if runbook.phases.is_empty() {
             self.error(&root.key("phases"), "a runbook has at least one phase");
         }
@@ -426,9 +456,15 @@ impl Checker<'_> {
 
     fn check_step(&mut self, step: &mut Step, path: &DocPath) {
         self.check_id_and_title(&step.id.0, &step.title, path);
-        self.require_non_empty(&step.why.0, &path.key("why"));
-        self.require_non_empty(&step.expect.0, &path.key("expect"));
-        self.require_non_empty(&step.by_hand.0, &path.key("by_hand"));
+        for (key, text) in [
+            ("why", &step.why),
+            ("expect", &step.expect),
+            ("by_hand", &step.by_hand),
+        ] {
+            if self.has_key(path, key) {
+                self.require_non_empty(&text.0, &path.key(key));
+            }
+        }
         for (path, action) in path.list("do", &step.actions) {
             self.check_kind(&action.kind, &path);
             self.check_register(action.register.as_ref(), &path);
@@ -437,18 +473,7 @@ impl Checker<'_> {
         for (path, gate) in path.list("gates", &mut step.gates) {
             self.check_gate(gate, &path);
         }
-        if step.danger == Danger::Reads
-            && let Some(kind) = step.changes().next()
-        {
-            let message = format!(
-                "`reads`, but its action `{}` may change something",
-                kind.name()
-            );
-            let advice = kind
-                .get::<Command>()
-                .map_or("write `changes` or more", |_| READS_ADVICE);
-            self.error_with_advice(&path.key("danger"), message, advice);
-        }
+        self.check_danger(step, path);
         if let Some(when) = &step.by_hand_when {
             self.check_condition(when, &path.key("by_hand_when"));
         }
@@ -477,7 +502,31 @@ impl Checker<'_> {
         }
     }
 
-    fn check_confirm(&mut self, step: &Step, path: &DocPath) {
+    /// Raises a danger that is too low, so that the rules for changes are checked in the same run.
+    fn check_danger(&mut self, step: &mut Step, path: &DocPath) {
+        let worst = step.changes().max_by_key(|kind| kind.min_danger().0);
+        let Some(kind) = worst.filter(|_| step.danger == Danger::Reads) else {
+            return;
+        };
+        let (path, minimum) = (path.key("danger"), kind.min_danger().0.max(Danger::Changes));
+        let found = if self.is_in_file(&path) {
+            "`reads`, but"
+        } else {
+            "`danger` is missing, and"
+        };
+        let mut advice = format!("write `danger: {}`", minimum.as_str());
+        if kind.get::<Command>().is_some() {
+            advice = format!("{READS_ADVICE}, or else {advice}");
+        }
+        self.error_with_advice(
+            &path,
+            format!("{found} its action `{}` may change something", kind.label()),
+            &advice,
+        );
+        step.danger = minimum;
+    }
+
+    fn check_confirm(&mut self, step: &mut Step, path: &DocPath) {
         // A phrase must be typed for its own step.
         if self.has_key(path, "with") && step.confirm != Confirm::Key {
             self.error_with_advice(
@@ -495,6 +544,8 @@ impl Checker<'_> {
                 "`confirm` is missing for a step that does more than read",
                 "write `confirm: key`, or `confirm: { type: … }` if it destroys something",
             );
+            // This satisfies `lint`, which would report the same again.
+            step.confirm = Confirm::Phrase("{{ cluster.name }}".into());
         }
     }
 
@@ -506,10 +557,14 @@ impl Checker<'_> {
                 step.undo = UndoPolicy::None(CHANGES_NOTHING.to_owned());
             }
             UndoPolicy::Inverse => {
-                let Some(kind) = step.changes().find(|kind| !has_inverse(kind)) else {
+                let without: Vec<String> = (step.action_kinds().enumerate())
+                    .filter(|(_, kind)| !kind.is_read_only() && !has_inverse(kind))
+                    .map(|(index, kind)| format!("`{}` in do[{index}]", kind.label()))
+                    .collect();
+                if without.is_empty() {
                     return;
-                };
-                let message = format!("its action `{}` has no inverse", kind.name());
+                }
+                let message = format!("Firstlight cannot undo {} by itself", without.join(" and "));
                 if is_written {
                     self.error_with_advice(&undo_path, message, UNDO_ADVICE);
                 } else {

@@ -76,7 +76,7 @@ impl YamlNode {
         Some([vec![first], rest].concat())
     }
 
-    fn child(&self, segment: &PathSegment) -> Option<&YamlNode> {
+    pub(crate) fn child(&self, segment: &PathSegment) -> Option<&YamlNode> {
         match (&self.content, segment) {
             (YamlContent::Map(entries), PathSegment::Key(key)) => entries
                 .iter()
@@ -113,7 +113,12 @@ pub fn parse_structure(file: &str, bytes: &[u8]) -> Result<YamlNode, Problems> {
         ..Builder::default()
     };
     if let Err((place, message)) = builder.read(bytes) {
-        builder.refuse(place, &message, None);
+        let advice = "check the indentation, and put quotes around a text that contains `: `";
+        builder.refuse(
+            place,
+            &message,
+            message.contains("mapping values").then_some(advice),
+        );
     }
     builder.problems.sort_and_dedup();
     match builder.root {

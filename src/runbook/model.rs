@@ -36,11 +36,12 @@ pub struct Runbook {
     /// One line.
     pub title: String,
     /// A description for someone who has never seen the procedure.
+    #[serde(default)]
     pub summary: String,
     /// Consequences to acknowledge before the first step.
     #[serde(default)]
     pub consequences: Vec<ChecklistItem>,
-    /// Requirements for the inventory.
+    /// Requirements for the inventory. Firstlight works out each list that is left out.
     #[serde(default)]
     pub needs: Needs,
     /// Questions before the first step.
@@ -99,6 +100,9 @@ pub struct Needs {
     /// Services.
     #[serde(default)]
     pub services: Vec<String>,
+    /// Variables of a host whose group is not known before the session.
+    #[serde(skip)]
+    pub on_some_host: Vec<String>,
 }
 
 /// Requirements for one group of the inventory.
@@ -125,7 +129,8 @@ pub struct GroupNeeds {
 #[serde(deny_unknown_fields)]
 #[schemars(rename = "Item")]
 pub struct ChecklistItem {
-    /// Its id.
+    /// Its id. Without it, the first words of the text.
+    #[serde(default)]
     pub id: ItemId,
     /// The text.
     pub text: Text,
@@ -137,7 +142,8 @@ pub struct ChecklistItem {
 #[derive(Debug, Clone, PartialEq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Phase {
-    /// Its id.
+    /// Its id. Without it, the first words of the title.
+    #[serde(default)]
     pub id: PhaseId,
     /// One line.
     pub title: String,
@@ -156,16 +162,20 @@ pub struct Phase {
 #[derive(Debug, Clone, PartialEq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Step {
-    /// Its id, unique in the runbook.
+    /// Its id, unique in the runbook. Without it, the first words of the title, such as `stop-the-server`.
+    #[serde(default)]
     pub id: StepId,
     /// One line.
     pub title: String,
     /// The reason for the step.
+    #[serde(default)]
     pub why: Text,
     /// The result to expect, and what can go wrong.
+    #[serde(default)]
     pub expect: Text,
-    /// How to do the same by hand. `{{ service.NAME.start }}` is the command that starts a service on the host; also
-    /// `stop`, `hold` and `release`.
+    /// The instructions for a person. Firstlight shows them, and never runs them. `{{ service.NAME.start }}` is the
+    /// command that starts a service on the host; also `stop`, `hold` and `release`.
+    #[serde(default)]
     pub by_hand: Text,
     /// The hosts on which something has to be done by hand, if not all. The condition can use `host`.
     pub by_hand_when: Option<Condition>,
@@ -177,9 +187,11 @@ pub struct Step {
     pub order: RowOrder,
     /// The step is skipped unless this is true.
     pub when: Option<Condition>,
-    /// The danger for the cluster.
+    /// The danger for the cluster. Needed if an action changes something. Without it, `changes` for the work of a
+    /// person, and `reads` for other steps.
+    #[schemars(with = "Option<Danger>")]
     pub danger: Danger,
-    /// Items that a person ticks before it runs.
+    /// Items that a person ticks before it runs: texts, or maps with `text`, `id` and `when`.
     #[serde(default)]
     pub checklist: Vec<ChecklistItem>,
     /// Questions before it runs.
@@ -188,7 +200,7 @@ pub struct Step {
     /// Checks right before each action. If one does not pass, the action is refused.
     #[serde(default)]
     pub guard: Vec<Kind>,
-    /// How the engineer confirms the step. Needed unless it only reads.
+    /// How the engineer confirms the step. Needed if an action changes something. A step that a person does has `key`.
     #[serde(default)]
     pub confirm: Confirm,
     /// An earlier wording of the phrase. It is accepted too, so that existing answers files stay valid.
@@ -205,7 +217,7 @@ pub struct Step {
     pub with: Vec<ConfirmedWith>,
     /// Shows one decision screen instead of the step's own page.
     pub decision: Option<DecisionScreen>,
-    /// The actions on each row, in order.
+    /// The actions on each row, in order. Without them, a person does the step.
     #[serde(default, rename = "do")]
     pub actions: Vec<Action>,
     /// Checks that must pass before the step is complete.
@@ -266,6 +278,17 @@ impl Step {
     /// True if it only asks a question, and does nothing else.
     pub fn is_question_only(&self) -> bool {
         self.actions.is_empty() && self.gates.is_empty() && !self.inputs.is_empty()
+    }
+
+    /// True if a person does its work, and then confirms that.
+    pub fn is_manual(&self) -> bool {
+        let asks_or_checks = self.decision.is_some()
+            || self.ends.is_some()
+            || !self.inputs.is_empty()
+            || !self.gates.is_empty();
+        self.actions.is_empty()
+            && self.confirm != Confirm::None
+            && (self.danger > Danger::Reads || !asks_or_checks)
     }
 
     /// True if it undoes the changes of other steps.
@@ -357,6 +380,18 @@ pub enum Danger {
     Destroys,
     /// It cannot be undone.
     PointOfNoReturn,
+}
+
+impl Danger {
+    /// Its name in a runbook.
+    pub(crate) fn as_str(self) -> &'static str {
+        match self {
+            Self::Reads => "reads",
+            Self::Changes => "changes",
+            Self::Destroys => "destroys",
+            Self::PointOfNoReturn => "point_of_no_return",
+        }
+    }
 }
 
 /// How the engineer confirms a step.
@@ -719,6 +754,11 @@ impl Runbook {
     /// Returns every step in order.
     pub fn all_steps(&self) -> impl Iterator<Item = &Step> {
         self.phases.iter().flat_map(|phase| &phase.steps)
+    }
+
+    /// True if it uses hosts, services or variables of a cluster.
+    pub fn needs_inventory(&self) -> bool {
+        self.needs != Needs::default() || self.all_steps().any(|step| step.on != Target::Local)
     }
 
     /// Returns the step with this id.

@@ -8,15 +8,15 @@
 use std::collections::BTreeMap;
 
 use super::{
-    checker::Checker,
+    checker::{Checker, is_made_of},
     inventory::{SERVICE_VERBS, model::BUILT_IN_CLUSTER_VARS},
     kind::{Kind, Reference},
     model::{
-        Condition, Confirm, ConfirmedWith, GroupName, Input, InputKind, Register, Runbook, Step,
-        Target,
+        Condition, Confirm, ConfirmedWith, GroupName, GroupNeeds, Input, InputKind, LOCAL, Needs,
+        Register, Runbook, Step, Target,
     },
     overview::HostCell,
-    problem::{DocPath, did_you_mean},
+    problem::{DocPath, PathSegment, did_you_mean},
     shell,
     template::{self, PlaceholderName, TemplatePart},
     text::{Text, TextSlot},
@@ -50,11 +50,13 @@ pub(crate) fn steps_with_paths(runbook: &Runbook) -> impl Iterator<Item = (DocPa
         .flat_map(|(path, phase)| path.list("steps", &phase.steps))
 }
 
-/// Checks every name of a runbook.
-pub(crate) fn check_names(runbook: &Runbook, checker: &mut Checker<'_>) {
+/// Checks every name of a runbook, and returns its needs. A list of `needs` that the author wrote must be complete, so
+/// that it shows typing errors. The other lists get the names that the runbook uses.
+pub(crate) fn check_names(runbook: &Runbook, checker: &mut Checker<'_>) -> Needs {
     let mut names = NameChecker {
         runbook,
         steps: runbook.all_steps().collect(),
+        needs: runbook.needs.clone(),
         registers: BTreeMap::new(),
         inputs: BTreeMap::new(),
         checker,
@@ -64,6 +66,17 @@ pub(crate) fn check_names(runbook: &Runbook, checker: &mut Checker<'_>) {
     for (position, (path, step)) in steps_with_paths(runbook).enumerate() {
         names.check_step(position, step, &path);
         names.check_step_references(position, step, &path);
+    }
+    if names.needs.groups.is_empty() {
+        // Runbooks without groups have always started with any inventory.
+        names.needs.on_some_host.clear();
+    }
+    names.needs
+}
+
+fn add_once(list: &mut Vec<String>, name: &str) {
+    if !list.iter().any(|other| other == name) {
+        list.push(name.to_owned());
     }
 }
 
@@ -78,6 +91,7 @@ struct RegisterWriter<'a> {
 struct NameChecker<'a, 'c> {
     runbook: &'a Runbook,
     steps: Vec<&'a Step>,
+    needs: Needs,
     registers: BTreeMap<&'a str, Vec<RegisterWriter<'a>>>,
     /// Each input with the step that asks it (`None`: before the first step).
     inputs: BTreeMap<&'a str, (Option<usize>, &'a Input)>,
@@ -415,12 +429,36 @@ impl<'a> NameChecker<'a, '_> {
 
     fn check_group(&mut self, group: &str, path: &DocPath) {
         let known = self.runbook.needs.groups.keys().map(GroupName::as_str);
-        self.require_in_needs(group, known.collect(), "`needs.groups`", path);
+        // An author may list one group only to give it `remain`, so only a typing error is refused.
+        if known
+            .clone()
+            .any(|listed| strsim::osa_distance(group, listed) <= 1)
+        {
+            self.require_in_needs(group, known.collect(), "`needs.groups`", path);
+        } else if !is_made_of(group, "-_") || group == LOCAL {
+            let advice =
+                "write `on: { host: … }` for one host, or leave `on` out for your own machine";
+            self.checker.error_with_advice(
+                path,
+                format!("`{group}` is not the name of a group"),
+                advice,
+            );
+        } else {
+            self.needs.groups.entry(group.into()).or_insert(GroupNeeds {
+                hosts_min: 1,
+                ..GroupNeeds::default()
+            });
+        }
     }
 
     fn check_service(&mut self, service: &str, path: &DocPath) {
         let known = self.runbook.needs.services.iter().map(String::as_str);
-        if !service.contains("{{") {
+        if service.contains("{{") {
+            return;
+        }
+        if self.runbook.needs.services.is_empty() {
+            add_once(&mut self.needs.services, service);
+        } else {
             self.require_in_needs(service, known.collect(), "`needs.services`", path);
         }
     }
@@ -428,7 +466,9 @@ impl<'a> NameChecker<'a, '_> {
     /// Reports a name that is not in a list of `needs`.
     fn require_in_needs(&mut self, name: &str, known: Vec<&str>, list: &str, path: &DocPath) {
         if !known.contains(&name) {
-            let advice = did_you_mean(name, known).unwrap_or_else(|| format!("add it to {list}"));
+            let advice = did_you_mean(name, known).unwrap_or_else(|| {
+                format!("add it, or remove {list}: Firstlight then works it out")
+            });
             self.checker
                 .error_with_advice(path, format!("`{name}` is not in {list}"), &advice);
         }
@@ -595,6 +635,12 @@ impl<'a> NameChecker<'a, '_> {
                     format!("`{name}`: values of `{root}` have no members"),
                 );
             }
+            ["cluster", var]
+                if self.runbook.needs.cluster.is_empty()
+                    && !BUILT_IN_CLUSTER_VARS.contains(&var) =>
+            {
+                add_once(&mut self.needs.cluster, var);
+            }
             ["cluster", var] => {
                 let needed = self.runbook.needs.cluster.iter().map(String::as_str);
                 let known: Vec<&str> = needed.chain(BUILT_IN_CLUSTER_VARS).collect();
@@ -606,9 +652,10 @@ impl<'a> NameChecker<'a, '_> {
                 );
             }
             ["host", var] => match scope.row {
-                HostScope::None => self.checker.error(
+                HostScope::None => self.checker.error_with_advice(
                     path,
                     format!("`{name}` is not allowed here: this text has no host"),
+                    self.no_host_advice(path, scope),
                 ),
                 HostScope::Group(group) => self.check_host_var(var, Some(&group.0), path),
                 HostScope::One => self.check_host_var(var, None, path),
@@ -663,20 +710,31 @@ impl<'a> NameChecker<'a, '_> {
         }
     }
 
+    fn no_host_advice(&self, path: &DocPath, scope: &Scope<'a>) -> &'static str {
+        match scope.step.and_then(|position| self.steps.get(position)) {
+            Some(step) if step.on == Target::Local => "add `on: GROUP` to the step",
+            Some(_) if path.0.contains(&PathSegment::Key("when".into())) => {
+                "this `when` counts for the whole step: to choose hosts, move it to the entries of `do` and `gates`"
+            }
+            _ => "it is shown once for all hosts: `hosts.GROUP.NAME` lists the values of a group",
+        }
+    }
+
     /// Checks a variable of the hosts of a group. If the group is not known yet, it is enough if any group has it.
     fn check_host_var(&mut self, var: &str, group: Option<&str>, path: &DocPath) {
         let groups = self.runbook.needs.groups.iter();
-        let groups = groups.filter(|(name, _)| group.is_none_or(|group| name.0 == group));
-        // An unknown group is reported where it is named.
-        if groups.clone().next().is_some() {
-            let vars = groups.flat_map(|(_, needs)| needs.vars.iter().chain(&needs.optional));
-            let known: Vec<&str> = vars.map(String::as_str).chain(["name"]).collect();
-            self.checker.require_known(
-                var,
-                &known,
-                path,
-                format_args!("`host.{var}` is not in the `vars` that `needs.groups` asks for"),
-            );
+        let mut groups = groups.filter(|(name, _)| group.is_none_or(|group| name.0 == group));
+        let vars = groups
+            .clone()
+            .flat_map(|(_, needs)| needs.vars.iter().chain(&needs.optional));
+        let known: Vec<&str> = vars.map(String::as_str).chain(["name"]).collect();
+        if known.contains(&var) || groups.any(|(_, needs)| !needs.vars.is_empty()) {
+            let message = format!("`host.{var}` is not in the `vars` that `needs.groups` asks for");
+            return self.checker.require_known(var, &known, path, message);
+        }
+        match group.and_then(|group| self.needs.groups.get_mut(&group.into())) {
+            Some(needs) => add_once(&mut needs.vars, var),
+            None => add_once(&mut self.needs.on_some_host, var),
         }
     }
 
@@ -770,7 +828,11 @@ impl<'a> NameChecker<'a, '_> {
                 let message = format!(
                     "`{name}` has a value for each host of `{group}`, and this text does not say which host"
                 );
-                return self.checker.error(path, message);
+                let advice = format!(
+                    "use it in an action or a gate with `on: {group}`, or compare the hosts with `tally`. If the group has \
+                     one host, write `on: {{ host: \"{{{{ hosts.{group}.name }}}}\" }}` in the step that finds the value"
+                );
+                return self.checker.error_with_advice(path, message, &advice);
             }
         }
     }

@@ -26,6 +26,7 @@ use text::{clean, words};
 
 pub use super::describe::{HostLookup, describe, describe_on};
 pub use super::plan_digest::plan_digest;
+pub use super::plan_outline::outline;
 
 /// The values that are known when a plan is made.
 #[derive(Debug, Clone, Default, PartialEq)]
@@ -165,12 +166,7 @@ pub fn make_plan(
     inventory: Option<&Inventory>,
     known: &KnownValues,
 ) -> RunbookPlan {
-    let step_context = RowContext {
-        runbook,
-        inventory,
-        known,
-        host: None,
-    };
+    let step_context = RowContext::new(runbook, inventory, known);
     let [plain, blocks] = [false, true].map(|explains| {
         Planner {
             step_context,
@@ -291,7 +287,9 @@ impl<'a> Planner<'a> {
     }
 
     fn push_field(&mut self, label: &'static str, text: String) {
-        self.blocks.push(Block::Field(label, text));
+        if !text.is_empty() {
+            self.blocks.push(Block::Field(label, text));
+        }
     }
 
     fn push_list(&mut self, label: &str, lines: impl IntoIterator<Item = String>) {
@@ -366,6 +364,9 @@ impl<'a> Planner<'a> {
                 .collect()
         });
         match step.undo.why_not_undone() {
+            Some(super::CHANGES_NOTHING) if step.danger > Danger::Reads => {
+                self.push_field("undo", "by hand".to_owned());
+            }
             Some(reason) => self.push_field("undo", format!("none: {reason}")),
             None => self.push_for_each_row("undo", &rows, Block::Commands, &|row| {
                 row.describe_undo(step)
@@ -376,8 +377,10 @@ impl<'a> Planner<'a> {
             .filter_map(|(row, _)| row.by_hand_commands(step, self.explains));
         let mut by_hand: Vec<String> = by_hand.collect();
         by_hand.dedup();
-        self.blocks
-            .push(Block::Commands("by hand".to_owned(), by_hand));
+        if !step.by_hand.0.is_empty() {
+            self.blocks
+                .push(Block::Commands("by hand".to_owned(), by_hand));
+        }
         if let Some(ends) = &step.ends {
             self.push_field(
                 "may end here",
@@ -457,7 +460,7 @@ fn value_source(runbook: &Runbook, using_step: &Step, name: &str) -> Option<Stri
 
 /// Describes the parts of a step with the values that are known for one row.
 #[derive(Clone, Copy)]
-struct RowContext<'a> {
+pub(crate) struct RowContext<'a> {
     runbook: &'a Runbook,
     inventory: Option<&'a Inventory>,
     known: &'a KnownValues,
@@ -488,6 +491,19 @@ impl Lookup for RowContext<'_> {
 }
 
 impl<'a> RowContext<'a> {
+    pub(crate) fn new(
+        runbook: &'a Runbook,
+        inventory: Option<&'a Inventory>,
+        known: &'a KnownValues,
+    ) -> Self {
+        Self {
+            runbook,
+            inventory,
+            known,
+            host: None,
+        }
+    }
+
     fn answer(&self, id: &str, rest: &[&str]) -> Option<Value> {
         let id = InputId::from(id);
         let answer = self.known.inputs.get(&id)?;
@@ -665,7 +681,7 @@ impl<'a> RowContext<'a> {
     }
 
     /// Returns whether a condition is true, if that is already known.
-    fn evaluate(&self, condition: &Condition) -> Option<bool> {
+    pub(crate) fn evaluate(&self, condition: &Condition) -> Option<bool> {
         let mode = self.known.mode;
         let is_true = template::evaluate(condition, mode.unwrap_or(Mode::Recovery), self).ok()?;
         let is_certain =
@@ -689,7 +705,7 @@ impl<'a> RowContext<'a> {
         }
     }
 
-    fn describe_condition(&self, condition: &Condition) -> String {
+    pub(crate) fn describe_condition(&self, condition: &Condition) -> String {
         match condition {
             Condition::Mode(mode) => format!("the mode is {}", mode.as_str()),
             Condition::Is { text, values } => {

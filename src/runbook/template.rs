@@ -59,7 +59,7 @@ pub enum TemplateError {
     Unclosed,
     /// The text between the braces is not a name.
     #[error(
-        "`{0}` is not a name such as `inputs.backup`: only a name is allowed between the braces"
+        "`{0}` is not a name such as `inputs.backup`: only a name is allowed between the braces. Write `\\{{{{` for two braces that are not a placeholder"
     )]
     NotAName(String),
 }

@@ -80,13 +80,16 @@ impl State {
         if self.is_over() {
             return Some("the session is over".to_owned());
         }
-        let Some((group, _, _)) = self.inventory().host(host) else {
+        let groups = self.used_groups_of(host);
+        if groups.is_empty() {
             return Some(format!("there is no host {host} in the inventory"));
-        };
+        }
         if let Some(excluded) = self.exclusion(host) {
             return Some(excluded.describe());
         }
-        self.why_too_few_without(host, group)
+        groups
+            .iter()
+            .find_map(|group| self.why_too_few_without(host, group))
             .or_else(|| self.why_host_is_busy(host))
     }
 

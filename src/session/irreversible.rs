@@ -12,6 +12,9 @@ use runbook::{
     model::{Danger, HostName, LOCAL, Step, UndoPolicy},
 };
 
+/// Longer instructions are not repeated in a list of changes.
+const REMINDER_BYTES_MAX: usize = 120;
+
 /// The changes by a step that Firstlight does not undo.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct IrreversibleChange {
@@ -82,10 +85,12 @@ impl State {
         let advice = match &model.undo {
             UndoPolicy::None(why) if why == CHANGES_NOTHING => {
                 let by_hand = RenderContext::local(self).display(&model.by_hand);
-                format!(
-                    "it was done by hand, so undo it by hand ({})",
-                    by_hand.trim()
-                )
+                let reminder = Some(by_hand.trim())
+                    .filter(|text| text.lines().count() == 1 && text.len() <= REMINDER_BYTES_MAX);
+                let reminder = reminder
+                    .map(|text| format!(" ({text})"))
+                    .unwrap_or_default();
+                format!("it was done by hand, so undo it by hand{reminder}")
             }
             UndoPolicy::None(why) => why.clone(),
             UndoPolicy::Inverse => {

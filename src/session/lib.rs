@@ -45,6 +45,7 @@ mod recovered_results;
 mod remedies;
 mod returned_hosts;
 mod service_changes;
+mod shared_hosts;
 mod side_action;
 mod silent_hosts;
 mod state;
@@ -84,6 +85,7 @@ pub use output::{
 pub use prediction::ActionPrediction;
 pub use recovered_results::RecoveredResult;
 pub use service_changes::ServiceChange;
+pub use shared_hosts::{PEERS_REGISTER, writers_register};
 pub use state::{
     Attempt, CloseReason, DriftedGate, EndReason, GateObservation, GateOverride, GateState,
     OperatorNote, RowStatus, SessionDefinition, SessionLifecycle, State, StepRow, StepState,

@@ -447,7 +447,7 @@ impl State {
     }
 
     fn exclude(&self, host: &HostName) -> Remedy {
-        let group = self.inventory().host(host).map(|(group, ..)| group);
+        let group = self.used_groups_of(host).first().copied();
         let (left, all) = group.map_or((0, 0), |group| {
             (
                 self.included_hosts(group).len(),

@@ -112,7 +112,7 @@ impl State {
         {
             stops.retain(|stop| stop.host != change.host);
             stops.extend((!change.is_start).then_some(change));
-            let (group, ..) = self.inventory().host(&change.host)?;
+            let group = self.service_group(&change.host, service)?;
             all_stopped = self
                 .included_hosts(group)
                 .iter()

@@ -163,9 +163,10 @@ pub fn run(handle: EngineHandle, options: TuiOptions) -> io::Result<TuiExit> {
     let end = app.run_loop().unwrap_or(TuiExit::TerminalLost);
     input.stop(end == TuiExit::TerminalLost);
     let is_writing = matches!(app.snapshot.access, WriteAccess::Writable);
+    let has_hosts = !app.snapshot.state.inventory().groups.is_empty();
     drop(app);
     // The terminal is restored, and stays silent until the hosts have answered.
-    if is_writing && matches!(end, TuiExit::Left | TuiExit::Over) {
+    if is_writing && has_hosts && matches!(end, TuiExit::Left | TuiExit::Over) {
         drop(writeln!(
             io::stderr(),
             "firstlight: leaving, after saving the session record on the hosts. If a host does not answer, this takes up to 30s."

@@ -125,6 +125,13 @@ impl Doc {
         self.labelled(label, TextRole::Plain, text);
     }
 
+    /// As [`Self::fact`], but adds nothing for an empty text.
+    pub fn optional_fact(&mut self, label: &str, text: &str) {
+        if !text.is_empty() {
+            self.fact(label, text);
+        }
+    }
+
     /// Adds a paragraph after a dim label.
     pub fn labelled(&mut self, label: &str, role: TextRole, text: &str) {
         self.marked(TextRole::Dim, label, role, text);

@@ -362,7 +362,11 @@ pub fn manual_commands(
                 if !is_wanted || is_idle {
                     return None;
                 }
-                let commands = context.render_commands(&model.by_hand);
+                let commands = match (model.by_hand.0.is_empty(), model.actions.is_empty()) {
+                    (false, _) => context.render_commands(&model.by_hand),
+                    (true, false) => host_commands(state, model, &host).join("\n"),
+                    (true, true) => model.title.clone(),
+                };
                 Some((
                     state
                         .inventory()

@@ -23,6 +23,38 @@ fn blocks(section: &str) -> Vec<(String, String)> {
     blocks
 }
 
+/// Each piece of YAML replaces the step with its title, and the runbook passes `lint` after each one.
+#[test]
+fn the_first_runbook_has_ten_lines_and_grows() {
+    let home = tempfile::tempdir().unwrap();
+    let mut blocks = blocks(GUIDE.split("\n## ").nth(1).unwrap()).into_iter();
+    let (_, first) = blocks.next().unwrap();
+    let mut pieces: Vec<String> = first.split_inclusive('\n').map(str::to_owned).collect();
+    assert_eq!(pieces.len(), 10);
+    for (language, text) in blocks {
+        if language == "yaml" {
+            let title = text.lines().next().unwrap();
+            *pieces
+                .iter_mut()
+                .find(|piece| piece.starts_with(title))
+                .unwrap() = text.clone();
+        } else {
+            fs::write(home.path().join("sale.yaml"), pieces.concat()).unwrap();
+            let script = text.replace("firstlight", PROGRAM);
+            let ended = Command::new("sh")
+                .args(["-e", "-c", &script])
+                .current_dir(&home)
+                .output()
+                .unwrap();
+            assert!(ended.status.success(), "{ended:?}");
+        }
+        assert_eq!(
+            runbook::lint::lint_source("sale", pieces.concat().as_bytes()).to_string(),
+            ""
+        );
+    }
+}
+
 #[test]
 fn the_example_runs_as_the_page_prints_it() {
     let home = tempfile::tempdir().unwrap();

@@ -452,7 +452,7 @@ fn doctor_runs_every_final_check_of_a_step() {
         { service: { running: search } }, { files: { exists: { path: '{{ host.dir }}/index' } } }] }\n";
     let own = shop.at(".config/firstlight/runbooks");
     fs::create_dir_all(&own).unwrap();
-    fs::write(own.join("own.yaml"), runbook.replace("[search]", "[]")).unwrap();
+    fs::write(own.join("own.yaml"), runbook.replace("[search]", "[serch]")).unwrap();
     let (code, said) = shop.firstlight(&["doctor", "./shop.yaml"]);
     assert!(
         code == Some(16) && said.contains("firstlight lint own"),

@@ -121,19 +121,19 @@ fn templates_are_rendered_or_refused_with_a_reason() {
         (
             "{{ a }}",
             Err(
-                "`a` is not a name such as `inputs.backup`: only a name is allowed between the braces",
+                "`a` is not a name such as `inputs.backup`: only a name is allowed between the braces. Write `\\{{` for two braces that are not a placeholder",
             ),
         ),
         (
             "{{ a.b | upper }}",
             Err(
-                "`a.b | upper` is not a name such as `inputs.backup`: only a name is allowed between the braces",
+                "`a.b | upper` is not a name such as `inputs.backup`: only a name is allowed between the braces. Write `\\{{` for two braces that are not a placeholder",
             ),
         ),
         (
             "{{ a..b }}",
             Err(
-                "`a..b` is not a name such as `inputs.backup`: only a name is allowed between the braces",
+                "`a..b` is not a name such as `inputs.backup`: only a name is allowed between the braces. Write `\\{{` for two braces that are not a placeholder",
             ),
         ),
         (

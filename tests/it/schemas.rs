@@ -94,6 +94,7 @@ pub fn runbook() -> Value {
     });
     insert_before(&mut schema["$defs"]["Step"], "undo", "checks", checks);
     add_definitions(&mut schema);
+    allow_text(&mut schema, "Item", "The text alone.");
     for (_, _, fields) in &kinds {
         let pointer = fields.get("$ref").unwrap().as_str().unwrap();
         allow_defaults(schema.pointer_mut(&pointer[1..]).unwrap());
@@ -124,9 +125,14 @@ fn add_definitions(schema: &mut Value) {
         "description": "Keys for every action and check of a kind that leaves them out, as in `command: { strict: true }`."
     });
     insert_before(schema, "commands", "defaults", defaults);
-    schema["$defs"]["ConditionKeys"] = schema["$defs"]["Condition"].take();
-    schema["$defs"]["Condition"] = json!({
-        "anyOf": [{ "$ref": "#/$defs/ConditionKeys" }, { "type": "string", "description": "A name from `conditions`." }]
+    allow_text(schema, "Condition", "A name from `conditions`.");
+}
+
+/// Allows a text in place of a map. It is written out before the model is parsed.
+fn allow_text(schema: &mut Value, name: &str, description: &str) {
+    schema["$defs"][format!("{name}Keys")] = schema["$defs"][name].take();
+    schema["$defs"][name] = json!({
+        "anyOf": [{ "$ref": format!("#/$defs/{name}Keys") }, { "type": "string", "description": description }]
     });
 }
 
@@ -145,8 +151,15 @@ fn allow_defaults(kind: &mut Value) {
 }
 
 fn inventory() -> Value {
-    let schema = generator().into_root_schema_for::<RawInventory>();
-    finish(schema.to_value(), "Firstlight inventory, format 1")
+    let mut schema = generator()
+        .into_root_schema_for::<RawInventory>()
+        .to_value();
+    allow_text(
+        &mut schema,
+        "Host",
+        "The name of a host that another group describes.",
+    );
+    finish(schema, "Firstlight inventory, format 1")
 }
 
 fn generator() -> SchemaGenerator {

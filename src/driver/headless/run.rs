@@ -18,7 +18,7 @@ use crate::{
 };
 use actions::{Secrets, keep_memory_private};
 use engine::journal::SessionStore;
-use runbook::{plan::plan_digest, released::Release, shipped};
+use runbook::{released::Release, shipped};
 use session::State;
 
 /// Permissions of everybody but the file's owner.
@@ -55,6 +55,9 @@ pub async fn run(running: &RunningSession, answers: &AnswersFile, json: bool) ->
                 drop(print_exact(&format!("{line}\n")));
             } else if let Some(line) = event_line(state, event, "the answers file") {
                 drop(print(&(line + "\n")));
+                if let session::Event::StepReady { step } = event {
+                    drop(print(&ui::instructions_text(state, step)));
+                }
             }
         },
     );
@@ -142,8 +145,7 @@ pub fn ensure_same_plan(answers: &AnswersFile, setup: &SessionSetup) -> Result<(
         )
     } else {
         let modes = [Some(answers.mode), None];
-        let [digest, any_mode] =
-            modes.map(|mode| plan_digest(&setup.source.bytes, &runbook, Some(inventory), mode));
+        let [digest, any_mode] = modes.map(|mode| setup.digest(&runbook, mode));
         let was_printed = |release: Release, source: &[u8]| {
             let mut digests = modes
                 .iter()
@@ -157,10 +159,13 @@ pub fn ensure_same_plan(answers: &AnswersFile, setup: &SessionSetup) -> Result<(
             return Ok(());
         }
         let shipped = shipped::by_file(&setup.source.name);
+        let cluster = match setup.inventory_name.as_str() {
+            crate::locate::NO_INVENTORY => String::new(),
+            name => format!(" --cluster {name}"),
+        };
         let advice = format!(
-            "Read the new plan with `firstlight plan {} --cluster {} --mode {}`, and then write `plan: {digest}`",
+            "Read the new plan with `firstlight plan {}{cluster} --mode {}`, and then write `plan: {digest}`",
             shipped.map_or(setup.source.name.as_str(), |shipped| shipped.name),
-            setup.inventory_name,
             answers.mode.as_str(),
         );
         // The user has changed nothing if only a shipped runbook has.

@@ -116,7 +116,15 @@ pub fn current_question(state: &State, now: Stamp) -> Option<LineQuestion> {
         Confirm::None | Confirm::Key => step_question(
             id,
             ExpectedAnswer::Confirmation,
-            format!("{}Continue? [yes]", optional_secrets(state, &model.inputs)),
+            format!(
+                "{}{}Continue? [yes]",
+                optional_secrets(state, &model.inputs),
+                if model.is_manual() {
+                    "Answer when you have done it. "
+                } else {
+                    ""
+                }
+            ),
         ),
         Confirm::Phrase(phrase) => step_question(
             id,

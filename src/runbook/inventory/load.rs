@@ -8,6 +8,7 @@ use super::{
     ApiConfig, ApiTransport, FirewallConfig, FirewallManager, FirewallTemplates, HelperSource,
     HostGroup, Inventory, ManagedService, Reach, ServiceManager, ServiceTemplates, SshConfig,
     SshReach, UNSEEN,
+    members::as_template,
     model::{BUILT_IN_CLUSTER_VARS, InventoryVars},
     raw::{RawFirewall, RawFirewallManager, RawInventory, RawService},
 };
@@ -69,8 +70,13 @@ pub fn load_unfinished(name: &str, bytes: &[u8]) -> Result<Inventory, Problems> 
 
 fn load_with_problems(name: &str, bytes: &[u8]) -> Result<(Option<Inventory>, Problems), Problems> {
     let what = "an inventory";
-    let Document { node, value, shape } = read_document(name, bytes, what, inventory_schema())?;
+    let Document {
+        node,
+        mut value,
+        shape,
+    } = read_document(name, bytes, what, inventory_schema())?;
     let mut checker = Checker::new(name, &node);
+    checker.insert_named_hosts(&mut value);
     let raw = checker.parse(&value, what, &shape);
     checker.values = value;
     let inventory = raw.map(|raw| checker.check_inventory(raw));
@@ -108,6 +114,17 @@ impl Checker<'_> {
         let path = root.key("cluster");
         self.require_non_empty(&cluster.name, &path.key("name"));
         self.check_vars(&cluster.vars, &path);
+        for (name, _) in cluster
+            .vars
+            .iter()
+            .filter(|(_, value)| as_template(value).is_some())
+        {
+            self.error_with_advice(
+                &path.key("vars").key(name),
+                "a variable of the cluster cannot contain placeholders",
+                "write the value, or move the variable to a group",
+            );
+        }
         for name in BUILT_IN_CLUSTER_VARS {
             if name != "name" && cluster.vars.contains_key(name) {
                 self.error(
@@ -123,7 +140,7 @@ impl Checker<'_> {
             let service = self.check_service(service, &root.key("services").key(&name));
             (name, service)
         });
-        let inventory = Inventory {
+        let mut inventory = Inventory {
             cluster: cluster.name,
             practice: cluster.practice,
             api: cluster.api,
@@ -134,6 +151,7 @@ impl Checker<'_> {
             firewall: raw.firewall.map(|raw| self.check_firewall(raw, &groups)),
             groups,
         };
+        self.resolve_host_vars(&mut inventory);
         self.check_command_placeholders(&inventory);
         inventory
     }
@@ -149,12 +167,6 @@ impl Checker<'_> {
                     format!(
                         "`{name}` could not be seen when the cluster was discovered: {UNSEEN_ADVICE}"
                     ),
-                );
-            }
-            if value.as_str().is_some_and(|text| text.contains("{{")) {
-                self.error(
-                    &path,
-                    "a variable cannot contain placeholders: write the value",
                 );
             }
         }
@@ -246,11 +258,17 @@ impl Checker<'_> {
                         format!("`{LOCAL}` is your own machine: give the host another name"),
                     );
                 }
-                if let Some(first) = names.insert(name, group_name) {
-                    self.error(
+                match names.insert(name, (group_name, host.clone())) {
+                    Some((first, _)) if first == group_name => self.error(
                         &name_path,
                         format!("host `{name}` is already in group `{first}`"),
-                    );
+                    ),
+                    Some((first, other)) if other != *host => self.error_with_advice(
+                        &name_path,
+                        format!("group `{first}` describes host `{name}` differently"),
+                        &format!("describe it once, and write only `- {name}` in its other groups"),
+                    ),
+                    _ => {}
                 }
                 let Reach::Ssh(reach) = &mut host.reach else {
                     continue;

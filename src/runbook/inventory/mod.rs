@@ -6,6 +6,7 @@
 mod by_hand;
 pub mod firewall;
 mod load;
+mod members;
 pub mod model;
 mod needs;
 pub mod raw;

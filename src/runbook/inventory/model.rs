@@ -1,7 +1,7 @@
 //! A checked inventory, as journals store it. Files have the same form for the types with `JsonSchema`: users read
 //! their doc comments.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -185,7 +185,7 @@ pub enum PasswordSource {
 #[schemars(deny_unknown_fields)]
 #[schemars(rename = "Group")]
 pub struct HostGroup {
-    /// Variables of every host in the group.
+    /// Variables of every host in the group. They can use `{{ host.name }}` and other variables.
     #[serde(default)]
     #[schemars(with = "BTreeMap<String, raw::Scalar>")]
     pub vars: InventoryVars,
@@ -198,7 +198,7 @@ pub struct HostGroup {
 #[schemars(deny_unknown_fields)]
 #[schemars(rename = "Host")]
 pub struct InventoryHost {
-    /// Its name, unique in the inventory.
+    /// Its name. Other groups can list the host by this name alone.
     pub name: HostName,
     /// How it is reached.
     pub reach: Reach,
@@ -252,7 +252,26 @@ pub fn scalar_text(value: &Value) -> String {
 }
 
 impl Inventory {
-    /// Returns the host with this name, with its group.
+    /// Returns every host once, although it can be in several groups.
+    pub fn all_hosts(&self) -> impl Iterator<Item = &InventoryHost> {
+        let mut seen = BTreeSet::new();
+        let hosts = self.groups.values().flat_map(|group| &group.hosts);
+        hosts.filter(move |host| seen.insert(&host.name))
+    }
+
+    /// True if a host is in several groups.
+    pub fn has_shared_hosts(&self) -> bool {
+        self.groups.len() > 1
+            && self.all_hosts().count() < self.groups.values().map(|group| group.hosts.len()).sum()
+    }
+
+    pub fn groups_of<'a>(&'a self, name: &'a HostName) -> impl Iterator<Item = &'a GroupName> {
+        (self.groups.iter())
+            .filter(move |(_, group)| group.hosts.iter().any(|host| &host.name == name))
+            .map(|(group, _)| group)
+    }
+
+    /// Returns the host with this name, with its first group.
     pub fn host(&self, name: &HostName) -> Option<(&GroupName, &HostGroup, &InventoryHost)> {
         self.groups.iter().find_map(|(group_name, group)| {
             let host = group.hosts.iter().find(|host| &host.name == name)?;

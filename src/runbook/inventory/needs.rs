@@ -62,6 +62,17 @@ pub fn check_needs(file: &str, runbook: &Runbook, inventory: &Inventory) -> Resu
             }
         }
     }
+    for var in &runbook.needs.on_some_host {
+        if inventory
+            .all_hosts()
+            .all(|host| inventory.host_var(&host.name, var).is_none())
+        {
+            checker.error(
+                &root.key("groups"),
+                format!("no host has the variable `{var}`; `{id}` needs it"),
+            );
+        }
+    }
     let services: Vec<&str> = inventory.services.keys().map(String::as_str).collect();
     for service in &runbook.needs.services {
         checker.require_known(

@@ -100,6 +100,29 @@ impl Kind {
         self.kind_type.name
     }
 
+    /// Its name, with its verb if it has one, such as `files: remove`.
+    pub(crate) fn label(&self) -> String {
+        let schema = crate::schema::runbook_schema();
+        let verb = || {
+            let reference =
+                schema.pointer(&format!("/$defs/Check/properties/{}/$ref", self.name()))?;
+            schema
+                .pointer(reference.as_str()?.strip_prefix('#')?)?
+                .get("oneOf")?;
+            self.spec
+                .to_json()
+                .ok()?
+                .as_object()?
+                .keys()
+                .next()
+                .cloned()
+        };
+        verb().map_or_else(
+            || self.name().to_owned(),
+            |verb| format!("{}: {verb}", self.name()),
+        )
+    }
+
     /// The system that this kind is made for, or `None` for a general kind.
     pub fn system(&self) -> Option<&'static str> {
         self.kind_type.system

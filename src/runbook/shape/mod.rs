@@ -100,7 +100,24 @@ impl<'a> Walker<'a> {
             }
             YamlContent::Scalar { text, .. } => format!("`{}`", clip(text)),
         };
-        self.refuse(spot, format!("expected {expected}, found {found}"), None);
+        let advice = self
+            .keys_advice(spot.schema)
+            .filter(|_| expected.contains("a map"));
+        self.refuse(spot, format!("expected {expected}, found {found}"), advice);
+    }
+
+    /// Names the keys that a map needs, or else the first ones that it can have.
+    fn keys_advice(&self, schema: &'a Value) -> Option<String> {
+        const NAMED_MAX: usize = 4;
+        let keys = required(schema).map(|keys| format!("{{ {}: … }}", keys.join(": …, ")));
+        let first = properties(schema)?
+            .keys()
+            .take(NAMED_MAX)
+            .map(String::as_str);
+        Some(keys.map_or_else(
+            || format!("write a key such as {}", one_of(first)),
+            |keys| format!("for example `{keys}`"),
+        ))
     }
 
     fn resolve(&self, schema: &'a Value) -> &'a Value {
@@ -250,18 +267,21 @@ impl<'a> Walker<'a> {
                     unlisted.push(*key_place);
                 }
                 (None, _) => {
-                    map.remove(key);
+                    let has_value = map.remove(key).is_some_and(|value| !value.is_null());
                     unknown.push(key);
                     let known = properties(schema)
                         .into_iter()
                         .flat_map(Map::keys)
                         .map(String::as_str);
-                    let intended = most_similar(key, known.filter(|key| !map.contains_key(*key)));
+                    let intended = most_similar(key, known.filter(|key| !map.contains_key(*key)))
+                        .filter(|_| key.split(' ').count() <= 2);
                     // The key was misspelt, so it is not reported as missing, too.
                     self.shape
                         .repaired
                         .extend(intended.map(|key| path.key(key)));
-                    let suggestion = intended.map(|key| format!("did you mean `{key}`?"));
+                    let suggestion = intended
+                        .map(|key| format!("did you mean `{key}`?"))
+                        .or_else(|| unknown_key_advice(schema, key, has_value).map(str::to_owned));
                     self.report(
                         *key_place,
                         path.key(key),
@@ -494,6 +514,27 @@ impl<'a> Walker<'a> {
             _ => "".into(),
         }
     }
+}
+
+/// Says what an author probably meant with a key that is not a typing error.
+fn unknown_key_advice(schema: &Value, key: &str, has_value: bool) -> Option<&'static str> {
+    let has = |key| property(schema, key).is_some();
+    Some(match key {
+        _ if !has_value => "a comma ends a text within `{ … }`: put quotes around the text",
+        _ if key.contains(' ') || key.starts_with(char::is_uppercase) => {
+            "put quotes around a text that contains `: `"
+        }
+        "is" | "at_least" | "at_most" | "more_than" | "less_than" | "equals" | "output"
+            if has("command") =>
+        {
+            "to compare what a command prints, write `output: { is: … }` within `command`"
+        }
+        "steps" if has("phases") => "steps belong to a phase: `phases: [{ title: …, steps: […] }]`",
+        "command" | "shell" | "run" if has("do") => {
+            "write `by_hand: …` to show a command, or `do: [{ command: { shell: … } }]` to run it"
+        }
+        _ => return None,
+    })
 }
 
 fn has_key(entries: &[YamlEntry], key: &str) -> bool {

@@ -40,7 +40,7 @@ impl DecisionDraft<'_> {
 
     /// The complete outputs of earlier steps that an action or a check needs.
     pub(super) fn earlier_outputs(&self, kind: &Kind) -> EarlierOutputs {
-        let mut outputs = EarlierOutputs::new();
+        let mut outputs = self.state.group_registers(kind);
         for name in kind.needed_registers() {
             let register = Register::from(name);
             let by_host = self

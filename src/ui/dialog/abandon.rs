@@ -97,6 +97,9 @@ impl DialogContent for Abandon {
 fn describe_next_steps(state: &State) -> &'static str {
     match state.open_change_count() {
         _ if !state.has_changed_anything() => "The session then ends. There is nothing to undo.",
+        0 if !state.irreversible_changes().is_empty() => {
+            "Firstlight does not undo the changes listed after \u{201c}stays\u{201d}. It starts no service without asking."
+        }
         0 => {
             "There is nothing to undo. Firstlight then only checks the cluster. It starts no service without asking."
         }
@@ -168,7 +171,12 @@ fn describe_undo(state: &State) -> String {
         .filter(|entry| !entry.is_partial)
         .collect();
     if changed.is_empty() {
-        return "nothing: no change is left on the cluster".to_owned();
+        return if state.irreversible_changes().is_empty() {
+            "nothing: no change is left on the cluster"
+        } else {
+            "nothing that Firstlight can undo"
+        }
+        .to_owned();
     }
     let titles = unique(
         changed

@@ -47,7 +47,11 @@ impl DialogContent for Run {
             return model::title(state, &self.step).to_owned();
         }
         write_confirmation(state, &self.step, doc);
-        "Run this step?".to_owned()
+        match state.runbook_step(&self.step) {
+            Some(model) if model.is_manual() => "Have you done this step?",
+            _ => "Run this step?",
+        }
+        .to_owned()
     }
 
     fn show_fields(&self, _: Scene<'_>, footer: &mut DialogFooter) {

@@ -97,7 +97,16 @@ fn step_entry(
         details(report, commands, evidence),
     );
     let when = step.started.as_ref().or(step.ready.as_ref());
-    let took = prefixed(" in ", step.worked_ms.map(duration));
+    let took = match step
+        .waited_ms
+        .filter(|_| step.is_manual && step.status == "done")
+    {
+        Some(waited) => format!(
+            " by hand in {}",
+            duration(waited + step.worked_ms.unwrap_or(0))
+        ),
+        None => prefixed(" in ", step.worked_ms.map(duration)),
+    };
     TimelineItem {
         when: when.map(|at| report.clock(at)).unwrap_or_default(),
         tone: match step.status {

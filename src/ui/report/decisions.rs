@@ -334,7 +334,7 @@ fn known_facts(state: &State, model: &Step, step: &StepState) -> Vec<DecisionFac
                 facts.push(new_fact(label, seen));
             }
         }
-    } else {
+    } else if !model.why.0.is_empty() {
         facts.push(new_fact("", context.display(&model.why)));
     }
     for item in &model.checklist {

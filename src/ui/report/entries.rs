@@ -394,6 +394,9 @@ pub struct StepTime {
     pub waited_ms: Option<u64>,
     /// Time from its start to its end, or to the newest event.
     pub worked_ms: Option<u64>,
+    /// True if a person does its work before it starts.
+    #[serde(skip)]
+    pub is_manual: bool,
 }
 
 /// A line of the timeline.

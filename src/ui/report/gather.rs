@@ -600,6 +600,7 @@ impl<'a> Gatherer<'a> {
                 waited_ms: step
                     .ready_at
                     .map(|ready| self.driven_ms(ready, step.started_at.unwrap_or(end))),
+                is_manual: model.is_manual(),
                 worked_ms: step.started_at.map(|started| end.since(started)),
             });
             let (how, why) = match &step.status {

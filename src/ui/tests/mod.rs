@@ -3,6 +3,7 @@
 // Links the kinds that the runbooks of these tests use.
 use aurora_kinds as _;
 
+mod by_hand;
 mod decisions;
 mod fixture;
 mod keys;

@@ -135,7 +135,7 @@ pub fn question_text(state: &State, id: &StepId, width: u16) -> String {
                 ENTRIES_AS_TEXT,
             );
             // A step without actions asks for work by hand: show the instructions.
-            if model.actions.is_empty() && !model.checklist.is_empty() {
+            if model.actions.is_empty() && !model.checklist.is_empty() && !model.is_manual() {
                 doc.gap();
                 step_page::write_manual_work(state, doc, model);
             }
@@ -184,6 +184,9 @@ fn write_body(
         }
     }
     doc.gap();
+    if model.is_manual() {
+        step_page::write_manual_work(state, doc, model);
+    }
     step_page::write_checklist(state, doc, step, model);
     if let Some((input, offered)) = pending_decision::question_with_offers(state, model) {
         doc.text(TextRole::Dim, &input.title);

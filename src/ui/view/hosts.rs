@@ -26,8 +26,10 @@ type Cell = (String, TextRole);
 /// The hosts that the runbook uses.
 pub fn table_hosts(state: &State) -> Vec<HostName> {
     let groups = state.runbook().needs.groups.keys();
+    let mut seen = std::collections::BTreeSet::new();
     groups
         .flat_map(|group| state.inventory().hosts_of(group))
+        .filter(|host| seen.insert(host.clone()))
         .collect()
 }
 
@@ -178,8 +180,8 @@ fn service_cell(scene: Scene<'_>, host: &HostName, answers: Option<bool>) -> Cel
 fn column_value(state: &State, column: &HostColumn, host: &HostName) -> Option<String> {
     state
         .inventory()
-        .host(host)
-        .filter(|(group, ..)| **group == column.on)?;
+        .groups_of(host)
+        .find(|group| **group == column.on)?;
     let counts = |id| {
         let (step, model) = model::step(state, id)?;
         let excluded_at = state.exclusion(host).map(|excluded| excluded.at.utc_ms);

@@ -142,6 +142,9 @@ impl KeyHints<'_> {
     fn hint(&self, binding: &Binding) -> String {
         let Self { scene, context, .. } = *self;
         let Scene { situation, ui, .. } = scene;
+        let is_manual = scene
+            .shown_step()
+            .is_some_and(|(_, model)| model.is_manual());
         let label = match binding.intent {
             Intent::ExcludeHost if let Some(label) = exclusion::key_label(situation, ui) => {
                 return format!("[{}] {label}", binding.key_name());
@@ -167,6 +170,9 @@ impl KeyHints<'_> {
                     None => "continue",
                 }
             }
+            Intent::Activate if is_manual && step_keys::enter_runs_step(situation, ui) => "done",
+            Intent::Run if is_manual => "done",
+            Intent::Submit if is_manual && ui.is_confirming_run() => "it is done",
             Intent::Activate if step_keys::enter_runs_step(situation, ui) => "run",
             Intent::Pause if situation.state.is_paused => "continue",
             // A question may have come up while the engineer was reading.

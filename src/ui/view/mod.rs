@@ -28,4 +28,6 @@ pub use meanwhile::meanwhile_text;
 pub use offers::offers_text;
 pub use progress::awaited_check;
 pub use screen::{Scene, StaticInfo, draw};
-pub use step_page::{answer_text, page_text, row_text, write_confirmation, write_manual_commands};
+pub use step_page::{
+    answer_text, instructions_text, page_text, row_text, write_confirmation, write_manual_commands,
+};

@@ -251,6 +251,13 @@ fn write_next(scene: Scene<'_>, doc: &mut Doc, step: &StepState, model: &Step) {
         "r"
     };
     match step.status {
+        StepStatus::Ready if model.is_manual() && steps_confirmed_with(state, model).is_empty() => {
+            doc.labelled(
+                NEXT,
+                TextRole::Strong,
+                &format!("do it yourself, then press {key}"),
+            );
+        }
         StepStatus::Ready if model.danger > Danger::Reads => {
             doc.labelled(
                 NEXT,

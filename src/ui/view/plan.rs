@@ -15,7 +15,7 @@ pub fn write_page(scene: Scene<'_>, doc: &mut Doc) {
     let state = scene.state();
     let runbook = state.runbook();
     doc.text(TextRole::Strong, &runbook.title);
-    doc.text(TextRole::Plain, runbook.summary.trim_end());
+    doc.optional_fact("", runbook.summary.trim_end());
     doc.gap();
     let mode = messages::mode_sentence(state.session.opened.mode, state.inventory().practice);
     doc.labelled(
@@ -61,7 +61,11 @@ pub fn write_page(scene: Scene<'_>, doc: &mut Doc) {
     doc.gap();
     doc.text(
         TextRole::Dim,
-        "the plan (until you start, Firstlight writes only its lock on the hosts)",
+        if state.inventory().groups.is_empty() {
+            "the plan"
+        } else {
+            "the plan (until you start, Firstlight writes only its lock on the hosts)"
+        },
     );
     if !runbook.outline.is_empty() {
         for section in crate::checklist::sections(state, scene.situation.now) {

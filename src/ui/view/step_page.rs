@@ -9,7 +9,7 @@ use crate::{
     model::{self, NAMED_HOSTS_MAX, PageItem, ago},
     theme::TextRole,
 };
-use runbook::model::{Confirm, Danger, HostName, Input, LOCAL, Step, StepId, UndoPolicy};
+use runbook::model::{Confirm, Danger, HostName, Input, LOCAL, Step, StepId, Target, UndoPolicy};
 use session::{
     CloseReason, Finding, RecordedAnswer, RenderContext, RowStatus, State, StepDisplayStatus,
     StepRow, StepState, StepStatus, display_status, gate_view,
@@ -30,8 +30,10 @@ pub fn write_page(scene: Scene<'_>, doc: &mut Doc) {
             write_explanation(state, doc, step, model);
         } else {
             write_explanation(state, doc, step, model);
-            // A question is not asked for each host.
-            if !model.is_question_only() {
+            // A question is not asked for each host, and a person may need none.
+            let has_no_host =
+                model.is_manual() && model.on == Target::Local && model.gates.is_empty();
+            if !model.is_question_only() && !has_no_host {
                 write_rows(scene, doc, step, model);
             }
             write_planned_checks(state, doc, model);
@@ -70,8 +72,8 @@ pub fn write_page(scene: Scene<'_>, doc: &mut Doc) {
 /// A whole step as text of this width: why, what to expect, and every command.
 pub fn page_text(state: &State, id: &StepId, width: u16) -> String {
     Doc::render_text(width, |doc| {
-        if let Some(model) = state.runbook_step(id) {
-            doc.fact(
+        if let Some(model) = state.runbook_step(id).filter(|model| !model.is_manual()) {
+            doc.optional_fact(
                 "why     ",
                 RenderContext::local(state).display(&model.why).trim_end(),
             );
@@ -96,12 +98,21 @@ pub fn write_confirmation(state: &State, id: &StepId, doc: &mut Doc) {
     {
         doc.text(TextRole::Bad, &away);
     }
-    doc.fact(
+    // It can be a warning, and line mode shows only this page.
+    if model.is_manual() {
+        doc.optional_fact(
+            "why     ",
+            RenderContext::local(state).display(&model.why).trim_end(),
+        );
+    }
+    doc.optional_fact(
         "expect  ",
         &RenderContext::local(state).display(&model.expect),
     );
     if model.danger == Danger::Reads && model.actions.is_empty() {
         doc.fact("undo    ", "not needed: this only records your answer");
+    } else if model.is_manual() && model.undo.why_not_undone() == Some(runbook::CHANGES_NOTHING) {
+        doc.fact("undo    ", "by hand");
     } else {
         write_missing_undo(doc, "undo    ", &model.undo);
     }
@@ -196,6 +207,7 @@ pub fn build_header(scene: Scene<'_>, width: u16) -> Doc {
     let (symbol, word, role) = scene.theme.condition(display_status(state, step, now));
     let confirm = match model.confirm {
         Confirm::None => "",
+        Confirm::Key if model.is_manual() => ", by hand",
         Confirm::Key if !model::needs_confirmation(state, model) => ", waits for r",
         Confirm::Key => ", asks first",
         Confirm::Phrase(_) => ", asks for a phrase",
@@ -261,8 +273,8 @@ fn danger_role(danger: Danger) -> TextRole {
 /// Adds the purpose of a step, its questions and its commands.
 fn write_explanation(state: &State, doc: &mut Doc, step: &StepState, model: &Step) {
     let context = RenderContext::local(state);
-    doc.fact("why    ", context.display(&model.why).trim_end());
-    doc.fact("expect ", context.display(&model.expect).trim_end());
+    doc.optional_fact("why    ", context.display(&model.why).trim_end());
+    doc.optional_fact("expect ", context.display(&model.expect).trim_end());
     doc.gap();
     write_checklist(state, doc, step, model);
     for input in state.questions_of(model) {
@@ -327,11 +339,26 @@ fn write_commands(state: &State, doc: &mut Doc, step: &StepState, model: &Step) 
 
 /// Lists the tasks of the engineer in a step without actions.
 pub fn write_manual_work(state: &State, doc: &mut Doc, model: &Step) {
-    if !model.is_question_only() && model.confirm != Confirm::None {
+    // The page of a decision says everything that is needed for its answer.
+    let explains_answer = model.decision.is_none() && !model.by_hand.0.is_empty();
+    if model.is_manual()
+        || model.confirm != Confirm::None && (!model.is_question_only() || explains_answer)
+    {
         doc.text(TextRole::Dim, "do this yourself");
         write_manual_commands(doc, "  ", &model::manual_commands(state, &model.id, None));
         doc.gap();
     }
+}
+
+/// The instructions of a step that a person does, for a log. Empty for other steps.
+pub fn instructions_text(state: &State, id: &StepId) -> String {
+    let text = Doc::render_text(u16::MAX, |doc| {
+        if state.runbook_step(id).is_some_and(Step::is_manual) {
+            doc.text(TextRole::Dim, "for a person; Firstlight runs none of this:");
+            write_manual_commands(doc, "", &model::manual_commands(state, id, None));
+        }
+    });
+    text.lines().map(|line| format!("   {line}\n")).collect()
 }
 
 /// Adds commands to type, each group below the names of its hosts.

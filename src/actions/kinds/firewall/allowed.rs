@@ -124,7 +124,22 @@ pub async fn build_allow_list(
         ));
     };
     let mut candidates: Vec<(String, String)> = Vec::new();
-    for peer in &group.hosts {
+    let peers: Vec<_> = match context
+        .earlier_outputs
+        .get(&session::PEERS_REGISTER.into())
+        .filter(|peers| !peers.is_empty())
+    {
+        Some(peers) => inventory
+            .all_hosts()
+            .filter_map(|peer| Some((peer, peers.get(&peer.name)?.as_str()?)))
+            .collect(),
+        None => group
+            .hosts
+            .iter()
+            .map(|peer| (peer, group_name.as_str()))
+            .collect(),
+    };
+    for (peer, group_name) in peers {
         let Some(peer_address) = inventory.host_text(&peer.name, peers_var) else {
             return refused(format!("host {} has no variable `{peers_var}`", peer.name));
         };

@@ -1,0 +1,100 @@
+//! Writes a procedure on one page, in the order in which it runs: its phases, the items of its checklist, its
+//! decisions, its changes and its branches.
+
+use super::{
+    inventory::Inventory,
+    model::{Danger, Runbook, Step},
+    plan::{KnownValues, RowContext},
+};
+use text::{clean, wrap_hanging};
+
+/// Leaves room for the mark of a comment on a line of 80 columns.
+const WIDTH: usize = 78;
+/// The column of the steps, next to the items of the checklist.
+const STEP_COLUMN: usize = 26;
+const LEGEND: &str = "- reads   ? you decide   * changes   ! replaces or deletes data\n(…) only if needed   [exit] the procedure can end here";
+
+/// Returns the outline. It leaves out the steps that cannot run with this inventory and in this mode.
+pub fn outline(runbook: &Runbook, inventory: Option<&Inventory>, known: &KnownValues) -> String {
+    let context = RowContext::new(runbook, inventory, known);
+    let column = if runbook.outline.is_empty() {
+        2
+    } else {
+        STEP_COLUMN
+    };
+    let indent = " ".repeat(column + 2);
+    let mut lines = wrap_hanging("", "", &runbook.title, WIDTH);
+    lines.extend([LEGEND.to_owned(), String::new()]);
+    for (number, phase) in (1..).zip(&runbook.phases) {
+        let always = if phase.always {
+            ", also after an abort or an early end"
+        } else {
+            ""
+        };
+        lines.extend(wrap_hanging(
+            &format!("{number} "),
+            "  ",
+            &format!("{}{always}", phase.title),
+            WIDTH,
+        ));
+        // An item shares its line with the first text that follows it.
+        let mut label: Option<String> = None;
+        for step in &phase.steps {
+            let mut texts = Vec::new();
+            let mut items = runbook.outline.iter().flat_map(|section| &section.items);
+            if let Some(item) = items.find(|item| item.from == step.id) {
+                lines.extend(label.replace(format!("  {}", item.title)));
+                lines.extend(label.take_if(|label| label.chars().count() >= column));
+                texts.extend(
+                    item.when
+                        .as_ref()
+                        .map(|when| format!("branch: {}", context.describe_condition(when))),
+                );
+            }
+            let applies = step
+                .when
+                .as_ref()
+                .map_or(Some(true), |when| context.evaluate(when));
+            let is_notable = mark(step) != '-'
+                || step.ends.is_some()
+                || step.is_manual()
+                || phase.serves && phase.steps.first() == Some(step);
+            if applies != Some(false) && (is_notable || runbook.outline.is_empty()) {
+                texts.push(describe(step, applies));
+            }
+            for text in texts {
+                let lead = format!("{:column$}", label.take().unwrap_or_default());
+                lines.extend(wrap_hanging(&lead, &indent, &text, WIDTH));
+            }
+        }
+        lines.extend(label);
+    }
+    clean::text(&(lines.join("\n") + "\n"))
+}
+
+fn mark(step: &Step) -> char {
+    match step.danger {
+        Danger::Destroys | Danger::PointOfNoReturn => '!',
+        Danger::Changes => '*',
+        Danger::Reads
+            if step.decision.is_none() && step.inputs.is_empty() && step.checklist.is_empty() =>
+        {
+            '-'
+        }
+        Danger::Reads => '?',
+    }
+}
+
+fn describe(step: &Step, applies: Option<bool>) -> String {
+    let (open, close) = applies.map_or(("(", ")"), |_| ("", ""));
+    let notes = [
+        (step.is_manual(), " [by hand]"),
+        (step.danger == Danger::PointOfNoReturn, " [NO UNDO]"),
+        (step.ends.is_some(), " [exit]"),
+    ];
+    let notes: String = notes
+        .into_iter()
+        .filter_map(|(applies, note)| applies.then_some(note))
+        .collect();
+    format!("{} {open}{}{close}{notes}", mark(step), step.title)
+}
