@@ -11,7 +11,7 @@ title: A checklist
 phases:
   - title: Work
     steps:
-      - { title: Stop, why: Not during a backup, by_hand: systemctl stop shop }
+      - { title: Stop, why: Not during a backup, by_hand: systemctl stop shop, gates: [files: { exists: { path: /off } }] }
       - { title: Find, by_hand: cat leader, danger: reads, inputs: [{ id: leader, title: Leader, type: text }] }
 ";
 
@@ -39,6 +39,8 @@ fn a_person_sees_the_instructions_and_says_when_the_work_is_done() {
     fixture.enter();
     fixture.assert_shows("Have you done this step?");
     fixture.enter();
+    fixture.assert_shows("is your work complete?");
+    fixture.settle();
     assert_eq!(fixture.status("find"), StepStatus::Ready);
     fixture.assert_shows("cat leader");
     let abort = crate::abandon_text(&fixture.state, 200);

@@ -171,6 +171,7 @@ fn write_blockers(scene: Scene<'_>, doc: &mut Doc, step: &StepState, model: &Ste
         let hint = match all_wait {
             false => "",
             true if step.is_unconfirmed(model) => &format!("; {NOT_BY_HAND}"),
+            true if model.is_manual() => "; is your work complete?",
             true => "; nothing to do for you",
         };
         doc.labelled(
