@@ -1,5 +1,5 @@
 # Replaces one etcd member whose data is lost or corrupt, while the others still have a quorum. For etcd 3.4 to 3.6. If there is no
-# quorum, use `etcd-restore`.
+# quorum, use `etcd-restore`. It also adds a host of the inventory that a restore has left out.
 format: 1
 id: etcd-replace-member
 title: Replace a member of etcd
@@ -16,29 +16,8 @@ needs:
     members:
       vars: [member, client, data_dir, settings_file, ca_file, cert_file, key_file]
       optional: [wal_dir, login_file]
+      remain: "2"
   services: [etcd]
-
-commands:
-  # Runs a function of the script. By default this is `member`, which reports the state of the member. With WANT, `member` succeeds only
-  # if the member is up and has this revision or a later one.
-  etcd:
-    script: etcd.sh
-    args: [member]
-    env:
-      CA: "{{ host.ca_file }}"
-      CERT: "{{ host.cert_file }}"
-      KEY: "{{ host.key_file }}"
-      LOGIN: "{{ host.login_file }}"
-      HOST: "{{ host.name }}"
-      CLIENT: "{{ host.client }}"
-      MEMBER: "{{ host.member }}"
-      ALL: "{{ hosts.members.member }}"
-      DATA: "{{ host.data_dir }}"
-      WAL: "{{ host.wal_dir }}"
-      WANT: ""
-    reads: true
-    capture: json
-    prints: [seen, state, leader, well, gone, data, revision, keys, version, needed, size]
 
 outline:
   - title: Prepare
@@ -71,25 +50,22 @@ phases:
         by_hand: etcdctl --endpoints {{ host.client }} endpoint status -w table
         on: members
         danger: reads
-        timeout: 100s
+        timeout: 3min
         do:
-          - command: { use: etcd }
+          - etcd_member: { state: {} }
             register: member
 
       - id: seen
-        title: Count the members with a leader
+        title: Compare the members
         why: etcd needs a quorum to remove and add members.
-        expect: More than half of the members. If there are fewer, this procedure ends here, and you need etcd-restore.
-        by_hand: count them
+        expect: A cluster that has a leader. Otherwise this procedure ends here, and you need etcd-restore.
+        by_hand: etcdctl --endpoints {{ hosts.members.client }} endpoint status -w fields; member list; endpoint hashkv
         danger: reads
         do:
-          - tally:
-              found: member
-              count: { with_a_leader: { leader: "yes" }, without: { well: "no" } }
-              most: revision
+          - etcd_diagnosis: { among: members, members: member }
             register: seen
         ends:
-          when: { text: "{{ outputs.seen.with_a_leader }}", less_than: "{{ outputs.seen.majority }}" }
+          when: { text: "{{ outputs.seen.quorum }}", is: "no" }
           outcome: >-
             nothing was changed: only {{ outputs.seen.with_a_leader }} of {{ outputs.seen.hosts }} members have a leader, which is no
             quorum. To restore the cluster, run: firstlight start etcd-restore
@@ -98,14 +74,12 @@ phases:
         title: Choose the member to replace
         why: Its data is renamed and kept. It then copies all data from the others.
         expect: >-
-          The member without a leader, or with the alarm CORRUPT. If only its network or its host is broken, repair that instead.
+          The member without a leader, or whose data differs. If only its network or its host is broken, repair that instead.
         by_hand: read the log of the member
         decision:
-          headline: >-
-            {{ outputs.seen.with_a_leader }} of {{ outputs.seen.hosts }} members have a leader. Not healthy:
-            {{ outputs.seen.without_on }}
+          headline: "{{ outputs.seen.headline }}"
           means: One member is removed and added again. The others stay up.
-          table: { from: seen, list: rows, show: [host, state, revision] }
+          table: { from: seen, list: rows, show: [host, state, data, revision] }
         danger: reads
         confirm: key
         inputs:
@@ -113,7 +87,7 @@ phases:
             title: Which member do you want to replace?
             type: host
             group: members
-            default: "{{ outputs.seen.without_on }}"
+            default: "{{ outputs.seen.suspect }}"
 
       - id: entry
         title: Find its data and settings
@@ -123,11 +97,7 @@ phases:
         on: { host: "{{ inputs.lost }}" }
         danger: reads
         do:
-          - command:
-              use: etcd
-              args: [entry]
-              env: { SETTINGS: "{{ host.settings_file }}" }
-              prints: [seen, member, client, there, apart, list]
+          - etcd_replace: { settings: {} }
             register: lost
 
       - id: others
@@ -136,44 +106,11 @@ phases:
           If another member is down too, the cluster can lose its quorum, or etcd refuses to add the member again. Firstlight checks
           every member in etcd's own list, also those that are not in the inventory.
         expect: Every other voting member has a leader.
-        by_hand: etcdctl --endpoints {{ host.client }} member list; endpoint status --cluster -w table
-        on: members
+        by_hand: etcdctl --endpoints {{ hosts.members.client }} member list; endpoint status --cluster -w table
         danger: reads
         timeout: 100s
         do:
-          - command:
-              use: etcd
-              args: [others]
-              env:
-                CLIENTS: "{{ hosts.members.client }}"
-                LOST: "{{ outputs.lost.member }}"
-                LOST_CLIENT: "{{ outputs.lost.client }}"
-                LIST: "{{ outputs.lost.list }}"
-              prints: [seen, able, rank]
-            register: other
-
-      - id: helper
-        title: Choose the member that removes and adds it
-        why: The commands must go to a member that is up, not to the one that is replaced.
-        expect: Any of the other members.
-        by_hand: use any other member that has a leader
-        danger: reads
-        do:
-          - tally: { found: other, count: { able: { able: "yes" } }, most: rank }
-            register: helper
-        ends:
-          when: { text: "{{ outputs.helper.able }}", less_than: "1" }
-          outcome: "nothing was changed: no other member answers"
-
-      - id: names
-        title: Get the list of members for --initial-cluster
-        why: A new member can only join if it is started with the name and peer address of every member.
-        expect: The same list that etcdctl member add prints.
-        by_hand: etcdctl --endpoints {{ host.client }} member list
-        on: { host: "{{ outputs.helper.best }}" }
-        danger: reads
-        do:
-          - command: { use: etcd, args: [names], env: { LOST: "{{ outputs.lost.member }}" }, prints: [seen, cluster] }
+          - etcd_replace: { possible: { among: members, host: "{{ inputs.lost }}" } }
             register: names
 
   - id: replace
@@ -229,7 +166,7 @@ phases:
         danger: reads
         confirm: none
         do:
-          - command: { use: etcd, args: [settings], env: { SETTINGS: "{{ host.settings_file }}" }, prints: [seen, file] }
+          - etcd_replace: { settings: {} }
             register: settings
 
       - id: settings
@@ -285,7 +222,7 @@ phases:
         expect: etcd lists it as unstarted.
         by_hand: >-
           etcdctl --endpoints {{ host.client }} member list; member remove ID; member add {{ inputs.lost }} --peer-urls=ADDRESS
-        on: { host: "{{ outputs.helper.best }}" }
+        on: { host: "{{ outputs.names.helper }}" }
         danger: changes
         confirm: key
         with: stop
@@ -293,15 +230,9 @@ phases:
         undo: { none: "its old data has an ID that the cluster no longer accepts; start it without data, and it joins" }
         settles: [aside, settings]
         do:
-          - command:
-              use: etcd
-              args: [rejoin]
-              env: { LOST: "{{ outputs.lost.member }}" }
-              reads: false
-              capture: nothing
-              prints: []
+          - etcd_replace: { rejoin: { member: "{{ outputs.lost.member }}", learner: "{{ outputs.names.learner }}" } }
         gates:
-          - command: { use: etcd, env: { WANT: "1" } }
+          - etcd_member: { up: {} }
             say: the other members have a leader
 
       - id: start
@@ -320,10 +251,29 @@ phases:
         do:
           - service: { start: etcd }
         gates:
-          - command: { use: etcd, env: { WANT: "1" } }
+          - etcd_member: { up: {} }
             say: it is up, and follows the leader
             stable_for: 2s
             within: 5min
+
+      - id: promote
+        title: Give it a vote
+        why: It joined as a learner, because the cluster would have had no quorum while it copied the data.
+        expect: etcd lists it as a full member.
+        by_hand: etcdctl --endpoints {{ host.client }} member list; member promote ID
+        on: { host: "{{ outputs.names.helper }}" }
+        when: { text: "{{ outputs.names.promote }}", is: "yes" }
+        danger: changes
+        confirm: key
+        with: stop
+        idempotent: true
+        timeout: 5min
+        undo: { unneeded: "the member is supposed to vote" }
+        do:
+          - etcd_replace: { promote: { member: "{{ outputs.lost.member }}" } }
+        gates:
+          - etcd_member: { up: {} }
+            say: the cluster has its quorum
 
   - id: end
     title: Final check
@@ -339,6 +289,21 @@ phases:
         confirm: none
         may_skip: true
         gates:
-          - command: { use: etcd, env: { WANT: "1" } }
+          - etcd_member: { up: { among: members } }
             say: it is up
             within: 30s
+
+      - id: kubernetes
+        title: Check that Kubernetes is up
+        why: etcd can be up while the API server cannot use its data, for example without the right encryption key.
+        expect: Every API server on these hosts is ready.
+        by_hand: kubectl get --raw '/readyz?verbose'
+        on: members
+        when: { all: [{ text: "{{ outputs.seen.api_servers }}", known: true }, { text: "{{ outputs.seen.api_servers }}", at_least: "1" }] }
+        danger: reads
+        confirm: none
+        may_skip: true
+        gates:
+          - kubernetes_ready: {}
+            say: Kubernetes is ready
+            within: 3min

@@ -27,37 +27,15 @@ needs:
     members:
       vars: [member, client, data_dir, snapshots, ca_file, cert_file, key_file]
       optional: [wal_dir, login_file]
-      remain: majority
+      remain: "1"
   services: [etcd]
-
-commands:
-  # Runs a function of the script. By default this is `member`, which reports the state of the member. With WANT, `member` succeeds only
-  # if the member is up and has this revision or a later one.
-  etcd:
-    script: etcd.sh
-    args: [member]
-    env:
-      CA: "{{ host.ca_file }}"
-      CERT: "{{ host.cert_file }}"
-      KEY: "{{ host.key_file }}"
-      LOGIN: "{{ host.login_file }}"
-      HOST: "{{ host.name }}"
-      CLIENT: "{{ host.client }}"
-      MEMBER: "{{ host.member }}"
-      ALL: "{{ hosts.members.member }}"
-      DATA: "{{ host.data_dir }}"
-      WAL: "{{ host.wal_dir }}"
-      WANT: ""
-    reads: true
-    capture: json
-    prints: [seen, state, leader, well, gone, data, revision, keys, version, needed, size]
 
 outline:
   - title: Prepare
     items:
       - { title: Look at the cluster, from: members }
       - { title: Decide what to do, from: decide }
-      - { title: Stop the members, from: tools }
+      - { title: Stop the members, from: stop }
   - title: Assess the damage
     items:
       - { title: Read what is left, from: survivors }
@@ -92,18 +70,16 @@ phases:
       - id: members
         title: Check every member
         why: >-
-          A member that answers without a leader is running, but the cluster has no quorum. If a member is stopped, Firstlight reads
-          the database on its disk.
-        expect: >-
-          For each member, whether it has a leader and whether it has its data. If a large member is running but does not answer, its
-          data is unknown until it is stopped.
+          A member that answers without a leader is running, but the cluster has no quorum. If a member does not answer, Firstlight
+          reads its database and its write-ahead log.
+        expect: For each member, whether it has a leader, and whether it can start with its data.
         by_hand: etcdctl --endpoints {{ host.client }} endpoint status -w table; ls -l {{ host.data_dir }}/member/snap/db
         on: members
         danger: reads
         confirm: none
-        timeout: 100s
+        timeout: 3min
         do:
-          - command: { use: etcd }
+          - etcd_member: { state: {} }
             register: member
 
       - id: programs
@@ -117,42 +93,31 @@ phases:
         danger: reads
         confirm: none
         gates:
-          - command: { use: etcd, args: [restores], prints: [seen] }
+          - etcd_restore: { possible: {} }
             say: a program can restore a snapshot
 
       - id: seen
-        title: Count the members with a leader, and those with data
-        why: etcd needs a quorum, which is more than half of its members, to elect a leader and to accept writes.
-        expect: If there is a quorum, you do not need a restore. Replace a member that lost its data instead.
-        by_hand: count them, also those that cannot be reached
+        title: Compare the members
+        why: Members can look healthy, and still belong to different clusters or have different data.
+        expect: One cluster id, one list of members, and one hash.
+        by_hand: etcdctl --endpoints {{ hosts.members.client }} endpoint status -w fields; member list; endpoint hashkv
         danger: reads
         confirm: none
         do:
-          - tally:
-              found: member
-              count:
-                with_a_leader: { leader: "yes" }
-                with_their_data: { data: "yes" }
-                perhaps_with_data: { gone: "no" }
-              most: revision
+          - etcd_diagnosis: { among: members, members: member }
             register: seen
-          - tally: { found: member, most: needed }
-            register: etcd
-          - tally: { found: member, most: size }
-            register: size
 
       - id: snapshots
-        title: Find the snapshots
-        why: If no member has its data, a restore needs a snapshot that can be read.
-        expect: The number of snapshots on each host, and the newest revision.
-        by_hand: ls -l {{ host.snapshots }}; etcdctl snapshot status FILE -w table
-        on: members
+        title: Read the snapshots
+        why: Before anything is stopped, you need to know whose snapshots they are, and what each one would lose.
+        expect: The number of snapshots, and the files that cannot be restored.
+        by_hand: firstlight backup list --cluster {{ cluster.name }}
         danger: reads
         confirm: none
         may_skip: true
         timeout: 20min
         do:
-          - command: { use: etcd, args: [sources], env: { SNAPSHOTS: "{{ host.snapshots }}", HAD: "" }, prints: [seen, files, some] }
+          - etcd_sources: { among: members, members: seen }
             register: early
 
       - id: something
@@ -175,58 +140,62 @@ phases:
             nothing was changed: no member has its data, and no snapshot can be read. Copy an unpacked snapshot to the snapshot
             directory of any member, and start again
 
+      - id: diagnosis
+        title: Find out what the cluster needs
+        why: A restore can lose writes. Often it is enough to start a member, or to replace one.
+        expect: What is wrong, and the way on.
+        by_hand: use the table in firstlight manual etcd
+        danger: reads
+        confirm: none
+        do:
+          - etcd_diagnosis: { among: members, members: seen, sources: early }
+            register: diagnosis
+
       - id: decide
         title: Decide whether to restore
-        why: >-
-          Members with a leader: {{ outputs.seen.with_a_leader }} of {{ outputs.seen.hosts }}. Members with data:
-          {{ outputs.seen.with_their_data }}. A quorum needs {{ outputs.etcd.most }}. If enough members have their data, start them or
-          repair the network between them: then nothing is lost. A restore can lose writes.
-        expect: >-
-          If you restore, Firstlight stops every member and then shows what can be restored. If you stop here, nothing is changed.
+        why: "{{ outputs.diagnosis.headline }}. {{ outputs.diagnosis.advice }}"
+        expect: The next page shows what each restore would lose. Nothing is changed until you type the phrase there.
         by_hand: decide, and write down why
         decision:
-          headline: >-
-            Members that see a leader: {{ outputs.seen.with_a_leader }} of {{ outputs.seen.hosts }}. Members that have their
-            data: {{ outputs.seen.with_their_data }}
-          means: "A quorum needs {{ outputs.etcd.most }} members. Nothing has been changed."
-          table: { from: seen, list: rows, show: [host, state, data, revision, keys] }
-          evidence: [{ step: snapshots, as: snapshots }]
+          headline: "{{ outputs.diagnosis.headline }}"
+          means: "{{ outputs.diagnosis.advice }}"
+          table: { from: diagnosis, list: rows, show: [host, state, data, revision, keys] }
+          evidence: [{ step: snapshots, as: files }]
         danger: reads
         confirm: key
         inputs:
           - id: course
             title: What now?
-            help: >-
-              If a majority has its data, start those members, or repair the network between them. If the cluster has a leader and one
-              member lost its data, replace that member: firstlight start etcd-replace-member.
             type: choice
             choices:
               - choice: restore
                 shown: stop and restore
-                means: stops every member, then asks what to restore
-                # Members that lost their data can elect a leader and serve an empty cluster.
-                advised:
-                  any:
-                    - mode: training
-                    - { text: "{{ outputs.seen.perhaps_with_data }}", less_than: "1" }
-                    - all:
-                        - { text: "{{ outputs.seen.with_a_leader }}", less_than: "{{ outputs.seen.majority }}" }
-                        - { text: "{{ outputs.seen.perhaps_with_data }}", less_than: "{{ outputs.etcd.most }}" }
+                means: first shows what each file would lose
+                advised: { any: [{ mode: training }, { text: "{{ outputs.diagnosis.course }}", is: restore }] }
               - choice: leave it
                 shown: do not restore
-                means: changes nothing; repair or start the members yourself
-                advised:
-                  all:
-                    - { text: "{{ outputs.seen.perhaps_with_data }}", at_least: "1" }
-                    - any:
-                        - { text: "{{ outputs.seen.with_a_leader }}", at_least: "{{ outputs.seen.majority }}" }
-                        - { text: "{{ outputs.seen.perhaps_with_data }}", at_least: "{{ outputs.etcd.most }}" }
+                means: "{{ outputs.diagnosis.instead }}"
+                advised: { text: "{{ outputs.diagnosis.course }}", is: [nothing, repair, replace] }
             default: restore
         ends:
           when: { text: "{{ inputs.course }}", is: leave it }
           outcome: >-
             stopped by you, nothing was changed: {{ outputs.seen.with_a_leader }} of {{ outputs.seen.hosts }} members with a leader,
             {{ outputs.seen.with_their_data }} with data
+
+      - id: can-start
+        title: Check that the members can start again
+        why: An expired certificate, or a leftover --force-new-cluster, also breaks the restored cluster.
+        expect: Neither of them, on any host.
+        by_hand: openssl x509 -noout -enddate -in FILE, for each certificate; search the settings for force-new-cluster
+        on: members
+        danger: reads
+        confirm: none
+        may_skip: true
+        gates:
+          - etcd_member: { can_start: {} }
+            say: its settings let it start
+            within: 10s
 
       - id: room
         title: Check the free disk space
@@ -238,47 +207,33 @@ phases:
         confirm: none
         may_skip: true
         do:
-          - command: { use: etcd, args: [room], env: { SIZE: "{{ outputs.size.most }}" }, prints: [seen] }
+          - etcd_restore: { room: { size: "{{ outputs.seen.size }}" } }
 
   - id: stop
     title: Stop
     steps:
-      - id: tools
-        title: Keep etcd's programs available
-        why: If etcd runs in a container, its programs can be gone when it is stopped.
-        expect: A copy next to the data. Programs that are installed on the host are not copied.
-        by_hand: copy etcd, etcdctl and etcdutl out of the container, unless they are installed
-        on: members
-        danger: changes
-        confirm: key
-        with: begin
-        idempotent: true
-        undo:
-          - files: { remove: { path: "{{ host.data_dir }}.tools" } }
-        do:
-          - command: { use: etcd, args: [tools], reads: false, prints: [seen] }
-        gates:
-          - command: { use: etcd, args: [restores], prints: [seen] }
-            say: a program can restore a snapshot
-
       - id: stop
         title: Stop every member
         why: >-
           Members without data can elect a leader among themselves and serve an empty cluster. And the last writes of a member can only
           be read when it is stopped.
-        expect: No etcd process is left, and none starts again.
+        expect: No etcd process is left, and none starts again. If etcd runs in a container, its programs are copied to the host first.
         by_hand: "{{ service.etcd.stop }}"
         on: members
         decision:
           headline: Stop every member of {{ cluster.name }}
-          means: Until the restore is finished, nobody can read or write. After the stop, you choose what to restore.
+          means: Until the restore is finished, nobody can read or write. After the stop, you choose one of these.
+          costs: "{{ outputs.diagnosis.shrinks }}"
+          table: { from: early, list: files, show: [file, age, brings_back, removes, sets_back] }
         danger: changes
         confirm: { type: "stop {{ cluster.name }}" }
         idempotent: true
         on_return: >-
-          Before you start its etcd, rename {{ host.data_dir }}. Then run etcdctl member remove and member add, and start it with
-          --initial-cluster-state existing
+          Do not let its etcd start with the old data. Add it to the new cluster: firstlight start etcd-replace-member --cluster
+          {{ cluster.name }}
         do:
+          - etcd_restore: { keep_programs: { beside: "{{ host.data_dir }}" } }
+            when: { text: "{{ outputs.member.in_image }}", is: "yes" }
           - service: { stop: etcd }
         gates:
           - process: { absent: etcd }
@@ -323,45 +278,25 @@ phases:
           - process: { absent: etcd }
         undo:
           - files: { remove: { path: "{{ host.data_dir }}.survived.db" } }
-          - files: { remove: { path: "{{ host.data_dir }}.survived.db.keys" } }
+          - files: { remove: { path: "{{ host.data_dir }}.tools" } }
+            when: { text: "{{ outputs.member.in_image }}", is: "yes" }
         do:
-          - command:
-              use: etcd
-              args: [survivor]
-              env: { HAD: "{{ outputs.member.data }}" }
-              reads: false
-              prints: [seen, apart, revision]
+          - etcd_restore: { save_data: { had: "{{ outputs.member.data }}" } }
             register: survivor
         gates:
           - process: { absent: etcd }
             say: the member itself was not started
 
-      - id: last
-        title: Find the last revision
-        why: It shows how much each snapshot lacks.
-        expect: The highest revision of all members.
-        by_hand: compare the revisions
-        danger: reads
-        confirm: none
-        do:
-          - tally: { found: survivor, most: revision }
-            register: last
-
       - id: found
         title: List the data and snapshots that can be restored
-        why: The higher the revision, the less is lost.
+        why: Nobody writes any more, so this comparison is final.
         expect: At least one entry.
-        by_hand: etcdctl snapshot status FILE -w table, for each
-        on: members
+        by_hand: firstlight backup diff SNAPSHOT DATA_DIR.survived.db, for each
         danger: reads
         confirm: none
         timeout: 20min
         do:
-          - command:
-              use: etcd
-              args: [sources]
-              env: { SNAPSHOTS: "{{ host.snapshots }}", HAD: "{{ outputs.seen.most }} {{ outputs.last.most }}" }
-              prints: [seen, files, some]
+          - etcd_sources: { among: members, members: seen, saved: survivor }
             register: found
 
   - id: restore
@@ -369,15 +304,14 @@ phases:
     steps:
       - id: choose
         title: Choose what to restore
-        why: Every member gets the same file. The list begins with the highest revision, which loses the least.
+        why: Every member gets the same file. The list begins with the newest data of this cluster.
         expect: >-
           The data of a member has every write that the cluster confirmed, except perhaps those of the last tenth of a second. A snapshot
           lacks every change that was made after it.
-        by_hand: compare the revisions, and use the highest
+        by_hand: use the newest file that has what you need
         decision:
           headline: What do you want to restore to {{ cluster.name }}?
-          means: >-
-            “lacks” is the number of revisions that you LOSE: every change that was made later. The old data is renamed and kept.
+          means: The numbers count objects or keys. The old data is renamed and kept.
         danger: reads
         confirm: key
         inputs:
@@ -387,7 +321,7 @@ phases:
             from: found
             list: files
             value: id
-            show: [what, host, revision, lacks, keys, written]
+            show: [file, age, brings_back, removes, sets_back]
             default: first
 
       - id: copy
@@ -436,6 +370,17 @@ phases:
           - files: { exists: { path: "{{ outputs.aside.to }}" } }
             say: the old data is kept
 
+      - id: founders
+        title: List the members of the new cluster
+        why: An excluded host is not among them. Otherwise the others could lack a quorum.
+        expect: The hosts that take part.
+        by_hand: remove the excluded hosts from {{ hosts.members.member }}
+        danger: reads
+        confirm: none
+        do:
+          - etcd_restore: { members: { among: members } }
+            register: founders
+
       - id: restore
         title: Restore the data of every member
         why: >-
@@ -443,7 +388,8 @@ phases:
           old ones. Clients that watch for changes, such as Kubernetes, then read everything again instead of missing changes.
         expect: A database and a write-ahead log in the directory of the member.
         by_hand: >-
-          etcdutl snapshot restore {{ host.data_dir }}.restore.db --initial-cluster {{ hosts.members.member }}
+          etcdutl snapshot restore {{ host.data_dir }}.restore.db --initial-cluster {{ outputs.founders.cluster }}
+          --bump-revision {{ inputs.source.restore.bump }} --mark-compacted
           --initial-cluster-token {{ cluster.name }}-{{ session.id }} --data-dir {{ host.data_dir }}.new --name and
           --initial-advertise-peer-urls by {{ host.member }}, and --wal-dir as etcd has it; with etcd 3.4 it is etcdctl snapshot
           restore
@@ -458,12 +404,12 @@ phases:
           - files: { exists: { path: "{{ outputs.aside.to }}" } }
         undo: { unneeded: "the old data is put back in its place" }
         do:
-          - command:
-              use: etcd
-              args: [restore]
-              env: { TOKEN: "{{ cluster.name }}-{{ session.id }}" }
-              reads: false
-              prints: [seen, marked]
+          - etcd_restore:
+              load:
+                file: "{{ host.data_dir }}.restore.db"
+                cluster: "{{ outputs.founders.cluster }}"
+                token: "{{ cluster.name }}-{{ session.id }}"
+                bump: "{{ inputs.source.restore.bump }}"
             register: made
         gates:
           - files: { exists: { path: "{{ host.data_dir }}/member/snap/db" } }
@@ -495,11 +441,9 @@ phases:
         by_hand: "{{ service.etcd.start }}"
         on: members
         decision:
-          headline: >-
-            Start {{ cluster.name }} from {{ inputs.source.what }} of {{ inputs.source.host }}, revision
-            {{ inputs.source.revision }}
-          means: >-
-            You lose {{ inputs.source.loss }}. Clients write to the restored data from now on. If you abort later, you lose those writes.
+          headline: Start {{ cluster.name }} from {{ inputs.source.restore.title }}, revision {{ inputs.source.revision }}
+          means: "{{ inputs.source.restore.note }} If you abort after the start, you lose what clients write from now on."
+          costs: You lose {{ inputs.source.loss }}. {{ outputs.founders.shrinks }}
         danger: changes
         confirm: { type: "start {{ cluster.name }}" }
         idempotent: true
@@ -507,7 +451,7 @@ phases:
         do:
           - service: { start: etcd }
         gates:
-          - command: { use: etcd, env: { WANT: "{{ inputs.source.revision }}", ALARMS: later } }
+          - etcd_member: { up: { revision: "{{ inputs.source.revision }}", with_alarm: true } }
             register: after
             say: it is up, with the restored data
             stable_for: 2s
@@ -526,9 +470,9 @@ phases:
         may_skip: true
         undo: { unneeded: "the lease expires" }
         do:
-          - command: { use: etcd, args: [write], reads: false, prints: [seen] }
+          - etcd_restore: { write: {} }
         gates:
-          - command: { use: etcd, env: { WANT: "{{ inputs.source.revision }}" } }
+          - etcd_member: { up: { revision: "{{ inputs.source.revision }}" } }
             say: it is up, and has no alarm
 
       - id: compare
@@ -539,9 +483,7 @@ phases:
         danger: reads
         confirm: none
         settles: [stop, hold, aside, restore, start]
-        outcome: >-
-          restored from {{ inputs.source.what }} of {{ inputs.source.host }}, revision {{ inputs.source.revision }}; lost:
-          {{ inputs.source.loss }}
+        outcome: "restored from {{ inputs.source.restore.title }}, revision {{ inputs.source.revision }}; lost: {{ inputs.source.loss }}"
         do:
           - tally:
               found: after
@@ -550,7 +492,7 @@ phases:
             register: now
           - tally: { found: made, count: { marked: { marked: "yes" } } }
             register: marks
-          - command: { argv: [printf, '{"lost": "%s"}', "{{ inputs.source.loss }}"], reads: true, capture: json, prints: [lost] }
+          - etcd_restore: { lost: { what: "{{ inputs.source.loss }}" } }
             when: { not: { text: "{{ inputs.source.lacks }}", is: "0" } }
             register: loss
 
@@ -563,7 +505,9 @@ phases:
         by_hand: restart them; for Kubernetes kube-apiserver, then kube-controller-manager, kube-scheduler and every kubelet
         when:
           all:
-            - { not: { text: "{{ inputs.source.what }}", is: surviving data } }
+            - any:
+                - { not: { text: "{{ inputs.source.what }}", is: surviving data } }
+                - { text: "{{ inputs.source.revision }}", less_than: "{{ outputs.found.highest }}" }
             - { text: "{{ outputs.marks.marked }}", less_than: "{{ outputs.marks.hosts }}" }
         decision:
           headline: Restart the clients that watch {{ cluster.name }}
@@ -610,6 +554,21 @@ phases:
         confirm: none
         may_skip: true
         gates:
-          - command: { use: etcd, env: { WANT: "1" } }
+          - etcd_member: { up: { among: members } }
             say: it is up
             within: 30s
+
+      - id: kubernetes
+        title: Check that Kubernetes is up
+        why: etcd can be up while the API server cannot use its data, for example without the right encryption key.
+        expect: Every API server on these hosts is ready.
+        by_hand: kubectl get --raw '/readyz?verbose'
+        on: members
+        when: { all: [{ text: "{{ outputs.seen.api_servers }}", known: true }, { text: "{{ outputs.seen.api_servers }}", at_least: "1" }] }
+        danger: reads
+        confirm: none
+        may_skip: true
+        gates:
+          - kubernetes_ready: {}
+            say: Kubernetes is ready
+            within: 3min

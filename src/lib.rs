@@ -99,6 +99,7 @@
 //!                                 hosts ◀─── actions ◀─────────────┘
 //!                                   ▲           ▲
 //! Aurora    formats ◀── logs ◀── practice     kinds ──▶ logs
+//! etcd      formats ◀───────────────────────── kinds
 //! ```
 //!
 //! | folder in `src` | contents | I/O |
@@ -115,6 +116,8 @@
 //! | `aurora/logs` ([`logs`]) | LevelDB, the replicated log and its verdict, the schedulers' log files | no |
 //! | `aurora/kinds` ([`aurora_kinds`]) | Aurora's actions and checks, and its clients | yes |
 //! | `aurora/practice` ([`practice`]) | the practice cluster: schedulers, master, damage | yes |
+//! | `etcd/formats` ([`etcd_formats`]) | snapshots, their differences and origin, the diagnosis of the members | no |
+//! | `etcd/kinds` ([`etcd_kinds`]) | etcd's actions and checks, and the scripts that they run on hosts | yes |
 //!
 //! The program itself has these modules:
 //!

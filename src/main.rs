@@ -9,7 +9,7 @@ fn main() -> ExitCode {
             ExitCode::from(u8::try_from(hosts::exec_stub(args)).unwrap_or(u8::MAX))
         }
         Some(first) if first == hosts::helper::HELPER_COMMAND => {
-            firstlight::aurora_commands::run_remote_helper()
+            firstlight::cli::run_remote_helper()
         }
         _ => firstlight::cli::main(),
     }

@@ -233,7 +233,9 @@ fn dispatch(cli: Cli) -> Result<u8> {
             metrics,
         } => exit = doctor::doctor(&cluster, json, metrics.as_deref(), SYSTEMS)?,
         Command::Cluster { name } => cluster::run(&name)?,
-        Command::Backup { command } => exit = backup::run(command)?,
+        Command::Backup { command } => {
+            exit = crate::etcd::backup::run(&command).unwrap_or_else(|| backup::run(command))?;
+        }
         Command::Log { command } => exit = log::run(command)?,
         Command::Sessions(args) => sessions::run(&args)?,
         Command::Brief { id } => brief::run(id)?,

@@ -31,8 +31,10 @@ pub(crate) mod args;
 mod cluster_arg;
 mod help;
 mod pasted_args;
+mod remote_helper;
 mod static_binary;
 pub(crate) mod systems;
 mod unused_options;
 
 pub use args::main;
+pub use remote_helper::run_remote_helper;

@@ -20,6 +20,8 @@ pub enum SchemaName {
     BackupList,
     /// The output of `backup diff --json`.
     BackupDiff,
+    /// The output of `backup inspect`, `list` and `diff` with `--json`, for snapshots of etcd.
+    BackupEtcd,
     /// The output of `doctor --json`.
     Doctor,
     /// The output of `log inspect --json`.
@@ -37,6 +39,7 @@ pub fn run(of: SchemaName) -> anyhow::Result<()> {
         SchemaName::Backup => include_str!("../../assets/backup.schema.json"),
         SchemaName::BackupList => include_str!("../../assets/backup-list.schema.json"),
         SchemaName::BackupDiff => include_str!("../../assets/backup-diff.schema.json"),
+        SchemaName::BackupEtcd => include_str!("../../assets/backup-etcd.schema.json"),
         SchemaName::Doctor => include_str!("../../assets/doctor.schema.json"),
         SchemaName::Log => include_str!("../../assets/log.schema.json"),
         SchemaName::LogScan => include_str!("../../assets/log-scan.schema.json"),

@@ -144,6 +144,8 @@ impl DrillSystem {
             .require_scripts()?
             .damages()?
             .into_iter()
+            // A drill says nothing about its fault, and this one shows only in a complaint.
+            .filter(|damage| *self != Self::Etcd || damage.name != "deleted-namespace")
             .map(fault)
             .collect())
     }

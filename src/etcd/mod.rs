@@ -1,5 +1,6 @@
-//! etcd: its part of `discover`. Its procedures are in `runbooks`, and its practice cluster is in `assets/practice/etcd`.
+//! etcd: its parts of `discover` and `backup`. Its procedures are in `runbooks`, and its practice cluster is in `assets/practice/etcd`.
 
+pub mod backup;
 mod discover;
 pub mod survey;
 

@@ -110,8 +110,8 @@ const CLIENT_URL_FLAGS: [&str; 2] = ["advertise-client-urls", "listen-client-url
 
 /// The commands for a static pod, in the order of [`VERBS`].
 const POD_COMMANDS: [&str; 3] = [
-    "cd /etc/kubernetes && find manifests.stopped -type f -exec mv -t manifests {} +",
-    "cd /etc/kubernetes && mkdir -p manifests.stopped && find manifests -type f -exec mv -t manifests.stopped {} +",
+    "cd /etc/kubernetes && mkdir -p manifests.firstlight && find manifests.firstlight -maxdepth 1 ! -type d -exec mv -t manifests {} +",
+    "cd /etc/kubernetes && mkdir -p manifests.firstlight && find manifests -maxdepth 1 ! -type d -exec mv -t manifests.firstlight {} +",
     "pgrep -x etcd >/dev/null || exit 3",
 ];
 
@@ -428,7 +428,7 @@ mod tests {
                    ETCD_NAME=other\nPOD yes\n";
         for (stdout, name, manager) in [
             (SERVICE, "e1", "unit: etcd.service"),
-            (pod, "e2", "mkdir -p manifests.stopped"),
+            (pod, "e2", "mkdir -p manifests.firstlight"),
         ] {
             let members = EtcdMember::parse_all(&Reach::Local, stdout);
             let draft =

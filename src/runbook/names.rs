@@ -752,14 +752,10 @@ impl<'a> NameChecker<'a, '_> {
             self.checker
                 .error(path, format!("input `{id}` is asked later"));
         }
-        let message = match (&input.kind, members) {
-            (_, 0) | (InputKind::Pick { .. }, 1) => return,
-            (InputKind::Pick { .. }, _) => {
-                format!("the members of `inputs.{id}` have no members themselves")
-            }
-            _ => format!("`inputs.{id}` has no members"),
-        };
-        self.checker.error(path, message);
+        if members > 0 && !matches!(input.kind, InputKind::Pick { .. }) {
+            self.checker
+                .error(path, format!("`inputs.{id}` has no members"));
+        }
     }
 
     /// Reports an output that a register does not have, if all its outputs are known.

@@ -84,6 +84,14 @@ fn used_values(written: &Value, runbook: &Runbook, inventory: &Inventory) -> Val
     for part in [written, &json!(services), &json!(firewall)] {
         names.collect(part);
     }
+    let kinds = runbook
+        .all_steps()
+        .flat_map(|step| step.kinds().chain(&step.guard));
+    names.of_hosts.extend(
+        kinds
+            .flat_map(|kind| kind.host_vars())
+            .map(ToString::to_string),
+    );
     let groups = runbook.needs.groups.keys();
     let groups: BTreeMap<_, _> = groups
         .map(|group| (group, inventory.hosts_of(group)))

@@ -25,9 +25,6 @@ impl ShippedRunbook {
     }
 }
 
-/// The scripts for etcd's hosts.
-const ETCD_SCRIPTS: &[(&str, &str)] = &[("etcd.sh", include_str!("../../runbooks/etcd.sh"))];
-
 /// Every runbook in the binary.
 pub const RUNBOOKS: &[ShippedRunbook] = &[
     ShippedRunbook {
@@ -40,13 +37,13 @@ pub const RUNBOOKS: &[ShippedRunbook] = &[
         name: "etcd-restore",
         file: "etcd-restore.yaml",
         yaml: include_str!("../../runbooks/etcd-restore.yaml"),
-        scripts: ETCD_SCRIPTS,
+        scripts: &[],
     },
     ShippedRunbook {
         name: "etcd-replace-member",
         file: "etcd-replace-member.yaml",
         yaml: include_str!("../../runbooks/etcd-replace-member.yaml"),
-        scripts: ETCD_SCRIPTS,
+        scripts: &[],
     },
 ];
 

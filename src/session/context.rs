@@ -210,7 +210,7 @@ impl<'a> RenderContext<'a> {
             InputKind::Pick { value, .. } => {
                 let entries = self.pick_entries(input);
                 let entry = match default.as_str() {
-                    "first" => entries.first(),
+                    "first" => entries.first().filter(|entry| may_be_default(entry)),
                     name => entries
                         .iter()
                         .find(|entry| member_text(entry, value).as_deref() == Some(name)),
@@ -296,13 +296,26 @@ impl<'a> RenderContext<'a> {
         else {
             return Vec::new();
         };
-        let mut entries: Vec<Value> = [from]
-            .into_iter()
-            .chain(also_from)
-            .flat_map(|from| self.list_entries(from, list))
-            .collect();
+        let mut entries = self.list_entries(from, list);
+        // One step can list the files of all hosts.
+        entries.retain(|entry| {
+            entry["host"]
+                .as_str()
+                .is_none_or(|host| self.results_count(&host.into()))
+        });
+        entries.extend(
+            also_from
+                .iter()
+                .flat_map(|from| self.list_entries(from, list)),
+        );
         entries.sort_by_key(rank);
         entries
+    }
+
+    fn results_count(&self, host: &HostName) -> bool {
+        self.state
+            .exclusion(host)
+            .is_none_or(|excluded| self.was_excluded_after_no_return(excluded))
     }
 
     /// Returns whether a host was excluded only after a change that cannot be undone. A choice that used its results
@@ -323,11 +336,7 @@ impl<'a> RenderContext<'a> {
         };
         let mut entries: Vec<Value> = by_host
             .iter()
-            .filter(|(host, _)| {
-                self.state
-                    .exclusion(host)
-                    .is_none_or(|excluded| self.was_excluded_after_no_return(excluded))
-            })
+            .filter(|(host, _)| self.results_count(host))
             .filter_map(|(_, outputs)| outputs.get(list).and_then(Value::as_array))
             .flatten()
             .cloned()
@@ -359,7 +368,7 @@ impl<'a> RenderContext<'a> {
             .ok_or(LookupError::Undefined)?;
         match (self.answer(input), rest) {
             (Some(RecordedAnswer::Text(text)), []) => Ok(Value::String(text)),
-            // The recorded answer may be `first` or `recommended`.
+            // The recorded answer may be `first`, `recommended`, or the entry's `name`.
             (Some(RecordedAnswer::Picked { value, entry }), []) => {
                 Ok(Value::String(match &input.kind {
                     InputKind::Pick { value: key, .. } => member_text(&entry, key).unwrap_or(value),
@@ -581,6 +590,11 @@ fn rank(entry: &Value) -> i64 {
 /// True if an entry of a list is recommended instead of the first one.
 pub fn is_advised(entry: &Value) -> bool {
     entry["advised"] == true
+}
+
+/// False if an entry counts only when someone names it.
+pub(super) fn may_be_default(entry: &Value) -> bool {
+    entry["default"] != false
 }
 
 /// Returns false if the member `fit` marks an entry as unusable.

@@ -15,8 +15,9 @@ use text::truncate_start;
 /// Columns with long texts are not made narrower than this.
 const COLUMN_WIDTH_MIN: usize = 12;
 /// Members that are not shown.
-const HIDDEN_MEMBERS: [&str; 6] = [
+const HIDDEN_MEMBERS: [&str; 7] = [
     "advised",
+    "default",
     "rank",
     "timestamp_ms",
     "sha256",
@@ -25,6 +26,8 @@ const HIDDEN_MEMBERS: [&str; 6] = [
 ];
 /// The member that lists why an entry is unusable or suspicious.
 const PROBLEMS: &str = "problems";
+/// The member that lists which others the details show, if not all.
+const DETAIL_MEMBERS: &str = "detail_members";
 /// Members whose names do not say what they are.
 const LABELS: [(&str, &str); 10] = [
     ("active", "of them active"),
@@ -231,10 +234,13 @@ pub fn details(entry: &Value, show: &[String], short: &[String]) -> Vec<(String,
             TextRole::Plain,
         ));
     }
+    let wanted = entry.get(DETAIL_MEMBERS).and_then(Value::as_array);
     let mut others: Vec<String> = Vec::new();
     for (name, value) in members {
-        let is_hidden =
-            HIDDEN_MEMBERS.contains(&name.as_str()) || name == PROBLEMS || value.is_object();
+        let is_hidden = HIDDEN_MEMBERS.contains(&name.as_str())
+            || name == PROBLEMS
+            || value.is_object()
+            || wanted.is_some_and(|wanted| wanted.iter().all(|one| one != name));
         let text = cell(entry, name);
         if is_hidden || show.contains(name) || text.is_empty() {
             continue;

@@ -6,6 +6,7 @@
 //! `picture` measures nothing: it draws `assets/screen.svg`.
 
 mod backup;
+mod etcd;
 mod impact;
 mod journal;
 mod logscan;
@@ -41,8 +42,8 @@ use std::{
 use firstlight as _;
 
 /// The names of all benchmarks.
-const ALL: [&str; 9] = [
-    "backup", "impact", "journal", "logscan", "replay", "replog", "ssh", "table", "wizard",
+const ALL: [&str; 10] = [
+    "backup", "etcd", "impact", "journal", "logscan", "replay", "replog", "ssh", "table", "wizard",
 ];
 
 fn main() -> ExitCode {
@@ -66,6 +67,7 @@ fn measure(words: &[String]) -> Result<(), Box<dyn Error>> {
     };
     match name.as_str() {
         "backup" => backup::run(rest),
+        "etcd" => etcd::run(),
         "impact" => impact::run(rest),
         "journal" => journal::run(),
         "logscan" => logscan::run(),

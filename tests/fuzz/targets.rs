@@ -60,7 +60,37 @@ pub const TARGETS: &[Target] = &[
     ("log_lines", log_lines),
     ("selection", selection),
     ("flags_file", flags_file),
+    ("etcd_database", etcd_database),
+    ("etcd_wal", etcd_wal),
 ];
+
+fn etcd_database(bytes: &[u8]) {
+    use etcd_formats::{
+        database::Database,
+        diff::{KeyChange, KeyDifferences},
+    };
+    // A mutant seldom has whole pages.
+    let mut bytes = bytes.to_vec();
+    bytes.resize(bytes.len().next_multiple_of(32 << 10), 0);
+    if let Ok(database) = Database::read(bytes.as_slice()) {
+        let all = KeyDifferences::between(&database, &Database::default());
+        assert_eq!(all.0.len(), database.keys.len());
+        assert!(
+            !all.describe(KeyChange::Deleted)
+                .unwrap_or_default()
+                .contains(char::is_control)
+        );
+    }
+}
+
+fn etcd_wal(bytes: &[u8]) {
+    let [whole, in_pieces] = [usize::MAX, 5].map(|size| {
+        let mut reader = etcd_formats::wal::WalReader::default();
+        let _ = bytes.chunks(size).all(|piece| reader.feed(piece));
+        reader.finish()
+    });
+    assert_eq!(whole, in_pieces);
+}
 
 /// Hands out a byte or two at a time, as a slow disk or line does.
 struct Slow<'a>(&'a [u8]);

@@ -2,6 +2,9 @@
 //! members afterwards instead of trusting the program's output.
 
 mod clusters;
+mod identity;
+mod judgement;
+mod snapshots;
 
 use std::{
     path::{Path, PathBuf},
@@ -302,20 +305,15 @@ fn abandon_restores_the_old_data() {
     }
     // The survivor alone has no quorum, so check directly that its data is complete.
     let data = drill.cluster().join("m1/data/member/snap/db");
-    // Since 3.6, etcdctl cannot read files.
-    let tool = if Command::new("etcdutl").output().is_ok() {
-        "etcdutl"
-    } else {
-        "etcdctl"
-    };
-    let found = Command::new(tool)
-        .env("ETCDCTL_API", "3")
-        .args(["snapshot", "status"])
-        .arg(data)
-        .output()
-        .unwrap();
-    let found = String::from_utf8_lossy(&found.stdout).into_owned();
-    assert!(found.contains(&format!(" {},", KEYS + 1)), "{found}");
+    let found = etcd_formats::database::Database::read(std::fs::File::open(data).unwrap()).unwrap();
+    assert_eq!(
+        found
+            .keys
+            .keys()
+            .filter(|key| key.starts_with("/orders/"))
+            .count(),
+        KEYS
+    );
 }
 
 /// This runbook was written using only the guide. A client writes during the whole run.

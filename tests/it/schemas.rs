@@ -25,6 +25,7 @@ fn the_committed_schemas_match_the_types() {
         ("backup", backups::report_schema().into()),
         ("backup-list", backups::list_schema().into()),
         ("backup-diff", backups::diff_schema().into()),
+        ("backup-etcd", firstlight::etcd::backup::schema().into()),
         ("doctor", check_up_schema().into()),
         ("log", log::schema().into()),
         ("log-scan", log::scan_schema().into()),
@@ -53,6 +54,7 @@ pub fn runbook() -> Value {
     let kinds = [
         actions::kinds::schemas(&mut generator),
         aurora_kinds::schemas(&mut generator),
+        etcd_kinds::schemas(&mut generator),
     ]
     .concat();
     let mut schema = generator.into_root_schema_for::<Runbook>().to_value();

@@ -44,6 +44,7 @@ const PURE: &[&str] = &[
     "engine/journal/format.rs",
     "engine/journal/id.rs",
     "driver/exit.rs",
+    "etcd/formats/",
     "etcd/survey.rs",
     "runbook/",
     "session/",

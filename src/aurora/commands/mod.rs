@@ -6,12 +6,9 @@ mod discover;
 mod doctor;
 mod known_cluster;
 pub mod log;
-mod remote_helper;
 mod suggested_command;
 pub mod survey;
 mod watch;
-
-pub use remote_helper::run_remote_helper;
 
 use std::sync::Arc;
 

@@ -62,6 +62,8 @@ const ETCD_FILES: &[(&str, &str)] = files![
     "damage",
     "down",
     "member",
+    "objects",
+    "deleted-namespace.answers.yaml",
     "lost-quorum.answers.yaml",
     "lost-member.answers.yaml",
     "all-lost.answers.yaml",

@@ -61,6 +61,11 @@ pub trait Spec: Fields + ErasedSpec {
     /// that lead to it.
     fn visit_references<'a>(&'a self, _: &mut dyn FnMut(&[&str], Reference<'a>)) {}
 
+    /// Names the variables of hosts that it reads without a field for them. The digest of a plan covers their values.
+    fn host_vars(&self) -> &'static [&'static str] {
+        &[]
+    }
+
     /// Returns what it does or expects, if the session keeps track of that.
     fn role(&self) -> Option<Role<'_>> {
         None

@@ -198,8 +198,16 @@ impl DecisionDraft<'_> {
                         let mut named_entries = named_entries.iter();
                         named_entries.find(|(name, _)| text::phrase::is_same(name, &text))
                     });
-                let (text, entry) = match (picked, entries.first()) {
+                let by_name: Vec<_> = entries
+                    .iter()
+                    .filter(|entry| entry["name"] == text)
+                    .collect();
+                let first = entries
+                    .first()
+                    .filter(|entry| crate::context::may_be_default(entry));
+                let (text, entry) = match (picked, first) {
                     (Some((name, entry)), _) => (name.clone(), (*entry).clone()),
+                    (None, _) if let [only] = by_name[..] => (text, only.clone()),
                     // Defaults write `first` for the first entry, unless an entry has that name.
                     (None, Some(first)) if text == "first" => (text, first.clone()),
                     (None, Some(first)) if text == "recommended" => {

@@ -20,6 +20,9 @@ pub struct Recommendation {
 
 /// Returns the recommendation. Another session does not help if it would only recommend the same again.
 pub fn recommend(state: &State) -> Recommendation {
+    if let Some(named) = named_by_a_step(state) {
+        return named;
+    }
     let restart = restart_command(state);
     let (advice, commands) = match ended_as_recommended(state) {
         None => ("start another session".to_owned(), vec![restart.clone()]),
@@ -40,6 +43,39 @@ pub fn recommend(state: &State) -> Recommendation {
         commands,
         place: has_place.then(|| practice_place(state)),
     }
+}
+
+/// The way on that the last step with the output `next_advice` has found, if the session ended early without a change.
+fn named_by_a_step(state: &State) -> Option<Recommendation> {
+    let is_early = matches!(
+        state.lifecycle,
+        SessionLifecycle::Ended {
+            why: Some(EndReason::Early { .. }),
+            ..
+        }
+    );
+    let registers = state
+        .runbook()
+        .all_steps()
+        .flat_map(Step::registers)
+        .filter(|_| is_early && !state.has_changed_anything());
+    let outputs = registers.filter_map(|register| state.outputs.get(register)?.values().next());
+    let (advice, outputs) = outputs
+        .filter_map(|outputs| Some((outputs.get("next_advice")?.as_str()?, outputs)))
+        .last()?;
+    let cluster = shell_quote(&state.session.opened.inventory_name);
+    let command = match outputs["next_runbook"].as_str() {
+        Some(runbook) => format!(
+            "firstlight start {} --cluster {cluster}",
+            shell_quote(runbook)
+        ),
+        None => format!("firstlight doctor {cluster}"),
+    };
+    Some(Recommendation {
+        advice: text::clean::line(advice),
+        commands: vec![text::clean::line(command)],
+        place: state.inventory().practice.then(|| practice_place(state)),
+    })
 }
 
 /// The step that ended the session early, if that was by the recommended answer.

@@ -6,12 +6,12 @@ use super::{Drill, KEYS, etcdctl, installed};
 use crate::screen::PROGRAM;
 
 /// The answers for a restore, and for replacing m1.
-const RESTORE: &str = "tick: { all: true }\ninputs: { course: restore }\ntype: { stop: stop practice-etcd, start: start practice-etcd }\n";
-const REPLACE: &str = "inputs: { lost: m1 }\ntype: { stop: replace m1 }\n";
+pub const RESTORE: &str = "tick: { all: true }\ninputs: { course: restore }\ntype: { stop: stop practice-etcd, start: start practice-etcd }\n";
+pub const REPLACE: &str = "inputs: { lost: m1 }\ntype: { stop: replace m1 }\n";
 
 impl Drill {
     /// A practice cluster that is up.
-    fn up(scenario: &str) -> Self {
+    pub(super) fn up(scenario: &str) -> Self {
         let drill = Self::new();
         let out = drill.run(&["--scenario", scenario, "up"]);
         assert!(
@@ -22,7 +22,7 @@ impl Drill {
         drill
     }
 
-    fn edit(&self, file: &str, from: &str, to: &str) {
+    pub(super) fn edit(&self, file: &str, from: &str, to: &str) {
         let path = self.cluster().join(file);
         let text = fs::read_to_string(&path).unwrap();
         assert!(text.contains(from), "{file}: {from}: {text}");
@@ -30,7 +30,7 @@ impl Drill {
     }
 
     /// Runs `etcdctl` against a member, and retries until the cluster is up.
-    fn ctl(&self, member: &str, args: &[&str]) -> String {
+    pub(super) fn ctl(&self, member: &str, args: &[&str]) -> String {
         for _ in 0..100 {
             let ended = etcdctl(&self.cluster(), member, args);
             if ended.status.success() {
@@ -42,7 +42,7 @@ impl Drill {
     }
 
     /// Starts every member again, as a new cluster whose members have these flags too.
-    fn recreate_with_flags(&self, flags: &str) {
+    pub(super) fn recreate_with_flags(&self, flags: &str) {
         self.edit("member", "--logger zap", &format!("{flags} --logger zap"));
         for member in ["m1", "m2", "m3"] {
             assert!(self.service("stop", member));
@@ -54,7 +54,7 @@ impl Drill {
     }
 
     /// Runs a runbook to its end, and returns the exit code and the output.
-    fn run_runbook(&self, runbook: &str, answers: &str) -> (Option<i32>, String) {
+    pub(super) fn run_runbook(&self, runbook: &str, answers: &str) -> (Option<i32>, String) {
         let text = format!(
             "format: 1\nrunbook: {runbook}\nmode: recovery\nplan: practice\nacknowledge: {{ all: true }}\nrun: {{ all: true }}\nwait: \
              1min\n{answers}"
@@ -72,11 +72,11 @@ impl Drill {
         ])
     }
 
-    fn inventory(&self) -> String {
+    pub(super) fn inventory(&self) -> String {
         self.cluster().join("practice.yaml").display().to_string()
     }
 
-    fn run_program(&self, args: &[&str]) -> (Option<i32>, String) {
+    pub(super) fn run_program(&self, args: &[&str]) -> (Option<i32>, String) {
         let mut command = Command::new(PROGRAM);
         // The etcdctl that Firstlight runs must not inherit these.
         command
@@ -91,11 +91,11 @@ impl Drill {
         (out.status.code(), said.into_owned())
     }
 
-    fn doctor(&self) -> (Option<i32>, String) {
+    pub(super) fn doctor(&self) -> (Option<i32>, String) {
         self.run_program(&["doctor", &self.inventory()])
     }
 
-    fn all_run(&self) -> bool {
+    pub(super) fn all_run(&self) -> bool {
         ["m1", "m2", "m3"]
             .into_iter()
             .all(|member| self.service("status", member))
@@ -165,7 +165,7 @@ fn a_write_ahead_log_elsewhere_is_restored_too() {
     }
     let (code, said) = drill.run_runbook("etcd-restore", &answers);
     assert_eq!(code, Some(0), "{said}");
-    assert!(said.contains("lost: revision 22"), "{said}");
+    assert!(said.contains("restored from snapshot nightly.db"), "{said}");
     for member in ["m1", "m2", "m3"] {
         assert_eq!(drill.keys(member), 20, "{member}: {said}");
         let kept = fs::read_dir(drill.cluster().join(member)).unwrap();
@@ -296,34 +296,6 @@ fn snapshots_are_found_in_subdirectories_and_a_compressed_one_is_named() {
     );
     let (code, said) = drill.run_runbook("etcd-restore", RESTORE);
     assert_eq!(code, Some(0), "{said}");
-    drill.assert_keys(super::IN_SNAPSHOT);
-}
-
-#[test]
-#[ignore = "long"]
-fn lost_revisions_appear_in_the_output_and_the_report() {
-    if !installed() {
-        return;
-    }
-    let drill = Drill::up("lost-quorum");
-    let snapshot = drill
-        .cluster()
-        .join("m3/snapshots/nightly.db")
-        .display()
-        .to_string();
-    let answers = RESTORE.replace(
-        "course: restore",
-        &format!("course: restore, source: \"m3:{snapshot}\""),
-    );
-    let (code, said) = drill.run_runbook("etcd-restore", &answers);
-    let report = drill.firstlight(&["report", "last"]);
-    assert_eq!(code, Some(0), "{said}");
-    assert!(said.contains("lost: revisions 42 to 61"), "{said}");
-    let told = report
-        .split("## ")
-        .find(|part| part.starts_with("Lost"))
-        .unwrap_or_default();
-    assert!(told.contains("revisions 42 to 61"), "{report}");
     drill.assert_keys(super::IN_SNAPSHOT);
 }
 

@@ -461,12 +461,25 @@ fn tls_members_in_static_pods_are_restored_and_replaced() {
     let away = "cd /etc/kubernetes; mv manifests/etcd.yaml .; while pgrep -x etcd; do sleep 0.2; done; rm -rf /var/lib/disk/log";
     let back = "cd /etc/kubernetes; mv etcd.yaml manifests";
     members.wipe(&["s2", "s3"], away, back);
+    let spares = "/etc/kubernetes/manifests/old/etcd.orig /etc/kubernetes/manifests.stopped/spare";
+    assert!(
+        members
+            .on(
+                "s1",
+                &format!("mkdir $(dirname {spares}) && touch {spares}")
+            )
+            .0
+    );
     let server = "pgrep -fo 100000";
     let before = members.on("s1", server);
     members.run_runbook(
         "etcd-restore",
         &inventory,
         "inputs: { course: restore }\ntype: { stop: stop west, start: start west }\n",
+    );
+    assert!(
+        members.on("s1", &format!("ls {spares}")).0,
+        "other files stay where they are"
     );
     let after = members.on("s1", server);
     assert!(

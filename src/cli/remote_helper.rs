@@ -13,8 +13,6 @@ use rustix::{
 };
 use tokio::sync::oneshot;
 
-use aurora_kinds::serve_helper_request;
-
 /// Longest question. It contains texts of a runbook.
 const QUESTION_BYTES_MAX: u64 = 16 * 1024 * 1024;
 
@@ -48,7 +46,7 @@ fn answer_one() -> anyhow::Result<()> {
     let runtime = driver::runtime()?;
     let answer = runtime.block_on(async {
         tokio::select! {
-            answer = serve_helper_request(&question, Some(notes.into())) => Some(answer),
+            answer = ask_systems(question, notes.into()) => Some(answer),
             Ok(()) = closed_rx => None,
         }
     });
@@ -60,4 +58,12 @@ fn answer_one() -> anyhow::Result<()> {
     let mut out = std::io::stdout().lock();
     out.write_all(&answer)?;
     Ok(out.flush()?)
+}
+
+async fn ask_systems(question: Vec<u8>, notes: std::fs::File) -> Vec<u8> {
+    let copy = question.clone();
+    match tokio::task::spawn_blocking(move || etcd_kinds::serve_helper_request(&copy)).await {
+        Ok(Some(answer)) => answer,
+        _ => aurora_kinds::serve_helper_request(&question, Some(notes)).await,
+    }
 }

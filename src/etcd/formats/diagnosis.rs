@@ -1,0 +1,342 @@
+//! Compares the members with each other, and decides what the cluster needs.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::member::{EtcdMemberFacts, MemberData, MemberState, hosts_of};
+
+/// The members do not all have the same data.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Disagreement {
+    pub headline: String,
+    /// The hosts that have to be replaced. Empty if only a person can tell which side is right.
+    pub odd: Vec<String>,
+}
+
+type Side<'a> = Vec<&'a EtcdMemberFacts>;
+
+impl Disagreement {
+    pub fn find(members: &[EtcdMemberFacts]) -> Option<Self> {
+        // `--force-new-cluster` keeps the id of the cluster. A member without a leader can have an old list.
+        let ids = |member: &EtcdMemberFacts| {
+            let ids: BTreeSet<u64> = member.list.iter().map(|listed| listed.id).collect();
+            (member.has_leader() && !ids.is_empty()).then_some(ids)
+        };
+        let compacted = members
+            .iter()
+            .filter_map(|member| Some(member.hash?.compacted))
+            .max();
+        let hash = |member: &EtcdMemberFacts| {
+            member
+                .hash
+                .filter(|hash| Some(hash.compacted) == compacted)
+                .map(|hash| hash.hash)
+        };
+        let clusters = "The members belong to different clusters";
+        Self::by(members, clusters, |member| member.cluster_id)
+            .or_else(|| Self::by(members, clusters, ids))
+            .or_else(|| Self::by(members, "The members have different data", hash))
+    }
+
+    fn by<K: Ord>(
+        members: &[EtcdMemberFacts],
+        what: &str,
+        key: impl Fn(&EtcdMemberFacts) -> Option<K>,
+    ) -> Option<Self> {
+        let mut sides = BTreeMap::<K, Side<'_>>::new();
+        for member in members {
+            if let Some(key) = key(member) {
+                sides.entry(key).or_default().push(member);
+            }
+        }
+        let mut sides: Vec<Side<'_>> = sides.into_values().collect();
+        sides.get(1)?;
+        sides.sort_by_key(|side| side.first().map(|member| &member.host));
+        let mut right = sides.iter().filter(|side| {
+            sides
+                .iter()
+                .all(|other| other == *side || outweighs(side, other))
+        });
+        let right = right.next().filter(|_| right.next().is_none());
+        let odd = sides
+            .iter()
+            .filter(|side| right.is_some_and(|right| right != *side));
+        let names: Vec<_> = sides
+            .iter()
+            .map(|side| hosts_of(side.iter().copied()))
+            .collect();
+        Some(Self {
+            headline: format!("{what}: {}", names.join(" against ")),
+            odd: odd.flatten().map(|member| member.host.clone()).collect(),
+        })
+    }
+}
+
+/// Numbers alone do not decide: members that lost their data can be the majority.
+fn outweighs(side: &Side<'_>, other: &Side<'_>) -> bool {
+    let serves = |side: &Side<'_>| side.iter().any(|member| member.has_leader());
+    // Clients write while the members are asked. The revision of a hash was read after all the others.
+    let newest = side
+        .iter()
+        .filter_map(|member| member.hash.map(|hash| hash.revision).max(member.revision))
+        .max();
+    let is_newest = other
+        .iter()
+        .all(|member| member.revision.is_some() && member.revision <= newest);
+    let is_other_empty = other.iter().all(|member| member.data == MemberData::None);
+    let is_older = other.iter().all(|member| member.revision < newest);
+    let is_larger = side.len() > other.len();
+    let weighs_more = match (serves(side), serves(other)) {
+        (true, false) => true,
+        (false, true) => is_larger && is_older,
+        _ => is_larger,
+    };
+    is_newest && (is_other_empty || weighs_more)
+}
+
+/// What the cluster needs.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Course {
+    Nothing,
+    /// Work by hand that replaces no data.
+    Repair,
+    Replace,
+    Restore,
+    /// Only a person can tell.
+    Undecided,
+}
+
+impl Course {
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Nothing => "nothing",
+            Self::Repair => "repair",
+            Self::Replace => "replace",
+            Self::Restore => "restore",
+            Self::Undecided => "undecided",
+        }
+    }
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Diagnosis {
+    pub course: Course,
+    pub headline: String,
+    /// The way on, in sentences.
+    pub advice: String,
+}
+
+/// All members of the inventory, compared with each other.
+pub struct ComparedMembers<'a> {
+    pub members: &'a [EtcdMemberFacts],
+    pub disagreement: Option<Disagreement>,
+}
+
+impl<'a> ComparedMembers<'a> {
+    pub fn new(members: &'a [EtcdMemberFacts]) -> Self {
+        Self {
+            members,
+            disagreement: Disagreement::find(members),
+        }
+    }
+
+    /// True if its data is not that of the cluster.
+    pub fn is_odd(&self, member: &EtcdMemberFacts) -> bool {
+        member.data == MemberData::Corrupt
+            || self
+                .disagreement
+                .as_ref()
+                .is_some_and(|found| found.odd.contains(&member.host))
+    }
+
+    fn regular(&self) -> impl Iterator<Item = &'a EtcdMemberFacts> {
+        self.members.iter().filter(|member| !self.is_odd(member))
+    }
+
+    pub fn has_quorum(&self) -> bool {
+        self.regular()
+            .any(|member| matches!(member.state, MemberState::Leader | MemberState::Follower))
+    }
+
+    /// The size of a quorum, by etcd's own list if a member gave one.
+    pub fn quorum(&self) -> usize {
+        let listed = self.regular().filter(|member| !member.list.is_empty());
+        let best = listed.max_by_key(|member| (member.has_leader(), member.revision));
+        best.map_or(self.members.len(), |member| {
+            member.list.iter().filter(|one| !one.is_learner).count()
+        }) / 2
+            + 1
+    }
+
+    /// The members that were reached, and do not serve the data of the cluster.
+    pub fn unwell(&self) -> Vec<&'a EtcdMemberFacts> {
+        let reached = self
+            .members
+            .iter()
+            .filter(|member| member.state != MemberState::Unknown);
+        reached
+            .filter(|member| !member.has_leader() || self.is_odd(member))
+            .collect()
+    }
+
+    /// Returns a member that has more than those that serve. They must have lost their data.
+    pub fn member_ahead(&self) -> Option<&'a EtcdMemberFacts> {
+        let served = self
+            .regular()
+            .filter(|member| member.has_leader())
+            .filter_map(|member| member.hash.map(|hash| hash.revision).max(member.revision))
+            .max()?;
+        self.regular()
+            .find(|member| !member.has_leader() && member.revision > Some(served))
+    }
+
+    /// `snapshot_ahead` names a snapshot that is newer than every member.
+    pub fn diagnose(&self, snapshot_ahead: Option<&str>) -> Diagnosis {
+        let obstacle = self
+            .members
+            .iter()
+            .find_map(|member| member.obstacles.first());
+        let ahead = self
+            .member_ahead()
+            .map(|member| member.host.as_str())
+            .or(snapshot_ahead);
+        let (course, headline, advice) = match (obstacle, &self.disagreement, ahead) {
+            (Some(obstacle), ..) => {
+                let hosts = hosts_of(self.members.iter().filter(|member| member.obstacles.contains(obstacle)));
+                (Course::Repair, format!("A restore cannot repair {hosts}"), format!("On {hosts}, {obstacle}."))
+            }
+            (_, Some(found), _) if found.odd.is_empty() => (
+                Course::Undecided,
+                found.headline.clone(),
+                "Firstlight cannot tell which side is right. A restore lets you compare their data, and gives every member the one \
+                 that you choose.".to_owned(),
+            ),
+            (.., Some(ahead)) => (
+                Course::Restore,
+                format!("ALARM: {ahead} is ahead of the cluster"),
+                "The members have lost data: they began again, or someone restored an older file. Restore, unless that was intended.".to_owned(),
+            ),
+            _ if self.has_quorum() => self.with_quorum(),
+            _ => self.without_quorum(),
+        };
+        let mut reasons = BTreeMap::<_, Side<'_>>::new();
+        for member in self.members {
+            if let Some(why) = &member.damage {
+                reasons.entry(why).or_default().push(member);
+            }
+        }
+        let reasons = reasons
+            .into_iter()
+            .map(|(why, side)| format!("{} cannot start: {why}. ", hosts_of(side)));
+        Diagnosis {
+            course,
+            headline,
+            advice: reasons.chain([advice]).collect(),
+        }
+    }
+
+    fn headline_or(&self, usual: String) -> String {
+        self.disagreement
+            .as_ref()
+            .map_or(usual, |found| found.headline.clone())
+    }
+
+    fn with_quorum(&self) -> (Course, String, String) {
+        let lost = self.unwell().into_iter().filter(|member| {
+            self.is_odd(member) || member.data.is_gone() && member.state != MemberState::Copying
+        });
+        let (lost, down) = (
+            hosts_of(lost),
+            hosts_of(self.members.iter().filter(|member| !member.has_leader())),
+        );
+        if self
+            .regular()
+            .filter(|member| member.has_leader())
+            .all(|member| member.data == MemberData::None)
+        {
+            (
+                Course::Restore,
+                "The cluster is up, but EMPTY".to_owned(),
+                "Restore it, unless it is new.".to_owned(),
+            )
+        } else if !lost.is_empty() {
+            (
+                Course::Replace,
+                self.headline_or(format!("The cluster is up, without usable data on {lost}")),
+                format!("Replace {lost} with etcd-replace-member. That needs no outage."),
+            )
+        } else if self.members.iter().any(|member| member.is_full) {
+            (
+                Course::Repair,
+                "etcd REFUSES WRITES, because its database is full".to_owned(),
+                "Compact and defragment it: `firstlight manual etcd` has the commands.".to_owned(),
+            )
+        } else if !down.is_empty() {
+            (
+                Course::Repair,
+                format!("The cluster is up, without {down}"),
+                format!(
+                    "Start {down}, or repair the network. If that fails, use etcd-replace-member."
+                ),
+            )
+        } else {
+            (
+                Course::Nothing,
+                "Every member is up".to_owned(),
+                "Restore only to get back what someone deleted or overwrote.".to_owned(),
+            )
+        }
+    }
+
+    fn without_quorum(&self) -> (Course, String, String) {
+        let is_learner = |member: &EtcdMemberFacts| {
+            member
+                .list
+                .iter()
+                .any(|one| Some(one.id) == member.id && one.is_learner)
+        };
+        let voters = || {
+            self.regular()
+                .filter(|member| member.state != MemberState::Unknown && !is_learner(member))
+        };
+        let with_data: Side<'_> = voters()
+            .filter(|member| member.data == MemberData::Yes)
+            .collect();
+        let unknown: Side<'_> = voters()
+            .filter(|member| member.data == MemberData::Unknown)
+            .collect();
+        let (quorum, count) = (self.quorum(), with_data.len());
+        let headline = self.headline_or(format!(
+            "No quorum. Members with their data: {count} of {}; needed: {quorum}",
+            self.members.len()
+        ));
+        if count >= quorum {
+            let advice = format!(
+                "Start {}, or repair the network between them. If they do not start, read their logs, and then restore.",
+                hosts_of(with_data)
+            );
+            (Course::Repair, headline, advice)
+        } else if count + unknown.len() >= quorum {
+            let advice = format!(
+                "The data of {} is unknown. Try to restart the members, and restore if that fails.",
+                hosts_of(unknown)
+            );
+            (Course::Undecided, headline, advice)
+        } else if self
+            .members
+            .iter()
+            .any(|member| member.state == MemberState::Unknown)
+        {
+            (
+                Course::Restore,
+                headline,
+                "Restore onto the hosts that are left, unless the others can come back.".to_owned(),
+            )
+        } else {
+            (
+                Course::Restore,
+                headline,
+                "Only a restore brings the cluster back.".to_owned(),
+            )
+        }
+    }
+}

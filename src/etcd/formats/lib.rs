@@ -1,0 +1,13 @@
+//! Reads etcd's files, and judges members and snapshots. Nothing here does I/O, and nothing keeps the value of a key.
+
+mod bolt;
+pub mod database;
+pub mod diagnosis;
+pub mod diff;
+pub mod kubernetes;
+pub mod member;
+pub mod origin;
+mod protobuf;
+pub mod replacement;
+pub mod sources;
+pub mod wal;

@@ -1,0 +1,234 @@
+//! What is known about one member.
+
+use serde::{Deserialize, Serialize};
+use thiserror::Error;
+
+/// An entry of etcd's own list of members, from `etcdctl member list` or from a database.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ListedMember {
+    #[serde(alias = "ID")]
+    pub id: u64,
+    /// Empty if it never started.
+    #[serde(default)]
+    pub name: String,
+    #[serde(rename = "peerURLs")]
+    pub peers: Vec<String>,
+    #[serde(default, rename = "clientURLs")]
+    pub clients: Vec<String>,
+    #[serde(default, rename = "isLearner")]
+    pub is_learner: bool,
+}
+
+impl ListedMember {
+    /// Parses `NAME=PEER`, as in `--initial-cluster`.
+    pub fn from_entry(entry: &str) -> Self {
+        let (name, peer) = entry.split_once('=').unwrap_or((entry, ""));
+        Self {
+            name: name.to_owned(),
+            peers: vec![peer.to_owned()],
+            ..Self::default()
+        }
+    }
+
+    /// Its part of `--initial-cluster`.
+    pub fn entry(&self) -> String {
+        let entries = self
+            .peers
+            .iter()
+            .map(|peer| format!("{}={peer}", self.name));
+        entries.collect::<Vec<_>>().join(",")
+    }
+
+    pub fn shares_address(&self, other: &Self) -> bool {
+        self.peers.iter().any(|peer| other.peers.contains(peer))
+    }
+
+    /// Finds it by its address, or else by its name.
+    pub fn find_in<'a>(&self, list: &'a [Self]) -> Option<&'a Self> {
+        let by_address = list.iter().find(|other| self.shares_address(other));
+        by_address.or_else(|| list.iter().find(|other| other.name == self.name))
+    }
+
+    pub fn describe(&self) -> String {
+        let name = if self.name.is_empty() {
+            "one that never started"
+        } else {
+            &self.name
+        };
+        format!("{name} ({})", self.peers.join(", "))
+    }
+}
+
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum MemberState {
+    /// Its host was not reached.
+    #[default]
+    Unknown,
+    Stopped,
+    Silent,
+    Copying,
+    NoLeader,
+    Learner,
+    Follower,
+    Leader,
+}
+
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum MemberData {
+    #[default]
+    Unknown,
+    Yes,
+    None,
+    /// The member cannot start with it.
+    Damaged,
+    /// etcd has raised the alarm CORRUPT for this member.
+    Corrupt,
+}
+
+impl MemberData {
+    pub fn is_gone(self) -> bool {
+        matches!(self, Self::None | Self::Damaged | Self::Corrupt)
+    }
+
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Unknown => "unknown",
+            Self::Yes => "yes",
+            Self::None => "none",
+            Self::Damaged => "damaged",
+            Self::Corrupt => "corrupt",
+        }
+    }
+}
+
+/// A fault in the settings of a member. It would break a restored cluster, too.
+#[derive(Debug, Clone, PartialEq, Eq, Error, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Obstacle {
+    #[error(
+        "the certificate {0} has expired. Renew it (kubeadm certs renew all, with kubeadm), and restart the member"
+    )]
+    ExpiredCertificate(String),
+    #[error(
+        "--force-new-cluster removes all other members at every start. Delete it from the settings, and restart the member"
+    )]
+    ForceNewCluster,
+}
+
+/// The answer to `endpoint hashkv`, for a revision that all members have.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DataHash {
+    pub hash: u64,
+    /// Only hashes with the same value here can be compared.
+    pub compacted: i64,
+    /// The member's own revision when it answered.
+    pub revision: u64,
+}
+
+/// Journals contain this, so a new field needs a default.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct EtcdMemberFacts {
+    pub host: String,
+    pub state: MemberState,
+    pub data: MemberData,
+    /// Why it cannot start with its data.
+    pub damage: Option<String>,
+    pub obstacles: Vec<Obstacle>,
+    pub revision: Option<u64>,
+    pub keys: Option<u64>,
+    pub version: Option<String>,
+    pub id: Option<u64>,
+    pub cluster_id: Option<u64>,
+    /// Empty if it is unknown.
+    pub list: Vec<ListedMember>,
+    pub hash: Option<DataHash>,
+    pub has_alarm: bool,
+    /// The alarm NOSPACE.
+    pub is_full: bool,
+    pub has_api_server: bool,
+    pub megabytes: u64,
+    pub notes: Vec<String>,
+}
+
+impl EtcdMemberFacts {
+    pub fn unknown(host: &str) -> Self {
+        Self {
+            host: host.to_owned(),
+            ..Self::default()
+        }
+    }
+
+    pub fn has_leader(&self) -> bool {
+        matches!(
+            self.state,
+            MemberState::Learner | MemberState::Follower | MemberState::Leader
+        )
+    }
+
+    /// The database of a member that has never stored a key has revision 0 or 1.
+    pub fn set_revision(&mut self, revision: u64) {
+        self.revision = Some(revision);
+        self.data = if revision > 1 {
+            MemberData::Yes
+        } else {
+            MemberData::None
+        };
+    }
+
+    pub fn set_damage(&mut self, why: String) {
+        (self.data, self.damage) = (MemberData::Damaged, Some(why));
+    }
+
+    pub fn describe_state(&self) -> &'static str {
+        match self.state {
+            _ if self.damage.is_some() => "cannot start",
+            MemberState::Unknown => "was not reached",
+            MemberState::Stopped => "is stopped",
+            MemberState::Silent => "is running, but does not answer",
+            MemberState::Copying => "is copying the data from the leader",
+            MemberState::NoLeader => "has no leader",
+            MemberState::Learner => "is a learner (has no vote)",
+            MemberState::Follower => "follows the leader",
+            MemberState::Leader => "is the leader",
+        }
+    }
+
+    /// Formats its revision or its number of keys.
+    pub fn figure(&self, number: Option<u64>) -> String {
+        match number {
+            _ if self.data == MemberData::None => "none".to_owned(),
+            Some(number) => number.to_string(),
+            None => "unknown".to_owned(),
+        }
+    }
+
+    pub fn describe(&self) -> String {
+        let mut first = format!("{}, data: {}", self.describe_state(), self.data.as_str());
+        if self.data != MemberData::None {
+            first = format!(
+                "{first}, revision {}, keys {}",
+                self.figure(self.revision),
+                self.figure(self.keys)
+            );
+        }
+        let obstacles = self.obstacles.iter().map(ToString::to_string);
+        let parts = [first]
+            .into_iter()
+            .chain(self.damage.clone())
+            .chain(obstacles)
+            .chain(self.notes.clone());
+        parts.collect::<Vec<_>>().join("; ")
+    }
+}
+
+/// Joins the names of their hosts.
+pub fn hosts_of<'a>(members: impl IntoIterator<Item = &'a EtcdMemberFacts>) -> String {
+    let hosts: Vec<&str> = members
+        .into_iter()
+        .map(|member| member.host.as_str())
+        .collect();
+    hosts.join(", ")
+}

@@ -1,0 +1,102 @@
+//! Decides whose snapshot a file is.
+//!
+//! A snapshot does not have the id of its cluster, and the ids of members change at every restore. So the evidence is
+//! the addresses and names of the members, and the uid of the namespace `kube-system`.
+
+use crate::{database::Database, member::ListedMember};
+
+/// Every etcd without settings has one of these addresses.
+const DEFAULT_PEERS: [&str; 2] = ["http://localhost:2380", "http://127.0.0.1:2380"];
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Origin {
+    Own,
+    /// It has our members, but another Kubernetes: the cluster was set up again since.
+    EarlierLife,
+    Unknown,
+    Foreign,
+}
+
+impl Origin {
+    /// `members` are those of the inventory, and `current` is the data of the cluster, if it has any.
+    pub fn of(snapshot: &Database, members: &[ListedMember], current: Option<&Database>) -> Self {
+        let ours = || {
+            members
+                .iter()
+                .chain(current.into_iter().flat_map(|current| &current.members))
+        };
+        let shared: Vec<_> = snapshot
+            .members
+            .iter()
+            .filter(|one| ours().any(|our| our.shares_address(one)))
+            .collect();
+        let has_address = shared
+            .iter()
+            .flat_map(|one| &one.peers)
+            .any(|peer| !DEFAULT_PEERS.contains(&peer.as_str()));
+        let has_name = snapshot
+            .members
+            .iter()
+            .any(|one| ours().any(|our| our.name == one.name));
+        let uid = current.and_then(|current| current.kubernetes_uid.as_ref());
+        let is_same_uid = snapshot
+            .kubernetes_uid
+            .as_ref()
+            .zip(uid)
+            .map(|(one, other)| one == other);
+        let is_our_past = || {
+            current.is_some_and(|current| {
+                snapshot.leads_to(current)
+                    && current
+                        .keys
+                        .values()
+                        .any(|key| key.revision <= snapshot.revision)
+            })
+        };
+        match is_same_uid {
+            Some(false) if !shared.is_empty() => Self::EarlierLife,
+            Some(false) => Self::Foreign,
+            _ if has_address => Self::Own,
+            // A copy of this cluster has its uid, too, but goes its own way.
+            Some(true) if is_our_past() => Self::Own,
+            None if !shared.is_empty() && is_our_past() => Self::Own,
+            None if !has_name && shared.is_empty() && !snapshot.members.is_empty() => Self::Foreign,
+            _ => Self::Unknown,
+        }
+    }
+
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Own => "ours",
+            Self::EarlierLife | Self::Unknown => "unknown",
+            Self::Foreign => "FOREIGN",
+        }
+    }
+
+    pub fn warning(self, snapshot: &Database) -> Option<String> {
+        let members: Vec<_> = snapshot
+            .members
+            .iter()
+            .take(3)
+            .map(ListedMember::describe)
+            .collect();
+        let members = if members.is_empty() {
+            "unknown".to_owned()
+        } else {
+            members.join(", ")
+        };
+        match self {
+            Self::Own => None,
+            Self::EarlierLife => Some(
+                "It has these members, but another Kubernetes: this cluster was set up again since"
+                    .to_owned(),
+            ),
+            Self::Unknown => Some(format!(
+                "It is unknown whose snapshot this is. Its members: {members}"
+            )),
+            Self::Foreign => Some(format!(
+                "It is a snapshot of ANOTHER CLUSTER. Its members: {members}"
+            )),
+        }
+    }
+}

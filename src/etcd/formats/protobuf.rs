@@ -1,0 +1,52 @@
+//! Reads the first fields of a protobuf message without copying them.
+
+/// The messages that Firstlight needs have no field with a higher number.
+const FIELDS: usize = 7;
+
+#[derive(Default)]
+pub struct Message<'a> {
+    numbers: [u64; FIELDS],
+    bytes: [&'a [u8]; FIELDS],
+}
+
+impl<'a> Message<'a> {
+    pub fn parse(mut rest: &'a [u8]) -> Option<Self> {
+        let mut message = Self::default();
+        while !rest.is_empty() {
+            let tag = varint(&mut rest).filter(|tag| tag >> 3 != 0)?;
+            let (field, number) = ((tag >> 3) as usize, varint(&mut rest)?);
+            let bytes = match tag & 7 {
+                0 => &[],
+                2 => rest.split_off(..usize::try_from(number).ok()?)?,
+                _ => return None,
+            };
+            if field < FIELDS {
+                *message.numbers.get_mut(field)? = number;
+                *message.bytes.get_mut(field)? = bytes;
+            }
+        }
+        Some(message)
+    }
+
+    /// A missing field is 0.
+    pub fn number(&self, field: usize) -> u64 {
+        self.numbers.get(field).copied().unwrap_or_default()
+    }
+
+    /// A missing field is empty.
+    pub fn bytes(&self, field: usize) -> &'a [u8] {
+        self.bytes.get(field).copied().unwrap_or_default()
+    }
+}
+
+fn varint(rest: &mut &[u8]) -> Option<u64> {
+    let mut number = 0;
+    for shift in (0..64).step_by(7) {
+        let byte = *rest.split_off_first()?;
+        number |= u64::from(byte & 0x7f) << shift;
+        if byte < 0x80 {
+            return Some(number);
+        }
+    }
+    None
+}

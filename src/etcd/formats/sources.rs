@@ -1,0 +1,294 @@
+//! Ranks everything that can be restored, and says what each restore loses.
+
+use std::{cmp::Reverse, sync::Arc};
+
+use text::words::grouped;
+
+use crate::{
+    database::Database,
+    diagnosis::ComparedMembers,
+    diff::{KeyChange, KeyDifferences},
+    member::{EtcdMemberFacts, ListedMember, MemberData, hosts_of},
+    origin::Origin,
+};
+
+/// A restore adds this to the highest known revision, for the changes that nobody saw. Kubernetes needs more than a
+/// week for them at 1,500 writes a second.
+const REVISION_MARGIN: u64 = 1_000_000_000;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum SourceKind {
+    MemberData,
+    /// The database of a member, without the last writes in its write-ahead log.
+    MemberDatabase,
+    Snapshot,
+}
+
+#[derive(Debug, Clone)]
+pub struct RestoreSource {
+    pub host: String,
+    pub path: String,
+    /// The name for people.
+    pub name: String,
+    pub kind: SourceKind,
+    pub written_ms: Option<i64>,
+    pub database: Arc<Database>,
+    /// False if only its revision and its digest are known.
+    pub has_keys: bool,
+}
+
+impl RestoreSource {
+    pub fn is_snapshot(&self) -> bool {
+        self.kind == SourceKind::Snapshot
+    }
+}
+
+pub struct JudgedSource<'a> {
+    pub source: &'a RestoreSource,
+    pub origin: Origin,
+    pub warnings: Vec<String>,
+    /// From this source to the newest data, if both were read.
+    pub differences: Option<KeyDifferences>,
+    /// The number of revisions that it lacks, if that is known.
+    pub lacks: Option<u64>,
+    /// Completes "You lose …".
+    pub loss: String,
+    /// The value for `--bump-revision`.
+    pub bump: u64,
+    /// False if a person has to choose it.
+    pub may_be_default: bool,
+}
+
+pub struct SourceRanking<'a> {
+    /// The best first.
+    pub sources: Vec<JudgedSource<'a>>,
+    /// A snapshot that is newer than every member, although the cluster could go on.
+    pub ahead: Option<&'a RestoreSource>,
+    /// The highest revision that a client may have seen, as far as is known.
+    pub highest: u64,
+}
+
+/// What each source is compared with.
+struct Baseline<'a> {
+    /// The newest data of a member.
+    current: Option<&'a RestoreSource>,
+    /// The newest snapshot of this cluster, if it is newer than that.
+    newer_snapshot: Option<&'a RestoreSource>,
+    /// The highest revision that a member had.
+    had: Option<u64>,
+    /// The hosts that may have had later changes.
+    uncompared: String,
+}
+
+/// `inventory` has the names and addresses that the members should have.
+pub fn rank<'a>(
+    sources: &'a [RestoreSource],
+    members: &[EtcdMemberFacts],
+    inventory: &[ListedMember],
+) -> SourceRanking<'a> {
+    let cluster = ComparedMembers::new(members);
+    let is_odd = |source: &RestoreSource| {
+        !source.is_snapshot()
+            && members
+                .iter()
+                .any(|member| member.host == source.host && cluster.is_odd(member))
+    };
+    let of_members = || sources.iter().filter(|source| !source.is_snapshot());
+    let current = of_members()
+        .filter(|source| !is_odd(source))
+        .min_by_key(|source| (Reverse(source.database.revision), source.kind));
+    let origin_of = |source: &RestoreSource| match source.kind {
+        SourceKind::Snapshot => Origin::of(
+            &source.database,
+            inventory,
+            current.map(|current| &*current.database),
+        ),
+        _ if is_odd(source) => Origin::Unknown,
+        _ => Origin::Own,
+    };
+    let with_origin: Vec<_> = sources
+        .iter()
+        .map(|source| (source, origin_of(source)))
+        .collect();
+    let regular = members.iter().filter(|member| !cluster.is_odd(member));
+    let had = regular
+        .filter_map(|member| member.revision)
+        .chain(current.map(|current| current.database.revision))
+        .max();
+    let newer = with_origin.iter().filter(|(source, origin)| {
+        source.is_snapshot()
+            && *origin <= Origin::EarlierLife
+            && Some(source.database.revision) > had
+    });
+    let newer_snapshot = newer
+        .map(|(source, _)| *source)
+        .min_by_key(|source| Reverse(source.database.revision));
+    let unread = members.iter().filter(|member| {
+        !cluster.has_quorum()
+            && member.data != MemberData::Yes
+            && of_members().all(|source| source.host != member.host)
+    });
+    let baseline = Baseline {
+        current,
+        newer_snapshot,
+        had,
+        uncompared: hosts_of(unread),
+    };
+    let seen = with_origin
+        .iter()
+        .filter(|(_, origin)| *origin != Origin::Foreign)
+        .map(|(source, _)| source.database.revision);
+    let highest = seen
+        .chain(members.iter().filter_map(|member| member.revision))
+        .max()
+        .unwrap_or(0);
+    let is_undecided = cluster
+        .disagreement
+        .as_ref()
+        .is_some_and(|found| found.odd.is_empty());
+    let judge = |(source, origin): &(&'a RestoreSource, Origin)| {
+        let mut judged = baseline.judge(source, *origin, highest);
+        if let Some(found) = &cluster.disagreement {
+            judged.lacks = None;
+            judged.loss += "; and what only the other side of the cluster has";
+            judged.may_be_default &= !is_undecided;
+            judged
+                .warnings
+                .extend((is_undecided && !source.is_snapshot()).then(|| found.headline.clone()));
+        }
+        judged
+    };
+    let mut judged: Vec<_> = with_origin.iter().map(judge).collect();
+    judged.sort_by_key(|one| {
+        let source = one.source;
+        let tier = if one.origin == Origin::EarlierLife && Some(source.database.revision) > had {
+            Origin::Own
+        } else {
+            one.origin
+        };
+        (tier, Reverse(source.database.revision), source.kind)
+    });
+    let can_go_on = members
+        .iter()
+        .any(|member| member.has_leader() || member.data == MemberData::Yes);
+    let is_known = members
+        .iter()
+        .all(|member| member.data != MemberData::Unknown)
+        || cluster.has_quorum();
+    SourceRanking {
+        sources: judged,
+        ahead: baseline.newer_snapshot.filter(|_| can_go_on && is_known),
+        highest,
+    }
+}
+
+impl Baseline<'_> {
+    fn judge<'a>(
+        &self,
+        source: &'a RestoreSource,
+        origin: Origin,
+        highest: u64,
+    ) -> JudgedSource<'a> {
+        let database = &*source.database;
+        // The newest snapshot says nothing about what came after itself.
+        let reference = self.current.or(self
+            .newer_snapshot
+            .filter(|newest| newest.database.revision > database.revision));
+        let reference = reference.filter(|reference| reference.has_keys && source.has_keys);
+        let differences =
+            reference.map(|reference| KeyDifferences::between(database, &reference.database));
+        let is_complete = self.newer_snapshot.is_none()
+            && self.current.is_some_and(|current| {
+                current.kind == SourceKind::MemberData
+                    && Some(current.database.revision) >= self.had
+            });
+        let is_our_past = origin == Origin::Own
+            && reference.is_some_and(|reference| database.leads_to(&reference.database));
+        let mut warnings = Vec::new();
+        if source.is_snapshot() {
+            warnings.extend(origin.warning(database));
+        } else if origin != Origin::Own {
+            warnings.push("The data of this member DIFFERS from that of the others".to_owned());
+        }
+        if let Some(newer) = self
+            .newer_snapshot
+            .filter(|newer| newer.database.revision > database.revision)
+        {
+            warnings.push(format!(
+                "{} is newer, by {} revisions",
+                newer.name,
+                grouped(newer.database.revision - database.revision)
+            ));
+        }
+        if !source.has_keys {
+            warnings.push("Its keys were not compared, because the connection is too slow. The helper reads it on its host".to_owned());
+        }
+        let loss = match (reference, &differences) {
+            _ if origin == Origin::Foreign => {
+                "ALL DATA of this cluster, if the snapshot is of another one".to_owned()
+            }
+            (Some(reference), Some(differences)) => {
+                self.describe_loss(differences, reference, is_complete)
+            }
+            _ => format!(
+                "every change after revision {}; it is unknown what they were",
+                database.revision
+            ),
+        };
+        JudgedSource {
+            source,
+            origin,
+            warnings,
+            differences,
+            lacks: self
+                .had
+                .filter(|_| is_complete && is_our_past)
+                .map(|had| had.saturating_sub(database.revision)),
+            loss,
+            bump: highest
+                .max(database.revision)
+                .saturating_sub(database.last_change)
+                + REVISION_MARGIN,
+            may_be_default: origin != Origin::Foreign,
+        }
+    }
+
+    fn describe_loss(
+        &self,
+        differences: &KeyDifferences,
+        reference: &RestoreSource,
+        is_complete: bool,
+    ) -> String {
+        let changed = differences
+            .describe(KeyChange::Changed)
+            .map(|keys| format!("the changes to {keys}"));
+        let mut parts: Vec<String> = differences
+            .describe(KeyChange::Created)
+            .into_iter()
+            .chain(changed)
+            .collect();
+        if parts.is_empty() && differences.routine_count() > 0 {
+            parts.push("changes to events, leases and what controllers create again".to_owned());
+        }
+        if !is_complete {
+            parts.push(match self.newer_snapshot {
+                Some(newer) => format!(
+                    "all that happened after this file; what came after {} is unknown",
+                    newer.name
+                ),
+                None => format!(
+                    "perhaps writes after revision {}, which were not read",
+                    reference.database.revision
+                ),
+            });
+        } else if parts.is_empty() {
+            parts.push(format!("nothing that {} has", reference.host));
+        }
+        let loss = parts.join(" and ");
+        if self.uncompared.is_empty() || !is_complete {
+            loss
+        } else {
+            format!("{loss} ({} could not be compared)", self.uncompared)
+        }
+    }
+}

@@ -1,0 +1,190 @@
+//! `etcd_diagnosis`: compares the members, and says what the cluster needs.
+
+use crate::{
+    member_host::{VARS, visit_vars},
+    observe,
+};
+use actions::{declare::register_names, prelude::*};
+use etcd_formats::{
+    diagnosis::{ComparedMembers, Course},
+    member::{EtcdMemberFacts, MemberData, hosts_of},
+};
+
+fields! {
+    /// Compares the members' cluster ids, lists of members and hashes, and says what the cluster needs.
+    ///
+    /// Outputs:
+    /// - `course`: `nothing`, `repair` (by hand), `replace`, `restore` or `undecided`
+    /// - `headline`, `advice`: the finding and the way on. `instead`: what to do without a restore, in a few words
+    /// - `next_runbook`, `next_advice`: for the last page of a session that ends here
+    /// - `quorum`: `yes` if the cluster serves
+    /// - `hosts`, `majority`, `with_a_leader`, `with_their_data`, `perhaps_with_data`, `api_servers`: numbers of hosts
+    /// - `without`, `without_on`, `suspect`: the number of members that are not well, their names, and the name if it is one
+    /// - `most`, `size`: the highest revision, and the largest data in MB
+    /// - `shrinks`: a warning, only if hosts are excluded
+    /// - `rows`: an entry for each host, with `host`, `state`, `data`, `revision` and `keys`
+    /// - `facts`: for `etcd_sources`
+    pub struct EtcdDiagnosis {
+        /// The group of the members.
+        pub among: String,
+        /// The register of `etcd_member`, or of an earlier diagnosis.
+        pub members: String,
+        /// The register of `etcd_sources`. A snapshot that is ahead of the cluster is an alarm.
+        pub sources: Option<String> = default,
+    }
+}
+
+outputs! {
+    struct Outputs {
+        course: &'static str,
+        headline: String,
+        advice: String,
+        instead: &'static str,
+        next_runbook: Option<&'static str>,
+        next_advice: Option<String>,
+        quorum: bool,
+        hosts: usize,
+        majority: usize,
+        with_a_leader: usize,
+        with_their_data: usize,
+        perhaps_with_data: usize,
+        api_servers: usize,
+        without: usize,
+        without_on: String,
+        suspect: Option<String>,
+        most: String,
+        size: u64,
+        shrinks: Option<String>,
+        rows: Vec<Value>,
+        facts: Value,
+    }
+}
+
+impl Spec for EtcdDiagnosis {
+    fn outputs(&self) -> Option<Vec<String>> {
+        Some(Outputs::names())
+    }
+
+    fn describe(&self) -> String {
+        format!(
+            "compare the cluster ids, lists of members and hashes of all {}{}",
+            self.among,
+            phrase(", and the revisions in `", &self.sources, "`")
+        )
+    }
+
+    fn host_vars(&self) -> &'static [&'static str] {
+        VARS
+    }
+
+    fn visit_references<'a>(&'a self, visit: &mut dyn FnMut(&[&str], Reference<'a>)) {
+        visit_vars(&self.among, visit);
+    }
+
+    fn needed_registers(&self) -> Vec<&str> {
+        register_names(&self.members, &[&self.sources])
+    }
+}
+
+#[async_trait]
+impl Probe for EtcdDiagnosis {
+    async fn check(&self, context: &Context<'_>) -> CheckResult {
+        let mut members = observe::recorded(context, &self.members, &self.among);
+        if members.iter().all(|member| member.hash.is_none()) {
+            observe::add_hashes(context, &mut members).await;
+        }
+        let sources = self
+            .sources
+            .as_ref()
+            .and_then(|register| context.first_result(register));
+        let cluster = ComparedMembers::new(&members);
+        let diagnosis =
+            cluster.diagnose(sources.and_then(|outputs| outputs.get("ahead")?.as_str()));
+        let count = |wanted: fn(&EtcdMemberFacts) -> bool| {
+            members.iter().filter(|member| wanted(member)).count()
+        };
+        let unwell = cluster.unwell();
+        let (headline, advice) = (
+            clean::line(diagnosis.headline),
+            clean::line(diagnosis.advice),
+        );
+        let report = Report::passes(&headline).with_details(vec![advice.clone()]);
+        let outputs = Outputs {
+            course: diagnosis.course.as_str(),
+            instead: match diagnosis.course {
+                Course::Replace => "ends with the command that replaces the member",
+                Course::Repair | Course::Undecided => "changes nothing; you repair it by hand",
+                Course::Nothing | Course::Restore => "changes nothing",
+            },
+            next_runbook: match diagnosis.course {
+                Course::Replace => Some("etcd-replace-member"),
+                Course::Restore | Course::Undecided => Some("etcd-restore"),
+                Course::Nothing | Course::Repair => None,
+            },
+            next_advice: match diagnosis.course {
+                Course::Replace => Some("replace the member".to_owned()),
+                Course::Restore | Course::Undecided => Some("restore the cluster".to_owned()),
+                Course::Repair => Some(format!("{advice} Then check the cluster")),
+                Course::Nothing => None,
+            },
+            headline,
+            advice,
+            quorum: cluster.has_quorum(),
+            hosts: members.len(),
+            majority: members.len() / 2 + 1,
+            with_a_leader: count(EtcdMemberFacts::has_leader),
+            with_their_data: count(|member| member.data == MemberData::Yes),
+            perhaps_with_data: count(|member| !member.data.is_gone() || member.revision > Some(1))
+                .saturating_sub(context.excluded_hosts().len()),
+            api_servers: count(|member| member.has_api_server),
+            without: unwell.len(),
+            without_on: hosts_of(unwell.iter().copied()),
+            suspect: unwell
+                .first()
+                .filter(|_| unwell.len() == 1)
+                .map(|member| member.host.clone()),
+            most: members
+                .iter()
+                .filter_map(|member| member.revision)
+                .max()
+                .iter()
+                .joined_or("", "none"),
+            size: members
+                .iter()
+                .map(|member| member.megabytes)
+                .max()
+                .unwrap_or(0),
+            shrinks: shrink_warning(context, &self.among),
+            rows: members.iter().map(|member| row(&cluster, member)).collect(),
+            facts: observe::facts_output(&members),
+        };
+        Ok(report.with_outputs(outputs.into()))
+    }
+}
+
+fn row(cluster: &ComparedMembers<'_>, member: &EtcdMemberFacts) -> Value {
+    let data = if member.data == MemberData::Yes && cluster.is_odd(member) {
+        "DIFFERS"
+    } else {
+        member.data.as_str()
+    };
+    json!({
+        "host": member.host, "state": member.describe_state(), "data": data,
+        "revision": member.figure(member.revision), "keys": member.figure(member.keys),
+    })
+}
+
+pub fn shrink_warning(context: &Context<'_>, group: &str) -> Option<String> {
+    let (left, gone) = (context.hosts_of(group), context.excluded_hosts());
+    let risk = text_if(
+        gone.len() > left.len(),
+        " If they are only cut off, they still serve clients, and you get TWO clusters.",
+    );
+    (!gone.is_empty()).then(|| {
+        format!(
+            "The new cluster has only {}. Keep {} switched off.{risk}",
+            left.iter().joined(", "),
+            gone.join(", ")
+        )
+    })
+}

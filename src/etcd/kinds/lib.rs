@@ -1,0 +1,30 @@
+//! Actions and checks for etcd. The scripts in `scripts` run on the hosts, and report facts or make one change.
+//! `etcd_formats` judges the facts.
+
+mod diagnosis;
+mod disk;
+mod etcdctl;
+mod files;
+mod kubernetes_ready;
+mod member;
+mod member_host;
+mod observe;
+mod replace;
+mod restore;
+mod sources;
+mod survey;
+
+pub use files::serve_helper_request;
+pub use observe::observe_all;
+pub use survey::SourceSurvey;
+
+actions::kinds! {
+    system: Some("etcd"),
+    invalid_values: |_, _, _| Vec::new(),
+    "etcd_member" = EtcdMember in member: "Check one member of etcd.",
+    "etcd_diagnosis" = EtcdDiagnosis in diagnosis: "Compare the members of etcd, and say what the cluster needs.",
+    "etcd_sources" = EtcdSources in sources: "List what can be restored to etcd, and what each restore loses.",
+    "etcd_restore" = EtcdRestore in restore: "Do one part of a restore of etcd.",
+    "etcd_replace" = EtcdReplace in replace: "Do one part of replacing or adding a member of etcd.",
+    "kubernetes_ready" = KubernetesReady in kubernetes_ready: "Ask the Kubernetes API server on a member's host whether it is ready.",
+}

@@ -1,0 +1,203 @@
+//! `etcd_member`: checks one member.
+
+use crate::{
+    member_host::{MemberHost, VARS, visit_vars},
+    observe::{self, Depth},
+};
+use actions::prelude::*;
+use etcd_formats::{
+    diagnosis::{ComparedMembers, Disagreement},
+    member::{EtcdMemberFacts, MemberData, hosts_of},
+};
+
+fields! {
+    /// Checks the member on the row's host. All kinds for etcd use the host's variables from `firstlight manual etcd`.
+    ///
+    /// Outputs of `state` and `up`:
+    /// - `state`, `version`, and `seen`, which says everything in one line
+    /// - `data`: `yes`, `none`, `unknown`, `corrupt`, or `damaged` if the member cannot start with it
+    /// - `revision`, `keys`: a number, `none` or `unknown`
+    /// - `leader`, `well`, `gone`: `yes` if it has a leader, if it is not corrupt either, and if it has no usable data
+    /// - `needed`: the size of a quorum. `size`: its data in MB
+    /// - `in_image`: `yes` if etcd's programs are not installed on the host
+    /// - `facts`: for `etcd_diagnosis`
+    pub enum EtcdMember {
+        /// Report its state. If it does not answer, read its files. It fails only for a mistake in the inventory.
+        State {},
+        /// Check that it answers a read that needs the quorum.
+        Up {
+            /// The lowest revision that it may have.
+            revision: Option<Text> = default,
+            /// True if it may have an alarm, although etcd then refuses writes.
+            with_alarm: bool = default,
+            /// A group. Its members that answer must be in the same cluster, and have the same hash.
+            among: Option<String> = default,
+        },
+        /// Check that no certificate has expired, and that `--force-new-cluster` is not set.
+        CanStart {},
+    }
+}
+
+outputs! {
+    struct Outputs {
+        state: &'static str,
+        leader: bool,
+        well: bool,
+        gone: bool,
+        data: &'static str,
+        revision: String,
+        keys: String,
+        version: String,
+        needed: String,
+        size: String,
+        seen: String,
+        in_image: bool,
+        facts: Value,
+    }
+}
+
+impl Spec for EtcdMember {
+    fn outputs(&self) -> Option<Vec<String>> {
+        Some(if matches!(self, Self::CanStart {}) {
+            Vec::new()
+        } else {
+            Outputs::names()
+        })
+    }
+
+    fn describe(&self) -> String {
+        match self {
+            Self::State {} => {
+                "etcdctl endpoint status and member list, or else read the member's files"
+                    .to_owned()
+            }
+            Self::Up {
+                revision, among, ..
+            } => format!(
+                "etcdctl get, with the quorum{}{}",
+                phrase(", at revision ", revision, " or later"),
+                phrase("; compare cluster ids and hashes of all ", among, "")
+            ),
+            Self::CanStart {} => {
+                "check the member's certificates, and look for --force-new-cluster".to_owned()
+            }
+        }
+    }
+
+    fn host_vars(&self) -> &'static [&'static str] {
+        VARS
+    }
+
+    fn visit_references<'a>(&'a self, visit: &mut dyn FnMut(&[&str], Reference<'a>)) {
+        if let Self::Up {
+            among: Some(group), ..
+        } = self
+        {
+            visit_vars(group, visit);
+        }
+    }
+}
+
+#[async_trait]
+impl Probe for EtcdMember {
+    async fn check(&self, context: &Context<'_>) -> CheckResult {
+        let host = MemberHost::own(context)?;
+        let depth = if matches!(self, Self::State {}) {
+            Depth::Thorough
+        } else {
+            Depth::Quick
+        };
+        let facts = observe::host_facts(&host, depth).await?;
+        if matches!(self, Self::CanStart {}) {
+            let found = observe::obstacles(&host, &facts);
+            return Ok(passes_if(
+                found.is_empty(),
+                found.iter().joined_or(
+                    "; ",
+                    "found no expired certificate, and no --force-new-cluster",
+                ),
+            ));
+        }
+        let member = match observe::observe(&host, &facts, depth).await {
+            Ok(member) => member,
+            Err(why) if context.host.is_silent() => return Err(why),
+            Err(mistake) => return Ok(Report::fails(clean::line(mistake))),
+        };
+        let seen = clean::line(member.describe());
+        let report = match self {
+            Self::Up {
+                revision,
+                with_alarm,
+                among,
+            } => {
+                let lowest = revision
+                    .as_ref()
+                    .map(|text| parse_number(text.as_str(), "revision"))
+                    .transpose()?;
+                let is_up = member.has_leader()
+                    && member.revision >= lowest
+                    && (*with_alarm || !member.has_alarm);
+                match among {
+                    Some(group) if is_up => compare(context, group, &member, &seen).await,
+                    _ => passes_if(is_up, &seen),
+                }
+            }
+            _ => Report::passes(&seen),
+        };
+        let alone = std::slice::from_ref(&member);
+        let needed = if member.list.is_empty() {
+            observe::inventory_members(context).len() / 2 + 1
+        } else {
+            ComparedMembers::new(alone).quorum()
+        };
+        let outputs = Outputs {
+            state: member.describe_state(),
+            leader: member.has_leader(),
+            well: member.has_leader() && member.data != MemberData::Corrupt,
+            gone: member.data.is_gone(),
+            data: member.data.as_str(),
+            revision: member.figure(member.revision),
+            keys: member.figure(member.keys),
+            version: member.version.as_deref().unwrap_or("unknown").to_owned(),
+            needed: needed.to_string(),
+            size: member.megabytes.to_string(),
+            seen,
+            in_image: facts.has("not-installed"),
+            facts: observe::facts_output(alone),
+        };
+        Ok(report.with_outputs(outputs.into()))
+    }
+}
+
+async fn compare(context: &Context<'_>, group: &str, own: &EtcdMemberFacts, seen: &str) -> Report {
+    let mut others = context.hosts_of(group);
+    others.retain(|host| host != context.host_name);
+    let mut members = observe::glance(context, &others, Depth::Quick).await;
+    members.push(own.clone());
+    members.sort_by(|one, other| one.host.cmp(&other.host));
+    observe::add_hashes(context, &mut members).await;
+    match Disagreement::find(&members) {
+        Some(found) if found.odd.is_empty() => Report::fails(format!(
+            "{}. Choose the right data with etcd-restore",
+            found.headline
+        )),
+        Some(found) if found.odd.contains(&own.host) => Report::fails(format!(
+            "{}. Replace {} with etcd-replace-member",
+            found.headline, own.host
+        )),
+        _ => {
+            let hash =
+                |member: &EtcdMemberFacts| member.hash.map(|hash| (hash.hash, hash.compacted));
+            let own_hash = members
+                .iter()
+                .find(|member| member.host == own.host)
+                .and_then(hash);
+            let same = hosts_of(members.iter().filter(|member| {
+                member.host != own.host && own_hash.is_some() && hash(member) == own_hash
+            }));
+            Report::passes(
+                seen.to_owned() + &text_if(!same.is_empty(), format!(", same hash as {same}")),
+            )
+        }
+    }
+}

@@ -1,0 +1,177 @@
+//! Runs the scripts on the host of a member, with its variables from the inventory.
+
+use actions::{
+    prelude::*,
+    program::{message_lines, sh},
+};
+use etcd_formats::member::ListedMember;
+use hosts::{DiscardOutput, HostError, ProgramEnd, Run, RunResult};
+
+/// The scripts get these in capitals. A missing one is empty.
+pub const VARS: &[&str] = &[
+    "member",
+    "client",
+    "data_dir",
+    "wal_dir",
+    "snapshots",
+    "settings_file",
+    "ca_file",
+    "cert_file",
+    "key_file",
+    "login_file",
+    "api_cert_file",
+    "api_key_file",
+];
+const REQUIRED_VARS: [&str; 3] = ["member", "client", "data_dir"];
+const OUTPUT_BYTES_MAX: usize = 64 << 20;
+
+/// The hosts have no files of ours, so the text of each replaces the line that includes it.
+const INCLUDED: [(&str, &str); 3] = [
+    (". ./settings.sh\n", include_str!("scripts/settings.sh")),
+    (". ./programs.sh\n", include_str!("scripts/programs.sh")),
+    (". ./api-server.sh\n", include_str!("scripts/api-server.sh")),
+];
+
+/// Names the variables that the hosts of a group need.
+pub fn visit_vars<'a>(group: &'a str, visit: &mut dyn FnMut(&[&str], Reference<'a>)) {
+    visit(&[], Reference::Group(group));
+    REQUIRED_VARS
+        .into_iter()
+        .for_each(|var| visit(&[], Reference::GroupVar { group, var }));
+}
+
+/// The lines `NAME VALUE` that a script has printed. A line without a value does not count.
+pub struct Printed(String);
+
+impl Printed {
+    pub fn all<'a>(&'a self, name: &'a str) -> impl Iterator<Item = &'a str> {
+        let values = self
+            .0
+            .lines()
+            .filter_map(move |line| line.strip_prefix(name)?.strip_prefix(' '));
+        values.filter(|value| !value.is_empty())
+    }
+
+    pub fn get<'a>(&'a self, name: &'a str) -> Option<&'a str> {
+        self.all(name).next()
+    }
+
+    pub fn has(&self, name: &str) -> bool {
+        self.get(name).is_some()
+    }
+
+    fn from_result(ran: &RunResult, run: &Run) -> Result<Self, ActionError> {
+        match ran.end {
+            ProgramEnd::Exited(0) => Ok(Self(String::from_utf8_lossy(&ran.stdout).into_owned())),
+            ProgramEnd::Exited(_) => failed(
+                message_lines(ran)
+                    .pop()
+                    .unwrap_or_else(|| describe_exit(ran, run)),
+            ),
+            _ => in_doubt(describe_exit_and_output(ran, run)),
+        }
+    }
+}
+
+pub struct MemberHost<'a> {
+    pub context: Context<'a>,
+}
+
+impl<'a> MemberHost<'a> {
+    /// The host of the step's row.
+    pub fn own(context: &Context<'a>) -> Result<Self, String> {
+        Self {
+            context: context.for_host(context.host_name, context.host.clone()),
+        }
+        .checked()
+    }
+
+    pub fn named(context: &Context<'a>, name: &'a HostName) -> Result<Self, String> {
+        Self {
+            context: context.for_host(name, context.env.host(name)?),
+        }
+        .checked()
+    }
+
+    fn checked(self) -> Result<Self, String> {
+        match REQUIRED_VARS.iter().find(|var| self.var(var).is_empty()) {
+            Some(var) => Err(format!(
+                "{} has no `{var}`: add it to the inventory",
+                self.name()
+            )),
+            None => Ok(self),
+        }
+    }
+
+    pub fn name(&self) -> &str {
+        self.context.host_name.as_str()
+    }
+
+    pub fn var(&self, name: &str) -> String {
+        self.context
+            .env
+            .inventory
+            .host_text(self.context.host_name, name)
+            .unwrap_or_default()
+    }
+
+    /// Its name and peer address in the inventory.
+    pub fn listed(&self) -> ListedMember {
+        ListedMember::from_entry(&self.var("member"))
+    }
+
+    pub fn database_path(&self) -> String {
+        self.var("data_dir") + "/member/snap/db"
+    }
+
+    /// The file that `save-data.sh` writes.
+    pub fn saved_path(&self) -> String {
+        self.var("data_dir") + ".survived.db"
+    }
+
+    fn command(&self, script: &str, args: &[&str]) -> Run {
+        let script = INCLUDED
+            .iter()
+            .fold(script.to_owned(), |script, (line, text)| {
+                script.replace(line, text)
+            });
+        let mut run = Run::new(
+            sh(&script, &[&["sh"], args].concat()),
+            self.context.time_left(),
+        );
+        run.env = VARS
+            .iter()
+            .map(|name| (name.to_uppercase(), self.var(name)))
+            .collect();
+        run.stdout_limit = OUTPUT_BYTES_MAX;
+        run
+    }
+
+    /// Runs a script without showing its output.
+    pub async fn exec(&self, script: &str, args: &[&str]) -> Result<RunResult, HostError> {
+        self.context
+            .exec(&self.command(script, args), &DiscardOutput)
+            .await
+    }
+
+    /// Runs a script that only reads.
+    pub async fn ask(&self, script: &str, args: &[&str]) -> Result<Printed, String> {
+        let run = self.command(script, args);
+        Ok(Printed::from_result(
+            &self.context.exec(&run, &DiscardOutput).await?,
+            &run,
+        )?)
+    }
+
+    /// Runs a script that changes something. The host keeps it running under the name of the attempt.
+    pub async fn change(
+        &self,
+        attempt: &Context<'_>,
+        script: &str,
+        args: &[&str],
+    ) -> Result<Printed, ActionError> {
+        let mut run = self.command(script, args);
+        run.detached = attempt.next_detached_id();
+        Printed::from_result(&attempt.exec(&run, &attempt.sink).await?, &run)
+    }
+}

@@ -1,0 +1,306 @@
+//! `etcd_restore`: the parts of a restore that no general kind can do.
+
+use std::time::Duration;
+
+use crate::{
+    diagnosis::shrink_warning,
+    etcdctl::Refusal,
+    member_host::{MemberHost, VARS, visit_vars},
+};
+use actions::{kinds::Files, prelude::*};
+use etcd_formats::database::ReadError;
+
+/// A copy to read, the file to restore, and the new data.
+const COPIES: u64 = 3;
+const WRITE_TRIES: usize = 6;
+
+fields! {
+    /// One part of a restore, on the row's host. `runbooks/etcd-restore.yaml` has them in order.
+    pub enum EtcdRestore {
+        /// Check that a program on the host can restore a snapshot.
+        Possible {},
+        /// Check that three copies of the data fit next to the data directory.
+        Room {
+            /// The size of the data in MB.
+            size: Text,
+        },
+        /// Copy etcd's programs out of its container.
+        KeepPrograms {
+            /// The data directory. The programs go to `DATA_DIR.tools`.
+            beside: Text,
+        },
+        /// Write the data of the stopped member to `DATA_DIR.survived.db`, with the last writes from its log. Outputs:
+        /// `revision` (or `none`), `replayed`, and `apart`, which is `yes` if the log is outside the data directory.
+        SaveData {
+            /// The output `data` of `etcd_member`. If it is `yes`, it is an error to find no data.
+            had: Text,
+        },
+        /// List the members of the new cluster: the hosts that are not excluded. Outputs: `cluster` for
+        /// `--initial-cluster`, and the warning `shrinks` if hosts are excluded.
+        Members {
+            /// The group of the members.
+            among: String,
+        },
+        /// Replace the member's data with that of a file. Output: `marked`, which is `yes` if the revision was raised.
+        Load {
+            /// The snapshot or database.
+            file: Text,
+            /// The value of `--initial-cluster`.
+            cluster: Text,
+            /// The value of `--initial-cluster-token`.
+            token: Text,
+            /// The value of `--bump-revision`.
+            bump: Text,
+        },
+        /// Clear the alarms that came with the restored data, and prove with a lease that etcd accepts writes.
+        Write {},
+        /// Record what the restore lost, for the last page and the report. Output: `lost`.
+        Lost {
+            /// The text.
+            what: Text,
+        },
+    }
+}
+
+impl Spec for EtcdRestore {
+    fn change(&self) -> Option<ChangeSpec> {
+        let script = |effect| ChangeSpec {
+            can_reattach: true,
+            changes_files: true,
+            ..ChangeSpec::new(effect)
+        };
+        match self {
+            Self::Possible {} | Self::Room { .. } | Self::Members { .. } | Self::Lost { .. } => {
+                None
+            }
+            Self::KeepPrograms { beside } => Some(ChangeSpec {
+                inverse: Some(
+                    Files::Remove {
+                        path: Text(format!("{beside}.tools")),
+                        only_if_sha256: None,
+                    }
+                    .into(),
+                ),
+                may_leave_partial: true,
+                ..script("copies programs")
+            }),
+            Self::SaveData { .. } => Some(script("writes a copy of the data")),
+            Self::Load { .. } => Some(script("replaces the data of a member")),
+            Self::Write {} => Some(ChangeSpec::new("clears alarms")),
+        }
+    }
+
+    fn outputs(&self) -> Option<Vec<String>> {
+        let names: &[&str] = match self {
+            Self::SaveData { .. } => &["revision", "replayed", "apart"],
+            Self::Members { .. } => &["cluster", "shrinks"],
+            Self::Load { .. } => &["marked"],
+            Self::Lost { .. } => &["lost"],
+            _ => &[],
+        };
+        Some(names.iter().map(ToString::to_string).collect())
+    }
+
+    fn describe(&self) -> String {
+        match self {
+            Self::Possible {} => "etcdutl snapshot restore --help".to_owned(),
+            Self::Room { size } => {
+                format!("check that {COPIES} times {size} MB are free next to the data")
+            }
+            Self::KeepPrograms { beside } => format!("copy etcd's programs to {beside}.tools"),
+            Self::SaveData { .. } => {
+                "replay the write-ahead log on a copy of the data, with etcd --force-new-cluster"
+                    .to_owned()
+            }
+            Self::Members { among } => format!("list the {among} that are not excluded"),
+            Self::Load {
+                file,
+                cluster,
+                token,
+                bump,
+            } => {
+                format!(
+                    "etcdutl snapshot restore {file} --initial-cluster {cluster} --initial-cluster-token {token} --bump-revision {bump} --mark-compacted"
+                )
+            }
+            Self::Write {} => "etcdctl alarm disarm; etcdctl lease grant 10".to_owned(),
+            Self::Lost { .. } => "record what was lost".to_owned(),
+        }
+    }
+
+    fn host_vars(&self) -> &'static [&'static str] {
+        VARS
+    }
+
+    fn visit_references<'a>(&'a self, visit: &mut dyn FnMut(&[&str], Reference<'a>)) {
+        if let Self::Members { among } = self {
+            visit_vars(among, visit);
+        }
+    }
+}
+
+#[async_trait]
+impl ActionImpl for EtcdRestore {
+    async fn check(&self, context: &Context<'_>) -> CheckResult {
+        match self {
+            Self::Possible {} => {
+                let printed = MemberHost::own(context)?
+                    .ask(include_str!("scripts/can-restore.sh"), &[])
+                    .await?;
+                Ok(match printed.get("tool") {
+                    Some(tool) => Report::passes(clean::line(format!("{tool} can restore"))),
+                    None => Report::fails(
+                        "no program here can restore a snapshot: install etcdutl (Debian: package etcd-server). etcdctl 3.6 cannot do it",
+                    ),
+                })
+            }
+            Self::Room { size } => {
+                let data_dir = MemberHost::own(context)?.var("data_dir");
+                let (above, needed) = (
+                    hosts::parent_dir(&data_dir),
+                    parse_number::<u64>(size.as_str(), "size")?.saturating_mul(COPIES),
+                );
+                let free = context.host.free_bytes(above).await? >> 20;
+                let seen =
+                    format!("{above} has {free} MB free, and a restore needs up to {needed} MB");
+                Ok(if free < needed {
+                    Report::fails(seen).with_cause(Cause::DiskFull)
+                } else {
+                    Report::passes(seen)
+                })
+            }
+            Self::Members { among } => {
+                let hosts = context.hosts_of(among);
+                let cluster = hosts
+                    .iter()
+                    .filter_map(|host| context.env.inventory.host_text(host, "member"))
+                    .joined(",");
+                let outputs = json!({ "cluster": cluster, "shrinks": shrink_warning(context, among).unwrap_or_default() });
+                Ok(Report::passes(hosts.iter().joined(", ")).with_outputs(outputs))
+            }
+            Self::Lost { what } => Ok(Report::passes(format!("lost: {what}"))
+                .with_outputs(json!({ "lost": what.as_str() }))),
+            _ => not_a_check(),
+        }
+    }
+
+    async fn act(&self, context: &Context<'_>) -> ActionResult {
+        let host = MemberHost::own(context).map_err(ActionError::Refused)?;
+        match self {
+            Self::KeepPrograms { beside } if beside.0 != host.var("data_dir") => {
+                refused(format!("{beside} is not the member's data_dir"))
+            }
+            Self::KeepPrograms { beside } => {
+                let printed = host
+                    .change(context, include_str!("scripts/keep-programs.sh"), &[])
+                    .await?;
+                Ok(Report::passes(clean::line(format!(
+                    "copied to {beside}.tools: {}",
+                    printed.all("copied").joined_or(", ", "nothing")
+                ))))
+            }
+            Self::SaveData { had } => save_data(context, &host, had.as_str() == "yes").await,
+            Self::Load {
+                file,
+                cluster,
+                token,
+                bump,
+            } => {
+                let printed = host
+                    .change(
+                        context,
+                        include_str!("scripts/restore.sh"),
+                        &[file, cluster, token, bump].map(Text::as_str),
+                    )
+                    .await?;
+                let (tool, is_raised) = (
+                    printed.get("tool").unwrap_or_default(),
+                    printed.has("raised"),
+                );
+                let seen = format!(
+                    "restored with {tool}{}",
+                    text_if(!is_raised, ", which cannot raise the revision")
+                );
+                Ok(Report::passes(clean::line(seen))
+                    .with_outputs(json!({ "marked": yes_no(is_raised) })))
+            }
+            Self::Write {} => write(&host).await,
+            _ => not_an_action(),
+        }
+    }
+
+    async fn predict(&self, _: &Context<'_>) -> Result<Option<ActionPrediction>, ActionError> {
+        Ok(self
+            .change()
+            .map(|_| feasible(format!("would do this: {}", self.describe()))))
+    }
+}
+
+async fn save_data(context: &Context<'_>, host: &MemberHost<'_>, had_data: bool) -> ActionResult {
+    let printed = host
+        .change(context, include_str!("scripts/save-data.sh"), &[])
+        .await?;
+    let read = if printed.has("saved") {
+        Some(host.read_database(&host.saved_path()).await)
+    } else {
+        None
+    };
+    let (revision, seen) = match read {
+        Some(Ok(read)) if read.database.revision > 1 => {
+            let warning = phrase(
+                "the LAST WRITES may be missing, which are only in the write-ahead log (",
+                printed.get("without-log"),
+                "): ",
+            );
+            let keys = text_if(
+                read.has_keys,
+                format!(", {} keys", read.database.keys.len()),
+            );
+            (
+                Some(read.database.revision),
+                format!("{warning}revision {}{keys}", read.database.revision),
+            )
+        }
+        Some(Ok(_)) => (None, "no keys that can be restored".to_owned()),
+        Some(Err(error @ ReadError::Access(_))) => {
+            return failed(format!("{} {error}", host.saved_path()));
+        }
+        Some(Err(error)) if had_data => {
+            return failed(format!(
+                "this member had data before it was stopped, but its database {error}"
+            ));
+        }
+        Some(Err(error)) => (None, format!("its database {error}")),
+        None if had_data => {
+            return failed(format!(
+                "{}: no data. But this member had data before it was stopped: is data_dir right?",
+                host.var("data_dir")
+            ));
+        }
+        None => (None, "no data".to_owned()),
+    };
+    Ok(Report::passes(clean::line(seen)).with_outputs(json!({
+        "revision": revision.iter().joined_or("", "none"),
+        "replayed": yes_no(revision.is_some() && !printed.has("without-log")),
+        "apart": yes_no(printed.has("apart")),
+    })))
+}
+
+async fn write(host: &MemberHost<'_>) -> ActionResult {
+    let mut why = String::new();
+    for _ in 0..WRITE_TRIES {
+        // The lease shows whether this has worked.
+        let _ = host.etcdctl(&["alarm", "disarm"]).await;
+        why = match host.etcdctl(&["lease", "grant", "10"]).await {
+            Ok(()) => return Ok(Report::passes("accepts writes")),
+            Err(error) if matches!(error.refusal, Refusal::Login | Refusal::Host) => return Err(error.into()),
+            Err(error) if error.refusal == Refusal::NoSpace => {
+                "its database is larger than --quota-backend-bytes. Compact and defragment it (`firstlight manual etcd` has the \
+                 commands), or raise the quota. Then run this step again".to_owned()
+            }
+            Err(error) => error.message,
+        };
+        tokio::time::sleep(Duration::from_secs(1)).await;
+    }
+    failed(format!("etcd REFUSES WRITES: {why}"))
+}

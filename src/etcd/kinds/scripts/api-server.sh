@@ -1,0 +1,12 @@
+#!/bin/sh
+# Prints the flags of the Kubernetes API server on this host that uses the member, also if it is stopped.
+api_server() {
+  for source in $(pgrep -x kube-apiserver) manifest unit; do
+    flags=$(case $source in
+      manifest) grep -v '^ *#' /etc/kubernetes/manifests/kube-apiserver.yaml ;;
+      unit) systemctl show kube-apiserver -p ExecStart ;;
+      *) tr '\0' ' ' <"/proc/$source/cmdline" ;;
+    esac 2>/dev/null)
+    ! echo "$flags" | grep -qE -e "--etcd-servers[= ][^ ]*:${CLIENT##*:}([^0-9]|\$)" || { echo "$flags"; return; }
+  done
+}

@@ -1,0 +1,67 @@
+#!/bin/sh
+# facts.sh [search]: prints what the host knows about the member, as lines of NAME VALUE. It judges nothing.
+# shellcheck disable=SC3013 # Every shell on Linux has -ef.
+. ./settings.sh
+. ./programs.sh
+. ./api-server.sh
+
+[ ! -e "$DATA_DIR" ] || ls "$DATA_DIR" >/dev/null || exit 1
+usual=$(usual_files)
+files=$(named_file; echo "$usual")
+setting() { if [ -n "$own" ]; then flag "$own" "$1"; else in_text "$files" "$1"; fi; }
+# Prints a path of the member as this host sees it.
+outside() { case $own:$1 in :*) echo "$1" ;; *:/*) echo "/proc/$own/root$1" ;; *) echo "/proc/$own/cwd/$1" ;; esac; }
+names() { for file in "$2"/*; do [ ! -s "$file" ] || echo "$1 ${file##*/}"; done; }
+
+data=$(setting data-dir) wal=$(setting wal-dir)
+echo "data-dir $data"
+echo "wal-dir $wal"
+[ ! -d "$DATA_DIR" ] || [ "$(outside "$data")" -ef "$DATA_DIR" ] || echo "other-data-dir yes"
+[ ! -d "$WAL_DIR" ] || [ "$(outside "$wal")" -ef "$WAL_DIR" ] || echo "other-wal-dir yes"
+[ ! -d "$DATA_DIR/member" ] || echo "member-dir yes"
+echo "force-new-cluster $(setting force-new-cluster)"
+echo "force-new-cluster $(in_text "$files" force-new-cluster)"
+names snap "$DATA_DIR/member/snap"
+names wal "${WAL_DIR:-$DATA_DIR/member/wal}"
+names default-wal "$DATA_DIR/member/wal"
+echo "megabytes $(du -smc "$DATA_DIR/member" "${WAL_DIR:-$DATA_DIR/member/wal}" 2>/dev/null | tail -n 1 | cut -f1)"
+not_installed | sed 's/^/not-installed /'
+
+case $CLIENT$MEMBER in *https:*)
+  echo "trusted-ca-file $(setting trusted-ca-file)"
+  expired() { ! openssl x509 -in "$2" -noout -checkend 0 2>/dev/null | grep -q 'will expire' || echo "expired $1"; }
+  for name in cert-file peer-cert-file; do
+    path=$(setting $name)
+    [ -z "$path" ] || expired "$path" "$(outside "$path")"
+  done
+  if [ -n "$CERT_FILE" ]; then
+    expired "$CERT_FILE" "$CERT_FILE"
+    ! openssl x509 -in "$CERT_FILE" -noout -purpose 2>/dev/null | grep -q '^SSL client : No' || echo "only-for-servers yes"
+  fi
+esac
+
+logs_below() {
+  timeout 4 find "$1" -maxdepth "$2" \( -path /proc -o -path /sys -o -path /dev -o -path /run -o -path /usr -o -path '/var/lib/docker' \
+    -o -path /var/lib/kubelet -o -path '/var/lib/contain*' -o -fstype nfs -o -fstype nfs4 \) -prune \
+    -o -name '????????????????-????????????????.wal' -print 2>/dev/null | grep -v -e '/member/wal/' -e '\.aside-'
+}
+if [ "${1:-}" = search ]; then
+  [ -z "$(api_server)" ] || echo "api-server yes"
+  # Keys of the v2 API are only in these files.
+  if grep -qsaE 'PUT..?/1/' "${WAL_DIR:-$DATA_DIR/member/wal}"/*.wal || grep -qsa '"Path":"/1/' "$DATA_DIR"/member/snap/*.snap; then
+    echo "v2-keys yes"
+  fi
+  # A log of this cluster that no running member uses, near the data first.
+  [ -n "$own$usual$wal$WAL_DIR" ] || [ -d "$DATA_DIR/member/wal" ] ||
+    { logs_below "$(dirname "$(dirname "$DATA_DIR")")" 5; logs_below / 6; } | while IFS= read -r log; do
+      grep -qaF -e "$CLIENT" -e "${MEMBER#*=}" "$log" && flock -n "$log" true && echo "stray-wal ${log%/*}" && break
+    done
+fi
+
+# A member that keeps crashing can end during these checks.
+if [ -n "$own" ] && grep -qsa . "/proc/$own/cmdline"; then
+  echo "running yes"
+  [ ! -r "/proc/$own/environ" ] || echo "flags-known yes"
+elif [ -s "$DATA_DIR/member/snap/db" ] && command -v flock >/dev/null && ! flock -sn "$DATA_DIR/member/snap/db" true; then
+  echo "running yes"
+fi

@@ -1,0 +1,30 @@
+#!/bin/sh
+# restore.sh FILE CLUSTER TOKEN BUMP: restores a file to a new directory, and then moves the result into the data directory.
+. ./settings.sh
+. ./programs.sh
+
+file=$1 cluster=$2 token=$3 bump=$4 new=$DATA_DIR.new
+rm -rf "$new" "${DATA_DIR:?}/member"
+if [ ! -d "$DATA_DIR" ]; then
+  # It belongs to the user of the service, or else to the owner of the directory above.
+  mkdir -m 700 "$DATA_DIR" && chown --reference="$(dirname "$DATA_DIR")" "$DATA_DIR" || exit 1
+  user=$(systemctl show etcd -p User 2>/dev/null); user=${user#User=}
+  [ -z "$user" ] || [ -z "$(usual_files)" ] || chown "$user:" "$DATA_DIR"
+fi
+# Only a snapshot ends with a checksum. Firstlight has compared the digest of the file.
+set -- --skip-hash-check=true
+[ $(($(stat -c %s "$file") % 512)) != 32 ] || set --
+if "$tool" snapshot restore --help 2>&1 | grep -q -e --mark-compacted; then
+  set -- "$@" --bump-revision "$bump" --mark-compacted
+  echo "raised yes"
+fi
+"$tool" snapshot restore "$file" "$@" --name "${MEMBER%%=*}" --initial-advertise-peer-urls "${MEMBER#*=}" \
+  --initial-cluster "$cluster" --initial-cluster-token "$token" --data-dir "$new" >&2 || exit 1
+chown -R --reference="$DATA_DIR" "$new" && chmod 700 "$DATA_DIR" || exit 1
+if [ -n "$WAL_DIR" ]; then
+  # The old log was renamed. Files that are here now are from an earlier attempt.
+  mkdir -p "$WAL_DIR" && rm -f "$WAL_DIR"/*.wal "$WAL_DIR"/*.tmp && cp -a "$new/member/wal/." "$WAL_DIR/" || exit 1
+  rm -rf "$new/member/wal" && chown --reference="$DATA_DIR" "$WAL_DIR" || exit 1
+fi
+mv "$new/member" "$DATA_DIR/member" && rmdir "$new" || exit 1
+echo "tool $tool"

@@ -1,0 +1,61 @@
+#!/bin/sh
+# Finds the process of the member ($own), and reads the settings that it is started with.
+
+# Prints the value of flag $2 on the command line of process $1. A flag without a value is "true".
+on_line() {
+  tr '\0' '\n' 2>/dev/null <"/proc/$1/cmdline" | awk -v flag="$2" '
+    found { print /^-/ ? "true" : $0; found = 0; exit }
+    { word = $0 }
+    sub(/^--?/, "", word) { if (index(word, flag "=") == 1) { print substr(word, length(flag) + 2); exit } found = word == flag }
+    END { if (found) print "true" }'
+}
+variable() { echo "ETCD_$1" | tr a-z- A-Z_; }
+given() {
+  on_line "$1" "$2" | grep . || tr '\0' '\n' 2>/dev/null <"/proc/$1/environ" | sed -n "s/^$(variable "$2")=//p" | head -n 1
+}
+# With a configuration file, etcd ignores its command line and its environment.
+flag() {
+  file=$(given "$1" config-file)
+  [ -n "$file" ] || { given "$1" "$2"; return; }
+  sed -n "s/^ *$2: *//p" "/proc/$1/root$file" 2>/dev/null | tr -d "\"'" | head -n 1
+}
+
+# Prints the process with the member's peer address, or else the one that has its database open. Several members can run on one
+# host, and in containers their directories can have the same name.
+process() {
+  peer=${MEMBER#*=}
+  for one in $(pgrep -x etcd); do
+    grep -qsaF -e "$peer" -e config-file -e ETCD_CONFIG_FILE "/proc/$one/cmdline" "/proc/$one/environ" || continue
+    case ,$(flag "$one" initial-advertise-peer-urls), in *,"$peer",*) echo "$one"; return ;; esac
+  done
+  [ -e "$DATA_DIR/member/snap/db" ] || return
+  for one in $(pgrep -x etcd); do
+    for file in "/proc/$one/fd/"*; do
+      # shellcheck disable=SC3013 # Every shell on Linux has -ef.
+      [ ! "$file" -ef "$DATA_DIR/member/snap/db" ] || { echo "$one"; return; }
+    done
+  done
+}
+
+# Prints the path of a settings file. While a static pod is stopped, its manifest is in a directory next to the usual one.
+find_settings() {
+  for file in "$1" "${1%/*}.firstlight/${1##*/}" "${1%/*}.stopped/${1##*/}" "${1%/*}"*/"${1##*/}"; do
+    [ ! -f "$file" ] || { echo "$file"; return; }
+  done
+}
+
+# Prints the settings in the usual files, unless they are about another member.
+usual_files() {
+  text=$({ cat /etc/default/etcd /etc/etcd/etcd.conf /etc/etcd.env /etc/kubernetes/manifests/etcd.yaml
+    systemctl show etcd -p ExecStart -p Environment; } 2>/dev/null | grep -v '^ *#')
+  case $text in *"$DATA_DIR"*) echo "$text" ;; esac
+}
+named_file() { [ -z "$SETTINGS_FILE" ] || grep -sv '^ *#' "$(find_settings "$SETTINGS_FILE")"; }
+
+# Prints the value of flag $2 in the settings $1.
+in_text() {
+  echo "$1" | tr -d "\"'" | sed -nE "s/.*(--$2[= ]|^ *$2: *|$(variable "$2")=)([^ ;\\-][^ ;]*).*/\2/p; t; s/.*--$2( .*|\$)/true/p" | head -n 1
+}
+
+# shellcheck disable=SC2034 # The scripts that include this one use it.
+own=$(process)

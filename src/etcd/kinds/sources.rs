@@ -1,0 +1,223 @@
+//! `etcd_sources`: lists what can be restored, and what each restore loses.
+
+use crate::{
+    SourceSurvey,
+    member_host::{VARS, visit_vars},
+    observe,
+};
+use actions::{declare::register_names, prelude::*};
+use etcd_formats::{
+    diff::{KeyChange, KeyDifferences},
+    origin::Origin,
+    sources::JudgedSource,
+};
+use text::words;
+
+/// The details have the other problems.
+const PROBLEMS_SHOWN: usize = 3;
+
+fields! {
+    /// Reads the snapshots of all hosts, and compares each with the newest data of a member. It keeps no value of a key.
+    ///
+    /// Outputs:
+    /// - `files`: the list for a `pick`, the best first. An entry has `id`, `file`, `what`, `host`, `path`, `sha256`,
+    ///   `revision`, `keys`, `written`, `age`, `origin`, `lacks` (revisions), the numbers `brings_back`, `removes` and
+    ///   `sets_back`, the texts `loss` and `you_get_back`, and `restore.bump`, `restore.title` and `restore.note`
+    /// - `some`: `yes` if there is a snapshot
+    /// - `highest`: the highest revision that was seen
+    /// - `ahead`: the name of a snapshot that is newer than every member, if there is one
+    pub struct EtcdSources {
+        /// The group of the members.
+        pub among: String,
+        /// The register of `etcd_diagnosis`.
+        pub members: String,
+        /// The register of `etcd_restore: save_data`. Without it, a member is read as it is, and its entry cannot be restored.
+        pub saved: Option<String> = default,
+    }
+}
+
+outputs! {
+    struct Outputs {
+        files: Vec<Value>,
+        some: bool,
+        highest: u64,
+        ahead: Option<String>,
+    }
+}
+
+impl Spec for EtcdSources {
+    fn outputs(&self) -> Option<Vec<String>> {
+        Some(Outputs::names())
+    }
+
+    fn describe(&self) -> String {
+        format!(
+            "read the snapshots of all {}, and compare their keys with the newest data",
+            self.among
+        )
+    }
+
+    fn host_vars(&self) -> &'static [&'static str] {
+        VARS
+    }
+
+    fn visit_references<'a>(&'a self, visit: &mut dyn FnMut(&[&str], Reference<'a>)) {
+        visit_vars(&self.among, visit);
+        visit(
+            &[],
+            Reference::GroupVar {
+                group: &self.among,
+                var: "snapshots",
+            },
+        );
+    }
+
+    fn needed_registers(&self) -> Vec<&str> {
+        register_names(&self.members, &[&self.saved])
+    }
+}
+
+#[async_trait]
+impl Probe for EtcdSources {
+    async fn check(&self, context: &Context<'_>) -> CheckResult {
+        let members = observe::recorded(context, &self.members, &self.among);
+        let mut survey = SourceSurvey::of_snapshots(context, &self.among, members).await;
+        // It may have the best file.
+        for host in context.hosts_of(&self.among) {
+            if context.env.host(&host)?.is_silent() {
+                return Ok(Report::unknown(format!("{host} does not answer"))
+                    .with_cause(Cause::HostUnreachable { host }));
+            }
+        }
+        match &self.saved {
+            Some(register) => survey.add_saved(context, register).await?,
+            None => survey.add_current(context).await,
+        }
+        tokio::task::spawn_blocking(move || report(&survey))
+            .await
+            .map_err(error_text)
+    }
+}
+
+fn report(survey: &SourceSurvey) -> Report {
+    let ranking = survey.ranking();
+    let snapshots = || {
+        ranking
+            .sources
+            .iter()
+            .filter(|judged| judged.source.is_snapshot())
+    };
+    let mut parts = vec![format!(
+        "{} can be read",
+        words::count(snapshots().count() as u64, "snapshot")
+    )];
+    let foreign = snapshots()
+        .filter(|judged| judged.origin == Origin::Foreign)
+        .count();
+    parts.extend((foreign > 0).then(|| format!("{foreign} of ANOTHER CLUSTER")));
+    parts.extend(
+        snapshots()
+            .filter(|judged| judged.origin == Origin::Own)
+            .find_map(|judged| {
+                let namespaces = judged.differences.as_ref()?.namespaces(KeyChange::Deleted);
+                Some(format!(
+                    "{} still has the deleted namespace {}",
+                    judged.source.name,
+                    namespaces.first()?
+                ))
+            }),
+    );
+    parts.extend(survey.problems.iter().take(PROBLEMS_SHOWN).cloned());
+    let outputs = Outputs {
+        files: ranking
+            .sources
+            .iter()
+            .enumerate()
+            .map(|(rank, judged)| entry(rank, judged))
+            .collect(),
+        some: snapshots().next().is_some(),
+        highest: ranking.highest,
+        ahead: ranking.ahead.map(|source| source.name.clone()),
+    };
+    let losses = ranking
+        .sources
+        .iter()
+        .map(|judged| format!("with {}, you lose {}", judged.source.name, judged.loss));
+    let details = survey
+        .problems
+        .iter()
+        .cloned()
+        .chain(losses)
+        .take(100)
+        .map(clean::line)
+        .collect();
+    Report::passes(clean::line(parts.join("; ")))
+        .with_details(details)
+        .with_outputs(outputs.into())
+}
+
+/// The wizard shows the first long texts below the selected entry.
+fn entry(rank: usize, judged: &JudgedSource<'_>) -> Value {
+    let (source, database) = (judged.source, &judged.source.database);
+    let differences = judged.differences.as_ref();
+    let brief = |change| {
+        differences.map_or("unknown".to_owned(), |all: &KeyDifferences| {
+            all.brief(change)
+        })
+    };
+    let back = differences.and_then(|all| all.describe(KeyChange::Deleted));
+    let keys = (!database.encryption_keys.is_empty())
+        .then(|| database.encryption_keys.iter().joined(", "));
+    let (what, title) = match (source.is_snapshot(), database.has_checksum) {
+        (false, _) => (
+            "surviving data",
+            format!("surviving data of {}", source.host),
+        ),
+        (true, true) => (
+            "snapshot",
+            format!("snapshot {} of {}", source.name, source.host),
+        ),
+        (true, false) => (
+            "snapshot without checksum",
+            format!("{} of {}, which has no checksum", source.name, source.host),
+        ),
+    };
+    let note = [
+        phrase("You get back ", &back, ". "),
+        phrase("The API server needs these encryption keys: ", &keys, ". "),
+        judged
+            .warnings
+            .iter()
+            .map(|warning| format!("{warning}. "))
+            .collect(),
+    ];
+    let now_ms = std::time::UNIX_EPOCH
+        .elapsed()
+        .map_or(0, |time| time.as_millis() as i64);
+    json!({
+        "file": text_if(judged.origin == Origin::Foreign, "FOREIGN ") + &source.name,
+        "problems": judged.warnings,
+        "loss": judged.loss,
+        "you_get_back": back.unwrap_or_default(),
+        "brings_back": brief(KeyChange::Deleted),
+        "removes": brief(KeyChange::Created),
+        "sets_back": brief(KeyChange::Changed),
+        "origin": judged.origin.as_str(),
+        "host": source.host,
+        "revision": database.revision,
+        "keys": source.has_keys.then_some(database.keys.len()).iter().joined_or("", "unknown"),
+        "encryption_keys": keys.unwrap_or_default(),
+        "age": source.written_ms.map(|then| words::age(Some((now_ms - then) / 1000 * 1000))).unwrap_or_default(),
+        "written": source.written_ms.map(words::utc_time).unwrap_or_default(),
+        "lacks": judged.lacks.iter().joined_or("", "unknown"),
+        "what": what,
+        "id": format!("{}:{}", source.host, source.path),
+        "path": source.path,
+        "sha256": database.sha256,
+        "detail_members": ["loss", "you_get_back", "origin", "host", "revision", "written"],
+        "name": source.name,
+        "rank": rank,
+        "default": judged.may_be_default,
+        "restore": { "bump": judged.bump, "title": title, "note": note.concat().trim_end() },
+    })
+}

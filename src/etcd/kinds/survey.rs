@@ -1,0 +1,231 @@
+//! Finds and reads everything on the hosts that can be restored.
+
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use tokio::time::Instant;
+
+use crate::{files::ReadDatabase, member_host::MemberHost, observe};
+use actions::prelude::*;
+use etcd_formats::{
+    database::ReadError,
+    diagnosis::ComparedMembers,
+    member::{EtcdMemberFacts, ListedMember, MemberState},
+    sources::{RestoreSource, SourceKind, SourceRanking, rank},
+};
+use text::words::count;
+
+/// After this time, or this many keys in memory, the older snapshots of a host are left out.
+const READING_MAX: Duration = Duration::from_mins(4);
+const KEYS_MAX: usize = 5_000_000;
+const SNAPSHOTS_MAX: usize = 300;
+
+#[derive(Default)]
+pub struct SourceSurvey {
+    pub sources: Vec<RestoreSource>,
+    /// Files that cannot be restored, and places that were not read.
+    pub problems: Vec<String>,
+    members: Vec<EtcdMemberFacts>,
+    inventory: Vec<ListedMember>,
+}
+
+impl SourceSurvey {
+    pub fn ranking(&self) -> SourceRanking<'_> {
+        rank(&self.sources, &self.members, &self.inventory)
+    }
+
+    /// Reads the snapshots of all hosts of a group.
+    pub async fn of_snapshots(
+        context: &Context<'_>,
+        group: &str,
+        members: Vec<EtcdMemberFacts>,
+    ) -> Self {
+        let mut all = Self {
+            members,
+            inventory: observe::inventory_members(context),
+            ..Self::default()
+        };
+        let names = context.hosts_of(group);
+        for (name, found) in names
+            .iter()
+            .zip(join_all(names.iter().map(|name| Self::of_host(context, name))).await)
+        {
+            let found = found.unwrap_or_else(|why| Self {
+                problems: vec![why],
+                ..Self::default()
+            });
+            all.sources.extend(found.sources);
+            all.problems.extend(
+                found
+                    .problems
+                    .iter()
+                    .map(|problem| clean::line(format!("{name}: {problem}"))),
+            );
+        }
+        all
+    }
+
+    async fn of_host(context: &Context<'_>, name: &HostName) -> Result<Self, String> {
+        let (host, mut found, began) = (
+            MemberHost::named(context, name)?,
+            Self::default(),
+            Instant::now(),
+        );
+        let (directory, printed) = (
+            host.var("snapshots"),
+            host.ask(include_str!("scripts/snapshots.sh"), &[]).await?,
+        );
+        if printed.has("missing") {
+            return Err(format!("{directory} does not exist"));
+        }
+        let files: Vec<_> = printed
+            .all("file")
+            .filter_map(|line| line.split_once(' '))
+            .collect();
+        let (mut keys, mut others) = (0, Vec::new());
+        for (index, (seconds, path)) in files.iter().enumerate() {
+            if began.elapsed() > READING_MAX
+                || keys > KEYS_MAX
+                || found.sources.len() >= SNAPSHOTS_MAX
+            {
+                found.problems.push(format!(
+                    "skipped {}: `touch` one to have it read",
+                    count((files.len() - index) as u64, "older file")
+                ));
+                break;
+            }
+            let short = clean::line(
+                path.strip_prefix(&directory)
+                    .unwrap_or(path)
+                    .trim_start_matches('/'),
+            );
+            match host.read_database(path).await {
+                Ok(read) if read.database.revision <= 1 => {
+                    found.problems.push(format!("{short} is EMPTY"));
+                }
+                Ok(read) => {
+                    keys += read.database.keys.len();
+                    let written_ms = seconds
+                        .parse::<f64>()
+                        .ok()
+                        .map(|seconds| (seconds * 1e3) as i64);
+                    found.sources.push(RestoreSource {
+                        name: short,
+                        written_ms,
+                        ..source(&host, (*path).to_owned(), SourceKind::Snapshot, read)
+                    });
+                }
+                Err(ReadError::NoDatabase) => others.push(short),
+                Err(error) => found.problems.push(format!("{short} {error}")),
+            }
+        }
+        found.problems.extend(match others.as_slice() {
+            [] => None,
+            [only] => Some(format!("{only} {}", ReadError::NoDatabase)),
+            [first, more @ ..] => Some(format!("{first} and {} more are no snapshots", more.len())),
+        });
+        Ok(found)
+    }
+
+    /// Adds the newest data of a member without stopping it. Call it after the snapshots were read, so that none is
+    /// ahead only because it was taken later.
+    pub async fn add_current(&mut self, context: &Context<'_>) {
+        let cluster = ComparedMembers::new(&self.members);
+        let readable = self.members.iter().filter(|member| {
+            member.revision > Some(1)
+                && !cluster.is_odd(member)
+                && !matches!(member.state, MemberState::Unknown | MemberState::Learner)
+        });
+        let Some(member) = readable
+            .rev()
+            .max_by_key(|member| (member.revision, member.has_leader()))
+        else {
+            return;
+        };
+        let name = HostName(member.host.clone());
+        let reading = async {
+            let host = MemberHost::named(context, &name)?;
+            let read = if member.has_leader() {
+                ReadDatabase {
+                    database: host.list_keys().await?.into(),
+                    has_keys: true,
+                }
+            } else {
+                host.read_database(&host.database_path())
+                    .await
+                    .map_err(|error| format!("its database {error}"))?
+            };
+            let has_answered = member.has_leader() || member.state == MemberState::NoLeader;
+            Ok::<_, String>(source(
+                &host,
+                host.database_path(),
+                if has_answered {
+                    SourceKind::MemberData
+                } else {
+                    SourceKind::MemberDatabase
+                },
+                read,
+            ))
+        };
+        match reading.await {
+            Ok(current) => self.sources.push(current),
+            Err(why) => self.problems.push(clean::line(format!(
+                "{name}: its keys cannot be compared before the stop: {why}"
+            ))),
+        }
+    }
+
+    /// Adds the data that the stopped members had. It fails if one is missing, because the list would then begin with a
+    /// file that loses more.
+    pub(crate) async fn add_saved(
+        &mut self,
+        context: &Context<'_>,
+        register: &str,
+    ) -> Result<(), String> {
+        for (name, outputs) in context.results(register) {
+            let Some(revision) = outputs["revision"]
+                .as_str()
+                .and_then(|text| text.parse::<u64>().ok())
+            else {
+                continue;
+            };
+            if context.is_excluded(name) {
+                let members = self
+                    .members
+                    .iter_mut()
+                    .filter(|member| member.host == name.as_str());
+                members.for_each(|member| member.revision = Some(revision));
+                continue;
+            }
+            let host = MemberHost::named(context, name)?;
+            let path = host.saved_path();
+            let read = host.read_database(&path).await.map_err(|error| {
+                format!("{name}:{path} {error}. Go back, and read the data of the members again")
+            })?;
+            let kind = if outputs["replayed"] == "yes" {
+                SourceKind::MemberData
+            } else {
+                SourceKind::MemberDatabase
+            };
+            self.sources.push(source(&host, path, kind, read));
+        }
+        Ok(())
+    }
+}
+
+fn source(
+    host: &MemberHost<'_>,
+    path: String,
+    kind: SourceKind,
+    read: ReadDatabase,
+) -> RestoreSource {
+    RestoreSource {
+        host: host.name().to_owned(),
+        path,
+        name: format!("data of {}", host.name()),
+        kind,
+        written_ms: None,
+        database: read.database,
+        has_keys: read.has_keys,
+    }
+}

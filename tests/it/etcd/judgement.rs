@@ -1,0 +1,291 @@
+//! The diagnosis, the ranking of snapshots and the plan for a new member, without a cluster.
+
+use super::snapshots::hourly;
+use etcd_formats::{
+    database::Database,
+    diagnosis::{ComparedMembers, Course},
+    member::{DataHash, EtcdMemberFacts, ListedMember, MemberState, Obstacle},
+    origin::Origin,
+    replacement,
+    sources::{RestoreSource, SourceKind, rank},
+};
+
+fn listed(id: u64) -> ListedMember {
+    ListedMember {
+        id,
+        ..ListedMember::from_entry(&format!("m{id}=http://m{id}:2380"))
+    }
+}
+
+/// One description for each member: words for its state, and its revision.
+fn members(descriptions: &str) -> Vec<EtcdMemberFacts> {
+    let member = |(id, words): (u64, &str)| {
+        let mut member = EtcdMemberFacts::unknown(&format!("m{id}"));
+        for word in words.split_whitespace() {
+            let hash = |hash, compacted| {
+                Some(DataHash {
+                    hash,
+                    compacted,
+                    revision: member.revision.unwrap(),
+                })
+            };
+            match word {
+                "gone" => {}
+                "up" => member.state = MemberState::Follower,
+                "leaderless" => member.state = MemberState::NoLeader,
+                "stopped" => member.state = MemberState::Stopped,
+                "alone" => member.list = vec![listed(id)],
+                "other" => member.cluster_id = Some(2),
+                "damaged" => member.set_damage("its log is damaged".to_owned()),
+                "forced" => member.obstacles.push(Obstacle::ForceNewCluster),
+                "full" => member.is_full = true,
+                "a" => member.hash = hash(1, 0),
+                "b" => member.hash = hash(2, 0),
+                "compacted" => member.hash = hash(3, 5),
+                revision => {
+                    member.set_revision(revision.parse().unwrap());
+                    (member.id, member.cluster_id, member.list) =
+                        (Some(id), Some(1), (1..=3).map(listed).collect());
+                }
+            }
+        }
+        member
+    };
+    (1..).zip(descriptions.split(',')).map(member).collect()
+}
+
+#[test]
+fn each_state_has_its_way_on() {
+    for (state, course, says) in [
+        ("up 9 a, up 9 a, up 9 compacted", Course::Nothing, "deleted"),
+        ("up 9, up 9, stopped 8", Course::Repair, "Start m3"),
+        ("up 9 full, up 9, up 9", Course::Repair, "Compact"),
+        ("stopped 9, stopped 9, gone", Course::Repair, "Start m1, m2"),
+        (
+            "up 9 alone forced, stopped 9, stopped 9",
+            Course::Repair,
+            "--force-new-cluster",
+        ),
+        (
+            "up 4 alone other, stopped 9, stopped 9",
+            Course::Repair,
+            "Start m2, m3",
+        ),
+        ("up 9, stopped 0, up 9", Course::Replace, "Replace m2"),
+        (
+            "up 4 alone other, up 9, up 9",
+            Course::Replace,
+            "Replace m1",
+        ),
+        ("up 9 alone, up 9, up 9", Course::Replace, "Replace m1"),
+        ("up 9 a, up 9 a, up 9 b", Course::Replace, "Replace m3"),
+        // Hosts came back after a restore without them.
+        (
+            "up 9 alone other, stopped 9, stopped 9",
+            Course::Replace,
+            "Replace m2, m3",
+        ),
+        (
+            "up 99 alone other, up 9, up 9",
+            Course::Undecided,
+            "cannot tell",
+        ),
+        ("up 99 b, up 9 a, up 9 a", Course::Undecided, "cannot tell"),
+        (
+            "leaderless 9, stopped, stopped 0",
+            Course::Undecided,
+            "m2 is unknown",
+        ),
+        (
+            "leaderless 9, gone, gone",
+            Course::Restore,
+            "hosts that are left",
+        ),
+        (
+            "leaderless 9, stopped 4 damaged, stopped 4 damaged",
+            Course::Restore,
+            "m2, m3 cannot start: its log",
+        ),
+        ("stopped 99, up 4, up 4", Course::Restore, "lost data"),
+        ("up 1, up 1, up 1", Course::Restore, "unless it is new"),
+    ] {
+        let diagnosis = ComparedMembers::new(&members(state)).diagnose(None);
+        assert!(
+            diagnosis.course == course && diagnosis.advice.contains(says),
+            "{state}: {diagnosis:?}"
+        );
+    }
+}
+
+fn source(name: &str, database: Database) -> RestoreSource {
+    RestoreSource {
+        host: "m1".to_owned(),
+        path: String::new(),
+        name: name.to_owned(),
+        kind: if name == "data" {
+            SourceKind::MemberData
+        } else {
+            SourceKind::Snapshot
+        },
+        written_ms: None,
+        database: database.into(),
+        has_keys: true,
+    }
+}
+
+#[test]
+fn the_origin_needs_evidence() {
+    let (ours, current) = (hourly(3).members, hourly(2));
+    let moved = vec![ListedMember {
+        name: ours[0].name.clone(),
+        ..listed(7)
+    }];
+    let uid = current.kubernetes_uid.as_deref();
+    for (hour, members, uid, origin) in [
+        (1, &ours, uid, Origin::Own),
+        (1, &ours, None, Origin::Own),
+        (1, &vec![listed(7)], uid, Origin::Own),
+        (3, &vec![listed(7)], uid, Origin::Unknown),
+        (1, &moved, None, Origin::Unknown),
+        (1, &vec![], None, Origin::Unknown),
+        (1, &ours, Some("other"), Origin::EarlierLife),
+        (1, &moved, Some("other"), Origin::Foreign),
+        (1, &vec![listed(7)], None, Origin::Foreign),
+    ] {
+        let snapshot = Database {
+            members: members.clone(),
+            kubernetes_uid: uid.map(Into::into),
+            ..hourly(hour)
+        };
+        assert_eq!(
+            Origin::of(&snapshot, &ours, Some(&current)),
+            origin,
+            "{hour} {members:?} {uid:?}"
+        );
+    }
+}
+
+#[test]
+fn a_foreign_snapshot_comes_last_and_the_loss_names_objects() {
+    let foreign = Database {
+        revision: 9000,
+        members: vec![listed(7)],
+        kubernetes_uid: Some("other".into()),
+        ..hourly(1)
+    };
+    let sources = [
+        source("foreign", foreign),
+        source("second", hourly(2)),
+        source("data", hourly(3)),
+    ];
+    let ranking = rank(
+        &sources,
+        &members("leaderless 585, stopped 0, gone"),
+        &hourly(3).members,
+    );
+    let order: Vec<_> = ranking
+        .sources
+        .iter()
+        .map(|one| (one.source.name.as_str(), one.lacks, one.may_be_default))
+        .collect();
+    assert_eq!(
+        order,
+        [
+            ("data", Some(0), true),
+            ("second", Some(93), true),
+            ("foreign", None, false)
+        ]
+    );
+    assert!(ranking.ahead.is_none());
+    assert_eq!(
+        ranking.sources[0].loss,
+        "nothing that m1 has (m2, m3 could not be compared)"
+    );
+    assert!(ranking.sources[1].loss.starts_with(
+        "3 objects (shop: deployment checkout, secret checkout-login; cluster-wide: node worker-3)"
+    ));
+}
+
+#[test]
+fn without_a_comparison_no_loss_is_nothing() {
+    let began_again = Database {
+        revision: 200,
+        kubernetes_uid: Some("new".into()),
+        ..Database::default()
+    };
+    let sources = [
+        source("first", hourly(1)),
+        source("third", hourly(3)),
+        source("data", began_again),
+    ];
+    for (sources, state, is_alarm) in [
+        (&sources[..], "up 200, up 200, up 200", true),
+        (&sources[..2], "stopped 0, stopped 0, stopped 0", false),
+    ] {
+        let ranking = rank(sources, &members(state), &hourly(3).members);
+        assert_eq!(
+            (
+                ranking.sources[0].source.name.as_str(),
+                ranking.ahead.is_some()
+            ),
+            ("third", is_alarm)
+        );
+        assert!(
+            ranking
+                .sources
+                .iter()
+                .all(|one| one.lacks.is_none() && one.loss.contains("unknown"))
+        );
+        assert!(
+            ranking.sources[1]
+                .warnings
+                .contains(&"third is newer, by 150 revisions".to_owned())
+        );
+    }
+}
+
+#[test]
+fn every_restore_ends_above_all_revisions() {
+    // Its last change is far below its revision: it was restored, and then compacted.
+    let restored = Database {
+        revision: 3_000_000_585,
+        ..hourly(3)
+    };
+    let sources = [source("first", hourly(1)), source("restored", restored)];
+    for (state, seen) in [
+        ("stopped 0", 3_000_000_585),
+        ("up 5000000000", 5_000_000_000),
+    ] {
+        let ranking = rank(&sources, &members(state), &hourly(3).members);
+        assert!(
+            ranking
+                .sources
+                .iter()
+                .all(|one| one.source.database.last_change + one.bump > seen)
+        );
+    }
+}
+
+#[test]
+fn a_new_member_never_costs_the_quorum() {
+    for (size, up, version, expected) in [
+        (3, &[1, 3][..], "3.4.23", "voter"),
+        (1, &[1], "3.4.23", "promoted"),
+        (2, &[1], "3.4.23", "LOSES ITS QUORUM"),
+        (3, &[1, 2], "3.6.14", "LOSES ITS QUORUM"),
+        (5, &[1, 3, 4], "3.5.29", "another member is down"),
+        (5, &[1, 3, 4], "3.5.30", "voter"),
+    ] {
+        let helper = EtcdMemberFacts {
+            list: (1..=size).map(listed).collect(),
+            version: Some(version.into()),
+            ..EtcdMemberFacts::default()
+        };
+        let said = match replacement::plan(&listed(2), &helper, &up.iter().copied().collect()) {
+            Ok(plan) if plan.joins_as_learner && plan.is_promoted => "promoted".to_owned(),
+            Ok(_) => "voter".to_owned(),
+            Err(why) => why,
+        };
+        assert!(said.contains(expected), "{size} {up:?} {version}: {said}");
+    }
+}
