@@ -9,7 +9,11 @@ pub fn run() -> anyhow::Result<()> {
 
     let shipped = RUNBOOKS.iter().map(|shipped| {
         let place = "shipped with Firstlight".to_owned();
-        (shipped.name.to_owned(), shipped.with_scripts(), place)
+        (
+            shipped.name.to_owned(),
+            shipped.yaml.as_bytes().to_vec(),
+            place,
+        )
     });
     let own = own_runbooks::all().map(|(name, path)| {
         let bytes = driver::input_file::read_regular_yaml(&path).unwrap_or_default();

@@ -63,7 +63,7 @@ pub fn fits(runbook: &Runbook, inventory: &Inventory) -> bool {
 pub fn shipped(inventory: &Inventory) -> anyhow::Result<Vec<Runbook>> {
     let mut all = Vec::new();
     for shipped in RUNBOOKS {
-        all.push(load_runbook(shipped.file, &shipped.with_scripts())?);
+        all.push(load_runbook(shipped.file, shipped.yaml.as_bytes())?);
     }
     all.retain(|runbook| fits(runbook, inventory));
     Ok(all)

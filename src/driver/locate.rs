@@ -103,7 +103,7 @@ pub fn runbook(name: &str) -> Result<RunbookSource> {
     match runbook::shipped::find(name) {
         RunbookRef::Shipped(embedded) => Ok(RunbookSource::new(
             embedded.file.to_owned(),
-            embedded.with_scripts(),
+            embedded.yaml.as_bytes().to_vec(),
         )),
         RunbookRef::Path(path) => {
             let bytes = input_file::read_yaml(path)
@@ -170,7 +170,7 @@ fn with_scripts(path: &Path, bytes: Vec<u8>) -> Result<Vec<u8>> {
 pub fn runbook_for(name: &str, inventory: &Inventory) -> Result<RunbookSource> {
     let is_default = RUNBOOKS.first().is_some_and(|first| first.name == name);
     let matching = RUNBOOKS.iter().filter(|_| is_default).find(|shipped| {
-        load_runbook(shipped.file, &shipped.with_scripts()).is_ok_and(|runbook| {
+        load_runbook(shipped.file, shipped.yaml.as_bytes()).is_ok_and(|runbook| {
             let mut groups = runbook.needs.groups.keys();
             groups.all(|group| inventory.groups.contains_key(group))
         })

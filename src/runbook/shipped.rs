@@ -1,6 +1,4 @@
-//! The runbooks in the binary, with their scripts. The caller reads runbooks that the user names by a path.
-
-use crate::scripts;
+//! The runbooks in the binary. The caller reads runbooks that the user names by a path.
 
 /// A runbook in the binary.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -10,19 +8,6 @@ pub struct ShippedRunbook {
     /// The file's name, for messages.
     pub file: &'static str,
     pub yaml: &'static str,
-    /// The scripts that it runs, by their names.
-    pub scripts: &'static [(&'static str, &'static str)],
-}
-
-impl ShippedRunbook {
-    /// Its text with the scripts in it.
-    pub fn with_scripts(&self) -> Vec<u8> {
-        if self.scripts.is_empty() {
-            self.yaml.as_bytes().to_vec()
-        } else {
-            scripts::embed(self.yaml.as_bytes(), self.scripts)
-        }
-    }
 }
 
 /// Every runbook in the binary.
@@ -31,19 +16,16 @@ pub const RUNBOOKS: &[ShippedRunbook] = &[
         name: "aurora-restore-from-backup",
         file: "aurora-restore-from-backup.yaml",
         yaml: include_str!("../../runbooks/aurora-restore-from-backup.yaml"),
-        scripts: &[],
     },
     ShippedRunbook {
         name: "etcd-restore",
         file: "etcd-restore.yaml",
         yaml: include_str!("../../runbooks/etcd-restore.yaml"),
-        scripts: &[],
     },
     ShippedRunbook {
         name: "etcd-replace-member",
         file: "etcd-replace-member.yaml",
         yaml: include_str!("../../runbooks/etcd-replace-member.yaml"),
-        scripts: &[],
     },
 ];
 

@@ -516,17 +516,40 @@ fn an_entry_can_refuse_to_be_the_default_and_is_chosen_by_a_name_that_only_it_ha
     let mut sim = Sim::new(runbook, Mode::Recovery, Healthy);
     sim.begin();
     sim.settle(100);
-    let files = ["s1", "s2"].map(|host| serde_json::json!({ "id": host, "host": host, "name": "nightly", "default": false }));
-    sim.state.outputs.insert("all".into(), [("local".into(), serde_json::json!({ "files": files }))].into());
-    let chosen = |state: &session::State| session::RenderContext::local(state).render(&"{{ inputs.file }}".into()).ok();
+    let files = ["s1", "s2"].map(
+        |host| serde_json::json!({ "id": host, "host": host, "name": "nightly", "default": false }),
+    );
+    let outputs =
+        std::collections::BTreeMap::from([("local".into(), serde_json::json!({ "files": files }))]);
+    std::sync::Arc::make_mut(&mut sim.state.outputs).insert("all".into(), outputs.into());
+    let chosen = |state: &session::State| {
+        session::RenderContext::local(state)
+            .render(&"{{ inputs.file }}".into())
+            .ok()
+    };
     assert_eq!(chosen(&sim.state), None);
     let answer = |state: &session::State, text: &str| {
-        let command = session::Command::Answer { input: "file".into(), given: session::GivenAnswer::Text(text.into()) };
-        chosen(&session::decide(state, state.last_event_at, &command).ok()?.next)
+        let command = session::Command::Answer {
+            input: "file".into(),
+            given: session::GivenAnswer::Pick(text.into()),
+        };
+        chosen(
+            &session::decide(state, state.last_event_at, &command)
+                .ok()?
+                .next,
+        )
     };
-    assert_eq!(["first", "recommended", "nightly"].map(|text| answer(&sim.state, text)), [None, None, None]);
-    let exclude = session::Command::ExcludeHost { host: "s1".into(), reason: "it has burnt down".into() };
-    let state = session::decide(&sim.state, sim.state.last_event_at, &exclude).unwrap().next;
+    assert_eq!(
+        ["first", "recommended", "nightly"].map(|text| answer(&sim.state, text)),
+        [None, None, None]
+    );
+    let exclude = session::Command::ExcludeHost {
+        host: "s1".into(),
+        reason: "it has burnt down".into(),
+    };
+    let state = session::decide(&sim.state, sim.state.last_event_at, &exclude)
+        .unwrap()
+        .next;
     assert_eq!(answer(&state, "nightly").as_deref(), Some("s2"));
 }
 

@@ -374,7 +374,7 @@ fn a_plan_lists_every_command() {
 #[test]
 fn every_shipped_runbook_passes_lint() {
     for runbook in runbook::shipped::RUNBOOKS {
-        let problems = lint_source(runbook.file, &runbook.with_scripts());
+        let problems = lint_source(runbook.file, runbook.yaml.as_bytes());
         assert!(problems.0.is_empty(), "{problems}");
     }
 }
@@ -410,7 +410,7 @@ proptest! {
 #[test]
 fn a_plan_names_the_last_step_that_found_a_value() {
     let shipped = runbook::shipped::RUNBOOKS.first().unwrap();
-    let runbook = load_runbook(shipped.file, &shipped.with_scripts()).unwrap();
+    let runbook = load_runbook(shipped.file, shipped.yaml.as_bytes()).unwrap();
     let explained = make_plan(&runbook, None, &KnownValues::default()).explained_text();
     let words = explained.split_whitespace().collect::<Vec<_>>().join(" ");
     let first = "found by the step \u{201c}Diagnose the stopped log";

@@ -168,6 +168,7 @@ pub fn rank<'a>(
         };
         (tier, Reverse(source.database.revision), source.kind)
     });
+    doubt_the_first(&mut judged);
     let can_go_on = members
         .iter()
         .any(|member| member.has_leader() || member.data == MemberData::Yes);
@@ -179,6 +180,23 @@ pub fn rank<'a>(
         sources: judged,
         ahead: baseline.newer_snapshot.filter(|_| can_go_on && is_known),
         highest,
+    }
+}
+
+/// A newer file of unknown origin may be ours, so an older snapshot is not taken without a person.
+fn doubt_the_first(judged: &mut [JudgedSource<'_>]) {
+    if let [first, others @ ..] = judged
+        && first.source.is_snapshot()
+        && let Some(newer) = others.iter().find(|other| {
+            other.origin == Origin::Unknown
+                && other.source.database.revision > first.source.database.revision
+        })
+    {
+        first.may_be_default = false;
+        first.warnings.push(format!(
+            "{} is newer, but its origin is unknown",
+            newer.source.name
+        ));
     }
 }
 

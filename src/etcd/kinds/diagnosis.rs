@@ -141,7 +141,12 @@ impl Probe for EtcdDiagnosis {
             without_on: hosts_of(unwell.iter().copied()),
             suspect: unwell
                 .first()
-                .filter(|_| unwell.len() == 1)
+                // Otherwise, it may be the only one with the right data.
+                .filter(|_| {
+                    unwell.len() == 1
+                        && cluster.member_ahead().is_none()
+                        && diagnosis.course != Course::Undecided
+                })
                 .map(|member| member.host.clone()),
             most: members
                 .iter()

@@ -279,7 +279,7 @@ async fn promote(host: &MemberHost<'_>, member: &ListedMember) -> Result<&'stati
     match member.find_in(&host.member_list().await?) {
         Some(listed) if listed.is_learner => {
             host.etcdctl(&["member", "promote", &format!("{:x}", listed.id)])
-                .await?
+                .await?;
         }
         Some(_) => {}
         None => {

@@ -245,6 +245,23 @@ fn without_a_comparison_no_loss_is_nothing() {
 }
 
 #[test]
+fn an_old_snapshot_is_no_default_next_to_a_newer_one_that_was_too_large_to_read() {
+    let large = RestoreSource {
+        has_keys: false,
+        ..source(
+            "large",
+            Database {
+                revision: 900,
+                ..Database::default()
+            },
+        )
+    };
+    let sources = [large, source("first", hourly(1))];
+    let ranking = rank(&sources, &members("stopped 0"), &hourly(3).members);
+    assert!(!ranking.sources[0].may_be_default && ranking.sources[1].differences.is_none());
+}
+
+#[test]
 fn every_restore_ends_above_all_revisions() {
     // Its last change is far below its revision: it was restored, and then compacted.
     let restored = Database {
