@@ -1,3 +1,20 @@
+# Replace a member of etcd
+# - reads   ? you decide   * changes   ! replaces or deletes data
+# (…) only if needed   [exit] the procedure can end here
+#
+# 1 Check
+#   Look at the cluster     - Compare the members [exit]
+#   Choose the member       ? Choose the member to replace
+# 2 Replace
+#   Stop it                 * Stop the member
+#   Rename its data         * Rename its data
+#   Add it again            * Change its settings so that it joins the cluster
+#                           * Remove it from the cluster, and add it again
+#   Start it                * Start it
+#                           * (Give it a vote)
+# 3 Final check, also after an abort or an early end
+#   Check the result        - Check that every member is up
+#
 # Replaces one etcd member whose data is lost or corrupt, while the others still have a quorum. For etcd 3.4 to 3.6. If there is no
 # quorum, use `etcd-restore`. It also adds a host of the inventory that a restore has left out.
 format: 1
@@ -18,6 +35,15 @@ needs:
       optional: [wal_dir, login_file]
       remain: "2"
   services: [etcd]
+
+conditions:
+  list-elsewhere: { text: "{{ outputs.lost.list }}", is: elsewhere }
+  list-in-file: { text: "{{ outputs.lost.list }}", is: file }
+  list-in-configuration: { text: "{{ outputs.lost.list }}", is: configuration }
+  list-in-manifest: { text: "{{ outputs.lost.list }}", is: manifest }
+
+defaults:
+  edit: { file: "{{ outputs.settings.file }}" }
 
 outline:
   - title: Prepare
@@ -164,7 +190,6 @@ phases:
         by_hand: ls {{ host.settings_file }}
         on: { host: "{{ inputs.lost }}" }
         danger: reads
-        confirm: none
         do:
           - etcd_replace: { settings: {} }
             register: settings
@@ -183,37 +208,31 @@ phases:
         confirm: key
         with: stop
         do:
-          - edit: { set: { file: "{{ outputs.settings.file }}", lines: { "ETCD_INITIAL_CLUSTER_STATE=": existing } } }
-            when: { text: "{{ outputs.lost.list }}", is: elsewhere }
+          - edit: { set: { lines: { "ETCD_INITIAL_CLUSTER_STATE=": existing } } }
+            when: list-elsewhere
           - edit:
               set:
-                file: "{{ outputs.settings.file }}"
                 lines: { "ETCD_INITIAL_CLUSTER_STATE=": existing, "ETCD_INITIAL_CLUSTER=": "{{ outputs.names.cluster }}" }
-            when: { text: "{{ outputs.lost.list }}", is: file }
+            when: list-in-file
           - edit:
               set:
-                file: "{{ outputs.settings.file }}"
                 lines: { "initial-cluster-state: ": existing, "initial-cluster: ": "{{ outputs.names.cluster }}" }
-            when: { text: "{{ outputs.lost.list }}", is: configuration }
+            when: list-in-configuration
           # kubelet reads every file in its directory as a manifest, so the backup must be somewhere else.
           - edit:
               set:
-                file: "{{ outputs.settings.file }}"
                 lines: { "- --initial-cluster-state=": existing, "- --initial-cluster=": "{{ outputs.names.cluster }}" }
                 keep: "{{ host.data_dir }}.manifest-{{ session.id }}"
-            when: { text: "{{ outputs.lost.list }}", is: manifest }
+            when: list-in-manifest
         gates:
-          - edit: { has: { file: "{{ outputs.settings.file }}", lines: { "ETCD_INITIAL_CLUSTER_STATE=": existing } } }
-            when:
-              any:
-                - { text: "{{ outputs.lost.list }}", is: elsewhere }
-                - { text: "{{ outputs.lost.list }}", is: file }
+          - edit: { has: { lines: { "ETCD_INITIAL_CLUSTER_STATE=": existing } } }
+            when: { any: [list-elsewhere, list-in-file] }
             say: it will join the cluster
-          - edit: { has: { file: "{{ outputs.settings.file }}", lines: { "initial-cluster-state: ": existing } } }
-            when: { text: "{{ outputs.lost.list }}", is: configuration }
+          - edit: { has: { lines: { "initial-cluster-state: ": existing } } }
+            when: list-in-configuration
             say: it will join the cluster
-          - edit: { has: { file: "{{ outputs.settings.file }}", lines: { "- --initial-cluster-state=": existing } } }
-            when: { text: "{{ outputs.lost.list }}", is: manifest }
+          - edit: { has: { lines: { "- --initial-cluster-state=": existing } } }
+            when: list-in-manifest
             say: it will join the cluster
 
       - id: again
@@ -286,7 +305,6 @@ phases:
         by_hand: etcdctl --endpoints {{ hosts.members.client }} endpoint health
         on: members
         danger: reads
-        confirm: none
         may_skip: true
         gates:
           - etcd_member: { up: { among: members } }
@@ -301,7 +319,6 @@ phases:
         on: members
         when: { all: [{ text: "{{ outputs.seen.api_servers }}", known: true }, { text: "{{ outputs.seen.api_servers }}", at_least: "1" }] }
         danger: reads
-        confirm: none
         may_skip: true
         gates:
           - kubernetes_ready: {}

@@ -1,3 +1,29 @@
+# Restore etcd
+# - reads   ? you decide   * changes   ! replaces or deletes data
+# (…) only if needed   [exit] the procedure can end here
+#
+# 1 Check
+#   Look at the cluster     - Check that there is something to restore [exit]
+#   Decide what to do       ? Decide whether to restore [exit]
+# 2 Stop
+#   Stop the members        * Stop every member
+#                           * Block the start of every member
+#   Read what is left       * Read the data of every member
+# 3 Restore
+#   Choose what to restore  ? Choose what to restore
+#   Copy it to each member  * Copy the file to every member
+#   Replace the data        * Rename the old data
+#                           * Restore the data of every member
+#                           * Unblock the start of every member
+#   Start the members       * Start every member
+#                           * Check that every member accepts writes
+#   Restart the clients     branch: <inputs.source.what> is snapshot
+#                           ? (Restart the clients that watch for changes)
+# 4 Clean up, also after an abort or an early end
+#   Undo temporary changes  * Remove temporary changes
+# 5 Final check, also after an abort or an early end
+#   Check the result        - Check that every member is up
+#
 # Restores an etcd cluster that lost its quorum, for etcd 3.4 to 3.6.
 #
 # Every member gets the same data: that of a member that still has it, or a snapshot. The old data is renamed and kept, never
@@ -29,6 +55,9 @@ needs:
       optional: [wal_dir, login_file]
       remain: "1"
   services: [etcd]
+
+conditions:
+  in-a-container: { text: "{{ outputs.member.in_image }}", is: "yes" }
 
 outline:
   - title: Prepare
@@ -76,7 +105,6 @@ phases:
         by_hand: etcdctl --endpoints {{ host.client }} endpoint status -w table; ls -l {{ host.data_dir }}/member/snap/db
         on: members
         danger: reads
-        confirm: none
         timeout: 3min
         do:
           - etcd_member: { state: {} }
@@ -91,7 +119,6 @@ phases:
         by_hand: etcdutl snapshot restore --help; with etcd 3.4 etcdctl snapshot restore --help
         on: members
         danger: reads
-        confirm: none
         gates:
           - etcd_restore: { possible: {} }
             say: a program can restore a snapshot
@@ -102,7 +129,6 @@ phases:
         expect: One cluster id, one list of members, and one hash.
         by_hand: etcdctl --endpoints {{ hosts.members.client }} endpoint status -w fields; member list; endpoint hashkv
         danger: reads
-        confirm: none
         do:
           - etcd_diagnosis: { among: members, members: member }
             register: seen
@@ -113,7 +139,6 @@ phases:
         expect: The number of snapshots, and the files that cannot be restored.
         by_hand: firstlight backup list --cluster {{ cluster.name }}
         danger: reads
-        confirm: none
         may_skip: true
         timeout: 20min
         do:
@@ -126,7 +151,6 @@ phases:
         expect: A member that has its data, or a snapshot that can be read.
         by_hand: check the results of the two steps before
         danger: reads
-        confirm: none
         may_skip: true
         do:
           - tally: { found: early, count: { with_snapshots: { some: "yes" } } }
@@ -146,7 +170,6 @@ phases:
         expect: What is wrong, and the way on.
         by_hand: use the table in firstlight manual etcd
         danger: reads
-        confirm: none
         do:
           - etcd_diagnosis: { among: members, members: seen, sources: early }
             register: diagnosis
@@ -190,7 +213,6 @@ phases:
         by_hand: openssl x509 -noout -enddate -in FILE, for each certificate; search the settings for force-new-cluster
         on: members
         danger: reads
-        confirm: none
         may_skip: true
         gates:
           - etcd_member: { can_start: {} }
@@ -204,7 +226,6 @@ phases:
         by_hand: df -h {{ host.data_dir }}/..
         on: members
         danger: reads
-        confirm: none
         may_skip: true
         do:
           - etcd_restore: { room: { size: "{{ outputs.seen.size }}" } }
@@ -233,7 +254,7 @@ phases:
           {{ cluster.name }}
         do:
           - etcd_restore: { keep_programs: { beside: "{{ host.data_dir }}" } }
-            when: { text: "{{ outputs.member.in_image }}", is: "yes" }
+            when: in-a-container
           - service: { stop: etcd }
         gates:
           - process: { absent: etcd }
@@ -279,7 +300,7 @@ phases:
         undo:
           - files: { remove: { path: "{{ host.data_dir }}.survived.db" } }
           - files: { remove: { path: "{{ host.data_dir }}.tools" } }
-            when: { text: "{{ outputs.member.in_image }}", is: "yes" }
+            when: in-a-container
         do:
           - etcd_restore: { save_data: { had: "{{ outputs.member.data }}" } }
             register: survivor
@@ -293,7 +314,6 @@ phases:
         expect: At least one entry.
         by_hand: firstlight backup diff SNAPSHOT DATA_DIR.survived.db, for each
         danger: reads
-        confirm: none
         timeout: 20min
         do:
           - etcd_sources: { among: members, members: seen, saved: survivor }
@@ -376,7 +396,6 @@ phases:
         expect: The hosts that take part.
         by_hand: remove the excluded hosts from {{ hosts.members.member }}
         danger: reads
-        confirm: none
         do:
           - etcd_restore: { members: { among: members } }
             register: founders
@@ -481,7 +500,6 @@ phases:
         expect: At least as many keys as in the restored file ({{ inputs.source.keys }}). Clients may have added some.
         by_hand: etcdctl --endpoints {{ hosts.members.client }} endpoint status -w table
         danger: reads
-        confirm: none
         settles: [stop, hold, aside, restore, start]
         outcome: "restored from {{ inputs.source.restore.title }}, revision {{ inputs.source.revision }}; lost: {{ inputs.source.loss }}"
         do:
@@ -551,7 +569,6 @@ phases:
         by_hand: etcdctl --endpoints {{ hosts.members.client }} endpoint health
         on: members
         danger: reads
-        confirm: none
         may_skip: true
         gates:
           - etcd_member: { up: { among: members } }
@@ -566,7 +583,6 @@ phases:
         on: members
         when: { all: [{ text: "{{ outputs.seen.api_servers }}", known: true }, { text: "{{ outputs.seen.api_servers }}", at_least: "1" }] }
         danger: reads
-        confirm: none
         may_skip: true
         gates:
           - kubernetes_ready: {}
