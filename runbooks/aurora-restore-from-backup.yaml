@@ -15,7 +15,7 @@ consequences:
   - id: outage
     text: While the schedulers are stopped, nobody can change a job.
   - id: reset
-    text: A restore kills tasks started after the backup.
+    text: A restore can kill tasks started after the backup.
   - id: others
     text: A restore loses later changes to jobs, quotas and updates.
   - id: age
@@ -413,7 +413,8 @@ phases:
         may_skip: true
         timeout: 120s
         do:
-          - replayed_backup: { backups: early, replicas: replicas, master: "{{ cluster.master_url }}" }
+          - replayed_backup: { backups: early, replicas: replicas, master: "{{ cluster.master_url }}", preview: true }
+            register: replayed
 
       - id: decide
         title: Choose what to do
@@ -631,13 +632,16 @@ phases:
         do:
           - files: { save_deleted: { path: "{{ host.log_dir }}" } }
             register: deleted
-          - service: { stop: scheduler }
+          - service: { stop_unwatched: scheduler }
         gates:
           - process: { absent: scheduler }
             say: the scheduler's process is gone
+            every: 250ms
             stable_for: 2s
           - service: { stopped: scheduler }
             say: its service manager will not restart it
+            every: 250ms
+            stable_for: 2s
           - port: { closed: "{{ host.http_at }}" }
             say: its HTTP port refuses connections
           - serverset:
@@ -1341,6 +1345,7 @@ phases:
                 where_known: { reconciliation_initial_delay: 365days }
                 has_not: [gc_executor_path]
             say: its flags isolate it from Mesos
+            every: 500ms
             within: 120s
           - process: { present: scheduler }
             say: the scheduler runs
@@ -1349,6 +1354,7 @@ phases:
               has: { framework_registered: "0" }
               any: { scheduler_lifecycle_STORAGE_PREPARED: "1", scheduler_lifecycle_LEADER_AWAITING_REGISTRATION: "1" }
             say: it is up, and not registered
+            every: 250ms
             within: 120s
           - master: { url: "{{ cluster.master_url }}", among: schedulers, url_var: api_url, registered: false }
             say: no scheduler is registered with the master
@@ -1421,7 +1427,7 @@ phases:
             register: leader
             say: one scheduler leads
             within: 180s
-            stable_for: 3s
+            every: 500ms
           - log_group:
               connect: "{{ cluster.zookeeper }}"
               path: "{{ cluster.log_group_path }}"
@@ -1444,6 +1450,7 @@ phases:
         gates:
           - aurora: { ready: { url: "{{ host.api_url }}", cluster: "{{ cluster.name }}" } }
             say: its storage answers
+            every: 250ms
             within: 120s
           - vars: { url: "{{ host.api_url }}", has: { framework_registered: "0" } }
             say: it is not registered with the master
@@ -1472,11 +1479,22 @@ phases:
         by_hand: firstlight backup replay FILE --log DIRECTORY --cluster {{ cluster.name }} --to NEW
         when: { text: "{{ outputs.final.decision }}", is: [reinitialize] }
         danger: reads
-        confirm: none
+        confirm: key
+        with: [move-aside, stop-schedulers]
         may_skip: true
         timeout: 300s
+        inputs:
+          - id: adopt_jobs
+            title: Adopt running tasks that no log knows
+            help: >-
+              Aurora then does not kill them. They get their job's last known configuration, which may be outdated: deploy
+              each adopted job again.
+            type: rows
+            from: replayed
+            table: adoptable
+            optional: true
         do:
-          - replayed_backup: { backups: found, replicas: stopped, master: "{{ cluster.master_url }}" }
+          - replayed_backup: { backups: found, replicas: stopped, master: "{{ cluster.master_url }}", adopt: "{{ inputs.adopt_jobs }}" }
             register: replayed
         again_from: choose-backup
         holds_until: choose-backup
@@ -1801,7 +1819,6 @@ phases:
         gates:
           - replica: { path: "{{ host.log_dir }}", snapshot: "{{ outputs.chosen.timestamp_ms }}" }
             say: the log has the backup's snapshot
-            stable_for: 2s
             within: 120s
           - aurora:
               committed:
@@ -1814,7 +1831,6 @@ phases:
                 path_var: log_dir
                 quorum: "{{ cluster.quorum }}"
             say: a quorum of replicas has it, written after the commit
-            every: 2s
             within: 120s
 
       - id: restart-committed
@@ -1847,7 +1863,7 @@ phases:
                 has_not: [gc_executor_path]
           - port: { no_master_at: "{{ cluster.prepared_master_address }}" }
         do:
-          - service: { stop: scheduler }
+          - service: { stop_unwatched: scheduler }
             when: { text: "{{ host.name }}", is: ["{{ outputs.leader.name }}"] }
           - service: { start: scheduler }
         gates:
@@ -1855,17 +1871,19 @@ phases:
             say: the scheduler runs
           - port: { open: "{{ host.http_at }}" }
             say: its HTTP port accepts connections
+            every: 250ms
             within: 120s
 
       - id: new-leader
         title: Wait for the new leader
         why: For some seconds after a commit, two schedulers answer as leader.
-        expect: One scheduler leads, and stays leader.
+        expect: The metrics, the logs and ZooKeeper's election nodes name the same host.
         by_hand: |-
           # On each scheduler. The leader shows 1.
           curl -s http://HOST:PORT/vars | grep scheduler_lifecycle_LEADER_AWAITING_REGISTRATION
         danger: reads
         confirm: none
+        holds_until: verify-tasks
         gates:
           - leader:
               among: schedulers
@@ -1877,7 +1895,7 @@ phases:
             register: committed
             say: one scheduler leads
             within: 180s
-            stable_for: 3s
+            every: 500ms
 
       - id: verify-tasks
         title: Check the restored tasks
@@ -1919,10 +1937,15 @@ phases:
         again_from: logs-at-rest
         undo: { unneeded: "the next steps start the schedulers, if a quorum has the right state" }
         do:
-          - service: { stop: scheduler }
+          - service: { stop_unwatched: scheduler }
         gates:
           - process: { absent: scheduler }
             say: the scheduler's process is gone
+            every: 250ms
+            stable_for: 2s
+          - service: { stopped: scheduler }
+            say: its service manager will not restart it
+            every: 250ms
             stable_for: 2s
           - port: { closed: "{{ host.http_at }}" }
             say: its HTTP port refuses connections
@@ -2245,7 +2268,7 @@ phases:
               brought_back: final
         do:
           # If this step runs again, a scheduler that gave up still has its process, and a start would do nothing.
-          - service: { stop: scheduler }
+          - service: { stop_unwatched: scheduler }
           - service: { start: scheduler }
         gates:
           - flags:

@@ -3,13 +3,15 @@
 use std::{fs::OpenOptions, os::unix::fs::OpenOptionsExt as _};
 
 use async_trait::async_trait;
+use tokio::sync::watch;
 
 use crate::{Environment, EvidenceStore, Sink, Stopper};
 use engine::{Executor, journal::SessionDir};
 use hosts::StopSignal;
 use runbook::{kind::Kind, model::HostName};
 use session::{
-    ActionPrediction, ActionRequest, CheckRequest, EarlierOutputs, Outcome, OutputStore, Report,
+    ActionPrediction, ActionRequest, AttemptId, CheckRequest, EarlierOutputs, Outcome, OutputStore,
+    Report,
 };
 
 /// Executes a session's actions on the hosts of the inventory.
@@ -17,6 +19,7 @@ pub struct HostExecutor {
     env: Environment,
     dir: SessionDir,
     stopper: Stopper,
+    interrupted: watch::Sender<Vec<AttemptId>>,
 }
 
 impl HostExecutor {
@@ -24,7 +27,12 @@ impl HostExecutor {
     pub fn new(env: Environment, dir: SessionDir) -> Self {
         let (stopper, _) = StopSignal::pair();
         let env = env.with_evidence(EvidenceStore::in_session(dir.path()));
-        Self { env, dir, stopper }
+        Self {
+            env,
+            dir,
+            stopper,
+            interrupted: watch::Sender::default(),
+        }
     }
 
     /// If the output file of the attempt cannot be opened, the action continues: only its output is lost, not the
@@ -57,13 +65,27 @@ impl HostExecutor {
 #[async_trait]
 impl Executor for HostExecutor {
     async fn attempt(&self, request: ActionRequest, output: OutputStore) -> Outcome {
-        crate::attempt(
-            &self.env,
-            &request,
-            &self.open_sink(&request, output),
-            &self.stopper.subscribe(),
-        )
-        .await
+        let (sink, (stopper, stop)) = (self.open_sink(&request, output), StopSignal::pair());
+        let (all, mut interrupted) = (self.stopper.subscribe(), self.interrupted.subscribe());
+        let pass_on_stop = async {
+            tokio::select! {
+                () = all.stopped() => {}
+                _ = interrupted.wait_for(|attempts| attempts.contains(&request.attempt)) => {}
+            }
+            stopper.stop();
+            std::future::pending().await
+        };
+        // The action must see an earlier stop before it begins.
+        tokio::select! {
+            biased;
+            never = pass_on_stop => never,
+            outcome = crate::attempt(&self.env, &request, &sink, &stop) => outcome,
+        }
+    }
+
+    fn interrupt(&self, attempt: AttemptId) {
+        self.interrupted
+            .send_modify(|attempts| attempts.push(attempt));
     }
 
     async fn reattach(&self, request: ActionRequest, output: OutputStore) -> Outcome {

@@ -169,7 +169,11 @@ pub async fn before_action(context: &Context<'_>, kind: &Kind) {
 
 /// Updates the notes after an action, for all paths of its host from which something was moved away.
 pub async fn after_action(context: &Context<'_>, kind: &Kind) {
-    let may_keep_writing = kind.can_reattach() && !matches!(kind.get(), Some(Service::Stop(_)));
+    let may_keep_writing = kind.can_reattach()
+        && !matches!(
+            kind.get(),
+            Some(Service::Stop(_) | Service::StopUnwatched(_))
+        );
     for state in notes_of_host(context)
         .into_iter()
         .filter(|state| state.others.is_none())

@@ -13,7 +13,10 @@ use std::{
 
 use tokio::io::AsyncRead;
 
-use crate::{kinds::Files, prelude::*};
+use crate::{
+    kinds::{Edit, Files},
+    prelude::*,
+};
 use hosts::{
     AsidePlan, Attributes, FileContent, Host, HostError, HostIdentity, Hosts, LockDir, OutputSink,
     PathKind, PortState, ProcessInfo, Replacement, Run, RunResult, Stat, StopSignal, TreeEntry,
@@ -185,6 +188,7 @@ impl EarlierActions {
                     from,
                     from_host,
                     to,
+                    ..
                 } => {
                     let Some(rest) = strip_directory(&path, to.as_str()) else {
                         continue;
@@ -221,6 +225,15 @@ impl EarlierActions {
             .take(count)
             .skip(since)
             .filter(|(host, _)| host == name);
+        let is_written = |kind: &Kind| matches!(kind.get(), Some(Edit::Write { file, .. }) if file.as_str() == path);
+        if !exists && later.clone().any(|(_, kind)| is_written(kind)) {
+            lock(&self.uncertain_paths).push(UncertainPath {
+                path: path.to_owned(),
+                command: "edit: write".to_owned(),
+                exists,
+                is_named: true,
+            });
+        }
         let commands = later.filter_map(|(_, kind)| kind.get::<Command>());
         for command in commands.filter(|command| !command.reads) {
             let words = command_words(command);

@@ -30,7 +30,7 @@ pub fn error_text(error: impl Display) -> String {
 /// Formats a duration as in runbooks. From ten seconds on, it is rounded to whole seconds.
 pub fn time_text(time: Duration) -> String {
     let ms = time.as_millis() as u64;
-    text::words::duration(if ms < 10_000 {
+    text::words::duration(if ms < 1_000 {
         ms
     } else {
         (ms + 500) / 1_000 * 1_000

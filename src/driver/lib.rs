@@ -20,6 +20,7 @@ pub mod headless;
 mod host_watch;
 pub mod input_file;
 pub mod intact_copy;
+mod live_output;
 pub mod locate;
 pub mod output;
 pub mod own_access;

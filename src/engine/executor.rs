@@ -4,7 +4,7 @@ use async_trait::async_trait;
 
 use runbook::{kind::Kind, model::HostName};
 use session::{
-    ActionPrediction, ActionRequest, CheckRequest, Finding, Outcome, OutputStore, Report,
+    ActionPrediction, ActionRequest, AttemptId, CheckRequest, Finding, Outcome, OutputStore, Report,
 };
 
 /// Runs what a session asks for.
@@ -30,6 +30,9 @@ pub trait Executor: Send + Sync + 'static {
     ) -> ActionPrediction {
         ActionPrediction::new(Finding::Unknown, "there is no preview here")
     }
+
+    /// Stops one action early, also if it has not begun yet. An executor that cannot do so lets it finish.
+    fn interrupt(&self, _attempt: AttemptId) {}
 
     /// Stops running actions as soon as that is possible, and starts no others.
     fn stop(&self);

@@ -255,6 +255,7 @@ impl Engine {
                     executor.reattach(request, output).await
                 });
             }
+            Effect::Interrupt(attempt) => executor.interrupt(attempt),
             Effect::Check(check) => self.spawn_check(check),
         }
     }

@@ -212,6 +212,11 @@ pub trait Host: Debug + Send + Sync {
         None
     }
 
+    /// Returns the shell that streams whole directories, if this host has one.
+    fn archiver(&self) -> Option<&crate::shell::ShellHost> {
+        None
+    }
+
     /// Runs a program without a terminal in its own session, and passes its output to `output` while it runs.
     async fn exec(
         &self,

@@ -120,6 +120,10 @@ impl Host for LocalHost {
             .await
     }
 
+    fn archiver(&self) -> Option<&ShellHost> {
+        self.check_space("").and_then(|()| self.shell()).ok()
+    }
+
     fn with_guard(&self, preconditions: Vec<Precondition>) -> Option<Arc<dyn Host>> {
         Some(Arc::new(Self {
             shell: self.shell.with_preconditions(preconditions),

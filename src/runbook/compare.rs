@@ -44,6 +44,15 @@ pub fn compare_texts(
         template::render(text, lookup)?,
         template::render(right, lookup)?,
     );
+    compare_rendered(left, how, right)
+}
+
+/// As [`compare_texts`], for values without placeholders.
+pub(crate) fn compare_rendered(
+    left: String,
+    how: CompareOp,
+    right: String,
+) -> Result<bool, RenderError> {
     match compare_values(&left, &right) {
         Comparison::Ordered(order) => Ok(how.accepts(order)),
         Comparison::Ambiguous { decimals, versions }

@@ -357,6 +357,12 @@ impl<'a> Planner<'a> {
                 })
                 .collect()
         });
+        if !step.actions.is_empty() {
+            self.push_field(
+                "time limit",
+                format!("{} for each action", words::duration(step.timeout_ms)),
+            );
+        }
         self.push_for_each_row("done when", &rows, Block::List, &|row| {
             step.gates
                 .iter()

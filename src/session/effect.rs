@@ -33,6 +33,8 @@ pub enum Effect {
     /// Find out what became of an action that an earlier process may have started. It never starts again. The result
     /// comes back as `Command::Finished`; it is unknown if the host knows nothing about the action.
     Reattach(ActionRequest),
+    /// Stop a running action. Its result still comes back as `Command::Finished`.
+    Interrupt(AttemptId),
     /// Run a check. The result comes back as `Command::Checked`.
     Check(CheckRequest),
 }

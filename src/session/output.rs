@@ -214,6 +214,21 @@ impl OutputStore {
         read(&self.lock().lines)
     }
 
+    /// Reads the lines from this number on, and returns the number of the next one. Dropped lines keep their numbers.
+    pub fn read_from(
+        &self,
+        number: u64,
+        read: impl FnOnce(&mut dyn Iterator<Item = OutputLineRef<'_>>),
+    ) -> u64 {
+        let buffer = self.lock();
+        read(
+            &mut buffer
+                .lines
+                .iter_from(number.saturating_sub(buffer.dropped) as usize),
+        );
+        buffer.dropped + buffer.lines.len() as u64
+    }
+
     fn lock(&self) -> MutexGuard<'_, OutputBuffer> {
         // The lines are complete even if a writer has panicked.
         self.buffer.lock().unwrap_or_else(PoisonError::into_inner)

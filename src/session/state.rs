@@ -574,7 +574,7 @@ impl State {
     }
 
     /// The longest time for the next action of a row.
-    pub(super) fn time_limit_ms(&self, model: &Step, host: &HostName) -> u64 {
+    pub fn time_limit_ms(&self, model: &Step, host: &HostName) -> u64 {
         let time_outs = self.row(&model.id, host).map_or(0, |row| row.time_outs);
         model.timeout_ms.saturating_mul(1 << time_outs.min(10))
     }

@@ -2,10 +2,10 @@
 //! back to that step and then returns to the decision automatically.
 
 use super::{
-    compose::JoinDisplay, dialog::Choices, model::is_done, pending_decision::current_answer,
-    ui_state::UiState,
+    compose::JoinDisplay, dialog::Choices, evidence_files::table_for_input, model::is_done,
+    pending_decision::current_answer, ui_state::UiState,
 };
-use runbook::model::{DecisionScreen, HostName, Input, InputId, LOCAL, Step, StepId};
+use runbook::model::{DecisionScreen, HostName, Input, InputId, InputKind, LOCAL, Step, StepId};
 use session::{Command, GivenAnswer, RecordedAnswer, State, why_cannot_go_back};
 
 /// True if a step was completed, and the session can go back to it.
@@ -21,6 +21,24 @@ pub fn correctable_step<'a>(state: &'a State, decision: &DecisionScreen) -> Opti
             && state.questions_of(step).any(has_offers)
             && can_run_again(state, step)
     })
+}
+
+/// An optional question that changes the list of a decision: the step that added entries asks it, and has rows to choose.
+pub fn refining_question<'a>(state: &'a State, model: &'a Step) -> Option<&'a Input> {
+    let InputKind::Pick {
+        also_from: Some(register),
+        ..
+    } = &crate::decision_question(state, model)?.kind
+    else {
+        return None;
+    };
+    let steps = state
+        .runbook()
+        .all_steps()
+        .filter(|step| step.has_register(register.as_str()) && can_run_again(state, step));
+    steps
+        .flat_map(|step| state.questions_of(step))
+        .find(|input| input.optional && table_for_input(state, &input.id).is_some())
 }
 
 fn has_offers(input: &Input) -> bool {

@@ -58,6 +58,7 @@ pub use app::{
 pub use checklist::checklist_text;
 pub use correction::{
     commands as corrections, correctable_questions, correctable_step, correctable_step_of_input,
+    refining_question,
 };
 pub use dialog::{abandon_text, by_hand_text, messages_text, problem_text, undo_text};
 pub use exclusion::seems_dead;

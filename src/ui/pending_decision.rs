@@ -352,6 +352,11 @@ pub fn accept_answer(situation: Situation<'_>, ui: &mut UiState, pending: Pendin
     let (state, id) = (situation.state, &pending.step.id);
     match selected_item(situation, ui) {
         Some(PageItem::Correction(earlier)) => correction::open_dialog(state, ui, earlier),
+        Some(PageItem::Question(input))
+            if let Some(file) = crate::evidence_files::table_for_input(state, &input) =>
+        {
+            crate::table_viewer::open(ui, file, Some(input));
+        }
         _ if step_keys::is_open_box_selected(situation, ui) => {
             step_keys::acknowledge(situation, ui);
         }
@@ -415,8 +420,8 @@ pub fn run_confirmed(situation: Situation<'_>, ui: &mut UiState) {
         let corrected = model.inputs.iter().find(|candidate| candidate.id == *input);
         if corrected
             .and_then(|corrected| current_answer(state, corrected))
-            .as_ref()
-            != Some(value)
+            .unwrap_or_default()
+            != *value
         {
             return;
         }

@@ -70,7 +70,10 @@ pub fn decision_items(state: &State, pending: PendingDecision<'_>) -> Vec<PageIt
     offers
         .iter()
         .map(|offer| offer.item(input))
-        .chain(correct)
+        .chain(correct.or_else(|| {
+            correction::refining_question(state, pending.model)
+                .map(|input| PageItem::Question(input.id.clone()))
+        }))
         .collect()
 }
 

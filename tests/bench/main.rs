@@ -6,6 +6,7 @@
 //! `picture` measures nothing: it draws `assets/screen.svg`.
 
 mod backup;
+mod copy;
 mod etcd;
 mod impact;
 mod journal;
@@ -42,8 +43,9 @@ use std::{
 use firstlight as _;
 
 /// The names of all benchmarks.
-const ALL: [&str; 10] = [
-    "backup", "etcd", "impact", "journal", "logscan", "replay", "replog", "ssh", "table", "wizard",
+const ALL: [&str; 11] = [
+    "backup", "copy", "etcd", "impact", "journal", "logscan", "replay", "replog", "ssh", "table",
+    "wizard",
 ];
 
 fn main() -> ExitCode {
@@ -67,6 +69,7 @@ fn measure(words: &[String]) -> Result<(), Box<dyn Error>> {
     };
     match name.as_str() {
         "backup" => backup::run(rest),
+        "copy" => copy::run(),
         "etcd" => etcd::run(),
         "impact" => impact::run(rest),
         "journal" => journal::run(),

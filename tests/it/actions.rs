@@ -1,5 +1,9 @@
 //! Actions and checks against real processes, real files and a loopback server.
 
+mod commands;
+mod copy_dir;
+mod whole_files;
+
 use std::{
     collections::BTreeMap,
     fs,

@@ -198,6 +198,69 @@ fn a_dry_run_accounts_for_earlier_steps_in_its_output_and_exit_code() {
     assert!(shop.service("status"), "a dry run stopped it");
 }
 
+/// The command ends only when its first line has reached the file that gets Firstlight's output.
+#[test]
+fn a_long_command_shows_its_output_its_limit_and_its_lines() {
+    let shop = Shop::new();
+    let command = r#"{ command: { strict: true, shell: "echo early\nuntil grep -q '1 [|] early' DIR/said; do sleep 0.1; done\necho late" } }"#;
+    let keys = format!(
+        "{NONE}, timeout: 50s, gates: [ {{ command: {{ argv: [echo, 3], reads: true, output: {{ is: 3, at_least: 2 }} }} }} ]"
+    );
+    let (code, said) = shop.run_steps(&[(command, &keys)], &["--dry-run"]);
+    assert_eq!(code, Some(0), "{said}");
+    let with_copy = |args: &str| {
+        let mut shell = Command::new("sh");
+        shell.args([
+            "-c",
+            &format!("\"$0\" {args} --cluster ./shop.yaml | tee data/said"),
+            PROGRAM,
+        ]);
+        shell
+            .current_dir(&shop.home)
+            .env("HOME", shop.home.path())
+            .env_remove("XDG_STATE_HOME");
+        let (_, said) = crate::plain::answered(&mut shell);
+        assert!(
+            said.matches("s1 | early").count() == 1 && said.contains("s1 | late"),
+            "{said}"
+        );
+        said
+    };
+    assert!(with_copy("run ./own.yaml --answers answers.yaml").contains("it printed “3”"));
+    assert!(
+        with_copy("start ./own.yaml --plain --mode recovery")
+            .contains("each action is stopped after 50s")
+    );
+    let (_, plan) = shop.firstlight(&["plan", "./own.yaml"]);
+    assert!(plan.contains("time limit: 50s"), "{plan}");
+    let (_, report) = shop.firstlight(&["report", "last"]);
+    assert!(report.contains("echo early\n    until"), "{report}");
+}
+
+#[test]
+fn an_abort_interrupts_a_copy_but_no_command() {
+    for (action, is_interrupted) in [
+        ("files: { copy_dir: { from: /a/b, to: /a/c } }", true),
+        ("command: { argv: [cp] }", false),
+    ] {
+        let runbook = format!(
+            "{{ format: 1, id: own, title: t, summary: s, phases: [ {{ id: p, title: t, steps: [ {{ id: s, title: t, why: w, expect: e, \
+             by_hand: b, danger: changes, confirm: key, {NONE}, do: [ {{ {action} }} ] }} ] }} ] }}"
+        );
+        let mut sim = Sim::new(&runbook, Mode::Recovery, Healthy);
+        sim.begin();
+        sim.run().unwrap();
+        let abort = session::Command::Abandon {
+            reason: "it takes too long".to_owned(),
+        };
+        let decided = session::decide(&sim.state, sim.state.last_event_at, &abort);
+        assert_eq!(
+            decided.ok().map(|decided| decided.effects),
+            is_interrupted.then(|| vec![session::Effect::Interrupt(session::AttemptId(1))])
+        );
+    }
+}
+
 /// Firstlight detects a missing program before it stops anything, even if only a later check needs it. Running it again
 /// continues without the program.
 #[test]

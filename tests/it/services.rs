@@ -283,6 +283,12 @@ async fn runit_stops_blocks_and_starts_a_service() {
             .contains("stays down")
     );
     assert!(bench.holds("stopped", "crasher").await);
+    assert!(
+        bench
+            .done(told("stop_unwatched", "crasher"))
+            .await
+            .ends_with("it is down")
+    );
     // A start fails if the service does not come up.
     assert!(matches!(
         bench

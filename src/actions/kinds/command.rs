@@ -5,7 +5,7 @@
 
 use crate::{needs, prelude::*, program::sh};
 use hosts::{DiscardOutput, OutputSink, ProgramEnd, Run, RunResult};
-use runbook::kind::{CaptureMode, Command};
+use runbook::kind::{CaptureMode, Command, ExpectedOutput};
 
 /// Maximum size of standard output for outputs.
 const CAPTURE_BYTES_MAX: usize = 1024 * 1024;
@@ -16,6 +16,15 @@ const NOT_STARTED_CODES: [i32; 2] = [126, 127];
 const STRICT_SHELL: &str = r#"if (set -o pipefail) 2> /dev/null; then exec /bin/sh -e -o pipefail -c "$1"; fi
 command -v bash > /dev/null 2>&1 && exec bash --posix -e -o pipefail -c "$1"
 echo 'a strict command needs bash, or a /bin/sh with pipefail: install bash' >&2; exit 127"#;
+/// Runs a program as the user `$0`. Variables stay in the environment, because sudo logs those that it gets by name. A
+/// refused change of user, or a missing program, gets the exit code of a program that did not start.
+const AS_USER: &str = r#"[ "$(id -un)" != "$0" ] || exec "$@"
+set -- /bin/sh -c 'exec "$@"' sh "$@"; PATH=$PATH:/usr/sbin:/sbin
+if [ "$(id -u)" = 0 ] && runuser -u "$0" -- true 2> /dev/null; then exec runuser -u "$0" -- "$@"; fi
+why=$(sudo -n -H -E -u "$0" -- true 2>&1) || { echo "$(id -un) cannot run programs as $0:" $why >&2; exit 126; }
+exec sudo -n -H -E -u "$0" -- "$@""#;
+/// The longest printed value in the result of a check, in characters.
+const VALUE_CHARS_MAX: usize = 200;
 
 #[async_trait]
 impl ActionImpl for Command {
@@ -26,11 +35,16 @@ impl ActionImpl for Command {
         let description = describe_exit_and_output(&redacted, &run);
         let report = match ran.end {
             ProgramEnd::Exited(code) if is_success(self, code) => match parse_outputs(self, &ran) {
-                Ok(outputs) => Report::passes(printed_summary(&outputs).unwrap_or(description))
-                    .with_outputs(outputs),
+                Ok(outputs) => match &self.output {
+                    Some(expected) => compare_output(context, expected, &ran),
+                    None => Report::passes(printed_summary(&outputs).unwrap_or(description)),
+                }
+                .with_outputs(outputs),
                 Err(why) => return Ok(Report::unknown(format!("it ran, but {why}"))),
             },
-            ProgramEnd::Exited(code) if !NOT_STARTED_CODES.contains(&code) => {
+            ProgramEnd::Exited(code)
+                if self.output.is_none() && !NOT_STARTED_CODES.contains(&code) =>
+            {
                 let summary = parse_outputs(self, &ran)
                     .ok()
                     .as_ref()
@@ -92,7 +106,45 @@ impl ActionImpl for Command {
         }
         let programs = self.named_programs();
         needs::require(context, &needs::programs(&programs)).await?;
+        if let Some(user) = &self.run_as {
+            let run = Run::new(sh(AS_USER, &[user.as_str(), "true"]), context.time_left());
+            let ran = context
+                .exec(&run, &DiscardOutput)
+                .await
+                .map_err(nothing_changed)?;
+            match ran.end {
+                ProgramEnd::Exited(0) => {}
+                ProgramEnd::Exited(_) => return failed(describe_exit_and_output(&ran, &run)),
+                _ => return Err(ActionError::Unreadable(describe_exit(&ran, &run))),
+            }
+        }
         Ok(Some(feasible(format!("would run {}", self.describe()))))
+    }
+}
+
+fn compare_output(context: &Context<'_>, expected: &ExpectedOutput, ran: &RunResult) -> Report {
+    if ran.stdout_truncated {
+        return Report::unknown(format!(
+            "it printed more than {CAPTURE_BYTES_MAX} bytes, which is too much to compare"
+        ));
+    }
+    // Secrets go first, because a part of one would not be recognized.
+    let shown = |text: &str| {
+        text::truncate(
+            &clean::line(context.env.secrets.redact(text)),
+            VALUE_CHARS_MAX,
+            '…',
+        )
+    };
+    let output = String::from_utf8_lossy(&ran.stdout);
+    let printed = match output.trim() {
+        "" => "it printed nothing".to_owned(),
+        value => format!("it printed “{}”", shown(value)),
+    };
+    match expected.accepts(output.trim()) {
+        Ok(true) => Report::passes(printed),
+        Ok(false) => Report::fails(format!("{printed}, but must print {}", expected.describe())),
+        Err(why) => Report::unknown(format!("{printed}: {}", shown(&why))),
     }
 }
 
@@ -124,6 +176,11 @@ fn build_run(context: &Context<'_>, command: &Command) -> Result<Run, String> {
         run.env.insert(name.clone(), context.reveal(text)?);
     }
     run.cwd = command.cwd.as_ref().map(|text| text.0.clone());
+    if let Some(user) = &command.run_as {
+        run.argv.splice(0..0, sh(AS_USER, &[user.as_str()]));
+        // The user may have no access to the directory of the login.
+        run.cwd.get_or_insert_with(|| "/".to_owned());
+    }
     run.stdout_limit = CAPTURE_BYTES_MAX;
     Ok(run)
 }

@@ -6,6 +6,7 @@ mod discover;
 mod doctor;
 mod known_cluster;
 pub mod log;
+mod log_directories;
 mod suggested_command;
 pub mod survey;
 mod watch;

@@ -15,11 +15,15 @@ use super::{
 };
 use actions::prelude::*;
 use aurora::{
-    impact::{BackupSide, MasterAnswer},
-    replay::{ReplayOptions, amend},
+    impact::{BackupSide, LiveSide, MasterAnswer},
+    replay::{LogPayloads, ReplayError, ReplayOptions, ReplayReport, UnknownJob, amend},
 };
 use logs::replog::{MemoryDir, RebuildInput, trusted_payloads};
-use text::{digest::sha256_hex, words::count};
+use text::{
+    digest::sha256_hex,
+    table::{self, Column, ColumnKind, Table},
+    words::count,
+};
 
 fields! {
     /// Applies the transactions that the replicas still have to the newest usable backup, as `firstlight backup replay`
@@ -27,7 +31,7 @@ fields! {
     ///
     /// Outputs `backups`: a list as that of `backups`, with the result on the host `local`, or empty. The entry is
     /// `advised` if it kills fewer tasks than the backup alone. `file` is its path, or `none`.
-    /// `page` lists what was applied and repaired.
+    /// `page` lists what was applied and repaired. `adoptable` is a table of the jobs for `adopt`, if there are any.
     pub struct ReplayedBackup {
         /// The register of `backups`.
         pub backups: String,
@@ -35,6 +39,11 @@ fields! {
         pub replicas: String,
         /// Base URL of the Mesos master.
         pub master: Text,
+        /// Jobs as `ROLE/ENV/NAME`, separated by commas. Their running tasks are added if no log knows them, perhaps with
+        /// an outdated configuration.
+        pub adopt: Option<Text> = default,
+        /// True if it only says what the result would kill, and offers no backup.
+        pub preview: bool = default,
     }
 }
 
@@ -42,6 +51,8 @@ fields! {
 const BACKUP_BYTES_MAX: u64 = 512 << 20;
 /// The journal keeps these lines; a saved file has all of them.
 const LINES_MAX: usize = 200;
+const ADOPT_WARNING: &str = "Adopted tasks get the last known configuration. If the job was updated since, a task that \
+                             restarts runs the old release until you deploy the job again.";
 
 impl Spec for ReplayedBackup {
     fn outputs(&self) -> Option<Vec<String>> {
@@ -49,11 +60,16 @@ impl Spec for ReplayedBackup {
             "backups".to_owned(),
             "file".to_owned(),
             "page".to_owned(),
+            "adoptable".to_owned(),
         ])
     }
 
     fn describe(&self) -> String {
-        "apply the log's later transactions to a copy of the newest backup".to_owned()
+        let jobs = self.adopt.as_ref().filter(|jobs| !jobs.0.is_empty());
+        format!(
+            "apply the log's later transactions to a copy of the newest backup{}",
+            phrase(", and adopt the running tasks of ", jobs, "")
+        )
     }
 
     fn needed_registers(&self) -> Vec<&str> {
@@ -80,63 +96,168 @@ impl Probe for ReplayedBackup {
     }
 }
 
-impl ReplayedBackup {
-    async fn replay(&self, context: &Context<'_>) -> CheckResult {
-        let (logs, mut details) = self.fetch_logs(context).await;
-        if logs.is_empty() {
-            return Err(details.iter().joined_or("; ", "no log has an entry"));
-        }
-        let (base, backup) = self.read_newest(context).await?;
-        let live = fetch_live_side(context, self.master.as_str()).await;
-        let built = tokio::task::spawn_blocking(move || {
-            let inputs: Vec<_> = logs
-                .iter()
-                .map(|(name, source)| RebuildInput {
-                    name: name.clone(),
-                    source,
-                })
-                .collect();
-            let master = match &live.master {
-                MasterAnswer::Answered(state) => Some(state),
-                MasterAnswer::NoAnswer(_) => None,
-            };
-            let log = trusted_payloads(&inputs).map_err(error_text)?;
-            let (amended, report) = amend(
-                &backup,
+/// An amended backup, before it is saved.
+struct Replayed {
+    bytes: Vec<u8>,
+    report: ReplayReport,
+    /// A sentence for each job that was chosen, but has no task to adopt.
+    not_adopted: Vec<String>,
+    impact: String,
+    kills: Option<Value>,
+    kills_fewer: bool,
+}
+
+impl Replayed {
+    fn build(
+        backup: &[u8],
+        logs: &[(String, MemoryDir)],
+        live: &LiveSide,
+        mut adopt: Vec<String>,
+    ) -> Result<Self, String> {
+        let inputs: Vec<_> = logs
+            .iter()
+            .map(|(name, source)| RebuildInput {
+                name: name.clone(),
+                source,
+            })
+            .collect();
+        let log = if inputs.is_empty() {
+            LogPayloads::default()
+        } else {
+            trusted_payloads(&inputs).map_err(error_text)?
+        };
+        let master = match &live.master {
+            MasterAnswer::Answered(state) => Some(state),
+            MasterAnswer::NoAnswer(_) => None,
+        };
+        let mut not_adopted = Vec::new();
+        // A job whose tasks have ended since must not cost the whole replay.
+        let (bytes, report) = loop {
+            match amend(
+                backup,
                 &log,
                 &ReplayOptions {
                     master,
-                    ..ReplayOptions::default()
+                    adopt: &adopt,
+                    until: None,
                 },
-            )
-            .map_err(error_text)?;
-            let kills = [&backup, &amended].map(|bytes| {
-                kills_of_side(
-                    &BackupSide::read(bytes.as_slice()).map_err(error_text)?,
-                    &live,
-                )
-            });
-            Ok::<_, String>((amended, report, kills))
-        });
-        let (amended, report, [before, after]) = built.await.map_err(error_text)??;
-        if report.applied.is_empty() && report.snapshot.is_none() {
-            return Err("the logs have no change after the newest backup".to_owned());
-        }
-        let lines: Vec<String> = report
+            ) {
+                Err(ReplayError::NothingToAdopt(job)) => {
+                    adopt.retain(|other| *other != job);
+                    let why = master.map_or(
+                        "does not answer",
+                        |_| "shows no task of it that can be adopted",
+                    );
+                    not_adopted.push(clean::line(format!(
+                        "{job} is NOT adopted: the master {why}"
+                    )));
+                }
+                result => break result.map_err(error_text)?,
+            }
+        };
+        let [before, after] = [backup, &bytes]
+            .map(|bytes| kills_of_side(&BackupSide::read(bytes).map_err(error_text)?, live));
+        Ok(Self {
+            impact: describe_listed_kills(&after),
+            kills_fewer: matches!((&before, &after), (Ok((before, ..)), Ok((after, ..))) if after < before),
+            kills: after.ok().map(|(kills, ..)| kills.into()),
+            bytes,
+            report,
+            not_adopted,
+        })
+    }
+
+    fn adopted(&self) -> impl Iterator<Item = &UnknownJob> {
+        self.report.unknown_jobs.iter().filter(|job| job.is_adopted)
+    }
+
+    /// Says what it consists of; `None` if it adds nothing to the backup.
+    fn describe(&self) -> Option<String> {
+        let (changes, adopted) = (
+            self.report.applied.len() as u64,
+            self.adopted().count() as u64,
+        );
+        let start = match self.report.snapshot {
+            Some(_) => "the log's snapshot",
+            None if changes + adopted == 0 => return None,
+            None => "the newest backup",
+        };
+        Some(format!(
+            "{start}{} and {}",
+            text_if(adopted > 0, format!(", {}", count(adopted, "adopted job"))),
+            count(changes, "later change")
+        ))
+    }
+
+    fn lines(&self) -> Vec<String> {
+        let lines = self
+            .report
             .describe()
-            .iter()
-            .map(|(label, text)| clean::line(format!("{label}: {text}")))
-            .collect();
+            .into_iter()
+            .map(|(label, text)| clean::line(format!("{label}: {text}")));
+        self.not_adopted.iter().cloned().chain(lines).collect()
+    }
+
+    /// Returns the lines for the journal.
+    fn page(&self) -> Vec<String> {
+        let mut lines = self.lines();
+        if let more @ 1.. = lines.len().saturating_sub(LINES_MAX) {
+            lines.truncate(LINES_MAX);
+            lines.push(format!(
+                "and {more} more, in the file replay.txt of the session's evidence"
+            ));
+        }
+        lines
+    }
+
+    /// Returns the table of the jobs that a person can adopt, in the saved format.
+    fn adoptable_jobs(&self) -> Result<Option<Vec<u8>>, table::TableError> {
+        let columns = vec![
+            Column::groupable("key", "Job"),
+            Column::with_kind("tasks", "Tasks", ColumnKind::Number),
+            Column::groupable("configuration", "Configuration"),
+        ];
+        let mut jobs = Table::new("running tasks that no log knows", columns)?;
+        for job in self.report.unknown_jobs.iter().filter(|job| job.can_adopt) {
+            let name = clean::line(&job.job);
+            let doubt = if job.is_in_doubt {
+                "IN DOUBT: may be updated"
+            } else {
+                "no sign of an update"
+            };
+            jobs.push(
+                &name,
+                [name.as_str(), &job.tasks.to_string(), doubt],
+                [ADOPT_WARNING],
+            )?;
+        }
+        let mut bytes = Vec::new();
+        table::write(&jobs, &mut bytes)?;
+        Ok((!jobs.is_empty()).then_some(bytes))
+    }
+
+    /// Saves the file, and returns its entry for the list of backups. `base` is the entry of the plain backup.
+    async fn offer(
+        mut self,
+        context: &Context<'_>,
+        base: &Value,
+        what: &str,
+        details: &mut Vec<String>,
+    ) -> Result<Value, String> {
         let name = format!(
             "{}-{:.4}-replayed",
             base["name"].as_str().unwrap_or_default(),
-            sha256_hex(&amended)
+            sha256_hex(&self.bytes)
         );
         context
-            .save_as_output("replay.txt", lines.join("\n").into(), &mut details)
+            .save_as_output("replay.txt", self.lines().join("\n").into(), details)
             .await;
         let saved = context
-            .save_as_output("replayed-backup.bin", amended, &mut details)
+            .save_as_output(
+                "replayed-backup.bin",
+                std::mem::take(&mut self.bytes),
+                details,
+            )
             .await;
         let path = saved
             .get("path")
@@ -146,51 +267,87 @@ impl ReplayedBackup {
         if let Some(problem) = checked.problems.first() {
             return Err(problem.message.clone());
         }
-        let start = if report.snapshot.is_some() {
-            "the log's snapshot"
-        } else {
-            "the newest backup"
-        };
-        let what = format!(
-            "{start} and {}",
-            count(report.applied.len() as u64, "later change")
-        );
-        let impact = describe_listed_kills(&after);
+        let holes = text_if(self.report.has_holes(), " (some may be lost)");
+        let repairs = count(self.report.repairs.len() as u64, "repair");
+        let deploy_again: Vec<_> = self.adopted().map(|job| clean::line(&job.job)).collect();
         let mut entry = output_entry(context, &checked, "");
         for (member, value) in [
             ("name", name.into()),
+            ("replayed", format!("{what}{holes}, with {repairs}").into()),
             (
-                "replayed",
-                format!(
-                    "{what}{}, with {}",
-                    text_if(report.has_holes(), " (some may be lost)"),
-                    count(report.repairs.len() as u64, "repair")
-                )
-                .into(),
+                "amended",
+                json!({ "changes": self.page(), "deploy_again": deploy_again }),
             ),
-            ("impact", impact.as_str().into()),
-            ("problems", json!([])),
+            ("impact", self.impact.into()),
+            ("problems", self.not_adopted.into()),
             // Right after its backup, which stays the first entry for answers files.
             (
                 "rank",
                 base["rank"].as_i64().unwrap_or(0).saturating_add(1).into(),
             ),
-            (
-                "advised",
-                matches!((&before, &after), (Ok((before, ..)), Ok((after, ..))) if after < before)
-                    .into(),
-            ),
+            ("advised", self.kills_fewer.into()),
         ] {
             add_member(&mut entry, member, value);
         }
-        if let Ok((kills, ..)) = after {
-            add_member(&mut entry, "kills", kills.into());
+        if let Some(kills) = self.kills {
+            add_member(&mut entry, "kills", kills);
         }
-        let page: Vec<String> = lines.into_iter().take(LINES_MAX).collect();
-        details.extend(page.clone());
-        Ok(Report::passes(format!("{what}: {impact}"))
+        Ok(entry)
+    }
+}
+
+impl ReplayedBackup {
+    async fn replay(&self, context: &Context<'_>) -> CheckResult {
+        let (logs, mut details) = self.fetch_logs(context).await;
+        let why_nothing = if logs.is_empty() {
+            details.iter().joined_or("; ", "no log has an entry")
+        } else {
+            "the logs have no change after the newest backup".to_owned()
+        };
+        if logs.is_empty() && self.preview {
+            return Err(why_nothing);
+        }
+        let (base, backup) = self.read_newest(context).await?;
+        let live = fetch_live_side(context, self.master.as_str()).await;
+        let adopt = self
+            .adopt
+            .iter()
+            .flat_map(|jobs| jobs.0.split([',', ' ']))
+            .filter(|job| !job.is_empty())
+            .map(str::to_owned)
+            .collect();
+        let built =
+            tokio::task::spawn_blocking(move || Replayed::build(&backup, &logs, &live, adopt));
+        let replayed = built.await.map_err(error_text)??;
+        let (page, what) = (replayed.page(), replayed.describe());
+        let mut outputs = json!({ "backups": [], "file": "none", "page": page });
+        let summary = match &what {
+            Some(what) => format!("{what}: {}", replayed.impact),
+            None => clean::line(format!("not possible: {why_nothing}")),
+        };
+        let summary = [&summary]
+            .into_iter()
+            .chain(&replayed.not_adopted)
+            .joined("; ");
+        if !self.preview {
+            if let Some(jobs) = replayed.adoptable_jobs().map_err(error_text)? {
+                let name = format!("adoptable{}", table::FILE_SUFFIX);
+                add_member(
+                    &mut outputs,
+                    "adoptable",
+                    context.save_as_output(&name, jobs, &mut details).await,
+                );
+            }
+            if let Some(what) = &what {
+                let entry = replayed.offer(context, base, what, &mut details).await?;
+                add_member(&mut outputs, "file", json!(entry.get("path")));
+                add_member(&mut outputs, "backups", json!([entry]));
+            }
+        }
+        details.extend(page);
+        Ok(Report::passes(summary)
             .with_details(details)
-            .with_outputs(json!({ "backups": [entry], "file": path, "page": page })))
+            .with_outputs(outputs))
     }
 
     /// Returns the logs by host, and a line for each one that cannot be read.

@@ -1,6 +1,6 @@
 //! Runs a session with an answers file, and checks that file first.
 
-use std::{fs, os::unix::fs::PermissionsExt as _, path::Path};
+use std::{fs, os::unix::fs::PermissionsExt as _, path::Path, sync::Mutex, time::Duration};
 
 use anyhow::{Context as _, Result, ensure};
 
@@ -11,6 +11,7 @@ use crate::{
         AnswerProblems, AnswersFile, PRACTICE_PLAN, SecretSource, drive, event_line, load_answers,
         validate_answers,
     },
+    live_output::LiveOutput,
     output::{prefixed, print, print_exact, print_notices},
     plain::describe_not_undone,
     run::{Frontend, OpenSession, RunningSession, SessionSetup, run_and_print_paths},
@@ -23,6 +24,8 @@ use session::State;
 
 /// Permissions of everybody but the file's owner.
 const GROUP_AND_OTHERS: u32 = 0o077;
+/// How often the output of long actions is printed.
+const OUTPUT_INTERVAL: Duration = Duration::from_millis(500);
 /// The largest file with a secret in its first line.
 const SECRET_FILE_BYTES_MAX: usize = 1024 * 1024;
 
@@ -45,10 +48,32 @@ pub fn run_with_answers(
 
 /// Answers and prints the events until the session is over or cannot continue.
 pub async fn run(running: &RunningSession, answers: &AnswersFile, json: bool) -> Exit {
+    let live = Mutex::new(LiveOutput::default());
+    let print_output = || {
+        let lines = hosts::lock(&live).take_lines(
+            &running.state(),
+            &running.handle.output,
+            engine::system_clock(),
+        );
+        for line in lines {
+            if json {
+                tell!("{line}");
+            } else {
+                drop(print(&(line + "\n")));
+            }
+        }
+    };
+    let following = async {
+        loop {
+            tokio::time::sleep(OUTPUT_INTERVAL).await;
+            print_output();
+        }
+    };
     let driving = drive(
         running.handle.clone(),
         answers,
         |(seq, at, event), state| {
+            print_output();
             // A closed standard output must not stop a recovery.
             if json {
                 let line = serde_json::json!({ "seq": seq, "utc_ms": at.utc_ms, "event": event });
@@ -61,7 +86,10 @@ pub async fn run(running: &RunningSession, answers: &AnswersFile, json: bool) ->
             }
         },
     );
-    let ended = running.until_signal(driving).await;
+    let ended = tokio::select! {
+        ended = running.until_signal(driving) => ended,
+        never = following => never,
+    };
     let (exit, why) = ended.unwrap_or_else(|why| (Exit::Left, why));
     let state = running.state();
     tell!("firstlight: {why}");

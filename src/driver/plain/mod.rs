@@ -16,6 +16,7 @@ use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
 use crate::{
     exit::Exit,
     headless::{event_line, final_exit},
+    live_output::LiveOutput,
 };
 use actions::Secrets;
 use engine::{EngineHandle, WriteAccess, system_clock};
@@ -77,6 +78,7 @@ pub async fn run(
     terminal: Terminal,
 ) -> Exit {
     let mut events = handle.events.subscribe();
+    let mut live = LiveOutput::default();
     let mut dialogue = Dialogue {
         handle,
         secrets,
@@ -97,6 +99,9 @@ pub async fn run(
     );
     loop {
         let snapshot = dialogue.handle.snapshots.borrow_and_update().clone();
+        for line in live.take_lines(&snapshot.state, &dialogue.handle.output, system_clock()) {
+            dialogue.print(&line);
+        }
         while let Ok(entry) = events.try_recv() {
             let (_, _, event) = &*entry;
             if is_printed(event)

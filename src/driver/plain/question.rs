@@ -279,7 +279,21 @@ pub fn all_answers(state: &State) -> Option<String> {
 
 /// How to correct a finding, if that is possible.
 pub fn correction_hint(state: &State, step: &StepId) -> Option<String> {
-    let decision = state.runbook_step(step)?.decision.as_ref()?;
+    let model = state.runbook_step(step)?;
+    if let Some(input) = ui::refining_question(state, model) {
+        let context = RenderContext::local(state);
+        let help = context
+            .render_if_known(input.help.as_ref())
+            .unwrap_or_default();
+        let path = context.evidence_table(input)?.get("path")?.as_str()?;
+        let rows =
+            table_lines(path).unwrap_or_else(|error| format!("{path} cannot be read: {error}\n"));
+        return Some(format!(
+            "{help}\n{rows}  :answer {} NAME,NAME  or none",
+            input.id
+        ));
+    }
+    let decision = model.decision.as_ref()?;
     let inputs = correctable_questions(state, correctable_step(state, decision)?).into_iter();
     let lines = inputs.map(|(input, counts)| {
         format!(
@@ -288,6 +302,14 @@ pub fn correction_hint(state: &State, step: &StepId) -> Option<String> {
         )
     });
     Some(lines.collect::<Vec<_>>().join("\n"))
+}
+
+/// Returns a line for each row of a saved table.
+fn table_lines(path: &str) -> anyhow::Result<String> {
+    let table = text::table::read(&mut std::io::BufReader::new(std::fs::File::open(path)?))?;
+    Ok((0..table.len())
+        .map(|row| text::clean::line(table.cells(row).join("  ")) + "\n")
+        .collect())
 }
 
 fn begin_question(state: &State) -> LineQuestion {

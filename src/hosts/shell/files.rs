@@ -303,7 +303,7 @@ pub(super) async fn replace(
     script.push_str(&write_script(
         &q,
         replacement.attributes,
-        OwnerRule::Required,
+        OwnerRule::RequiredIfReplacing,
         &wanted,
         &still,
     ));
@@ -385,7 +385,16 @@ fn stream_script(path: &str) -> String {
 
 /// Returns a file as a stream that ends with an error if it is incomplete.
 pub(super) async fn reader(transport: &dyn Transport, path: &str) -> Result<ScriptReader> {
-    let script = read_only_script(&stream_script(&quote_path(path)?));
+    script_reader(transport, &stream_script(&quote_path(path)?), path).await
+}
+
+/// Returns the output of a script that begins with a line like that of [`stream_script`].
+pub(super) async fn script_reader(
+    transport: &dyn Transport,
+    body: &str,
+    path: &str,
+) -> Result<ScriptReader> {
+    let script = read_only_script(body);
     let RunningScript {
         stdin,
         mut stdout,

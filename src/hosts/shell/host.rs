@@ -280,6 +280,10 @@ impl Host for ShellHost {
         self.cached_identity().await.cloned()
     }
 
+    fn archiver(&self) -> Option<&ShellHost> {
+        Some(self)
+    }
+
     fn with_guard(&self, preconditions: Vec<Precondition>) -> Option<Arc<dyn Host>> {
         Some(Arc::new(self.with_preconditions(preconditions)))
     }

@@ -13,8 +13,12 @@ use crate::{
 
 /// Maximum depth of a directory tree, as on this machine.
 const DEPTH_MAX: usize = 65;
-/// Marks the records with digests.
+/// Marks the digests. One record with the lines of sha256sum follows, and then those of [`DIGEST_EACH`].
 const DIGESTS: &str = "digests";
+/// A test of find for names that each sha256sum prints in its own way.
+const ODD_NAME: &str = r"\( -path '*[[:cntrl:]]*' -o -path '*\\*' \)";
+/// Prints the digest and the relative path of each file, with one process for each. `$0` is the starting path.
+const DIGEST_EACH: &str = r#"-exec sh -c 'for f; do d=$(sha256sum < "$f") || { [ -e "$f" ] && exit 1; continue; }; r=${f#"$0"}; printf "%s\0%s\0" "${d%% *}" "${r#/}"; done'"#;
 
 /// Output format of find: the metadata and the relative path of each file, both with a final NUL.
 const FIND_FORMAT: &str = r"-printf 'F %y %m %s %U %G %T@ %D %i %u\0%P\0'";
@@ -78,14 +82,17 @@ pub(super) fn tree_script(path: &str, digested: u64) -> String {
     if digested == 0 {
         return walk;
     }
-    // Shells cannot calculate with larger numbers.
-    let digested = digested.min(i64::MAX.cast_unsigned());
+    // Shells cannot calculate with larger numbers, and no tree is that large.
+    let exit_if_large = i64::try_from(digested).map_or(String::new(), |limit| format!(
+        "n=$(find {path} {tests} -type f -exec stat -c %s -- {{}} + | {{ n=0; while read -r s; do n=$((n + s)); done; echo \"$n\"; }})\n\
+         [ \"$n\" -le {limit} ] || exit 0\n"
+    ));
     format!(
-        "tool sha256sum; tool stat; ( {walk} ) || exit 1\n\
-         n=$(find {path} {tests} -type f -exec stat -c %s -- {{}} + | {{ n=0; while read -r s; do n=$((n + s)); done; echo \"$n\"; }})\n\
-         [ \"$n\" -le {digested} ] || exit 0\nprintf '{DIGESTS}\\0\\0'; find {path} {tests} -type f -exec \
-         sh -c 'for f; do d=$(sha256sum < \"$f\") || {{ [ -e \"$f\" ] && exit 1; continue; }}; r=${{f#\"$0\"}}; printf \"%s\\0%s\\0\" \"${{d%% *}}\" \"${{r#/}}\"; done' \
-         {path} {{}} +"
+        "tool sha256sum; tool stat; ( {walk} ) || exit 1\n{exit_if_large}printf '{DIGESTS}\\0'\n\
+         if [ -d {path} ] && ! [ -L {path} ]; then cd -- {path} || exit 1\n\
+         find . {tests} -type f ! {ODD_NAME} -exec sha256sum {{}} +; c=$?; printf '\\0'\n\
+         find . {tests} -type f {ODD_NAME} {DIGEST_EACH} . {{}} + && exit \"$c\"\n\
+         else printf '\\0'; find {path} -type f {DIGEST_EACH} {path} {{}} +; fi"
     )
 }
 
@@ -95,7 +102,11 @@ pub(super) fn parse_entries(bytes: &[u8], limit: usize) -> Result<Vec<TreeEntry>
     let mut entries: Vec<TreeEntry> = Vec::new();
     while let (Some(record), Some(name)) = (records.next(), records.next()) {
         if record == DIGESTS {
-            let mut digests = BTreeMap::new();
+            let mut digests: BTreeMap<_, _> = name
+                .lines()
+                .filter_map(|line| line.split_once("  ./"))
+                .map(|(digest, name)| (name.to_owned(), digest.to_owned()))
+                .collect();
             while let (Some(digest), Some(name)) = (records.next(), records.next()) {
                 digests.insert(name, digest);
             }

@@ -9,6 +9,7 @@
 //! during a change, it is [`super::HostError::ConnectionLost`]. No program is started twice. How a script gets to the
 //! machine is up to the transport.
 
+mod archive;
 mod copied_dir;
 mod detached;
 mod detached_output;
@@ -25,7 +26,7 @@ mod process_table;
 mod runner;
 mod syntax;
 
+pub use archive::{STAGING_DIR, staged_path};
 pub use host::ShellHost;
 pub use lock_dir::{LockDir, PARENT_WORLD_WRITABLE};
-pub(super) use mount_point::LOST_AND_FOUND;
-pub use mount_point::is_aside_or_lost_found;
+pub use mount_point::{LOST_AND_FOUND, is_aside_or_lost_found};

@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, iter::once};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{ChangeSpec, Fields, KindFacts, KindField, Spec};
+use super::{ChangeSpec, ExpectedOutput, Fields, KindFacts, KindField, Spec};
 use crate::{
     checker::Checker,
     describe::{command_line, quote_word},
@@ -40,6 +40,10 @@ pub struct Command {
     /// The working directory.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cwd: Option<Text>,
+    /// The user who runs it. Root uses `runuser`; another account needs `sudo -E` without a password. Without `cwd`, it
+    /// runs in `/`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub run_as: Option<Text>,
     /// Environment variables to add.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub env: BTreeMap<String, Text>,
@@ -49,6 +53,11 @@ pub struct Command {
     /// True if it changes nothing. Gates and guards need it.
     #[serde(default)]
     pub reads: bool,
+    /// With `reads`: what it must print, such as `{ is: Primary }` or `{ at_least: 3 }`. The keys are `is`, `contains`,
+    /// `matches`, `at_least`, `at_most`, `more_than` and `less_than`. The screen and the report show the printed value.
+    /// If the command itself fails, the result is unknown.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub output: Option<ExpectedOutput>,
     /// How its standard output becomes outputs.
     #[serde(default)]
     pub capture: CaptureMode,
@@ -83,58 +92,8 @@ impl Command {
     pub fn is_strict(&self) -> bool {
         self.strict == Some(true)
     }
-}
 
-/// The `args` of a script are a part of `argv` once the runbook is loaded.
-impl Fields for Command {
-    fn fields(&mut self) -> Vec<(&'static str, &mut dyn KindField)> {
-        vec![
-            ("argv", &mut self.argv),
-            ("shell", &mut self.shell),
-            ("cwd", &mut self.cwd),
-            ("env", &mut self.env),
-        ]
-    }
-}
-
-impl Spec for Command {
-    fn change(&self) -> Option<ChangeSpec> {
-        (!self.reads).then_some(ChangeSpec {
-            can_reattach: true,
-            changes_files: true,
-            ..ChangeSpec::new("may change something")
-        })
-    }
-
-    fn outputs(&self) -> Option<Vec<String>> {
-        match self.capture {
-            CaptureMode::Text => Some(vec!["text".to_owned()]),
-            CaptureMode::Lines => Some(vec!["lines".to_owned()]),
-            CaptureMode::Json if !self.prints.is_empty() => Some(self.prints.clone()),
-            _ => None,
-        }
-    }
-
-    fn private_fields(&self) -> &'static [&'static str] {
-        &["env"]
-    }
-
-    fn facts(&self) -> KindFacts<'_> {
-        KindFacts {
-            prints_outputs: self.capture == CaptureMode::Json,
-            ..KindFacts::default()
-        }
-    }
-
-    fn programs(&self, _: &HostVars<'_>) -> Vec<String> {
-        self.named_programs()
-    }
-
-    fn may_install_program(&self, program: &str) -> bool {
-        !self.reads && (self.script.is_some() || self.may_install(super::file_name(program)))
-    }
-
-    fn describe(&self) -> String {
+    fn describe_program(&self) -> String {
         // A named command does not show its empty variables.
         let shown = self
             .env
@@ -178,6 +137,69 @@ impl Spec for Command {
             None => line,
         }
     }
+}
+
+/// The `args` of a script are a part of `argv` once the runbook is loaded.
+impl Fields for Command {
+    fn fields(&mut self) -> Vec<(&'static str, &mut dyn KindField)> {
+        vec![
+            ("argv", &mut self.argv),
+            ("shell", &mut self.shell),
+            ("cwd", &mut self.cwd),
+            ("env", &mut self.env),
+            ("run_as", &mut self.run_as),
+            ("output", &mut self.output),
+        ]
+    }
+}
+
+impl Spec for Command {
+    fn change(&self) -> Option<ChangeSpec> {
+        (!self.reads).then_some(ChangeSpec {
+            can_reattach: true,
+            changes_files: true,
+            ..ChangeSpec::new("may change something")
+        })
+    }
+
+    fn outputs(&self) -> Option<Vec<String>> {
+        match self.capture {
+            CaptureMode::Text => Some(vec!["text".to_owned()]),
+            CaptureMode::Lines => Some(vec!["lines".to_owned()]),
+            CaptureMode::Json if !self.prints.is_empty() => Some(self.prints.clone()),
+            _ => None,
+        }
+    }
+
+    fn private_fields(&self) -> &'static [&'static str] {
+        &["env"]
+    }
+
+    fn facts(&self) -> KindFacts<'_> {
+        KindFacts {
+            prints_outputs: self.capture == CaptureMode::Json,
+            ..KindFacts::default()
+        }
+    }
+
+    fn programs(&self, _: &HostVars<'_>) -> Vec<String> {
+        self.named_programs()
+    }
+
+    fn may_install_program(&self, program: &str) -> bool {
+        !self.reads && (self.script.is_some() || self.may_install(super::file_name(program)))
+    }
+
+    fn describe(&self) -> String {
+        let mut line = self.describe_program();
+        if let Some(user) = &self.run_as {
+            line = format!("as {user}: {line}");
+        }
+        match &self.output {
+            Some(expected) => format!("{line} (prints {})", expected.describe()),
+            None => line,
+        }
+    }
 
     fn validate(&self, checker: &mut Checker<'_>, path: &DocPath) {
         match (&self.shell, self.argv.first()) {
@@ -200,6 +222,15 @@ impl Spec for Command {
                 "only `shell` can be strict",
                 "leave it out; a script can begin with `#!/bin/bash` and `set -e -o pipefail`",
             );
+        }
+        if let Some(user) = &self.run_as {
+            checker.require_non_empty(user.as_str(), &path.key("run_as"));
+        }
+        if let Some(expected) = &self.output {
+            expected.validate(checker, &path.key("output"));
+            if !self.reads {
+                checker.error_with_advice(&path.key("output"), "only a check can compare its output", "add `reads: true` if the command changes nothing, or check the result in a gate");
+            }
         }
         if !self.args.is_empty() {
             checker.error_with_advice(

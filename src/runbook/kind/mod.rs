@@ -7,6 +7,7 @@
 
 mod catalog;
 mod command;
+mod expected_output;
 mod field;
 mod possible;
 mod programs;
@@ -15,6 +16,7 @@ mod undo;
 
 pub use catalog::{BuiltInChecks, Catalog, KindType, KindTypes, catalog};
 pub use command::{CaptureMode, Command};
+pub use expected_output::ExpectedOutput;
 pub use field::{Fields, KindField};
 pub use inventory_registry::submit as register;
 pub use possible::{

@@ -168,6 +168,8 @@ pub struct KindFacts<'a> {
     pub unchanged_since: Option<&'a Text>,
     /// True if a service with this change must not be found by its users.
     pub hides_service: bool,
+    /// True if an abort may stop it while it runs, because it then leaves nothing half done.
+    pub can_interrupt: bool,
     /// True if it only saves data next to the original. Such a copy is no change that anyone has to undo.
     pub only_saves_data: bool,
 }

@@ -621,8 +621,13 @@ impl DecisionDraft<'_> {
         if matches!(self.state.lifecycle, SessionLifecycle::Ending { .. }) {
             return not_yet("the session is already ending");
         }
+        let (interrupted, others): (Vec<_>, Vec<_>) =
+            self.state.attempts.iter().partition(|(_, attempt)| {
+                attempt.doubt.is_none() && attempt.kind.facts().can_interrupt
+            });
+        let interrupted: Vec<_> = interrupted.into_iter().map(|(id, _)| *id).collect();
         // A stop command that never ends must not block the abort: the cleanup stops the service again.
-        let may_stop_again = self.state.attempts.values().all(|attempt| {
+        let may_stop_again = others.iter().all(|(_, attempt)| {
             attempt.undoes.is_none()
                 && attempt.kind.stopped_service().is_some()
                 && self.state.is_idempotent(attempt)
@@ -663,6 +668,9 @@ impl DecisionDraft<'_> {
         self.emit(Event::Abandoned {
             reason: reason.to_owned(),
         })?;
+        for attempt in interrupted {
+            self.push_effect(crate::Effect::Interrupt(attempt));
+        }
         // Without this, nothing could be undone.
         self.emit_unless(!self.state.is_paused, Event::Continued)
     }

@@ -210,7 +210,9 @@ impl DecisionDraft<'_> {
         let timeout_ms = self
             .state
             .runbook_step(&attempt.step)
-            .map_or(CHECK_TIMEOUT_MS, |step| step.timeout_ms);
+            .map_or(CHECK_TIMEOUT_MS, |step| {
+                self.state.time_limit_ms(step, &attempt.row_host)
+            });
         let request = ActionRequest {
             attempt: id,
             step: attempt.step.clone(),

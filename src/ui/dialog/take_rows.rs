@@ -4,7 +4,8 @@ use std::{cmp::Reverse, collections::BTreeMap};
 
 use super::{DialogContent, DialogOptions};
 use crate::{
-    doc::Doc, handlers::Situation, model, theme::TextRole, ui_state::UiState, view::Scene,
+    correction, doc::Doc, handlers::Situation, model, theme::TextRole, ui_state::UiState,
+    view::Scene,
 };
 use runbook::model::InputId;
 use session::{Command, GivenAnswer, RenderContext};
@@ -72,7 +73,11 @@ impl DialogContent for TakeRows {
         "Answer with these rows?".to_owned()
     }
 
-    fn submit(&self, _: Situation<'_>, ui: &mut UiState) {
+    fn submit(&self, situation: Situation<'_>, ui: &mut UiState) {
+        if let Some(step) = correction::correctable_step_of_input(situation.state, &self.input) {
+            ui.table = None;
+            return correction::apply(situation.state, ui, &step.id, &self.input, &self.answer);
+        }
         let given = if self.answer.is_empty() {
             GivenAnswer::Withdrawn
         } else {

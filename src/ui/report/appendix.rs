@@ -270,6 +270,10 @@ fn details(
         lines.extend(check.details.iter().map(|detail| format!("    {detail}")));
     }
     lines
+        .iter()
+        .flat_map(|line| line.lines())
+        .map(str::to_owned)
+        .collect()
 }
 
 /// Adds the steps that did not run, with the reasons.

@@ -83,6 +83,7 @@ pub fn brief(state: &State, now: Stamp, driven: bool) -> String {
         line("lost", describe_losses(state, &status, now)),
         line("to tell", describe_owners(losses)),
         line("to create", losses.to_create.clone()),
+        line("to deploy", losses.to_deploy()),
         line("unknown", join_first_few(list_unknowns(state, driven))),
         upcoming_lines(state, now, has_no_driver),
     ]);

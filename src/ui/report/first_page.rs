@@ -57,6 +57,9 @@ pub fn build_page(report: &SessionReport) -> (String, ReportPage) {
     page.push(ReportBlock::Timeline(decision_entries(report)));
     page.heading("Lost, and whom to tell");
     write_losses(report, &mut page);
+    if let Some(amended) = &report.losses.amended {
+        amended.write(&mut page);
+    }
     page.heading("Still changed");
     write_remaining_changes(report, &mut page);
     page.list(directory_lines(&report.remains));

@@ -3,7 +3,7 @@
 use super::{
     SessionReport,
     first_page::build_page,
-    markup::{code, inline},
+    markup::{code, code_block, inline},
     page::{ReportBlock, ReportLine, ReportPage, ReportSpan},
 };
 use crate::compose::{JoinDisplay, only_if};
@@ -30,11 +30,11 @@ fn block(block: &ReportBlock, indent: &str) -> Option<String> {
         ReportBlock::Notice(_, text) => format!("> {}\n", line(text)),
         ReportBlock::List(items) => items
             .iter()
-            .map(|item| format!("{indent}- {}\n", line(item)))
+            .map(|item| list_item(&format!("{indent}- "), item))
             .collect(),
         ReportBlock::Ordered(items) => (1..)
             .zip(items)
-            .map(|(number, item)| format!("{number}. {}\n", line(item)))
+            .map(|(number, item)| list_item(&format!("{number}. "), item))
             .collect(),
         ReportBlock::Table(heads, rows) => {
             let heading = heads.iter().map(|head| inline(head)).joined(" | ");
@@ -73,6 +73,18 @@ fn block(block: &ReportBlock, indent: &str) -> Option<String> {
             .collect(),
         ReportBlock::Details(..) => return None,
     })
+}
+
+/// A command of several lines becomes a block inside the item: on one line, it would mean something else.
+fn list_item(marker: &str, ReportLine(spans): &ReportLine) -> String {
+    let new_line = format!("\n{}", " ".repeat(marker.len()));
+    let parts = spans.iter().map(|part| match part {
+        ReportSpan::Code(text) if text.trim_end().contains('\n') => {
+            format!("{new_line}{}{new_line}", code_block(text).join(&new_line))
+        }
+        other => span(other),
+    });
+    format!("{marker}{}\n", parts.collect::<String>().trim())
 }
 
 /// A vertical bar would end the cell, even inside code.

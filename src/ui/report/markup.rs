@@ -39,6 +39,14 @@ pub(super) fn code(text: &str) -> String {
     format!("{fence}{pad}{text}{pad}{fence}")
 }
 
+/// The lines of a Markdown block of code, with its fences.
+pub(super) fn code_block(text: &str) -> Vec<String> {
+    let lines: Vec<String> = text.lines().map(clean::line).collect();
+    let runs = lines.iter().flat_map(|line| line.split(|c| c != '`'));
+    let fence = vec!["`".repeat(runs.map(str::len).fold(2, usize::max) + 1)];
+    [fence.clone(), lines, fence].concat()
+}
+
 /// A text inside an element or attribute of HTML.
 pub fn escaped(text: &str) -> String {
     clean::line(text)

@@ -7,6 +7,7 @@
 //! Events contain no secrets, so reports contain none either. Texts from hosts are never treated as markup. A report
 //! only states what was found, who confirmed it, and what is unknown; it does not judge.
 
+mod amendment;
 mod appendix;
 mod brief;
 mod decisions;

@@ -9,6 +9,7 @@ use serde::Serialize;
 
 use super::{
     Moment,
+    amendment::Amendment,
     impact::{self, HAPPENED, OwnerNotice, PREDICTED, TaskImpact},
     recommendation::{Recommendation, recommend},
     sentence::title,
@@ -421,6 +422,9 @@ pub struct Losses {
     /// Jobs that were not in the restored backup: someone has to create them again.
     #[serde(skip)]
     pub to_create: String,
+    /// What Firstlight added to the restored backup.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub amended: Option<Amendment>,
     /// The losses that the steps have found, with their titles.
     #[serde(skip)]
     pub by_step: Vec<(String, StepLoss)>,
@@ -461,9 +465,18 @@ impl Losses {
                 .flat_map(|found| impact::texts(found, "gone"))
                 .joined(", "),
             by_step: by_step.collect(),
+            amended: Amendment::find(state),
             at_start,
             radius,
         }
+    }
+
+    /// The jobs whose running tasks were adopted.
+    pub fn to_deploy(&self) -> String {
+        self.amended
+            .iter()
+            .flat_map(|amended| &amended.deploy_again)
+            .joined(", ")
     }
 
     /// The last prediction.

@@ -134,6 +134,7 @@ impl Fixture {
         }
         for effect in decision.effects {
             match effect {
+                Effect::Interrupt(_) => {}
                 Effect::Attempt(request) | Effect::Reattach(request) => self.actions.push(request),
                 Effect::Check(check) => self.checks.push(check),
             }

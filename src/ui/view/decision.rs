@@ -200,7 +200,26 @@ fn write_body(
                 TextRole::Plain,
                 "correct a finding",
             );
+        } else if let Some(question) = correction::refining_question(state, model) {
+            doc.item(
+                PageItem::Question(question.id.clone()),
+                TextRole::Dim,
+                &format!("{:<3}", offered.len() + 1),
+                TextRole::Plain,
+                &question.title,
+            );
         }
+    }
+    // Only the author and the engineer can know how long a command needs.
+    if model
+        .changes()
+        .any(|kind| kind.get::<runbook::kind::Command>().is_some())
+    {
+        doc.labelled(
+            "limit ",
+            TextRole::Dim,
+            &step_page::time_limit_text(state, step, model),
+        );
     }
     let covered = pending_decision::covered_step_titles(state, &model.id);
     if !covered.is_empty() && model.danger > Danger::Reads {

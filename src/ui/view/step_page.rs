@@ -123,7 +123,22 @@ pub fn write_confirmation(state: &State, id: &StepId, doc: &mut Doc) {
             &with_answer(input, answer.as_deref().unwrap_or("no answer")),
         );
     }
+    if !model.actions.is_empty() {
+        doc.fact("limit   ", &time_limit_text(state, step, model));
+    }
     write_commands(state, doc, step, model);
+}
+
+/// Says when an action is stopped. A host on which the time ran out gets more.
+pub fn time_limit_text(state: &State, step: &StepState, model: &Step) -> String {
+    let limits = step
+        .rows
+        .iter()
+        .map(|row| state.time_limit_ms(model, &row.host));
+    format!(
+        "each action is stopped after {}",
+        duration(limits.max().unwrap_or(model.timeout_ms))
+    )
 }
 
 /// Adds why a step has no undo, if it has none.

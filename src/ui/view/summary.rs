@@ -292,6 +292,11 @@ fn write_losses(
             ": not in the backup; someone has to create it again",
         ),
         (
+            "adopted  ",
+            &losses.to_deploy(),
+            ": deploy it again; its configuration may be outdated",
+        ),
+        (
             "to tell  ",
             &describe_by_owner(&losses.to_tell),
             only_if(!summary.coming.is_empty(), ": these tasks WILL BE KILLED"),

@@ -152,7 +152,7 @@ fn switch(cluster: &mut Cluster, at: usize, order: &ActionRequest, service: &Ser
         "stopped"
     };
     match service {
-        Service::Stop(_) => cluster.stop(at),
+        Service::Stop(_) | Service::StopUnwatched(_) => cluster.stop(at),
         Service::Start(_) if machine.start_blocked_by.is_some() => {
             return Outcome::failed("its manager does not start it: it is held down".to_owned());
         }

@@ -103,9 +103,18 @@ fn a_host_that_dies_during_an_action_is_not_checked_for_ever() {
         walk.sim.world.next_outcome = Some(Outcome::InDoubt {
             why: "the connection was lost".to_owned(),
         });
-        let doubted = walk.next_problem(&text).unwrap();
-        let ProblemKind::InDoubt(host, _) = &doubted.kind else {
-            panic!("{doubted:?}")
+        walk.follow_file(&text, &|walk| walk.sim.state.is_busy());
+        let host = &loop {
+            if let Some(attempt) = walk
+                .sim
+                .state
+                .attempts
+                .values()
+                .find(|attempt| attempt.doubt.is_some())
+            {
+                break attempt.host.clone();
+            }
+            assert!(walk.run_next());
         };
         power_off(
             &mut walk.sim.world,
@@ -114,6 +123,7 @@ fn a_host_that_dies_during_an_action_is_not_checked_for_ever() {
                 .position(|name| *name == host.as_str())
                 .unwrap(),
         );
+        while walk.problem().is_none() && walk.run_next() {}
         for _ in 0..3 {
             let problem = walk.next_problem(&text).unwrap();
             if matches!(problem.kind, ProblemKind::InDoubt(..))

@@ -278,6 +278,7 @@ impl<'a> Simulation<'a> {
                     self.send_result(&looked);
                 }
             }
+            Effect::Interrupt(_) => {}
             Effect::Reattach(order) => {
                 let outcome = self.sim.world.reattach(&order);
                 self.note(|_| format!("{} is taken up: {outcome:?}", order.attempt));

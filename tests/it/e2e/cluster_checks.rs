@@ -133,6 +133,16 @@ impl Before {
         );
     }
 
+    /// The tasks that ran before, and that the newest backup does not have.
+    pub fn newer_than_backup(&self) -> Vec<String> {
+        let saved = list_tasks(&self.backup)
+            .unwrap()
+            .into_iter()
+            .map(|task| task.id)
+            .collect();
+        self.running.difference(&saved).cloned().collect()
+    }
+
     /// The tasks that ran before and no longer run.
     pub fn lost(&self, rig: &Rig) -> Vec<String> {
         let now = running(rig).unwrap();

@@ -14,7 +14,9 @@ use super::{
     cluster_checks::{Before, leftovers, log_lines},
     rig::{RECOVERY_TIMEOUT, Rig, answers, answers_text},
 };
+use aurora::log_entry::Reassembler;
 use engine::journal::SessionStore;
+use logs::replog::{RebuildInput, trusted_payloads};
 use practice::Scenario;
 use runbook::model::Register;
 use session::{Event, State};
@@ -243,6 +245,97 @@ fn a_replay_kills_no_task_if_only_the_snapshot_is_destroyed() {
     let brief = rig.run(&["brief", &rig.id()]).out;
     assert!(brief.contains("The replicated log"), "{brief}");
     rig.verify();
+}
+
+/// The bytes of all entries that any replica has intact, without the code that replays them.
+fn readable_entries(rig: &Rig) -> String {
+    let entries = ["s1", "s2", "s3"].into_iter().flat_map(|host| {
+        let source = hosts::LocalDirectory::new(&rig.cluster().layout().home(host).log_dir());
+        let log = trusted_payloads(&[RebuildInput {
+            name: host.to_owned(),
+            source: &source,
+        }]);
+        let mut frames = Reassembler::new();
+        log.unwrap_or_default()
+            .entries
+            .into_values()
+            .filter_map(move |payload| frames.push(&payload).ok()?.entry?.inflate().ok())
+    });
+    let bytes: Vec<u8> = entries.flat_map(|entry| entry.encode()).collect();
+    String::from_utf8_lossy(&bytes).into_owned()
+}
+
+/// Follows the recommended answers in line mode, except for those that `other` gives.
+fn recover_by_lines(rig: &Rig, other: impl Fn(&str) -> Option<&'static str>) {
+    let mut command = std::process::Command::new(crate::screen::PROGRAM);
+    command
+        .args([
+            "start",
+            "--plain",
+            "--mode",
+            "recovery",
+            "--cluster",
+            &rig.inventory(),
+        ])
+        .env("XDG_STATE_HOME", rig.state());
+    let (code, said) = crate::plain::answered_seeing(&mut command, other);
+    assert_eq!(code, Some(0), "{said}");
+}
+
+/// The master's own list of tasks says what was killed.
+#[test]
+#[ignore = "long"]
+fn the_recommended_answer_kills_only_tasks_that_no_entry_knows() {
+    let rig = Rig::up(Scenario::CorruptLog, 3);
+    let (before, entries) = (Before::of(&rig), readable_entries(&rig));
+    recover_by_lines(&rig, |_| None);
+    let (saved, unknown): (Vec<_>, Vec<_>) = before
+        .newer_than_backup()
+        .into_iter()
+        .partition(|id| entries.contains(id));
+    assert!(!saved.is_empty(), "{unknown:?}");
+    assert_eq!(before.lost(&rig), unknown);
+    let report = rig.report();
+    for said in [
+        "## Added to the backup",
+        "- applied: ",
+        "- missing: ",
+        "- repair: ",
+    ] {
+        assert!(report.contains(said), "{said}: {report}");
+    }
+    assert!(!report.contains("Deploy these jobs"), "{report}");
+}
+
+#[test]
+#[ignore = "long"]
+fn adopted_tasks_survive_a_restore_without_any_log() {
+    let rig = Rig::up(Scenario::WipedLog, 3);
+    let before = Before::of(&rig);
+    recover_by_lines(&rig, |said| {
+        (said.contains("Adopt running tasks")
+            && said.ends_with("]\n")
+            && said.matches("== Choose the backup").count() == 1)
+            .then_some(":answer adopt_jobs search/prod/frontend,no/such/job")
+    });
+    let (adopted, others): (Vec<_>, Vec<_>) = before
+        .newer_than_backup()
+        .into_iter()
+        .partition(|id| id.starts_with("search-prod-frontend-"));
+    let lost = before.lost(&rig);
+    assert!(
+        !adopted.is_empty()
+            && adopted.iter().all(|id| !lost.contains(id))
+            && others.iter().all(|id| lost.contains(id)),
+        "{adopted:?}, {lost:?}"
+    );
+    let report = rig.report();
+    for said in [
+        "**Deploy these jobs again:** search/prod/frontend.",
+        "no/such/job is NOT adopted",
+    ] {
+        assert!(report.contains(said), "{said}: {report}");
+    }
 }
 
 /// The replayed file stays on the first machine, so the colleague's machine has to build it again.

@@ -55,7 +55,7 @@ impl World for Deadlocked {
     fn attempt(&mut self, order: &ActionRequest) -> Outcome {
         let stops = matches!(
             typed(&order.kind),
-            Typed::Service(Service::Stop(_) | Service::Restart(_))
+            Typed::Service(Service::Stop(_) | Service::StopUnwatched(_) | Service::Restart(_))
         );
         if stops && order.host.as_str() == "s2" {
             return Outcome::failed("process 7 still runs")

@@ -120,7 +120,7 @@ impl World for Cluster {
         }
         if let Some(machine) = self.machines.get_mut(host) {
             match typed(&order.kind) {
-                Typed::Service(Service::Stop(_)) => machine.up = false,
+                Typed::Service(Service::Stop(_) | Service::StopUnwatched(_)) => machine.up = false,
                 Typed::Service(Service::Start(_)) if !machine.up => {
                     (machine.up, machine.runs_prepared) = (true, machine.prepared);
                 }

@@ -186,6 +186,7 @@ impl<W: World> Sim<W> {
                     outcome,
                 }
             }
+            Effect::Interrupt(_) => return true,
             Effect::Reattach(order) => {
                 let outcome = self.world.reattach(&order);
                 Command::Finished {

@@ -148,7 +148,10 @@ struct StartedAgain {
 
 impl World for StartedAgain {
     fn attempt(&mut self, order: &ActionRequest) -> Outcome {
-        if matches!(typed(&order.kind), Typed::Service(Service::Stop(_))) {
+        if matches!(
+            typed(&order.kind),
+            Typed::Service(Service::Stop(_) | Service::StopUnwatched(_))
+        ) {
             self.up = false;
         } else if self.up && order.guards.iter().any(requires_no_process) {
             self.refused += 1;
@@ -485,7 +488,10 @@ struct GaveUp {
 
 impl World for GaveUp {
     fn attempt(&mut self, order: &ActionRequest) -> Outcome {
-        if matches!(typed(&order.kind), Typed::Service(Service::Stop(_))) {
+        if matches!(
+            typed(&order.kind),
+            Typed::Service(Service::Stop(_) | Service::StopUnwatched(_))
+        ) {
             self.given_up = false;
         }
         Outcome::Done(report(&order.kind, order.host.as_str()))

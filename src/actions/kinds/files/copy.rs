@@ -1,41 +1,30 @@
-//! `files: copy` and `files: copy_dir`: copy a file, or the contents of a directory, also from another host.
+//! `files: copy`: copies a file, also from another host.
 //!
-//! Each file gets its name only when its digest is right, and identical files are kept. So an interrupted copy
-//! can be continued. The prediction shows sources, destinations and sizes, and checks the free space.
+//! The file gets its name only when its digest is right, and an identical file is kept. The prediction shows source,
+//! destination and size, and checks the free space.
 
 use std::{
     io,
     pin::Pin,
-    sync::Arc,
+    sync::atomic::{AtomicU64, Ordering},
     task::{self, Poll},
 };
 
 use tokio::io::{AsyncRead, ReadBuf};
 
-use super::{ENTRIES_MAX, check_path, describe_size, file_digest, file_lines, with_mode};
+use super::{ENTRIES_MAX, check_path, file_digest, with_mode};
 use crate::{
     needs::{self, Need},
     prelude::*,
 };
-use hosts::{Attributes, Host, PathKind, Stat, StopSignal, TreeEntry, parent_dir, total_file_size};
+use hosts::{Attributes, PathKind, Stat, StopSignal, parent_dir};
 
 /// A copy from a host to the host of the context.
 pub struct Transfer<'a> {
-    context: &'a Context<'a>,
-    from: &'a str,
-    from_host: HostName,
-    to: &'a str,
-}
-
-/// The contents of a source directory, and what already exists at the destination.
-struct DirectoryCopy {
-    source: Arc<dyn Host>,
-    entries: Vec<TreeEntry>,
-    existing: Vec<TreeEntry>,
-    /// Whether the destination exists.
-    target_exists: bool,
-    /// Owner and mode of new files.
-    attributes: Attributes,
+    pub context: &'a Context<'a>,
+    pub from: &'a str,
+    pub from_host: HostName,
+    pub to: &'a str,
 }
 
 impl<'a> Transfer<'a> {
@@ -107,6 +96,7 @@ impl<'a> Transfer<'a> {
         let mut reader = StoppableReader {
             inner,
             stop: context.stop.clone(),
+            bytes_read: &AtomicU64::new(0),
         };
         let written = context
             .host
@@ -167,7 +157,7 @@ impl<'a> Transfer<'a> {
         )))
     }
 
-    fn check_space(&self, size: u64, free: u64, directory: &str) -> Result<(), ActionError> {
+    pub fn check_space(&self, size: u64, free: u64, directory: &str) -> Result<(), ActionError> {
         if free > size {
             return Ok(());
         }
@@ -176,158 +166,6 @@ impl<'a> Transfer<'a> {
             self.from
         ))
     }
-
-    /// Reads both directories, and refuses if one cannot be copied into the other.
-    async fn survey_directories(&self) -> Result<DirectoryCopy, ActionError> {
-        let Self {
-            context,
-            from,
-            ref from_host,
-            to,
-        } = *self;
-        check_path(to, None)?;
-        let source = context.host_named(from_host).or_else(not_copied)?;
-        if from_host == context.host_name && from == to {
-            return not_copied(format!("{from} cannot be copied into itself"));
-        }
-        let (source_site, existing) = tokio::join!(
-            source.survey(from, from, ENTRIES_MAX, u64::MAX),
-            context.host.survey(to, to, ENTRIES_MAX, u64::MAX)
-        );
-        let source_site = source_site.map_err(nothing_changed)?;
-        let existing = existing.map_err(nothing_changed)?;
-        if source_site
-            .stat
-            .is_none_or(|stat| stat.kind != PathKind::Directory)
-        {
-            return not_copied(format!("{from} is not a directory on {from_host}"));
-        }
-        let target_exists = existing.stat.is_some();
-        let target = if target_exists {
-            existing.stat
-        } else {
-            context.stat(parent_dir(to)).await?
-        };
-        let Some(target) = target.filter(|target| target.kind == PathKind::Directory) else {
-            return not_copied(format!("{to} is not a directory"));
-        };
-        let (entries, existing) = (source_site.entries, existing.entries);
-        if let Some(special) = entries
-            .iter()
-            .find(|entry| !matches!(entry.stat.kind, PathKind::File | PathKind::Directory))
-        {
-            return not_copied(format!(
-                "{from}/{} is neither a file nor a directory",
-                special.name
-            ));
-        }
-        if let Some(foreign) = existing
-            .iter()
-            .find(|entry| entry.stat.kind != PathKind::Directory && !has_same(&entries, entry))
-        {
-            return not_copied(format!(
-                "{to} already has other contents ({})",
-                clean::line(&foreign.name)
-            ));
-        }
-        Ok(DirectoryCopy {
-            source,
-            entries,
-            existing,
-            target_exists,
-            attributes: target.attributes,
-        })
-    }
-
-    pub async fn copy_directory(&self) -> ActionResult {
-        let Self {
-            context,
-            from,
-            ref from_host,
-            to,
-        } = *self;
-        let DirectoryCopy {
-            source,
-            entries,
-            existing,
-            target_exists,
-            attributes,
-        } = self.survey_directories().await?;
-        let host = &context.host;
-        if !target_exists {
-            host.make_dir(to, &with_mode(attributes, attributes.mode))
-                .await?;
-        }
-        let done = format!("{to} has only a part of {from}");
-        let partly = |error| partly_done(error, &done);
-        for entry in entries.iter().filter(|entry| !has_same(&existing, entry)) {
-            context.cancel_if_stopped(&format!("stopped before {from} was copied completely"))?;
-            let target = format!("{to}/{}", entry.name);
-            let attributes = with_mode(attributes, entry.stat.attributes.mode);
-            if entry.stat.kind == PathKind::Directory {
-                host.make_dir(&target, &attributes).await.map_err(partly)?;
-                continue;
-            }
-            let mut reader = source
-                .reader(&format!("{from}/{}", entry.name))
-                .await
-                .map_err(partly)?;
-            host.write_atomic(&target, &mut reader, &attributes, entry.sha256.as_deref())
-                .await
-                .map_err(partly)?;
-        }
-        let summary = format!(
-            "copied {from} from {from_host} to {to} ({})",
-            describe_size(&entries)
-        );
-        Ok(Report::passes(summary)
-            .with_details(file_lines(&entries))
-            .with_outputs(json!({ "to": to })))
-    }
-
-    pub async fn predict_directory(&self) -> PredictResult {
-        let Self {
-            context,
-            from,
-            ref from_host,
-            to,
-        } = *self;
-        let DirectoryCopy {
-            entries,
-            target_exists,
-            attributes,
-            ..
-        } = self.survey_directories().await?;
-        let directory = if target_exists { to } else { parent_dir(to) };
-        let mut needed = vec![Need::Write(directory)];
-        // Root can use directories that stay with this account.
-        needed.extend((attributes.uid != 0).then_some(Need::Chown(attributes.uid)));
-        needs::require(context, &needed).await?;
-        let free = context
-            .host
-            .free_bytes(directory)
-            .await
-            .map_err(nothing_changed)?;
-        self.check_space(total_file_size(&entries), free, to)?;
-        let summary = format!(
-            "would copy {from} from {from_host} to {to} ({})",
-            describe_size(&entries)
-        );
-        Ok(feasible(summary).with_details(file_lines(&entries)))
-    }
-}
-
-fn not_copied<T>(why: String) -> Result<T, ActionError> {
-    refused(format!("{why}: nothing was copied"))
-}
-
-/// Returns whether one of the entries has the same name and content.
-fn has_same(entries: &[TreeEntry], wanted: &TreeEntry) -> bool {
-    entries.iter().any(|entry| {
-        entry.name == wanted.name
-            && entry.stat.kind == wanted.stat.kind
-            && entry.sha256 == wanted.sha256
-    })
 }
 
 /// Returns the attributes of a new file. It gets the owner of its directory, so that the service can read it, as
@@ -346,13 +184,14 @@ fn new_file_attributes(
     }
 }
 
-/// A reader that fails after a stop request.
-struct StoppableReader {
-    inner: Box<dyn AsyncRead + Send + Unpin>,
-    stop: StopSignal,
+/// A reader that counts its bytes, and fails after a stop request.
+pub struct StoppableReader<'a> {
+    pub inner: Box<dyn AsyncRead + Send + Unpin>,
+    pub stop: StopSignal,
+    pub bytes_read: &'a AtomicU64,
 }
 
-impl AsyncRead for StoppableReader {
+impl AsyncRead for StoppableReader<'_> {
     fn poll_read(
         mut self: Pin<&mut Self>,
         context: &mut task::Context<'_>,
@@ -361,6 +200,10 @@ impl AsyncRead for StoppableReader {
         if self.stop.is_stopped() {
             return Poll::Ready(Err(io::Error::other("stopped")));
         }
-        Pin::new(&mut self.inner).poll_read(context, into)
+        let before = into.filled().len();
+        let result = Pin::new(&mut self.inner).poll_read(context, into);
+        self.bytes_read
+            .fetch_add((into.filled().len() - before) as u64, Ordering::Relaxed);
+        result
     }
 }

@@ -3,9 +3,10 @@
 
 mod aside;
 mod copy;
+mod copy_dir;
 mod save_deleted;
 
-use self::copy::Transfer;
+use self::{copy::Transfer, copy_dir::DirectoryCopy};
 use crate::prelude::*;
 use hosts::{
     Attributes, FileContent, PathKind, Precondition, RenameSurvey, Stat, TreeEntry,
@@ -55,8 +56,10 @@ fields! {
             /// The SHA-256 (hex) that the source must have.
             sha256: Option<Text> = default,
         },
-        /// Copy the contents of a directory into an empty or new one. Each file gets its name only after its digest was
-        /// checked. Equal files stay as they are; anything else in the target is refused. Output `to`.
+        /// Copy the contents of a directory into an empty or new one. The files get their names only after their digests
+        /// were checked. Equal files stay as they are; anything else in the target is refused. So are links and sockets in
+        /// the source, and more than 100,000 names. It shows its progress, and an abort stops it. Without `tar` on both
+        /// hosts, it is much slower. Output `to`.
         CopyDir {
             /// The source.
             from: Text,
@@ -64,6 +67,9 @@ fields! {
             from_host: Option<Text> = default,
             /// The target directory.
             to: Text,
+            /// True if the files and the target directory get the owners, groups and modes of the source, as a database
+            /// needs. Otherwise the files get the owner of the target directory, and the result says if that is a change.
+            keep_owners: bool = default,
         },
         /// Save files that were deleted, but that a running process still has open. They are lost when it ends. Output
         /// `to`: their new place, or `none`.
@@ -198,9 +204,13 @@ impl Spec for Files {
                 from,
                 from_host,
                 to,
+                keep_owners,
             } => {
                 let host = phrase("", from_host, ":");
-                format!("copy the contents of {host}{from} into {to}")
+                format!(
+                    "copy the contents of {host}{from} into {to}{}",
+                    text_if(*keep_owners, ", with their owners")
+                )
             }
             Self::SaveDeleted { path, .. } => {
                 format!("save deleted files of {path} that a running process still has open")
@@ -216,6 +226,7 @@ impl Spec for Files {
     fn facts(&self) -> KindFacts<'_> {
         KindFacts {
             only_saves_data: matches!(self, Self::SaveDeleted { .. }),
+            can_interrupt: matches!(self, Self::CopyDir { .. }),
             ..KindFacts::default()
         }
     }
@@ -387,15 +398,19 @@ impl ActionImpl for Files {
                 from,
                 from_host,
                 to,
+                keep_owners,
             } => {
-                Transfer::new(
+                let time_limit = context.time_left();
+                let transfer = Transfer::new(
                     context,
                     trim_slashes(from),
                     from_host.as_ref(),
                     trim_slashes(to),
-                )
-                .copy_directory()
-                .await
+                );
+                DirectoryCopy::survey(transfer, *keep_owners)
+                    .await?
+                    .run(time_limit)
+                    .await
             }
             Self::SaveDeleted { path, to: Some(to) } => {
                 save_deleted::save(context, trim_slashes(path), &to.0).await
@@ -438,15 +453,18 @@ impl ActionImpl for Files {
                 from,
                 from_host,
                 to,
+                keep_owners,
             } => {
-                Transfer::new(
+                let transfer = Transfer::new(
                     context,
                     trim_slashes(from),
                     from_host.as_ref(),
                     trim_slashes(to),
-                )
-                .predict_directory()
-                .await
+                );
+                DirectoryCopy::survey(transfer, *keep_owners)
+                    .await?
+                    .predict()
+                    .await
             }
             Self::SaveDeleted { path, .. } => {
                 save_deleted::predict(context, trim_slashes(path)).await
@@ -493,7 +511,7 @@ pub async fn read_files<const N: usize>(
 }
 
 /// Refuses dangerous paths: relative ones, `/`, directories directly below it, paths with `..`, and links.
-fn check_path(path: &str, stat: Option<&Stat>) -> Result<(), ActionError> {
+pub fn check_path(path: &str, stat: Option<&Stat>) -> Result<(), ActionError> {
     let parts: Vec<&str> = path.split('/').filter(|part| !part.is_empty()).collect();
     let why = if !path.starts_with('/') {
         "the path is not absolute"

@@ -39,6 +39,14 @@ pub fn parse_state(manager: Option<ServiceManager>, ran: &RunResult) -> ServiceS
     }
 }
 
+/// True if the manager never calls a service stopped between two restarts, so that one answer is enough.
+pub fn shows_coming_restart(manager: Option<ServiceManager>) -> bool {
+    matches!(
+        manager,
+        Some(ServiceManager::Systemd | ServiceManager::Upstart | ServiceManager::Runit)
+    )
+}
+
 fn state_from_exit_code(code: i32) -> ServiceState {
     match code {
         EXIT_RUNNING => ServiceState::Running,

@@ -16,7 +16,7 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
 use self::{
-    managers::{ServiceState, parse_state},
+    managers::{ServiceState, parse_state, shows_coming_restart},
     stopping::StopWatcher,
 };
 use crate::{
@@ -37,8 +37,19 @@ fields! {
     pub enum Service {
         /// Start it.
         Start(Text),
-        /// Stop it.
+        /// Start it with another command than the inventory's, for example to bootstrap a cluster. The inventory's
+        /// commands still stop and check it. This is refused if the service already runs.
+        StartWith {
+            /// The service.
+            service: Text,
+            /// The program and its arguments. It must end once the service runs in the background.
+            argv: Vec<Text>,
+        },
+        /// Stop it. With a service manager, watch for 2 seconds that it stays down.
         Stop(Text),
+        /// Stop it, and wait only until it is down. Use this if the next action starts it, or if a gate with
+        /// `stable_for` watches it.
+        StopUnwatched(Text),
         /// Stop it, then start it.
         Restart(Text),
         /// End its processes with SIGKILL, because they ignore the stop command. Files that they are writing may be
@@ -101,7 +112,9 @@ impl Service {
     pub fn service(&self) -> &Text {
         match self {
             Self::Start(name)
+            | Self::StartWith { service: name, .. }
             | Self::Stop(name)
+            | Self::StopUnwatched(name)
             | Self::Restart(name)
             | Self::Running(name)
             | Self::Stopped(name)
@@ -117,14 +130,16 @@ impl Service {
 impl Spec for Service {
     fn change(&self) -> Option<ChangeSpec> {
         let (does, inverse, happened) = match self.clone() {
-            Self::Start(name) => (
+            Self::Start(name) | Self::StartWith { service: name, .. } => (
                 "starts a service",
                 Some(Self::Stop(name.clone())),
                 Some(Self::Running(name)),
             ),
             // No check can tell whether a lost stop happened: a service that its manager is about to restart is also
             // down for a moment.
-            Self::Stop(name) => ("stops a service", Some(Self::Start(name)), None),
+            Self::Stop(name) | Self::StopUnwatched(name) => {
+                ("stops a service", Some(Self::Start(name)), None)
+            }
             Self::Restart(_) => ("restarts a service", None, None),
             Self::Kill { service, start } => (
                 "ends a service with SIGKILL",
@@ -162,7 +177,14 @@ impl Spec for Service {
         Some(ChangeSpec {
             inverse: inverse.map(Kind::from),
             happened_check: happened.map(Kind::from),
-            can_reattach: matches!(self, Self::Start(_) | Self::Stop(_) | Self::Restart(_)),
+            can_reattach: matches!(
+                self,
+                Self::Start(_)
+                    | Self::StartWith { .. }
+                    | Self::Stop(_)
+                    | Self::StopUnwatched(_)
+                    | Self::Restart(_)
+            ),
             ..ChangeSpec::new(does)
         })
     }
@@ -170,7 +192,7 @@ impl Spec for Service {
     fn changed_nothing(&self, outputs: &Value) -> bool {
         match self {
             Self::Start(_) => outputs["was"] == "running",
-            Self::Stop(_) => outputs["was"] == "stopped",
+            Self::Stop(_) | Self::StopUnwatched(_) => outputs["was"] == "stopped",
             _ => false,
         }
     }
@@ -179,7 +201,11 @@ impl Spec for Service {
         let name = self.service();
         match self {
             Self::Start(_) => format!("start service {name}"),
-            Self::Stop(_) => format!("stop service {name}"),
+            Self::StartWith { argv, .. } => format!(
+                "start service {name} with {}",
+                argv.iter().map(runbook::describe::quote_word).joined(" ")
+            ),
+            Self::Stop(_) | Self::StopUnwatched(_) => format!("stop service {name}"),
             Self::Restart(_) => format!("restart service {name}"),
             Self::Kill { start, .. } => format!(
                 "kill -KILL the processes of service {name}{}",
@@ -214,7 +240,7 @@ impl Spec for Service {
         let line = |argv: &[Text]| on.command_line(argv);
         match self {
             Self::Start(_) => line(&templates.start),
-            Self::Stop(_) => line(&templates.stop),
+            Self::Stop(_) | Self::StopUnwatched(_) => line(&templates.stop),
             Self::Restart(_) => format!("{} && {}", line(&templates.stop), line(&templates.start)),
             Self::Running(_) if templates.managed.is_some() => {
                 format!("{} (says that it runs)", line(&templates.status))
@@ -239,10 +265,11 @@ impl Spec for Service {
     fn role(&self) -> Option<Role<'_>> {
         let service = self.service();
         Some(match self {
-            Self::Start(_) | Self::Restart(_) | Self::Kill { start: true, .. } => {
-                Role::Starts(service)
-            }
-            Self::Stop(_) | Self::Kill { .. } => Role::Stops(service),
+            Self::Start(_)
+            | Self::StartWith { .. }
+            | Self::Restart(_)
+            | Self::Kill { start: true, .. } => Role::Starts(service),
+            Self::Stop(_) | Self::StopUnwatched(_) | Self::Kill { .. } => Role::Stops(service),
             Self::Hold { stays, .. } => Role::Blocks {
                 service,
                 outlasts_session: *stays,
@@ -257,7 +284,7 @@ impl Spec for Service {
 
     fn forced_variant(&self) -> Option<Kind> {
         let start = match self {
-            Self::Stop(_) => false,
+            Self::Stop(_) | Self::StopUnwatched(_) => false,
             Self::Restart(_) => true,
             _ => return None,
         };
@@ -271,6 +298,7 @@ impl Spec for Service {
         };
         let commands = match self {
             Self::Start(_) => [&templates.start, &templates.status],
+            Self::StartWith { argv, .. } => [argv, &templates.status],
             Self::Restart(_) => [&templates.start, &templates.stop],
             _ => [&templates.stop, &templates.status],
         };
@@ -279,6 +307,15 @@ impl Spec for Service {
             .filter_map(|argv| runbook::template::render(argv.first()?, on).ok())
             .filter(|program| program.starts_with('/') || !program.contains('/'))
             .collect()
+    }
+
+    fn validate(&self, checker: &mut Checker<'_>, path: &DocPath) {
+        if matches!(self, Self::StartWith { argv, .. } if argv.is_empty()) {
+            checker.error(
+                path,
+                "there is nothing to run: write the program into `argv`",
+            );
+        }
     }
 
     fn assign_attempt_names(&mut self, tag: &str) {
@@ -348,7 +385,11 @@ impl ActionImpl for Service {
         let name = self.service();
         match self {
             Service::Start(_) => change_state(context, StartOrStop::Start, name).await,
+            Service::StartWith { argv, .. } => start_with(context, name, argv).await,
             Service::Stop(_) => change_state(context, StartOrStop::Stop, name).await,
+            Service::StopUnwatched(_) => {
+                change_state(context, StartOrStop::StopUnwatched, name).await
+            }
             Service::Restart(_) => {
                 let stopped = change_state(context, StartOrStop::Stop, name).await?;
                 match change_state(context, StartOrStop::Start, name).await {
@@ -412,7 +453,15 @@ impl ActionImpl for Service {
         } = templates;
         let (commands, lock_file) = match self {
             Self::Start(_) => (vec![start], None),
-            Self::Stop(_) => (vec![stop], None),
+            Self::StartWith { argv, .. } => {
+                needs::require(
+                    context,
+                    &needs::programs(argv.first().map(|program| &program.0)),
+                )
+                .await?;
+                return Ok(Some(feasible(format!("would {}", self.describe()))));
+            }
+            Self::Stop(_) | Self::StopUnwatched(_) => (vec![stop], None),
             Self::Restart(_) => (vec![stop, start], None),
             Self::Kill { .. } => return Ok(Some(feasible(format!("would {}", self.describe())))),
             Self::Hold { beside, by, .. } => (vec![hold], Some(("write", beside, by))),
@@ -429,7 +478,10 @@ impl ActionImpl for Service {
             lock_file.map(|(verb, beside, _)| format!("{verb} {}", lock_file_path(beside))),
         );
         // The undo of a stop is a start.
-        let stops = matches!(self, Self::Stop(_) | Self::Restart(_));
+        let stops = matches!(
+            self,
+            Self::Stop(_) | Self::StopUnwatched(_) | Self::Restart(_)
+        );
         let needed = if stops { vec![stop, start] } else { commands };
         check_needs(
             context,
@@ -458,7 +510,7 @@ impl ActionImpl for Service {
             Err(why) => why,
         };
         let time = text_if(
-            stops && managed.is_some(),
+            matches!(self, Self::Stop(_) | Self::Restart(_)) && managed.is_some(),
             format!(
                 " and check for {} that it stays down",
                 time_text(STAYS_DOWN)
@@ -504,6 +556,7 @@ async fn check_needs(
 enum StartOrStop {
     Start,
     Stop,
+    StopUnwatched,
 }
 
 /// Runs a command of a service in the C locale, so that its messages can be parsed.
@@ -512,16 +565,16 @@ pub async fn run_command(
     texts: &[Text],
     output: &dyn OutputSink,
 ) -> Result<(Run, RunResult), ActionError> {
-    exec_command(context, texts, output, None).await
+    let argv = context.render_all(texts).map_err(ActionError::Failed)?;
+    exec_command(context, argv, output, None).await
 }
 
 async fn exec_command(
     context: &Context<'_>,
-    texts: &[Text],
+    argv: Vec<String>,
     output: &dyn OutputSink,
     detached: Option<DetachedId>,
 ) -> Result<(Run, RunResult), ActionError> {
-    let argv = context.render_all(texts).map_err(ActionError::Failed)?;
     // Some time is reserved for checking the result.
     let timeout = context
         .time_left()
@@ -551,11 +604,17 @@ async fn run_change(
     label: &str,
     texts: &[Text],
 ) -> Result<Result<RunResult, String>, ActionError> {
-    context.sink.note(&command_line(
-        &context.render_all(texts).map_err(ActionError::Failed)?,
-    ));
-    let (run, ran) =
-        exec_command(context, texts, &context.sink, context.next_detached_id()).await?;
+    let argv = context.render_all(texts).map_err(ActionError::Failed)?;
+    run_rendered_change(context, label, argv).await
+}
+
+async fn run_rendered_change(
+    context: &Context<'_>,
+    label: &str,
+    argv: Vec<String>,
+) -> Result<Result<RunResult, String>, ActionError> {
+    context.sink.note(&command_line(&argv));
+    let (run, ran) = exec_command(context, argv, &context.sink, context.next_detached_id()).await?;
     let description = format!(
         "{label}: {}{}",
         describe_exit(&ran, &run),
@@ -598,7 +657,8 @@ async fn change_state(context: &Context<'_>, verb: StartOrStop, name: &Text) -> 
     let was = state_before(context, verb, templates).await;
     let report = match verb {
         StartOrStop::Start => start(context, templates, name, was).await?,
-        StartOrStop::Stop => stop(context, templates, name).await?,
+        StartOrStop::Stop => stop(context, templates, name, STAYS_DOWN).await?,
+        StartOrStop::StopUnwatched => stop(context, templates, name, Duration::ZERO).await?,
     };
     Ok(report.with_outputs(was.map_or(Value::Null, |was| json!({ "was": was }))))
 }
@@ -612,9 +672,12 @@ async fn state_before(
     if context.programs.is_reattached {
         return None;
     }
+    let manager = templates.managed.as_ref().map(|managed| managed.manager);
     match current_state(context, templates).await {
         ServiceState::Running => Some("running"),
-        ServiceState::Stopped if verb == StartOrStop::Start => Some("stopped"),
+        ServiceState::Stopped if verb == StartOrStop::Start || shows_coming_restart(manager) => {
+            Some("stopped")
+        }
         ServiceState::Stopped => {
             sleep(RECHECK_DELAY.min(context.time_left())).await;
             (current_state(context, templates).await == ServiceState::Stopped).then_some("stopped")
@@ -660,8 +723,30 @@ async fn start(
     Ok(Report::passes(format!("{name} already runs ({why})")))
 }
 
+/// A service that already runs was started in the usual way, which is not what the runbook asks for.
+async fn start_with(context: &Context<'_>, name: &Text, argv: &[Text]) -> ActionResult {
+    let templates = context.env.service(name).map_err(ActionError::Failed)?;
+    if state_before(context, StartOrStop::Start, templates).await == Some("running") {
+        return refused(format!(
+            "{name} already runs, so this command would not start it: stop it first"
+        ));
+    }
+    reset_start_limit(context, templates).await;
+    let label = format!("start {name}");
+    let argv = argv.iter().map(|word| word.0.clone()).collect();
+    let ran = run_rendered_change(context, &label, argv)
+        .await?
+        .map_err(ActionError::Failed)?;
+    Ok(Report::passes(format!("{label}: done")).with_details(output_lines(&ran)))
+}
+
 /// With a manager, the state afterwards decides. Without one, the command must succeed and the processes must end.
-async fn stop(context: &Context<'_>, templates: &ServiceTemplates, name: &Text) -> ActionResult {
+async fn stop(
+    context: &Context<'_>,
+    templates: &ServiceTemplates,
+    name: &Text,
+    watch: Duration,
+) -> ActionResult {
     let mut stopping = StopWatcher::begin(context, name).await;
     let ran = match run_change(context, &format!("stop {name}"), &templates.stop).await {
         // The stop command waited for the service, but it did not end.
@@ -674,7 +759,7 @@ async fn stop(context: &Context<'_>, templates: &ServiceTemplates, name: &Text) 
     let lines = ran.as_ref().map(output_lines).unwrap_or_default();
     let summary = match ran {
         _ if templates.managed.is_some() => {
-            wait_until_down(context, templates, name, ran.err(), stopping).await?
+            wait_until_down(context, templates, name, ran.err(), stopping, watch).await?
         }
         Ok(_) => {
             stopping.wait_until_ended(context, name).await?;
@@ -690,13 +775,14 @@ async fn stop(context: &Context<'_>, templates: &ServiceTemplates, name: &Text) 
     Ok(Report::passes(summary).with_details(lines))
 }
 
-/// Waits until the service stays down.
+/// Waits until the service has been down for the time `watch`.
 async fn wait_until_down(
     context: &Context<'_>,
     templates: &ServiceTemplates,
     name: &Text,
     stop_error: Option<String>,
     mut stopping: StopWatcher,
+    watch: Duration,
 ) -> Result<String, ActionError> {
     let margin = stopping::reserved_time(context);
     let mut down_since: Option<Instant> = None;
@@ -706,8 +792,9 @@ async fn wait_until_down(
         let state = current_state(context, templates).await;
         let now = Instant::now();
         down_since = (state == ServiceState::Stopped).then(|| down_since.unwrap_or(now));
-        if down_since.is_some_and(|since| now.duration_since(since) >= STAYS_DOWN) {
-            return Ok(format!("stop {name}: it is down and stays down{remark}"));
+        if down_since.is_some_and(|since| now.duration_since(since) >= watch) {
+            let stays = text_if(!watch.is_zero(), " and stays down");
+            return Ok(format!("stop {name}: it is down{stays}{remark}"));
         }
 
         if context.stop.is_stopped() {

@@ -13,6 +13,7 @@ use super::{
     impact::{Addresses, MASTER_TIMEOUT},
     open, verdict,
 };
+use crate::aurora_commands::log_directories::LogDirectories;
 use aurora::{
     impact::{BackupSide, LiveSide, MasterAnswer, assess},
     replay::{LogPayloads, ReplayOptions, Until, amend},
@@ -23,8 +24,7 @@ use driver::{
     output::{print, print_json},
     page::TextPage,
 };
-use hosts::LocalDirectory;
-use logs::replog::{RebuildInput, trusted_payloads};
+use logs::replog::trusted_payloads;
 
 #[derive(clap::Args)]
 pub struct ReplayArgs {
@@ -146,24 +146,12 @@ fn read_logs(dirs: &[String]) -> anyhow::Result<LogPayloads> {
     if dirs.is_empty() {
         return Ok(LogPayloads::default());
     }
-    if let Some(dir) = dirs.iter().find(|dir| !Path::new(dir).is_dir()) {
+    if let Some(dir) = dirs.iter().find(|dir| Path::new(dir).is_file()) {
         return Err(bad_input(format!(
             "{dir} is no directory. Correct the name, or leave it out. Nothing was written"
         )));
     }
-    let disks: Vec<_> = dirs
-        .iter()
-        .map(|dir| LocalDirectory::new(Path::new(dir)))
-        .collect();
-    let inputs: Vec<_> = dirs
-        .iter()
-        .zip(&disks)
-        .map(|(name, source)| RebuildInput {
-            name: name.clone(),
-            source,
-        })
-        .collect();
-    trusted_payloads(&inputs).map_err(|error| {
+    trusted_payloads(&LogDirectories::open(dirs)?.inputs()).map_err(|error| {
         Exit::Unreadable.error(format!(
             "{error}. --log needs the directory with the file CURRENT. Nothing was written"
         ))

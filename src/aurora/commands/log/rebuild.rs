@@ -12,14 +12,14 @@ use super::{
     inspect::trim_end_slashes,
     new_log::{NewLogArgs, NewLogPlan, create_log, files_json, heading, plan},
 };
+use crate::aurora_commands::log_directories::LogDirectories;
 use driver::{
     exit::{Exit, bad_input},
     output::{print, print_json},
 };
-use hosts::LocalDirectory;
 use logs::replog::{
-    LockStatus, PositionSpan, RebuildError, RebuildInput, RebuildOutput, ReplicaSummary,
-    describe_spans, describe_with_count, rebuild_and_verify, verdict::describe_replica,
+    LockStatus, PositionSpan, RebuildError, RebuildOutput, ReplicaSummary, describe_spans,
+    describe_with_count, rebuild_and_verify, verdict::describe_replica,
 };
 use text::words;
 
@@ -40,12 +40,8 @@ pub(super) fn run(args: &RebuildArgs) -> anyhow::Result<Exit> {
     let begin = args.new_log.begin.position()?;
     let planned = plan(&args.to, &args.new_log)?;
     let dirs: Vec<String> = args.dirs.iter().map(|dir| trim_end_slashes(dir)).collect();
+    let replicas = LogDirectories::open(&dirs)?;
     for dir in &dirs {
-        if Path::new(dir).try_exists().is_ok_and(|exists| !exists) {
-            return Err(bad_input(format!(
-                "{dir} does not exist. Correct the name, or leave it out if this replica has lost its log. Nothing was written"
-            )));
-        }
         match read_directory_info(Path::new(dir), None).lock {
             LockStatus::Held { .. } => {
                 return Err(bad_input(format!(
@@ -58,20 +54,8 @@ pub(super) fn run(args: &RebuildArgs) -> anyhow::Result<Exit> {
             _ => {}
         }
     }
-    let disks: Vec<LocalDirectory> = dirs
-        .iter()
-        .map(|dir| LocalDirectory::new(Path::new(dir)))
-        .collect();
-    let inputs: Vec<RebuildInput<'_>> = dirs
-        .iter()
-        .zip(&disks)
-        .map(|(name, source)| RebuildInput {
-            name: name.clone(),
-            source,
-        })
-        .collect();
     let (rebuilt, summary) =
-        rebuild_and_verify(&inputs, None, begin).map_err(|error| match error {
+        rebuild_and_verify(&replicas.inputs(), None, begin).map_err(|error| match error {
             RebuildError::Unread(_) => Exit::Unreadable.error(error.to_string()),
             _ => bad_input(format!("{error}. Nothing was written")),
         })?;

@@ -503,7 +503,7 @@ impl LogVerdict {
                 };
                 format!("from {from}; loses {}", self.describe_copy_loss())
             }
-            _ => "kills tasks started after the backup".to_owned(),
+            _ => "kills tasks that no backup or log has".to_owned(),
         }
     }
 
