@@ -1,4 +1,60 @@
-# Recovers the schedulers of Apache Aurora: the whole procedure.
+# Recover the Aurora schedulers
+# - reads   ? you decide   * changes   ! replaces or deletes data
+# (…) only if needed   [exit] the procedure can end here
+#
+# 1 Diagnose
+#   Look at the cluster     ? Diagnose the log
+#                           ? (Check your answers again)
+#   Decide what to do       ? Choose what to do [exit]
+#                           ? (Choose a backup for the simulation)
+#                           ? (End the simulation) [exit]
+#                           ? (Confirm that a working cluster has to be stopped)
+#                           ? (Keep the replicated log?)
+# 2 Stop
+#   Stop the schedulers     * Stop every scheduler
+#                           * (Block the start of every scheduler)
+#   Check every replica     ? (Continue after a new diagnosis?) [exit]
+#                           ? (Recover the log, or restore a backup?) [exit]
+#   Write the recovered log branch: <outputs.verdict.decision> is survivor
+#                           ! (Rename the old logs)
+#                           * (Write the recovered log)
+#                           - (Keep the recovered log) [exit]
+#                           ? (Start although one replica lacks the log?) [exit]
+#   Give up the log         branch: <inputs.survivor> is restore
+#                           ? (The copies are not good. Give up this log for a
+#                             backup?)
+#                           ? (Give up the log that can be recovered?)
+# 3 New log
+#   Isolate from Mesos      * (Block traffic from outside)
+#                           * Isolate the schedulers from Mesos
+#   Reinitialize the log    ! (Rename the log of every replica)
+#                           ? (Make sure that an old replica stays off)
+#                           * (Initialize every replica)
+#                           * (Unblock the schedulers)
+#   Elect a leader          * Start every scheduler, isolated from Mesos
+# 4 Restore
+#                           * (Check that users are blocked)
+#   Choose a backup         ? (Add the later changes to the newest backup)
+#                           ? Choose the backup
+#                           ? (Restore an old backup?)
+#   Stage it on the leader  * Copy the backup to the leader
+#                           * Stage the backup on the leader
+#                           * Remove tasks from the staged backup, if any
+#   Commit it               ! Commit the backup [NO UNDO]
+#                           * Restart the scheduler that committed
+# 5 Clean up, also after an abort or an early end
+#   Undo temporary changes  * (Stop every scheduler again)
+#                           * (Remove temporary changes)
+#                           * (Rename logs that a start would damage)
+#                           * (Rename the conflicting log)
+#                           ? (Leave the schedulers stopped?)
+#                           * (Keep the schedulers blocked) [exit]
+#                           * (Copy the logs before the start)
+#   Start the schedulers    * (Start every scheduler normally)
+#   Check the result        * (Write a new backup)
+#                           ! (Remove the old logs)
+# 6 Check, also after an abort or an early end
+#                           - Check that every scheduler runs
 #
 # Names in double braces come from the inventory (cluster, host), from the engineer's answers (inputs), and from results of
 # earlier steps (outputs).
@@ -52,13 +108,67 @@ inputs:
     type: choice
     choices: ["yes", "no"]
     default: "no"
-    when: { not: { text: "{{ cluster.firewall }}", is: [none] } }
+    when: has_firewall
   - id: keep_old_log
     title: Keep the old logs at the end?
     help: They only cost disk space. Deleting them is the last step, and needs its own phrase.
     type: choice
     choices: ["yes", "no"]
     default: "yes"
+
+conditions:
+  has_zookeeper: { not: { text: "{{ cluster.zookeeper }}", is: [none] } }
+  has_firewall: { not: { text: "{{ cluster.firewall }}", is: [none] } }
+  never_reconciles: { text: "{{ cluster.version }}", is: ["0.5.0", "0.6.0", "0.7.0", "0.7.1", "0.8.0"] }
+  blocks_traffic: { all: [{ text: "{{ inputs.block_traffic }}", is: ["yes"] }, has_firewall] }
+  simulates: { all: [{ mode: training }, { text: "{{ inputs.course }}", is: [simulate] }] }
+  no_host_is_back: { text: "{{ session.back }}", is: [none] }
+  seems_recoverable: { text: "{{ outputs.verdict.decision }}", is: [survivor] }
+  seems_lost: { text: "{{ outputs.verdict.decision }}", is: [reinitialize] }
+  replaces_log: { text: "{{ inputs.keep_log }}", is: ["no"] }
+  can_recover_log: { all: [replaces_log, { text: "{{ outputs.final.decision }}", is: [survivor] }] }
+  log_was_rebuilt: { text: "{{ outputs.rebuilt.fit }}", is: ["yes"] }
+  writes_recovered_log: { text: "{{ inputs.survivor }}", is: [copy] }
+  checks_copies: { text: "{{ inputs.survivor }}", is: [copy, copied] }
+  copies_are_good: { text: "{{ outputs.copied.decision }}", is: [healthy, not_the_log] }
+  one_copy_is_bad: { text: "{{ outputs.copied.decision }}", is: [one_replica] }
+  log_begins_at_start: { text: "{{ outputs.begin.at }}", is: [none] }
+  has_changed: { text: "{{ session.changed }}", is: ["yes"] }
+  runs_to_the_end: { text: "{{ session.ending }}", is: [none] }
+  quorum_has_state: { text: "{{ outputs.meant.decision }}", is: [healthy, not_the_log, one_replica] }
+  logs_conflict: { text: "{{ outputs.meant.contrary }}", is: [several] }
+  start_is_unsafe: { any: [{ not: quorum_has_state }, logs_conflict] }
+  starts_anyway: { text: "{{ inputs.start_anyway }}", is: [start them all the same] }
+  log_needs_copy:
+    any: [{ text: "{{ outputs.last.start_loses }}", is: ["yes"] }, { not: { text: "{{ outputs.last.status }}", is: [EMPTY] } }]
+  has_leader: { text: "{{ outputs.leads.name }}", known: true }
+
+# Every action and check of a kind has these keys. `firstlight plan` shows each one in full.
+defaults:
+  aurora:
+    url: "{{ host.api_url }}"
+    cluster: "{{ cluster.name }}"
+    committed: { among: schedulers, path_var: log_dir, quorum: "{{ cluster.quorum }}" }
+  backups: { dir: "{{ host.backup_dir }}", master: "{{ cluster.master_url }}" }
+  firewall: { port: "{{ host.http_at }}", block: { peers_var: http_at } }
+  flags: { service: scheduler, file: { file: "{{ host.flags_file }}" }, running: { url: "{{ host.api_url }}" } }
+  impact: { master: "{{ cluster.master_url }}" }
+  initialize_log: { path: "{{ host.log_dir }}", user: "{{ cluster.scheduler_user }}" }
+  leader:
+    among: schedulers
+    url_var: api_url
+    log_var: log_file
+    connect: "{{ cluster.zookeeper }}"
+    path: "{{ cluster.serverset_path }}"
+  log_group: { connect: "{{ cluster.zookeeper }}", path: "{{ cluster.log_group_path }}" }
+  log_lines: { file: "{{ host.log_file }}" }
+  master: { url: "{{ cluster.master_url }}", among: schedulers, url_var: api_url }
+  replayed_backup: { master: "{{ cluster.master_url }}" }
+  replica: { path: "{{ host.log_dir }}" }
+  service: { service: scheduler, beside: "{{ host.log_dir }}" }
+  sweep: { url: "{{ host.api_url }}", master: "{{ cluster.master_url }}" }
+  vars: { url: "{{ host.api_url }}" }
+  verdict: { quorum: "{{ cluster.quorum }}" }
 
 clocks:
   - id: sweep
@@ -84,7 +194,7 @@ outline:
       - { title: Reinitialize the log, from: move-aside }
   - title: Restore
     items:
-      - { title: Write the recovered log, from: set-lost-aside, when: { text: "{{ outputs.verdict.decision }}", is: [survivor] } }
+      - { title: Write the recovered log, from: set-lost-aside, when: seems_recoverable }
       - { title: Elect a leader, from: start-initialized }
       - { title: Choose a backup, from: list-backups }
       - { title: Stage it on the leader, from: copy-backup }
@@ -129,11 +239,10 @@ phases:
           tasks it kills.
         by_hand: "curl -sL MASTER/state   # MASTER: one of {{ cluster.master_url }}"
         danger: reads
-        confirm: none
         may_skip: true
         timeout: 40s
         do:
-          - master: { url: "{{ cluster.master_url }}", among: schedulers, url_var: api_url }
+          - master: {}
             register: before
 
       - id: early-backups
@@ -147,11 +256,10 @@ phases:
         by_hand: ls -l {{ host.backup_dir }}
         on: schedulers
         danger: reads
-        confirm: none
         may_skip: true
         timeout: 120s
         do:
-          - backups: { dir: "{{ host.backup_dir }}", master: "{{ cluster.master_url }}" }
+          - backups: {}
             register: early
 
       - id: watch-leader
@@ -163,9 +271,8 @@ phases:
           One leader that stays and is advertised, or none. Every change has its time, and so has any gap in which
           ZooKeeper did not answer.
         by_hand: "zkCli.sh -server {{ cluster.zookeeper }} ls {{ cluster.serverset_path }}   # several times"
-        when: { not: { text: "{{ cluster.zookeeper }}", is: [none] } }
+        when: has_zookeeper
         danger: reads
-        confirm: none
         may_skip: true
         timeout: 60s
         do:
@@ -188,11 +295,10 @@ phases:
         by_hand: grep -c -e 'Elected as leading' -e 'recover request' -e 'recover response' {{ host.log_file }}
         on: schedulers
         danger: reads
-        confirm: none
         may_skip: true
         timeout: 120s
         do:
-          - log_lines: { file: "{{ host.log_file }}" }
+          - log_lines: {}
             register: logs
 
       - id: elections
@@ -200,13 +306,11 @@ phases:
         why: >-
           Leaders that come and go can mean a lost quorum or a corrupt log. They can also mean that the Mesos master
           does not register the scheduler. In that case the log is not the cause.
-        expect: >-
-          Each leader with its host, how long it led, and why it stopped. In a healthy cluster the last one still leads.
+        expect: Each leader with its host, how long it led, and why it stopped. In a healthy cluster the last one still leads.
         by_hand: |-
           # LOG…: the log file of every scheduler. Sort the lines by time.
           grep -h -e 'Elected as leading' -e 'committing suicide' LOG…
         danger: reads
-        confirm: none
         may_skip: true
         do:
           - elections: { logs: logs, watched: watched }
@@ -226,10 +330,9 @@ phases:
           sudo mesos-log read --path=/tmp/log-copy
         on: schedulers
         danger: reads
-        confirm: none
         timeout: 300s
         do:
-          - replica: { path: "{{ host.log_dir }}" }
+          - replica: {}
             register: replicas
 
       - id: quorum
@@ -244,7 +347,6 @@ phases:
           # Count the replicas that are VOTING. One that you could not check is unknown, not missing.
           zkCli.sh -server {{ cluster.zookeeper }} ls {{ cluster.log_group_path }}
         danger: reads
-        confirm: none
         do:
           - quorum:
               replicas: replicas
@@ -284,7 +386,6 @@ phases:
               logs: logs
               running: before
               watched: watched
-              quorum: "{{ cluster.quorum }}"
               flapping: "{{ inputs.flapping }}"
               messages: "{{ inputs.messages }}"
               damaged: "{{ inputs.damaged }}"
@@ -325,7 +426,6 @@ phases:
         by_hand: firstlight doctor {{ cluster.name }}
         on: schedulers
         danger: reads
-        confirm: none
         gates:
           - possible:
               steps: [stop-schedulers, hold, block-traffic, set-flags, move-aside, initialize, start-initialized, copy-backup]
@@ -334,8 +434,6 @@ phases:
             within: 30s
           - flags:
               running:
-                service: scheduler
-                url: "{{ host.api_url }}"
                 version: "{{ cluster.version }}"
                 where_given:
                   cluster_name: "{{ cluster.name }}"
@@ -350,8 +448,6 @@ phases:
             within: 30s
           - flags:
               file:
-                file: "{{ host.flags_file }}"
-                service: scheduler
                 version: "{{ cluster.version }}"
                 has: { mesos_master_address: "{{ cluster.mesos_master_address }}" }
                 where_given:
@@ -378,9 +474,8 @@ phases:
         why: A restore kills every task that was started after the backup. No scheduler has been stopped yet.
         expect: The newest usable backup is younger than {{ inputs.max_backup_age }}. If it is not, the next page says so.
         by_hand: Compare the time of the newest backup with {{ inputs.max_backup_age }}.
-        when: { not: { text: "{{ outputs.verdict.decision }}", is: [survivor] } }
+        when: { not: seems_recoverable }
         danger: reads
-        confirm: none
         may_skip: true
         do:
           - newest_backup: { backups: early, max_age: "{{ inputs.max_backup_age }}" }
@@ -396,7 +491,6 @@ phases:
           step if you will bring a backup from somewhere else.
         by_hand: firstlight backup impact FILE --cluster {{ cluster.name }}
         danger: reads
-        confirm: none
         may_skip: true
         timeout: 120s
         do:
@@ -407,13 +501,12 @@ phases:
         why: A damaged log usually still has transactions from after the backup. With them, a restore kills fewer tasks.
         expect: How many there are, and what a restore with them would kill.
         by_hand: firstlight backup replay FILE --log DIRECTORY --cluster {{ cluster.name }} --to NEW
-        when: { text: "{{ outputs.verdict.decision }}", is: [reinitialize] }
+        when: seems_lost
         danger: reads
-        confirm: none
         may_skip: true
         timeout: 120s
         do:
-          - replayed_backup: { backups: early, replicas: replicas, master: "{{ cluster.master_url }}", preview: true }
+          - replayed_backup: { backups: early, replicas: replicas, preview: true }
             register: replayed
 
       - id: decide
@@ -457,11 +550,11 @@ phases:
                 # cluster is never recommended, not even in a training.
                 advised:
                   all:
-                    - { text: "{{ session.back }}", is: [none] }
+                    - no_host_is_back
                     - any:
-                        - { text: "{{ outputs.verdict.decision }}", is: [survivor] }
+                        - seems_recoverable
                         - all:
-                            - { text: "{{ outputs.verdict.decision }}", is: [reinitialize] }
+                            - seems_lost
                             - { text: "{{ session.left_out }}", is: [none] }
                             - { text: "{{ outputs.verdict.unnamed }}", is: [none] }
                             # Without a backup there is nothing to restore.
@@ -471,8 +564,8 @@ phases:
                 means: changes nothing
                 advised:
                   all:
-                    - mode: recovery
-                    - { text: "{{ session.back }}", is: [none] }
+                    - { mode: recovery }
+                    - no_host_is_back
                     - { text: "{{ outputs.verdict.decision }}", is: [healthy, one_replica, not_the_log] }
               - choice: simulate
                 shown: simulate a lost log
@@ -481,8 +574,8 @@ phases:
               # It comes last, so that the other answers keep their numbers when a host returns.
               - choice: look again
                 means: "{{ session.back }} is back: include it, and check all logs again"
-                when: { not: { text: "{{ session.back }}", is: [none] } }
-                advised: { not: { text: "{{ session.back }}", is: [none] } }
+                when: { not: no_host_is_back }
+                advised: { not: no_host_is_back }
                 takes_in: true
             default: restore
         ends:
@@ -497,7 +590,7 @@ phases:
         expect: The backup can be read to its last byte, and has about as many tasks as its neighbours.
         by_hand: firstlight backup list --cluster {{ cluster.name }}
         on: { host: "{{ inputs.simulated.host }}" }
-        when: { all: [{ mode: training }, { text: "{{ inputs.course }}", is: [simulate] }] }
+        when: simulates
         decision:
           headline: "SIMULATION: the log is lost, and no replica has a copy"
           means: >-
@@ -518,10 +611,7 @@ phases:
         do:
           - backup: { path: "{{ inputs.simulated.path }}", sha256: "{{ inputs.simulated.sha256 }}" }
             register: simulated_file
-          - impact:
-              backup: "{{ inputs.simulated.path }}"
-              sha256: "{{ inputs.simulated.sha256 }}"
-              master: "{{ cluster.master_url }}"
+          - impact: { backup: "{{ inputs.simulated.path }}", sha256: "{{ inputs.simulated.sha256 }}" }
             register: simulated_loss
 
       - id: simulated-commit
@@ -529,7 +619,7 @@ phases:
         why: A real restore shows the same list before the commit, so that you can tell the owners.
         expect: You know whom you would tell, and how you would reach them.
         by_hand: firstlight backup impact {{ inputs.simulated.path }} --cluster {{ cluster.name }}
-        when: { all: [{ mode: training }, { text: "{{ inputs.course }}", is: [simulate] }] }
+        when: simulates
         decision:
           headline: "SIMULATION: {{ outputs.simulated_loss.kills_text }}"
           means: >-
@@ -550,10 +640,7 @@ phases:
           A reason to interrupt a cluster that works, such as a state that was overwritten. A slow scheduler, a lost leadership
           or curiosity are not reasons.
         by_hand: Ask who wants the restore and why, and write down the reason.
-        when:
-          all:
-            - mode: recovery
-            - { text: "{{ outputs.before.registered }}", is: ["yes"] }
+        when: { all: [{ mode: recovery }, { text: "{{ outputs.before.registered }}", is: ["yes"] }] }
         decision:
           headline: "{{ cluster.name }} is still up"
           means: >-
@@ -573,10 +660,7 @@ phases:
           that are not in the backup are killed.
         expect: The old log stays where it is, or is renamed and kept.
         by_hand: Decide.
-        when:
-          all:
-            - mode: training
-            - { text: "{{ outputs.verdict.decision }}", is: [healthy] }
+        when: { all: [{ mode: training }, { text: "{{ outputs.verdict.decision }}", is: [healthy] }] }
         decision:
           headline: The log is healthy. Keep it, or practise with a new one?
           means: Either way the backup replaces the state, and tasks that were started after it are killed.
@@ -622,8 +706,6 @@ phases:
         guard:
           - flags:
               file:
-                file: "{{ host.flags_file }}"
-                service: scheduler
                 where_given:
                   cluster_name: "{{ cluster.name }}"
                   native_log_file_path: "{{ host.log_dir }}"
@@ -650,9 +732,9 @@ phases:
               member: "{{ host.http_at }}"
               is: absent
             say: it is not advertised in ZooKeeper
-            when: { not: { text: "{{ cluster.zookeeper }}", is: [none] } }
+            when: has_zookeeper
             within: 120s
-          - replica: { path: "{{ host.log_dir }}", unlocked: true }
+          - replica: { unlocked: true }
             say: the log's lock is free
 
       - id: hold
@@ -665,7 +747,7 @@ phases:
           by hand. A later step unblocks the schedulers.
         by_hand: "{{ service.scheduler.hold }}"
         on: schedulers
-        when: { text: "{{ inputs.keep_log }}", is: ["no"] }
+        when: replaces_log
         danger: changes
         confirm: key
         with: stop-schedulers
@@ -677,13 +759,11 @@ phases:
         do:
           - service:
               hold:
-                service: scheduler
-                beside: "{{ host.log_dir }}"
                 because: >-
                   Firstlight is replacing its replicated log to restore a backup. If it started now, it would vote with
                   an incomplete log.
         gates:
-          - service: { held: { service: scheduler, beside: "{{ host.log_dir }}" } }
+          - service: { held: {} }
             say: a file next to its log says not to start it
 
       - id: replicas-stopped
@@ -697,10 +777,9 @@ phases:
           sudo mesos-log read --path=/tmp/log-stopped
         on: schedulers
         danger: reads
-        confirm: none
         timeout: 300s
         do:
-          - replica: { path: "{{ host.log_dir }}" }
+          - replica: {}
             register: stopped
 
       - id: judge-stopped
@@ -715,22 +794,20 @@ phases:
           # Answer the three questions again. No replica may be listed here:
           zkCli.sh -server {{ cluster.zookeeper }} ls {{ cluster.log_group_path }}
         danger: reads
-        confirm: none
         do:
           - verdict:
               replicas: stopped
               logs: logs
               running: before
-              quorum: "{{ cluster.quorum }}"
               flapping: "{{ inputs.flapping }}"
               messages: "{{ inputs.messages }}"
               damaged: "{{ inputs.damaged }}"
               stopped: true
             register: final
         gates:
-          - log_group: { connect: "{{ cluster.zookeeper }}", path: "{{ cluster.log_group_path }}", at_most: "0" }
+          - log_group: { at_most: "0" }
             say: no replica is registered in ZooKeeper
-            when: { not: { text: "{{ cluster.zookeeper }}", is: [none] } }
+            when: has_zookeeper
             within: 45s
 
       - id: decide-again
@@ -742,8 +819,7 @@ phases:
           Trust the new diagnosis. No log has been changed yet. If you stop here, the cleanup starts the schedulers
           again, provided that the log is healthy.
         by_hand: Compare both diagnoses with their reasons, and write down why you continue or stop.
-        when:
-          not: { text: "{{ outputs.final.decision }}", is: ["{{ outputs.verdict.decision }}"] }
+        when: { not: { text: "{{ outputs.final.decision }}", is: ["{{ outputs.verdict.decision }}"] } }
         decision:
           headline: "The stopped log shows something else: {{ outputs.final.headline }}"
           means: >-
@@ -767,18 +843,13 @@ phases:
         why: >-
           No quorum of replicas is good, but the data is still there. {{ outputs.final.reason }}. Firstlight takes each
           entry from any replica that still has it, even from a damaged one. No host is changed yet.
-        expect: >-
-          One log, what it lacks, and which running tasks Aurora would kill or start because of that. You decide next.
+        expect: One log, what it lacks, and which running tasks Aurora would kill or start because of that. You decide next.
         by_hand: |-
           # Stop every scheduler, and copy all log directories to one machine. Then there:
           firstlight log rebuild DIRECTORY… --to NEW
           # If a host is dead, add --begin POSITION, beyond the end of its log.
-        when:
-          all:
-            - { text: "{{ inputs.keep_log }}", is: ["no"] }
-            - { text: "{{ outputs.final.decision }}", is: [survivor] }
+        when: can_recover_log
         danger: reads
-        confirm: none
         timeout: 30min
         do:
           - log_begin: { replicas: stopped, quorum: quorum, logs: logs }
@@ -796,7 +867,7 @@ phases:
         gates:
           - files: { exists: { path: "{{ outputs.rebuilt.log.path }}" } }
             say: the new log is on this machine
-            when: { text: "{{ outputs.rebuilt.fit }}", is: ["yes"] }
+            when: log_was_rebuilt
 
       - id: bring-back
         title: Recover the log, or restore a backup?
@@ -817,10 +888,7 @@ phases:
           # For each host: put the new log in the place of the old one, which is kept.
           tar -C recovered -cf - . | ssh {{ host.name }} "sudo mkdir {{ host.log_dir }}.copy && sudo tar -C {{ host.log_dir }}.copy -xf - && sudo chown -R {{ cluster.scheduler_user }} {{ host.log_dir }}.copy && sudo mv {{ host.log_dir }} {{ host.log_dir }}.lost && sudo mv {{ host.log_dir }}.copy {{ host.log_dir }}"
         on: schedulers
-        when:
-          all:
-            - { text: "{{ inputs.keep_log }}", is: ["no"] }
-            - { text: "{{ outputs.final.decision }}", is: [survivor] }
+        when: can_recover_log
         decision:
           headline: "{{ outputs.final.diagnosis }}"
           means: "Every scheduler is stopped. No log has been changed. If you recover the log: {{ outputs.rebuilt.kills_text }}."
@@ -836,11 +904,8 @@ phases:
               - choice: copy
                 shown: recover the log
                 means: "builds one log from all replicas; loses {{ outputs.rebuilt.loses }}"
-                when: { text: "{{ outputs.rebuilt.fit }}", is: ["yes"] }
-                advised:
-                  all:
-                    - { text: "{{ outputs.rebuilt.fit }}", is: ["yes"] }
-                    - { text: "{{ outputs.rebuilt.newer }}", is: ["no"] }
+                when: log_was_rebuilt
+                advised: { all: [log_was_rebuilt, { text: "{{ outputs.rebuilt.newer }}", is: ["no"] }] }
               - choice: restore
                 shown: restore a backup instead
                 means: gives this log up; loses every change since the backup
@@ -859,12 +924,11 @@ phases:
       - id: set-lost-aside
         title: Rename the old logs
         why: The recovered log takes their place on every host. The old logs are kept, and come back if you abort.
-        expect: >-
-          An empty directory on every host. Each old log is kept under a new name.
+        expect: An empty directory on every host. Each old log is kept under a new name.
         by_hand: |-
           sudo mv {{ host.log_dir }} {{ host.log_dir }}.lost && sudo -u {{ cluster.scheduler_user }} mkdir {{ host.log_dir }}
         on: schedulers
-        when: { text: "{{ inputs.survivor }}", is: [copy] }
+        when: writes_recovered_log
         decision:
           headline: Write the recovered log to every host
           means: "The old logs are renamed and kept. The new one loses {{ outputs.rebuilt.loses }}. {{ outputs.rebuilt.kills_text }}."
@@ -875,17 +939,13 @@ phases:
         undo: inverse
         guard:
           - process: { absent_everywhere: { service: scheduler, group: schedulers } }
-          - flags:
-              file:
-                file: "{{ host.flags_file }}"
-                service: scheduler
-                where_given: { cluster_name: "{{ cluster.name }}", native_log_file_path: "{{ host.log_dir }}" }
-          - replica: { path: "{{ host.log_dir }}", unlocked: true, unchanged: "{{ outputs.stopped.state }}" }
+          - flags: { file: { where_given: { cluster_name: "{{ cluster.name }}", native_log_file_path: "{{ host.log_dir }}" } } }
+          - replica: { unlocked: true, unchanged: "{{ outputs.stopped.state }}" }
         do:
           - files: { move_aside: { path: "{{ host.log_dir }}" } }
         gates:
           # Puppet or Chef may initialize a blank log there at once.
-          - replica: { path: "{{ host.log_dir }}", blank: true }
+          - replica: { blank: true }
             say: no old data is left in the log's directory
         on_return: >-
           Its scheduler may have started with the host, using a log from before the recovery. Stop it and rename that
@@ -898,7 +958,7 @@ phases:
         expect: The same files on every host, each compared by its SHA-256.
         by_hand: See the commands (h) of “Recover the log, or restore a backup?”.
         on: schedulers
-        when: { text: "{{ inputs.survivor }}", is: [copy] }
+        when: writes_recovered_log
         danger: changes
         confirm: key
         with: set-lost-aside
@@ -906,11 +966,11 @@ phases:
         timeout: 30min
         undo: { unneeded: "restoring the old logs moves the new one away" }
         do:
-          - initialize_log: { path: "{{ host.log_dir }}", with: none, user: "{{ cluster.scheduler_user }}", log: rebuilt }
+          - initialize_log: { with: none, log: rebuilt }
         gates:
-          - replica: { path: "{{ host.log_dir }}", status: VOTING, sound: true, unlocked: true }
+          - replica: { status: VOTING, sound: true, unlocked: true }
             say: the new log is complete, and its lock is free
-          - replica: { path: "{{ host.log_dir }}", begins: "{{ outputs.rebuilt.begin }}" }
+          - replica: { begins: "{{ outputs.rebuilt.begin }}" }
             say: it begins beyond the end of every old replica
             when: { not: { text: "{{ outputs.rebuilt.begin }}", is: [none] } }
 
@@ -920,31 +980,27 @@ phases:
         expect: The same positions and the same snapshot on every host.
         by_hand: "firstlight log inspect DIRECTORY…   # copies of all log directories"
         on: schedulers
-        when: { text: "{{ inputs.survivor }}", is: [copy, copied] }
+        when: checks_copies
         danger: reads
-        confirm: none
         timeout: 300s
         do:
-          - replica: { path: "{{ host.log_dir }}" }
+          - replica: {}
             register: copies
 
       - id: judge-copies
         title: Diagnose the copies
-        why: >-
-          The schedulers start with these logs next. Two blank replicas would overrule the good one without a message.
+        why: The schedulers start with these logs next. Two blank replicas would overrule the good one without a message.
         expect: >-
           The log is healthy on every replica. The session then ends, and its cleanup starts the schedulers. Older
           messages in the schedulers' logs do not count here.
         by_hand: Compare what you read in the directories.
-        when: { text: "{{ inputs.survivor }}", is: [copy, copied] }
+        when: checks_copies
         danger: reads
-        confirm: none
         do:
           - verdict:
               replicas: copies
               running: before
               brought_back: final
-              quorum: "{{ cluster.quorum }}"
               flapping: "no"
               messages: "no"
               damaged: "no"
@@ -957,18 +1013,14 @@ phases:
         expect: The session ends, and its cleanup starts the schedulers.
         by_hand: There is nothing to do.
         on: schedulers
-        when:
-          all:
-            - { text: "{{ inputs.survivor }}", is: [copy, copied] }
-            - { text: "{{ outputs.copied.decision }}", is: [healthy, not_the_log] }
+        when: { all: [checks_copies, copies_are_good] }
         danger: reads
-        confirm: none
         settles: [set-lost-aside]
         gates:
-          - replica: { path: "{{ host.log_dir }}", unlocked: true }
+          - replica: { unlocked: true }
             say: the log's lock is free
         ends:
-          when: { text: "{{ outputs.copied.decision }}", is: [healthy, not_the_log] }
+          when: copies_are_good
           outcome: >-
             the log was recovered from {{ outputs.rebuilt.from }}; no backup was restored. Lost: {{ outputs.rebuilt.loses }}
 
@@ -981,10 +1033,7 @@ phases:
           If you go on, this session ends, and its cleanup starts the schedulers. It is better to write the log to the
           last host too. To do that, go back (b) to “Recover the log, or restore a backup?”.
         by_hand: Compare the directories with that of {{ outputs.final.host }}.
-        when:
-          all:
-            - { text: "{{ inputs.survivor }}", is: [copy, copied] }
-            - { text: "{{ outputs.copied.decision }}", is: [one_replica] }
+        when: { all: [checks_copies, one_copy_is_bad] }
         danger: reads
         checklist:
           - id: quorum-suffices
@@ -992,7 +1041,7 @@ phases:
         confirm: key
         settles: [set-lost-aside]
         ends:
-          when: { text: "{{ outputs.copied.decision }}", is: [one_replica] }
+          when: one_copy_is_bad
           outcome: >-
             the log was recovered on a quorum of hosts; no backup was restored. Lost: {{ outputs.rebuilt.loses }}
 
@@ -1009,7 +1058,7 @@ phases:
           yet. If you go on, you restore a backup next, and all logs that are there now are renamed and kept.
         by_hand: Compare the directories with that of {{ outputs.final.host }}.
         on: schedulers
-        when: { text: "{{ inputs.survivor }}", is: [copy, copied] }
+        when: checks_copies
         danger: reads
         checklist:
           - id: copies-given-up
@@ -1017,7 +1066,7 @@ phases:
         confirm: key
         do:
           # Only a log that was checked may be renamed.
-          - replica: { path: "{{ host.log_dir }}" }
+          - replica: {}
             register: stopped
 
       - id: copy-survivor
@@ -1028,10 +1077,7 @@ phases:
           To recover the log, go back (b) to “Recover the log, or restore a backup?”. If you go on, the old logs are renamed with the
           others and kept, and every change since the backup is lost.
         by_hand: Decide, and write down why.
-        when:
-          all:
-            - { text: "{{ inputs.keep_log }}", is: ["no"] }
-            - { text: "{{ outputs.final.decision }}", is: [survivor] }
+        when: can_recover_log
         decision:
           headline: The log can still be recovered. Give it up?
           warns: true
@@ -1073,10 +1119,7 @@ phases:
           # To undo it:
           # iptables -D INPUT -p tcp --dport PORT -j by-hand; iptables -F by-hand; iptables -X by-hand
         on: schedulers
-        when:
-          all:
-            - { text: "{{ inputs.block_traffic }}", is: ["yes"] }
-            - { not: { text: "{{ cluster.firewall }}", is: [none] } }
+        when: blocks_traffic
         danger: changes
         confirm: key
         with: stop-schedulers
@@ -1084,9 +1127,9 @@ phases:
         may_skip: true
         undo: inverse
         do:
-          - firewall: { block: { port: "{{ host.http_at }}", peers_var: http_at } }
+          - firewall: { block: {} }
         gates:
-          - firewall: { blocked: { port: "{{ host.http_at }}" } }
+          - firewall: { blocked: {} }
             say: the firewall rules are active
 
       - id: set-flags
@@ -1115,34 +1158,23 @@ phases:
         undo: inverse
         guard:
           - process: { absent_everywhere: { service: scheduler, group: schedulers } }
-          - flags:
-              file:
-                file: "{{ host.flags_file }}"
-                service: scheduler
-                where_given: { cluster_name: "{{ cluster.name }}" }
+          - flags: { file: { where_given: { cluster_name: "{{ cluster.name }}" } } }
           - port: { no_master_at: "{{ cluster.prepared_master_address }}" }
         do:
           - flags:
               edit:
                 file: "{{ host.flags_file }}"
-                service: scheduler
                 log: "{{ host.log_file }}"
                 url: "{{ host.api_url }}"
                 version: "{{ cluster.version }}"
-                set:
-                  mesos_master_address: "{{ cluster.prepared_master_address }}"
-                  max_registration_delay: 360mins
+                set: { mesos_master_address: "{{ cluster.prepared_master_address }}", max_registration_delay: 360mins }
                 where_known: { reconciliation_initial_delay: 365days }
                 unset: [gc_executor_path]
         gates:
           - flags:
               file:
-                file: "{{ host.flags_file }}"
-                service: scheduler
                 version: "{{ cluster.version }}"
-                has:
-                  mesos_master_address: "{{ cluster.prepared_master_address }}"
-                  max_registration_delay: 360mins
+                has: { mesos_master_address: "{{ cluster.prepared_master_address }}", max_registration_delay: 360mins }
                 where_known: { reconciliation_initial_delay: 365days }
                 has_not: [gc_executor_path]
             say: the flags file isolates the scheduler from Mesos
@@ -1160,7 +1192,7 @@ phases:
         by_hand: |-
           sudo mv {{ host.log_dir }} {{ host.log_dir }}.aside && sudo -u {{ cluster.scheduler_user }} mkdir {{ host.log_dir }}
         on: schedulers
-        when: { text: "{{ inputs.keep_log }}", is: ["no"] }
+        when: replaces_log
         decision:
           headline: Reinitialize the replicated log on every host
           means: The old logs are renamed and kept.
@@ -1172,12 +1204,8 @@ phases:
         undo: inverse
         guard:
           - process: { absent_everywhere: { service: scheduler, group: schedulers } }
-          - flags:
-              file:
-                file: "{{ host.flags_file }}"
-                service: scheduler
-                where_given: { cluster_name: "{{ cluster.name }}", native_log_file_path: "{{ host.log_dir }}" }
-          - replica: { path: "{{ host.log_dir }}", unlocked: true, unchanged: "{{ outputs.stopped.state }}" }
+          - flags: { file: { where_given: { cluster_name: "{{ cluster.name }}", native_log_file_path: "{{ host.log_dir }}" } } }
+          - replica: { unlocked: true, unchanged: "{{ outputs.stopped.state }}" }
         do:
           - files: { move_aside: { path: "{{ host.log_dir }}" } }
             register: aside
@@ -1185,7 +1213,7 @@ phases:
           - files: { exists: { path: "{{ outputs.aside.to }}" } }
             say: the old log is kept
           # Puppet or Chef may initialize a blank log there at once.
-          - replica: { path: "{{ host.log_dir }}", blank: true }
+          - replica: { blank: true }
             say: no old data is left in the log's directory
         on_return: >-
           Its scheduler may have started with the host, using a log from before the restore. Stop it and rename that
@@ -1205,9 +1233,8 @@ phases:
           # Take the highest position, and add 1,001. If one file has no such line, add
           # a million more.
           grep -h -e 'attempting to write' -e 'received write request' LOG…
-        when: { text: "{{ inputs.keep_log }}", is: ["no"] }
+        when: replaces_log
         danger: reads
-        confirm: none
         do:
           - log_begin: { replicas: stopped, aside: aside, quorum: quorum, logs: logs }
             register: begin
@@ -1248,7 +1275,7 @@ phases:
           # a position, always use this, with --begin POSITION:
           # sudo firstlight log init {{ host.log_dir }} --user {{ cluster.scheduler_user }}
         on: schedulers
-        when: { text: "{{ inputs.keep_log }}", is: ["no"] }
+        when: replaces_log
         danger: changes
         confirm: key
         with: move-aside
@@ -1256,28 +1283,21 @@ phases:
         guard:
           - process: { absent_everywhere: { service: scheduler, group: schedulers } }
           # The action checks its status: another program may have initialized the log correctly in the meantime.
-          - replica: { path: "{{ host.log_dir }}", unlocked: true }
+          - replica: { unlocked: true }
         in_doubt:
-          happened: { replica: { path: "{{ host.log_dir }}", status: VOTING, blank: true, begins: "{{ outputs.begin.at }}" } }
-          did_not: { replica: { path: "{{ host.log_dir }}", status: EMPTY } }
+          happened: { replica: { status: VOTING, blank: true, begins: "{{ outputs.begin.at }}" } }
+          did_not: { replica: { status: EMPTY } }
         do:
-          - initialize_log:
-              path: "{{ host.log_dir }}"
-              with: "{{ host.mesos_log }}"
-              user: "{{ cluster.scheduler_user }}"
-            when: { text: "{{ outputs.begin.at }}", is: [none] }
-          - initialize_log:
-              path: "{{ host.log_dir }}"
-              with: none
-              user: "{{ cluster.scheduler_user }}"
-              begin: "{{ outputs.begin.at }}"
-            when: { not: { text: "{{ outputs.begin.at }}", is: [none] } }
+          - initialize_log: { with: "{{ host.mesos_log }}" }
+            when: log_begins_at_start
+          - initialize_log: { with: none, begin: "{{ outputs.begin.at }}" }
+            when: { not: log_begins_at_start }
         gates:
-          - replica: { path: "{{ host.log_dir }}", status: VOTING, blank: true, sound: true, owner: "{{ cluster.scheduler_user }}" }
+          - replica: { status: VOTING, blank: true, sound: true, owner: "{{ cluster.scheduler_user }}" }
             say: the replica votes, is blank and has the right owner
-          - replica: { path: "{{ host.log_dir }}", begins: "{{ outputs.begin.at }}" }
+          - replica: { begins: "{{ outputs.begin.at }}" }
             say: it begins beyond the end of every old replica
-            when: { not: { text: "{{ outputs.begin.at }}", is: [none] } }
+            when: { not: log_begins_at_start }
 
       - id: let-go
         title: Unblock the schedulers
@@ -1289,7 +1309,7 @@ phases:
           {{ service.scheduler.release }}
           sudo rm {{ host.log_dir }}.held
         on: schedulers
-        when: { text: "{{ inputs.keep_log }}", is: ["no"] }
+        when: replaces_log
         danger: changes
         confirm: key
         with: move-aside
@@ -1297,11 +1317,11 @@ phases:
         settles: [hold]
         undo: { unneeded: "the next step starts the schedulers" }
         guard:
-          - replica: { path: "{{ host.log_dir }}", status: VOTING, blank: true }
+          - replica: { status: VOTING, blank: true }
         do:
-          - service: { release: { service: scheduler, beside: "{{ host.log_dir }}" } }
+          - service: { release: {} }
         gates:
-          - service: { free: { service: scheduler, beside: "{{ host.log_dir }}" } }
+          - service: { free: {} }
             say: its start is not blocked
 
       - id: start-initialized
@@ -1322,11 +1342,9 @@ phases:
         holds_until: commit
         undo: { unneeded: "the cleanup stops the schedulers before it restores the flags" }
         guard:
-          - service: { free: { service: scheduler, beside: "{{ host.log_dir }}" } }
+          - service: { free: {} }
           - flags:
               file:
-                file: "{{ host.flags_file }}"
-                service: scheduler
                 version: "{{ cluster.version }}"
                 has: { mesos_master_address: "{{ cluster.prepared_master_address }}", max_registration_delay: 360mins }
                 where_known: { reconciliation_initial_delay: 365days }
@@ -1337,9 +1355,7 @@ phases:
         gates:
           - flags:
               running:
-                service: scheduler
                 log: "{{ host.log_file }}"
-                url: "{{ host.api_url }}"
                 version: "{{ cluster.version }}"
                 has: { mesos_master_address: "{{ cluster.prepared_master_address }}", max_registration_delay: 360mins }
                 where_known: { reconciliation_initial_delay: 365days }
@@ -1350,13 +1366,12 @@ phases:
           - process: { present: scheduler }
             say: the scheduler runs
           - vars:
-              url: "{{ host.api_url }}"
               has: { framework_registered: "0" }
               any: { scheduler_lifecycle_STORAGE_PREPARED: "1", scheduler_lifecycle_LEADER_AWAITING_REGISTRATION: "1" }
             say: it is up, and not registered
             every: 250ms
             within: 120s
-          - master: { url: "{{ cluster.master_url }}", among: schedulers, url_var: api_url, registered: false }
+          - master: { registered: false }
             say: no scheduler is registered with the master
             within: 120s
 
@@ -1375,10 +1390,7 @@ phases:
           # From a machine outside. If it is not refused, set the rules again.
           curl -sv http://{{ host.outside_at }}/vars
         on: schedulers
-        when:
-          all:
-            - { text: "{{ inputs.block_traffic }}", is: ["yes"] }
-            - { not: { text: "{{ cluster.firewall }}", is: [none] } }
+        when: blocks_traffic
         danger: changes
         confirm: key
         with: move-aside
@@ -1387,26 +1399,21 @@ phases:
         holds_until: commit
         undo: inverse
         do:
-          - firewall: { block: { port: "{{ host.http_at }}", peers_var: http_at } }
+          - firewall: { block: {} }
         gates:
-          - firewall: { blocked: { port: "{{ host.http_at }}" } }
+          - firewall: { blocked: {} }
             say: the firewall rules are active
           - port: { open_from: { at: "{{ host.http_at }}", from: local } }
             say: you get through
             within: 120s
-          - port:
-              shut_from:
-                at: "{{ host.outside_at }}"
-                from: "{{ cluster.outside }}"
-                open: "{{ host.http_at }}"
+          - port: { shut_from: { at: "{{ host.outside_at }}", from: "{{ cluster.outside }}", open: "{{ host.http_at }}" } }
             say: machines outside are refused
             when: { not: { text: "{{ cluster.outside }}", is: [none] } }
             within: 120s
 
       - id: leader
         title: Find the leader
-        why: >-
-          A staged backup is in the memory of one scheduler. Each of them accepts it, but only the leader can commit it.
+        why: A staged backup is in the memory of one scheduler. Each of them accepts it, but only the leader can commit it.
         expect: >-
           The metrics, the logs and ZooKeeper's election nodes name the same host. A leader that is isolated from Mesos
           is not advertised, so aurora_admin get_scheduler finds nobody. That is normal here.
@@ -1414,26 +1421,16 @@ phases:
           # On each scheduler. The leader shows 1.
           curl -s http://HOST:PORT/vars | grep scheduler_lifecycle_LEADER_AWAITING_REGISTRATION
         danger: reads
-        confirm: none
         holds_until: commit
         gates:
-          - leader:
-              among: schedulers
-              url_var: api_url
-              log_var: log_file
-              connect: "{{ cluster.zookeeper }}"
-              path: "{{ cluster.serverset_path }}"
-              prepared: true
+          - leader: { prepared: true }
             register: leader
             say: one scheduler leads
             within: 180s
             every: 500ms
-          - log_group:
-              connect: "{{ cluster.zookeeper }}"
-              path: "{{ cluster.log_group_path }}"
-              among: schedulers
+          - log_group: { among: schedulers }
             say: no unknown replica votes
-            when: { not: { text: "{{ cluster.zookeeper }}", is: [none] } }
+            when: has_zookeeper
             within: 60s
 
       - id: leader-ready
@@ -1446,15 +1443,14 @@ phases:
           aurora_admin scheduler_print_recovery_tasks --bypass-leader-redirect {{ cluster.name }}
         on: { host: "{{ outputs.leader.name }}" }
         danger: reads
-        confirm: none
         gates:
-          - aurora: { ready: { url: "{{ host.api_url }}", cluster: "{{ cluster.name }}" } }
+          - aurora: { ready: {} }
             say: its storage answers
             every: 250ms
             within: 120s
-          - vars: { url: "{{ host.api_url }}", has: { framework_registered: "0" } }
+          - vars: { has: { framework_registered: "0" } }
             say: it is not registered with the master
-          - aurora: { staged: { url: "{{ host.api_url }}", cluster: "{{ cluster.name }}", tasks: none } }
+          - aurora: { staged: { tasks: none } }
             say: no backup is staged
 
       - id: list-backups
@@ -1466,10 +1462,9 @@ phases:
         by_hand: ls -l {{ host.backup_dir }}
         on: schedulers
         danger: reads
-        confirm: none
         timeout: 120s
         do:
-          - backups: { dir: "{{ host.backup_dir }}", master: "{{ cluster.master_url }}" }
+          - backups: {}
             register: found
 
       - id: replay
@@ -1494,7 +1489,7 @@ phases:
             table: adoptable
             optional: true
         do:
-          - replayed_backup: { backups: found, replicas: stopped, master: "{{ cluster.master_url }}", adopt: "{{ inputs.adopt_jobs }}" }
+          - replayed_backup: { backups: found, replicas: stopped, adopt: "{{ inputs.adopt_jobs }}" }
             register: replayed
         again_from: choose-backup
         holds_until: choose-backup
@@ -1552,17 +1547,12 @@ phases:
           The tasks that are killed, restarted and kept, by role and job, with owners. Lists that you can send around
           are kept next to the journal. If the master cannot say what runs, the restore goes on without a prediction. If
           it has removed the backup's framework, the backup is refused.
-        by_hand: >-
-          firstlight backup impact {{ inputs.backup.path }} --cluster {{ cluster.name }}
+        by_hand: firstlight backup impact {{ inputs.backup.path }} --cluster {{ cluster.name }}
         on: { host: "{{ inputs.backup.host }}" }
         danger: reads
-        confirm: none
         timeout: 300s
         do:
-          - impact:
-              backup: "{{ inputs.backup.path }}"
-              sha256: "{{ inputs.backup.sha256 }}"
-              master: "{{ cluster.master_url }}"
+          - impact: { backup: "{{ inputs.backup.path }}", sha256: "{{ inputs.backup.sha256 }}" }
             register: impact
 
       - id: old-backup
@@ -1577,8 +1567,7 @@ phases:
         when: { text: "{{ outputs.chosen.stale }}", is: ["yes"] }
         decision:
           headline: This backup is {{ outputs.chosen.age }} old, past your limit of {{ inputs.max_backup_age }}
-          means: >-
-            Every task that was started since then is killed. To choose another backup, go back (b). The newest is on top.
+          means: Every task that was started since then is killed. To choose another backup, go back (b). The newest is on top.
         danger: reads
         checklist:
           - id: owners-told
@@ -1608,10 +1597,7 @@ phases:
                 sha256: "{{ inputs.backup.sha256 }}"
             when: { not: { text: "{{ inputs.backup.host }}", is: ["{{ outputs.leader.name }}"] } }
         gates:
-          - files:
-              same:
-                path: "{{ host.backup_dir }}/{{ inputs.backup.name }}"
-                sha256: "{{ inputs.backup.sha256 }}"
+          - files: { same: { path: "{{ host.backup_dir }}/{{ inputs.backup.name }}", sha256: "{{ inputs.backup.sha256 }}" } }
             say: the leader has the same file
 
       - id: stage
@@ -1620,8 +1606,7 @@ phases:
         expect: >-
           {{ outputs.chosen.tasks }} tasks are staged, as many as the file has. The log does not change. If the
           scheduler stops, the staged backup is lost.
-        by_hand: >-
-          aurora_admin scheduler_stage_recovery --bypass-leader-redirect {{ cluster.name }} {{ inputs.backup.name }}
+        by_hand: aurora_admin scheduler_stage_recovery --bypass-leader-redirect {{ cluster.name }} {{ inputs.backup.name }}
         on: { host: "{{ outputs.leader.name }}" }
         danger: changes
         confirm: key
@@ -1631,27 +1616,17 @@ phases:
         holds_until: modify
         undo: inverse
         guard:
-          - leader:
-              among: schedulers
-              url_var: api_url
-              log_var: log_file
-              connect: "{{ cluster.zookeeper }}"
-              path: "{{ cluster.serverset_path }}"
-              prepared: true
-              is: "{{ host.name }}"
-          - files:
-              same:
-                path: "{{ host.backup_dir }}/{{ inputs.backup.name }}"
-                sha256: "{{ inputs.backup.sha256 }}"
+          - leader: { prepared: true, is: "{{ host.name }}" }
+          - files: { same: { path: "{{ host.backup_dir }}/{{ inputs.backup.name }}", sha256: "{{ inputs.backup.sha256 }}" } }
         in_doubt:
           happened:
-            aurora: { staged: { url: "{{ host.api_url }}", cluster: "{{ cluster.name }}", tasks: "{{ outputs.chosen.tasks }}" } }
+            aurora: { staged: { tasks: "{{ outputs.chosen.tasks }}" } }
           did_not:
-            aurora: { staged: { url: "{{ host.api_url }}", cluster: "{{ cluster.name }}", tasks: none } }
+            aurora: { staged: { tasks: none } }
         do:
-          - aurora: { stage: { url: "{{ host.api_url }}", cluster: "{{ cluster.name }}", backup: "{{ inputs.backup.name }}" } }
+          - aurora: { stage: { backup: "{{ inputs.backup.name }}" } }
         gates:
-          - aurora: { staged: { url: "{{ host.api_url }}", cluster: "{{ cluster.name }}", tasks: "{{ outputs.chosen.tasks }}" } }
+          - aurora: { staged: { tasks: "{{ outputs.chosen.tasks }}" } }
             say: as many tasks are staged as the file has
 
       - id: inspect
@@ -1661,9 +1636,8 @@ phases:
         by_hand: aurora_admin scheduler_print_recovery_tasks --bypass-leader-redirect {{ cluster.name }}
         on: { host: "{{ outputs.leader.name }}" }
         danger: reads
-        confirm: none
         do:
-          - aurora: { staged: { url: "{{ host.api_url }}", cluster: "{{ cluster.name }}" } }
+          - aurora: { staged: {} }
             register: looked
 
       - id: modify
@@ -1694,26 +1668,14 @@ phases:
             table: table
             optional: true
         guard:
-          - leader:
-              among: schedulers
-              url_var: api_url
-              log_var: log_file
-              connect: "{{ cluster.zookeeper }}"
-              path: "{{ cluster.serverset_path }}"
-              prepared: true
-              is: "{{ host.name }}"
+          - leader: { prepared: true, is: "{{ host.name }}" }
         do:
-          - aurora: { delete_staged: { url: "{{ host.api_url }}", cluster: "{{ cluster.name }}", tasks: "{{ inputs.delete_tasks }}" } }
+          - aurora: { delete_staged: { tasks: "{{ inputs.delete_tasks }}" } }
             when: { not: { text: "{{ inputs.delete_tasks }}", is: [""] } }
-          - aurora: { staged: { url: "{{ host.api_url }}", cluster: "{{ cluster.name }}" } }
+          - aurora: { staged: {} }
             register: staged
         gates:
-          - aurora:
-              staged:
-                url: "{{ host.api_url }}"
-                cluster: "{{ cluster.name }}"
-                tasks: "{{ outputs.staged.tasks }}"
-                digest: "{{ outputs.staged.digest }}"
+          - aurora: { staged: { tasks: "{{ outputs.staged.tasks }}", digest: "{{ outputs.staged.digest }}" } }
             say: the staged tasks are the ones to commit
 
       - id: doomed
@@ -1728,18 +1690,16 @@ phases:
           aurora_admin scheduler_print_recovery_tasks --bypass-leader-redirect {{ cluster.name }}
         on: { host: "{{ outputs.leader.name }}" }
         danger: reads
-        confirm: none
         timeout: 300s
         do:
           - impact:
               backup: "{{ host.backup_dir }}/{{ inputs.backup.name }}"
               sha256: "{{ inputs.backup.sha256 }}"
-              master: "{{ cluster.master_url }}"
               staged: "{{ host.api_url }}"
               cluster: "{{ cluster.name }}"
             register: doomed
           # A log that was kept may have the backup's snapshot already. After the commit only a later one counts.
-          - replica: { path: "{{ host.log_dir }}" }
+          - replica: {}
             register: uncommitted
 
       - id: commit
@@ -1774,62 +1734,34 @@ phases:
         settles: [set-lost-aside, move-aside, stage]
         outcome: restored from {{ inputs.backup.name }}
         guard:
-          - leader:
-              among: schedulers
-              url_var: api_url
-              log_var: log_file
-              connect: "{{ cluster.zookeeper }}"
-              path: "{{ cluster.serverset_path }}"
-              prepared: true
-              is: "{{ host.name }}"
-          - aurora: { ready: { url: "{{ host.api_url }}", cluster: "{{ cluster.name }}" } }
-          - master: { url: "{{ cluster.master_url }}", among: schedulers, url_var: api_url, registered: false }
+          - leader: { prepared: true, is: "{{ host.name }}" }
+          - aurora: { ready: {} }
+          - master: { registered: false }
           - impact:
               backup: "{{ host.backup_dir }}/{{ inputs.backup.name }}"
               sha256: "{{ inputs.backup.sha256 }}"
-              master: "{{ cluster.master_url }}"
               staged: "{{ host.api_url }}"
               cluster: "{{ cluster.name }}"
               kills_at_most: "{{ outputs.doomed.kills }}"
-          - aurora:
-              staged:
-                url: "{{ host.api_url }}"
-                cluster: "{{ cluster.name }}"
-                tasks: "{{ outputs.staged.tasks }}"
-                digest: "{{ outputs.staged.digest }}"
+          - aurora: { staged: { tasks: "{{ outputs.staged.tasks }}", digest: "{{ outputs.staged.digest }}" } }
         in_doubt:
           happened:
             aurora:
               committed:
-                url: "{{ host.api_url }}"
-                cluster: "{{ cluster.name }}"
                 digest: "{{ outputs.staged.digest }}"
                 snapshot: "{{ outputs.chosen.timestamp_ms }}"
                 after: "{{ outputs.uncommitted.last }}"
-                among: schedulers
-                path_var: log_dir
-                quorum: "{{ cluster.quorum }}"
         do:
-          - aurora:
-              commit:
-                url: "{{ host.api_url }}"
-                cluster: "{{ cluster.name }}"
-                tasks: "{{ outputs.staged.tasks }}"
-                digest: "{{ outputs.staged.digest }}"
+          - aurora: { commit: { tasks: "{{ outputs.staged.tasks }}", digest: "{{ outputs.staged.digest }}" } }
         gates:
-          - replica: { path: "{{ host.log_dir }}", snapshot: "{{ outputs.chosen.timestamp_ms }}" }
+          - replica: { snapshot: "{{ outputs.chosen.timestamp_ms }}" }
             say: the log has the backup's snapshot
             within: 120s
           - aurora:
               committed:
-                url: "{{ host.api_url }}"
-                cluster: "{{ cluster.name }}"
                 digest: "{{ outputs.staged.digest }}"
                 snapshot: "{{ outputs.chosen.timestamp_ms }}"
                 after: "{{ outputs.uncommitted.last }}"
-                among: schedulers
-                path_var: log_dir
-                quorum: "{{ cluster.quorum }}"
             say: a quorum of replicas has it, written after the commit
             within: 120s
 
@@ -1852,11 +1784,9 @@ phases:
         holds_until: verify-tasks
         undo: { unneeded: "the cleanup stops the schedulers before it restores the flags" }
         guard:
-          - service: { free: { service: scheduler, beside: "{{ host.log_dir }}" } }
+          - service: { free: {} }
           - flags:
               file:
-                file: "{{ host.flags_file }}"
-                service: scheduler
                 version: "{{ cluster.version }}"
                 has: { mesos_master_address: "{{ cluster.prepared_master_address }}", max_registration_delay: 360mins }
                 where_known: { reconciliation_initial_delay: 365days }
@@ -1882,16 +1812,9 @@ phases:
           # On each scheduler. The leader shows 1.
           curl -s http://HOST:PORT/vars | grep scheduler_lifecycle_LEADER_AWAITING_REGISTRATION
         danger: reads
-        confirm: none
         holds_until: verify-tasks
         gates:
-          - leader:
-              among: schedulers
-              url_var: api_url
-              log_var: log_file
-              connect: "{{ cluster.zookeeper }}"
-              path: "{{ cluster.serverset_path }}"
-              prepared: true
+          - leader: { prepared: true }
             register: committed
             say: one scheduler leads
             within: 180s
@@ -1907,13 +1830,12 @@ phases:
         on: { host: "{{ outputs.committed.name }}" }
         outcome: "{{ outputs.doomed.goes_on }}"
         danger: reads
-        confirm: none
         gates:
-          - aurora: { ready: { url: "{{ host.api_url }}", cluster: "{{ cluster.name }}", staged: staged } }
+          - aurora: { ready: { staged: staged } }
             register: restored
             say: the new leader has the staged tasks
             within: 120s
-          - log_lines: { file: "{{ host.log_file }}", snapshot: "{{ outputs.chosen.timestamp_ms }}" }
+          - log_lines: { snapshot: "{{ outputs.chosen.timestamp_ms }}" }
             say: its log file says that it applied the backup's snapshot
 
   - id: cleanup
@@ -1928,7 +1850,7 @@ phases:
         expect: No process and no open port on any host.
         by_hand: "{{ service.scheduler.stop }}"
         on: schedulers
-        when: { text: "{{ session.changed }}", is: ["yes"] }
+        when: has_changed
         danger: changes
         confirm: key
         with: [commit, set-lost-aside, decide-again, bring-back, abandon]
@@ -1959,7 +1881,7 @@ phases:
         by_hand: >-
           Open the list (u). Undo by hand what is STILL CHANGED, newest first, and confirm each change there. What is
           permanent stays.
-        when: { text: "{{ session.changed }}", is: ["yes"] }
+        when: has_changed
         danger: changes
         confirm: key
         with: [commit, set-lost-aside, decide-again, bring-back, abandon]
@@ -1980,20 +1902,15 @@ phases:
           # Compare it with the copy that you made, or with this one:
           diff {{ host.flags_file }}.firstlight-* {{ host.flags_file }}
         on: schedulers
-        when: { text: "{{ session.changed }}", is: ["yes"] }
+        when: has_changed
         danger: reads
-        confirm: none
         holds_until: start-normal
         gates:
-          - flags:
-              file:
-                file: "{{ host.flags_file }}"
-                service: scheduler
-                has: { mesos_master_address: "{{ cluster.mesos_master_address }}" }
+          - flags: { file: { has: { mesos_master_address: "{{ cluster.mesos_master_address }}" } } }
             say: the master address is the real one
-          - firewall: { open: { port: "{{ host.http_at }}" } }
+          - firewall: { open: {} }
             say: no firewall rule of this session is left
-            when: { not: { text: "{{ cluster.firewall }}", is: [none] } }
+            when: has_firewall
 
       - id: logs-at-rest
         title: Check the logs before the start
@@ -2003,12 +1920,11 @@ phases:
         expect: One line for each replica, as before.
         by_hand: "firstlight log inspect DIRECTORY…   # copies of all log directories"
         on: schedulers
-        when: { text: "{{ session.changed }}", is: ["yes"] }
+        when: has_changed
         danger: reads
-        confirm: none
         timeout: 300s
         do:
-          - replica: { path: "{{ host.log_dir }}" }
+          - replica: {}
             register: last
 
       - id: log-is-meant
@@ -2018,15 +1934,13 @@ phases:
           restored or the recovered one.
         expect: A quorum has it. If not, Firstlight starts nothing, and the next step says what it found.
         by_hand: Compare what you read in the directories.
-        when: { text: "{{ session.changed }}", is: ["yes"] }
+        when: has_changed
         danger: reads
-        confirm: none
         do:
           - verdict:
               replicas: last
               running: before
               brought_back: final
-              quorum: "{{ cluster.quorum }}"
               flapping: "no"
               messages: "no"
               damaged: "no"
@@ -2043,22 +1957,19 @@ phases:
           # Only if firstlight log inspect says that a start loses something:
           sudo mv {{ host.log_dir }} {{ host.log_dir }}.damaged && sudo -u {{ cluster.scheduler_user }} mkdir {{ host.log_dir }}
         on: schedulers
-        when:
-          all:
-            - { text: "{{ session.changed }}", is: ["yes"] }
-            - { text: "{{ outputs.meant.decision }}", is: [one_replica] }
+        when: { all: [has_changed, { text: "{{ outputs.meant.decision }}", is: [one_replica] }] }
         danger: changes
         confirm: key
         with: [commit, set-lost-aside, decide-again, bring-back, abandon]
         undo: { unneeded: "a scheduler that starts with the old log would delete part of it" }
         guard:
           - process: { absent_everywhere: { service: scheduler, group: schedulers } }
-          - replica: { path: "{{ host.log_dir }}", unlocked: true, unchanged: "{{ outputs.last.state }}" }
+          - replica: { unlocked: true, unchanged: "{{ outputs.last.state }}" }
         do:
           - files: { move_aside: { path: "{{ host.log_dir }}" } }
             when: { text: "{{ outputs.last.start_loses }}", is: ["yes"] }
         gates:
-          - replica: { path: "{{ host.log_dir }}", unlocked: true }
+          - replica: { unlocked: true }
             register: last
             say: no start can damage the old log
 
@@ -2071,10 +1982,7 @@ phases:
         by_hand: |-
           sudo mv {{ host.log_dir }} {{ host.log_dir }}.contrary && sudo -u {{ cluster.scheduler_user }} mkdir {{ host.log_dir }}
         on: { host: "{{ outputs.meant.host }}" }
-        when:
-          all:
-            - { text: "{{ session.changed }}", is: ["yes"] }
-            - { text: "{{ outputs.meant.contrary }}", is: [one] }
+        when: { all: [has_changed, { text: "{{ outputs.meant.contrary }}", is: [one] }] }
         decision:
           headline: The log on {{ outputs.meant.host }} conflicts with the others
           means: "{{ outputs.meant.reason }}. It is renamed and kept. Its scheduler then copies from the others."
@@ -2084,11 +1992,11 @@ phases:
         undo: { unneeded: "the old log could replace the state of the others" }
         guard:
           - process: { absent_everywhere: { service: scheduler, group: schedulers } }
-          - replica: { path: "{{ host.log_dir }}", unlocked: true, unchanged: "{{ outputs.last.state }}" }
+          - replica: { unlocked: true, unchanged: "{{ outputs.last.state }}" }
         do:
           - files: { move_aside: { path: "{{ host.log_dir }}" } }
         gates:
-          - replica: { path: "{{ host.log_dir }}", status: EMPTY }
+          - replica: { status: EMPTY }
             register: last
             say: the directory is empty
 
@@ -2102,13 +2010,7 @@ phases:
           meanwhile. If you start the schedulers anyway, they may delete data that could have been saved, or register as a new
           framework and orphan every task.
         by_hand: Decide, and write down why.
-        when:
-          all:
-            - { text: "{{ session.changed }}", is: ["yes"] }
-            - { not: { text: "{{ inputs.survivor }}", is: [stop here] } }
-            - any:
-                - { not: { text: "{{ outputs.meant.decision }}", is: [healthy, not_the_log, one_replica] } }
-                - { text: "{{ outputs.meant.contrary }}", is: [several] }
+        when: { all: [has_changed, { not: { text: "{{ inputs.survivor }}", is: [stop here] } }, start_is_unsafe] }
         decision:
           headline: "{{ cluster.name }} IS DOWN: {{ outputs.meant.headline }}"
           warns: true
@@ -2136,13 +2038,7 @@ phases:
           block.
         by_hand: "{{ service.scheduler.hold }}"
         on: schedulers
-        when:
-          all:
-            - { text: "{{ session.changed }}", is: ["yes"] }
-            - { text: "{{ inputs.start_anyway }}", is: [leave them stopped] }
-            - any:
-                - { not: { text: "{{ outputs.meant.decision }}", is: [healthy, not_the_log, one_replica] } }
-                - { text: "{{ outputs.meant.contrary }}", is: [several] }
+        when: { all: [has_changed, { text: "{{ inputs.start_anyway }}", is: [leave them stopped] }, start_is_unsafe] }
         danger: changes
         confirm: key
         with: [leave-stopped, bring-back, abandon]
@@ -2151,17 +2047,15 @@ phases:
         do:
           - service:
               hold:
-                service: scheduler
-                beside: "{{ host.log_dir }}"
                 because: >-
                   Its replicated log is not healthy: {{ outputs.meant.headline }}. If it started, it could orphan every
                   task.
                 stays: true
         gates:
-          - service: { held: { service: scheduler, beside: "{{ host.log_dir }}" } }
+          - service: { held: {} }
             say: a file next to its log says not to start it
         ends:
-          when: { text: "{{ session.changed }}", is: ["yes"] }
+          when: has_changed
           outcome: >-
             {{ cluster.name }} is down. Its schedulers are stopped, and their start is blocked:
             {{ outputs.meant.reason }}
@@ -2174,10 +2068,7 @@ phases:
         expect: A complete copy next to each log directory. An empty log needs none. If the disk is full, free some space.
         by_hand: sudo cp -a {{ host.log_dir }} {{ host.log_dir }}.copy
         on: schedulers
-        when:
-          all:
-            - { text: "{{ session.changed }}", is: ["yes"] }
-            - { text: "{{ inputs.start_anyway }}", is: [start them all the same] }
+        when: { all: [has_changed, starts_anyway] }
         danger: changes
         confirm: key
         with: [leave-stopped, abandon]
@@ -2189,17 +2080,11 @@ phases:
           - process: { absent_everywhere: { service: scheduler, group: schedulers } }
         do:
           - files: { copy_dir: { from: "{{ host.log_dir }}", to: "{{ host.log_dir }}.copy-{{ session.id }}" } }
-            when:
-              any:
-                - { text: "{{ outputs.last.start_loses }}", is: ["yes"] }
-                - { not: { text: "{{ outputs.last.status }}", is: [EMPTY] } }
+            when: log_needs_copy
         gates:
           - files: { exists: { path: "{{ host.log_dir }}.copy-{{ session.id }}" } }
             say: the copy is there
-            when:
-              any:
-                - { text: "{{ outputs.last.start_loses }}", is: ["yes"] }
-                - { not: { text: "{{ outputs.last.status }}", is: [EMPTY] } }
+            when: log_needs_copy
 
       - id: unknown-tasks
         title: Find out which tasks Aurora will kill
@@ -2210,9 +2095,8 @@ phases:
         by_hand: |-
           firstlight log inspect DIRECTORY   # a copy of the log: how many tasks it has
           curl -sL MASTER/state              # how many run; MASTER is one of {{ cluster.master_url }}
-        when: { text: "{{ session.changed }}", is: ["yes"] }
+        when: has_changed
         danger: reads
-        confirm: none
         may_skip: true
         timeout: 300s
         do:
@@ -2226,16 +2110,10 @@ phases:
           reconciliation Aurora KILLS all others. After a restore, these are the tasks that are not in the backup. A
           scheduler that finds no master gives up after a while, but its process stays, with a closed port; so a master
           must lead first. The log must also be the one that was checked.
-        expect: >-
-          One leader registers with its framework id. Aurora kills unknown tasks later; its flags say when.
+        expect: One leader registers with its framework id. Aurora kills unknown tasks later; its flags say when.
         by_hand: "{{ service.scheduler.start }}"
         on: schedulers
-        when:
-          any:
-            - all:
-                - { text: "{{ outputs.meant.decision }}", is: [healthy, not_the_log, one_replica] }
-                - { not: { text: "{{ outputs.meant.contrary }}", is: [several] } }
-            - { text: "{{ inputs.start_anyway }}", is: [start them all the same] }
+        when: { any: [{ all: [quorum_has_state, { not: logs_conflict }] }, starts_anyway] }
         decision:
           headline: Start {{ cluster.name }} normally
           means: "{{ outputs.unknown.when_text }} {{ outputs.unknown.spares }}"
@@ -2251,12 +2129,8 @@ phases:
           Restart its scheduler last, also if it runs already: it may run with the flags that isolate it from the Mesos master.
           {{ service.scheduler.stop }} ; {{ service.scheduler.start }}
         guard:
-          - service: { free: { service: scheduler, beside: "{{ host.log_dir }}" } }
-          - flags:
-              file:
-                file: "{{ host.flags_file }}"
-                service: scheduler
-                has: { mesos_master_address: "{{ cluster.mesos_master_address }}" }
+          - service: { free: {} }
+          - flags: { file: { has: { mesos_master_address: "{{ cluster.mesos_master_address }}" } } }
           - port: { master_at: "{{ cluster.mesos_master_address }}" }
           - log_fits:
               service: scheduler
@@ -2271,17 +2145,12 @@ phases:
           - service: { stop_unwatched: scheduler }
           - service: { start: scheduler }
         gates:
-          - flags:
-              running:
-                service: scheduler
-                log: "{{ host.log_file }}"
-                url: "{{ host.api_url }}"
-                has: { mesos_master_address: "{{ cluster.mesos_master_address }}" }
+          - flags: { running: { log: "{{ host.log_file }}", has: { mesos_master_address: "{{ cluster.mesos_master_address }}" } } }
             say: it was started with the real master address
             within: 120s
           - port: { open: "{{ host.http_at }}" }
             say: its HTTP port accepts connections
-            when: { text: "{{ session.ending }}", is: [none] }
+            when: runs_to_the_end
             within: 120s
 
       - id: registered
@@ -2292,23 +2161,17 @@ phases:
           schedulers may have given up because they found no master. Run this step again. Firstlight then finds those
           with a closed port, and offers to start them again.
         by_hand: aurora_admin get_scheduler {{ cluster.name }}
-        when: { text: "{{ session.ending }}", is: [none] }
+        when: runs_to_the_end
         danger: reads
-        confirm: none
         # Another scheduler may become leader during the wait for the first implicit reconciliation.
         holds_until: fresh-backup
         gates:
-          - leader:
-              among: schedulers
-              url_var: api_url
-              log_var: log_file
-              connect: "{{ cluster.zookeeper }}"
-              path: "{{ cluster.serverset_path }}"
+          - leader: {}
             register: final
             say: one scheduler leads
             within: 240s
             stable_for: 3s
-          - master: { url: "{{ cluster.master_url }}", among: schedulers, url_var: api_url, registered: true }
+          - master: { registered: true }
             say: it is registered with the master
             within: 240s
 
@@ -2320,12 +2183,11 @@ phases:
           # The time of registration is in /state of {{ cluster.master_url }}. Add two flags of the scheduler:
           # reconciliation_initial_delay and reconciliation_schedule_spread.
         on: { host: "{{ outputs.final.name }}" }
-        when: { text: "{{ session.ending }}", is: [none] }
+        when: runs_to_the_end
         danger: reads
-        confirm: none
         may_skip: true
         do:
-          - sweep: { url: "{{ host.api_url }}", master: "{{ cluster.master_url }}" }
+          - sweep: {}
             register: sweep
 
       - id: reconciled
@@ -2338,21 +2200,17 @@ phases:
         meanwhile: "{{ outputs.doomed.drain_commands }}"
         offer:
           say: pause the resumed update of {{ outputs.doomed.updated_jobs }}
-          aurora: { pause_updates: { url: "{{ host.api_url }}", cluster: "{{ cluster.name }}", updates: "{{ outputs.doomed.updates }}" } }
+          aurora: { pause_updates: { updates: "{{ outputs.doomed.updates }}" } }
           when: { not: { text: "{{ outputs.doomed.updates }}", is: [""] } }
         on: { host: "{{ outputs.final.name }}" }
-        when:
-          all:
-            - { text: "{{ session.ending }}", is: [none] }
-            - { not: { text: "{{ cluster.version }}", is: ["0.5.0", "0.6.0", "0.7.0", "0.7.1", "0.8.0"] } }
+        when: { all: [runs_to_the_end, { not: never_reconciles }] }
         danger: reads
-        confirm: none
         may_skip: true
         gates:
-          - vars: { url: "{{ host.api_url }}", has: { framework_registered: "1", scheduler_lifecycle_ACTIVE: "1" } }
+          - vars: { has: { framework_registered: "1", scheduler_lifecycle_ACTIVE: "1" } }
             say: it leads, and is registered
             within: 240s
-          - vars: { url: "{{ host.api_url }}", at_least: { reconciliation_implicit_runs: 1 } }
+          - vars: { at_least: { reconciliation_implicit_runs: 1 } }
             register: swept
             say: the first implicit reconciliation has run
             every: 2s
@@ -2369,12 +2227,9 @@ phases:
         by_hand: Compare the master's running tasks with the list from before the commit.
         when:
           all:
-            - { text: "{{ session.ending }}", is: [none] }
-            - any:
-                - { text: "{{ cluster.version }}", is: ["0.5.0", "0.6.0", "0.7.0", "0.7.1", "0.8.0"] }
-                - { not: { text: "{{ outputs.swept.reconciliation_implicit_runs }}", is: ["0"] } }
+            - runs_to_the_end
+            - { any: [never_reconciles, { not: { text: "{{ outputs.swept.reconciliation_implicit_runs }}", is: ["0"] } }] }
         danger: reads
-        confirm: none
         may_skip: true
         gates:
           - outcome: { prediction: doomed, master: "{{ cluster.master_url }}", may_be_unknown: true }
@@ -2382,7 +2237,7 @@ phases:
             say: the predicted tasks are gone, as far as the master says
             stable_for: 8s
             within: 120s
-          - master: { url: "{{ cluster.master_url }}", among: schedulers, url_var: api_url, registered: true }
+          - master: { registered: true }
             register: after
             say: the scheduler stays registered
             stable_for: 8s
@@ -2394,7 +2249,7 @@ phases:
         expect: The counter of successful backups goes up. The answer to the call itself proves nothing.
         by_hand: aurora_admin scheduler_backup_now {{ cluster.name }}
         on: { host: "{{ outputs.final.name }}" }
-        when: { text: "{{ session.ending }}", is: [none] }
+        when: runs_to_the_end
         danger: changes
         confirm: key
         with: start-normal
@@ -2402,9 +2257,9 @@ phases:
         idempotent: true
         undo: { unneeded: "another backup does no harm" }
         do:
-          - aurora: { backup: { url: "{{ host.api_url }}", cluster: "{{ cluster.name }}" } }
+          - aurora: { backup: {} }
         gates:
-          - vars: { url: "{{ host.api_url }}", at_least: { scheduler_backup_success: 1 } }
+          - vars: { at_least: { scheduler_backup_success: 1 } }
             say: a backup was written
 
       - id: purge
@@ -2413,11 +2268,7 @@ phases:
         expect: They are gone for good.
         by_hand: sudo rm -r {{ outputs.aside.to }}
         on: schedulers
-        when:
-          all:
-            - { text: "{{ session.ending }}", is: [none] }
-            - { text: "{{ inputs.keep_old_log }}", is: ["no"] }
-            - { text: "{{ inputs.keep_log }}", is: ["no"] }
+        when: { all: [runs_to_the_end, { text: "{{ inputs.keep_old_log }}", is: ["no"] }, replaces_log] }
         decision:
           headline: Delete the old logs on every host
           means: They are gone for good. To keep them, skip this step (s).
@@ -2427,11 +2278,7 @@ phases:
         idempotent: true
         undo: { unneeded: "you chose not to keep them, and the cluster is up" }
         guard:
-          - flags:
-              file:
-                file: "{{ host.flags_file }}"
-                service: scheduler
-                where_given: { cluster_name: "{{ cluster.name }}" }
+          - flags: { file: { where_given: { cluster_name: "{{ cluster.name }}" } } }
           - files: { exists: { path: "{{ host.log_dir }}" } }
         do:
           - files: { remove: { path: "{{ outputs.aside.to }}" } }
@@ -2446,16 +2293,13 @@ phases:
     steps:
       - id: all-run
         title: Check that every scheduler runs
-        why: >-
-          The last page, the report and the exit code say first whether {{ cluster.name }} is up.
-        expect: >-
-          On every host, a process that stays and a port that accepts connections. If one is missing, the last page says so.
+        why: The last page, the report and the exit code say first whether {{ cluster.name }} is up.
+        expect: On every host, a process that stays and a port that accepts connections. If one is missing, the last page says so.
         by_hand: |-
           pgrep -af aurora
           curl -s http://{{ host.http_at }}/vars
         on: schedulers
         danger: reads
-        confirm: none
         may_skip: true
         gates:
           - process: { present: scheduler }
@@ -2465,36 +2309,25 @@ phases:
           - port: { open: "{{ host.http_at }}" }
             say: its HTTP port accepts connections
             within: 30s
-          - flags:
-              running:
-                service: scheduler
-                url: "{{ host.api_url }}"
-                where_given: { mesos_master_address: "{{ cluster.mesos_master_address }}" }
+          - flags: { running: { where_given: { mesos_master_address: "{{ cluster.mesos_master_address }}" } } }
             say: its flags do not isolate it from Mesos
             within: 30s
 
       - id: one-leads
         title: Check that one of them leads
-        why: >-
-          Users need one leader that is registered with the master. If the log is lost, no scheduler becomes leader.
+        why: Users need one leader that is registered with the master. If the log is lost, no scheduler becomes leader.
         expect: >-
           An election takes some seconds after the start, and a minute if the log is long. If nobody leads after that, the
           cluster is DOWN, and the last page says what to do.
         by_hand: aurora_admin get_scheduler {{ cluster.name }}
         danger: reads
-        confirm: none
         may_skip: true
         gates:
-          - leader:
-              among: schedulers
-              url_var: api_url
-              log_var: log_file
-              connect: "{{ cluster.zookeeper }}"
-              path: "{{ cluster.serverset_path }}"
+          - leader: {}
             register: leads
             say: one scheduler leads
             within: 180s
-          - master: { url: "{{ cluster.master_url }}", among: schedulers, url_var: api_url, registered: true }
+          - master: { registered: true }
             say: it is registered with the master
             within: 180s
 
@@ -2510,16 +2343,13 @@ phases:
         on: { host: "{{ outputs.leads.name }}" }
         when:
           all:
-            - { not: { text: "{{ session.ending }}", is: [none] } }
-            - any:
-                - { text: "{{ session.no_way_back }}", is: ["yes"] }
-                - { text: "{{ outputs.unknown.kills }}", known: true }
-            - { text: "{{ outputs.leads.name }}", known: true }
+            - { not: runs_to_the_end }
+            - { any: [{ text: "{{ session.no_way_back }}", is: ["yes"] }, { text: "{{ outputs.unknown.kills }}", known: true }] }
+            - has_leader
         danger: reads
-        confirm: none
         may_skip: true
         gates:
-          - sweep: { url: "{{ host.api_url }}", master: "{{ cluster.master_url }}" }
+          - sweep: {}
             register: sweep
             say: Firstlight knows when unknown tasks are killed
             within: 30s
@@ -2530,10 +2360,9 @@ phases:
         expect: About as many as before.
         by_hand: "curl -sL MASTER/state   # MASTER: one of {{ cluster.master_url }}"
         danger: reads
-        confirm: none
         may_skip: true
         gates:
-          - master: { url: "{{ cluster.master_url }}", among: schedulers, url_var: api_url }
+          - master: {}
             say: tasks
             within: 30s
 
@@ -2545,9 +2374,8 @@ phases:
           pgrep -af aurora
           curl -s http://{{ host.http_at }}/vars
         on: schedulers
-        when: { text: "{{ outputs.leads.name }}", known: true }
+        when: has_leader
         danger: reads
-        confirm: none
         may_skip: true
         gates:
           - process: { present: scheduler }

@@ -31,7 +31,11 @@ fn broken_runbook_reports_every_error_with_its_line() {
     let text = text
         .unwrap()
         .replacen("danger: reads", "danger: raeds", 1)
-        .replacen("{{ cluster.zookeeper }}", "{{ cluster.zokeeper }}", 1);
+        .replacen(
+            "-server {{ cluster.zookeeper }}",
+            "-server {{ cluster.zokeeper }}",
+            1,
+        );
     let path = rig.file("broken.yaml", &text);
     let line = |word: &str| text.lines().position(|line| line.contains(word)).unwrap() + 1;
     let lint = rig.run(&["lint", &path]).expect(3);
