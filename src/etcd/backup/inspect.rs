@@ -11,7 +11,7 @@ use driver::{
 };
 use etcd_formats::{
     database::{Database, ReadError},
-    diff::{KeyGroup, NamedKey},
+    diff::{KeyGroup, NamedKey, count_keys},
     member::ListedMember,
 };
 use text::words;
@@ -92,7 +92,7 @@ impl SnapshotSummary {
     fn page(&self) -> TextPage {
         let (mut page, file) = (TextPage::default(), &self.file);
         page.paragraph(&match (&self.problem, &self.facts) {
-            (Some(problem), _) => format!("DO NOT RESTORE: {file} {problem}. To find another file, run `firstlight backup list DIR`."),
+            (Some(problem), _) => format!("DO NOT RESTORE it as it is: {file} {problem}. `firstlight backup list DIR` checks the files next to it."),
             (_, Some(facts)) if facts.has_checksum => format!("{file} is an intact snapshot of etcd."),
             _ => format!("{file} is a database of etcd. It has no checksum, so its values were not checked."),
         });
@@ -184,8 +184,5 @@ pub fn list_keys(heading: &str, keys: Vec<&NamedKey>, all: bool) -> String {
     } else {
         page.text().to_owned()
     };
-    format!(
-        "\n{heading} {}:\n{lines}",
-        words::grouped(keys.len() as u64)
-    )
+    format!("\n{heading} {}:\n{lines}", count_keys(keys))
 }

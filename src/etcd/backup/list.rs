@@ -6,16 +6,17 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{EtcdOutput, open};
-use actions::{Environment, Secrets, context::Context};
+use actions::{
+    Environment, Secrets,
+    context::Context,
+    wording::{JoinExt as _, text_if},
+};
 use aurora::snapshot::BACKUP_NAME_PREFIX;
 use driver::{
     exit::{Exit, bad_input},
     locate,
     output::{print, print_json},
-    page::{
-        ColumnAlign::{Left, Right},
-        TextPage,
-    },
+    page::TextPage,
 };
 use etcd_formats::{
     database::Database,
@@ -47,8 +48,11 @@ struct ListedSnapshot {
     revision: u64,
     /// Missing if only the revision was read.
     keys: Option<usize>,
-    /// With `--cluster`: `ours`, `unknown` or `FOREIGN`. Otherwise the names of its members.
-    origin: String,
+    /// With `--cluster`: `ours`, `unknown` or `FOREIGN`.
+    origin: Option<&'static str>,
+    /// The names of its members.
+    members: Vec<String>,
+    has_checksum: bool,
     encryption_keys: BTreeSet<String>,
     /// What a restore brings back, removes and sets back, in a few words each.
     effect: Option<[String; 3]>,
@@ -58,14 +62,20 @@ impl ListedSnapshot {
     fn new(
         file: String,
         database: &Database,
-        origin: String,
+        origin: Option<Origin>,
         differences: Option<&KeyDifferences>,
     ) -> Self {
         Self {
             file,
             revision: database.revision,
             keys: Some(database.keys.len()),
-            origin,
+            origin: origin.map(Origin::as_str),
+            members: database
+                .members
+                .iter()
+                .map(|member| member.name.clone())
+                .collect(),
+            has_checksum: database.has_checksum,
             encryption_keys: database.encryption_keys.clone(),
             effect: differences.map(|all| KeyChange::ALL.map(|change| all.brief(change))),
         }
@@ -128,21 +138,16 @@ fn add_files(list: &mut SnapshotList, files: BTreeSet<String>) {
             Err(error) => list.problems.push(format!("{file} {error}")),
         }
     }
-    read.sort_by_key(|(_, database)| Reverse(database.revision));
+    read.sort_by_key(|(_, database)| Reverse((database.revision, database.has_checksum)));
     for (file, database) in &read {
         let newest = read
             .iter()
             .find(|(_, other)| Origin::of(database, &[], Some(other)) == Origin::Own);
         let differences = newest.map(|(_, newest)| KeyDifferences::between(database, newest));
-        let members: Vec<_> = database
-            .members
-            .iter()
-            .map(|member| member.name.as_str())
-            .collect();
         list.snapshots.push(ListedSnapshot::new(
             file.clone(),
             database,
-            members.join(","),
+            None,
             differences.as_ref(),
         ));
     }
@@ -178,7 +183,7 @@ fn of_cluster(inventory: Inventory) -> anyhow::Result<SnapshotList> {
             let listed = ListedSnapshot::new(
                 format!("{}:{}", source.host, source.path),
                 &source.database,
-                judged.origin.as_str().into(),
+                Some(judged.origin),
                 judged.differences.as_ref(),
             );
             ListedSnapshot {
@@ -202,7 +207,7 @@ fn show(list: &SnapshotList, compared_with: &str, json: bool) -> anyhow::Result<
     let has_usable = list
         .snapshots
         .iter()
-        .any(|one| one.keys != Some(0) && one.origin != Origin::Foreign.as_str());
+        .any(|one| one.keys != Some(0) && one.origin != Some(Origin::Foreign.as_str()));
     let exit = match list.problems.first() {
         _ if has_usable => Exit::Done,
         Some(_) => Exit::Unreadable,
@@ -223,38 +228,33 @@ fn show(list: &SnapshotList, compared_with: &str, json: bool) -> anyhow::Result<
             .to_owned()
     };
     for directory in list.snapshots.iter().map(place).collect::<BTreeSet<_>>() {
-        let mut rows = vec![
-            [
-                "revision",
-                "origin",
-                "brings back",
-                "removes",
-                "sets back",
-                "file",
-            ]
-            .map(String::from)
-            .to_vec(),
-        ];
-        for one in list.snapshots.iter().filter(|one| place(one) == directory) {
-            let first = [
-                one.revision.to_string(),
-                text::truncate(&one.origin, 12, '…'),
-            ];
-            let effect = one
-                .effect
-                .clone()
-                .unwrap_or_else(|| ["unknown"; 3].map(String::from));
-            rows.push(
-                first
-                    .into_iter()
-                    .chain(effect)
-                    .chain(one.file.rsplit('/').next().map(String::from))
-                    .collect(),
-            );
-        }
         page.blank();
         page.paragraph(&directory);
-        page.wrapped_table(&[Right, Left, Left, Left, Left, Left], &rows);
+        for one in list.snapshots.iter().filter(|one| place(one) == directory) {
+            let whose = one.origin.map_or_else(
+                || format!("members {}", one.members.iter().joined_or(" ", "unknown")),
+                |origin| format!("origin {origin}"),
+            );
+            let name = one.file.rsplit('/').next().unwrap_or_default();
+            page.hanging(
+                "  ",
+                &format!(
+                    "{name}: revision {}, {whose}{}",
+                    one.revision,
+                    text_if(!one.has_checksum, ", NO CHECKSUM")
+                ),
+            );
+            let effect = one
+                .effect
+                .iter()
+                .flatten()
+                .zip(KeyChange::ALL)
+                .map(|(brief, change)| format!("{} {brief}", change.restore_verb()));
+            page.hanging(
+                "      ",
+                &effect.joined_or("; ", "not compared: its loss is unknown"),
+            );
+        }
     }
     page.blank();
     list.problems

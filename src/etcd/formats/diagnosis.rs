@@ -125,6 +125,19 @@ pub struct Diagnosis {
     pub advice: String,
 }
 
+impl Diagnosis {
+    /// With a newer snapshot of unknown origin, nobody can recommend leaving the data as it is.
+    pub fn doubt(&mut self, snapshot: &str) {
+        if self.course != Course::Restore {
+            self.course = Course::Undecided;
+            self.advice = format!(
+                "ALARM: {snapshot} is ahead of the cluster, and its origin is unknown. If it is yours, the cluster has lost data. If not: {}",
+                self.advice
+            );
+        }
+    }
+}
+
 /// All members of the inventory, compared with each other.
 pub struct ComparedMembers<'a> {
     pub members: &'a [EtcdMemberFacts],

@@ -14,6 +14,8 @@ use crate::{
 /// A sentence names this many namespaces or prefixes, and this many kinds in each.
 const PLACES_NAMED: usize = 4;
 const KINDS_NAMED: usize = 4;
+const CLUSTER_WIDE: &str = "cluster-wide";
+const NO_PREFIX: &str = "no prefix";
 
 /// What happened to a key between the first state and the second.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
@@ -78,12 +80,12 @@ impl NamedKey {
         match (&self.resource, &self.namespace) {
             (_, Some(namespace)) => namespace,
             _ if self.is_namespace() => &self.name,
-            (Some(_), None) => "cluster-wide",
+            (Some(_), None) => CLUSTER_WIDE,
             (None, None) => {
                 let ends = self.name.match_indices('/').filter(|(at, _)| *at > 0);
                 ends.take(2)
                     .last()
-                    .map_or("no prefix", |(at, _)| &self.name[..=at])
+                    .map_or(NO_PREFIX, |(at, _)| &self.name[..=at])
             }
         }
     }
@@ -126,6 +128,12 @@ impl<'a> KeyGroup<'a> {
         }
         let mut kinds: Vec<_> = by_resource.into_iter().collect();
         kinds.sort_by_key(|(resource, keys)| Reverse((*resource == NAMESPACES, keys.len())));
+        // The name of one more kind is as short as "more".
+        let kinds_max = if kinds.len().saturating_sub(kinds_max) == 1 {
+            kinds.len()
+        } else {
+            kinds_max
+        };
         let others: usize = kinds
             .iter()
             .skip(kinds_max)
@@ -152,6 +160,18 @@ impl<'a> KeyGroup<'a> {
         let others = (others > 0).then(|| format!("{} more", grouped(others as u64)));
         named.chain(others).collect::<Vec<_>>().join(", ")
     }
+}
+
+/// They are objects only if all of them are.
+pub fn count_keys(keys: Vec<&NamedKey>) -> String {
+    count(
+        keys.len() as u64,
+        if keys.iter().all(|key| key.resource.is_some()) {
+            "object"
+        } else {
+            "key"
+        },
+    )
 }
 
 fn singular(plural: &str) -> String {
@@ -217,25 +237,28 @@ impl KeyDifferences {
             .collect()
     }
 
-    /// For a cell of a table, such as `14 (billing)`. It names whole namespaces.
+    /// For a cell of a table: `14 incl. billing` with a whole namespace, or else `4 in shop` or `4 in shop, …`.
     pub fn brief(&self, change: KeyChange) -> String {
         let number = grouped(self.notable(change).count() as u64);
-        match self.namespaces(change).as_slice() {
-            _ if change == KeyChange::Changed => number,
-            [] => number,
-            [only] => format!("{number} ({only})"),
-            [first, others @ ..] => format!("{number} ({first} +{})", others.len()),
+        let mut groups = KeyGroup::all(self.notable(change));
+        let more = if groups.len() > 1 { ", …" } else { "" };
+        groups.retain(|group| ![CLUSTER_WIDE, NO_PREFIX].contains(&group.place));
+        let whole = if change == KeyChange::Changed {
+            Vec::new()
+        } else {
+            self.namespaces(change)
+        };
+        match (whole.as_slice(), groups.first()) {
+            ([only], _) => format!("{number} incl. {only}"),
+            ([first, ..], _) => format!("{number} incl. {first}, …"),
+            ([], Some(largest)) => format!("{number} in {}{more}", largest.place),
+            ([], None) => number,
         }
     }
 
     /// Such as `3 objects (shop: 2 secrets; cluster-wide: node worker-3)`. `None` if there are none.
     pub fn describe(&self, change: KeyChange) -> Option<String> {
         self.notable(change).next()?;
-        let noun = if self.notable(change).all(|key| key.resource.is_some()) {
-            "object"
-        } else {
-            "key"
-        };
         let groups = KeyGroup::all(self.notable(change));
         let others: usize = groups
             .iter()
@@ -251,7 +274,7 @@ impl KeyDifferences {
             .collect();
         Some(format!(
             "{} ({})",
-            count(self.notable(change).count() as u64, noun),
+            count_keys(self.notable(change).collect()),
             parts.join("; ")
         ))
     }

@@ -64,6 +64,8 @@ pub struct SourceRanking<'a> {
     pub sources: Vec<JudgedSource<'a>>,
     /// A snapshot that is newer than every member, although the cluster could go on.
     pub ahead: Option<&'a RestoreSource>,
+    /// The same, of unknown origin.
+    pub perhaps_ahead: Option<&'a RestoreSource>,
     /// The highest revision that a client may have seen, as far as is known.
     pub highest: u64,
 }
@@ -148,6 +150,15 @@ pub fn rank<'a>(
         .is_some_and(|found| found.odd.is_empty());
     let judge = |(source, origin): &(&'a RestoreSource, Origin)| {
         let mut judged = baseline.judge(source, *origin, highest);
+        if !source.is_snapshot()
+            && cluster.has_quorum()
+            && cluster.disagreement.is_none()
+            && cluster.member_ahead().is_none()
+        {
+            judged
+                .warnings
+                .push("The cluster already has this data, so it brings nothing back".to_owned());
+        }
         if let Some(found) = &cluster.disagreement {
             judged.lacks = None;
             judged.loss += "; and what only the other side of the cluster has";
@@ -176,7 +187,13 @@ pub fn rank<'a>(
         .iter()
         .all(|member| member.data != MemberData::Unknown)
         || cluster.has_quorum();
+    let perhaps_ahead = with_origin.iter().find(|(source, origin)| {
+        source.is_snapshot() && *origin == Origin::Unknown && Some(source.database.revision) > had
+    });
     SourceRanking {
+        perhaps_ahead: perhaps_ahead
+            .map(|(source, _)| *source)
+            .filter(|_| can_go_on && is_known),
         sources: judged,
         ahead: baseline.newer_snapshot.filter(|_| can_go_on && is_known),
         highest,

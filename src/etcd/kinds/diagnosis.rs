@@ -98,8 +98,11 @@ impl Probe for EtcdDiagnosis {
             .as_ref()
             .and_then(|register| context.first_result(register));
         let cluster = ComparedMembers::new(&members);
-        let diagnosis =
+        let mut diagnosis =
             cluster.diagnose(sources.and_then(|outputs| outputs.get("ahead")?.as_str()));
+        if let Some(snapshot) = sources.and_then(|outputs| outputs.get("perhaps_ahead")?.as_str()) {
+            diagnosis.doubt(snapshot);
+        }
         let count = |wanted: fn(&EtcdMemberFacts) -> bool| {
             members.iter().filter(|member| wanted(member)).count()
         };

@@ -25,7 +25,7 @@ fields! {
     ///   `sets_back`, the texts `loss` and `you_get_back`, and `restore.bump`, `restore.title` and `restore.note`
     /// - `some`: `yes` if there is a snapshot
     /// - `highest`: the highest revision that was seen
-    /// - `ahead`: the name of a snapshot that is newer than every member, if there is one
+    /// - `ahead`: the name of a snapshot that is newer than every member, or `perhaps_ahead` if its origin is unknown
     pub struct EtcdSources {
         /// The group of the members.
         pub among: String,
@@ -42,6 +42,7 @@ outputs! {
         some: bool,
         highest: u64,
         ahead: Option<String>,
+        perhaps_ahead: Option<String>,
     }
 }
 
@@ -136,6 +137,7 @@ fn report(survey: &SourceSurvey) -> Report {
             .map(|(rank, judged)| entry(rank, judged))
             .collect(),
         some: snapshots().next().is_some(),
+        perhaps_ahead: ranking.perhaps_ahead.map(|source| source.name.clone()),
         highest: ranking.highest,
         ahead: ranking.ahead.map(|source| source.name.clone()),
     };

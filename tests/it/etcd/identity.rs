@@ -167,10 +167,9 @@ fn a_deleted_namespace_comes_back_and_the_report_names_the_price() {
     let drill = Drill::up("deleted-namespace");
     let list = drill.firstlight(&["backup", "list", "--cluster", &drill.inventory()]);
     assert!(
-        list.lines()
-            .any(|line| ["hourly-2.db", "ours", "9 (billing)"]
-                .iter()
-                .all(|part| line.contains(part))),
+        list.contains(
+            "origin ours\n      brings back 9 incl. billing; removes 4 in shop; sets back 1 in shop"
+        ),
         "{list}"
     );
     let said = drill.complete(

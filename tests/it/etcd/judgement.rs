@@ -259,6 +259,15 @@ fn an_old_snapshot_is_no_default_next_to_a_newer_one_that_was_too_large_to_read(
     let sources = [large, source("first", hourly(1))];
     let ranking = rank(&sources, &members("stopped 0"), &hourly(3).members);
     assert!(!ranking.sources[0].may_be_default && ranking.sources[1].differences.is_none());
+    let serving = members("up 500, up 500, up 500");
+    let mut diagnosis = ComparedMembers::new(&serving).diagnose(None);
+    diagnosis.doubt(
+        &rank(&sources, &serving, &hourly(3).members)
+            .perhaps_ahead
+            .unwrap()
+            .name,
+    );
+    assert_eq!(diagnosis.course, Course::Undecided);
 }
 
 #[test]

@@ -139,9 +139,14 @@ fn the_commands_recognize_snapshots_and_fold_the_routine_away() {
     let list = backup(&["list", rig.path("snapshots").to_str().unwrap()])
         .expect(0)
         .out;
-    let row = |name: &str| list.lines().find(|line| line.contains(name)).unwrap();
+    let row = |name: &str| {
+        list.lines()
+            .skip_while(|line| !line.contains(name))
+            .nth(1)
+            .unwrap()
+    };
     assert!(
-        row("hourly-2").contains("(billing)")
+        row("hourly-2").contains("14 incl. billing")
             && !row("hourly-3").contains("billing")
             && list.contains("zeros.db"),
         "{list}"
