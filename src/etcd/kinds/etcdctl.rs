@@ -137,6 +137,8 @@ impl MemberHost<'_> {
         seconds: u64,
         args: &[&str],
     ) -> Result<Vec<u8>, CallError> {
+        // A member can have several addresses.
+        let url = url.split(',').next().unwrap_or(url);
         let first = [
             if logs_in { "login" } else { "anonymous" },
             &seconds.to_string(),

@@ -304,6 +304,8 @@ fn doctor_asks_the_api_server_of_a_member() {
         return;
     }
     let drill = Drill::up("healthy");
+    // A member can have several addresses.
+    drill.shell(r"sed -i 's/client: \(.*\)/client: \1,\1/' practice.yaml");
     let port = std::net::TcpListener::bind("127.0.0.1:0")
         .unwrap()
         .local_addr()
