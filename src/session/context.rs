@@ -594,7 +594,7 @@ pub fn is_advised(entry: &Value) -> bool {
 
 /// False if an entry counts only when someone names it.
 pub(super) fn may_be_default(entry: &Value) -> bool {
-    entry["default"] != false
+    entry["never_first"] != true
 }
 
 /// Returns false if the member `fit` marks an entry as unusable.

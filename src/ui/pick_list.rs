@@ -17,7 +17,7 @@ const COLUMN_WIDTH_MIN: usize = 12;
 /// Members that are not shown.
 const HIDDEN_MEMBERS: [&str; 7] = [
     "advised",
-    "default",
+    "never_first",
     "rank",
     "timestamp_ms",
     "sha256",

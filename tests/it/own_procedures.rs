@@ -580,7 +580,7 @@ fn an_entry_can_refuse_to_be_the_default_and_is_chosen_by_a_name_that_only_it_ha
     sim.begin();
     sim.settle(100);
     let files = ["s1", "s2"].map(
-        |host| serde_json::json!({ "id": host, "host": host, "name": "nightly", "default": false }),
+        |host| serde_json::json!({ "id": host, "host": host, "name": "nightly", "never_first": true }),
     );
     let outputs =
         std::collections::BTreeMap::from([("local".into(), serde_json::json!({ "files": files }))]);

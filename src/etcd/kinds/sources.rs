@@ -219,7 +219,7 @@ fn entry(rank: usize, judged: &JudgedSource<'_>) -> Value {
         "detail_members": ["loss", "you_get_back", "origin", "host", "revision", "written"],
         "name": source.name,
         "rank": rank,
-        "default": judged.may_be_default,
+        "never_first": !judged.may_be_default,
         "restore": { "bump": judged.bump, "title": title, "note": note.concat().trim_end() },
     })
 }

@@ -207,7 +207,6 @@ impl DecisionDraft<'_> {
                     .filter(|entry| crate::context::may_be_default(entry));
                 let (text, entry) = match (picked, first) {
                     (Some((name, entry)), _) => (name.clone(), (*entry).clone()),
-                    (None, _) if let [only] = by_name[..] => (text, only.clone()),
                     // Defaults write `first` for the first entry, unless an entry has that name.
                     (None, Some(first)) if text == "first" => (text, first.clone()),
                     (None, Some(first)) if text == "recommended" => {
@@ -217,6 +216,7 @@ impl DecisionDraft<'_> {
                             .unwrap_or(first);
                         (text, entry.clone())
                     }
+                    (None, _) if let [only] = by_name[..] => (text, only.clone()),
                     (None, _) => return Err(format!("there is no entry {text} in the list")),
                 };
                 if *only_fit && !is_usable(&entry) {
