@@ -105,6 +105,10 @@ pub fn runbook(name: &str) -> Result<RunbookSource> {
             embedded.file.to_owned(),
             embedded.yaml.as_bytes().to_vec(),
         )),
+        // The directory of a practice system.
+        RunbookRef::Path(path) if Path::new(path).is_dir() => {
+            runbook(&format!("{}/runbook.yaml", path.trim_end_matches('/')))
+        }
         RunbookRef::Path(path) => {
             let bytes = input_file::read_yaml(path)
                 .with_context(|| format!("reading the runbook {path}"))?;

@@ -147,6 +147,10 @@ fn a_drill_applies_custom_surprises() {
         "format: 1\nsystem: clocks\nsurprises:\n  - { while: decide, event: crashed }\n  - { after: settings, event: session-killed }\n",
     );
     system.rig.run(&["lint", &surprises]).expect(0);
+    system
+        .rig
+        .run(&["plan", &system.dir, "--outline"])
+        .expect(0);
     let args = [
         "drill",
         &system.dir,
