@@ -1500,7 +1500,9 @@ phases:
 
       - id: choose-backup
         title: Choose the backup
-        why: The cluster goes back to this backup. Use the newest unless you have a reason not to.
+        why: >-
+          The cluster goes back to this backup. Use the recommended one, or else the newest. “Later changes” come from the damaged
+          log: Firstlight has added them to the newest backup, so that Aurora knows more of the running tasks.
         expect: >-
           It can be read to its last byte, has a framework id, and has about as many tasks as its neighbours. The
           scheduler would accept a file of one zero byte without a message, and the cluster would be empty; Firstlight

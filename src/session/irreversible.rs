@@ -88,14 +88,14 @@ impl State {
                 let reminder = Some(by_hand.trim())
                     .filter(|text| text.lines().count() == 1 && text.len() <= REMINDER_BYTES_MAX);
                 let reminder = reminder
-                    .map(|text| format!(" ({text})"))
+                    .map(|text| format!(" (what was done: {text})"))
                     .unwrap_or_default();
                 format!("it was done by hand, so undo it by hand{reminder}")
             }
             UndoPolicy::None(why) => why.clone(),
             UndoPolicy::Inverse => {
                 let by_hand = changed.iter().find_map(|row| row.by_hand.as_deref())?;
-                format!("it was done by hand, so undo it by hand ({by_hand})")
+                format!("it was done by hand, so undo it by hand (what was done: {by_hand})")
             }
             UndoPolicy::Actions(_) | UndoPolicy::Unneeded(_) => return None,
         };

@@ -223,6 +223,6 @@ fn describe_final_state(state: &State) -> String {
     });
     let description = description.and_then(|text| RenderContext::local(state).render(text).ok());
     description.unwrap_or_else(|| {
-        "Firstlight checks the cluster, and starts nothing without asking".to_owned()
+        "Firstlight checks the cluster, and starts nothing else by itself".to_owned()
     })
 }

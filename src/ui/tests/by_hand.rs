@@ -45,7 +45,8 @@ fn a_person_sees_the_instructions_and_says_when_the_work_is_done() {
     fixture.assert_shows("cat leader");
     let abort = crate::abandon_text(&fixture.state, 200);
     assert!(
-        abort.contains("undo it by hand") && !abort.contains("no change is left"),
+        abort.contains("undo it by hand (what was done: systemctl stop shop)")
+            && !abort.contains("no change is left"),
         "{abort}"
     );
 }
