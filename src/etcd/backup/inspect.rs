@@ -152,7 +152,7 @@ pub fn inspect(file: &str, json: bool, all: bool) -> anyhow::Result<Exit> {
     Ok(summary.exit())
 }
 
-/// Lists keys by namespace or prefix, or else each on a line of its own, which is never cut.
+/// Groups keys by namespace or prefix. With `all`, prints one complete line for each key.
 pub fn list_keys(heading: &str, keys: Vec<&NamedKey>, all: bool) -> String {
     if keys.is_empty() {
         return String::new();

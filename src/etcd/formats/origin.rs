@@ -1,6 +1,6 @@
 //! Decides whose snapshot a file is.
 //!
-//! A snapshot does not have the id of its cluster, and the ids of members change at every restore. So the evidence is
+//! A snapshot does not have the id of its cluster, and the ids of members change at every restore. Firstlight compares
 //! the addresses and names of the members, and the uid of the namespace `kube-system`.
 
 use crate::{database::Database, member::ListedMember};

@@ -65,7 +65,7 @@ impl WalReader {
     }
 }
 
-/// True if a sector of the record was never written. etcd drops such a last record by itself.
+/// True if a sector of the record was never written. etcd discards such a record when it starts.
 fn is_torn(record: &[u8], offset: usize) -> bool {
     let (first, rest) = record.split_at(record.len().min(SECTOR_BYTES - offset % SECTOR_BYTES));
     [first]
