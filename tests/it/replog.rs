@@ -35,6 +35,10 @@ static PACK: LazyLock<(Index, Vec<u8>)> =
 static RETURNING: LazyLock<(Index, Vec<u8>)> =
     LazyLock::new(|| unpack(include_bytes!("../data/replog/returning.pack.gz")));
 
+/// A replica of a healthy practice cluster. Its write-ahead log has transactions, a snapshot in chunks, and a truncation.
+static RUNNING: LazyLock<(Index, Vec<u8>)> =
+    LazyLock::new(|| unpack(include_bytes!("../data/replog/running.pack.gz")));
+
 fn unpack(packed: &[u8]) -> (Index, Vec<u8>) {
     let mut bytes = Vec::new();
     flate2::read::GzDecoder::new(packed)
@@ -54,6 +58,7 @@ pub fn names() -> Vec<String> {
 pub fn directory(name: &str) -> MemoryDir {
     let (index, pool) = match name {
         name if name.starts_with("returning/") => &*RETURNING,
+        name if name.starts_with("running/") => &*RUNNING,
         name if name.starts_with("site/") => &*SITE,
         name if name.starts_with("site-2/") => &*SITE_2,
         _ => &*PACK,

@@ -294,3 +294,40 @@ fn different_ends_and_a_wrong_group_size_are_reported() {
         all
     );
 }
+
+/// Running replicas are read at different moments, and a part of a write-ahead log is the replica at an earlier one.
+#[test]
+fn a_replica_that_is_read_during_a_snapshot_is_not_older_than_a_restore() {
+    const WAL: &str = "000009.log";
+    let whole = directory("running/writes-snapshots");
+    let mut moments: Vec<ReplicaInspection> = Vec::new();
+    for length in (0..whole.files()[WAL].len()).step_by(40) {
+        let mut earlier = whole.clone();
+        earlier.get_mut(WAL).unwrap().truncate(length);
+        let read = inspect(&earlier);
+        if moments.last().map(|last| last.mesos_view.end) != Some(read.mesos_view.end) {
+            moments.push(read);
+        }
+    }
+    let ends: Vec<_> = moments
+        .iter()
+        .filter_map(|read| read.mesos_view.end)
+        .collect();
+    assert!((24..=29).all(|end| ends.contains(&end)), "{ends:?}");
+    for one in &moments {
+        for others in &moments {
+            let group = [("r1", one), ("r2", others), ("r3", others)];
+            let group = group.map(|(name, read)| ComparedReplica {
+                name,
+                inspection: Some(read),
+            });
+            let compared = compare(&group, ReplicaGroup::default());
+            assert!(
+                !damage(&compared).contains(&"older-than-restore"),
+                "{:?} and {:?}",
+                one.mesos_view.end,
+                others.mesos_view.end
+            );
+        }
+    }
+}

@@ -90,6 +90,9 @@ pub struct LogContent {
     pub snapshots: Vec<LogSnapshot>,
     /// Frames with too few chunks.
     pub frames_aborted: u64,
+    /// If the log ends in the middle of a frame: the positions that the complete frame would have.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unfinished_frame: Option<PositionSpan>,
     /// Chunks without a header.
     pub chunks_orphaned: u64,
     /// Frames whose joined data does not have the announced MD5.
@@ -114,6 +117,11 @@ impl LogContent {
     /// Returns the newest complete snapshot.
     pub fn newest_snapshot(&self) -> Option<&LogSnapshot> {
         self.snapshots.last()
+    }
+
+    /// Returns whether the log has this snapshot, or was read while it received it.
+    pub(crate) fn has_begun(&self, snapshot: &LogSnapshot) -> bool {
+        self.snapshots.contains(snapshot) || self.unfinished_frame == Some(snapshot.positions)
     }
 }
 
@@ -516,6 +524,10 @@ impl<'s> ContentReader<'s> {
 
     /// Returns the totals, the tasks of the resulting state, and the findings.
     pub fn finish(mut self) -> (LogContent, TaskIndex, Findings) {
+        self.content.unfinished_frame = self.open_frame.as_ref().map(|open| {
+            let header = open.positions.first;
+            PositionSpan::new(header, header.saturating_add(open.chunk_count as u64))
+        });
         self.abort_frame();
         self.content.held = self.state.summary();
         let content = &mut self.content;

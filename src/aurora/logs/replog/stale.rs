@@ -39,7 +39,10 @@ pub(crate) fn staleness(
     // A replica with a restore that the others do not have is not older, even if its backup was. If both have a
     // restore, the one with the newer state may be the later one. The logs do not show the order.
     let may_be_newer = own.restored && (!theirs.restored || own.timestamp_ms > theirs.timestamp_ms);
-    if replica.may_have_had_snapshot(theirs) {
+    // Running replicas are not read at one instant. One of the same log may be a little behind, or a little ahead.
+    let is_same_log = replica.content.has_begun(theirs)
+        || with_newest_snapshot(others, theirs).any(|other| other.content.has_begun(own));
+    if is_same_log || replica.may_have_had_snapshot(theirs) {
         return None;
     }
     let first = with_newest_snapshot(others, theirs)
