@@ -1,9 +1,11 @@
 //! Compares two texts: whole numbers, decimals, versions or times.
 //!
 //! Values of different types cannot be compared, and that is an error: `unknown` is not less than 3. `10.11` can be
-//! a decimal or a version. If the answer depends on that, there is no answer.
+//! a decimal or a version. If the answer depends on that, there is no answer. A JSON number is never a version.
 
 use std::cmp::Ordering;
+
+use serde_json::Value;
 
 use text::units::{duration, release};
 
@@ -40,20 +42,71 @@ pub fn compare_texts(
     right: &Text,
     lookup: &dyn Lookup,
 ) -> Result<bool, RenderError> {
-    let (left, right) = (
-        template::render(text, lookup)?,
-        template::render(right, lookup)?,
-    );
-    compare_rendered(left, how, right)
+    compare_operands(
+        Operand::render(text, lookup)?,
+        how,
+        Operand::render(right, lookup)?,
+    )
+}
+
+/// One side of a comparison.
+#[derive(Debug, Clone)]
+pub struct Operand {
+    pub text: String,
+    /// True if a program printed it as a JSON number.
+    pub is_number: bool,
+}
+
+impl Operand {
+    /// A number in the inventory does not count as one, because YAML makes a number of the version `10.11`.
+    fn render(text: &Text, lookup: &dyn Lookup) -> Result<Self, RenderError> {
+        let name = template::between_braces(text.as_str().trim());
+        let path: Vec<&str> = name.unwrap_or_default().split('.').collect();
+        Ok(Self {
+            text: template::render(text, lookup)?,
+            is_number: matches!(path[..], ["outputs" | "inputs", ..])
+                && matches!(lookup.get(&path), Ok(Value::Number(_))),
+        })
+    }
+
+    pub fn compare(&self, other: &Self) -> Comparison {
+        let order = compare_values(&self.text, &other.text);
+        match (order, self.decimal(), other.decimal()) {
+            (Comparison::Ambiguous { .. } | Comparison::Unordered, Some(left), Some(right))
+                if self.is_number || other.is_number =>
+            {
+                Comparison::Ordered(left.total_cmp(&right))
+            }
+            _ => order,
+        }
+    }
+
+    fn decimal(&self) -> Option<f64> {
+        if self.is_number {
+            // It may have an exponent.
+            self.text.parse().ok()
+        } else {
+            parse_decimal(self.text.trim())
+        }
+    }
+}
+
+impl From<&str> for Operand {
+    fn from(text: &str) -> Self {
+        Self {
+            text: text.to_owned(),
+            is_number: false,
+        }
+    }
 }
 
 /// As [`compare_texts`], for values without placeholders.
-pub(crate) fn compare_rendered(
-    left: String,
+pub(crate) fn compare_operands(
+    left: Operand,
     how: CompareOp,
-    right: String,
+    right: Operand,
 ) -> Result<bool, RenderError> {
-    match compare_values(&left, &right) {
+    match left.compare(&right) {
         Comparison::Ordered(order) => Ok(how.accepts(order)),
         Comparison::Ambiguous { decimals, versions }
             if how.accepts(decimals) == how.accepts(versions) =>
@@ -61,12 +114,12 @@ pub(crate) fn compare_rendered(
             Ok(how.accepts(decimals))
         }
         Comparison::Ambiguous { .. } => Err(RenderError::Ambiguous {
-            found: left,
-            than: right,
+            found: left.text,
+            than: right.text,
         }),
         Comparison::Unordered => Err(RenderError::NotComparable {
-            found: left,
-            than: right,
+            found: left.text,
+            than: right.text,
         }),
     }
 }

@@ -477,7 +477,7 @@ fn lint_condition(checker: &mut Checker<'_>, condition: &Condition, path: &DocPa
             if is_decimal_or_version(than.0.trim()) && !than.0.ends_with(".0") =>
         {
             let message = format!(
-                "`{than}` can be a decimal number or a version, and the session stops if the answer depends on that"
+                "`{than}` can be a decimal number or a version. Unless it is compared with a JSON number, the session stops if the answer depends on that"
             );
             checker.warn(path, message, Some(&disambiguation_advice(&than.0)));
         }

@@ -1559,6 +1559,14 @@ async fn tally_names_no_host_if_another_may_have_a_higher_value() {
     }
 }
 
+#[tokio::test]
+async fn tally_compares_json_numbers_as_numbers() {
+    let outputs = tally_of([json!(0.25), json!(0.5), json!(0.125)])
+        .await
+        .outputs;
+    assert_eq!(json!([outputs["best"], outputs["most"]]), json!(["b", 0.5]));
+}
+
 /// A host without a result counts towards the total.
 #[tokio::test]
 async fn tally_counts_and_ranks_the_results_of_all_hosts() {

@@ -306,6 +306,31 @@ fn a_comparison_has_no_answer_if_decimals_and_versions_give_different_ones() {
 }
 
 #[test]
+fn a_printed_json_number_is_never_a_version() {
+    for (name, found, than, wanted) in [
+        ("outputs.lag.s", json!(0.25), "0.5", Some(true)),
+        ("outputs.lag.s", json!(0.5), "0.45", Some(false)),
+        ("outputs.lag.s", json!(1e-7), "0.5", Some(true)),
+        ("inputs.standby.lag", json!(0.25), "0.5", Some(true)),
+        ("outputs.lag.s", json!("0.25"), "0.5", None),
+        (
+            "outputs.lag.s",
+            json!("0.25"),
+            "{{ outputs.limit.s }}",
+            Some(true),
+        ),
+        ("outputs.lag.s", json!(0.25), "soon", None),
+        ("cluster.version", json!(10.11), "10.6", None),
+    ] {
+        let condition = json!({ "text": format!("{{{{ {name} }}}}"), "less_than": than });
+        let condition: Condition = serde_json::from_value(condition).unwrap();
+        let known = values(&[(name, found.clone()), ("outputs.limit.s", json!(0.5))]);
+        let answer = evaluate(&condition, Mode::Recovery, &known);
+        assert_eq!(answer.ok(), wanted, "{name}: {found} and {than}");
+    }
+}
+
+#[test]
 fn a_script_is_embedded_in_the_runbook_and_runs_unchanged() {
     let yaml = "\
 format: 1

@@ -3,7 +3,7 @@
 use std::{cmp::Ordering, collections::BTreeMap};
 
 use crate::prelude::*;
-use runbook::compare::{self, Comparison};
+use runbook::compare::{self, Comparison, Operand};
 use text::units::meaning;
 
 fields! {
@@ -117,14 +117,17 @@ impl Probe for Tally {
                 .map_err(|why| clean::line(format!("the highest {member} is unknown: {why}")))?;
             parts.extend(highest.describe(member));
             silent += highest.unknown_on.len();
-            let (host, value) = highest.best.unwrap_or((NONE, NONE.to_owned()));
+            let (host, value) = highest.best.unwrap_or((NONE, NONE.into()));
             let (host, tied) = if highest.unknown_on.is_empty() {
                 (host, yes_no(highest.is_tied))
             } else {
                 (UNKNOWN, UNKNOWN)
             };
             outputs.insert("best".to_owned(), host.into());
-            outputs.insert("most".to_owned(), value.into());
+            // Later comparisons must not take a decimal number for a version.
+            let decimal = serde_json::from_str(&value.text).ok();
+            let decimal = decimal.filter(|number: &Value| value.is_number && number.is_f64());
+            outputs.insert("most".to_owned(), decimal.unwrap_or(value.text.into()));
             outputs.insert("tied".to_owned(), tied.into());
         }
         let rows: Vec<Value> = results
@@ -149,7 +152,7 @@ const UNKNOWN: &str = "unknown";
 
 struct Highest<'a> {
     /// The first host with the highest known value, and that value.
-    best: Option<(&'a str, String)>,
+    best: Option<(&'a str, Operand)>,
     is_tied: bool,
     /// The hosts that may have a higher value.
     unknown_on: Vec<&'a str>,
@@ -159,7 +162,7 @@ impl Highest<'_> {
     fn describe(&self, member: &str) -> Vec<String> {
         let known = text_if(!self.unknown_on.is_empty(), "known ");
         let best = (self.best.iter())
-            .map(|(host, value)| format!("{host} has the highest {known}{member}: {value}"));
+            .map(|(host, value)| format!("{host} has the highest {known}{member}: {}", value.text));
         let unknown = (!self.unknown_on.is_empty())
             .then(|| format!("the {member} of {} is unknown", self.unknown_on.join(", ")));
         best.chain(unknown).collect()
@@ -175,12 +178,15 @@ fn find_highest<'a>(
     let (mut values, mut unknown_on, mut unreadable) = (Vec::new(), Vec::new(), Vec::new());
     for (host, outputs) in results {
         let Some(outputs) = outputs else { continue };
-        let value = output_text(outputs, member).unwrap_or_default();
-        match value.trim() {
+        let value = Operand {
+            text: output_text(outputs, member).unwrap_or_default(),
+            is_number: outputs[member].is_number(),
+        };
+        match value.text.trim() {
             word if word.eq_ignore_ascii_case(NONE) => {}
             word if word.eq_ignore_ascii_case(UNKNOWN) => unknown_on.push(host.as_str()),
             "" => unreadable.push(format!("{host} gave no value")),
-            word if compare::compare_values(word, word) == Comparison::Unordered => {
+            word if value.compare(&value) == Comparison::Unordered => {
                 unreadable.push(format!(
                     "{host} gave `{}`, which is no number, version or time",
                     text::truncate(word, SHOWN_CHARS_MAX, '…')
@@ -198,7 +204,7 @@ fn find_highest<'a>(
     }
     let best = values.iter().find(|(_, value)| {
         values.iter().all(|(_, other)| {
-            matches!(compare::compare_values(value, other), Comparison::Ordered(order) if order.is_ge())
+            matches!(value.compare(other), Comparison::Ordered(order) if order.is_ge())
         })
     });
     if best.is_none()
@@ -207,9 +213,7 @@ fn find_highest<'a>(
         return Err(why);
     }
     let equal = values.iter().filter(|(_, other)| {
-        best.is_some_and(|(_, value)| {
-            compare::compare_values(value, other) == Comparison::Ordered(Ordering::Equal)
-        })
+        best.is_some_and(|(_, value)| value.compare(other) == Comparison::Ordered(Ordering::Equal))
     });
     Ok(Highest {
         is_tied: equal.count() > 1,
@@ -219,18 +223,18 @@ fn find_highest<'a>(
 }
 
 /// Explains why none of these values is the highest. Returns `None` if there are no values.
-fn why_unordered(values: &[(&str, String)]) -> Option<String> {
+fn why_unordered(values: &[(&str, Operand)]) -> Option<String> {
     let mut pairs = (values.iter()).flat_map(|left| values.iter().map(move |right| (left, right)));
     let why = pairs.find_map(|((host, value), (other_host, other))| {
-        let why = match compare::compare_values(value, other) {
+        let why = match value.compare(other) {
             Comparison::Ordered(_) => return None,
             Comparison::Unordered => "cannot be compared".to_owned(),
             Comparison::Ambiguous { .. } => format!(
                 "have one order as decimal numbers and another as versions. In the command's output, {}",
-                compare::disambiguation_advice(value)
+                compare::disambiguation_advice(&value.text)
             ),
         };
-        Some(format!("`{value}` of {host} and `{other}` of {other_host} {why}"))
+        Some(format!("`{}` of {host} and `{}` of {other_host} {why}", value.text, other.text))
     });
     why.or_else(|| {
         (!values.is_empty()).then(|| "decimal numbers and versions are mixed".to_owned())

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use super::KindField;
 use crate::{
     checker::Checker,
-    compare::compare_rendered,
+    compare::compare_operands,
     model::{AnswerPattern, CompareOp},
     problem::DocPath,
     text::{Text, TextSlot},
@@ -63,7 +63,7 @@ impl ExpectedOutput {
             is_accepted &= AnswerPattern(pattern.clone()).is_match(output)?;
         }
         for (how, limit) in self.limits() {
-            is_accepted &= compare_rendered(output.to_owned(), how, limit.0.clone())
+            is_accepted &= compare_operands(output.into(), how, limit.as_str().into())
                 .map_err(|why| why.to_string())?;
         }
         Ok(is_accepted)
