@@ -38,10 +38,12 @@ const READS_ADVICE: &str = "write `reads: true` in the command if it changes not
 const UNDO_ADVICE: &str = "write a list of actions, or `{ none: … }` with the reason";
 
 /// The keys that depend on the type of an input: the key, the types that can have it, and whether they need it.
-const INPUT_KEYS: [(&str, &[&str], bool); 10] = [
+const INPUT_KEYS: [(&str, &[&str], bool); 12] = [
     ("also_from", &["pick"], false),
     ("pattern", &["text"], false),
     ("only_fit", &["pick"], false),
+    ("drop_excluded", &["pick"], false),
+    ("preview_from", &["pick"], false),
     ("choices", &["choice"], true),
     ("from", &["pick", "rows"], true),
     ("list", &["pick"], true),

@@ -637,6 +637,10 @@ pub enum InputKind {
         show: Vec<String>,
         /// True if entries that are marked as unfit cannot be chosen.
         only_fit: bool,
+        /// True if an entry disappears once its `host` is excluded.
+        drop_excluded: bool,
+        /// A register that has the list earlier.
+        preview_from: Option<Register>,
     },
     /// Rows of a table that an earlier step saved as evidence. The answer is a text: the keys of rows, separated by
     /// commas, or a query over the columns.

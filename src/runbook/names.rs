@@ -208,10 +208,11 @@ impl<'a> NameChecker<'a, '_> {
                 InputKind::Pick {
                     from,
                     also_from,
+                    preview_from,
                     list,
                     ..
                 } => {
-                    for from in also_from.iter().chain([from]) {
+                    for from in also_from.iter().chain(preview_from).chain([from]) {
                         self.check_list_source(from, list, "list", &path, &scope);
                     }
                 }

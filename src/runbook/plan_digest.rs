@@ -22,7 +22,7 @@ const SHOWN_IN_RUNBOOK: &str = "title summary abandon clocks outline host_column
 const SHOWN_IN_STEP: &str = "title why expect by_hand by_hand_when decision on_return outcome ends/outcome \
                              checklist/*/text gates/*/say meanwhile offer/say undo/none undo/unneeded";
 /// The same for a question.
-const SHOWN_IN_INPUT: &str = "title help show choices/*/shown choices/*/means";
+const SHOWN_IN_INPUT: &str = "title help show preview_from choices/*/shown choices/*/means";
 
 /// Returns the digest of a runbook, in lower-case hex. `runbook` was loaded from `source`.
 pub fn plan_digest(

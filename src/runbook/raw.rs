@@ -141,6 +141,12 @@ pub(crate) struct InputKeys {
     /// For `pick`: true if an entry whose member `fit` is `no` cannot be chosen. Its `problems` are shown as the
     /// reason.
     only_fit: Option<bool>,
+    /// For `pick`: true if an entry disappears once the host in its member `host` is excluded. The list of
+    /// `etcd_sources` does that anyway.
+    drop_excluded: Option<bool>,
+    /// For `pick`: a register that has the list earlier. If an answers file can choose nothing from it, the run stops
+    /// before its first change. The register's output `later` may list entries that are still to come.
+    preview_from: Option<Register>,
     /// For `rows`: the output that names the saved table.
     table: Option<String>,
     /// For `host`: the group.
@@ -177,6 +183,8 @@ impl From<InputKeys> for InputKind {
                 show: keys.show.unwrap_or_else(|| vec![value.clone()]),
                 value,
                 only_fit: keys.only_fit == Some(true),
+                drop_excluded: keys.drop_excluded == Some(true),
+                preview_from: keys.preview_from,
             },
             InputType::Rows => Self::Rows {
                 from: deserializer,

@@ -11,7 +11,7 @@ use super::{
 };
 use runbook::{
     Mode,
-    kind::{Kind, Possible},
+    kind::{Kind, KindFacts, Possible},
     model::{
         Choice, Condition, HostName, Input, InputId, InputKind, LOCAL, Register, Step, Target,
     },
@@ -288,27 +288,37 @@ impl<'a> RenderContext<'a> {
     /// if the list has it.
     pub fn pick_entries(&self, input: &Input) -> Vec<Value> {
         let InputKind::Pick {
-            from,
-            also_from,
+            from, also_from, ..
+        } = &input.kind
+        else {
+            return Vec::new();
+        };
+        let registers = [from].into_iter().chain(also_from);
+        let mut entries: Vec<Value> = registers
+            .flat_map(|from| self.pick_entries_in(input, from))
+            .collect();
+        entries.sort_by_key(rank);
+        entries
+    }
+
+    /// Returns the entries that one register adds to a pick.
+    pub(super) fn pick_entries_in(&self, input: &Input, from: &Register) -> Vec<Value> {
+        let InputKind::Pick {
             list,
+            drop_excluded,
             ..
         } = &input.kind
         else {
             return Vec::new();
         };
         let mut entries = self.list_entries(from, list);
-        // One step can list the files of all hosts.
-        entries.retain(|entry| {
-            entry["host"]
-                .as_str()
-                .is_none_or(|host| self.results_count(&host.into()))
-        });
-        entries.extend(
-            also_from
-                .iter()
-                .flat_map(|from| self.list_entries(from, list)),
-        );
-        entries.sort_by_key(rank);
+        if *drop_excluded || self.is_written_by(from.as_str(), |facts| facts.lists_files_of_hosts) {
+            entries.retain(|entry| {
+                entry["host"]
+                    .as_str()
+                    .is_none_or(|host| self.results_count(&host.into()))
+            });
+        }
         entries
     }
 
@@ -435,7 +445,8 @@ impl<'a> RenderContext<'a> {
             outputs => outputs,
         };
         nested_member(outputs.ok_or(LookupError::NotYet)?, rest).map_err(|error| {
-            if self.is_printed_by_command(register) {
+            // Only the author knows the names of the outputs that a command prints.
+            if self.is_written_by(register, |facts| facts.prints_outputs) {
                 LookupError::NotPrinted
             } else {
                 error
@@ -443,8 +454,8 @@ impl<'a> RenderContext<'a> {
         })
     }
 
-    /// Returns whether a command prints the outputs of this register. Only the author knows their names.
-    fn is_printed_by_command(&self, register: &str) -> bool {
+    /// Returns whether a kind with these properties writes a register.
+    fn is_written_by(&self, register: &str, matches: fn(&KindFacts<'_>) -> bool) -> bool {
         self.state.runbook().all_steps().any(|step| {
             let actions = step
                 .actions
@@ -453,7 +464,7 @@ impl<'a> RenderContext<'a> {
             let gates = step.gates.iter().map(|gate| (&gate.register, &gate.kind));
             actions.chain(gates).any(|(name, kind)| {
                 name.as_ref().is_some_and(|name| name.as_str() == register)
-                    && kind.facts().prints_outputs
+                    && matches(&kind.facts())
             })
         })
     }

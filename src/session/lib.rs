@@ -38,6 +38,7 @@ mod missing_values;
 pub mod old_journals;
 mod outdated;
 mod output;
+mod picks;
 mod prediction;
 mod problem;
 mod questions;
@@ -82,6 +83,7 @@ pub use missing_values::MissingValue;
 pub use output::{
     LINE_CHARS_MAX, LINES_MAX, OutputLine, OutputLineRef, OutputLines, OutputStore, Stream,
 };
+pub use picks::last_resort_warning;
 pub use prediction::ActionPrediction;
 pub use recovered_results::RecoveredResult;
 pub use service_changes::ServiceChange;

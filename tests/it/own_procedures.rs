@@ -571,52 +571,6 @@ fn a_pick_that_is_answered_with_first_renders_as_the_value_of_that_entry() {
 }
 
 #[test]
-fn an_entry_can_refuse_to_be_the_default_and_is_chosen_by_a_name_that_only_it_has() {
-    let runbook = "{ format: 1, id: own, title: Own, summary: s, needs: { groups: { schedulers: { remain: '1' } } }, phases: [{ id: p, title: P, steps: [\
-        { id: list, title: L, danger: reads, confirm: none, do: [{ command: { argv: [ls], reads: true, capture: json }, register: all }] }, \
-        { id: pick, title: K, danger: reads, confirm: key, \
-          inputs: [{ id: file, title: F, type: pick, from: all, list: files, value: id, default: first }] }] }] }";
-    let mut sim = Sim::new(runbook, Mode::Recovery, Healthy);
-    sim.begin();
-    sim.settle(100);
-    let files = ["s1", "s2"].map(
-        |host| serde_json::json!({ "id": host, "host": host, "name": "nightly", "never_first": true }),
-    );
-    let outputs =
-        std::collections::BTreeMap::from([("local".into(), serde_json::json!({ "files": files }))]);
-    std::sync::Arc::make_mut(&mut sim.state.outputs).insert("all".into(), outputs.into());
-    let chosen = |state: &session::State| {
-        session::RenderContext::local(state)
-            .render(&"{{ inputs.file }}".into())
-            .ok()
-    };
-    assert_eq!(chosen(&sim.state), None);
-    let answer = |state: &session::State, text: &str| {
-        let command = session::Command::Answer {
-            input: "file".into(),
-            given: session::GivenAnswer::Pick(text.into()),
-        };
-        chosen(
-            &session::decide(state, state.last_event_at, &command)
-                .ok()?
-                .next,
-        )
-    };
-    assert_eq!(
-        ["first", "recommended", "nightly"].map(|text| answer(&sim.state, text)),
-        [None, None, None]
-    );
-    let exclude = session::Command::ExcludeHost {
-        host: "s1".into(),
-        reason: "it has burnt down".into(),
-    };
-    let state = session::decide(&sim.state, sim.state.last_event_at, &exclude)
-        .unwrap()
-        .next;
-    assert_eq!(answer(&state, "nightly").as_deref(), Some("s2"));
-}
-
-#[test]
 fn a_kill_is_refused_if_the_processes_cannot_be_listed() {
     let shop = Shop::new();
     let inventory = fs::read_to_string(shop.at("shop.yaml")).unwrap();

@@ -13,7 +13,7 @@ use super::{
 };
 use crate::exit::Exit;
 use engine::{EngineHandle, WriteAccess, system_clock};
-use runbook::model::{Confirm, HostName, Input, Step, StepId, Target};
+use runbook::model::{Confirm, Danger, HostName, Input, InputKind, Step, StepId, Target};
 use session::{
     AttemptId, Availability, Command, EndReason, Event, GateState, GivenAnswer, RenderContext,
     RowStatus, SessionLifecycle, State, StepRow, StepState, StepStatus, block_reasons, row_gates,
@@ -282,9 +282,39 @@ fn answer_input(
         Some(send_answer(input, GivenAnswer::Text(text.clone())))
     } else {
         let is_missing = !input.optional && RenderContext::local(state).answer(input).is_none();
-        is_missing
-            .then(|| missing_answer(format!("input `{id}`{of_step} is not answered: {title}")))
+        is_missing.then(|| match default_of_pick(state, input) {
+            // The session accepts a last resort as an answer, but not as a default. Otherwise it says why not.
+            Some(default) => send_answer(input, GivenAnswer::Text(default)),
+            None => missing_answer(format!("input `{id}`{of_step} is not answered: {title}")),
+        })
     }
+}
+
+fn default_of_pick(state: &State, input: &Input) -> Option<String> {
+    let is_pick = matches!(input.kind, InputKind::Pick { .. });
+    RenderContext::local(state).render_if_known(input.default.as_ref().filter(|_| is_pick))
+}
+
+/// Ends the run before a change, if a later step will certainly refuse what the file chooses from its list.
+fn refuse_later_pick(state: &State, answers: &AnswersFile) -> Option<DriverMove> {
+    let ahead = state.runbook().all_steps().filter(|model| {
+        let status = state.step(&model.id).map(|step| &step.status);
+        status == Some(&StepStatus::Locked)
+            && !answers.skip.contains_key(&model.id)
+            && RenderContext::local(state).applies_if_known(model.when.as_ref()) == Some(true)
+    });
+    let mut inputs = ahead.flat_map(|model| &model.inputs);
+    inputs.find_map(|input| {
+        let given = answers.inputs.get(&input.id).cloned();
+        let text = given.or_else(|| default_of_pick(state, input))?;
+        let why = state
+            .foreseen_refusal(input, text.trim())
+            .filter(|_| state.is_asked(input))?;
+        let id = &input.id;
+        Some(missing_answer(format!(
+            "input `{id}`: {why}. Write one of them as `{id}` under `inputs:`"
+        )))
+    })
 }
 
 /// Returns `None` if the current step needs nothing now.
@@ -368,6 +398,10 @@ impl CurrentStep<'_> {
             .skip_command()
             .map(DriverMove::Send)
             .or_else(|| self.correct_answer())
+            .or_else(|| {
+                let is_first_change = model.danger > Danger::Reads && !state.has_changed_anything();
+                is_first_change.then(|| refuse_later_pick(state, answers))?
+            })
             .or_else(|| {
                 state
                     .questions_of(model)

@@ -160,6 +160,9 @@ impl<S: Spec + Clone + PartialEq + Serialize + Debug + Send + Sync> ErasedSpec f
 pub struct KindFacts<'a> {
     /// True if a program prints its outputs, so that only the runbook's author knows their names.
     pub prints_outputs: bool,
+    /// True if its one result lists the files of all hosts, each with its `host`. Nobody can choose a file of an
+    /// excluded host.
+    pub lists_files_of_hosts: bool,
     /// True if it has to know when this session had stopped services.
     pub needs_own_stops: bool,
     /// True if it only protects the start of a service, and no other action.

@@ -8,9 +8,9 @@ use super::{
 };
 use crate::{
     AttemptId, Command, Event, GivenAnswer, RecordedAnswer, RenderContext, UndoId,
-    context::{is_usable, member_text, why_unusable},
     normalize_answer,
     outdated::OutdatedCause,
+    picks,
     questions::lost_secret_message,
     state::{RowStatus, SessionLifecycle, StepStatus, UndoStatus},
     step_status::{
@@ -183,46 +183,9 @@ impl DecisionDraft<'_> {
             {
                 return Err(format!("there is no host {text} in group {group}"));
             }
-            InputKind::Pick {
-                value, only_fit, ..
-            } => {
+            InputKind::Pick { .. } => {
                 let entries = RenderContext::local(&self.state).pick_entries(input);
-                let named_entries: Vec<(String, &Value)> = entries
-                    .iter()
-                    .filter_map(|entry| Some((member_text(entry, value)?, entry)))
-                    .collect();
-                let picked = named_entries
-                    .iter()
-                    .find(|(name, _)| *name == text)
-                    .or_else(|| {
-                        let mut named_entries = named_entries.iter();
-                        named_entries.find(|(name, _)| text::phrase::is_same(name, &text))
-                    });
-                let by_name: Vec<_> = entries
-                    .iter()
-                    .filter(|entry| entry["name"] == text)
-                    .collect();
-                let first = entries
-                    .first()
-                    .filter(|entry| crate::context::may_be_default(entry));
-                let (text, entry) = match (picked, first) {
-                    (Some((name, entry)), _) => (name.clone(), (*entry).clone()),
-                    // Defaults write `first` for the first entry, unless an entry has that name.
-                    (None, Some(first)) if text == "first" => (text, first.clone()),
-                    (None, Some(first)) if text == "recommended" => {
-                        let entry = entries
-                            .iter()
-                            .find(|entry| crate::is_advised(entry))
-                            .unwrap_or(first);
-                        (text, entry.clone())
-                    }
-                    (None, _) if let [only] = by_name[..] => (text, only.clone()),
-                    (None, _) => return Err(format!("there is no entry {text} in the list")),
-                };
-                if *only_fit && !is_usable(&entry) {
-                    return Err(format!("{text} cannot be chosen: {}", why_unusable(&entry)));
-                }
-                return Ok(Some(RecordedAnswer::Picked { value: text, entry }));
+                return picks::choose(input, &entries, &text).map(Some);
             }
             InputKind::Choice(choices) => {
                 let choice = choices.iter().find(|choice| choice.value == text);

@@ -1,0 +1,131 @@
+//! Finds the entry of a list that an answer means.
+
+use serde_json::Value;
+
+use super::{
+    RecordedAnswer, RenderContext, State,
+    context::{is_advised, is_usable, may_be_default, member_text, why_unusable},
+};
+use runbook::model::{Input, InputKind};
+
+/// The answers that mean an entry without naming it, unless an entry has that name.
+const FIRST: &str = "first";
+const RECOMMENDED: &str = "recommended";
+/// The output of a preview with the entries that are still to come.
+const LATER_OUTPUT: &str = "later";
+/// A refusal names this many entries.
+const NAMES_SHOWN: usize = 5;
+
+/// Returns the entry that a text means, or why it means none.
+pub(super) fn choose(
+    input: &Input,
+    entries: &[Value],
+    text: &str,
+) -> Result<RecordedAnswer, String> {
+    let InputKind::Pick {
+        value, only_fit, ..
+    } = &input.kind
+    else {
+        return Err("this question has no list".to_owned());
+    };
+    let with_values = || {
+        let entries = entries.iter();
+        entries.filter_map(|entry| Some((member_text(entry, value)?, entry)))
+    };
+    let named = with_values()
+        .find(|(name, _)| name == text)
+        .or_else(|| with_values().find(|(name, _)| text::phrase::is_same(name, text)));
+    let by_name: Vec<_> = entries
+        .iter()
+        .filter(|entry| entry["name"] == text)
+        .collect();
+    let first = entries
+        .first()
+        .filter(|entry| may_be_default(entry) || is_last_resort(entry));
+    let (text, entry) = match (named, first) {
+        (Some(named), _) => named,
+        (None, Some(first)) if text == FIRST => (text.to_owned(), first),
+        (None, Some(first)) if text == RECOMMENDED => {
+            let advised = entries.iter().find(|entry| is_advised(entry));
+            (text.to_owned(), advised.unwrap_or(first))
+        }
+        (None, _) if let [only] = by_name[..] => (text.to_owned(), only),
+        (None, _) => {
+            let why = match entries.first() {
+                Some(first) if [FIRST, RECOMMENDED].contains(&text) => {
+                    format!("the first entry has to be named{}", problems_of(first))
+                }
+                _ => format!("there is no entry {text} in the list"),
+            };
+            let names = with_values().map(|(name, _)| name);
+            return Err(why + &list_names(names.collect()));
+        }
+    };
+    if *only_fit && !is_usable(entry) {
+        return Err(format!("{text} cannot be chosen: {}", why_unusable(entry)));
+    }
+    Ok(RecordedAnswer::Picked {
+        value: text,
+        entry: entry.clone(),
+    })
+}
+
+fn list_names(mut names: Vec<String>) -> String {
+    if names.is_empty() {
+        return String::new();
+    }
+    if let more @ 1.. = names.len().saturating_sub(NAMES_SHOWN) {
+        names.truncate(NAMES_SHOWN);
+        names.push(format!("and {more} more"));
+    }
+    format!(". The list has {}", names.join(", "))
+}
+
+fn problems_of(entry: &Value) -> String {
+    match entry["problems"].as_array() {
+        Some(problems) if !problems.is_empty() => format!(". {}", why_unusable(entry)),
+        _ => String::new(),
+    }
+}
+
+/// True for an entry that is never selected for a person, but that an answers file takes as `first`, because there is
+/// nothing else.
+fn is_last_resort(entry: &Value) -> bool {
+    entry["last_resort"] == true
+}
+
+/// Returns a warning if an answer has taken a last resort without naming it.
+pub fn last_resort_warning(answer: &RecordedAnswer) -> Option<String> {
+    match answer {
+        RecordedAnswer::Picked { value, entry }
+            if is_last_resort(entry) && [FIRST, RECOMMENDED].contains(&value.as_str()) =>
+        {
+            let name = member_text(entry, "name").unwrap_or_else(|| "the first entry".to_owned());
+            let problems = problems_of(entry);
+            Some(format!(
+                "{name} is taken, because there is nothing else{problems}"
+            ))
+        }
+        _ => None,
+    }
+}
+
+impl State {
+    /// Returns why the answer to a pick will be refused, if the preview of its list already shows that.
+    pub fn foreseen_refusal(&self, input: &Input, text: &str) -> Option<String> {
+        let InputKind::Pick {
+            preview_from: Some(preview),
+            ..
+        } = &input.kind
+        else {
+            return None;
+        };
+        let context = RenderContext::local(self);
+        let mut entries = context.pick_entries_in(input, preview);
+        // Without a preview, nothing is known.
+        entries.first()?;
+        let later = context.list_entries(preview, LATER_OUTPUT).into_iter();
+        entries.extend(later);
+        choose(input, &entries, text).err()
+    }
+}

@@ -1,0 +1,116 @@
+//! Which entries a pick offers, and which of them an answer means.
+
+use std::{collections::BTreeMap, sync::Arc};
+
+use serde_json::{Value, json};
+
+use super::sim::{Healthy, Sim};
+use runbook::Mode;
+use session::{Command, GivenAnswer, RenderContext, State, decide, last_resort_warning};
+
+/// A session whose first step has listed these outputs, and that asks for one of the `files`.
+fn listed(keys: &str, outputs: Value) -> State {
+    let runbook = format!(
+        "format: 1
+id: own
+title: Own
+summary: s
+needs: {{ groups: {{ schedulers: {{ remain: '1' }} }} }}
+phases:
+  - id: p
+    title: P
+    steps:
+      - {{ id: list, title: L, danger: reads, confirm: none, do: [{{ command: {{ argv: [ls], reads: true, capture: json }}, register: all }}] }}
+      - id: pick
+        title: K
+        danger: reads
+        confirm: key
+        inputs: [{{ id: file, title: F, type: pick, from: all, list: files, value: id, default: first, {keys} }}]
+"
+    );
+    let mut sim = Sim::new(&runbook, Mode::Recovery, Healthy);
+    sim.begin();
+    sim.settle(100);
+    let outputs = BTreeMap::from([("local".into(), outputs)]);
+    Arc::make_mut(&mut sim.state.outputs).insert("all".into(), outputs.into());
+    sim.state
+}
+
+fn after(state: &State, command: Command) -> Option<State> {
+    Some(decide(state, state.last_event_at, &command).ok()?.next)
+}
+
+fn without_s1(state: &State) -> State {
+    let (host, reason) = ("s1".into(), "it has burnt down".into());
+    after(state, Command::ExcludeHost { host, reason }).unwrap()
+}
+
+fn answered(state: &State, text: &str) -> Option<State> {
+    let (input, given) = ("file".into(), GivenAnswer::Pick(text.into()));
+    after(state, Command::Answer { input, given })
+}
+
+fn chosen(state: &State) -> Option<String> {
+    RenderContext::local(state)
+        .render(&"{{ inputs.file }}".into())
+        .ok()
+}
+
+#[test]
+fn an_entry_of_an_excluded_host_disappears_only_if_the_runbook_says_so() {
+    let files = ["s1", "s2"].map(|host| json!({ "id": host, "host": host }));
+    for (keys, expected) in [("", "s1"), ("drop_excluded: true", "s2")] {
+        let state = listed(keys, json!({ "files": files }));
+        assert_eq!(chosen(&state).unwrap(), "s1");
+        assert_eq!(chosen(&without_s1(&state)).unwrap(), expected);
+    }
+}
+
+#[test]
+fn an_entry_can_refuse_to_be_the_default_and_is_chosen_by_a_name_that_only_it_has() {
+    let files = ["s1", "s2"]
+        .map(|host| json!({ "id": host, "host": host, "name": "nightly", "never_first": true }));
+    let state = listed("drop_excluded: true", json!({ "files": files }));
+    assert_eq!(chosen(&state), None);
+    for text in ["first", "recommended", "nightly"] {
+        assert!(answered(&state, text).is_none(), "{text}");
+    }
+    let state = answered(&without_s1(&state), "nightly").unwrap();
+    assert_eq!(chosen(&state).unwrap(), "s2");
+}
+
+#[test]
+fn a_last_resort_is_never_proposed_and_is_taken_as_first_with_a_warning() {
+    let entry = json!({ "id": "a", "name": "old.db", "never_first": true, "last_resort": true, "problems": ["It is odd"] });
+    let state = listed("", json!({ "files": [entry] }));
+    let (_, input) = state.runbook().input(&"file".into()).unwrap();
+    assert_eq!(RenderContext::local(&state).proposed_answer(input), None);
+    let warning = |text| last_resort_warning(&answered(&state, text).unwrap().answers[&input.id]);
+    assert_eq!(
+        warning("first").unwrap(),
+        "old.db is taken, because there is nothing else. It is odd"
+    );
+    assert_eq!(warning("old.db"), None);
+}
+
+#[test]
+fn a_preview_foresees_only_certain_refusals() {
+    let (good, odd) = (
+        json!({ "id": "a" }),
+        json!({ "id": "a", "never_first": true }),
+    );
+    for (files, text, is_refused) in [
+        (json!([good]), "first", false),
+        (json!([good]), "typo", true),
+        (json!([good]), "saved", false),
+        (json!([odd]), "first", true),
+        (json!([odd]), "a", false),
+        (json!([]), "typo", false),
+    ] {
+        let outputs = json!({ "files": files, "later": [{ "id": "saved" }] });
+        let state = listed("preview_from: all", outputs);
+        let (_, input) = state.runbook().input(&"file".into()).unwrap();
+        let refusal = state.foreseen_refusal(input, text);
+        assert_eq!(refusal.is_some(), is_refused, "{files} {text}: {refusal:?}");
+    }
+}
