@@ -41,6 +41,9 @@ pub struct PracticeArgs {
     /// With --headless: print events as lines of JSON.
     #[arg(long)]
     pub json: bool,
+    /// Without a terminal: print every action and check, not only the checklist and the decisions.
+    #[arg(long)]
+    pub verbose: bool,
     /// Create a new cluster, even if a session with the old one is unfinished.
     #[arg(long)]
     pub fresh: bool,
@@ -118,7 +121,7 @@ Your own procedure:
 /// Options that select a cluster.
 const LOCATION_OPTIONS: [&str; 2] = ["--scenario", "--dir"];
 /// Options that `practice DIR` has, too, and that have no value.
-const OWN_SYSTEM_OPTIONS: [&str; 4] = ["--list", "--headless", "--json", "--fresh"];
+const OWN_SYSTEM_OPTIONS: [&str; 5] = ["--list", "--headless", "--json", "--verbose", "--fresh"];
 /// Options that create a cluster.
 const CLUSTER_OPTIONS: [&str; 6] = [
     "--scenario",
@@ -137,6 +140,7 @@ impl PracticeArgs {
             (self.list, "--list"),
             (self.headless, "--headless"),
             (self.json, "--json"),
+            (self.verbose, "--verbose"),
             (self.fresh, "--fresh"),
             (cluster.scenario.is_some(), "--scenario"),
             (cluster.dir.is_some(), "--dir"),

@@ -11,7 +11,7 @@ use crate::{cli::systems::HOOKS, drills};
 use driver::{
     cluster_locks::UnfinishedPolicy,
     exit::Exit,
-    headless::{AnswersFile, load_answers, run as headless},
+    headless::{AnswersFile, EventFormat, load_answers, run as headless},
     locate::{self, RunbookSource},
     output::prompt,
     page::TextPage,
@@ -57,11 +57,20 @@ pub fn run(args: &PracticeArgs) -> Result<Exit> {
                 &sessions,
                 session,
                 answers,
-                args.headless && args.json,
+                event_format(args.headless && args.json, args.verbose),
                 &HOOKS,
             )
         },
     )
+}
+
+/// Returns what a practice without a person prints.
+pub fn event_format(is_json: bool, is_verbose: bool) -> EventFormat {
+    if is_json || is_verbose {
+        EventFormat::trace_or_json(is_json)
+    } else {
+        EventFormat::Story
+    }
 }
 
 /// Returns the answers that recover from a scenario without a person.

@@ -13,7 +13,7 @@ use driver::{
     corrected_inventory::replace_inventory,
     exit::Exit,
     headless::{
-        late_answers,
+        EventFormat, late_answers,
         run::{ensure_complete, ensure_same_plan, read_answers, run_with_answers},
     },
     locate::{self, RunbookSource},
@@ -95,7 +95,13 @@ pub fn run(args: &ResumeArgs) -> anyhow::Result<Exit> {
     ensure_complete(&session.state, &answers)?;
     print_notices(late_answers(&session.state, &answers));
     with_practice_cluster(session, |session| {
-        run_with_answers(&sessions, session, answers, args.json, &HOOKS)
+        run_with_answers(
+            &sessions,
+            session,
+            answers,
+            EventFormat::trace_or_json(args.json),
+            &HOOKS,
+        )
     })
 }
 

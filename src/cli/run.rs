@@ -8,7 +8,10 @@ use driver::{
     cluster_identity::may_be_same,
     cluster_locks::UnfinishedPolicy,
     exit::Exit,
-    headless::run::{ensure_complete, ensure_same_plan, read_answers, run_with_answers},
+    headless::{
+        EventFormat,
+        run::{ensure_complete, ensure_same_plan, read_answers, run_with_answers},
+    },
     locate,
     run::SessionSetup,
     sessions::{load, remaining_changes},
@@ -57,7 +60,7 @@ pub fn run(args: &RunArgs) -> anyhow::Result<Exit> {
         &sessions,
         setup.open(&sessions, policy)?,
         answers,
-        args.json,
+        EventFormat::trace_or_json(args.json),
         &HOOKS,
     )
 }

@@ -37,7 +37,7 @@ use crate::cli::{
 };
 use driver::{
     exit::{Exit, bad_input},
-    headless::{AnswersFile, run as headless},
+    headless::{AnswersFile, EventFormat, run as headless},
     locate::{self, RunbookSource},
     output::{print, print_exact, prompt},
     page::TextPage,
@@ -406,7 +406,13 @@ fn drive_headless(
 ) -> anyhow::Result<Exit> {
     let id = session.id.clone();
     let cluster = DrillCluster::for_session(&session.state.session.opened);
-    let mut exit = headless::run_with_answers(sessions, session, answers.clone(), false, &HOOKS)?;
+    let mut exit = headless::run_with_answers(
+        sessions,
+        session,
+        answers.clone(),
+        EventFormat::Trace,
+        &HOOKS,
+    )?;
     while sessions.listing(&id).status == StoredStatus::Unfinished {
         let record = DrillRecord::for_session(sessions, &id)?.unwrap_or_default();
         let mut has_reacted = false;
@@ -431,7 +437,7 @@ fn drive_headless(
             sessions,
             reopen(sessions, &id)?,
             answers.clone(),
-            false,
+            EventFormat::Trace,
             &HOOKS,
         )?;
     }

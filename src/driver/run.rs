@@ -227,8 +227,7 @@ pub enum Frontend {
     Wizard,
     Headless {
         answers: Box<AnswersFile>,
-        /// Prints events as lines of JSON.
-        json: bool,
+        format: crate::headless::EventFormat,
     },
 }
 
@@ -379,7 +378,9 @@ async fn run_engine(
         ),
         Frontend::Wizard if plain::is_enabled() => Some(plain::run(&running).await?),
         Frontend::Wizard => wizard::run(&running).await?,
-        Frontend::Headless { answers, json } => Some(headless::run(&running, answers, *json).await),
+        Frontend::Headless { answers, format } => {
+            Some(headless::run(&running, answers, *format).await)
+        }
     };
     following.inspect(JoinHandle::abort);
     if let Some(report) = report {

@@ -15,8 +15,9 @@ use text::truncate_start;
 /// Columns with long texts are not made narrower than this.
 const COLUMN_WIDTH_MIN: usize = 12;
 /// Members that are not shown.
-const HIDDEN_MEMBERS: [&str; 7] = [
+const HIDDEN_MEMBERS: [&str; 8] = [
     "advised",
+    "last_resort",
     "never_first",
     "rank",
     "timestamp_ms",
@@ -257,6 +258,15 @@ pub fn details(entry: &Value, show: &[String], short: &[String]) -> Vec<(String,
         lines.push((others.join(", "), TextRole::Dim));
     }
     lines
+}
+
+/// An entry in one sentence, with the members of its row.
+pub fn describe(entry: &Value, show: &[String]) -> String {
+    let cells = show.iter().map(|name| (label(name), cell(entry, name)));
+    let cells = cells.filter(|(_, text)| !text.is_empty());
+    cells
+        .map(|(label, text)| format!("{label} {text}"))
+        .joined("; ")
 }
 
 /// The name of a member for people.

@@ -16,8 +16,8 @@ use clap::Parser as _;
 use super::{
     args::print_usage,
     practice_session::{
-        close_replaced, confirm_resume, newest_unfinished_session, open_session, print_resume_hint,
-        run_then_stop, with_practice_cluster,
+        close_replaced, confirm_resume, event_format, newest_unfinished_session, open_session,
+        print_resume_hint, run_then_stop, with_practice_cluster,
     },
 };
 use crate::cli::systems::HOOKS;
@@ -59,6 +59,9 @@ pub struct SystemArgs {
     /// With --headless: print events as lines of JSON.
     #[arg(long)]
     json: bool,
+    /// Without a terminal: print every action and check, not only the checklist and the decisions.
+    #[arg(long)]
+    verbose: bool,
     /// Create a new cluster, even if a session with the old one is unfinished.
     #[arg(long)]
     fresh: bool,
@@ -122,6 +125,7 @@ pub fn run(system: &PracticeSystem, args: &SystemArgs) -> Result<Exit> {
         (is_down && args.scenario.is_some(), "--scenario"),
         (is_down && args.fresh, "--fresh"),
         (args.only.is_some() && args.headless, "--headless"),
+        (args.only.is_some() && args.verbose, "--verbose"),
     ] {
         if has_no_effect {
             let command = if is_down { "down" } else { "up" };
@@ -159,7 +163,7 @@ pub fn run(system: &PracticeSystem, args: &SystemArgs) -> Result<Exit> {
         }
         if confirm_resume(&sessions, &id)? {
             return with_practice_cluster(reopen(&sessions, &id)?, |session| {
-                drive_session(&sessions, session, None, false)
+                drive_session(&sessions, session, None, args)
             });
         }
     }
@@ -212,7 +216,7 @@ fn start_and_run(
                 Mode::Recovery
             };
             let session = open_session(sessions, &runbook, &inventory, mode)?;
-            drive_session(sessions, session, answers, args.json)
+            drive_session(sessions, session, answers, args)
         },
     )
 }
@@ -237,10 +241,11 @@ fn drive_session(
     sessions: &SessionStore,
     session: OpenSession,
     answers: Option<AnswersFile>,
-    json: bool,
+    args: &SystemArgs,
 ) -> Result<Exit> {
     if let Some(answers) = answers {
-        return headless::run_with_answers(sessions, session, answers, json, &HOOKS);
+        let format = event_format(args.json, args.verbose);
+        return headless::run_with_answers(sessions, session, answers, format, &HOOKS);
     }
     let (id, dir) = (session.id.clone(), session.dir.clone());
     let exit = run_session(sessions, session, Frontend::Wizard, &HOOKS)?;

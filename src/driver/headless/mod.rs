@@ -9,6 +9,7 @@ mod answers_template;
 mod drive;
 mod event_line;
 mod other_versions;
+mod printer;
 pub mod run;
 mod validate;
 mod validate_selections;
@@ -19,4 +20,5 @@ pub use answers::{
 pub use answers_template::answers_template;
 pub use drive::{AnswersDriver, DriverMove, drive, final_exit};
 pub use event_line::event_line;
+pub use printer::EventFormat;
 pub use validate::{AnswerProblems, late_answers, validate_answers};

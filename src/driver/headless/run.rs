@@ -8,11 +8,11 @@ use crate::{
     Hooks,
     exit::Exit,
     headless::{
-        AnswerProblems, AnswersFile, PRACTICE_PLAN, SecretSource, drive, event_line, load_answers,
-        validate_answers,
+        AnswerProblems, AnswersFile, EventFormat, PRACTICE_PLAN, SecretSource, drive, load_answers,
+        printer::EventPrinter, validate_answers,
     },
     live_output::LiveOutput,
-    output::{prefixed, print, print_exact, print_notices},
+    output::{prefixed, print_notices},
     plain::describe_not_undone,
     run::{Frontend, OpenSession, RunningSession, SessionSetup, run_and_print_paths},
     sessions::{remaining_changes, repairs_on_return},
@@ -34,21 +34,22 @@ pub fn run_with_answers(
     sessions: &SessionStore,
     session: OpenSession,
     answers: AnswersFile,
-    json: bool,
+    format: EventFormat,
     hooks: &'static Hooks,
 ) -> Result<Exit> {
     let answers = Box::new(answers);
     run_and_print_paths(
         sessions,
         session,
-        Frontend::Headless { answers, json },
+        Frontend::Headless { answers, format },
         hooks,
     )
 }
 
 /// Answers and prints the events until the session is over or cannot continue.
-pub async fn run(running: &RunningSession, answers: &AnswersFile, json: bool) -> Exit {
+pub async fn run(running: &RunningSession, answers: &AnswersFile, format: EventFormat) -> Exit {
     let live = Mutex::new(LiveOutput::default());
+    let printer = Mutex::new(EventPrinter::new(format, &running.state()));
     let print_output = || {
         let lines = hosts::lock(&live).take_lines(
             &running.state(),
@@ -56,11 +57,7 @@ pub async fn run(running: &RunningSession, answers: &AnswersFile, json: bool) ->
             engine::system_clock(),
         );
         for line in lines {
-            if json {
-                tell!("{line}");
-            } else {
-                drop(print(&(line + "\n")));
-            }
+            hosts::lock(&printer).print_output(&line);
         }
     };
     let following = async {
@@ -69,32 +66,22 @@ pub async fn run(running: &RunningSession, answers: &AnswersFile, json: bool) ->
             print_output();
         }
     };
-    let driving = drive(
-        running.handle.clone(),
-        answers,
-        |(seq, at, event), state| {
-            print_output();
-            // A closed standard output must not stop a recovery.
-            if json {
-                let line = serde_json::json!({ "seq": seq, "utc_ms": at.utc_ms, "event": event });
-                drop(print_exact(&format!("{line}\n")));
-            } else if let Some(line) = event_line(state, event, "the answers file") {
-                drop(print(&(line + "\n")));
-                if let session::Event::StepReady { step } = event {
-                    drop(print(&ui::instructions_text(state, step)));
-                }
-            }
-        },
-    );
+    let driving = drive(running.handle.clone(), answers, |entry, state| {
+        print_output();
+        hosts::lock(&printer).print_event(entry, state);
+    });
     let ended = tokio::select! {
         ended = running.until_signal(driving) => ended,
         never = following => never,
     };
     let (exit, why) = ended.unwrap_or_else(|why| (Exit::Left, why));
     let state = running.state();
-    tell!("firstlight: {why}");
-    print_notices(describe_not_undone(&state));
-    print_notices(repairs_on_return(&state));
+    // The story's last page has said all this.
+    if format != EventFormat::Story || !state.is_over() {
+        tell!("firstlight: {why}");
+        print_notices(describe_not_undone(&state));
+        print_notices(repairs_on_return(&state));
+    }
     if !state.is_over() {
         running.leave(&why).await;
         tell!(

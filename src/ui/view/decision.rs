@@ -235,6 +235,18 @@ pub fn write_decision_table(
     max_rows: usize,
     doc: &mut Doc,
 ) {
+    let hint = format!("{}e shows all", doc.key_prefix);
+    write_table_rows(state, decision, max_rows, doc, &hint);
+}
+
+/// As [`write_decision_table`]. `hint` says where the other rows are.
+pub fn write_table_rows(
+    state: &State,
+    decision: &DecisionScreen,
+    max_rows: usize,
+    doc: &mut Doc,
+    hint: &str,
+) {
     let Some(table) = &decision.table else { return };
     let entries = RenderContext::local(state).list_entries(&table.from, &table.list);
     if entries.is_empty() {
@@ -251,11 +263,7 @@ pub fn write_decision_table(
     if entries.len() > max_rows {
         doc.text(
             TextRole::Dim,
-            &format!(
-                "  and {} more: {}e shows all",
-                entries.len() - max_rows,
-                doc.key_prefix
-            ),
+            &format!("  and {} more: {hint}", entries.len() - max_rows),
         );
     }
     doc.gap();

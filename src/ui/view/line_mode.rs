@@ -18,8 +18,13 @@ use session::{OutputStore, State};
 use text::units::Stamp;
 use text::words::bytes;
 
-/// The evidence for a decision, or the findings of another step.
-pub fn evidence_text(state: &State, id: &StepId, now: Stamp, width: u16) -> String {
+/// Returns a page of a wizard in which nobody has pressed a key.
+fn render_page(
+    state: &State,
+    now: Stamp,
+    width: u16,
+    write: impl FnOnce(Scene<'_>, &mut Doc),
+) -> String {
     let (output, ui, info) = (
         OutputStore::default(),
         UiState::default(),
@@ -40,7 +45,17 @@ pub fn evidence_text(state: &State, id: &StepId, now: Stamp, width: u16) -> Stri
         theme: Theme::PLAIN_TEXT,
         info: &info,
     };
-    let evidence = Doc::render_text(width, |doc| {
+    Doc::render_text(width, |doc| write(scene, doc))
+}
+
+/// The page that follows the end of a session.
+pub fn last_page_text(state: &State, now: Stamp, width: u16) -> String {
+    render_page(state, now, width, super::summary::write_page)
+}
+
+/// The evidence for a decision, or the findings of another step.
+pub fn evidence_text(state: &State, id: &StepId, now: Stamp, width: u16) -> String {
+    let evidence = render_page(state, now, width, |scene, doc| {
         if scene
             .decision()
             .is_some_and(|pending| pending.step.id == *id && pending.has_evidence())

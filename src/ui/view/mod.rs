@@ -21,9 +21,9 @@ mod table;
 mod top_line;
 
 pub use checklist::item_mark;
-pub use decision::{RECORD_WIDTH, question_text, write_decision_table};
+pub use decision::{RECORD_WIDTH, question_text, write_decision_table, write_table_rows};
 pub use hosts::table_hosts;
-pub use line_mode::{cluster_text, evidence_text, tables_text};
+pub use line_mode::{cluster_text, evidence_text, last_page_text, tables_text};
 pub use meanwhile::meanwhile_text;
 pub use offers::offers_text;
 pub use progress::awaited_check;

@@ -1,0 +1,107 @@
+//! Prints the events of a session without a person.
+
+use super::event_line;
+use crate::output::{print, print_exact};
+use session::{Event, Stamp, State, last_resort_warning};
+use ui::Story;
+
+/// What is printed on standard output.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum EventFormat {
+    /// The checklist, the decisions, the problems and the last page.
+    Story,
+    /// Every action and check.
+    Trace,
+    /// Every event, as a line of JSON.
+    Json,
+}
+
+impl EventFormat {
+    pub fn trace_or_json(is_json: bool) -> Self {
+        if is_json { Self::Json } else { Self::Trace }
+    }
+}
+
+/// A closed standard output must not stop a recovery, so it ignores errors.
+pub(super) struct EventPrinter {
+    format: EventFormat,
+    story: Story,
+    /// The state right after the last event that the story has seen. The engine's state may be further on.
+    story_state: State,
+}
+
+impl EventPrinter {
+    pub fn new(format: EventFormat, state: &State) -> Self {
+        Self {
+            format,
+            story: Story::default(),
+            story_state: state.clone(),
+        }
+    }
+
+    pub fn print_event(&mut self, (seq, at, event): &(u64, Stamp, Event), latest: &State) {
+        if let Event::Answered {
+            answer: Some(answer),
+            ..
+        } = event
+            && let Some(warning) = last_resort_warning(answer)
+        {
+            tell!("firstlight: warning: {warning}");
+        }
+        drop(match self.format {
+            EventFormat::Story => print(&self.story_text(*seq, *at, event, latest)),
+            EventFormat::Trace => print(&trace_text(latest, event)),
+            EventFormat::Json => {
+                let line = serde_json::json!({ "seq": seq, "utc_ms": at.utc_ms, "event": event });
+                print_exact(&format!("{line}\n"))
+            }
+        });
+    }
+
+    /// Prints a line that a long action has written.
+    pub fn print_output(&self, line: &str) {
+        match self.format {
+            EventFormat::Story => {}
+            EventFormat::Trace => drop(print(&format!("{line}\n"))),
+            EventFormat::Json => tell!("{line}"),
+        }
+    }
+
+    fn story_text(&mut self, seq: u64, at: Stamp, event: &Event, latest: &State) -> String {
+        let state = &mut self.story_state;
+        // Events are lost if nobody reads the output for a long time.
+        if seq > state.seq && (seq != state.seq + 1 || state.apply(at, event).is_err()) {
+            *state = latest.clone();
+        }
+        if is_incident(event) {
+            trace_text(state, event)
+        } else {
+            self.story.tell(state, at, event)
+        }
+    }
+}
+
+/// True for the events that a smooth session does not have.
+fn is_incident(event: &Event) -> bool {
+    matches!(
+        event,
+        Event::RowStopped { .. }
+            | Event::AttemptDoubted { .. }
+            | Event::DoubtSettled { .. }
+            | Event::Overridden { .. }
+            | Event::StepSkipped { .. }
+            | Event::StepReopened { .. }
+            | Event::HostExcluded { .. }
+            | Event::HostIncluded { .. }
+    )
+}
+
+fn trace_text(state: &State, event: &Event) -> String {
+    let Some(line) = event_line(state, event, "the answers file") else {
+        return String::new();
+    };
+    match event {
+        Event::StepReady { step } => format!("{line}\n{}", ui::instructions_text(state, step)),
+        _ => line + "\n",
+    }
+}
