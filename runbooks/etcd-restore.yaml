@@ -339,6 +339,7 @@ phases:
             title: Restore from
             type: pick
             from: found
+            preview_from: early
             list: files
             value: id
             show: [file, age, brings_back, removes, sets_back]

@@ -38,7 +38,9 @@ pub fn diff(before: &str, after: &str, json: bool, all: bool) -> anyhow::Result<
         after: SnapshotSummary::new(after, Ok(&second)),
         warning: match Origin::of(&first, &[], Some(&second)) {
             Origin::Foreign | Origin::EarlierLife => Some("These files are of DIFFERENT CLUSTERS."),
-            Origin::Unknown => Some("It is unknown whether these files are of the same cluster."),
+            Origin::Unknown | Origin::OtherMembers => {
+                Some("It is unknown whether these files are of the same cluster.")
+            }
             Origin::Own if first.revision > second.revision => {
                 Some("The first file has the higher revision.")
             }

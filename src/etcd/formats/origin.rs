@@ -14,6 +14,8 @@ pub enum Origin {
     /// It has our members, but another Kubernetes: the cluster was set up again since.
     EarlierLife,
     Unknown,
+    /// Only its members differ: it is of another cluster, or of this one on its former hosts.
+    OtherMembers,
     Foreign,
 }
 
@@ -60,7 +62,16 @@ impl Origin {
             // A copy of this cluster has its uid, too, but goes its own way.
             Some(true) if is_our_past() => Self::Own,
             None if !shared.is_empty() && is_our_past() => Self::Own,
-            None if !has_name && shared.is_empty() && !snapshot.members.is_empty() => Self::Foreign,
+            None if !has_name && shared.is_empty() && !snapshot.members.is_empty() => {
+                let has_other_history = current.is_some_and(|current| {
+                    !snapshot.leads_to(current) && !current.leads_to(snapshot)
+                });
+                if has_other_history {
+                    Self::Foreign
+                } else {
+                    Self::OtherMembers
+                }
+            }
             _ => Self::Unknown,
         }
     }
@@ -68,7 +79,7 @@ impl Origin {
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Own => "ours",
-            Self::EarlierLife | Self::Unknown => "unknown",
+            Self::EarlierLife | Self::Unknown | Self::OtherMembers => "unknown",
             Self::Foreign => "FOREIGN",
         }
     }
@@ -93,6 +104,9 @@ impl Origin {
             ),
             Self::Unknown => Some(format!(
                 "It is unknown whose snapshot this is. Its members: {members}"
+            )),
+            Self::OtherMembers => Some(format!(
+                "It has OTHER MEMBERS: it is of another cluster, or of this one on its former hosts. Its members: {members}"
             )),
             Self::Foreign => Some(format!(
                 "It is a snapshot of ANOTHER CLUSTER. Its members: {members}"

@@ -66,6 +66,8 @@ pub struct SourceRanking<'a> {
     pub ahead: Option<&'a RestoreSource>,
     /// The same, of unknown origin.
     pub perhaps_ahead: Option<&'a RestoreSource>,
+    /// True if no member has data, and the only snapshot has other members. An answers file takes it with a warning.
+    pub is_first_a_last_resort: bool,
     /// The highest revision that a client may have seen, as far as is known.
     pub highest: u64,
 }
@@ -190,7 +192,15 @@ pub fn rank<'a>(
     let perhaps_ahead = with_origin.iter().find(|(source, origin)| {
         source.is_snapshot() && *origin == Origin::Unknown && Some(source.database.revision) > had
     });
+    let is_first_a_last_resort = !can_go_on
+        && with_origin.first().is_some_and(|(first, _)| {
+            // Several hosts may have a copy of it.
+            with_origin.iter().all(|(other, origin)| {
+                *origin == Origin::OtherMembers && other.database.sha256 == first.database.sha256
+            })
+        });
     SourceRanking {
+        is_first_a_last_resort,
         perhaps_ahead: perhaps_ahead
             .map(|(source, _)| *source)
             .filter(|_| can_go_on && is_known),
@@ -259,7 +269,7 @@ impl Baseline<'_> {
             warnings.push("Its keys were not compared, because the connection is too slow. The helper reads it on its host".to_owned());
         }
         let loss = match (reference, &differences) {
-            _ if origin == Origin::Foreign => {
+            _ if origin >= Origin::OtherMembers => {
                 "ALL DATA of this cluster, if the snapshot is of another one".to_owned()
             }
             (Some(reference), Some(differences)) => {
@@ -284,7 +294,7 @@ impl Baseline<'_> {
                 .max(database.revision)
                 .saturating_sub(database.last_change)
                 + REVISION_MARGIN,
-            may_be_default: origin != Origin::Foreign,
+            may_be_default: origin < Origin::OtherMembers,
         }
     }
 

@@ -2,8 +2,9 @@
 
 use crate::{
     SourceSurvey,
-    member_host::{VARS, visit_vars},
+    member_host::{MemberHost, VARS, visit_vars},
     observe,
+    survey::data_name,
 };
 use actions::{declare::register_names, prelude::*};
 use etcd_formats::{
@@ -23,6 +24,7 @@ fields! {
     /// - `files`: the list for a `pick`, the best first. An entry has `id`, `file`, `what`, `host`, `path`, `sha256`,
     ///   `revision`, `keys`, `written`, `age`, `origin`, `lacks` (revisions), the numbers `brings_back`, `removes` and
     ///   `sets_back`, the texts `loss` and `you_get_back`, and `restore.bump`, `restore.title` and `restore.note`
+    /// - `later`: without `saved`, the `id` and `name` that the data of each member has after the stop
     /// - `some`: `yes` if there is a snapshot
     /// - `highest`: the highest revision that was seen
     /// - `ahead`: the name of a snapshot that is newer than every member, or `perhaps_ahead` if its origin is unknown
@@ -39,6 +41,7 @@ fields! {
 outputs! {
     struct Outputs {
         files: Vec<Value>,
+        later: Vec<Value>,
         some: bool,
         highest: u64,
         ahead: Option<String>,
@@ -56,6 +59,13 @@ impl Spec for EtcdSources {
             "read the snapshots of all {}, and compare their keys with the newest data",
             self.among
         )
+    }
+
+    fn facts(&self) -> KindFacts<'_> {
+        KindFacts {
+            lists_files_of_hosts: true,
+            ..KindFacts::default()
+        }
     }
 
     fn host_vars(&self) -> &'static [&'static str] {
@@ -90,17 +100,38 @@ impl Probe for EtcdSources {
                     .with_cause(Cause::HostUnreachable { host }));
             }
         }
-        match &self.saved {
-            Some(register) => survey.add_saved(context, register).await?,
-            None => survey.add_current(context).await,
-        }
-        tokio::task::spawn_blocking(move || report(&survey))
+        let later = match &self.saved {
+            Some(register) => {
+                survey.add_saved(context, register).await?;
+                Vec::new()
+            }
+            None => {
+                survey.add_current(context).await;
+                later_entries(context, &survey)?
+            }
+        };
+        tokio::task::spawn_blocking(move || report(&survey, later))
             .await
             .map_err(error_text)
     }
 }
 
-fn report(survey: &SourceSurvey) -> Report {
+/// The entries that the members' data adds once it is saved. A name that the list already has is not repeated.
+fn later_entries(context: &Context<'_>, survey: &SourceSurvey) -> Result<Vec<Value>, String> {
+    let hosts = survey.hosts_with_data().map(|host| {
+        let path = MemberHost::named(context, &host.into())?.saved_path();
+        let name = data_name(host);
+        let is_listed = survey.sources.iter().any(|source| source.name == name);
+        Ok(json!({ "id": entry_id(host, &path), "name": (!is_listed).then_some(name) }))
+    });
+    hosts.collect()
+}
+
+fn entry_id(host: &str, path: &str) -> String {
+    format!("{host}:{path}")
+}
+
+fn report(survey: &SourceSurvey, later: Vec<Value>) -> Report {
     let ranking = survey.ranking();
     let snapshots = || {
         ranking
@@ -112,10 +143,13 @@ fn report(survey: &SourceSurvey) -> Report {
         "{} can be read",
         words::count(snapshots().count() as u64, "snapshot")
     )];
-    let foreign = snapshots()
-        .filter(|judged| judged.origin == Origin::Foreign)
-        .count();
-    parts.extend((foreign > 0).then(|| format!("{foreign} of ANOTHER CLUSTER")));
+    for (origin, words) in [
+        (Origin::OtherMembers, "with OTHER MEMBERS"),
+        (Origin::Foreign, "of ANOTHER CLUSTER"),
+    ] {
+        let count = snapshots().filter(|judged| judged.origin == origin).count();
+        parts.extend((count > 0).then(|| format!("{count} {words}")));
+    }
     parts.extend(
         snapshots()
             .filter(|judged| judged.origin == Origin::Own)
@@ -134,8 +168,9 @@ fn report(survey: &SourceSurvey) -> Report {
             .sources
             .iter()
             .enumerate()
-            .map(|(rank, judged)| entry(rank, judged))
+            .map(|(rank, judged)| entry(rank, judged, ranking.is_first_a_last_resort))
             .collect(),
+        later,
         some: snapshots().next().is_some(),
         perhaps_ahead: ranking.perhaps_ahead.map(|source| source.name.clone()),
         highest: ranking.highest,
@@ -159,7 +194,7 @@ fn report(survey: &SourceSurvey) -> Report {
 }
 
 /// The wizard shows the first long texts below the selected entry.
-fn entry(rank: usize, judged: &JudgedSource<'_>) -> Value {
+fn entry(rank: usize, judged: &JudgedSource<'_>, is_last_resort: bool) -> Value {
     let (source, database) = (judged.source, &judged.source.database);
     let differences = judged.differences.as_ref();
     let brief = |change| {
@@ -213,13 +248,14 @@ fn entry(rank: usize, judged: &JudgedSource<'_>) -> Value {
         "written": source.written_ms.map(words::utc_time).unwrap_or_default(),
         "lacks": judged.lacks.iter().joined_or("", "unknown"),
         "what": what,
-        "id": format!("{}:{}", source.host, source.path),
+        "id": entry_id(&source.host, &source.path),
         "path": source.path,
         "sha256": database.sha256,
         "detail_members": ["loss", "you_get_back", "origin", "host", "revision", "written"],
         "name": source.name,
         "rank": rank,
         "never_first": !judged.may_be_default,
+        "last_resort": is_last_resort,
         "restore": { "bump": judged.bump, "title": title, "note": note.concat().trim_end() },
     })
 }

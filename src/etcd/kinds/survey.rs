@@ -10,7 +10,7 @@ use actions::prelude::*;
 use etcd_formats::{
     database::ReadError,
     diagnosis::ComparedMembers,
-    member::{EtcdMemberFacts, ListedMember, MemberState},
+    member::{EtcdMemberFacts, ListedMember, MemberData, MemberState},
     sources::{RestoreSource, SourceKind, SourceRanking, rank},
 };
 use text::words::count;
@@ -32,6 +32,14 @@ pub struct SourceSurvey {
 impl SourceSurvey {
     pub fn ranking(&self) -> SourceRanking<'_> {
         rank(&self.sources, &self.members, &self.inventory)
+    }
+
+    /// The hosts whose data may be read after the stop.
+    pub(crate) fn hosts_with_data(&self) -> impl Iterator<Item = &str> {
+        let members = self.members.iter();
+        members
+            .filter(|member| member.data != MemberData::None)
+            .map(|member| member.host.as_str())
     }
 
     /// Reads the snapshots of all hosts of a group.
@@ -213,6 +221,11 @@ impl SourceSurvey {
     }
 }
 
+/// The name of a member's data in a list.
+pub(crate) fn data_name(host: &str) -> String {
+    format!("data of {host}")
+}
+
 fn source(
     host: &MemberHost<'_>,
     path: String,
@@ -222,7 +235,7 @@ fn source(
     RestoreSource {
         host: host.name().to_owned(),
         path,
-        name: format!("data of {}", host.name()),
+        name: data_name(host.name()),
         kind,
         written_ms: None,
         database: read.database,

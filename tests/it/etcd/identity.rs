@@ -258,7 +258,7 @@ fn an_expired_certificate_and_a_forced_new_cluster_are_named_before_the_stop() {
 
 #[test]
 #[ignore = "long"]
-fn a_restored_and_compacted_kubernetes_has_the_same_objects() {
+fn the_only_snapshot_of_former_hosts_is_restored_with_its_objects() {
     if !installed() {
         return;
     }
@@ -267,23 +267,20 @@ fn a_restored_and_compacted_kubernetes_has_the_same_objects() {
         "mv {} m3/snapshots/nightly.db",
         snapshots::hourly_file(&rig, 3)
     ));
-    let (code, said) = drill.run_runbook("etcd-restore", RESTORE);
-    assert!(
-        code != Some(0) && said.contains("ANOTHER CLUSTER"),
-        "a foreign snapshot is never the default: {said}"
-    );
-    drill.edit(
-        "answers.yaml",
-        "course: restore",
-        "course: restore, source: nightly.db",
-    );
-    let (code, said) = drill.run_program(&[
-        "resume",
-        "last",
-        "--answers",
-        drill.cluster().join("answers.yaml").to_str().unwrap(),
-    ]);
-    assert_eq!(code, Some(0), "{said}");
+    let assert_refused_before_the_stop = |answers: &str, why: &str| {
+        let (code, said) = drill.run_runbook("etcd-restore", answers);
+        assert!(code == Some(4) && said.contains(why), "{said}");
+        assert!(drill.all_run(), "{said}");
+    };
+    drill.shell("for name in m1 m2 m3; do ./member start $name; done");
+    let older = snapshots::hourly_file(&rig, 1);
+    drill.shell(&format!("mv {older} m1/snapshots/older.db"));
+    assert_refused_before_the_stop(RESTORE, "has to be named. It has OTHER MEMBERS");
+    drill.shell("rm m1/snapshots/older.db");
+    let typo = RESTORE.replace("course: restore", "course: restore, source: daily.db");
+    assert_refused_before_the_stop(&typo, "no entry daily.db");
+    let said = drill.complete("etcd-restore", RESTORE);
+    assert!(said.contains("warning: nightly.db is taken"), "{said}");
     drill.shell("for name in m1 m2 m3; do ./member start $name; done");
     drill.ctl("m1", &["endpoint", "health"]);
     let later = drill.cluster().join("later.db").display().to_string();

@@ -150,7 +150,7 @@ fn the_origin_needs_evidence() {
         (1, &vec![], None, Origin::Unknown),
         (1, &ours, Some("other"), Origin::EarlierLife),
         (1, &moved, Some("other"), Origin::Foreign),
-        (1, &vec![listed(7)], None, Origin::Foreign),
+        (1, &vec![listed(7)], None, Origin::OtherMembers),
     ] {
         let snapshot = Database {
             members: members.clone(),
@@ -204,6 +204,54 @@ fn a_foreign_snapshot_comes_last_and_the_loss_names_objects() {
     assert!(ranking.sources[1].loss.starts_with(
         "3 objects (shop: deployment checkout, secret checkout-login; cluster-wide: node worker-3)"
     ));
+}
+
+#[test]
+fn other_members_prove_a_foreign_snapshot_only_with_another_history() {
+    let (ours, current) = (hourly(3).members, hourly(3));
+    let mut snapshot = Database {
+        members: vec![listed(7)],
+        kubernetes_uid: None,
+        ..hourly(2)
+    };
+    snapshot.keys.clear();
+    assert_eq!(
+        [None, Some(&current)].map(|current| Origin::of(&snapshot, &ours, current)),
+        [Origin::OtherMembers, Origin::Foreign]
+    );
+}
+
+#[test]
+fn the_only_snapshot_of_former_hosts_is_a_last_resort_if_no_member_has_data() {
+    let former = |name, hour| {
+        let members = vec![listed(7)];
+        source(
+            name,
+            Database {
+                members,
+                ..hourly(hour)
+            },
+        )
+    };
+    let (lost, one_left) = (
+        "stopped 0, stopped 0, stopped 0",
+        "stopped 585, stopped 0, stopped 0",
+    );
+    for (sources, state, expected) in [
+        (vec![former("only", 2)], lost, true),
+        (vec![former("only", 2), former("copy", 2)], lost, true),
+        (vec![former("first", 1), former("second", 2)], lost, false),
+        (vec![former("only", 2)], one_left, false),
+    ] {
+        let ranking = rank(&sources, &members(state), &hourly(3).members);
+        assert_eq!(
+            ranking.is_first_a_last_resort,
+            expected,
+            "{} {state}",
+            sources.len()
+        );
+        assert!(!ranking.sources[0].may_be_default);
+    }
 }
 
 #[test]
