@@ -34,6 +34,7 @@ use session::{
     ActionRequest, AttemptId, CheckPurpose, CheckRequest, EarlierOutputs, Finding, Outcome,
     OutputStore, Report, Stream,
 };
+use testing::needs;
 
 const TIMEOUT_MS: u64 = 10_000;
 
@@ -344,6 +345,9 @@ async fn daemon_that_keeps_the_pipes_open_does_not_block_a_command() {
 
 #[tokio::test]
 async fn a_child_has_no_terminal_no_input_and_a_session_of_its_own() {
+    if !needs::programs(&["ps"]) {
+        return;
+    }
     let bench = Bench::new();
     let report = bench
         .done(run("(echo bad > /dev/tty) 2>/dev/null && echo tty; cat; ps -o sid= -p $$ | tr -d ' '; echo $$"))

@@ -29,6 +29,7 @@ use session::{
     ActionRequest, AttemptId, CheckPurpose, CheckRequest, EXCLUDED_HOSTS_REGISTER, EarlierOutputs,
     Finding, Outcome, Report,
 };
+use testing::needs;
 
 /// The state of the scripted scheduler, and the calls that it has received.
 #[derive(Default)]
@@ -1193,15 +1194,14 @@ async fn xz_log_is_decompressed_on_its_host() {
         "I1122 16:03:37.694 [main, SchedulerLifecycle] Elected as leading scheduler!\n",
     )
     .unwrap();
-    let Ok(packed) = std::process::Command::new("xz")
+    if !needs::programs(&["xz"]) {
+        return;
+    }
+    let packed = std::process::Command::new("xz")
         .arg("-c")
         .arg(&log)
         .output()
-    else {
-        assert!(std::env::var_os("CI").is_none(), "xz is not installed");
-        eprintln!("SKIPPED: xz is not installed");
-        return;
-    };
+        .unwrap();
     fs::write(dir.path().join("scheduler.log.1.xz"), &packed.stdout).unwrap();
     fs::write(
         dir.path().join("scheduler.log.2.xz"),

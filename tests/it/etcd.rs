@@ -20,6 +20,7 @@ use crate::{
     screen::{PROGRAM, Terminal, program},
     wizard::shows_decision,
 };
+use testing::needs;
 
 /// The number of keys in the practice cluster, and in its snapshot.
 const KEYS: usize = 60;
@@ -29,16 +30,7 @@ const UP: Duration = Duration::from_mins(1);
 
 /// True if etcd is installed. If not, the test is skipped with a message, or fails in CI.
 fn installed() -> bool {
-    let there = Command::new("etcd").arg("--version").output().is_ok()
-        && Command::new("etcdctl").output().is_ok();
-    if !there {
-        assert!(
-            std::env::var_os("CI").is_none(),
-            "etcd-server or etcd-client is not installed"
-        );
-        eprintln!("skipped: etcd-server or etcd-client is not installed");
-    }
-    there
+    needs::programs(&["etcd", "etcdctl"])
 }
 
 /// A practice cluster's directory. Dropping it stops all members.

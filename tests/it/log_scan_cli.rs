@@ -14,6 +14,7 @@ use serde_json::Value;
 use unicode_width::UnicodeWidthStr as _;
 
 use crate::logscan::LOGS;
+use testing::needs;
 
 fn scan(args: &[&str]) -> Output {
     let args = [&["log", "scan", "--zone", "UTC"], args].concat();
@@ -422,14 +423,10 @@ fn xz_bzip2_and_zstd_logs_are_read_with_external_programs() {
     );
     let (_, want) = json(&[&plain]);
     for (program, end) in [("xz", "xz"), ("bzip2", "bz2"), ("zstd", "zst")] {
-        let Ok(packed) = Command::new(program).args(["-c", &plain]).output() else {
-            assert!(
-                std::env::var_os("CI").is_none(),
-                "{program} is not installed"
-            );
-            eprintln!("SKIPPED: {program} is not installed");
+        if !needs::programs(&[program]) {
             continue;
-        };
+        }
+        let packed = Command::new(program).args(["-c", &plain]).output().unwrap();
         let path = dir.path().join(format!("s-{program}.log.1.{end}"));
         fs::write(&path, &packed.stdout).unwrap();
         let path = path.display().to_string();
@@ -553,12 +550,7 @@ fn scan_accepts_custom_patterns_stdin_and_the_systemd_journal() {
 #[test]
 fn a_real_systemd_journal_gives_the_same_counts_as_a_file() {
     const REMOTE: &str = "/lib/systemd/systemd-journal-remote";
-    if !Path::new(REMOTE).exists() {
-        assert!(
-            std::env::var_os("CI").is_none(),
-            "systemd-journal-remote is not installed"
-        );
-        eprintln!("SKIPPED: systemd-journal-remote is not installed");
+    if !needs::programs(&[REMOTE, "journalctl"]) {
         return;
     }
     let dir = tempfile::tempdir().unwrap();

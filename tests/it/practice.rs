@@ -21,8 +21,9 @@ use aurora::{
 };
 use practice::{
     Cluster, ControlReply, ControlVerb, LOOPBACK, Options, PlannedScheduler, PracticeService,
-    Scenario, zookeeper_installed,
+    Scenario,
 };
+use testing::needs;
 
 /// Long enough for a machine with one busy core.
 const PATIENCE: Duration = Duration::from_mins(1);
@@ -388,14 +389,8 @@ fn a_healthy_cluster_elects_one_leader_without_zookeeper() {
 #[test]
 #[ignore = "long"]
 fn a_healthy_cluster_elects_one_leader_with_zookeeper() {
-    if zookeeper_installed() {
+    if needs::zookeeper() {
         healthy(true);
-    } else {
-        assert!(
-            std::env::var_os("CI").is_none(),
-            "ZooKeeper is not installed"
-        );
-        eprintln!("SKIPPED: ZooKeeper is not installed");
     }
 }
 
@@ -403,12 +398,7 @@ fn a_healthy_cluster_elects_one_leader_with_zookeeper() {
 #[test]
 #[ignore = "long"]
 fn the_master_is_found_again_after_a_zookeeper_outage() {
-    if !zookeeper_installed() {
-        assert!(
-            std::env::var_os("CI").is_none(),
-            "ZooKeeper is not installed"
-        );
-        eprintln!("SKIPPED: ZooKeeper is not installed");
+    if !needs::zookeeper() {
         return;
     }
     let up = up(Scenario::Healthy, 1, true);
@@ -586,14 +576,8 @@ fn a_manual_recovery_works_without_zookeeper() {
 #[test]
 #[ignore = "long"]
 fn a_manual_recovery_works_with_zookeeper() {
-    if zookeeper_installed() {
+    if needs::zookeeper() {
         recovery(true);
-    } else {
-        assert!(
-            std::env::var_os("CI").is_none(),
-            "ZooKeeper is not installed"
-        );
-        eprintln!("SKIPPED: ZooKeeper is not installed");
     }
 }
 

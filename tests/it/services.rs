@@ -23,6 +23,7 @@ use runbook::{
 use session::{
     ActionRequest, AttemptId, CheckPurpose, CheckRequest, EarlierOutputs, Finding, Outcome, Report,
 };
+use testing::needs;
 
 const TIMEOUT_MS: u64 = 40_000;
 const OURS: &str = "20261130-030405-west-abcd-a7";
@@ -151,21 +152,10 @@ pub fn script(path: &Path, text: &str) {
     fs::set_permissions(path, fs::Permissions::from_mode(0o755)).unwrap();
 }
 
-/// Returns whether a program from Debian's packages is installed. If not, prints that the test is skipped; in CI, that
-/// is an error.
-pub fn installed(program: &str) -> bool {
-    let there = ["/usr/bin", "/bin", "/usr/sbin"]
-        .iter()
-        .any(|dir| Path::new(dir).join(program).exists());
-    if !there {
-        assert!(
-            std::env::var_os("CI").is_none(),
-            "{program} is not installed"
-        );
-        eprintln!("SKIPPED: {program} is not installed");
-    }
-    there
-}
+/// The programs of runit.
+pub const RUNIT: &[&str] = &["runsvdir", "runsv", "sv"];
+/// The programs of supervisor.
+pub const SUPERVISOR: &[&str] = &["supervisord", "supervisorctl"];
 
 /// A service manager that ends with the test, together with its services.
 pub struct Manager {
@@ -238,7 +228,7 @@ fn wait_for_runsv_exit(dir: &Path) {
 #[tokio::test]
 #[ignore = "long"]
 async fn runit_stops_blocks_and_starts_a_service() {
-    if !installed("runsvdir") {
+    if !needs::programs(RUNIT) {
         return;
     }
     let dir = TempDir::new().unwrap();
@@ -393,7 +383,7 @@ async fn runit_stops_blocks_and_starts_a_service() {
 #[tokio::test]
 #[ignore = "long"]
 async fn supervisord_stops_and_starts_a_service() {
-    if !installed("supervisord") {
+    if !needs::programs(SUPERVISOR) {
         return;
     }
     let dir = TempDir::new().unwrap();
@@ -755,7 +745,7 @@ esac
 #[tokio::test]
 #[ignore = "long"]
 async fn an_init_script_stops_and_starts_a_service() {
-    if !installed("service") || !installed("start-stop-daemon") {
+    if !needs::programs(&["/usr/sbin/service"]) {
         return;
     }
     let dir = TempDir::new().unwrap();
@@ -770,12 +760,7 @@ async fn an_init_script_stops_and_starts_a_service() {
     );
     let begun = format!("#!/bin/sh\nexec unshare --mount sh -c '{begun}' sh \"$@\"\n");
     script(&dir.path().join("service"), &begun);
-    if !Command::new("unshare")
-        .args(["--mount", "true"])
-        .status()
-        .is_ok_and(|ran| ran.success())
-    {
-        eprintln!("SKIPPED: no file system of its own can be given to a process here");
+    if !needs::mounts() {
         return;
     }
     let services = "  scheduler: { manager: sysv, unit: aurora, program: [DIR/service] }\n  nobody: { manager: sysv, unit: nobody, program: [DIR/service] }";

@@ -3,13 +3,18 @@
 use std::process::{Command, Stdio};
 
 use crate::screen::PROGRAM;
+use testing::needs;
 
 #[test]
 fn completions_are_valid_in_their_shells() {
     for (shell, checks) in [
         ("bash", vec!["bash", "-n"]),
         ("fish", vec!["fish", "--no-execute"]),
+        ("zsh", vec!["zsh", "-n"]),
     ] {
+        if shell != "bash" && !needs::programs(&[shell]) {
+            continue;
+        }
         let out = Command::new(PROGRAM)
             .args(["completions", shell])
             .output()

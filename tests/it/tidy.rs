@@ -407,3 +407,19 @@ fn every_test_file_is_compiled() {
 fn is_rust(path: &Path) -> bool {
     path.extension().is_some_and(|end| end == "rs")
 }
+
+#[test]
+fn only_one_file_skips_tests() {
+    let (own, all) = (
+        ["SKIP", "PED"].concat(),
+        [sources("src", &[".rs"]), sources("tests/it", &[".rs"])],
+    );
+    let skipping = all.iter().flatten().filter(|source| {
+        source.text.contains(&format!("\"{own}")) || source.text.contains("(\"CI\")")
+    });
+    report(
+        skipping
+            .map(|source| format!("{} skips a test: use `testing::needs`", source.path))
+            .collect(),
+    );
+}

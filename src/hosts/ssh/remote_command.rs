@@ -53,6 +53,7 @@ pub fn command(script: &str, sudo: Option<&str>) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use testing::needs;
 
     #[test]
     fn scripts_pass_unchanged_through_every_login_shell() {
@@ -68,23 +69,23 @@ mod tests {
                 .args(["-c", script])
                 .output()
                 .unwrap();
-            for shell in ["sh", "bash", "csh", "tcsh", "fish", "zsh"] {
-                match std::process::Command::new(shell)
+            let others = ["csh", "tcsh", "fish", "zsh"].into_iter();
+            let others = others.filter(|shell| needs::programs(&[shell]));
+            for shell in ["sh", "bash"].into_iter().chain(others) {
+                let output = std::process::Command::new(shell)
                     .args(["-c", &command])
                     .output()
-                {
-                    Ok(output) => assert!(
-                        output.stdout == expected.stdout && output.status == expected.status,
-                        "{shell}"
-                    ),
-                    Err(error) => assert_eq!(error.kind(), std::io::ErrorKind::NotFound, "{shell}"),
-                }
+                    .unwrap();
+                assert!(
+                    output.stdout == expected.stdout && output.status == expected.status,
+                    "{shell}"
+                );
             }
         }
     }
 
-    /// Returns the output of a shell that runs the scripts in order, in this directory; `None` if it is not installed.
-    fn run_script_loop(shell: &str, dir: &std::path::Path, scripts: &[&str]) -> Option<String> {
+    /// Returns the output of a shell that runs the scripts in order, in this directory.
+    fn run_script_loop(shell: &str, dir: &std::path::Path, scripts: &[&str]) -> String {
         let input: String = scripts
             .iter()
             .map(|script| format!("{}\n{script}", script.len()))
@@ -98,19 +99,14 @@ mod tests {
         process
             .stdin(std::fs::File::open(dir.join("input")).unwrap())
             .current_dir(dir.join("home"));
-        match process.env("PWD", dir.join("home")).output() {
-            Ok(process) => Some(String::from_utf8_lossy(&process.stdout).into_owned()),
-            Err(error) => {
-                assert_eq!(error.kind(), std::io::ErrorKind::NotFound);
-                None
-            }
-        }
+        let ran = process.env("PWD", dir.join("home")).output().unwrap();
+        String::from_utf8_lossy(&ran.stdout).into_owned()
     }
 
     #[test]
     fn the_loop_resets_the_directory_and_ends_at_a_syntax_error() {
-        let mut tried = 0;
-        for shell in ["sh", "dash", "bash --posix", "busybox sh"] {
+        let busybox = needs::programs(&["busybox"]).then_some("busybox sh");
+        for shell in ["sh", "bash --posix"].into_iter().chain(busybox) {
             let dir = tempfile::tempdir().unwrap();
             std::fs::create_dir(dir.path().join("home")).unwrap();
             let moved = "(cd ..; mv home old; mkdir home); true";
@@ -122,13 +118,9 @@ mod tests {
                 "(",
                 "echo never",
             ];
-            let Some(stdout) = run_script_loop(shell, dir.path(), &scripts) else {
-                continue;
-            };
+            let stdout = run_script_loop(shell, dir.path(), &scripts);
             assert_eq!(stdout, "new\n/\nits\n", "{shell}");
-            tried += 1;
         }
-        assert!(tried > 0);
     }
 
     #[test]

@@ -1,6 +1,7 @@
 //! Commands whose output is compared, that run as another user, or that start a service.
 
 use super::*;
+use testing::needs;
 
 #[tokio::test]
 async fn a_check_compares_the_output_and_shows_it() {
@@ -86,8 +87,7 @@ async fn a_command_runs_as_another_user_with_its_variables() {
         refused.finding == Finding::Unknown && refused.seen.contains("cannot run programs as"),
         "{refused:?}"
     );
-    if !rustix::process::getuid().is_root() {
-        eprintln!("SKIPPED: only root can become another user");
+    if !needs::root() {
         return;
     }
     assert_eq!(

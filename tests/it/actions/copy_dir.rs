@@ -4,6 +4,7 @@ use std::os::unix::fs::{MetadataExt as _, chown};
 
 use super::*;
 use crate::ssh::rig::Rig;
+use testing::needs;
 
 const NAMES: [&str; 6] = [
     "a",
@@ -71,10 +72,10 @@ async fn a_copy_is_completed_but_replaces_nothing() {
 #[tokio::test]
 async fn owners_are_kept_or_their_change_is_reported() {
     let bench = with_source();
-    if chown(bench.path("from/a"), Some(65_534), None).is_err() {
-        eprintln!("SKIPPED: only root can give files away");
+    if !needs::root() {
         return;
     }
+    chown(bench.path("from/a"), Some(65_534), None).unwrap();
     chown(bench.path("from"), Some(65_534), None).unwrap();
     fs::set_permissions(bench.path("from"), fs::Permissions::from_mode(0o710)).unwrap();
     let stat = |name| fs::metadata(bench.path(name)).unwrap();

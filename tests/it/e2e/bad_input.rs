@@ -20,6 +20,7 @@ use super::{
 };
 use practice::Scenario;
 use session::Event;
+use testing::needs;
 
 #[test]
 fn broken_runbook_reports_every_error_with_its_line() {
@@ -323,16 +324,15 @@ fn a_scheduler_that_does_not_answer_is_unknown_and_blocks() {
 struct Small(PathBuf);
 
 impl Small {
-    fn mount(at: &Path) -> Option<Self> {
+    fn mount(at: &Path) -> Self {
         fs::create_dir_all(at).unwrap();
         let mut mount = Command::new("mount");
         let mounted = mount
             .args(["-t", "tmpfs", "-o", "size=1536k,mode=0700", "tmpfs"])
             .arg(at)
             .output();
-        mounted
-            .is_ok_and(|output| output.status.success())
-            .then(|| Self(at.to_owned()))
+        assert!(mounted.unwrap().status.success());
+        Self(at.to_owned())
     }
 }
 
@@ -345,12 +345,12 @@ impl Drop for Small {
 #[test]
 #[ignore = "long"]
 fn a_full_disk_stops_the_session_and_loses_nothing() {
+    if !needs::mounts() {
+        return;
+    }
     let mut rig = Rig::up(Scenario::WipedLog, 1);
     let at = rig.path("small");
-    let Some(small) = Small::mount(&at) else {
-        eprintln!("SKIPPED: a full disk is tried only where a small file system may be mounted");
-        return;
-    };
+    let small = Small::mount(&at);
     rig.state_at(&small.0.join("state"));
     let before = Before::of(&rig);
     let walk = rig.start_recovery(&answers(Scenario::WipedLog));

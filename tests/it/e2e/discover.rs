@@ -5,7 +5,6 @@ use std::{
     collections::BTreeMap,
     fs,
     os::unix::{fs::PermissionsExt as _, process::CommandExt as _},
-    path::Path,
     process::{Child, Command, Stdio},
     time::Duration,
 };
@@ -22,6 +21,7 @@ use runbook::{
     inventory::{Inventory, Reach, load_inventory},
     model::HostName,
 };
+use testing::needs;
 
 /// Long enough for a machine with one busy core.
 const PATIENCE: Duration = Duration::from_mins(1);
@@ -50,13 +50,6 @@ fn up() -> Rig {
     wait_for("one leader and two that stand by", PATIENCE, || {
         is_healthy(&rig).then_some(())
     });
-    if !zookeeper_installed() {
-        assert!(
-            std::env::var_os("CI").is_none(),
-            "ZooKeeper is not installed"
-        );
-        eprintln!("SKIPPED in part: ZooKeeper is not installed");
-    }
     rig
 }
 
@@ -650,15 +643,7 @@ impl Drop for Manager {
 
 #[test]
 fn discover_detects_runit_and_supervisor() {
-    if ["runsv", "supervisord"]
-        .iter()
-        .any(|program| !Path::new("/usr/bin").join(program).exists())
-    {
-        assert!(
-            std::env::var_os("CI").is_none(),
-            "runit or supervisor is not installed"
-        );
-        eprintln!("SKIPPED: runit or supervisor is not installed");
+    if !needs::programs(&[crate::services::RUNIT, crate::services::SUPERVISOR].concat()) {
         return;
     }
     let rig = Rig::with_zookeeper(Scenario::Healthy, 1);
@@ -727,16 +712,7 @@ fn discover_detects_runit_and_supervisor() {
 
 #[test]
 fn discover_reads_the_files_of_a_scheduler_that_is_down() {
-    let able = Command::new("unshare")
-        .args(["-m", "true"])
-        .output()
-        .is_ok_and(|ran| ran.status.success());
-    if !able {
-        assert!(
-            std::env::var_os("CI").is_none(),
-            "no namespace for mounts can be made"
-        );
-        eprintln!("SKIPPED: no namespace for mounts can be made");
+    if !needs::mounts() {
         return;
     }
     let rig = Rig::bare();
@@ -847,12 +823,7 @@ impl Drop for FakeScheduler {
 #[test]
 fn discover_does_not_trust_a_process_posing_as_a_scheduler() {
     const NOBODY: u32 = 65_534;
-    if !rustix::process::getuid().is_root() {
-        assert!(
-            std::env::var_os("CI").is_none(),
-            "only root can start what another user runs"
-        );
-        eprintln!("SKIPPED: only root can start what another user runs");
+    if !needs::root() {
         return;
     }
     // A plan that names another user's program, in a directory of that user's choice.

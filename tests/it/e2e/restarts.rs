@@ -5,11 +5,12 @@ use std::{fs, path::Path};
 use serde_json::Value;
 
 use super::rig::Rig;
-use practice::{ControlVerb, PracticeService, Scenario, zookeeper_installed};
+use practice::{ControlVerb, PracticeService, Scenario};
 use runbook::{
     inventory::{Inventory, load_inventory},
     model::HostName,
 };
+use testing::needs;
 
 fn read(path: &Path) -> Inventory {
     let text = fs::read_to_string(path).unwrap();
@@ -42,12 +43,7 @@ fn is_as_the_cluster_says(rig: &Rig, file: &Path) {
 
 #[test]
 fn schedulers_that_crash_are_found_with_their_own_values() {
-    if !zookeeper_installed() {
-        assert!(
-            std::env::var_os("CI").is_none(),
-            "ZooKeeper is not installed"
-        );
-        eprintln!("SKIPPED: ZooKeeper is not installed");
+    if !needs::zookeeper() {
         return;
     }
     let rig = Rig::with_zookeeper(Scenario::CorruptLog, 3);

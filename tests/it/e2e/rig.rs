@@ -16,6 +16,7 @@ use std::{
 use engine::journal::JournalError;
 use practice::{Cluster, Options, Scenario};
 use session::Event;
+use testing::needs;
 
 /// The program.
 pub const PROGRAM: &str = env!("CARGO_BIN_EXE_firstlight");
@@ -188,7 +189,7 @@ impl Rig {
 
     /// With a cluster that is created but not started.
     pub fn created(scenario: Scenario, schedulers: usize) -> Self {
-        Self::create(scenario, schedulers, true)
+        Self::create(scenario, schedulers, false)
     }
 
     fn create(scenario: Scenario, schedulers: usize, zookeeper: bool) -> Self {
@@ -208,9 +209,9 @@ impl Rig {
         Self::create(scenario, schedulers, false).started()
     }
 
-    /// With a cluster that runs, and a real ZooKeeper if one is installed.
+    /// With a cluster that runs, and a real ZooKeeper. Without one, the test still runs, but counts as skipped.
     pub fn with_zookeeper(scenario: Scenario, schedulers: usize) -> Self {
-        Self::created(scenario, schedulers).started()
+        Self::create(scenario, schedulers, needs::zookeeper()).started()
     }
 
     fn started(self) -> Self {

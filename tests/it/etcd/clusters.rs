@@ -4,6 +4,7 @@ use std::{fs, process::Command};
 
 use super::{Drill, KEYS, etcdctl, installed};
 use crate::screen::PROGRAM;
+use testing::needs;
 
 /// The answers for a restore, and for replacing m1.
 pub const RESTORE: &str = "tick: { all: true }\ninputs: { course: restore }\ntype: { stop: stop practice-etcd, start: start practice-etcd }\n";
@@ -403,8 +404,11 @@ fn v2_keys_are_reported_and_count_as_data() {
         .env("ETCDCTL_API", "2")
         .args(["--endpoints", client, "set", "/a", "b"])
         .output();
-    if !old.unwrap().status.success() {
-        return eprintln!("skipped: this etcdctl has no v2 API");
+    if !needs::that(
+        old.unwrap().status.success(),
+        "needs an etcdctl with the v2 API",
+    ) {
+        return;
     }
     for member in ["m1", "m2", "m3"] {
         assert!(drill.service("stop", member));
@@ -421,7 +425,7 @@ fn a_certificate_that_is_only_valid_for_servers_is_named() {
         openssl req -newkey rsa:2048 -nodes -keyout server.key -out server.csr -subj /CN=server &&
         printf 'extendedKeyUsage=serverAuth\\nsubjectAltName=IP:127.0.0.1\\n' > server.ext &&
         openssl x509 -req -in server.csr -CA ca.pem -CAkey ca.key -CAcreateserial -out server.pem -extfile server.ext";
-    if !installed() {
+    if !installed() || !needs::programs(&["openssl"]) {
         return;
     }
     let drill = Drill::up("healthy");

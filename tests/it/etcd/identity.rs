@@ -9,6 +9,7 @@ use super::{
 };
 use crate::e2e::rig::{Rig, wait_for};
 use runbook::released::Release;
+use testing::needs;
 
 const ALL: [&str; 3] = ["m1", "m2", "m3"];
 
@@ -297,7 +298,7 @@ fn the_only_snapshot_of_former_hosts_is_restored_with_its_objects() {
 #[test]
 #[ignore = "long"]
 fn doctor_asks_the_api_server_of_a_member() {
-    if !installed() {
+    if !installed() || !needs::programs(&["curl", "openssl"]) {
         return;
     }
     let drill = Drill::up("healthy");

@@ -25,6 +25,7 @@ use hosts::{
 };
 use logs::replog::DirSource;
 use runbook::model::HostName;
+use testing::needs;
 
 /// Timeout for an answer from another namespace.
 const ANSWER: Duration = Duration::from_secs(2);
@@ -40,6 +41,11 @@ static COUNT: AtomicU32 = AtomicU32::new(0);
 /// True if namespaces can be created here. If not, the test is skipped with a message, or fails in
 /// CI.
 pub fn possible() -> bool {
+    let ipv4 = ["iptables", "iptables-restore", "iptables-save"];
+    let ipv6 = ["ip6tables", "ip6tables-restore", "ip6tables-save"];
+    if !needs::programs(&[&["ip", "nft"][..], &ipv4, &ipv6].concat()) {
+        return false;
+    }
     let name = format!(
         "fl-{}-try-{}",
         std::process::id(),
@@ -52,35 +58,12 @@ pub fn possible() -> bool {
     if made {
         let _ = Command::new("ip").args(["netns", "del", &name]).output();
     }
-    let installed = |program: &str| {
-        ["/usr/sbin", "/sbin", "/usr/bin"]
-            .iter()
-            .any(|dir| Path::new(dir).join(program).exists())
-    };
-    let able =
-        made && installed("nft") && installed("iptables-restore") && installed("ip6tables-restore");
-    if !able {
-        let why =
-            "network namespaces cannot be made here, or nftables, iptables or iproute2 is missing";
-        assert!(std::env::var_os("CI").is_none(), "{why}");
-        eprintln!("SKIPPED: {why}");
-    }
-    able
+    needs::that(made, "needs the right to make network namespaces")
 }
 
 /// True if firewalld can run here. If not, the test is skipped with a message, or fails in CI.
 pub fn firewalld() -> bool {
-    let able = ["/usr/sbin/firewalld", "/usr/bin/dbus-daemon"]
-        .iter()
-        .all(|path| Path::new(path).exists());
-    if !able {
-        assert!(
-            std::env::var_os("CI").is_none(),
-            "firewalld is not installed"
-        );
-        eprintln!("SKIPPED: firewalld is not installed");
-    }
-    able
+    needs::programs(&["firewalld", "firewall-cmd", "dbus-daemon"])
 }
 
 /// A host and three machines around it. Dropping it removes everything, also after a panic.

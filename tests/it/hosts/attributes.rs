@@ -6,6 +6,7 @@ use rustix::{
     fs::{XattrFlags, lgetxattr, setxattr},
     io::Errno,
 };
+use testing::needs;
 
 /// A file with an access list, a security context and a user attribute, as far as they can be set here.
 pub struct Attributes {
@@ -46,12 +47,10 @@ impl Attributes {
                 ),
             }
         }
-        if kept.is_empty() {
-            assert!(
-                std::env::var_os("CI").is_none(),
-                "no attribute can be set here"
-            );
-            eprintln!("SKIPPED: no attribute can be set here");
+        if !needs::that(
+            !kept.is_empty(),
+            "needs a file system with extended attributes",
+        ) {
             return None;
         }
         Some(Self { file, kept })

@@ -1,6 +1,6 @@
 //! Machines that hide the processes of other users (`hidepid`, see proc(5)). A hidden process does not count as ended.
 
-use std::{fs, os::unix::fs::PermissionsExt as _, process::Command, sync::Arc, time::Duration};
+use std::{fs, os::unix::fs::PermissionsExt as _, sync::Arc, time::Duration};
 
 use async_trait::async_trait;
 
@@ -11,6 +11,7 @@ use hosts::{
     transport::{LocalTransport, RunningScript, Transport},
 };
 use runbook::model::HostName;
+use testing::needs;
 
 /// Runs scripts as the user `nobody`, with `/proc` mounted with `hidepid`.
 #[derive(Debug)]
@@ -33,17 +34,6 @@ impl Transport for Hiding {
     }
 }
 
-fn possible() -> bool {
-    let possible = Command::new("unshare")
-        .args(["--mount", "true"])
-        .status()
-        .is_ok_and(|ran| ran.success());
-    if !possible {
-        eprintln!("SKIPPED: no file system of its own can be given to a process here");
-    }
-    possible
-}
-
 fn host(mode: u8) -> ShellHost {
     ShellHost::new(
         HostName::from("a"),
@@ -56,7 +46,7 @@ fn host(mode: u8) -> ShellHost {
 
 #[tokio::test]
 async fn process_checks_fail_if_processes_are_hidden() {
-    if !possible() {
+    if !needs::mounts() {
         return;
     }
     let dir = tempfile::tempdir().unwrap();
@@ -87,7 +77,7 @@ async fn process_checks_fail_if_processes_are_hidden() {
 /// With sudo, the program belongs to another user than the script.
 #[tokio::test]
 async fn exec_waits_for_a_hidden_program() {
-    if !possible() {
+    if !needs::mounts() {
         return;
     }
     let dir = tempfile::tempdir().unwrap();

@@ -12,6 +12,7 @@ use hosts::{
     transport::{LocalTransport, RunningScript, Transport},
 };
 use runbook::model::HostName;
+use testing::needs;
 
 /// Runs scripts with a directory mounted over itself.
 #[derive(Debug)]
@@ -37,20 +38,7 @@ fn log() -> Option<TempDir> {
     let dir = tempfile::tempdir().unwrap();
     fs::create_dir_all(dir.path().join("db/lost+found")).unwrap();
     fs::write(dir.path().join("db/CURRENT"), "old").unwrap();
-    let path = dir.path().display();
-    let script = format!("mount --bind {path} {path}");
-    let possible = Command::new("unshare")
-        .args(["--mount", "sh", "-c", &script])
-        .status();
-    if possible.is_ok_and(|ran| ran.success()) {
-        return Some(dir);
-    }
-    assert!(
-        std::env::var_os("CI").is_none(),
-        "nothing can be mounted here"
-    );
-    eprintln!("SKIPPED: nothing can be mounted here");
-    None
+    needs::mounts().then_some(dir)
 }
 
 #[tokio::test]

@@ -15,6 +15,7 @@ use hosts::{
     transport::{LocalTransport, RunningScript, Transport},
 };
 use runbook::model::HostName;
+use testing::needs;
 
 const NOBODY: u32 = 65_534;
 
@@ -43,8 +44,7 @@ impl Transport for AfterSudo {
 
 #[tokio::test]
 async fn an_account_gives_files_away_only_as_far_as_it_may() {
-    if !rustix::process::getuid().is_root() {
-        eprintln!("SKIPPED: only root can become another user");
+    if !needs::root() {
         return;
     }
     let (login, dir) = (

@@ -61,7 +61,7 @@ struct Members {
 impl Members {
     /// Starts three members with a leader and keys. If a program is missing, prints that and returns `None`.
     fn up(runs: Deployment) -> Option<Self> {
-        if !possible(Init::Systemd, &[UNIT, "/usr/bin/etcd", "/usr/bin/etcdctl"]) {
+        if !possible(Init::Systemd, &[UNIT, "etcd", "etcdctl", "pgrep", "curl"]) {
             return None;
         }
         let rig = Rig::bare();

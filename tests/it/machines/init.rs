@@ -3,6 +3,7 @@
 use std::{fs, os::unix::fs::PermissionsExt as _, path::Path, process::Command};
 
 use serde_json::{Value, json};
+use testing::needs;
 
 /// Where Debian has systemd.
 const SYSTEMD: &str = "/lib/systemd/systemd";
@@ -18,36 +19,19 @@ pub enum Init {
 impl Init {
     /// Whether this init system can run here. Prints the reason if not.
     pub fn possible(self) -> bool {
-        let installed = match self {
-            Self::Runit => ["/usr/bin/runsvdir", "/usr/sbin/runsvdir"]
-                .iter()
-                .any(|path| Path::new(path).exists()),
-            Self::Systemd => Path::new(SYSTEMD).exists(),
-        };
-        if !installed {
-            assert!(
-                std::env::var_os("CI").is_none(),
-                "{self:?} is not installed"
-            );
-            eprintln!("SKIPPED: {self:?} is not installed");
-            return false;
+        match self {
+            Self::Runit => needs::programs(crate::services::RUNIT),
+            Self::Systemd => {
+                let groups = [
+                    "unshare", "--mount", "mount", "-t", "cgroup2", "cgroup2", "/mnt",
+                ];
+                needs::programs(&[SYSTEMD])
+                    && needs::that(
+                        needs::succeeds(&groups),
+                        "needs control groups of version 2",
+                    )
+            }
         }
-        // systemd needs a kernel with cgroup v2.
-        let groups = "mount -t cgroup2 cgroup2 /mnt";
-        let mounts = || {
-            Command::new("unshare")
-                .args(["--mount", "sh", "-c", groups])
-                .status()
-                .unwrap()
-                .success()
-        };
-        let able = self == Self::Runit || mounts();
-        if !able {
-            eprintln!(
-                "SKIPPED: systemd needs control groups of version 2, which cannot be mounted here"
-            );
-        }
-        able
     }
 
     /// Adds a service to the machine whose files are in `dir`.

@@ -22,6 +22,7 @@ use crate::{
 };
 use hosts::EXEC_STUB;
 use practice::{Cluster, Layout, Machines, Options, Scenario};
+use testing::needs;
 
 /// How many bridge numbers are tried before giving up.
 const NUMBERS: u8 = 250;
@@ -70,7 +71,7 @@ impl Site {
         schedulers: usize,
         prepare: impl FnOnce(&Cluster),
     ) -> Option<(Self, Rig)> {
-        if !possible(init, &[ZOOKEEPER]) {
+        if !needs::zookeeper() || !possible(init, &[]) {
             return None;
         }
         let mut rig = Rig::bare();
@@ -273,18 +274,9 @@ impl Site {
 
 /// Whether this init system and these files are available, and machines can be created. Prints the reason if not.
 pub fn possible(init: Init, files: &[&str]) -> bool {
-    let missing = ["/usr/sbin/sshd"]
-        .iter()
-        .chain(files)
-        .find(|file| !Path::new(file).exists());
-    let why = match missing {
-        Some(file) => format!("{file} is not installed"),
-        None if !net::possible() => "machines cannot be made here".to_owned(),
-        None => return init.possible(),
-    };
-    assert!(std::env::var_os("CI").is_none(), "{why}");
-    eprintln!("SKIPPED: {why}");
-    false
+    needs::programs(&[&["/usr/sbin/sshd", "ssh", "ssh-keygen"], files].concat())
+        && net::possible()
+        && init.possible()
 }
 
 /// Removes the networks of tests that were killed. A bridge's alias is the process id of its test.

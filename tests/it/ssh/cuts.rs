@@ -17,7 +17,7 @@ use super::{
 };
 use crate::{
     firewall::net::{Net, possible},
-    services::{installed, runit, script},
+    services::{RUNIT, runit, script},
 };
 use actions::{Environment, EvidenceStore, Secrets, Sink, StopSignal, attempt, check};
 use runbook::{
@@ -28,6 +28,7 @@ use runbook::{
 use session::{
     ActionRequest, AttemptId, CheckPurpose, CheckRequest, EarlierOutputs, Finding, Outcome,
 };
+use testing::needs;
 
 /// Runs before every script. Scripts that change something check the machine and contain `exit 97`. They are counted,
 /// and the connection ends at one of them.
@@ -233,7 +234,7 @@ async fn an_interrupted_start_reports_the_true_result() {
 #[tokio::test]
 #[ignore = "long"]
 async fn interrupted_runit_actions_report_the_true_result() {
-    if !installed("runsvdir") {
+    if !needs::programs(RUNIT) {
         return;
     }
     let Some(rig) = start() else { return };

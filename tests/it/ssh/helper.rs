@@ -21,6 +21,7 @@ use runbook::{
     model::{HostName, StepId},
 };
 use session::{CheckPurpose, CheckRequest, EarlierOutputs, Finding, Report};
+use testing::needs;
 
 /// Larger than the limit for copying a log.
 const LARGE_BYTES: usize = 257 << 20;
@@ -319,13 +320,7 @@ async fn the_shell_reads_and_says_why_if_the_helper_cannot_run() {
     let shut = "for d in /var/tmp /tmp; do mount --bind $d $d && mount -o remount,bind,noexec $d || exit 1; done";
     let wrapped =
         format!("ForceCommand unshare --mount sh -c '{shut}; eval \"$SSH_ORIGINAL_COMMAND\"'");
-    if !std::process::Command::new("unshare")
-        .args(["--mount", "sh", "-c", shut])
-        .status()
-        .unwrap()
-        .success()
-    {
-        eprintln!("SKIPPED: nothing can be mounted here");
+    if !needs::mounts() {
         return;
     }
     let Some(shut) = Rig::start(1, &wrapped) else {

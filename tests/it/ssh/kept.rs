@@ -11,7 +11,7 @@ use std::{
 use rustix::process::Signal;
 
 use super::rig::{Rig, has_passwordless_sudo, parent_of, signal, until};
-use crate::{e2e::rig as program, services::installed};
+use crate::e2e::rig as program;
 use actions::{Environment, EvidenceStore, Secrets, Sink, attempt, kinds::Service, reattach};
 use hosts::{
     DetachedId, DiscardOutput, Host, HostError, Hosts, OutputSink, ProgramEnd, Run, StopSignal,
@@ -25,6 +25,7 @@ use runbook::{
 use session::{
     ActionRequest, AttemptId, EarlierOutputs, Event, Outcome, OutputStore, Report, Stream,
 };
+use testing::needs;
 
 pub const A_WHILE: Duration = Duration::from_mins(1);
 
@@ -601,7 +602,7 @@ async fn checks_work_during_a_program_with_max_sessions_1() {
 /// Many inventories use `pgrep -f` and `pkill -f`, which must not find our scripts.
 #[tokio::test]
 async fn pgrep_does_not_find_the_shell_that_runs_it() {
-    if !installed("pgrep") {
+    if !needs::programs(&["pgrep"]) {
         return;
     }
     let Some(rig) = Rig::start(1, "") else { return };
@@ -628,15 +629,15 @@ async fn pgrep_does_not_find_the_shell_that_runs_it() {
 
 /// Returns a host with separate directories for temporary files; `None` if that is not possible here.
 async fn host_with_mounts(rig: &Rig, mounts: &str) -> Option<Arc<dyn Host>> {
+    if !needs::mounts() {
+        return None;
+    }
     let wrap = format!(
         "#!/bin/sh\nexec unshare --mount sh -c '{mounts}; eval \"$SSH_ORIGINAL_COMMAND\"'\n"
     );
     rig.host("a").program("wrapped", &wrap);
     let a = rig.reached().get(&name()).unwrap();
-    if a.stat("/var/tmp/other").await.unwrap().is_none() {
-        eprintln!("SKIPPED: no file system of its own can be given to a process here");
-        return None;
-    }
+    assert!(a.stat("/var/tmp/other").await.unwrap().is_some());
     Some(a)
 }
 

@@ -21,6 +21,7 @@ use hosts::{
     transport::{RunningScript, ScriptEnd, Transport},
 };
 use runbook::model::HostName;
+use testing::needs;
 
 /// Output of a shell start file that could be mistaken for the output of a script.
 const NOISE: &str = "echo NOISE; printf '\\033]0;title\\007\\036+\\n'; echo 'sudo: a password is required' >&2; echo rc=0\n";
@@ -66,17 +67,15 @@ async fn a_host_meets_the_contract_through_sudo() {
 #[tokio::test]
 #[ignore = "long"]
 async fn a_host_with_busybox_meets_the_contract() {
-    let Some(rig) = Rig::start(1, "") else { return };
+    let Some(rig) = Rig::start(1, "").filter(|_| needs::programs(&["busybox"])) else {
+        return;
+    };
     // busybox replaces the system's programs, including the shell.
     let applets = std::process::Command::new("busybox")
         .args(["--install", "-s"])
         .arg(&rig.host("a").bin)
         .status();
-    if !applets.is_ok_and(|status| status.success()) {
-        assert!(std::env::var_os("CI").is_none(), "busybox is not installed");
-        eprintln!("SKIPPED: busybox is not installed");
-        return;
-    }
+    assert!(applets.unwrap().success());
     let hosts = rig.reached();
     check_contract(&*hosts.get(&HostName::from("a")).unwrap()).await;
     hosts.close().await;
@@ -325,7 +324,10 @@ async fn a_write_to_a_full_disk_keeps_the_old_file() {
             .status()
             .is_ok_and(|ran| ran.success())
     };
-    if !mount(&[
+    if !needs::mounts() {
+        return;
+    }
+    assert!(mount(&[
         "mount",
         "-t",
         "tmpfs",
@@ -333,10 +335,7 @@ async fn a_write_to_a_full_disk_keeps_the_old_file() {
         "size=64k",
         "tmpfs",
         &small.display().to_string(),
-    ]) {
-        eprintln!("SKIPPED: no small file system can be mounted here");
-        return;
-    }
+    ]));
     let hosts = rig.reached();
     let a = hosts.get(&HostName::from("a")).unwrap();
     let path = small.join("f").display().to_string();

@@ -21,6 +21,7 @@ use tempfile::TempDir;
 
 use hosts::Hosts;
 use runbook::inventory::{Inventory, load_inventory};
+use testing::needs;
 
 const SSHD: &str = "/usr/sbin/sshd";
 /// Longest time for a server to listen, or for a condition of a test to hold.
@@ -52,12 +53,7 @@ impl Rig {
     /// Starts hosts with additional lines in the configuration of their servers. `None` if no server is installed; in
     /// CI, that is an error.
     pub fn start(count: usize, more: &str) -> Option<Self> {
-        if !Path::new(SSHD).exists() {
-            assert!(
-                std::env::var_os("CI").is_none(),
-                "no ssh server is installed"
-            );
-            eprintln!("SKIPPED: no ssh server is installed");
+        if !needs::programs(&[SSHD, "ssh", "ssh-keygen"]) {
             return None;
         }
         // A server that root starts needs this directory.
@@ -169,18 +165,12 @@ impl Rig {
 /// Returns whether this user can become root through the real sudo. If not, prints that the test is skipped; in CI,
 /// that is an error.
 pub fn has_passwordless_sudo() -> bool {
-    let passes = Command::new("sudo")
-        .args(["-n", "-u", "root", "true"])
-        .status()
-        .is_ok_and(|status| status.success());
-    if !passes {
-        assert!(
-            std::env::var_os("CI").is_none(),
-            "sudo is not installed, or wants a password"
-        );
-        eprintln!("SKIPPED: sudo is not installed, or wants a password");
-    }
-    passes
+    let become_root = ["sudo", "-n", "-u", "root", "true"];
+    needs::programs(&["sudo"])
+        && needs::that(
+            needs::succeeds(&become_root),
+            "needs sudo without a password",
+        )
 }
 
 /// Returns a loopback address that no other test uses, so that free ports stay free.
@@ -261,11 +251,8 @@ impl Host {
     /// Simulates another machine at this address, with the same key but another host name. Prints a message and returns
     /// false if that is not possible here.
     pub fn becomes_another(&mut self) -> bool {
-        let named = Command::new("unshare")
-            .args(["--uts", "hostname", "other"])
-            .status();
-        if !named.is_ok_and(|status| status.success()) {
-            eprintln!("SKIPPED: no other name can be given to a process here");
+        let can_rename = needs::succeeds(&["unshare", "--uts", "hostname", "other"]);
+        if !needs::that(can_rename, "needs the right to set a host name") {
             return false;
         }
         let config = self.dir.join("sshd_config");
@@ -295,25 +282,7 @@ impl Host {
     /// Accepts only this password for root, and no key. PAM asks for it if `with_pam`, as for a second factor. The password
     /// file is only seen by this server. False if this machine allows no such file, which is reported.
     pub fn takes_only_the_password(&mut self, password: &str, with_pam: bool) -> bool {
-        let works = |argv: &[&str]| {
-            Command::new(argv[0])
-                .args(&argv[1..])
-                .output()
-                .is_ok_and(|ran| ran.status.success())
-        };
-        let own_files = [
-            "unshare",
-            "--mount",
-            "sh",
-            "-c",
-            "mount --bind /etc/hostname /etc/shadow",
-        ];
-        if !works(&own_files) || !works(&["openssl", "version"]) {
-            assert!(
-                std::env::var_os("CI").is_none(),
-                "needs openssl, root and `unshare --mount`"
-            );
-            eprintln!("SKIPPED: needs openssl, root and `unshare --mount`");
+        if !needs::programs(&["openssl"]) || !needs::mounts() {
             return false;
         }
         let hash = Command::new("openssl")

@@ -15,6 +15,7 @@ use super::{
 };
 use crate::e2e::rig as program;
 use session::Event;
+use testing::needs;
 
 /// Exit code if another session has the lock, or has taken it over.
 const HELD: i32 = 8;
@@ -196,12 +197,7 @@ fn a_session_is_taken_over_with_only_an_ssh_destination() {
         .rig
         .host("a")
         .program("wrapped", &format!("#!/bin/sh\n{wrap}"));
-    if !Command::new("unshare")
-        .args(["--mount", "true"])
-        .status()
-        .is_ok_and(|status| status.success())
-    {
-        eprintln!("SKIPPED: no file system of its own can be given to a process here");
+    if !needs::mounts() {
         return;
     }
     let (ada, ben) = (program::Rig::bare(), program::Rig::bare());

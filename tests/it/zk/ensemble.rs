@@ -20,6 +20,7 @@ use std::{
 use zookeeper_client as zk;
 
 use hosts::EXEC_STUB;
+use testing::needs;
 
 /// Where Debian's package puts it.
 const JAR: &str = "/usr/share/java/zookeeper.jar";
@@ -49,19 +50,11 @@ pub struct Ensemble {
 
 /// Returns the ensemble of this process. Without ZooKeeper, prints that the test is skipped; in CI, that is an error.
 pub fn shared() -> Option<&'static Ensemble> {
-    static SHARED: OnceLock<Option<Ensemble>> = OnceLock::new();
-    SHARED.get_or_init(start).as_ref()
+    static SHARED: OnceLock<Ensemble> = OnceLock::new();
+    needs::zookeeper().then(|| SHARED.get_or_init(start))
 }
 
-fn start() -> Option<Ensemble> {
-    if !Path::new(JAR).exists() {
-        assert!(
-            std::env::var_os("CI").is_none(),
-            "ZooKeeper is not installed"
-        );
-        eprintln!("SKIPPED: ZooKeeper is not installed");
-        return None;
-    }
+fn start() -> Ensemble {
     // Keep the listeners open until all ports are chosen, so that no port is chosen twice.
     let held: Vec<TcpListener> = (0..MEMBERS * 3)
         .map(|_| TcpListener::bind("127.0.0.1:0").unwrap())
@@ -99,7 +92,7 @@ fn start() -> Option<Ensemble> {
         use_of: RwLock::new(()),
     };
     (0..MEMBERS).for_each(|n| ensemble.start(n));
-    Some(ensemble)
+    ensemble
 }
 
 /// Creates a directory for this process, and deletes those of ended processes.
