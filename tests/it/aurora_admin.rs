@@ -2,10 +2,7 @@
 
 use std::{os::unix::fs::PermissionsExt as _, path::Path, time::Duration};
 
-use crate::{
-    aurora_client::{Script, Server, recording, run},
-    aurora_codec::data,
-};
+use crate::aurora_client::{Script, Server, recording, run};
 use aurora::{
     admin::{AdminCall, AdminError, AdminOutput, CLUSTER, clusters_json, parse_output},
     api::{CommitOutcome, commit_outcome},
@@ -18,6 +15,7 @@ use aurora_kinds::{
 };
 use hosts::Hosts;
 use runbook::inventory::Inventory;
+use testing::aurora::data;
 
 /// Command line, output and exit code of a recording.
 fn recorded(name: &str) -> (String, AdminOutput) {

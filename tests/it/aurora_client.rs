@@ -13,7 +13,6 @@ use std::{
     time::Duration,
 };
 
-use crate::aurora_codec::{self, data};
 use aurora::{
     api::{ApiMethod, CommitOutcome, is_backup_name},
     tbinary, tjson,
@@ -28,6 +27,7 @@ use aurora_kinds::client::{
     BasicLogin, ClientError, ClientOptions, Credentials, LeaderHealth, Protocol, SchedulerClient,
     Sent,
 };
+use testing::aurora::data;
 use text::secret::Secret;
 
 /// How the server treats one connection after it has read the request.
@@ -821,7 +821,7 @@ fn every_recorded_exchange_replays_with_the_same_result() {
         } else {
             Protocol::Json
         };
-        let (head, body) = aurora_codec::http(&std::fs::read(&path).unwrap());
+        let (head, body) = testing::aurora::http(&std::fs::read(&path).unwrap());
         let response_path = path.with_file_name(format!("{stem}.response"));
         if !["bin", "json"].contains(&form)
             || !head.starts_with("POST /api ")
@@ -840,7 +840,7 @@ fn every_recorded_exchange_replays_with_the_same_result() {
             continue;
         };
         let bytes = std::fs::read(&response_path).unwrap();
-        let (head, body) = aurora_codec::http(&bytes);
+        let (head, body) = testing::aurora::http(&bytes);
         let Some(status) = head
             .split_whitespace()
             .nth(1)

@@ -15,12 +15,12 @@ use proptest::prelude::*;
 use serde_json::{Value, json};
 use unicode_width::UnicodeWidthStr as _;
 
-use crate::aurora_codec::data;
 use aurora::{
     backups::{BackupDiff, DiffBase, ItemKind, diff, diff_schema, list_schema, report_schema},
     snapshot::{decode_snapshot, encode_snapshot},
     types::{JobKey, MaintenanceMode, ScheduleStatus, Snapshot},
 };
+use testing::aurora::data;
 
 const POPULATED: &str = "scheduler-backup-2026-11-22-16-04";
 

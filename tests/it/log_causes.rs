@@ -3,7 +3,6 @@
 
 use std::collections::BTreeMap;
 
-use crate::logscan::LOGS;
 use logs::{
     logscan::{
         HostLogSummary, LogClock, LogScan, PatternTable, Scanner, diagnose_cluster,
@@ -11,6 +10,7 @@ use logs::{
     },
     replog::verdict::TriageAnswer,
 };
+use testing::scheduler_logs::LOGS;
 
 fn read(text: &str, table: std::sync::Arc<PatternTable>) -> LogScan {
     // 2026-11-22 23:00 UTC.

@@ -15,11 +15,11 @@ use std::{
 use serde_json::{Value, json};
 use unicode_width::UnicodeWidthStr as _;
 
-use crate::replog::{directory, names};
 use hosts::LocalDirectory;
 use logs::replog::{
     ActionKind, DbWriter, FileChanges, LogAction, encode_action, encode_key, inspect,
 };
+use testing::replicas::{directory, names};
 
 fn run(args: &[&str]) -> Output {
     Command::new(env!("CARGO_BIN_EXE_firstlight"))
@@ -246,7 +246,7 @@ fn a_registration_timeout_is_not_blamed_on_the_log() {
     let file = temp.path().join("aurora.log");
     fs::write(
         &file,
-        crate::logscan::LOGS["aurora/12-s1-registration-timeout.log"].as_bytes(),
+        testing::scheduler_logs::LOGS["aurora/12-s1-registration-timeout.log"].as_bytes(),
     )
     .unwrap();
     let logs = format!("s1={}", file.display());

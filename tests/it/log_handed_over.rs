@@ -405,7 +405,11 @@ fn the_commit_of_an_empty_backup_is_reported() {
             false,
         ),
     ] {
-        let (found, value) = scan(&[&write_file(dir.path(), "s.log", &crate::logscan::LOGS[log])]);
+        let (found, value) = scan(&[&write_file(
+            dir.path(),
+            "s.log",
+            &testing::scheduler_logs::LOGS[log],
+        )]);
         let nothing = value["hosts"]["s"]["diagnoses"]
             .as_array()
             .unwrap()

@@ -13,8 +13,8 @@ use flate2::{Compression, write::GzEncoder};
 use serde_json::Value;
 use unicode_width::UnicodeWidthStr as _;
 
-use crate::logscan::LOGS;
 use testing::needs;
+use testing::scheduler_logs::LOGS;
 
 fn scan(args: &[&str]) -> Output {
     let args = [&["log", "scan", "--zone", "UTC"], args].concat();

@@ -260,7 +260,7 @@ fn the_inventorys_login_goes_only_to_its_master_and_only_on_request() {
 #[test]
 fn the_login_for_a_master_can_come_from_netrc() {
     let dir = tempfile::tempdir().unwrap();
-    let backup = crate::aurora_codec::data("backups/scheduler-backup-2026-11-22-16-04");
+    let backup = testing::aurora::data("backups/scheduler-backup-2026-11-22-16-04");
     let impact = |master: &Server, netrc: &str| {
         let ran = std::process::Command::new(env!("CARGO_BIN_EXE_firstlight"))
             .args(["backup", "impact", "--json", "--master", &master.url])
@@ -294,7 +294,7 @@ fn tasks_count_as_hidden_only_if_a_second_state_lacks_them_too() {
 
 #[test]
 fn running_tasks_are_not_counted_until_all_agents_are_back() {
-    let recorded = |name| say(&crate::impact::recorded_state(name).to_string());
+    let recorded = |name| say(&testing::aurora::recorded_state(name).to_string());
     let agents = |missing: &str| {
         say(&format!(
             r#"{{"slaves":[],"recovered_slaves":[{missing}]}}"#

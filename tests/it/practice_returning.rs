@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 
 use crate::{
     practice::{TestCluster, ids, up},
-    replog::directory,
     replog_disk::write_recorded,
 };
 use logs::replog::{
@@ -15,6 +14,7 @@ use practice::{
     ControlVerb, PlannedScheduler, Scenario,
     replica_store::{Directory, ReplicaStore, write_initialized, write_starting_at},
 };
+use testing::replicas::directory;
 
 /// Restores the newest backup on the first two hosts while the third is dead. The third then returns and leads first.
 /// Returns the running tasks according to that leader, to the old state, and to the backup.

@@ -8,10 +8,7 @@ use std::{
 
 use serde_json::json;
 
-use crate::{
-    replog::directory,
-    typed::{Typed, typed},
-};
+use crate::typed::{Typed, typed};
 use actions::{
     Environment, EvidenceStore, Secrets, Sink, StopSignal, attempt, kinds::Files, predict,
 };
@@ -24,6 +21,7 @@ use runbook::{
 use session::{
     ActionRequest, AttemptId, EarlierOutputs, Finding, Outcome, PATH_CREATOR_REGISTER, Report,
 };
+use testing::replicas::directory;
 
 fn world() -> Environment {
     let inventory: Inventory = serde_json::from_value(json!({

@@ -12,7 +12,6 @@ use std::{
     sync::atomic::{AtomicU32, Ordering},
 };
 
-use crate::replog::directory;
 use firstlight::aurora_commands::log::read_directory_info;
 use hosts::LocalDirectory;
 use logs::replog::{
@@ -20,6 +19,7 @@ use logs::replog::{
     PositionSpan, ReplicaSummary, VotingStatus, inspect,
 };
 use practice::replica_store::ReplicaStore;
+use testing::replicas::directory;
 
 pub fn write_recorded(name: &str, dir: &Path) {
     fs::create_dir_all(dir).unwrap();

@@ -8,7 +8,6 @@ use std::{collections::BTreeMap, fs, path::Path};
 
 use rusty_leveldb::LdbIterator;
 
-use crate::replog::directory;
 use logs::replog::{
     ActionKind, DirSource, LogAction, MemoryDir, VotingStatus, content::ReplayOutcome, inspect,
 };
@@ -16,6 +15,7 @@ use practice::{
     damage,
     replica_store::{Directory, ReplicaStore, StoreError, initialize, write_initialized},
 };
+use testing::replicas::directory;
 
 fn append(position: u64, len: usize, learned: Option<bool>) -> (LogAction, Vec<u8>) {
     let bytes: Vec<u8> = (0..len).map(|at| (at as u64 ^ position) as u8).collect();

@@ -14,11 +14,11 @@ use crate::{
         cluster_checks::{Before, leader},
         rig::{RECOVERY_TIMEOUT, Rig, answers_text},
     },
-    replog::directory,
     replog_disk::write_recorded,
 };
 use aurora::snapshot::{list_tasks, read_backup};
 use practice::{Cluster, Scenario};
+use testing::replicas::directory;
 
 fn gunzip(packed: &Path) -> Vec<u8> {
     let mut bytes = Vec::new();

@@ -4,14 +4,11 @@
 use std::{collections::BTreeMap, fs, path::Path};
 
 use super::{init::Init, rig::Site, site::seed_master};
-use crate::{
-    e2e::{
-        cluster_checks::{Before, log_lines},
-        rig::{RECOVERY_TIMEOUT, Rig, answers_text, wait_for},
-        scenarios::outputs,
-        survivor::recover,
-    },
-    replog::directory,
+use crate::e2e::{
+    cluster_checks::{Before, log_lines},
+    rig::{RECOVERY_TIMEOUT, Rig, answers_text, wait_for},
+    scenarios::outputs,
+    survivor::recover,
 };
 use aurora::{
     log_entry::{LogEntry, Op, Reassembler},
@@ -21,6 +18,7 @@ use aurora::{
 };
 use logs::replog::{MemoryDir, RebuildInput, rebuild};
 use practice::{Cluster, Scenario, replica_store::ReplicaStore};
+use testing::replicas::directory;
 
 const HOSTS: [&str; 3] = ["s1", "s2", "s3"];
 /// When the backup was written, and its name.

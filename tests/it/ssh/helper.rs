@@ -10,7 +10,6 @@ use std::{
 use serde_json::{Value, json};
 
 use super::rig::{Rig, stub};
-use crate::{logscan::LOGS, replog::directory};
 use actions::{Environment, EvidenceStore, Secrets, check};
 use aurora::backups::BackupReport;
 use aurora_kinds::backup_report_of;
@@ -22,6 +21,7 @@ use runbook::{
 };
 use session::{CheckPurpose, CheckRequest, EarlierOutputs, Finding, Report};
 use testing::needs;
+use testing::{replicas::directory, scheduler_logs::LOGS};
 
 /// Larger than the limit for copying a log.
 const LARGE_BYTES: usize = 257 << 20;

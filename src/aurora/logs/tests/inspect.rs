@@ -1,11 +1,6 @@
 //! Compares the inspection of every recorded replica directory with the results of the real programs.
-#![expect(
-    clippy::unwrap_used,
-    clippy::indexing_slicing,
-    reason = "helpers of tests, beside the tests themselves"
-)]
 
-use std::{collections::BTreeMap, io::Read, sync::LazyLock};
+use std::collections::BTreeMap;
 
 use serde::Deserialize;
 
@@ -13,68 +8,7 @@ use logs::replog::{
     FindingSeverity, LevelDbVersion, MemoryDir, PositionSpan, ReplicaInspection, VotingStatus,
     inspect, inspect_as,
 };
-
-/// Three healthy replicas of a real site, and the backup that its leader wrote last.
-static SITE: LazyLock<(Index, Vec<u8>)> =
-    LazyLock::new(|| unpack(include_bytes!("../data/replog/site.pack.gz")));
-
-/// Replicas of the same site after three failures: every manifest is truncated (`cut`); one of the two remaining
-/// replicas lacks ten positions (`holes`); and a log was copied while a replica with a newer log was away, which then
-/// came back (`older`).
-static SITE_2: LazyLock<(Index, Vec<u8>)> =
-    LazyLock::new(|| unpack(include_bytes!("../data/replog/site-2.pack.gz")));
-
-/// Directory to file to ranges in the pool.
-type Index = BTreeMap<String, BTreeMap<String, Vec<(usize, usize)>>>;
-
-/// The recorded directories: an index line (directory, file, ranges) and a pool of bytes shared between them.
-static PACK: LazyLock<(Index, Vec<u8>)> =
-    LazyLock::new(|| unpack(include_bytes!("../data/replog/directories.pack.gz")));
-
-/// The directories of a group that was restored while one host was away, and that host's old log.
-static RETURNING: LazyLock<(Index, Vec<u8>)> =
-    LazyLock::new(|| unpack(include_bytes!("../data/replog/returning.pack.gz")));
-
-/// A replica of a healthy practice cluster. Its write-ahead log has transactions, a snapshot in chunks, and a truncation.
-static RUNNING: LazyLock<(Index, Vec<u8>)> =
-    LazyLock::new(|| unpack(include_bytes!("../data/replog/running.pack.gz")));
-
-fn unpack(packed: &[u8]) -> (Index, Vec<u8>) {
-    let mut bytes = Vec::new();
-    flate2::read::GzDecoder::new(packed)
-        .read_to_end(&mut bytes)
-        .unwrap();
-    let line = bytes.iter().position(|byte| *byte == b'\n').unwrap();
-    (
-        serde_json::from_slice(&bytes[..line]).unwrap(),
-        bytes.split_off(line + 1),
-    )
-}
-
-pub fn names() -> Vec<String> {
-    PACK.0.keys().cloned().collect()
-}
-
-pub fn directory(name: &str) -> MemoryDir {
-    let (index, pool) = match name {
-        name if name.starts_with("returning/") => &*RETURNING,
-        name if name.starts_with("running/") => &*RUNNING,
-        name if name.starts_with("site/") => &*SITE,
-        name if name.starts_with("site-2/") => &*SITE_2,
-        _ => &*PACK,
-    };
-    let files = index[name].iter().map(|(file, ranges)| {
-        (
-            file.clone(),
-            ranges
-                .iter()
-                .flat_map(|(at, len)| &pool[*at..at + len])
-                .copied()
-                .collect(),
-        )
-    });
-    MemoryDir::new("@DIR@", files.collect())
-}
+use testing::replicas::{directory, names};
 
 #[derive(Debug, Deserialize)]
 struct Expected {
@@ -102,7 +36,7 @@ struct OtherLibraryView {
 }
 
 fn expected() -> Vec<Expected> {
-    serde_json::from_str(include_str!("../data/replog/expected.json")).unwrap()
+    serde_json::from_str(include_str!("../../../../tests/data/replog/expected.json")).unwrap()
 }
 
 #[test]
@@ -617,7 +551,7 @@ struct Position {
 #[test]
 fn every_position_has_its_recorded_class() {
     let all: BTreeMap<String, Vec<Position>> =
-        serde_json::from_str(include_str!("../data/replog/positions.json")).unwrap();
+        serde_json::from_str(include_str!("../../../../tests/data/replog/positions.json")).unwrap();
     assert_eq!(all.len(), 6);
     for (dir, rows) in all {
         let source = directory(&format!("aurora-log/{dir}"));
@@ -704,7 +638,7 @@ struct Replayed {
 #[test]
 fn the_replayed_state_equals_that_of_a_real_scheduler() {
     let all: BTreeMap<String, Option<Replayed>> =
-        serde_json::from_str(include_str!("../data/replog/replay.json")).unwrap();
+        serde_json::from_str(include_str!("../../../../tests/data/replog/replay.json")).unwrap();
     assert_eq!(all.len(), 6);
     for (dir, real) in all {
         for name in names()

@@ -1,15 +1,6 @@
 //! Both Thrift protocols against every recorded exchange, and against generated trees and bytes.
-#![expect(
-    clippy::unwrap_used,
-    clippy::indexing_slicing,
-    reason = "helpers of tests, beside the tests themselves"
-)]
 
-use std::{
-    collections::BTreeMap,
-    io::Read,
-    path::{Path, PathBuf},
-};
+use std::collections::BTreeMap;
 
 use proptest::prelude::*;
 
@@ -18,12 +9,7 @@ use aurora::{
     types::{self, Response, ResponseCode},
     value::{Map, MessageKind, Seq, Struct, TType, ThriftMessage, Value},
 };
-
-pub fn data(path: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR"))
-        .join("tests/data/aurora")
-        .join(path)
-}
+use testing::aurora::{data, http};
 
 /// A message in the old form, without a version.
 fn old_form(message: &ThriftMessage) -> Vec<u8> {
@@ -36,45 +22,6 @@ fn old_form(message: &ThriftMessage) -> Vec<u8> {
     bytes.extend(message.seqid.to_be_bytes());
     bytes.extend(tbinary::encode_struct(&message.body));
     bytes
-}
-
-/// Head and body of a recorded HTTP message, chunks joined.
-pub fn http(bytes: &[u8]) -> (String, Vec<u8>) {
-    let split = bytes
-        .windows(4)
-        .position(|four| four == b"\r\n\r\n")
-        .unwrap_or(bytes.len());
-    let head = String::from_utf8_lossy(&bytes[..split]).into_owned();
-    let mut body = bytes.get(split + 4..).unwrap_or_default();
-    if !head
-        .to_ascii_lowercase()
-        .contains("transfer-encoding: chunked")
-    {
-        return (head.clone(), unpacked(&head, body.to_vec()));
-    }
-    let mut joined = Vec::new();
-    while let Some(line) = body.windows(2).position(|two| two == b"\r\n") {
-        let size =
-            usize::from_str_radix(std::str::from_utf8(&body[..line]).unwrap().trim(), 16).unwrap();
-        joined.extend_from_slice(&body[line + 2..line + 2 + size]);
-        body = &body[line + 4 + size..];
-        if size == 0 {
-            break;
-        }
-    }
-    let joined = unpacked(&head, joined);
-    (head, joined)
-}
-
-fn unpacked(head: &str, body: Vec<u8>) -> Vec<u8> {
-    if !head.to_ascii_lowercase().contains("content-encoding: gzip") {
-        return body;
-    }
-    let mut plain = Vec::new();
-    flate2::read::GzDecoder::new(&body[..])
-        .read_to_end(&mut plain)
-        .unwrap();
-    plain
 }
 
 fn recorded() -> BTreeMap<String, Vec<u8>> {

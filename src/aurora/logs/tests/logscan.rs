@@ -1,11 +1,6 @@
 //! Scans recorded logs of schedulers and replicas, and checks the diagnoses.
-#![expect(
-    clippy::unwrap_used,
-    clippy::indexing_slicing,
-    reason = "helpers of tests, beside the tests themselves"
-)]
 
-use std::{collections::BTreeMap, io::Read, sync::LazyLock};
+use std::collections::BTreeMap;
 
 use proptest::prelude::*;
 
@@ -16,30 +11,12 @@ use logs::{
     },
     replog::verdict::{LeaderStability, TriageAnswer},
 };
+use testing::scheduler_logs::LOGS;
 
 /// 2026-11-22 23:00 UTC, after all recordings.
 fn clock() -> LogClock {
     LogClock::fixed(1_795_388_400_000, 0)
 }
-
-/// Each log: a line `@ name length`, then its bytes.
-pub static LOGS: LazyLock<BTreeMap<String, String>> = LazyLock::new(|| {
-    let mut bytes = Vec::new();
-    let packed: &[u8] = include_bytes!("../data/logscan/logs.pack.gz");
-    flate2::read::GzDecoder::new(packed)
-        .read_to_end(&mut bytes)
-        .unwrap();
-    let mut rest = bytes.as_slice();
-    let mut logs = BTreeMap::new();
-    while let Some(end) = rest.iter().position(|byte| *byte == b'\n') {
-        let head = std::str::from_utf8(&rest[2..end]).unwrap();
-        let (name, len) = head.rsplit_once(' ').unwrap();
-        let (text, after) = rest[end + 1..].split_at(len.parse().unwrap());
-        logs.insert(name.to_owned(), String::from_utf8_lossy(text).into_owned());
-        rest = after;
-    }
-    logs
-});
 
 fn scan(name: &str) -> LogScan {
     let mut scanner = Scanner::new(clock());
@@ -380,7 +357,7 @@ proptest! {
 #[test]
 fn the_messages_of_every_mesos_release_are_recognized() {
     let table = PatternTable::built_in();
-    let rows = include_str!("../data/logscan/mesos-lines.tsv");
+    let rows = include_str!("../../../../tests/data/logscan/mesos-lines.tsv");
     for row in rows.lines().skip(1) {
         let text = row.split('\t').nth(3).unwrap();
         // A message of several lines is matched by its first meaningful line.

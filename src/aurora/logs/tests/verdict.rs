@@ -1,14 +1,9 @@
 //! Checks the verdicts for recorded replicas, and feeds arbitrary bytes to every decoder.
-#![expect(
-    clippy::unwrap_used,
-    reason = "helpers of tests, beside the tests themselves"
-)]
 
 use std::{collections::BTreeMap, sync::LazyLock};
 
 use proptest::prelude::*;
 
-use crate::replog::{directory, names};
 use logs::replog::{
     DirSource, LevelDbVersion, MemoryDir, PositionSpan, ReplicaSummary, decode_record, inspect,
     inspect_as, parse_key, subtract,
@@ -17,6 +12,7 @@ use logs::replog::{
         VerdictInput, VerdictMode, find_stale_replicas, judge,
     },
 };
+use testing::replicas::{directory, names};
 
 fn summary(name: &str) -> Option<ReplicaSummary> {
     match name {

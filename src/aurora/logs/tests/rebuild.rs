@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use crate::replog::directory;
 use logs::replog::{
     FirstPosition, MemoryDir, PositionSpan, RebuildError, RebuildInput, RebuildOutput,
     ReplicaInspection, VotingStatus,
@@ -10,6 +9,7 @@ use logs::replog::{
     inspect, rebuild, rebuild_and_verify,
     verdict::{LeaderStability, LogDecision, LogVerdict, ReplicaEvidence, VerdictInput, judge},
 };
+use testing::replicas::directory;
 
 const HOSTS: [&str; 3] = ["aurora1", "aurora2", "aurora3"];
 

@@ -1,10 +1,10 @@
 //! Compares replicas: their values and ends, survivors, and what a restart of the group does.
 
-use crate::replog::directory;
 use logs::replog::{
     ComparedReplica, FindingSeverity, MemoryDir, PositionSpan, ReplicaComparison, ReplicaGroup,
     ReplicaInspection, RestartOutcome, compare, inspect,
 };
+use testing::replicas::directory;
 
 /// Compares recorded directories by name. `?` is a directory that could not be read, `-` a missing one.
 fn compared(names: &[&str], group: ReplicaGroup) -> ReplicaComparison {

@@ -1,9 +1,5 @@
 //! Streaming a backup gives the same result as decoding it at once. Also covers any chunk size, and
 //! truncated, damaged and endless input.
-#![expect(
-    clippy::unwrap_used,
-    reason = "helpers of tests, beside the tests themselves"
-)]
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -12,7 +8,6 @@ use std::{
 
 use proptest::prelude::*;
 
-use crate::aurora_backup::backup;
 use aurora::{
     brief::TaskBrief,
     schema::SetOf,
@@ -29,6 +24,7 @@ use aurora::{
     },
     value::{Struct, Value},
 };
+use testing::aurora::backup;
 
 /// Returns its bytes in chunks of a fixed size, and is interrupted now and then.
 struct ChunkedReader<'a> {

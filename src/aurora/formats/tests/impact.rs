@@ -1,16 +1,11 @@
 //! The predicted impact of a restore: each entry of the table of fates, small random clusters against a naive model,
 //! recorded backups against masters of several releases, exports, and malformed master states.
-#![expect(
-    clippy::unwrap_used,
-    reason = "helpers of tests, beside the tests themselves"
-)]
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use proptest::prelude::*;
 use serde_json::{Value, json};
 
-use crate::aurora_codec::data;
 use aurora::{
     brief::{PartitionPolicy, TaskBrief},
     impact::{
@@ -24,89 +19,16 @@ use aurora::{
     types::{MaintenanceMode, ResourceAggregate, ScheduleStatus as S, Snapshot, TaskEvent},
     value::{Struct, Value as Thrift},
 };
+use testing::{
+    aurora::{backup, recorded_state},
+    master_state::{FRAMEWORK, Row, framework_json, state_json, task_json},
+};
 
-const FRAMEWORK: &str = "5a4ba2f2-9c1e-4b0e-8f65-d5c41c23bd4e-0000";
 const RELEASES: [&str; 6] = ["0.18.0", "0.22.0", "0.28.2", "1.1.0", "1.2.0", "1.6.1"];
-
-fn backup(name: &str) -> Vec<u8> {
-    std::fs::read(data("backups").join(name)).unwrap()
-}
 
 /// 37 tasks of 9 jobs, with cron jobs, quotas, updates, hosts.
 fn populated() -> BackupSide {
     BackupSide::read(backup("scheduler-backup-2026-11-22-16-04").as_slice()).unwrap()
-}
-
-/// A task at the master: id, name, state, agent.
-type Row<'a> = (&'a str, &'a str, &'a str, &'a str);
-
-fn task_json(release: &str, (id, name, state, agent): Row<'_>) -> Value {
-    let mut task = json!({
-        "executor_id": format!("thermos-{id}"), "framework_id": FRAMEWORK, "id": id, "name": name,
-        "resources": { "cpus": 0.5, "disk": 64, "mem": 128.0, "ports": "[31000-31000]" },
-        "slave_id": agent, "state": state,
-    });
-    if release != "0.18.0" {
-        task["statuses"] = json!([
-            { "state": "TASK_STARTING", "timestamp": 1_795_363_400.25 },
-            { "state": state, "timestamp": 1_795_363_410.5, "container_status": { "network_infos": [] } },
-        ]);
-        task["labels"] = json!([{ "key": "org.apache.aurora.tier", "value": "preferred" }]);
-    }
-    task
-}
-
-/// The framework's JSON in the format of this Mesos release.
-fn framework_json(release: &str, id: &str, name: &str, active: bool, tasks: &[Row<'_>]) -> Value {
-    let (unreachable, listed): (Vec<Row<'_>>, Vec<Row<'_>>) = tasks
-        .iter()
-        .partition(|(_, _, state, _)| *state == "TASK_UNREACHABLE");
-    let all = |rows: &[Row<'_>]| {
-        rows.iter()
-            .map(|row| task_json(release, *row))
-            .collect::<Vec<_>>()
-    };
-    let mut framework = json!({
-        "active": active, "checkpoint": true, "completed_tasks": [task_json(release, ("old", "a/b/c", "TASK_KILLED", "s"))],
-        "failover_timeout": 1_814_400.0, "hostname": "aurora-1.example.com", "id": id, "name": name,
-        "offers": [], "registered_time": 1_795_000_000.123_4, "resources": { "cpus": 3, "ports": "[31000-31000]" },
-        "tasks": all(&listed), "unregistered_time": 0.0,
-        "user": "aurora", "webui_url": "http://aurora-1.example.com:8081",
-    });
-    let minor = |n: usize| release.split('.').nth(n).unwrap().parse::<u32>().unwrap();
-    if minor(0) >= 1 {
-        framework["connected"] = json!(active);
-        framework["capabilities"] = json!(["PARTITION_AWARE"]);
-    }
-    if (minor(0), minor(1)) >= (1, 2) {
-        framework["recovered"] = json!(false);
-        framework["unreachable_tasks"] = json!(all(&unreachable));
-    }
-    framework
-}
-
-/// The state that a leading master of this release returns.
-fn state_json(release: &str, frameworks: Vec<Value>) -> Value {
-    let at = "master@10.0.0.1:5050";
-    let mut state = json!({
-        "activated_slaves": 2, "build_date": "2016-01-01", "cluster": "west", "completed_frameworks": [],
-        "deactivated_slaves": 0, "elected_time": 1_795_000_000.5, "flags": { "quorum": "2" }, "frameworks": frameworks,
-        "hostname": "m1", "id": "20160101-000000-16777343-5050-1", "leader": at, "pid": at,
-        "slaves": [
-            { "id": "agent-0", "hostname": "host-0.example.com", "resources": { "cpus": 8 }, "attributes": {} },
-            { "id": "agent-1", "hostname": "host-1.example.com", "resources": { "cpus": 8 }, "attributes": {} },
-        ],
-        "start_time": 1_795_000_000.0, "version": release,
-    });
-    if release.starts_with("0.2") || release.starts_with("1.") {
-        state["orphan_tasks"] = json!([]);
-        state["unregistered_frameworks"] = json!([]);
-    }
-    if release.starts_with("1.") {
-        state["recovered_slaves"] = json!([]);
-        state["leader_info"] = json!({ "hostname": "m1", "id": "x", "pid": at, "port": 5050 });
-    }
-    state
 }
 
 fn parsed(state: &Value) -> MasterState {
@@ -1394,13 +1316,6 @@ fn the_schedulers_tasks_are_used_if_the_master_is_unreachable() {
 /// The releases of which real states are recorded.
 const RECORDED: [&str; 3] = ["1.4.3", "1.7.3", "1.11"];
 
-/// A state that a real master returned.
-pub fn recorded_state(name: &str) -> Value {
-    let file = std::fs::File::open(data("mesos-master.json.gz")).unwrap();
-    let text = std::io::read_to_string(flate2::read::GzDecoder::new(file)).unwrap();
-    serde_json::from_str::<Value>(&text).unwrap()[name].take()
-}
-
 /// A master with this state, whose counters have so many frameworks and running tasks.
 fn with_counters(state: &Value, frameworks: u64, running: u64) -> LiveSide {
     LiveSide::from_master(MasterState {
@@ -1633,168 +1548,4 @@ fn the_partition_policy_is_read_from_a_file_and_from_a_staged_task() {
     let id = task.assigned_task.task_id.clone();
     let side = BackupSide::read(snapshot::encode_snapshot(&decoded).as_slice()).unwrap();
     assert_eq!(side.partition_deadlines[&id], 605_000);
-}
-
-/// A master on loopback that returns the same response to every request, until it is dropped.
-struct FakeMaster {
-    url: String,
-    stop: std::sync::Arc<std::sync::atomic::AtomicBool>,
-    thread: Option<std::thread::JoinHandle<()>>,
-}
-
-impl FakeMaster {
-    fn with(head: &str, body: &str) -> Self {
-        use std::io::{Read as _, Write as _};
-        let listener = std::net::TcpListener::bind(("127.0.0.1", 0)).unwrap();
-        let url = format!("http://{}", listener.local_addr().unwrap());
-        let answer = format!(
-            "HTTP/1.1 {head}\r\ncontent-length: {}\r\nconnection: close\r\n\r\n{body}",
-            body.len()
-        );
-        let stop = std::sync::Arc::new(std::sync::atomic::AtomicBool::new(false));
-        let stopped = std::sync::Arc::clone(&stop);
-        let thread = std::thread::spawn(move || {
-            for stream in listener.incoming() {
-                if stopped.load(std::sync::atomic::Ordering::SeqCst) {
-                    break;
-                }
-                let mut stream = stream.unwrap();
-                let (mut asked, mut byte) = (Vec::new(), [0]);
-                while !asked.ends_with(b"\r\n\r\n")
-                    && stream.read(&mut byte).is_ok_and(|count| count == 1)
-                {
-                    asked.extend(byte);
-                }
-                drop(stream.write_all(answer.as_bytes()));
-            }
-        });
-        Self {
-            url,
-            stop,
-            thread: Some(thread),
-        }
-    }
-}
-
-impl Drop for FakeMaster {
-    fn drop(&mut self) {
-        self.stop.store(true, std::sync::atomic::Ordering::SeqCst);
-        drop(std::net::TcpStream::connect(
-            self.url.trim_start_matches("http://"),
-        ));
-        if let Some(thread) = self.thread.take() {
-            drop(thread.join());
-        }
-    }
-}
-
-fn command(args: &[&str]) -> (i32, String) {
-    let ran = std::process::Command::new(env!("CARGO_BIN_EXE_firstlight"))
-        .args(["backup", "impact"])
-        .args(args)
-        .stdin(std::process::Stdio::null())
-        .output()
-        .unwrap();
-    (
-        ran.status.code().unwrap(),
-        String::from_utf8(ran.stdout).unwrap() + &String::from_utf8(ran.stderr).unwrap(),
-    )
-}
-
-#[test]
-fn backup_impact_reports_its_verdict_in_the_exit_code() {
-    let name = "scheduler-backup-2026-11-22-16-04";
-    let path = data("backups").join(name);
-    let path = path.to_str().unwrap();
-    let side = populated();
-    let rows: Vec<(String, String)> = side
-        .tasks
-        .iter()
-        .filter(|task| task.state == S::Running)
-        .map(|task| (task.id.into(), task.name.into()))
-        .collect();
-    let mut rows: Vec<Row<'_>> = rows
-        .iter()
-        .map(|(id, job)| (id.as_str(), job.as_str(), "TASK_RUNNING", "agent-0"))
-        .collect();
-    let state = |rows: &[Row<'_>], id: &str| {
-        state_json(
-            "1.6.1",
-            vec![framework_json("1.6.1", id, "Aurora", false, rows)],
-        )
-        .to_string()
-    };
-    let quiet = FakeMaster::with("200 OK", &state(&rows, FRAMEWORK));
-    let (code, text) = command(&[path, "--master", &quiet.url]);
-    assert!(
-        code == 0 && text.contains("No running task will be killed"),
-        "{code}: {text}"
-    );
-
-    rows.push((
-        "www-prod-new-9-2f",
-        "www/prod/new",
-        "TASK_RUNNING",
-        "agent-1",
-    ));
-    let killing = FakeMaster::with("200 OK", &state(&rows, FRAMEWORK));
-    let (code, text) = command(&[path, "--master", &killing.url]);
-    assert!(
-        code == 15 && text.contains("1 task of 1 job will be KILLED"),
-        "{code}: {text}"
-    );
-    let (code, text) = command(&[path, "--master", &killing.url, "--json"]);
-    let impact: RestoreImpact = serde_json::from_str(&text).unwrap();
-    assert_eq!(
-        (code, impact.verdict, impact.kills(), impact.live.scheduler),
-        (15, ImpactVerdict::Kills, 1, false)
-    );
-    let (code, text) = command(&[path, "--master", &killing.url, "--csv"]);
-    assert!(
-        code == 15 && text.contains("\nwww-prod-new-9-2f,www,prod,new,9,killed,"),
-        "{text}"
-    );
-    let (_, text) = command(&[path, "--master", &killing.url, "--csv=jobs"]);
-    assert!(text.contains("\nwww,prod,new,"), "{text}");
-
-    // A standby redirects to the leading master.
-    let to = killing.url.trim_start_matches("http:");
-    let other = FakeMaster::with(
-        &format!("307 Temporary Redirect\r\nlocation: {to}/state"),
-        "",
-    );
-    assert_eq!(command(&[path, "--master", &other.url]).0, 15);
-    let circle = FakeMaster::with(
-        "307 Temporary Redirect\r\nlocation: //127.0.0.1:1/state",
-        "",
-    );
-    assert_eq!(command(&[path, "--master", &circle.url]).0, 16);
-
-    let foreign = FakeMaster::with("200 OK", &state(&rows, "another"));
-    let (code, text) = command(&[path, "--master", &foreign.url]);
-    assert!(
-        code == 12 && text.contains("MUST NOT be restored"),
-        "{code}: {text}"
-    );
-    let damaged = data("backups").join("scheduler-backup-2026-11-01-00-05");
-    let (code, text) = command(&[damaged.to_str().unwrap(), "--master", &killing.url]);
-    assert!(code == 12 && text.contains("STOP"), "{code}: {text}");
-    // A truncated file; a single zero byte, which decodes as an empty backup; a missing file.
-    let bad = [
-        ("scheduler-backup-2026-11-01-00-01", 13),
-        ("scheduler-backup-2026-11-01-00-11", 12),
-        ("no-such-file", 13),
-    ];
-    for (name, wanted) in bad {
-        let bad = data("backups").join(name);
-        assert_eq!(
-            command(&[bad.to_str().unwrap(), "--master", &killing.url]).0,
-            wanted,
-            "{name}"
-        );
-    }
-    let html = FakeMaster::with("200 OK", "<html>not a master</html>");
-    assert_eq!(command(&[path, "--master", &html.url]).0, 16);
-    assert_eq!(command(&[path, "--master", "http://127.0.0.1:1"]).0, 16);
-    assert_eq!(command(&[path]).0, 2, "a cluster or a master is named");
 }

@@ -1,14 +1,9 @@
 //! Parsing of flags and `/vars`, and leader detection.
-#![expect(
-    clippy::unwrap_used,
-    reason = "helpers of tests, beside the tests themselves"
-)]
 
 use std::time::Duration;
 
 use proptest::prelude::*;
 
-use crate::aurora_codec::{data, http};
 use aurora::{
     flags::{Flags, TimeAmount, TimeAmountError, TimeUnit, parse_data_bytes},
     leader::{
@@ -17,6 +12,7 @@ use aurora::{
     },
     vars::{LifecycleUnknown, SchedulerLifecycle, VarValue, Vars, VarsError},
 };
+use testing::aurora::{data, http};
 use text::units::{
     ensemble::Znode,
     master_address::{MasterAddress, MasterAddressError},

@@ -1,0 +1,13 @@
+//! Tests of this package with recorded and generated data.
+#![expect(
+    clippy::unwrap_used,
+    clippy::indexing_slicing,
+    clippy::too_many_lines,
+    reason = "a test that cannot go on panics, in its helpers as well; a long one tells one story"
+)]
+
+mod backups;
+mod impact;
+mod judge;
+mod stream;
+mod thrift;
