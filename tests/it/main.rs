@@ -54,6 +54,7 @@ mod put_back;
 mod recorded_sessions;
 mod released;
 mod released_files;
+mod released_sessions;
 mod replay;
 mod replog_disk;
 mod replog_store;

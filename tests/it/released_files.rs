@@ -31,6 +31,7 @@ impl Files {
             Release::First => include_bytes!("../data/released/b8edef4.json.gz"),
             Release::Second => include_bytes!("../data/released/f5f1d8a5.json.gz"),
             Release::Third => include_bytes!("../data/released/38965406.json.gz"),
+            Release::Fourth => include_bytes!("../data/released/594a4f28.json.gz"),
         };
         let text = std::io::read_to_string(flate2::read::GzDecoder::new(packed)).unwrap();
         Self(serde_json::from_str(&text).unwrap())
@@ -265,7 +266,10 @@ fn a_runbook_with_a_newer_key_has_no_digest_of_a_release() {
         load_inventory("shop.yaml", data("every-kind.inventory.yaml").as_bytes()).unwrap();
     let digests = Release::ALL
         .map(|release| release.digest(data("every-kind.yaml").as_bytes(), &inventory, None));
-    assert_eq!(digests.map(|digest| digest.is_some()), [false, false, true]);
+    assert_eq!(
+        digests.map(|digest| digest.is_some()),
+        [false, false, true, true]
+    );
 }
 
 /// The answers lack something else, so that nothing runs.
@@ -287,6 +291,18 @@ fn released_digests_count_for_the_same_runbook_and_inventory_only() {
             "etcd-replace-member",
             "etcd",
             "etcd-replace-member-template",
+        ),
+        (
+            Release::Fourth,
+            "runbooks/mark.yaml",
+            "shop",
+            "mark-template",
+        ),
+        (
+            Release::Fourth,
+            "etcd-restore",
+            "etcd",
+            "etcd-restore-template",
         ),
     ] {
         let (rig, files) = (Rig::bare(), Files::of(release));

@@ -1,6 +1,6 @@
 //! The runbooks of earlier releases, and the digests that those releases printed for a plan.
 //!
-//! Their digest was the SHA-256 of the plan's text. Answers files still have such digests, so `plan_text` and `wording`
+//! The digest of the first three was the SHA-256 of the plan's text. Answers files still have such digests, so `plan_text` and `wording`
 //! write that text again, exactly as each release did. **Never reword anything here.** Nobody reads these texts, and
 //! they use none of today's descriptions, so that those can change.
 
@@ -11,7 +11,10 @@ use std::io::Read as _;
 
 use serde_json::Value;
 
-use crate::{Mode, inventory::Inventory, load::read_runbook_values, load_runbook, model::Runbook};
+use crate::{
+    Mode, inventory::Inventory, load::read_runbook_values, load_runbook, model::Runbook,
+    plan::plan_digest,
+};
 
 /// An earlier release, oldest first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -22,6 +25,8 @@ pub enum Release {
     Second,
     /// Commit `38965406`.
     Third,
+    /// Commit `594a4f28`. From here on, a digest is that of [`plan_digest`].
+    Fourth,
 }
 
 /// The keys that each release added to the runbook language.
@@ -67,7 +72,7 @@ macro_rules! packed {
 }
 
 /// The shipped runbooks of each release, with their scripts.
-const RUNBOOKS: [(Release, &str, &[u8]); 7] = [
+const RUNBOOKS: [(Release, &str, &[u8]); 10] = [
     packed!(First, "b8edef4", "aurora-restore-from-backup"),
     packed!(Second, "f5f1d8a5", "aurora-restore-from-backup"),
     packed!(Second, "f5f1d8a5", "etcd-restore"),
@@ -75,10 +80,13 @@ const RUNBOOKS: [(Release, &str, &[u8]); 7] = [
     packed!(Third, "38965406", "aurora-restore-from-backup"),
     packed!(Third, "38965406", "etcd-restore"),
     packed!(Third, "38965406", "etcd-replace-member"),
+    packed!(Fourth, "594a4f28", "aurora-restore-from-backup"),
+    packed!(Fourth, "594a4f28", "etcd-restore"),
+    packed!(Fourth, "594a4f28", "etcd-replace-member"),
 ];
 
 impl Release {
-    pub const ALL: [Self; 3] = [Self::First, Self::Second, Self::Third];
+    pub const ALL: [Self; 4] = [Self::First, Self::Second, Self::Third, Self::Fourth];
 
     /// Returns the text of the shipped runbook with this id, if the release had it.
     pub fn shipped_runbook(self, id: &str) -> Option<Vec<u8>> {
@@ -94,12 +102,7 @@ impl Release {
 
     /// Returns the plan as this release wrote it, or `None` if it could not read the runbook. Its digest does not cover
     /// a key that came later, so a runbook with such a key has changed.
-    pub fn plan_text(
-        self,
-        source: &[u8],
-        inventory: &Inventory,
-        mode: Option<Mode>,
-    ) -> Option<String> {
+    fn plan_text(self, source: &[u8], inventory: &Inventory, mode: Option<Mode>) -> Option<String> {
         let runbook: Runbook = load_runbook("", source).ok()?;
         self.knows_keys(&read_runbook_values(source)?, 0)
             .then(|| plan_text::write(self, &runbook, inventory, mode))
@@ -112,6 +115,10 @@ impl Release {
         inventory: &Inventory,
         mode: Option<Mode>,
     ) -> Option<String> {
+        if self >= Self::Fourth {
+            let runbook = load_runbook("", source).ok()?;
+            return Some(plan_digest(source, &runbook, Some(inventory), mode));
+        }
         self.plan_text(source, inventory, mode)
             .map(text::digest::sha256_hex)
     }
@@ -140,7 +147,7 @@ impl Release {
         match self {
             Self::First => first,
             Self::Second => second,
-            Self::Third => third,
+            _ => third,
         }
     }
 }

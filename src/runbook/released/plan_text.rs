@@ -56,7 +56,7 @@ pub(super) fn write(
     plan.write_shared(&mut page);
     match release {
         Release::First => page.0,
-        Release::Second | Release::Third => ::text::clean::text(&page.0),
+        _ => ::text::clean::text(&page.0),
     }
 }
 

@@ -1,0 +1,101 @@
+//! Runs the unfinished sessions of release 594a4f28 to their end, with the hosts and the answers that it left.
+//!
+//! Their records have absolute paths and fixed ports, so each runs in namespaces with a `/tmp` and a network of its own.
+
+use std::process::Command;
+
+use crate::screen::PROGRAM;
+use testing::needs;
+
+const FILES: &str = concat!(
+    env!("CARGO_MANIFEST_DIR"),
+    "/tests/data/released/594a4f28-unfinished.tar.xz"
+);
+const UNSHARE: &str = "unshare --mount --net --pid --fork --kill-child --mount-proc";
+/// The program and the test's `PATH` may be in the real `/tmp`.
+const SET_UP: &str = r#"
+    tar -xpf "$1"
+    ip link set lo up
+    mkdir fl/bin && touch fl/bin/firstlight && mount --bind "$2" fl/bin/firstlight
+    chmod 1777 . && mount --no-canonicalize --rbind . /tmp
+    export HOME=/tmp/fl PATH="/tmp/fl/bin:${FIRSTLIGHT_TEST_PATH:-$PATH}"
+    unset XDG_STATE_HOME XDG_CONFIG_HOME
+    cd "$HOME"
+"#;
+
+/// Resumes a session, and returns what `check` prints after its end. `None` if the test is skipped.
+fn resume(id: &str, answers: &str, check: &str) -> Option<String> {
+    let can_unshare = || needs::succeeds(&["sh", "-c", &format!("{UNSHARE} true")]);
+    if !needs::programs(&["xz", "ip"]) || !needs::that(can_unshare(), "needs the right to mount") {
+        return None;
+    }
+    let dir = tempfile::tempdir().unwrap();
+    let script = format!(
+        "{SET_UP}
+        firstlight resume {id} --answers {answers}.answers.yaml >&2
+        firstlight journal verify {id} >&2
+        {check}"
+    );
+    let mut unshare = UNSHARE.split(' ');
+    let ran = Command::new(unshare.next().unwrap())
+        .args(unshare)
+        .args([
+            "timeout", "400", "bash", "-ec", &script, "bash", FILES, PROGRAM,
+        ])
+        .current_dir(dir.path())
+        .output()
+        .unwrap();
+    assert!(
+        ran.status.success(),
+        "{}",
+        String::from_utf8_lossy(&ran.stderr)
+    );
+    Some(String::from_utf8(ran.stdout).unwrap())
+}
+
+#[test]
+fn an_imported_checklist_is_completed() {
+    let id = "20261227-152917-failover-naa7";
+    if let Some(brief) = resume(id, "failover", &format!("firstlight brief {id}")) {
+        assert!(brief.contains("\nended "), "{brief}");
+    }
+}
+
+#[test]
+fn a_runbook_in_the_short_form_is_completed_after_a_failed_check() {
+    let check = "grep -c discount.*20 shop/a/shop.ini shop/b/shop.ini";
+    if let Some(found) = resume("20261227-152925-shop-29d6", "sale", check) {
+        assert_eq!(found, "shop/a/shop.ini:1\nshop/b/shop.ini:1\n");
+    }
+}
+
+#[test]
+#[ignore = "long"]
+fn etcd_is_restored_after_its_data_was_renamed() {
+    if !needs::programs(&["etcd", "etcdctl"]) {
+        return;
+    }
+    let count_keys = r#"
+        for name in m1 m2 m3; do etcd/member start $name >&2; done
+        . etcd/m1/settings
+        ETCDCTL_API=3 etcdctl --command-timeout 60s --endpoints "$CLIENT" get "" --prefix --keys-only | grep -c ."#;
+    if let Some(keys) = resume(
+        "20261227-153100-practice-etcd-xfgw",
+        "etcd-pinned",
+        count_keys,
+    ) {
+        assert_eq!(keys, "123\n");
+    }
+}
+
+#[test]
+#[ignore = "long"]
+fn aurora_is_restored_with_the_replay_that_was_chosen() {
+    let id = "20261227-153135-practice-fh0c";
+    if let Some(brief) = resume(id, "aurora-pinned", &format!("firstlight brief {id}")) {
+        assert!(
+            brief.contains("practice is UP") && brief.contains("lost       nothing"),
+            "{brief}"
+        );
+    }
+}
