@@ -424,11 +424,13 @@ pub fn answers_text(scenario: Scenario) -> String {
 pub fn wait_for<T>(what: &str, limit: Duration, mut check: impl FnMut() -> Option<T>) -> T {
     let until = Instant::now() + limit;
     loop {
+        let began = Instant::now();
         if let Some(found) = check() {
             return found;
         }
         assert!(Instant::now() < until, "never: {what}");
-        std::thread::sleep(POLL_INTERVAL);
+        // A check that reads a whole journal must not take a core from the program.
+        std::thread::sleep((began.elapsed() * 2).clamp(POLL_INTERVAL, POLL_INTERVAL * 10));
     }
 }
 

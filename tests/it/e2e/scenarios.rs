@@ -21,11 +21,15 @@ use practice::Scenario;
 use runbook::model::Register;
 use session::{Event, State};
 
-/// Runs a scenario with its shipped answers, and asserts the verdict on the log.
-fn recovers(scenario: Scenario) {
+/// Runs a scenario up to the decision. What follows is the same as with a corrupt log.
+fn diagnosed(scenario: Scenario) -> Rig {
     let rig = Rig::with_zookeeper(scenario, 3);
-    answered(&rig, &answers(scenario));
+    let text = answers_text(scenario).replace("course: restore", "course: do not restore");
+    rig.start_recovery(&rig.file("no.yaml", &text))
+        .wait(RECOVERY_TIMEOUT)
+        .expect(23);
     assert_verdict(&rig, "reinitialize", "no");
+    rig
 }
 
 /// Asserts the verdict, and whether it contradicts an answer.
@@ -428,7 +432,9 @@ fn another_backup_is_chosen_if_the_first_one_vanishes() {
 #[test]
 #[ignore = "long"]
 fn corrupt_log_is_restored() {
-    recovers(Scenario::CorruptLog);
+    let rig = Rig::with_zookeeper(Scenario::CorruptLog, 3);
+    answered(&rig, &answers(Scenario::CorruptLog));
+    assert_verdict(&rig, "reinitialize", "no");
 }
 
 #[test]
@@ -530,12 +536,41 @@ fn backup_is_restored_without_an_answer_of_the_master() {
 
 #[test]
 #[ignore = "long"]
-fn flapping_cluster_is_restored() {
-    recovers(Scenario::Flapping);
+fn a_flapping_cluster_needs_a_new_log() {
+    diagnosed(Scenario::Flapping);
 }
 
 #[test]
 #[ignore = "long"]
-fn stale_backup_is_restored() {
-    recovers(Scenario::StaleBackup);
+fn a_stale_backup_is_named_before_the_stop() {
+    let newest = outputs(&diagnosed(Scenario::StaleBackup), "newest");
+    assert!(
+        newest["warning"]
+            .as_str()
+            .is_some_and(|text| !text.is_empty()),
+        "{newest:#}"
+    );
+}
+
+/// The README's first command.
+#[test]
+#[ignore = "long"]
+fn practice_without_a_terminal_tells_a_short_story_and_uses_the_replay() {
+    let ran = Rig::bare().run(&["practice", "--speed", "300"]).expect(0);
+    let mut rest = ran.out.as_str();
+    for part in [
+        "Prepare\n  [x] Look at the cluster\n",
+        "The replicated log is lost",
+        "stop practice",
+        "\nAssess log damage\n",
+        "\nRestore\n",
+        "(recommended)",
+        "[x] Choose a backup",
+        "and kill 3 tasks",
+        "\nClean up\n",
+        "practice is UP",
+    ] {
+        rest = rest.split_once(part).expect(&ran.out).1;
+    }
+    assert!(ran.out.lines().count() < 80, "{}", ran.out);
 }
