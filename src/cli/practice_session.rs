@@ -29,7 +29,7 @@ pub fn run(args: &PracticeArgs) -> Result<Exit> {
     let options = args.cluster.options()?;
     let has_person = !args.headless && plain::has_person();
     if !args.headless && !has_person {
-        tell!("firstlight: there is no terminal, so the answers file of this scenario is used.");
+        tell!("firstlight: there is no terminal, so Firstlight answers its own questions.");
     }
     let (cluster, session) = if !args.fresh
         && let Some((id, cluster)) = find_unfinished(&sessions, &options)?
@@ -52,7 +52,12 @@ pub fn run(args: &PracticeArgs) -> Result<Exit> {
                 return run_and_print_paths(&sessions, session, Frontend::Wizard, &HOOKS)
                     .inspect(|exit| print_resume_hint(*exit, &id));
             }
-            let answers = scenario_answers(options.scenario)?;
+            let mut answers = scenario_answers(options.scenario)?;
+            answers
+                .inputs
+                .insert("backup".into(), "recommended".to_owned());
+            // The number of tasks in the commit's phrase depends on what the replay saves.
+            answers.copies_phrases = true;
             headless::run_with_answers(
                 &sessions,
                 session,

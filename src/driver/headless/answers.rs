@@ -54,6 +54,9 @@ pub const ANSWERS_SCHEMA: &str = include_str!("../../../assets/answers.schema.js
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct AnswersFile {
+    /// True if the phrases are copied from the questions. No file can say that, and it counts only for practice.
+    #[serde(skip)]
+    pub copies_phrases: bool,
     /// Version of this format: 1.
     format: u64,
     /// The id of the runbook.

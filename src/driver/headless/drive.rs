@@ -439,6 +439,11 @@ impl CurrentStep<'_> {
                 ));
             }
             (Confirm::None | Confirm::Key, _) => None,
+            (Confirm::Phrase(phrase), Some(_))
+                if self.answers.copies_phrases && self.state.inventory().practice =>
+            {
+                context.render_phrase(phrase).ok()
+            }
             (Confirm::Phrase(_), Some(typed)) => Some(typed.clone()),
             (Confirm::Phrase(phrase), None) => {
                 let phrase = context.display(phrase);
