@@ -265,7 +265,7 @@ pub fn describe(entry: &Value, show: &[String]) -> String {
     let cells = show.iter().map(|name| (label(name), cell(entry, name)));
     let cells = cells.filter(|(_, text)| !text.is_empty());
     cells
-        .map(|(label, text)| format!("{label} {text}"))
+        .map(|(label, text)| format!("{label}: {text}"))
         .joined("; ")
 }
 

@@ -189,7 +189,11 @@ fn lost_outputs(records: &[JournalRecord]) -> Vec<String> {
                 else {
                     continue;
                 };
-                let unknown = outputs.keys().filter(|name| !named.contains(name));
+                // `edit` keeps `was` for its own undo. No runbook can use it.
+                let is_private = |name: &str| kind.name() == "edit" && name == "was";
+                let unknown = outputs
+                    .keys()
+                    .filter(|name| !named.contains(name) && !is_private(name));
                 lost.extend(unknown.map(|name| format!("{name} of {kind:?}")));
             }
             _ => {}
