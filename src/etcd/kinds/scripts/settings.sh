@@ -1,6 +1,9 @@
 #!/bin/sh
 # Finds the process of the member ($own), and reads the settings that it is started with.
 
+# A minimal host has no pgrep. These scripts only use `pgrep -x NAME`.
+command -v pgrep >/dev/null || pgrep() { grep -lsxF -e "$2" /proc/[0-9]*/comm | cut -d/ -f3; }
+
 # Prints the value of flag $2 on the command line of process $1. A flag without a value is "true".
 on_line() {
   tr '\0' '\n' 2>/dev/null <"/proc/$1/cmdline" | awk -v flag="$2" '
