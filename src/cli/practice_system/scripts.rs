@@ -105,18 +105,24 @@ impl SystemScript<'_> {
             // Ctrl-C reaches only this process, which then runs `down`.
             .process_group(0);
         driver::runtime()?.block_on(async {
-            let mut child = command.spawn()?;
-            let group = child
-                .id()
-                .and_then(|pid| Pid::from_raw(pid.try_into().ok()?));
-            let interrupted = async {
+            let mut interrupted = std::pin::pin!(async {
                 // Ctrl-C does not end the cleanup.
                 if self.name == DOWN {
                     std::future::pending().await
                 } else {
                     wait_for_signal().await
                 }
-            };
+            });
+            // The first poll installs the handlers. Without them, a signal would leave the script running.
+            tokio::select! {
+                biased;
+                signal = &mut interrupted => return Ok(ScriptOutcome::Interrupted(signal)),
+                () = std::future::ready(()) => {}
+            }
+            let mut child = command.spawn()?;
+            let group = child
+                .id()
+                .and_then(|pid| Pid::from_raw(pid.try_into().ok()?));
             let end = tokio::select! {
                 status = child.wait() => return Ok(ScriptOutcome::Exited(status?)),
                 () = tokio::time::sleep(self.timeout()) => ScriptOutcome::TimedOut,
