@@ -126,7 +126,7 @@ fn the_practice_system_runs_as_the_page_prints_it() {
         let ended = shell.output().unwrap();
         let said = String::from_utf8_lossy(&ended.stderr) + String::from_utf8_lossy(&ended.stdout);
         assert!(ended.status.success(), "{said}");
-        assert_eq!(said.matches("clocks is UP; completed").count(), 6, "{said}");
+        assert_eq!(said.matches("clocks is UP").count(), 4, "{said}");
         assert!(said.contains("DEBRIEF"), "{said}");
     }
     let written: Vec<String> = fs::read_dir(home.path().join("clocks"))

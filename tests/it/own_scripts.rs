@@ -10,6 +10,7 @@ use std::{
 };
 
 use crate::screen::PROGRAM;
+use testing::needs;
 
 const RUNBOOK: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/data/runbooks/drain");
 
@@ -27,6 +28,9 @@ fn copy_tree(from: &Path, to: &Path) {
 
 #[test]
 fn scripts_are_sent_to_hosts_and_invalid_answers_are_refused() {
+    if !needs::programs(&["python3"]) {
+        return;
+    }
     let home = tempfile::tempdir().unwrap();
     copy_tree(Path::new(RUNBOOK), home.path());
     let mut hosts = Vec::new();
