@@ -94,7 +94,7 @@ fn aurora_is_restored_with_the_replay_that_was_chosen() {
     let id = "20261227-153135-practice-fh0c";
     if let Some(brief) = resume(id, "aurora-pinned", &format!("firstlight brief {id}")) {
         assert!(
-            brief.contains("practice is UP") && brief.contains("lost       nothing"),
+            brief.contains("practice is UP") && brief.contains("No task was lost"),
             "{brief}"
         );
     }

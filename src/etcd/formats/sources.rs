@@ -192,7 +192,8 @@ pub fn rank<'a>(
     let perhaps_ahead = with_origin.iter().find(|(source, origin)| {
         source.is_snapshot() && *origin == Origin::Unknown && Some(source.database.revision) > had
     });
-    let is_first_a_last_resort = !can_go_on
+    // Members without data can have a leader.
+    let is_first_a_last_resort = members.iter().all(|member| member.data != MemberData::Yes)
         && with_origin.first().is_some_and(|(first, _)| {
             // Several hosts may have a copy of it.
             with_origin.iter().all(|(other, origin)| {

@@ -271,9 +271,8 @@ fn the_only_snapshot_of_former_hosts_is_restored_with_its_objects() {
     let assert_refused_before_the_stop = |answers: &str, why: &str| {
         let (code, said) = drill.run_runbook("etcd-restore", answers);
         assert!(code == Some(4) && said.contains(why), "{said}");
-        assert!(drill.all_run(), "{said}");
+        assert!(!said.contains("stop service etcd"), "{said}");
     };
-    drill.shell("for name in m1 m2 m3; do ./member start $name; done");
     let older = snapshots::hourly_file(&rig, 1);
     drill.shell(&format!("mv {older} m1/snapshots/older.db"));
     assert_refused_before_the_stop(RESTORE, "has to be named. It has OTHER MEMBERS");

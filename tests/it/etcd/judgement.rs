@@ -239,6 +239,7 @@ fn the_only_snapshot_of_former_hosts_is_a_last_resort_if_no_member_has_data() {
     );
     for (sources, state, expected) in [
         (vec![former("only", 2)], lost, true),
+        (vec![former("only", 2)], "up 1, up 1, stopped 0", true),
         (vec![former("only", 2), former("copy", 2)], lost, true),
         (vec![former("first", 1), former("second", 2)], lost, false),
         (vec![former("only", 2)], one_left, false),
