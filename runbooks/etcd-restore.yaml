@@ -299,8 +299,6 @@ phases:
           - process: { absent: etcd }
         undo:
           - files: { remove: { path: "{{ host.data_dir }}.survived.db" } }
-          - files: { remove: { path: "{{ host.data_dir }}.tools" } }
-            when: in-a-container
         do:
           - etcd_restore: { save_data: { had: "{{ outputs.member.data }}" } }
             register: survivor

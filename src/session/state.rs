@@ -349,6 +349,8 @@ pub struct UndoEntry {
     pub kind: Kind,
     /// True if the action failed: then at most a part of the change is there.
     pub is_partial: bool,
+    /// True if no step makes it final.
+    pub is_temporary: bool,
     /// True once someone has started to undo it. It is then unknown how much of the change is left.
     pub undo_started: bool,
     /// Whether it is still in place.

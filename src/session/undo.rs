@@ -46,31 +46,37 @@ impl State {
         let Some(kind) = attempt.inverse.clone().filter(|_| uses_inverse) else {
             return;
         };
-        self.push_undo(&attempt.step, &attempt.host, kind, is_partial);
+        if let Some(entry) = self.push_undo(&attempt.step, &attempt.host, kind) {
+            entry.is_partial = is_partial;
+            entry.is_temporary = attempt.kind.change().is_some_and(|made| made.is_temporary);
+        }
     }
 
+    /// Returns the new entry, or `None` if the same change is on the list already.
     pub(super) fn push_undo(
         &mut self,
         step: &StepId,
         host: &HostName,
         kind: Kind,
-        is_partial: bool,
-    ) {
+    ) -> Option<&mut UndoEntry> {
         if self.undo.iter().any(|entry| {
             &entry.host == host && entry.kind == kind && entry.status == UndoStatus::Open
         }) {
-            return;
+            return None;
         }
         let id = UndoId(self.undo.len() as u64 + 1);
-        Arc::make_mut(&mut self.undo).push(UndoEntry {
+        let entries = Arc::make_mut(&mut self.undo);
+        entries.push(UndoEntry {
             id,
             step: step.clone(),
             host: host.clone(),
             kind,
-            is_partial,
+            is_partial: false,
+            is_temporary: false,
             undo_started: false,
             status: UndoStatus::Open,
         });
+        entries.last_mut()
     }
 
     pub(super) fn undo_mut(&mut self, id: UndoId) -> Result<&mut UndoEntry, ApplyError> {

@@ -193,6 +193,11 @@ fn snapshot_is_restored_if_no_member_survived() {
         String::from_utf8_lossy(&out.stderr)
     );
     drill.assert_keys(IN_SNAPSHOT);
+    let journal = drill.firstlight(&["journal", "show", "last"]);
+    assert!(
+        journal.contains("stop service etcd") && !journal.contains("data.tools"),
+        "programs that are installed as links need no copy: {journal}"
+    );
 }
 
 #[test]

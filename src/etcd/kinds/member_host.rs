@@ -139,9 +139,12 @@ impl<'a> MemberHost<'a> {
             sh(&script, &[&["sh"], args].concat()),
             self.context.time_left(),
         );
+        let evidence = self.context.env.evidence.as_ref();
+        let session = evidence.and_then(actions::EvidenceStore::session_name);
         run.env = VARS
             .iter()
             .map(|name| (name.to_uppercase(), self.var(name)))
+            .chain([("SESSION".to_owned(), session.unwrap_or_default())])
             .collect();
         run.stdout_limit = OUTPUT_BYTES_MAX;
         run

@@ -82,6 +82,7 @@ impl Spec for EtcdRestore {
                     .into(),
                 ),
                 may_leave_partial: true,
+                is_temporary: true,
                 ..script("copies programs")
             }),
             Self::SaveData { .. } => Some(script("writes a copy of the data")),

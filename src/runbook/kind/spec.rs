@@ -262,6 +262,10 @@ pub enum ValueFormat<'a> {
 }
 
 /// Describes an action that changes something.
+#[expect(
+    clippy::struct_excessive_bools,
+    reason = "the properties are independent"
+)]
 pub struct ChangeSpec {
     /// The lowest danger of a step with this action.
     pub danger: Danger,
@@ -280,6 +284,8 @@ pub struct ChangeSpec {
     pub may_leave_partial: bool,
     /// True if it can change what later actions on files find.
     pub changes_files: bool,
+    /// True if it serves only this session. It is then undone even if its step is settled.
+    pub is_temporary: bool,
 }
 
 impl ChangeSpec {
@@ -293,6 +299,7 @@ impl ChangeSpec {
             can_reattach: false,
             may_leave_partial: false,
             changes_files: false,
+            is_temporary: false,
         }
     }
 }

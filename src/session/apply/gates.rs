@@ -22,7 +22,7 @@ impl State {
         at: Stamp,
     ) -> ApplyResult {
         for kind in undo {
-            self.push_undo(step, host, kind.clone(), false);
+            self.push_undo(step, host, kind.clone());
         }
         let epoch = self.new_epoch();
         let row = self.row_mut(step, host)?;

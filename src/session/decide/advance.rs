@@ -187,9 +187,8 @@ impl DecisionDraft<'_> {
             .state
             .undo
             .iter()
-            .filter(|entry| {
-                entry.status == UndoStatus::Open && self.state.settles(model, &entry.step)
-            })
+            .filter(|entry| entry.status == UndoStatus::Open && !entry.is_temporary)
+            .filter(|entry| self.state.settles(model, &entry.step))
             .filter(|entry| {
                 let step = self.state.step(id);
                 !step.is_some_and(|step| step.excludes_host(&entry.host))

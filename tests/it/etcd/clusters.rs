@@ -386,6 +386,40 @@ fn a_member_is_replaced_in_a_cluster_that_grew_one_by_one() {
     assert_eq!(drill.keys("m1"), KEYS);
 }
 
+/// m1 runs from an image, and an earlier session left other programs next to its data. The programs of m2 and m3 are
+/// installed.
+#[test]
+#[ignore = "long"]
+fn programs_are_copied_only_from_a_container_and_removed_at_the_end() {
+    if !installed() {
+        return;
+    }
+    let drill = Drill::up("healthy");
+    let prepared = Command::new("sh")
+        .args([
+            "-ec",
+            r#"mkdir m1/image m1/data.tools
+            cp "$(command -v etcd)" "$(command -v etcdctl)" m1/image
+            for old in etcd etcdctl etcdutl; do ln -s /bin/false m1/data.tools/$old; done"#,
+        ])
+        .current_dir(drill.cluster())
+        .status();
+    assert!(prepared.unwrap().success());
+    drill.edit("member", "setsid etcd", "PATH=$dir/image:$PATH setsid etcd");
+    assert!(drill.service("stop", "m1") && drill.service("start", "m1"));
+    drill.ctl("m1", &["endpoint", "health"]);
+    let (code, said) = drill.run_runbook("etcd-restore", RESTORE);
+    assert_eq!(code, Some(0), "{said}");
+    let copied = said.lines().filter(|line| line.contains("copied to"));
+    let copied: Vec<_> = copied.filter(|line| line.contains(".tools")).collect();
+    assert!(
+        matches!(copied[..], [line] if line.ends_with("m1/data.tools: etcd, etcdctl")),
+        "{said}"
+    );
+    assert!(!said.contains("LAST WRITES"), "{said}");
+    drill.assert_keys(KEYS);
+}
+
 /// No snapshot contains v2 keys.
 #[test]
 fn v2_keys_are_reported_and_count_as_data() {

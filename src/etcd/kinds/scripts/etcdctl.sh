@@ -1,5 +1,6 @@
 #!/bin/sh
 # etcdctl.sh login|anonymous SECONDS ARGUMENTS…: runs etcdctl. The password never leaves the host.
+. ./settings.sh
 . ./programs.sh
 
 if [ "$1" = login ] && [ -n "$LOGIN_FILE" ]; then

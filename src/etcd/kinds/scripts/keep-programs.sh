@@ -3,9 +3,12 @@
 . ./settings.sh
 . ./programs.sh
 
+rm -rf "$copies/new" && mkdir -p "$copies/new" || exit 1
 not_installed | while IFS= read -r path; do
-  [ "${path%/*}" = "$DATA_DIR.tools" ] || { mkdir -p "$DATA_DIR.tools" && cp -L "$path" "$DATA_DIR.tools/"; } || exit 1
+  cp -L "$path" "$copies/new/" || exit 1
   echo "copied ${path##*/}"
 done || exit 1
-hash -r
-"$tool" snapshot restore --help 2>&1 | grep -q -e --initial-cluster-token || fail "the copy of $tool in $DATA_DIR.tools does not run: install $tool on this host"
+# An earlier session may have left other versions.
+echo "$SESSION" >"$copies/new/session" && rm -f "$copies"/etcd* && mv "$copies"/new/* "$copies/" && rmdir "$copies/new" || exit 1
+PATH=$copies:$PATH
+"$tool" snapshot restore --help 2>&1 | grep -q -e --initial-cluster-token || fail "the copy of $tool in $copies does not run: install $tool on this host"

@@ -25,18 +25,28 @@ in_images() {
   done | sed 's/^/:/' | tr -d '\n'
 }
 
-# The programs of the running member have the right version. If it runs in a container, only its image has them.
-installed=$PATH:/usr/local/bin beside=''
-for one in ${own:-} $(pgrep -x etcd); do
-  exe=$(readlink "/proc/$one/exe") || continue
-  beside=${exe%/*}
-  # shellcheck disable=SC3013 # Every shell on Linux has -ef.
-  [ "/proc/$one/exe" -ef "$exe" ] || beside=/proc/$one/root$beside
-  [ -x "$beside/etcdctl" ] && break
-  beside=''
+# Prints the directory with the programs of the first of these processes that has them. In a container, only its image does.
+beside() {
+  for one; do
+    exe=$(readlink "/proc/$one/exe") || continue
+    dir=${exe%/*}
+    # shellcheck disable=SC3013 # Every shell on Linux has -ef.
+    [ "/proc/$one/exe" -ef "$exe" ] || dir=/proc/$one/root$dir
+    [ ! -x "$dir/etcdctl" ] || { echo "$dir"; return; }
+  done
+}
+has_programs() { command -v etcdctl >/dev/null && command -v etcd >/dev/null; }
+
+# The member's own programs have the right version, and so have the copies that this session made of them. Those of another
+# etcd on this host, and the copies of an earlier session, may be too old.
+installed=$PATH:/usr/local/bin copies=$DATA_DIR.tools
+PATH=$installed
+for dir in "$(beside "${own:-0}")" "$(grep -qsxF -e "${SESSION:-none}" "$copies/session" && echo "$copies")"; do
+  PATH=${dir:+$dir:}$PATH
 done
-PATH=$DATA_DIR.tools:${beside:+$beside:}$installed
-command -v etcdctl >/dev/null && command -v etcd >/dev/null || PATH=$PATH$(in_images)
+# shellcheck disable=SC2046 # One argument for each process.
+has_programs || { dir=$(beside $(pgrep -x etcd)); PATH=$PATH${dir:+:$dir}; }
+has_programs || PATH=$PATH$(in_images):$copies
 command -v etcdctl >/dev/null || fail "there is no etcdctl on this host, neither installed nor in an image of etcd"
 
 # etcdutl exists from 3.5 on. From 3.6 on, only etcdutl can read and restore snapshots.
@@ -47,6 +57,7 @@ if command -v etcdutl >/dev/null; then tool=etcdutl; else tool=etcdctl; fi
 not_installed() {
   for program in etcd etcdctl etcdutl; do
     path=$(command -v $program) || continue
-    case :$installed: in *:"${path%/*}":*) ;; *) echo "$path" ;; esac
+    # shellcheck disable=SC3013 # Every shell on Linux has -ef.
+    [ "$path" -ef "$(PATH=$installed command -v $program)" ] || echo "$path"
   done
 }

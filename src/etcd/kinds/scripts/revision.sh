@@ -1,5 +1,6 @@
 #!/bin/sh
 # revision.sh FILE: reads the revision and the digests of a file that is too large to send.
+. ./settings.sh
 . ./programs.sh
 
 status=$("$tool" snapshot status "$1" -w fields) || exit 1

@@ -1,6 +1,7 @@
 #!/bin/sh
 # Writes the data of a stopped member to DATA_DIR.survived.db. The last writes are only in the write-ahead log, so etcd starts on a
 # copy, isolated from the other members, and replays that log. If it cannot, the database is used alone.
+. ./settings.sh
 . ./programs.sh
 
 logs=${WAL_DIR:-$DATA_DIR/member/wal} copy=$DATA_DIR.replay pid=''
