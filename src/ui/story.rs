@@ -40,7 +40,8 @@ impl Story {
             }
             Event::Ended { .. } => {
                 self.tick(state, now, &mut lines);
-                lines.extend([String::new(), view::last_page_text(state, now, WIDTH)]);
+                let page = view::last_page_text(state, now, WIDTH);
+                lines.extend([String::new(), page.replace("\n\n\n", "\n\n")]);
             }
             _ => {}
         }
@@ -124,7 +125,9 @@ fn answer_text(state: &State, input: &Input) -> Option<String> {
     match (RenderContext::local(state).answer(input)?, &input.kind) {
         (RecordedAnswer::Picked { entry, .. }, InputKind::Pick { show, .. }) => {
             let recommended = only_if(session::is_advised(&entry), " (recommended)");
-            Some(crate::pick_list::describe(&entry, show) + recommended)
+            let name = entry.get("name").and_then(|name| name.as_str());
+            let name = name.map(text::clean::line);
+            Some(name.unwrap_or_else(|| crate::pick_list::describe(&entry, show)) + recommended)
         }
         (RecordedAnswer::Text(text), _) => {
             let mut offers = pending_decision::offers(state, input).into_iter();

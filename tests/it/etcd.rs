@@ -166,9 +166,13 @@ fn headless_recovery_restores_every_key_from_the_survivor() {
         return;
     }
     let drill = Drill::new();
-    let out = drill.run(&["--headless"]);
+    let out = drill.run(&["--headless", "--verbose"]);
     let said = String::from_utf8_lossy(&out.stderr) + String::from_utf8_lossy(&out.stdout);
     assert!(out.status.success(), "{said}");
+    assert!(
+        said.contains("stop service etcd") && !said.contains("[x] Stop"),
+        "the trace has every action: {said}"
+    );
     for member in ["m1", "m2", "m3"] {
         assert!(
             !drill.service("status", member),

@@ -564,7 +564,7 @@ fn practice_without_a_terminal_tells_a_short_story_and_uses_the_replay() {
         "stop practice",
         "\nAssess log damage\n",
         "\nRestore\n",
-        "(recommended)",
+        "-replayed (recommended)\n",
         "[x] Choose a backup",
         "and kill 3 tasks",
         "\nClean up\n",
