@@ -270,6 +270,10 @@ impl Baseline<'_> {
             warnings.push("Its keys were not compared, because the connection is too slow. The helper reads it on its host".to_owned());
         }
         let loss = match (reference, &differences) {
+            _ if origin == Origin::OtherMembers && self.current.is_none() => format!(
+                "every change after revision {}; and the snapshot may be of another cluster",
+                database.revision
+            ),
             _ if origin >= Origin::OtherMembers => {
                 "ALL DATA of this cluster, if the snapshot is of another one".to_owned()
             }

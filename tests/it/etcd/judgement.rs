@@ -224,14 +224,9 @@ fn other_members_prove_a_foreign_snapshot_only_with_another_history() {
 #[test]
 fn the_only_snapshot_of_former_hosts_is_a_last_resort_if_no_member_has_data() {
     let former = |name, hour| {
-        let members = vec![listed(7)];
-        source(
-            name,
-            Database {
-                members,
-                ..hourly(hour)
-            },
-        )
+        let mut snapshot = hourly(hour);
+        (snapshot.members, snapshot.kubernetes_uid) = (vec![listed(7)], None);
+        source(name, snapshot)
     };
     let (lost, one_left) = (
         "stopped 0, stopped 0, stopped 0",
@@ -253,6 +248,13 @@ fn the_only_snapshot_of_former_hosts_is_a_last_resort_if_no_member_has_data() {
         );
         assert!(!ranking.sources[0].may_be_default);
     }
+    let loss = |sources: &[RestoreSource], state| {
+        let ranking = rank(sources, &members(state), &hourly(3).members);
+        ranking.sources.last().unwrap().loss.clone()
+    };
+    let sources = [former("only", 2), source("data", hourly(3))];
+    assert!(loss(&sources[..1], lost).ends_with("may be of another cluster"));
+    assert!(loss(&sources, one_left).starts_with("ALL DATA"));
 }
 
 #[test]
