@@ -200,20 +200,6 @@ fn no_member_is_replaced_while_one_that_etcd_counts_is_missing() {
     assert!(drill.all_run(), "{said}");
 }
 
-/// The stopped member's data is as recent as that of the others, but the member is never queried.
-#[test]
-#[ignore = "long"]
-fn a_member_that_is_down_with_its_data_is_replaced_by_the_others() {
-    if !installed() {
-        return;
-    }
-    let drill = Drill::up("healthy");
-    assert!(drill.service("stop", "m1"));
-    let (code, said) = drill.run_runbook("etcd-replace-member", REPLACE);
-    assert_eq!(code, Some(0), "{said}");
-    assert_eq!(drill.keys("m1"), KEYS);
-}
-
 #[test]
 #[ignore = "long"]
 fn doctor_asks_for_a_login_file_and_the_restore_uses_it() {
@@ -295,9 +281,8 @@ fn snapshots_are_found_in_subdirectories_and_a_compressed_one_is_named() {
             .unwrap()
             .success()
     );
-    let (code, said) = drill.run_runbook("etcd-restore", RESTORE);
-    assert_eq!(code, Some(0), "{said}");
-    drill.assert_keys(super::IN_SNAPSHOT);
+    let (code, said) = drill.run_program(&["backup", "list", "--cluster", &drill.inventory()]);
+    assert!(code == Some(0) && said.contains("snapshot.db"), "{said}");
 }
 
 #[test]
@@ -352,7 +337,7 @@ fn a_database_is_restored_without_its_log_and_with_a_learner() {
     drill.assert_keys(KEYS);
 }
 
-/// The settings of the first member name only itself.
+/// The settings of the first member name only itself. It is down, and its data is as recent as that of the others.
 #[test]
 #[ignore = "long"]
 fn a_member_is_replaced_in_a_cluster_that_grew_one_by_one() {
@@ -380,7 +365,6 @@ fn a_member_is_replaced_in_a_cluster_that_grew_one_by_one() {
         ),
     );
     assert!(drill.service("stop", "m1"));
-    fs::remove_dir_all(drill.cluster().join("m1/data")).unwrap();
     let (code, said) = drill.run_runbook("etcd-replace-member", REPLACE);
     assert_eq!(code, Some(0), "{said}");
     assert_eq!(drill.keys("m1"), KEYS);

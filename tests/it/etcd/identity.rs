@@ -142,25 +142,6 @@ fn members_that_cannot_start_are_not_counted_and_a_foreign_snapshot_is_not_taken
 
 #[test]
 #[ignore = "long"]
-fn a_snapshot_ahead_of_the_cluster_is_an_alarm() {
-    if !installed() {
-        return;
-    }
-    let drill = Drill::up("deleted-namespace");
-    drill.recreate_with_flags("");
-    drill.ctl(
-        "m1",
-        &[
-            "put",
-            "/registry/namespaces/kube-system",
-            r#"{"metadata":{"uid":"new"}}"#,
-        ],
-    );
-    drill.assert_diagnosis(&["ALARM: hourly-3.db is ahead"]);
-}
-
-#[test]
-#[ignore = "long"]
 fn a_deleted_namespace_comes_back_and_the_report_names_the_price() {
     if !installed() {
         return;

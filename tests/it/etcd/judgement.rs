@@ -207,6 +207,24 @@ fn a_foreign_snapshot_comes_last_and_the_loss_names_objects() {
 }
 
 #[test]
+fn a_snapshot_ahead_of_a_cluster_that_began_again_is_an_alarm() {
+    let mut fresh = hourly(1);
+    (fresh.revision, fresh.kubernetes_uid) = (2, Some("new".into()));
+    let sources = [
+        source("second", hourly(2)),
+        source("third", hourly(3)),
+        source("data", fresh),
+    ];
+    let members = members("up 2, up 2, up 2");
+    let ranking = rank(&sources, &members, &hourly(3).members);
+    let ahead = ranking.ahead.map(|source| source.name.as_str());
+    let diagnosis = ComparedMembers::new(&members).diagnose(ahead);
+    assert_eq!(diagnosis.course, Course::Restore);
+    assert_eq!(diagnosis.headline, "ALARM: third is ahead of the cluster");
+    assert_eq!(ranking.sources[0].source.name, "third");
+}
+
+#[test]
 fn other_members_prove_a_foreign_snapshot_only_with_another_history() {
     let (ours, current) = (hourly(3).members, hourly(3));
     let mut snapshot = Database {
