@@ -64,6 +64,7 @@ mod runbook;
 mod runbook_definitions;
 mod runbook_reference;
 mod runbook_templates;
+mod safety_table;
 mod schemas;
 mod screen;
 mod secrets;
