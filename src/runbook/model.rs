@@ -499,6 +499,15 @@ pub struct Gate {
     #[serde(rename = "valid_for", default, deserialize_with = "raw::time")]
     #[schemars(with = "String")]
     pub valid_for_ms: u64,
+    /// False if nobody can override it while it fails. If its result is unknown, only a person can, and no answers file.
+    /// Without it, true.
+    pub may_override: Option<bool>,
+}
+
+impl Gate {
+    pub fn allows_override(&self) -> bool {
+        self.may_override != Some(false)
+    }
 }
 
 /// How a step is undone.

@@ -642,6 +642,9 @@ impl<'a> RowContext<'a> {
         if gate.stable_for_ms > 0 {
             line.extend([", for ", &words::duration(gate.stable_for_ms)]);
         }
+        if !gate.allows_override() {
+            line += ", no override";
+        }
         line + ", within "
             + &words::duration(gate.within_ms)
             + &self.describe_when(", ", gate.when.as_ref(), "")

@@ -60,12 +60,14 @@ pub enum Command {
         /// How it was done.
         reason: String,
     },
-    /// Count a failed check as passed.
+    /// Go on although a gate has not passed.
     Override {
         step: StepId,
         host: HostName,
         /// The number of the check, counted from 0.
         gate: usize,
+        /// The typed phrase: [`super::State::override_phrase`].
+        typed: String,
         reason: String,
     },
     /// Continue without a check whose result is unknown, on this host and on all others that such a check stops.

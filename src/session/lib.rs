@@ -38,6 +38,7 @@ mod missing_values;
 pub mod old_journals;
 mod outdated;
 mod output;
+mod overrides;
 mod picks;
 mod prediction;
 mod problem;

@@ -144,6 +144,7 @@ impl State {
             host: host.clone(),
             description: format!("the value of `{name}`"),
             message: "no value".to_owned(),
+            has_failed: false,
             reason: format!("entered by hand as {value}"),
         });
     }

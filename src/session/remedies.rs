@@ -37,7 +37,7 @@ pub enum RemedyAction {
     Resolve(AttemptId, bool),
     EnterValue(MissingValue),
     Override(HostName, usize),
-    /// Continue without an unknown check. It also needs [`State::waiver_phrase`].
+    /// Continue without an unknown check.
     Waive(HostName),
     ChooseAgain(StepId),
     /// Read the inventory again, after a person has edited it. No command does this.
@@ -62,7 +62,16 @@ impl RemedyAction {
         )
     }
 
-    /// The commands that carry it out. `typed` is the waiver's phrase.
+    /// The phrase that a person has to type besides the reason.
+    pub fn phrase(&self, state: &State, step: &StepId) -> Option<String> {
+        match self {
+            Self::Override(host, gate) => Some(state.override_phrase(step, host, *gate)),
+            Self::Waive(_) => Some(state.waiver_phrase()),
+            _ => None,
+        }
+    }
+
+    /// The commands that carry it out. `typed` is its phrase.
     pub fn commands(&self, step: &StepId, text: &str, typed: &str) -> Vec<Command> {
         let (step, reason) = (step.clone(), text.to_owned());
         vec![match self.clone() {
@@ -96,6 +105,7 @@ impl RemedyAction {
                 step,
                 host,
                 gate,
+                typed: typed.to_owned(),
                 reason,
             },
             Self::Waive(host) => Command::Waive {
@@ -191,7 +201,8 @@ impl State {
             }
             RemedyAction::Retry(hosts) if hosts.is_empty() => false,
             _ => {
-                let commands = action.commands(&step.id, "any reason", &self.waiver_phrase());
+                let phrase = action.phrase(self, &step.id).unwrap_or_default();
+                let commands = action.commands(&step.id, "any reason", &phrase);
                 commands
                     .first()
                     .is_none_or(|command| decide(self, now, command).is_ok())
@@ -361,9 +372,9 @@ impl State {
         );
         let unknown = finding == Finding::Unknown;
         let risk = if unknown {
-            "check it yourself; needs a reason"
+            "check it yourself; needs a reason and a phrase"
         } else {
-            "the check FAILS; needs a reason"
+            "the check FAILS; needs a reason and a phrase"
         };
         let mut remedies = self.choose_again(model, cause);
         remedies.extend(may_rerun.then_some(again));
@@ -419,7 +430,7 @@ impl State {
                 remedy(
                     action,
                     "Continue anyway",
-                    "check it yourself; needs a reason",
+                    "check it yourself; needs a reason and a phrase",
                 )
             }));
         }

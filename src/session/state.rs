@@ -393,7 +393,7 @@ pub struct OperatorNote {
     pub text: String,
 }
 
-/// A check that counts as passed although it failed.
+/// A check that counts as passed although it failed or had no result.
 #[derive(Debug, Clone, PartialEq)]
 pub struct GateOverride {
     /// When the engineer decided that.
@@ -404,6 +404,8 @@ pub struct GateOverride {
     pub description: String,
     /// The earlier result.
     pub message: String,
+    /// False if it had no result.
+    pub has_failed: bool,
     pub reason: String,
 }
 

@@ -81,6 +81,7 @@ impl State {
             host: host.clone(),
             description: check.clone(),
             message: seen.clone(),
+            has_failed: false,
             reason: reason.clone(),
         });
         Ok(())

@@ -163,6 +163,7 @@ fn troubled() -> Sim<Troubled> {
             step: "stop".into(),
             host: s3,
             gate: 0,
+            typed: "override a failed check on west".to_owned(),
             reason,
         },
     );
@@ -383,7 +384,7 @@ fn the_markdown_report_shows_everything_that_happened() {
         "2. on s3: ",
         "**lost** (Change, local): 2",
         "**skipped**: Tell: they know",
-        "**overridden**: nothing listens, Stop on s3: unplugged by hand (found: something listens)",
+        "**FAILED and overridden**: nothing listens, Stop on s3: unplugged by hand (found: something listens)",
         "no answer for 30s; looked, but could not tell: no answer; it had happened: the engineer says: seen on its console",
         "**changed since**: nothing listens, Stop on s1: unknown: no answer for 5s",
         "changed \\`it\\` \\<b\\>well\\</b\\>",

@@ -105,6 +105,7 @@ fn brief_and_report_reflect_later_checks_and_removals() {
     sim.settle(30);
     let (host, reason) = (HostName::from("s3"), "unplugged".to_owned());
     sim.send(&Command::Override {
+        typed: sim.state.override_phrase(&"stop".into(), &host, 0),
         step: "stop".into(),
         host,
         gate: 0,

@@ -41,8 +41,10 @@ fn if_text(kind: &Kind, when: Option<&Condition>) -> String {
 }
 
 fn gate_text(gate: &Gate) -> String {
+    let is_final = !gate.allows_override();
+    let no_override = if is_final { ", NO OVERRIDE" } else { "" };
     format!(
-        "{}, stable for {}, valid for {}",
+        "{}, stable for {}, valid for {}{no_override}",
         if_text(&gate.kind, gate.when.as_ref()),
         duration(gate.stable_for_ms),
         duration(gate.valid_for_ms)

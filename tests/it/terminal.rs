@@ -240,10 +240,17 @@ fn blocked_and_overridden(terminal: &mut Terminal) {
     terminal.press("2");
     terminal.wait("▸ 2");
     terminal.press("\r");
-    terminal.wait("Why should it count as passed?");
+    terminal.wait("Override a check that FAILS");
     terminal.press("\r");
     terminal.wait("say why");
     terminal.confirm("we know that it never comes");
+    terminal.wait("type to confirm: override a failed check on ");
+    let page = terminal.text();
+    let (_, phrase) = page.split_once("type to confirm: ").unwrap();
+    let words: Vec<_> = phrase.split_whitespace().take(6).collect();
+    terminal.press(&words.join(" "));
+    terminal.wait(&format!("> {}", words.join(" ")));
+    terminal.press("\r");
 }
 
 fn done_by_hand(terminal: &mut Terminal, made: &Path) {

@@ -13,7 +13,7 @@ use super::{
 };
 use crate::exit::Exit;
 use engine::{EngineHandle, WriteAccess, system_clock};
-use runbook::model::{Confirm, Danger, HostName, Input, InputKind, Step, StepId, Target};
+use runbook::model::{Confirm, Danger, Gate, HostName, Input, InputKind, Step, StepId, Target};
 use session::{
     AttemptId, Availability, Command, EndReason, Event, GateState, GivenAnswer, RenderContext,
     RowStatus, SessionLifecycle, State, StepRow, StepState, StepStatus, block_reasons, row_gates,
@@ -547,10 +547,13 @@ impl CurrentStep<'_> {
         }
         let from = wait.1;
         if let Some(gate) = self.overdue_gate(row, from)
+            && model.gates.get(gate).is_some_and(Gate::allows_override)
             && let Some(reason) = answers.overrides.get(&model.id).cloned()
         {
             let (step, host) = key;
             return Some(DriverMove::Send(Command::Override {
+                // The entry in the file stands for the phrase.
+                typed: state.override_phrase(&step, &host, gate),
                 step,
                 host,
                 gate,

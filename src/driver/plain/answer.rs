@@ -4,7 +4,7 @@ use super::question::{self, ExpectedAnswer, LineQuestion};
 use runbook::model::{Confirm, HostName, InputId, InputKind, StepId};
 use session::{
     Command, GivenAnswer, MissingValue, Remedy, RemedyAction, RenderContext, RowStatus, State,
-    StepState, begin_commands, last_answered_step, normalize_answer, row_gates, why_cannot_go_back,
+    begin_commands, last_answered_step, normalize_answer, row_gates, why_cannot_go_back,
 };
 use text::{
     phrase,
@@ -26,7 +26,7 @@ const HELP: &str = "\
 :hand WHY        you did it by hand; Firstlight still runs the checks
 :retry [HOST]    run again what failed
 :kill HOST WHY   end with SIGKILL a service that ignores its stop command
-:override WHY    count the first failed check as passed
+:override        go on past the first failed check; needs a phrase and a reason
 :value TEXT      enter a value that an earlier step did not find
 :happened WHY    an action with an unknown result has happened;  :not WHY  it has not
 :x HOST WHY      exclude a dead host; the same command includes it again
@@ -349,23 +349,19 @@ fn parse_step_command(
             }),
             None => print("this step lacks no value"),
         },
-        "o" | "override" if step.rows.iter().any(|row| row.unknown_check().is_some()) => {
-            waive(state, step, &reason)?
-        }
         "o" | "override" => {
-            let failing = step.rows.iter().find_map(|row| {
-                let gate = row_gates(model, row, now)
-                    .iter()
-                    .position(|gate| !gate.has_passed)?;
-                Some((row.host.clone(), gate))
+            let mut rows = step.rows.iter();
+            let unknown = rows.clone().find(|row| row.unknown_check().is_some());
+            let action = unknown.map(|row| RemedyAction::Waive(row.host.clone()));
+            let action = action.or_else(|| {
+                rows.find_map(|row| {
+                    let views = row_gates(model, row, now);
+                    let gate = views.iter().position(|gate| !gate.has_passed)?;
+                    Some(RemedyAction::Override(row.host.clone(), gate))
+                })
             });
-            match failing {
-                Some((host, gate)) => send(Command::Override {
-                    step: id,
-                    host,
-                    gate,
-                    reason,
-                }),
+            match action {
+                Some(action) => with_phrase(state, &id, &action, (":override", &reason), now),
                 None => print("this step has no failed check"),
             }
         }
@@ -374,18 +370,25 @@ fn parse_step_command(
     })
 }
 
-/// Continues without a check that has no result. The words are the phrase, a colon, and the reason.
-fn waive(state: &State, step: &StepState, words: &str) -> Option<ParsedInput> {
-    let row = step.rows.iter().find(|row| row.unknown_check().is_some())?;
-    Some(match words.split_once(':') {
-        Some((typed, reason)) => send(Command::Waive {
-            step: step.id.clone(),
-            host: row.host.clone(),
-            typed: typed.to_owned(),
-            reason: reason.trim().to_owned(),
-        }),
-        None => print(question::waiver_hint(state)),
-    })
+/// Continues past a check. The words after the command are the phrase, a colon, and the reason.
+fn with_phrase(
+    state: &State,
+    step: &StepId,
+    action: &RemedyAction,
+    (command, words): (&str, &str),
+    now: Stamp,
+) -> ParsedInput {
+    if let Some((typed, reason)) = words.split_once(':') {
+        return ParsedInput::Send(action.commands(step, reason.trim(), typed));
+    }
+    let phrase = action.phrase(state, step).unwrap_or_default();
+    let mut commands = action.commands(step, "any reason", &phrase).into_iter();
+    match commands.find_map(|command| session::decide(state, now, &command).err()) {
+        Some(refusal) => print(refusal.to_string()),
+        None => ParsedInput::Prompt(format!(
+            "Check it yourself first. The report shows your reason.\nType: {command} {phrase}: WHY"
+        )),
+    }
 }
 
 /// Goes back to the last step that asked something.
@@ -452,13 +455,9 @@ fn choose_remedy(state: &State, line: &str, now: Stamp) -> ParsedInput {
                 ParsedInput::AskSecrets(secrets, retries)
             }
         }
-        RemedyAction::Waive(_) => match text.split_once(':') {
-            Some((typed, reason)) => ParsedInput::Send(action.commands(step, reason.trim(), typed)),
-            None => ask(
-                "Make this check yourself first.".to_owned(),
-                &format!("{}: WHY", state.waiver_phrase()),
-            ),
-        },
+        RemedyAction::Waive(_) | RemedyAction::Override(..) => {
+            with_phrase(state, step, action, (number, text), now)
+        }
         _ if !text.is_empty() || !action.needs_text() => {
             ParsedInput::Send(action.commands(step, text, ""))
         }

@@ -370,14 +370,6 @@ fn wrapped(lead: &str, text: &str) -> String {
         .collect()
 }
 
-/// How to continue without a check that has no result.
-pub fn waiver_hint(state: &State) -> String {
-    format!(
-        "To continue without this check, make it yourself, and type:\n  :override {}: WHY",
-        state.waiver_phrase()
-    )
-}
-
 /// The last text of a session.
 pub fn closing_text(state: &State, now: Stamp) -> String {
     let summary = match state.open_change_count() {

@@ -90,12 +90,14 @@ impl State {
         let gate_state = self.gate_mut(step, host, gate)?;
         gate_state.override_reason = Some(reason.to_owned());
         let description = gate_state.rendered.say.clone();
+        let has_failed = gate_state.finding() == Some(Finding::Fails);
         self.overrides.push(GateOverride {
             at,
             step: step.clone(),
             host: host.clone(),
             description,
             message: seen.to_owned(),
+            has_failed,
             reason: reason.to_owned(),
         });
         Ok(())

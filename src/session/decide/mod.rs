@@ -208,8 +208,9 @@ impl<'a> DecisionDraft<'a> {
                 step,
                 host,
                 gate,
+                typed,
                 reason,
-            } => self.override_gate(step, host, *gate, reason),
+            } => self.override_gate(step, host, *gate, typed, reason),
             Command::Waive {
                 step,
                 host,
@@ -289,7 +290,7 @@ fn no_such_step(id: &StepId) -> Refusal {
     Refusal::NoSuch(format!("step {id}"))
 }
 
-fn no_such_row(step: &StepId, host: &HostName) -> Refusal {
+pub(super) fn no_such_row(step: &StepId, host: &HostName) -> Refusal {
     Refusal::NoSuch(format!("host {host} in step {step}"))
 }
 

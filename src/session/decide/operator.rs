@@ -499,39 +499,6 @@ impl DecisionDraft<'_> {
         Ok(())
     }
 
-    pub(super) fn override_gate(
-        &mut self,
-        id: &StepId,
-        host: &HostName,
-        gate: usize,
-        reason: &str,
-    ) -> DecideResult {
-        let model = self.runbook_step(id)?;
-        let row = self
-            .step(id)?
-            .row(host)
-            .ok_or_else(|| no_such_row(id, host))?;
-        if !row.status.is_verifying() {
-            return not_yet(format!("the checks of {host} have not started yet"));
-        }
-        let views = row_gates(model, row, self.now);
-        let view = views
-            .get(gate)
-            .ok_or_else(|| Refusal::NoSuch(format!("check {gate} in step {id}")))?;
-        if view.has_passed {
-            return not_yet("that check has passed");
-        }
-        require_reason(reason)?;
-        let seen = view.reason.clone();
-        self.emit(Event::Overridden {
-            step: id.clone(),
-            host: host.clone(),
-            gate,
-            reason: reason.to_owned(),
-            seen,
-        })
-    }
-
     pub(super) fn resolve_doubt(
         &mut self,
         attempt: AttemptId,

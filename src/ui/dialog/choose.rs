@@ -1,6 +1,6 @@
 //! Lets the engineer choose from a list.
 
-use super::{DialogContent, DialogHeight, DialogOptions, ReasonFor, Waive, ask_reason};
+use super::{DialogContent, DialogHeight, DialogOptions, ReasonFor, PassCheck, ask_reason};
 use crate::{
     compose::{JoinDisplay, non_empty, only_if, prefixed},
     correction,
@@ -19,7 +19,7 @@ use runbook::{
     model::{Danger, HostName, InputId, InputKind, RowOrder, StepId},
     plan,
 };
-use session::{AttemptId, Command, State, UndoEntry, UndoStatus};
+use session::{RemedyAction, AttemptId, Command, State, UndoEntry, UndoStatus};
 
 /// Shorter dialogs do not show details of the selected entry.
 const DETAILS_HEIGHT_MIN: u16 = 12;
@@ -70,11 +70,7 @@ impl Choices {
                 .map(|check| {
                     (
                         check.line,
-                        EntryAction::AskReason(ReasonFor::Override(
-                            step.clone(),
-                            check.host,
-                            check.gate,
-                        )),
+                        EntryAction::PassCheck(step.clone(), RemedyAction::Override(check.host, check.gate)),
                     )
                 })
                 .chain(ways_past_unknowns(state, step))
@@ -169,7 +165,7 @@ impl Choices {
 enum EntryAction {
     Send(Command),
     AskReason(ReasonFor),
-    Waive(StepId, HostName),
+    PassCheck(StepId, RemedyAction),
     Refuse(String),
     Open(Choices),
     OpenFile(SavedFile),
@@ -269,7 +265,7 @@ fn ways_past_unknowns(state: &State, step: &StepId) -> Vec<(String, EntryAction)
         );
         Some((
             line,
-            EntryAction::Waive(step.clone(), hosts.first()?.clone()),
+            EntryAction::PassCheck(step.clone(), RemedyAction::Waive(hosts.first()?.clone())),
         ))
     });
     missing.chain(checks).chain(entered).collect()
@@ -442,7 +438,7 @@ impl DialogContent for Choose {
         match effect {
             EntryAction::Send(command) => ui.send_and_wait(command),
             EntryAction::AskReason(reason) => ask_reason(situation, ui, reason),
-            EntryAction::Waive(step, host) => ui.open_dialog(Waive::new(step, host)),
+            EntryAction::PassCheck(step, action) => PassCheck::open(situation, ui, step, action),
             EntryAction::Refuse(why) => ui.refuse(&why),
             EntryAction::Open(choices) => choices.open(ui, None),
             EntryAction::OpenFile(file) if file.is_table() => table_viewer::open(ui, file, None),

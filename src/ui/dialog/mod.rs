@@ -25,7 +25,7 @@ mod reason;
 mod run;
 mod search;
 mod take_rows;
-mod waive;
+mod pass_check;
 
 use std::time::Duration;
 
@@ -65,7 +65,7 @@ pub use reason::{ReasonFor, TypeReason, ask_reason, propose_reason};
 pub use run::Run;
 pub use search::Search;
 pub use take_rows::TakeRows;
-pub use waive::Waive;
+pub use pass_check::PassCheck;
 
 /// Makes the list of dialogs from the names of their types.
 macro_rules! dialogs {
@@ -100,7 +100,7 @@ macro_rules! dialogs {
 
 dialogs! {
     Abandon Answer Begin Brief Choose Drift Evidence Help Leave Manual NewInventory Palette Preview ProblemPage Run Search TakeRows
-    Checklist OwnerMessages TakeOffer TypeReason Waive
+    Checklist OwnerMessages TakeOffer TypeReason PassCheck
 }
 
 /// The size of a dialog, its keys, and what it prevents.

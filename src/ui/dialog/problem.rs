@@ -5,7 +5,7 @@
 use crossterm::event::{KeyCode, KeyEventKind, KeyModifiers};
 
 use super::{
-    Abandon, DialogContent, DialogKind, DialogOptions, Manual, NewInventory, ReasonFor, Waive,
+    Abandon, DialogContent, DialogKind, DialogOptions, Manual, NewInventory, ReasonFor, PassCheck,
     propose_reason,
 };
 use crate::{
@@ -235,12 +235,13 @@ impl DialogContent for ProblemPage {
             RemedyAction::Kill(host) => ReasonFor::Kill(step, host),
             RemedyAction::Resolve(attempt, happened) => ReasonFor::ResolveDoubt(attempt, happened),
             RemedyAction::EnterValue(value) => ReasonFor::EnterValue(step, value),
-            RemedyAction::Override(host, gate) => ReasonFor::Override(step, host, gate),
             RemedyAction::Skip => ReasonFor::Skip(step),
             RemedyAction::Wait => {
                 return ui.show_message("waiting: this page closes when the problem is gone");
             }
-            RemedyAction::Waive(host) => return ui.open_dialog(Waive::new(step, host)),
+            RemedyAction::Override(..) | RemedyAction::Waive(_) => {
+                return PassCheck::open(situation, ui, step, action);
+            }
             RemedyAction::CorrectInventory => return NewInventory::open(ui),
             RemedyAction::ByHand => return ui.open_dialog(Manual { step, host: None }),
             RemedyAction::Abort => return ui.open_dialog(Abandon::default()),

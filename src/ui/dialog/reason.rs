@@ -2,7 +2,7 @@
 
 use super::{DialogContent, DialogFooter, DialogOptions, check_command};
 use crate::{
-    doc::Doc, editor::Editor, handlers::Situation, model, step_keys, theme::TextRole,
+    doc::Doc, editor::Editor, handlers::Situation, model, theme::TextRole,
     ui_state::UiState, view::Scene,
 };
 use runbook::{
@@ -21,8 +21,6 @@ pub enum ReasonFor {
     GoBack(StepId),
     /// How a step was done by hand, on one host or on all.
     ByHand(StepId, Option<HostName>),
-    /// Why a failed check counts as passed.
-    Override(StepId, HostName, usize),
     /// A value that a step needs.
     EnterValue(StepId, MissingValue),
     /// How the engineer knows whether an action has happened.
@@ -47,12 +45,6 @@ impl ReasonFor {
             Self::Skip(step) => Command::Skip { step, reason },
             Self::GoBack(step) => Command::GoBack { step, reason },
             Self::ByHand(step, host) => Command::ByHand { step, host, reason },
-            Self::Override(step, host, gate) => Command::Override {
-                step,
-                host,
-                gate,
-                reason,
-            },
             Self::EnterValue(step, MissingValue { name, host, .. }) => Command::EnterValue {
                 step,
                 host,
@@ -90,10 +82,6 @@ impl ReasonFor {
             Self::ByHand(..) => (
                 "Done by hand",
                 "What did you do, and how do you know that it worked? Firstlight still runs the checks.",
-            ),
-            Self::Override(..) => (
-                "Override a check",
-                "Why should it count as passed? The record and the report will mark it as overridden.",
             ),
             Self::EnterValue(..) => (
                 "Enter a missing value",
@@ -167,13 +155,6 @@ impl DialogContent for TypeReason {
         let state = scene.state();
         let (title, question) = self.purpose.title_and_question();
         match &self.purpose {
-            ReasonFor::Override(step, host, gate) => {
-                for check in step_keys::failed_checks(scene.situation, step) {
-                    if check.host == *host && check.gate == *gate {
-                        doc.labelled("check  ", TextRole::Warn, &check.line);
-                    }
-                }
-            }
             ReasonFor::EnterValue(_, value) => {
                 doc.labelled("value  ", TextRole::Warn, &value.describe());
             }

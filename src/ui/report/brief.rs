@@ -75,6 +75,8 @@ pub fn brief(state: &State, now: Stamp, driven: bool) -> String {
         Some((headline, _)) if summary.no_way_back.is_some() => headline,
         _ => &summary.diagnosis,
     };
+    let failed = state.failed_overrides();
+    let failed = failed.map(|entry| format!("FAILED: {}", entry.describe()));
     out.extend([
         line("found", diagnosed.to_owned()),
         line("decided", describe_decisions(state)),
@@ -84,6 +86,7 @@ pub fn brief(state: &State, now: Stamp, driven: bool) -> String {
         line("to tell", describe_owners(losses)),
         line("to create", losses.to_create.clone()),
         line("to deploy", losses.to_deploy()),
+        line("overridden", join_first_few(failed.collect())),
         line("unknown", join_first_few(list_unknowns(state, driven))),
         upcoming_lines(state, now, has_no_driver),
     ]);

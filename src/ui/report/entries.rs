@@ -300,6 +300,8 @@ pub struct OverrideEntry {
     pub gate: String,
     /// The earlier result.
     pub seen: String,
+    /// True if the check had failed, and false if it had no result.
+    pub failed: bool,
     pub reason: String,
 }
 

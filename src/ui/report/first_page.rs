@@ -385,7 +385,7 @@ fn write_exceptions(report: &SessionReport, page: &mut ReportPage) {
             overridden.gate, overridden.step, overridden.host, overridden.reason
         );
         lines.push(
-            strong("overridden")
+            strong(&format!("{}overridden", only_if(overridden.failed, "FAILED and ")))
                 .plain(what)
                 .plain(format!(" (found: {})", overridden.seen)),
         );

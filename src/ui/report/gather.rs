@@ -457,7 +457,9 @@ impl<'a> Gatherer<'a> {
                 if let Some(entry) = self.evidence(step, host, *gate) {
                     entry.overridden = Some(reason.clone());
                 }
+                let entry = state.overrides.get(self.report.overrides.len());
                 self.report.overrides.push(OverrideEntry {
+                    failed: entry.is_some_and(|entry| entry.has_failed),
                     at,
                     by: self.driver.clone(),
                     step: title(state, step),
@@ -478,6 +480,7 @@ impl<'a> Gatherer<'a> {
                         host: entry.host.to_string(),
                         gate: entry.description.clone(),
                         seen: entry.message.clone(),
+                        failed: false,
                         reason: entry.reason.clone(),
                     }));
             }

@@ -46,6 +46,7 @@ pub fn list_unknowns(state: &State, driven: bool) -> Vec<String> {
             .overrides
             .iter()
             .rev()
+            .filter(|entry| !entry.has_failed)
             .filter_map(|entry| describe_override(state, entry)),
     );
     unknowns.extend(

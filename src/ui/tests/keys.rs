@@ -261,6 +261,9 @@ fn override_skip_doubt_undo_and_abandon_ask_for_a_reason() {
     fixture.enter();
     fixture.type_text("seen on the console");
     fixture.enter();
+    assert!(fixture.state.overrides.is_empty(), "{}", fixture.screen());
+    fixture.type_text("continue unchecked on west");
+    fixture.enter();
     assert_eq!(fixture.state.overrides.len(), 1, "{}", fixture.screen());
     fixture.char('A');
     fixture.type_text("abandon");

@@ -172,9 +172,7 @@ fn write_body(
     if let Some(costs) = context.render_if_known(decision.costs.as_ref()) {
         doc.text(TextRole::Bad, costs.trim_end());
     }
-    if let Some(away) = state.absent_hosts_warning(model) {
-        doc.text(TextRole::Bad, &away);
-    }
+    step_page::write_warnings(state, model, doc);
     doc.gap();
     write_decision_table(state, decision, rows, doc);
     let widest = max_chars(decision.evidence.iter().map(|(label, _)| label));

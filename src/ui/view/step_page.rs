@@ -93,10 +93,8 @@ pub fn write_confirmation(state: &State, id: &StepId, doc: &mut Doc) {
     );
     doc.labelled("danger  ", danger_role(model.danger), model.danger_label());
     // The page of a decision already shows it.
-    if model.decision.is_none()
-        && let Some(away) = state.absent_hosts_warning(model)
-    {
-        doc.text(TextRole::Bad, &away);
+    if model.decision.is_none() {
+        write_warnings(state, model, doc);
     }
     // It can be a warning, and line mode shows only this page.
     if model.is_manual() {
@@ -127,6 +125,17 @@ pub fn write_confirmation(state: &State, id: &StepId, doc: &mut Doc) {
         doc.fact("limit   ", &time_limit_text(state, step, model));
     }
     write_commands(state, doc, step, model);
+}
+
+/// Adds what has happened earlier in the session, and makes this step more dangerous.
+pub fn write_warnings(state: &State, model: &Step, doc: &mut Doc) {
+    let warnings = [
+        state.absent_hosts_warning(model),
+        state.overrides_warning(model),
+    ];
+    for warning in warnings.iter().flatten() {
+        doc.text(TextRole::Bad, warning);
+    }
 }
 
 /// Says when an action is stopped. A host on which the time ran out gets more.

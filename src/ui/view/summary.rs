@@ -36,6 +36,10 @@ pub fn write_page(scene: Scene<'_>, doc: &mut Doc) {
     if let Some(watch) = &summary.watch {
         doc.warning("watch    ", watch);
     }
+    for failed in state.failed_overrides() {
+        let text = format!("and overridden: {}", failed.describe());
+        doc.marked(TextRole::Bad, "FAILED   ", TextRole::Plain, &text);
+    }
     notices::write_resolved_doubts(state, doc);
     let is_early = matches!(
         state.lifecycle,
@@ -109,7 +113,7 @@ pub fn write_page(scene: Scene<'_>, doc: &mut Doc) {
             doc.marked(TextRole::Warn, "skipped  ", TextRole::Plain, &text);
         }
     }
-    for overridden in &state.overrides {
+    for overridden in state.overrides.iter().filter(|entry| !entry.has_failed) {
         let step = model::step_number(state, &overridden.step);
         let text = format!(
             "step {step}, {}: {}: {} (found: {})",

@@ -297,6 +297,7 @@ impl Simulation<'_> {
             return false;
         };
         self.send_command(&Command::Override {
+            typed: self.sim.state.override_phrase(&step.id, &host, gate),
             step: step.id.clone(),
             host,
             gate,

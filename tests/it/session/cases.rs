@@ -180,6 +180,7 @@ fn a_gate_blocks_with_its_reason_until_it_is_overridden() {
         step: "stop".into(),
         host: "s3".into(),
         gate: 0,
+        typed: "continue unchecked on west".to_owned(),
         reason: reason.to_owned(),
     };
     assert_eq!(sim.send(&over(" ")), Err(Refusal::NoReason));
@@ -735,6 +736,7 @@ fn assert_ends_after_rerun(mut sim: Sim<Scripted>, again: bool) {
             step: "change".into(),
             host: "local".into(),
             gate: 0,
+            typed: String::new(),
             reason: "it is so".to_owned(),
         },
     ];

@@ -42,6 +42,7 @@ fn a_step_with_an_unknown_host_is_blocked_with_a_reason() {
     }
     let (step, host) = ("registered".into(), "local".into());
     sim.send(&Command::Override {
+        typed: sim.state.override_phrase(&step, &host, 0),
         step,
         host,
         gate: 0,
@@ -322,6 +323,7 @@ fn an_override_does_not_make_the_cluster_count_as_up() {
     }
     let (step, host) = ("one-leads".into(), "local".into());
     sim.send(&Command::Override {
+        typed: sim.state.override_phrase(&step, &host, 0),
         step,
         host,
         gate: 0,

@@ -7,6 +7,7 @@ mod kept;
 mod later;
 mod left_out;
 mod mended;
+mod overrides;
 mod picks;
 mod resume;
 mod serves;
