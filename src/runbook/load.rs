@@ -489,6 +489,12 @@ impl Checker<'_> {
         if let Some(decision) = &step.decision {
             self.require_non_empty(&decision.headline.0, &path.key("decision").key("headline"));
         }
+        if let Some(watch) = &step.watch {
+            self.require_read_only(&watch.kind, &path.key("watch"), "a watch");
+            if !matches!(step.on, crate::model::Target::Group(_)) {
+                self.error(&path.key("watch"), "a watch needs `on` with a group");
+            }
+        }
         self.check_undo(step, path);
         if let Some(in_doubt) = &step.in_doubt {
             let (path, what) = (path.key("in_doubt"), "a check of `in_doubt`");

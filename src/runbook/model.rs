@@ -209,6 +209,8 @@ pub struct Step {
     pub meanwhile: Option<Text>,
     /// An action that a person can choose while this step waits.
     pub offer: Option<OfferedAction>,
+    /// A check that goes on after this step, and stops a service if it fails.
+    pub watch: Option<Watch>,
     /// An earlier confirmation that includes this step: the id of an earlier step, `begin` for the beginning of the
     /// session, or `abandon` for an abort. The engineer is not asked again if everything goes as expected. With a
     /// list, any one of them is enough. Only for steps with `confirm: key`.
@@ -508,6 +510,20 @@ impl Gate {
     pub fn allows_override(&self) -> bool {
         self.may_override != Some(false)
     }
+}
+
+/// A check that runs every two seconds on each host of its step, from the end of that step: exactly one kind. If it
+/// fails, Firstlight stops a service on that host at once and without asking. An unknown result stops nothing.
+#[derive(Debug, Clone, PartialEq, Deserialize, JsonSchema)]
+#[schemars(deny_unknown_fields)]
+pub struct Watch {
+    #[serde(flatten)]
+    #[schemars(skip)]
+    pub kind: Kind,
+    /// The service to stop.
+    pub stops: String,
+    /// The id of a later step. The watch ends when that step is over, or after an abort.
+    pub until: StepId,
 }
 
 /// How a step is undone.

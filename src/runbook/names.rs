@@ -300,6 +300,12 @@ impl<'a> NameChecker<'a, '_> {
             self.check_texts([&offer.say], &path.key("say"), &scope);
             self.check_condition(&offer.when, &path.key("when"), &scope);
         }
+        if let Some(watch) = &step.watch {
+            let path = path.key("watch");
+            self.check_kind(&watch.kind, &path, &scope);
+            self.check_service(&watch.stops, &path.key("stops"));
+            self.later_step(position, &watch.until.0, &path.key("until"));
+        }
         if let Some(in_doubt) = &step.in_doubt {
             let path = path.key("in_doubt");
             self.check_kind(&in_doubt.happened, &path.key("happened"), &scope);

@@ -369,6 +369,13 @@ impl<'a> Planner<'a> {
                 .map(|gate| row.describe_gate(gate))
                 .collect()
         });
+        self.push_for_each_row("then watches", &rows, Block::List, &|row| {
+            let watches = step.watch.iter().map(|watch| {
+                let (check, stops) = (row.describe_kind(&watch.kind), &watch.stops);
+                format!("until step {}: {check}; if not, stops {stops}", watch.until)
+            });
+            watches.collect()
+        });
         match step.undo.why_not_undone() {
             Some(super::CHANGES_NOTHING) if step.danger > Danger::Reads => {
                 self.push_field("undo", "by hand".to_owned());

@@ -100,6 +100,8 @@ pub enum CheckPurpose {
         /// The number of checks in a row that found no service there.
         absent_count: u8,
     },
+    /// It is the watch of a step.
+    Watch { step: StepId, host: HostName },
     /// To find out whether the result of an earlier step has changed.
     Recheck {
         step: StepId,

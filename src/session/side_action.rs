@@ -1,5 +1,5 @@
-//! Actions that a person chooses beside the steps: the offer of a waiting step, and the stop of a service that must not
-//! run, because somebody has started it or its excluded host is back.
+//! Actions beside the steps, one at a time on each host: the offer of a waiting step, and the stop of a service that must
+//! not run, because somebody has started it, its excluded host is back, or a watch has failed.
 //!
 //! The cleanup starts the services of included hosts, and the repairs of an excluded host end with its start. So this
 //! stop has no undo. If its result is lost, the checks that asked for it still tell whether the service runs.
@@ -35,9 +35,9 @@ pub struct OpenOffer {
 }
 
 impl State {
-    /// The side action of the current step.
+    /// The newest side action of the current step.
     pub fn current_side_action(&self) -> Option<&SideAction> {
-        self.side_action.as_ref().filter(|action| {
+        self.side_actions.iter().rfind(|action| {
             action
                 .step
                 .as_ref()
@@ -78,9 +78,13 @@ impl State {
     }
 
     pub(super) fn runs_side_action(&self) -> bool {
-        self.side_action
-            .as_ref()
-            .is_some_and(|stop| stop.result.is_none())
+        let mut actions = self.side_actions.iter();
+        actions.any(|action| action.result.is_none())
+    }
+
+    pub(super) fn runs_side_action_on(&self, host: &HostName) -> bool {
+        let mut actions = self.side_actions.iter();
+        actions.any(|action| &action.host == host && action.result.is_none())
     }
 
     pub(super) fn side_action_started(
@@ -93,7 +97,8 @@ impl State {
             return Err(ApplyError::Attempt(attempt));
         }
         self.next_attempt += 1;
-        self.side_action = Some(SideAction {
+        self.side_actions.retain(|action| &action.host != host);
+        self.side_actions.push(SideAction {
             attempt,
             host: host.clone(),
             step: self.current_step().map(|step| step.id.clone()),
@@ -103,8 +108,9 @@ impl State {
         Ok(())
     }
 
-    pub(super) fn side_action_finished(&mut self, succeeded: bool, seen: &str) {
-        if let Some(action) = &mut self.side_action {
+    pub(super) fn side_action_finished(&mut self, host: &HostName, succeeded: bool, seen: &str) {
+        let mut actions = self.side_actions.iter_mut();
+        if let Some(action) = actions.find(|action| &action.host == host) {
             let seen = seen.to_owned();
             action.result = Some(if succeeded { Ok(seen) } else { Err(seen) });
         }
@@ -130,11 +136,11 @@ impl DecisionDraft<'_> {
         }
     }
 
-    fn start_side_action(&mut self, host: &HostName, kind: Kind) -> DecideResult {
+    pub(super) fn start_side_action(&mut self, host: &HostName, kind: Kind) -> DecideResult {
         let step = self
             .state
             .current_step()
-            .filter(|_| !self.state.runs_side_action());
+            .filter(|_| !self.state.runs_side_action_on(host));
         let Some(step) = step.map(|step| step.id.clone()) else {
             return not_yet("an action is still running: wait for it");
         };
@@ -160,9 +166,9 @@ impl DecisionDraft<'_> {
     pub(super) fn finish_side_action(&mut self, id: AttemptId, outcome: &Outcome) -> DecideResult {
         let running = self
             .state
-            .side_action
-            .as_ref()
-            .filter(|stop| stop.attempt == id && stop.result.is_none());
+            .side_actions
+            .iter()
+            .find(|stop| stop.attempt == id && stop.result.is_none());
         let Some(SideAction { host, kind, .. }) = running.cloned() else {
             return Ok(());
         };

@@ -72,8 +72,8 @@ pub struct State {
     pub excluded_hosts: Vec<Exclusion>,
     /// Lost results that checks have recovered, until the engineer has seen them.
     pub recovered_results: Vec<RecoveredResult>,
-    /// The last action that a person chose beside the steps.
-    pub side_action: Option<SideAction>,
+    /// The last action beside the steps, on each host.
+    pub side_actions: Vec<SideAction>,
     pub is_paused: bool,
     /// The time of the last resume.
     pub resumed_at: Option<Stamp>,

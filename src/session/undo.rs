@@ -139,6 +139,7 @@ fn undo_step(id: &str) -> Step {
         former_phrase: None,
         meanwhile: None,
         offer: None,
+        watch: None,
         on: Target::Local,
         order: RowOrder::Parallel,
         when: Some(Condition::Is {

@@ -74,6 +74,10 @@ fn facts(step: &Step) -> Vec<(&'static str, String)> {
         facts.push((role, if_text(&action.kind, action.when.as_ref())));
     }
     facts.extend(step.gates.iter().map(|gate| ("gate", gate_text(gate))));
+    facts.extend(step.watch.iter().map(|watch| {
+        let (check, stops) = (kind_text(&watch.kind), &watch.stops);
+        ("watch", format!("{check}, or stops {stops}, until {}", watch.until))
+    }));
     let holds = step.holds_until.iter();
     facts.extend(holds.map(|id| ("holds", format!("until {id}"))));
     facts.extend(step.settles.iter().map(|id| ("settles", id.to_string())));

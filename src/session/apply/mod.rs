@@ -300,8 +300,8 @@ impl State {
                 kind,
             } => self.side_action_started(*attempt, host, kind)?,
             Event::SideActionFinished {
-                succeeded, seen, ..
-            } => self.side_action_finished(*succeeded, seen),
+                host, succeeded, seen,
+            } => self.side_action_finished(host, *succeeded, seen),
             Event::Paused => self.is_paused = true,
             Event::Continued => self.is_paused = false,
             Event::Left { why: _ } => {}
@@ -311,7 +311,7 @@ impl State {
                 self.driver = format!("{operator} on {machine}");
                 self.is_paused = false;
                 self.resumed_at = Some(at);
-                self.side_action = None;
+                self.side_actions.clear();
                 self.attempts
                     .values_mut()
                     .for_each(|attempt| attempt.host_was_asked = false);

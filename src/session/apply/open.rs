@@ -65,7 +65,7 @@ impl State {
             excluded_hosts: Vec::new(),
             recovered_results: Vec::new(),
             is_paused: false,
-            side_action: None,
+            side_actions: Vec::new(),
             resumed_at: None,
             // Numbers are those of the journal.
             seq: 1,

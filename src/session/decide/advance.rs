@@ -208,6 +208,8 @@ impl DecisionDraft<'_> {
         self.emit(Event::StepDone { step: id.clone() })?;
         if was_reopened {
             self.check_all_gates();
+        } else {
+            self.start_watch(model);
         }
         self.redo_outdated(OutdatedCause::NewTargets)?;
         self.include_if_chosen(model)?;

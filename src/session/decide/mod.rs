@@ -11,6 +11,7 @@ mod operator;
 mod recheck;
 mod requests;
 mod result;
+mod watch;
 mod resume;
 
 use thiserror::Error;

@@ -16,9 +16,9 @@ const UNATTENDED_CHANGES_MAX: usize = 120;
 pub fn before(walk: &Simulation, order: &ActionRequest) -> Result<(), String> {
     let state = &walk.sim.state;
     if state
-        .side_action
-        .as_ref()
-        .is_some_and(|stop| stop.attempt == order.attempt)
+        .side_actions
+        .iter()
+        .any(|stop| stop.attempt == order.attempt)
     {
         return Ok(());
     }

@@ -110,6 +110,6 @@ fn the_long_wait_offers_once_to_pause_the_resumed_updates() {
                 ..
             }
         )));
-        assert_eq!(walk.sim.replay().side_action, walk.sim.state.side_action);
+        assert_eq!(walk.sim.replay().side_actions, walk.sim.state.side_actions);
     });
 }

@@ -1,0 +1,82 @@
+//! Checks that go on after their step, and stop a service that would do harm.
+//!
+//! A watch writes no events until it fails, so a resume starts it again. It includes excluded hosts, because their services
+//! still take part in the cluster.
+
+use super::{DecideResult, DecisionDraft};
+use crate::{CheckPurpose, Effect, Event, Finding, Report, State};
+use runbook::{
+    kind::catalog,
+    model::{HostName, Step, StepId, Target, Watch},
+};
+
+/// Time between two checks, in milliseconds.
+const WATCH_EVERY_MS: u64 = 2_000;
+
+impl State {
+    /// The watch of a step, from its first end until the step that the watch names is over.
+    fn open_watch<'a>(&self, model: &'a Step) -> Option<&'a Watch> {
+        let (watch, step) = (model.watch.as_ref()?, self.step(&model.id)?);
+        let has_begun = step.is_done() || step.reopen_reason.is_some();
+        (has_begun && !self.step(&watch.until)?.is_closed()).then_some(watch)
+    }
+}
+
+impl DecisionDraft<'_> {
+    pub(super) fn resume_watches(&mut self) {
+        for model in self.before.runbook().all_steps() {
+            self.start_watch(model);
+        }
+    }
+
+    pub(super) fn start_watch(&mut self, model: &Step) {
+        if let (Some(_), Target::Group(group)) = (&model.watch, &model.on) {
+            for host in self.state.inventory().hosts_of(group) {
+                self.request_watch(model, &host, 0);
+            }
+        }
+    }
+
+    fn request_watch(&mut self, model: &Step, host: &HostName, after_ms: u64) {
+        if let Some(watch) = self.state.open_watch(model)
+            && let Ok(kind) = self.render_kind(&model.id, host, &watch.kind)
+        {
+            let purpose = CheckPurpose::Watch {
+                step: model.id.clone(),
+                host: host.clone(),
+            };
+            let check = self.check_request(purpose, host, kind, after_ms);
+            self.push_effect(Effect::Check(check));
+        }
+    }
+
+    pub(super) fn watch_checked(
+        &mut self,
+        step: &StepId,
+        host: &HostName,
+        report: &Report,
+    ) -> DecideResult {
+        let model = self.runbook_step(step)?;
+        // A stop in the middle of a start could come too early, and would take the result from an action that examines
+        // the service.
+        let mut attempts = self.state.attempts.values();
+        let is_starting = attempts.any(|attempt| {
+            &attempt.host == host && attempt.doubt.is_none() && attempt.kind.starts_service()
+        });
+        if let Some(watch) = self.state.open_watch(model)
+            && report.finding == Finding::Fails
+            && !is_starting
+            && !self.state.runs_side_action_on(host)
+        {
+            let text = format!(
+                "Firstlight stops the {} on {host}: {}",
+                watch.stops, report.seen
+            );
+            self.emit(Event::Noted { text })?;
+            let stop = (catalog().built_in.stop_service)(watch.stops.as_str().into());
+            self.start_side_action(host, stop)?;
+        }
+        self.request_watch(model, host, WATCH_EVERY_MS);
+        Ok(())
+    }
+}
