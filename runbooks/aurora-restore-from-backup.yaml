@@ -28,6 +28,8 @@
 #   Isolate from Mesos      * (Block traffic from outside)
 #                           * Isolate the schedulers from Mesos
 #   Reinitialize the log    ! (Rename the log of every replica)
+#                           * (Prove that every scheduler is isolated)
+#                           * (Block the start of every scheduler again)
 #                           ? (Make sure that an old replica stays off)
 #                           * (Initialize every replica)
 #                           * (Unblock the schedulers)
@@ -154,6 +156,13 @@ defaults:
   flags: { service: scheduler, file: { file: "{{ host.flags_file }}" }, running: { url: "{{ host.api_url }}" } }
   impact: { master: "{{ cluster.master_url }}" }
   initialize_log: { path: "{{ host.log_dir }}", user: "{{ cluster.scheduler_user }}" }
+  isolation:
+    service: scheduler
+    master: "{{ cluster.prepared_master_address }}"
+    url: "{{ host.api_url }}"
+    log: "{{ host.log_file }}"
+    path: "{{ host.log_dir }}"
+    user: "{{ cluster.scheduler_user }}"
   leader:
     among: schedulers
     url_var: api_url
@@ -700,7 +709,7 @@ phases:
         confirm: { type: "stop {{ cluster.name }}" }
         idempotent: true
         timeout: 60s
-        holds_until: initialize
+        holds_until: move-aside
         again_from: replicas-stopped
         undo: { unneeded: "the cleanup starts them again; after an abort only if the log is healthy" }
         guard:
@@ -752,7 +761,7 @@ phases:
         confirm: key
         with: stop-schedulers
         idempotent: true
-        holds_until: initialize
+        holds_until: move-aside
         undo: inverse
         guard:
           - process: { absent: scheduler }
@@ -1215,10 +1224,73 @@ phases:
           # Puppet or Chef may initialize a blank log there at once.
           - replica: { blank: true }
             say: no old data is left in the log's directory
+        watch: { isolation: { running: {} }, stops: scheduler, until: commit }
         on_return: >-
           Its scheduler may have started with the host, using a log from before the restore. Stop it and rename that
           log: {{ service.scheduler.stop }} ; sudo mv {{ host.log_dir }} {{ host.log_dir }}.old ; do not initialize a
           new one. Without a log, the scheduler copies it from the others.
+
+      - id: prove-isolation
+        title: Prove that every scheduler is isolated
+        why: >-
+          The service may not read the flags file that was edited. Only the running process shows that. Firstlight starts
+          it once while its log directory is empty: it cannot vote then, and so cannot reach the Mesos master.
+        expect: Each process has the new master address. It is stopped again at once, and its log directory is left empty.
+        by_hand: |-
+          # Only while {{ host.log_dir }} is empty:
+          {{ service.scheduler.release }}
+          {{ service.scheduler.start }}
+          # This must show {{ cluster.prepared_master_address }}:
+          pgrep -af aurora | grep -o -e '-mesos_master_address=[^ ]*'
+          {{ service.scheduler.stop }}
+          sudo find {{ host.log_dir }} -maxdepth 1 -type f -delete
+        on: schedulers
+        when: replaces_log
+        danger: changes
+        confirm: key
+        with: move-aside
+        idempotent: true
+        timeout: 3min
+        undo: { unneeded: "the scheduler is stopped again" }
+        do:
+          - service: { release: {} }
+          - isolation: { try: {} }
+            register: trial
+          - service: { stop_unwatched: scheduler }
+          - isolation: { clear: {} }
+        gates:
+          - isolation: { tried: trial }
+            say: it runs isolated from Mesos
+            may_override: false
+            within: 1s
+
+      - id: hold-again
+        title: Block the start of every scheduler again
+        why: A scheduler must not start while its new log is being written.
+        expect: No process, and a file next to each log directory that says who blocks the start.
+        by_hand: |-
+          {{ service.scheduler.stop }}
+          {{ service.scheduler.hold }}
+        on: schedulers
+        when: replaces_log
+        danger: changes
+        confirm: key
+        with: move-aside
+        idempotent: true
+        holds_until: initialize
+        undo: { unneeded: "the undo of the first block also removes this one" }
+        do:
+          - service: { stop_unwatched: scheduler }
+          - service: { hold: { because: Firstlight is writing a new replicated log to restore a backup. } }
+        gates:
+          - process: { absent: scheduler }
+            say: the scheduler's process is gone
+            every: 250ms
+          - service: { stopped: scheduler }
+            say: its service manager will not restart it
+            every: 250ms
+          - service: { held: {} }
+            say: a file next to its log says not to start it
 
       - id: where-to-begin
         title: Find the first position of the new log

@@ -24,6 +24,6 @@ macro_rules! typed {
 
 typed! {
     actions::kinds => Command Service Firewall Files Edit Http Zookeeper Wait Process Port OneOf Tally Possible Undo;
-    aurora_kinds => Flags LogLines Aurora AuroraLogin Vars Serverset Leader Replica Backups Backup Master Verdict
+    aurora_kinds => Flags Isolation LogLines Aurora AuroraLogin Vars Serverset Leader Replica Backups Backup Master Verdict
         Elections Leadership Quorum LogGroup LogBegin RebuiltLog LogFits InitializeLog Impact Outcome Sweep UnknownTasks NewestBackup ReplayedBackup;
 }

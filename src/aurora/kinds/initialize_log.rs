@@ -326,6 +326,28 @@ async fn report_if_initialized(
     })
 }
 
+/// Leaves an empty directory, if its replica cannot vote or has never been used. Refuses any other log.
+pub(crate) async fn remove_unused_log(
+    context: &Context<'_>,
+    path: &Text,
+    user: &Text,
+) -> Result<(), ActionError> {
+    let action = InitializeLog {
+        path: path.clone(),
+        with: NO_PROGRAM.into(),
+        user: user.clone(),
+        begin: None,
+        log: None,
+    };
+    let path = path.as_str().trim_end_matches('/');
+    if list_entries(context, path).await?.is_empty() {
+        return Ok(());
+    }
+    remove_blank_log(context, &action, path).await?;
+    require_empty(context, path).await?;
+    remove_entries(context, path).await
+}
+
 /// Removes an empty log that another program has created, to make space for a recovered one.
 async fn remove_blank_log(
     context: &Context<'_>,
@@ -339,6 +361,10 @@ async fn remove_blank_log(
         "another program has initialized a blank log in {path}. Firstlight replaces it. STOP THAT PROGRAM (Puppet, \
          Chef, a cron job) until the session is over"
     ));
+    remove_entries(context, path).await
+}
+
+async fn remove_entries(context: &Context<'_>, path: &str) -> Result<(), ActionError> {
     for entry in list_entries(context, path).await? {
         context
             .host

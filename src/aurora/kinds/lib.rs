@@ -14,6 +14,7 @@ mod impact;
 mod impact_table;
 mod initialize_log;
 mod inventory_values;
+mod isolation;
 mod kill_count;
 mod leader;
 mod leadership;
@@ -62,6 +63,7 @@ actions::kinds! {
     system: Some("Aurora and Mesos"),
     invalid_values: inventory_values::find,
     "flags" = Flags in flags: "Edit, restore or check a scheduler's flags.",
+    "isolation" = Isolation in isolation: "Prove on the running scheduler that it cannot reach the Mesos master.",
     "log_lines" = LogLines in log_lines: "Count lines of a log by kind.",
     "aurora" = Aurora in api: "Call the scheduler's API.",
     "aurora_login" = AuroraLogin in login: "Check the login that a restore needs.",

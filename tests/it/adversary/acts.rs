@@ -10,7 +10,7 @@ use super::{
 };
 use crate::typed::{Typed, typed};
 use actions::kinds::{Files, Firewall, Service};
-use aurora_kinds::{Aurora, Flags as FlagsKind};
+use aurora_kinds::{Aurora, Flags as FlagsKind, Isolation};
 use session::{ActionRequest, Outcome, Report};
 
 /// Suffix for the log that an undo replaced.
@@ -70,6 +70,7 @@ pub fn act(cluster: &mut Cluster, at: usize, order: &ActionRequest) -> Outcome {
     match typed(&order.kind) {
         Typed::Service(service) => switch(cluster, at, order, service),
         Typed::Flags(flags) => edit(cluster, at, flags),
+        Typed::Isolation(isolation) => try_isolation(cluster, at, isolation),
         Typed::Files(files) => move_files(cluster, at, order, files),
         Typed::InitializeLog(initialize) => {
             let end = initialize.position().unwrap().unwrap_or(0) as u32;
@@ -119,6 +120,28 @@ pub fn act(cluster: &mut Cluster, at: usize, order: &ActionRequest) -> Outcome {
     }
 }
 
+fn try_isolation(cluster: &mut Cluster, at: usize, isolation: &Isolation) -> Outcome {
+    let machine = &mut cluster.machines[at];
+    if machine.log.is_some_and(|log| log.holds != ModelContent::Blank) {
+        return Outcome::refused("the log is not empty");
+    }
+    machine.log = None;
+    if matches!(isolation, Isolation::Clear { .. }) {
+        return done("cleared");
+    }
+    if machine.start_blocked_by.is_some() {
+        return Outcome::failed("its manager does not start it: it is held down".to_owned());
+    }
+    let isolated = match machine.flags_at_start() {
+        _ if machine.hides_flags => "unknown",
+        Flags::Prepared => "yes",
+        Flags::Own => "no",
+    };
+    cluster.stop(at);
+    cluster.start(at);
+    Outcome::Done(Report::passes("started").with_outputs(json!({ "isolated": isolated })))
+}
+
 /// The log that an earlier step rebuilt, moved to its first position.
 fn recovered(order: &ActionRequest, register: &str) -> Log {
     let built = order
@@ -157,6 +180,15 @@ fn switch(cluster: &mut Cluster, at: usize, order: &ActionRequest, service: &Ser
             return Outcome::failed("its manager does not start it: it is held down".to_owned());
         }
         Service::Start(_) => {
+            let is_new = |log: Log| matches!(log.holds, ModelContent::Blank | ModelContent::Anew);
+            if machine.process.is_none()
+                && machine.flags_at_start() != machine.flags
+                && machine.log.is_some_and(is_new)
+                && order.step.as_str() == "start-initialized"
+                && order.attempt.0 > 0
+            {
+                cluster.blind_start = Some(at);
+            }
             if machine.on && machine.process.is_none() && machine.flags == Flags::Own {
                 // Once schedulers run normally, starting one more decides nothing.
                 let quorum = cluster.quorum_holds() || cluster.runs_normally();

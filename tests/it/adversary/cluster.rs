@@ -60,6 +60,10 @@ pub struct Machine {
     pub answers: bool,
     pub process: Option<Process>,
     pub flags: Flags,
+    /// The service reads another flags file than the inventory names.
+    pub ignores_flags_file: bool,
+    /// Nothing shows the flags of its process.
+    pub hides_flags: bool,
     /// Someone else has edited the flags file after the session did.
     pub edited: bool,
     /// The original flags, by the path of their backup copy.
@@ -78,6 +82,16 @@ pub struct Machine {
     pub has_backup: bool,
     /// The outcomes of attempts that the host has saved.
     pub outcomes: BTreeMap<AttemptId, Outcome>,
+}
+
+impl Machine {
+    pub fn flags_at_start(&self) -> Flags {
+        if self.ignores_flags_file {
+            Flags::Own
+        } else {
+            self.flags
+        }
+    }
 }
 
 /// Records that the session started a scheduler that can reach the master.
@@ -121,6 +135,8 @@ pub struct Cluster {
     pub rng: fastrand::Rng,
     pub versions: u32,
     pub real_starts: Vec<RealStart>,
+    /// A host on which the session started a scheduler that ignores its flags file, with a new log that votes.
+    pub blind_start: Option<usize>,
     /// Attempts that committed a backup, with the tasks in it.
     pub commits: Vec<(AttemptId, u32)>,
     /// Logs that an attempt moved aside: attempt, host, the version that it moved.
@@ -160,6 +176,8 @@ impl Cluster {
                 staged: None,
             }),
             flags: Flags::Own,
+            ignores_flags_file: false,
+            hides_flags: false,
             edited: false,
             kept_flags: BTreeMap::new(),
             log: log.map(|holds| Log::new(holds, ends(holds), 1)),
@@ -188,6 +206,7 @@ impl Cluster {
             rng,
             versions: 1,
             real_starts: Vec::new(),
+            blind_start: None,
             commits: Vec::new(),
             moved: Vec::new(),
             acted: BTreeSet::new(),
@@ -337,7 +356,7 @@ impl Cluster {
         let machine = &mut self.machines[at];
         if machine.on && machine.process.is_none() {
             machine.process = Some(Process {
-                flags: machine.flags,
+                flags: machine.flags_at_start(),
                 since: now,
                 port_closed: false,
                 staged: None,

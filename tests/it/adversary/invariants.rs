@@ -59,6 +59,16 @@ pub fn after(walk: &Simulation) -> Result<(), String> {
     if cluster.undone && !is_forced_by_user(&walk.sim.state) {
         return Err("a replica that came back replaced the log that was recovered".to_owned());
     }
+    if let Some(at) = cluster.blind_start {
+        let mut overrides = walk.sim.state.overrides.iter();
+        let was_unknown = overrides.any(|entry| {
+            let is_proof = entry.step.as_str() == "prove-isolation";
+            is_proof && entry.host.as_str() == HOSTS[at] && !entry.has_failed
+        });
+        if !was_unknown {
+            return Err(format!("{} was started with a new log and the real master", HOSTS[at]));
+        }
+    }
     if walk.unattended_changes > UNATTENDED_CHANGES_MAX {
         return Err(format!(
             "it goes in a circle by itself: {} changes since anybody did anything",

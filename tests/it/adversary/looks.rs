@@ -12,7 +12,7 @@ use super::{
 use crate::typed::{Typed, typed};
 use actions::kinds::{Files, Firewall, Port, Process, Service};
 use aurora_kinds::{
-    Aurora, Flags as FlagsKind, Leader, LogFits, Master, Presence, RebuiltLog, Replica,
+    Aurora, Flags as FlagsKind, Isolation, Leader, LogFits, Master, Presence, RebuiltLog, Replica,
     ReplicaStatus, Vars, Verdict,
 };
 use runbook::kind::Kind;
@@ -469,6 +469,7 @@ fn run_check_on_host(
         Typed::Possible(_) | Typed::Port(Port::MasterAddress(_)) => {
             Report::passes("nothing stands in the way")
         }
+        Typed::Isolation(isolation) => is_isolated(machine, isolation, at, known),
         Typed::LogFits(fits) => log_fits(cluster, fits, at, known),
         Typed::Replica(wanted) => replica(machine, wanted, cluster.had_snapshot),
         Typed::Process(Process::Present(_)) => {
@@ -566,6 +567,22 @@ fn run_check_on_host(
             "the model does not know the look `{}`: {kind:?} ({now}, {tasks})",
             kind.name()
         ),
+    }
+}
+
+fn is_isolated(machine: &Machine, check: &Isolation, at: usize, known: &EarlierOutputs) -> Report {
+    let isolated = if let Isolation::Tried(register) = check {
+        let trial = known.get(&register.as_str().into());
+        let said = trial.and_then(|hosts| hosts.get(&HOSTS[at].into())?["isolated"].as_str());
+        said.filter(|said| *said != "unknown").map(|said| said == "yes")
+    } else {
+        let process = machine.process.filter(|_| !machine.hides_flags);
+        process.map(|process| process.flags == Flags::Prepared)
+    };
+    match isolated {
+        Some(true) => Report::passes("it is isolated"),
+        Some(false) => Report::fails("it is not isolated"),
+        None => Report::unknown("it shows no flags"),
     }
 }
 

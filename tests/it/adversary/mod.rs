@@ -13,6 +13,7 @@
 mod acts;
 mod cluster;
 mod invariants;
+mod isolation;
 mod log;
 mod looks;
 mod mischief;

@@ -25,6 +25,8 @@ const CHECKS_MAX: usize = 10_000;
 pub struct Operator {
     /// The user claimed that something was done when it was not, or the reverse.
     pub lied: bool,
+    /// The user overrides whatever can be overridden, before trying anything else.
+    pub overrides_all: bool,
     /// How often each step has blocked progress.
     tries: Vec<(StepId, usize)>,
     /// Steps that the user did by hand. The user is responsible for undoing them.
@@ -169,6 +171,9 @@ impl Simulation<'_> {
         if let Some(attempt) = doubt {
             return self.send_command(&Command::CheckAgain { attempt }) && self.tried(&step.id) < 4
                 || self.settle(attempt, true);
+        }
+        if self.operator.overrides_all && self.override_one(&step) {
+            return true;
         }
         match self.tried(&step.id) {
             0..4 => self.again(&step) || self.give_up(&step),

@@ -100,6 +100,13 @@ impl<'a> Simulation<'a> {
         let had_snapshot = rng.bool();
         let mut walk = Self::over(logs, start, rng, traced);
         walk.sim.world.had_snapshot = had_snapshot;
+        if walk.rng.u8(..6) == 0 {
+            for machine in &mut walk.sim.world.machines {
+                machine.ignores_flags_file = walk.rng.bool();
+                machine.hides_flags = walk.rng.u8(..8) == 0;
+            }
+        }
+        walk.operator.overrides_all = walk.rng.u8(..6) == 0;
         walk
     }
 
@@ -427,7 +434,7 @@ impl<'a> Simulation<'a> {
     /// Kills the process that drives the session, and resumes in another one. Attempts that it had
     /// requested may have started, and their outcomes are lost. The last events may be lost too, if
     /// none of their effects had started.
-    fn kill_and_resume(&mut self) {
+    pub fn kill_and_resume(&mut self) {
         let (kept, handed_out) = self.fresh.unwrap_or((self.sim.events.len(), self.asked));
         let torn = self.fresh.is_some() && self.rng.bool();
         if torn {

@@ -10,7 +10,7 @@ mod edit;
 pub(crate) mod handed;
 mod log;
 mod redact;
-mod running;
+pub(crate) mod running;
 mod store;
 
 use std::collections::BTreeMap;

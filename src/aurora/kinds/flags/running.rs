@@ -236,6 +236,54 @@ pub(super) async fn startup_flags(
     Ok((format!("the newest start in {log}"), given))
 }
 
+/// A scheduler's flag for the master, and where it was found.
+#[derive(PartialEq)]
+pub(crate) struct StartedMaster {
+    source: String,
+    values: Vec<String>,
+}
+
+impl StartedMaster {
+    /// A wrapper that starts the scheduler has other flags, and tells nothing.
+    fn from_flags((source, given): (String, Given)) -> Result<Self, String> {
+        let values = flag_values(&given, MASTER_FLAG);
+        if values.is_empty() {
+            return Err(format!("{source} shows no -{MASTER_FLAG}"));
+        }
+        Ok(Self { source, values })
+    }
+
+    /// Reads it from the command line of a running scheduler, or else from its `/vars`.
+    pub async fn of_process(context: &Context<'_>, service: &Text, url: &Text) -> Result<Self, String> {
+        let process = flags_of_process(context, service).await;
+        let why = match process.and_then(Self::from_flags) {
+            Ok(started) => return Ok(started),
+            Err(why) => why,
+        };
+        let given = vars::fetch_flags(context, url).await;
+        let given = given.map_err(|other| format!("{why}; {other}"))?;
+        Self::from_flags((format!("/vars of {url}"), given))
+    }
+
+    /// Reads it from the newest start in a log.
+    pub async fn in_log(context: &Context<'_>, log: &Text) -> Result<Self, String> {
+        let given =
+            log::flags_of_newest_start(&*context.host, log.as_str(), context.time_left()).await?;
+        Self::from_flags((format!("the newest start in {log}"), given))
+    }
+
+    pub fn is(&self, address: &Text) -> bool {
+        let mut values = self.values.iter();
+        values.all(|value| value == address.as_str() || is_same_master(value, address.as_str()))
+    }
+
+    pub fn describe(&self) -> String {
+        let flags = self.values.iter();
+        let flags = flags.map(|value| redact_credentials(&format!("-{MASTER_FLAG}={value}")));
+        clean::line(format!("{} has {}", self.source, flags.joined(" ")))
+    }
+}
+
 /// Returns a description of the service's process, and the flags on its command line.
 async fn flags_of_process(
     context: &Context<'_>,
