@@ -43,7 +43,7 @@
 #                           * Stage the backup on the leader
 #                           * Remove tasks from the staged backup, if any
 #   Commit it               ! Commit the backup [NO UNDO]
-#                           * Restart the scheduler that committed
+#                           * Restart every scheduler
 # 5 Clean up, also after an abort or an early end
 #   Undo temporary changes  * (Stop every scheduler again)
 #                           * (Remove temporary changes)
@@ -1423,6 +1423,8 @@ phases:
                 has_not: [gc_executor_path]
           - port: { no_master_at: "{{ cluster.prepared_master_address }}" }
         do:
+          # If this step runs again, a former leader still has its process, and a start would do nothing.
+          - service: { stop_unwatched: scheduler }
           - service: { start: scheduler }
         gates:
           - flags:
@@ -1840,15 +1842,13 @@ phases:
             within: 120s
 
       - id: restart-committed
-        title: Restart the scheduler that committed
+        title: Restart every scheduler
         why: >-
           The leader stops after a commit. From Aurora 0.21 on its process may survive with a closed port, so that no
-          supervisor restarts it. Older releases may be up again already. Firstlight restarts it in both cases.
-        expect: >-
-          The old leader is stopped and started. Another scheduler may lead by then. The others keep running, or are
-          started if they have stopped, because a leader needs a quorum.
+          supervisor restarts it. The same happens to any scheduler that has lost its leadership before.
+        expect: Every scheduler is stopped and started, still isolated from Mesos. Any of them may lead next.
         by_hand: |-
-          {{ service.scheduler.stop }}   # only on {{ outputs.leader.name }}
+          {{ service.scheduler.stop }}
           {{ service.scheduler.start }}
         on: schedulers
         danger: changes
@@ -1868,7 +1868,6 @@ phases:
           - port: { no_master_at: "{{ cluster.prepared_master_address }}" }
         do:
           - service: { stop_unwatched: scheduler }
-            when: { text: "{{ host.name }}", is: ["{{ outputs.leader.name }}"] }
           - service: { start: scheduler }
         gates:
           - process: { present: scheduler }

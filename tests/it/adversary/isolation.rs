@@ -1,7 +1,7 @@
-//! Schedulers that do not read the edited flags file.
+//! Schedulers that do not read the edited flags file, and former leaders that do not exit.
 
 use super::{
-    cluster::{Flags, TASKS},
+    cluster::{Flags, TASKS, TASKS_IN_BACKUP},
     log::ModelContent::Damaged,
     stories::{answers, story},
     walk::Simulation,
@@ -79,5 +79,18 @@ fn schedulers_that_are_not_isolated_are_stopped_while_a_page_waits_also_after_a_
             notes.len() == 2 && notes[0].text.starts_with("Firstlight stops the scheduler on"),
             "{notes:?}"
         );
+    });
+}
+
+#[test]
+fn a_former_leader_with_a_closed_port_does_not_hold_up_the_restore() {
+    story([Some(Damaged); 3], |walk| {
+        let text = answers(Scenario::CorruptLog);
+        walk.reach(&text, "commit");
+        let other = (walk.sim.world.leader.unwrap() + 1) % 3;
+        let process = walk.sim.world.machines[other].process.as_mut();
+        process.unwrap().port_closed = true;
+        walk.end_with(&text, Exit::Done);
+        walk.assert_serves(1, TASKS_IN_BACKUP);
     });
 }

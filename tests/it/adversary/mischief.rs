@@ -12,7 +12,7 @@ pub const OTHER: &str = "another-session";
 type Happens = fn(&mut Cluster, usize);
 
 /// Everything that can interfere.
-const ALL: [(&str, Happens); 25] = [
+const ALL: [(&str, Happens); 26] = [
     ("the power fails", |cluster, at| {
         cluster.machines[at].on = false;
         cluster.stop(at);
@@ -33,6 +33,11 @@ const ALL: [(&str, Happens); 25] = [
         if cluster.machines[at].process.is_some() {
             cluster.stop(at);
             supervised(cluster, at);
+        }
+    }),
+    ("its scheduler closes its port, and does not exit", |cluster, at| {
+        if let Some(process) = &mut cluster.machines[at].process {
+            process.port_closed = true;
         }
     }),
     ("a colleague starts its scheduler", supervised),
