@@ -154,6 +154,9 @@ phases:
         danger: changes
         confirm: { type: "replace {{ inputs.lost }}" }
         idempotent: true
+        timeout: 3min
+        guard:
+          - etcd_replace: { possible: { among: members, host: "{{ inputs.lost }}" } }
         do:
           - service: { stop: etcd }
         gates:

@@ -364,6 +364,7 @@ phases:
         gates:
           - files: { same: { path: "{{ host.data_dir }}.restore.db", sha256: "{{ inputs.source.sha256 }}" } }
             say: the copy is identical
+            may_override: false
             within: 5min
 
       - id: aside

@@ -27,7 +27,10 @@ impl GateOverride {
 impl State {
     /// The phrase that overrides a gate as it is now. A phrase for an unknown result does not count once it fails.
     pub fn override_phrase(&self, step: &StepId, host: &HostName, gate: usize) -> String {
-        match self.gate(step, host, gate).and_then(|(_, gate)| gate.finding()) {
+        match self
+            .gate(step, host, gate)
+            .and_then(|(_, gate)| gate.finding())
+        {
             Some(Finding::Fails) => {
                 format!("override a failed check on {}", self.inventory().cluster)
             }

@@ -76,7 +76,10 @@ fn facts(step: &Step) -> Vec<(&'static str, String)> {
     facts.extend(step.gates.iter().map(|gate| ("gate", gate_text(gate))));
     facts.extend(step.watch.iter().map(|watch| {
         let (check, stops) = (kind_text(&watch.kind), &watch.stops);
-        ("watch", format!("{check}, or stops {stops}, until {}", watch.until))
+        (
+            "watch",
+            format!("{check}, or stops {stops}, until {}", watch.until),
+        )
     }));
     let holds = step.holds_until.iter();
     facts.extend(holds.map(|id| ("holds", format!("until {id}"))));

@@ -60,7 +60,14 @@ pub fn runbook() -> Value {
     let mut schema = generator.into_root_schema_for::<Runbook>().to_value();
 
     // `runbook` does not know the kinds.
-    for entry in ["Action", "Gate", "Undoing", "OfferedAction", "Watch", "Check"] {
+    for entry in [
+        "Action",
+        "Gate",
+        "Undoing",
+        "OfferedAction",
+        "Watch",
+        "Check",
+    ] {
         let entry = &mut schema["$defs"][entry];
         let mut properties = Map::new();
         for (name, purpose, fields) in &kinds {

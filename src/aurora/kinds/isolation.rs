@@ -75,12 +75,19 @@ impl Spec for Isolation {
 
     fn describe(&self) -> String {
         match self {
-            Self::Try { service, master, path, .. } => format!(
+            Self::Try {
+                service,
+                master,
+                path,
+                ..
+            } => format!(
                 "start service {service} while {path} is empty, and see whether its master is {master}"
             ),
             Self::Clear { path, .. } => format!("remove what that start has left in {path}"),
             Self::Tried(_) => "the scheduler was isolated when it was started".to_owned(),
-            Self::Running { service, master, .. } => {
+            Self::Running {
+                service, master, ..
+            } => {
                 format!("{service} runs with no other master than {master}")
             }
         }
@@ -116,7 +123,11 @@ impl ActionImpl for Isolation {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         match self {
             Self::Tried(register) => {
-                let output = |name| context.output_of(register, context.host_name, name)?.as_str();
+                let output = |name| {
+                    context
+                        .output_of(register, context.host_name, name)?
+                        .as_str()
+                };
                 let seen = output("seen").unwrap_or("Firstlight has not started it");
                 Ok(match output("isolated") {
                     Some("yes") => Report::passes(seen),
@@ -127,7 +138,11 @@ impl ActionImpl for Isolation {
                     _ => Report::unknown(seen),
                 })
             }
-            Self::Running { service, master, url } => {
+            Self::Running {
+                service,
+                master,
+                url,
+            } => {
                 let started = StartedMaster::of_process(context, service, url).await?;
                 Ok(if started.is(master) {
                     Report::passes(started.describe())
@@ -141,7 +156,14 @@ impl ActionImpl for Isolation {
 
     async fn act(&self, context: &Context<'_>) -> ActionResult {
         match self {
-            Self::Try { service, master, url, log, path, user } => {
+            Self::Try {
+                service,
+                master,
+                url,
+                log,
+                path,
+                user,
+            } => {
                 stop_earlier_try(context, service, path).await?;
                 remove_unused_log(context, path, user).await?;
                 let logged_before = StartedMaster::in_log(context, log).await.ok();
@@ -206,7 +228,11 @@ async fn wait_for_flags(
             Err(why) => why,
         };
         match StartedMaster::in_log(context, log).await {
-            Ok(logged) if logged_before.as_ref().is_some_and(|before| *before != logged) => {
+            Ok(logged)
+                if logged_before
+                    .as_ref()
+                    .is_some_and(|before| *before != logged) =>
+            {
                 return Ok(logged);
             }
             _ if Instant::now() >= deadline || context.stop.is_stopped() => return Err(why),

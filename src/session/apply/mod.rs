@@ -300,7 +300,9 @@ impl State {
                 kind,
             } => self.side_action_started(*attempt, host, kind)?,
             Event::SideActionFinished {
-                host, succeeded, seen,
+                host,
+                succeeded,
+                seen,
             } => self.side_action_finished(host, *succeeded, seen),
             Event::Paused => self.is_paused = true,
             Event::Continued => self.is_paused = false,

@@ -11,8 +11,8 @@ mod operator;
 mod recheck;
 mod requests;
 mod result;
-mod watch;
 mod resume;
+mod watch;
 
 use thiserror::Error;
 

@@ -1,6 +1,6 @@
 //! Lets the engineer choose from a list.
 
-use super::{DialogContent, DialogHeight, DialogOptions, ReasonFor, PassCheck, ask_reason};
+use super::{DialogContent, DialogHeight, DialogOptions, PassCheck, ReasonFor, ask_reason};
 use crate::{
     compose::{JoinDisplay, non_empty, only_if, prefixed},
     correction,
@@ -19,7 +19,7 @@ use runbook::{
     model::{Danger, HostName, InputId, InputKind, RowOrder, StepId},
     plan,
 };
-use session::{RemedyAction, AttemptId, Command, State, UndoEntry, UndoStatus};
+use session::{AttemptId, Command, RemedyAction, State, UndoEntry, UndoStatus};
 
 /// Shorter dialogs do not show details of the selected entry.
 const DETAILS_HEIGHT_MIN: u16 = 12;
@@ -70,7 +70,10 @@ impl Choices {
                 .map(|check| {
                     (
                         check.line,
-                        EntryAction::PassCheck(step.clone(), RemedyAction::Override(check.host, check.gate)),
+                        EntryAction::PassCheck(
+                            step.clone(),
+                            RemedyAction::Override(check.host, check.gate),
+                        ),
                     )
                 })
                 .chain(ways_past_unknowns(state, step))

@@ -19,13 +19,13 @@ mod new_inventory;
 mod offer;
 mod owners;
 mod palette;
+mod pass_check;
 mod preview;
 mod problem;
 mod reason;
 mod run;
 mod search;
 mod take_rows;
-mod pass_check;
 
 use std::time::Duration;
 
@@ -59,13 +59,13 @@ pub use new_inventory::NewInventory;
 pub use offer::TakeOffer;
 pub use owners::{OwnerMessages, messages_text, owner_messages};
 pub use palette::Palette;
+pub use pass_check::PassCheck;
 pub use preview::Preview;
 pub use problem::{ProblemPage, problem_text};
 pub use reason::{ReasonFor, TypeReason, ask_reason, propose_reason};
 pub use run::Run;
 pub use search::Search;
 pub use take_rows::TakeRows;
-pub use pass_check::PassCheck;
 
 /// Makes the list of dialogs from the names of their types.
 macro_rules! dialogs {

@@ -5,7 +5,7 @@
 use crossterm::event::{KeyCode, KeyEventKind, KeyModifiers};
 
 use super::{
-    Abandon, DialogContent, DialogKind, DialogOptions, Manual, NewInventory, ReasonFor, PassCheck,
+    Abandon, DialogContent, DialogKind, DialogOptions, Manual, NewInventory, PassCheck, ReasonFor,
     propose_reason,
 };
 use crate::{

@@ -2,8 +2,8 @@
 
 use super::{DialogContent, DialogFooter, DialogOptions, check_command};
 use crate::{
-    doc::Doc, editor::Editor, handlers::Situation, model, theme::TextRole,
-    ui_state::UiState, view::Scene,
+    doc::Doc, editor::Editor, handlers::Situation, model, theme::TextRole, ui_state::UiState,
+    view::Scene,
 };
 use runbook::{
     model::{HostName, StepId},

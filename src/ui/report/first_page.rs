@@ -385,9 +385,12 @@ fn write_exceptions(report: &SessionReport, page: &mut ReportPage) {
             overridden.gate, overridden.step, overridden.host, overridden.reason
         );
         lines.push(
-            strong(&format!("{}overridden", only_if(overridden.failed, "FAILED and ")))
-                .plain(what)
-                .plain(format!(" (found: {})", overridden.seen)),
+            strong(&format!(
+                "{}overridden",
+                only_if(overridden.failed, "FAILED and ")
+            ))
+            .plain(what)
+            .plain(format!(" (found: {})", overridden.seen)),
         );
     }
     for skipped in report

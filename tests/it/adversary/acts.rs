@@ -122,7 +122,10 @@ pub fn act(cluster: &mut Cluster, at: usize, order: &ActionRequest) -> Outcome {
 
 fn try_isolation(cluster: &mut Cluster, at: usize, isolation: &Isolation) -> Outcome {
     let machine = &mut cluster.machines[at];
-    if machine.log.is_some_and(|log| log.holds != ModelContent::Blank) {
+    if machine
+        .log
+        .is_some_and(|log| log.holds != ModelContent::Blank)
+    {
         return Outcome::refused("the log is not empty");
     }
     machine.log = None;

@@ -66,7 +66,10 @@ pub fn after(walk: &Simulation) -> Result<(), String> {
             is_proof && entry.host.as_str() == HOSTS[at] && !entry.has_failed
         });
         if !was_unknown {
-            return Err(format!("{} was started with a new log and the real master", HOSTS[at]));
+            return Err(format!(
+                "{} was started with a new log and the real master",
+                HOSTS[at]
+            ));
         }
     }
     if walk.unattended_changes > UNATTENDED_CHANGES_MAX {

@@ -73,10 +73,16 @@ fn schedulers_that_are_not_isolated_are_stopped_while_a_page_waits_also_after_a_
         }
         walk.wait_for_the_watch();
         let machines = walk.sim.world.machines.each_ref();
-        assert_eq!(machines.map(|one| one.process.is_some()), [false, true, false]);
+        assert_eq!(
+            machines.map(|one| one.process.is_some()),
+            [false, true, false]
+        );
         let notes = &walk.sim.state.notes;
         assert!(
-            notes.len() == 2 && notes[0].text.starts_with("Firstlight stops the scheduler on"),
+            notes.len() == 2
+                && notes[0]
+                    .text
+                    .starts_with("Firstlight stops the scheduler on"),
             "{notes:?}"
         );
     });

@@ -574,7 +574,8 @@ fn is_isolated(machine: &Machine, check: &Isolation, at: usize, known: &EarlierO
     let isolated = if let Isolation::Tried(register) = check {
         let trial = known.get(&register.as_str().into());
         let said = trial.and_then(|hosts| hosts.get(&HOSTS[at].into())?["isolated"].as_str());
-        said.filter(|said| *said != "unknown").map(|said| said == "yes")
+        said.filter(|said| *said != "unknown")
+            .map(|said| said == "yes")
     } else {
         let process = machine.process.filter(|_| !machine.hides_flags);
         process.map(|process| process.flags == Flags::Prepared)

@@ -35,11 +35,14 @@ const ALL: [(&str, Happens); 26] = [
             supervised(cluster, at);
         }
     }),
-    ("its scheduler closes its port, and does not exit", |cluster, at| {
-        if let Some(process) = &mut cluster.machines[at].process {
-            process.port_closed = true;
-        }
-    }),
+    (
+        "its scheduler closes its port, and does not exit",
+        |cluster, at| {
+            if let Some(process) = &mut cluster.machines[at].process {
+                process.port_closed = true;
+            }
+        },
+    ),
     ("a colleague starts its scheduler", supervised),
     ("a colleague stops its scheduler", Cluster::stop),
     ("a colleague puts its own flags back", |cluster, at| {

@@ -370,6 +370,24 @@ fn a_member_is_replaced_in_a_cluster_that_grew_one_by_one() {
     assert_eq!(drill.keys("m1"), KEYS);
 }
 
+#[test]
+#[ignore = "long"]
+fn a_member_is_not_stopped_if_another_one_fails_before_the_phrase() {
+    if !installed() {
+        return;
+    }
+    let drill = Drill::up("healthy");
+    let (code, said) = drill.run_runbook("etcd-replace-member", "inputs: { lost: m1 }\n");
+    assert!(code != Some(0) && said.contains("replace m1"), "{said}");
+    assert!(drill.service("stop", "m3"));
+    let phrase = "type: { stop: replace m1 }\ninputs:";
+    drill.edit("answers.yaml", "inputs:", phrase);
+    let answers = drill.cluster().join("answers.yaml").display().to_string();
+    let (code, said) = drill.run_program(&["resume", "last", "--answers", &answers]);
+    assert!(code != Some(0) && said.contains("m3"), "{said}");
+    assert!(drill.service("status", "m1"), "{said}");
+}
+
 /// m1 runs from an image, and an earlier session left other programs next to its data. The programs of m2 and m3 are
 /// installed.
 #[test]

@@ -91,8 +91,14 @@ impl Sim<Finds> {
 fn a_failed_gate_needs_its_own_phrase_and_is_repeated_until_the_end() {
     let mut sim = Sim::blocked(true, Finding::Fails);
     let hint = sim.enter(":override abc").unwrap_err().to_string();
-    assert!(hint.contains("override a failed check on west: WHY"), "{hint}");
-    assert!(matches!(sim.enter(UNKNOWN), Err(Refusal::WrongPhrase { .. })));
+    assert!(
+        hint.contains("override a failed check on west: WHY"),
+        "{hint}"
+    );
+    assert!(matches!(
+        sim.enter(UNKNOWN),
+        Err(Refusal::WrongPhrase { .. })
+    ));
     sim.enter(FAILED).unwrap();
     let page = ui::question_text(&sim.state, &"drop".into(), 120);
     let warning = "FAILED and overridden: “the rows are copied” on local (they are on tape)";
@@ -101,7 +107,10 @@ fn a_failed_gate_needs_its_own_phrase_and_is_repeated_until_the_end() {
     sim.settle(10);
     assert_eq!(sim.replay().overrides, sim.state.overrides);
     let last = ui::last_page_text(&sim.state, sim.now, 120);
-    assert!(last.contains("FAILED   and overridden: the rows are copied"), "{last}");
+    assert!(
+        last.contains("FAILED   and overridden: the rows are copied"),
+        "{last}"
+    );
     let brief = brief(&sim.state, sim.now, true);
     assert!(
         brief.contains("overridden FAILED: the rows") && !brief.contains("unknown"),
@@ -114,7 +123,10 @@ fn a_failed_gate_needs_its_own_phrase_and_is_repeated_until_the_end() {
 #[test]
 fn a_gate_without_a_result_is_not_called_failed() {
     let mut sim = Sim::blocked(true, Finding::Unknown);
-    assert!(matches!(sim.enter(FAILED), Err(Refusal::WrongPhrase { .. })));
+    assert!(matches!(
+        sim.enter(FAILED),
+        Err(Refusal::WrongPhrase { .. })
+    ));
     sim.enter(UNKNOWN).unwrap();
     assert!(!ui::question_text(&sim.state, &"drop".into(), 120).contains("FAILED"));
 }

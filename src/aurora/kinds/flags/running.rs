@@ -254,7 +254,11 @@ impl StartedMaster {
     }
 
     /// Reads it from the command line of a running scheduler, or else from its `/vars`.
-    pub async fn of_process(context: &Context<'_>, service: &Text, url: &Text) -> Result<Self, String> {
+    pub async fn of_process(
+        context: &Context<'_>,
+        service: &Text,
+        url: &Text,
+    ) -> Result<Self, String> {
         let process = flags_of_process(context, service).await;
         let why = match process.and_then(Self::from_flags) {
             Ok(started) => return Ok(started),
