@@ -28,6 +28,7 @@ mod dependencies;
 mod effect;
 mod event;
 mod excluded_hosts;
+mod failed_answers;
 mod force_stop;
 mod gate;
 mod ids;

@@ -15,6 +15,8 @@ pub struct Problem {
     pub headline: String,
     /// The host's or the check's own message.
     pub detail: String,
+    /// What to find out, if the usual answer has not helped. No answer is recommended then.
+    pub advice: Option<String>,
     /// The ways on that the session accepts now. At most one is recommended.
     pub remedies: Vec<Remedy>,
 }
@@ -53,13 +55,29 @@ impl State {
             .filter(|_| !self.is_over() && !self.is_paused)?;
         let model = self.runbook_step(&step.id)?;
         let (kind, detail) = self.find_problem(step, model, now)?;
-        Some(Problem {
+        Some(self.with_remedies(step, model, (kind, detail), now))
+    }
+
+    fn with_remedies(
+        &self,
+        step: &StepState,
+        model: &Step,
+        (kind, detail): (ProblemKind, String),
+        now: Stamp,
+    ) -> Problem {
+        let advice = self.advice_after_failed_answers(step, model, &kind, now);
+        let mut remedies = self.remedies(step, model, &kind, now);
+        for remedy in &mut remedies {
+            remedy.is_recommended &= advice.is_none();
+        }
+        Problem {
             step: step.id.clone(),
             headline: self.headline(model, &kind),
-            remedies: self.remedies(step, model, &kind, now),
             kind,
             detail,
-        })
+            advice,
+            remedies,
+        }
     }
 
     /// As [`Self::problem`], for a step that has to run again. Line mode asks for its confirmation directly.
@@ -72,14 +90,8 @@ impl State {
             .reopen_reason
             .as_ref()
             .filter(|_| super::block_reasons(self, &step.id, now).is_empty())?;
-        let kind = ProblemKind::Outdated;
-        Some(Problem {
-            step: step.id.clone(),
-            headline: self.headline(model, &kind),
-            remedies: self.remedies(step, model, &kind, now),
-            detail: text::words::capitalized(why),
-            kind,
-        })
+        let found = (ProblemKind::Outdated, text::words::capitalized(why));
+        Some(self.with_remedies(step, model, found, now))
     }
 
     fn find_problem(
@@ -233,7 +245,7 @@ impl State {
     }
 }
 
-fn on(host: &HostName) -> String {
+pub(super) fn on(host: &HostName) -> String {
     if host.as_str() == LOCAL {
         String::new()
     } else {

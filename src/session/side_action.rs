@@ -8,6 +8,7 @@ use super::{
     ActionRequest, ApplyError, AttemptId, Cause, EarlierOutputs, Effect, Event, Outcome,
     RenderContext, State,
     decide::{DecideResult, DecisionDraft, not_yet},
+    failed_answers::Failure,
 };
 use runbook::{
     kind::{Kind, catalog},
@@ -97,11 +98,15 @@ impl State {
             return Err(ApplyError::Attempt(attempt));
         }
         self.next_attempt += 1;
+        let step = self.current_step().map(|step| step.id.clone());
+        if let Some(step) = step.as_ref().filter(|_| kind.stopped_service().is_some()) {
+            self.count_answer(step, Some(Failure::ServiceRuns(host.clone())));
+        }
         self.side_actions.retain(|action| &action.host != host);
         self.side_actions.push(SideAction {
             attempt,
             host: host.clone(),
-            step: self.current_step().map(|step| step.id.clone()),
+            step,
             kind: kind.clone(),
             result: None,
         });

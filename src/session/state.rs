@@ -10,7 +10,7 @@ use serde_json::Value;
 
 use super::{
     AttemptId, Cause, Exclusion, Finding, RecordedAnswer, RecoveredResult, RenderedGate,
-    ServiceChange, SessionStart, SideAction, Stamp, UndoId, UnknownCheck,
+    ServiceChange, SessionStart, SideAction, Stamp, UndoId, UnknownCheck, failed_answers::Failure,
 };
 use runbook::{
     inventory::{Inventory, Reach},
@@ -74,6 +74,8 @@ pub struct State {
     pub recovered_results: Vec<RecoveredResult>,
     /// The last action beside the steps, on each host.
     pub side_actions: Vec<SideAction>,
+    /// The failure of a step, once for each time that it was answered.
+    pub(super) answered_failures: Arc<Vec<(StepId, Failure)>>,
     pub is_paused: bool,
     /// The time of the last resume.
     pub resumed_at: Option<Stamp>,

@@ -8,6 +8,7 @@ use super::{ApplyError, ApplyResult};
 use crate::{
     AttemptId, Cause, Event, Finding, Outcome, REPLACED_OUTPUT, Report, ServiceChange, Stamp,
     UnknownCheck,
+    failed_answers::Failure,
     old_journals::{cause_in, replaced_path_in},
     state::{Attempt, RowStatus, State, UndoStatus},
 };
@@ -36,6 +37,7 @@ impl State {
             Some(_) => self.first_row_host(step)?,
             None => host.clone(),
         };
+        self.count_retry(step, &row_host);
         let row = self.row_mut(step, &row_host)?;
         if !matches!(row.status, RowStatus::Waiting | RowStatus::Stopped { .. }) {
             return Err(ApplyError::step(
@@ -250,6 +252,8 @@ impl State {
         attempt.host_was_asked = host_was_asked;
         attempt.is_host_silent = is_host_silent;
         let attempt = attempt.clone();
+        let was_checked = !(is_new || host_was_asked || is_host_silent);
+        self.count_answer(&attempt.step, was_checked.then_some(Failure::Doubt(id)));
         let row = self.row_mut(&attempt.step, &attempt.row_host)?;
         row.doubt_count = row.doubt_count.saturating_add(u8::from(is_new));
         row.status = RowStatus::InDoubt {

@@ -198,6 +198,7 @@ impl State {
                 };
             }
             Event::RowRestarted { step, host } => {
+                self.count_retry(step, host);
                 let epoch = self.new_epoch();
                 let row = self.row_mut(step, host)?;
                 row.next_action = 0;

@@ -64,6 +64,7 @@ impl State {
             service_changes: Arc::default(),
             excluded_hosts: Vec::new(),
             recovered_results: Vec::new(),
+            answered_failures: Arc::default(),
             is_paused: false,
             side_actions: Vec::new(),
             resumed_at: None,

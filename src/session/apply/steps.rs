@@ -5,6 +5,7 @@ use std::sync::Arc;
 use super::{ApplyError, ApplyResult, lookup::unknown_step};
 use crate::{
     Stamp,
+    failed_answers::Failure,
     state::{CloseReason, State, StepRow, StepState, StepStatus},
 };
 use runbook::model::{Confirm, Danger, HostName, Register, Step, StepId, Target};
@@ -88,6 +89,7 @@ impl State {
                 Arc::make_mut(step).status = StepStatus::Locked;
             }
         }
+        self.count_answer(id, Some(Failure::outdated(why)));
         self.drift.retain(|drift| &drift.step != id);
         self.rechecking.retain(|(step, _, _)| step != id);
         self.mark_service_changes_for_repeat(id, hosts);
@@ -118,6 +120,7 @@ impl State {
     /// Forgets the answers and findings of later steps. They stay in the record, but may not fit the new answers.
     pub(super) fn went_back(&mut self, id: &StepId) -> ApplyResult {
         let position = self.position(id).ok_or_else(|| unknown_step(id))?;
+        self.count_going_back();
         let runbook = self.session.runbook.clone();
         // An earlier step may have an output of the same name, which counts again.
         let earlier_registers: Vec<&Register> = runbook

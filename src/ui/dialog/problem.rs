@@ -28,9 +28,19 @@ const DETAIL_LINES_MAX: usize = 3;
 pub struct ProblemPage {
     problem: Problem,
     selected: usize,
+    /// False until a key selects an answer, if the usual one has not helped.
+    has_selection: bool,
 }
 
 impl ProblemPage {
+    fn new(problem: Problem) -> Self {
+        Self {
+            has_selection: problem.advice.is_none(),
+            problem,
+            selected: 0,
+        }
+    }
+
     /// Opens, updates or closes the page, so that it shows the session's problem.
     pub fn follow(situation: Situation<'_>, ui: &mut UiState) {
         let problem = current_problem(situation).filter(|_| situation.is_writing());
@@ -75,10 +85,7 @@ impl ProblemPage {
                 && ui.dismissed_problem.as_ref() != Some(&problem.kind) => {}
             _ => return,
         }
-        ui.open_dialog(Self {
-            problem,
-            selected: 0,
-        });
+        ui.open_dialog(Self::new(problem));
     }
 
     /// Opens the page again after it was closed. Returns false if there is no problem.
@@ -89,10 +96,7 @@ impl ProblemPage {
         ui.dismissed_problem.take_if(|_| problem.is_some());
         problem
             .map(|problem| {
-                ui.open_dialog(Self {
-                    problem,
-                    selected: 0,
-                });
+                ui.open_dialog(Self::new(problem));
             })
             .is_some()
     }
@@ -113,7 +117,7 @@ impl ProblemPage {
         }
         match key.to_digit(10).map(|number| number as usize) {
             Some(number) if (1..=page.problem.remedies.len()).contains(&number) => {
-                page.selected = number - 1;
+                (page.selected, page.has_selection) = (number - 1, true);
                 dialog.revision += 1;
             }
             Some(number) => ui.show_message(&format!("there is no answer {number}")),
@@ -141,7 +145,9 @@ impl ProblemPage {
                 .map(|remedy| remedy.action.clone())
                 .collect::<Vec<_>>()
         };
-        self.problem.kind == other.kind && actions(&self.problem) == actions(other)
+        self.problem.kind == other.kind
+            && self.problem.advice == other.advice
+            && actions(&self.problem) == actions(other)
     }
 }
 
@@ -155,6 +161,9 @@ pub fn problem_text(problem: &Problem, width: u16) -> String {
 
 fn write_problem(problem: &Problem, doc: &mut Doc, detail_lines: usize) {
     doc.truncated_text(&problem.detail, detail_lines);
+    if let Some(advice) = &problem.advice {
+        doc.text(TextRole::Warn, advice);
+    }
     doc.gap();
     doc.text(TextRole::Dim, "What do you want to do?");
     let widest = problem
@@ -198,7 +207,8 @@ impl DialogContent for ProblemPage {
         *doc = Doc::with_selection(
             doc.theme,
             doc.width,
-            Some(PageItem::ListEntry(self.selected)),
+            self.has_selection
+                .then_some(PageItem::ListEntry(self.selected)),
         );
         doc.text(TextRole::Bad, &self.problem.headline);
         write_problem(&self.problem, doc, DETAIL_LINES_MAX);
@@ -209,10 +219,14 @@ impl DialogContent for ProblemPage {
     }
 
     fn list_selection(&mut self, _: Situation<'_>) -> Option<(&mut usize, usize)> {
+        self.has_selection = true;
         Some((&mut self.selected, self.problem.remedies.len()))
     }
 
     fn submit(&self, situation: Situation<'_>, ui: &mut UiState) {
+        if !self.has_selection {
+            return ui.show_message("no answer is recommended here: choose one by its number");
+        }
         let Some(action) = self
             .problem
             .remedies

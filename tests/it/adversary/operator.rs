@@ -27,6 +27,8 @@ pub struct Operator {
     pub lied: bool,
     /// The user overrides whatever can be overridden, before trying anything else.
     pub overrides_all: bool,
+    /// The user takes every recommended answer that needs no reason, however often it has failed.
+    pub follows_advice: bool,
     /// How often each step has blocked progress.
     tries: Vec<(StepId, usize)>,
     /// Steps that the user did by hand. The user is responsible for undoing them.
@@ -161,6 +163,9 @@ impl Simulation<'_> {
         if step.status == StepStatus::Ready && self.confirm() {
             return true;
         }
+        if self.operator.follows_advice && self.take_recommended_answer() {
+            return true;
+        }
         let doubt = self
             .sim
             .state
@@ -180,6 +185,21 @@ impl Simulation<'_> {
             4..8 => self.give_up(&step) || self.again(&step),
             _ => self.force(&step) || self.again(&step),
         }
+    }
+
+    /// If an answer that never helps were recommended for ever, the session would not end.
+    fn take_recommended_answer(&mut self) -> bool {
+        let Some(problem) = self.sim.state.problem(self.sim.now) else {
+            return false;
+        };
+        let mut remedies = problem.remedies.iter();
+        let advised = remedies.find(|one| one.is_recommended && !one.action.needs_text());
+        let commands = advised.map(|one| one.action.commands(&problem.step, "", ""));
+        let mut is_taken = false;
+        for command in commands.unwrap_or_default() {
+            is_taken |= self.send_command(&command);
+        }
+        is_taken
     }
 
     fn tried(&mut self, step: &StepId) -> usize {

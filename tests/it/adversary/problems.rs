@@ -345,3 +345,28 @@ fn a_scheduler_that_somebody_started_is_stopped_again() {
         assert!(wizard.screen(walk).contains("type to confirm: stop west"));
     });
 }
+
+#[test]
+fn after_an_answer_has_failed_twice_enter_alone_does_not_repeat_it() {
+    story([Some(Damaged); 3], |walk| {
+        let text = answers(Scenario::CorruptLog);
+        walk.reach(&text, "stage");
+        let failed = || Some(Outcome::failed("the scheduler is out of memory".to_owned()));
+        walk.sim.world.next_outcome = failed();
+        for _ in 0..2 {
+            let problem = walk.next_problem(&text).unwrap();
+            walk.sim.world.next_outcome = failed();
+            walk.take(&problem, &recommended(&problem));
+        }
+        walk.next_problem(&text).unwrap();
+        walk.assert_pages("failed_twice");
+        let mut wizard = ScriptedWizard::default();
+        wizard.screen(walk);
+        wizard.press(walk, &[KeyCode::Enter]);
+        assert!(wizard.screen(walk).contains("choose one by its number"));
+        wizard.press(walk, &[KeyCode::Char('1')]);
+        wizard.screen(walk);
+        wizard.press(walk, &[KeyCode::Enter]);
+        assert!(walk.sim.state.is_busy(), "{}", wizard.screen(walk));
+    });
+}

@@ -107,6 +107,7 @@ impl<'a> Simulation<'a> {
             }
         }
         walk.operator.overrides_all = walk.rng.u8(..6) == 0;
+        walk.operator.follows_advice = walk.rng.u8(..3) == 0;
         walk
     }
 

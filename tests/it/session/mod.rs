@@ -1,6 +1,7 @@
 //! Tests the session core in a simulated world, without clock, disk or processes.
 
 mod cases;
+mod failed_answers;
 mod ignores_stop;
 mod interference;
 mod kept;
