@@ -37,6 +37,8 @@
 # 4 Restore
 #                           * (Check that users are blocked)
 #   Choose a backup         ? (Add the later changes to the newest backup)
+#                           ? (Keep the restore that someone else has
+#                             committed?) [exit]
 #                           ? Choose the backup
 #                           ? (Restore an old backup?)
 #   Stage it on the leader  * Copy the backup to the leader
@@ -135,6 +137,7 @@ conditions:
   copies_are_good: { text: "{{ outputs.copied.decision }}", is: [healthy, not_the_log] }
   one_copy_is_bad: { text: "{{ outputs.copied.decision }}", is: [one_replica] }
   log_begins_at_start: { text: "{{ outputs.begin.at }}", is: [none] }
+  someone_restored: { text: "{{ outputs.other.found }}", is: ["yes"] }
   has_changed: { text: "{{ session.changed }}", is: ["yes"] }
   runs_to_the_end: { text: "{{ session.ending }}", is: [none] }
   quorum_has_state: { text: "{{ outputs.meant.decision }}", is: [healthy, not_the_log, one_replica] }
@@ -172,6 +175,14 @@ defaults:
   log_group: { connect: "{{ cluster.zookeeper }}", path: "{{ cluster.log_group_path }}" }
   log_lines: { file: "{{ host.log_file }}" }
   master: { url: "{{ cluster.master_url }}", among: schedulers, url_var: api_url }
+  other_restore:
+    among: schedulers
+    path_var: log_dir
+    quorum: "{{ cluster.quorum }}"
+    kept: "{{ inputs.keep_log }}"
+    stopped: stopped
+    backups: found
+    replayed: replayed
   replayed_backup: { master: "{{ cluster.master_url }}" }
   replica: { path: "{{ host.log_dir }}" }
   service: { service: scheduler, beside: "{{ host.log_dir }}" }
@@ -1572,6 +1583,68 @@ phases:
             say: the new backup is on this machine
             when: { not: { text: "{{ outputs.replayed.file }}", is: [none] } }
 
+      - id: other-restore
+        title: Check whether someone else has restored a backup
+        why: A backup can also be committed by hand, for example while this session was interrupted. Another commit would replace it.
+        expect: No log has a restore from after the stop.
+        by_hand: |-
+          # On each scheduler:
+          grep -e commitRecovery -e 'Applying snapshot taken on' LOG_FILE
+        danger: reads
+        timeout: 300s
+        # From then on, the same gate of the choice notices a restore.
+        holds_until: copy-backup
+        again_from: other-stays
+        do:
+          - other_restore: { may_be_unknown: true }
+            register: other
+        gates:
+          - other_restore: { earlier: other, known: "{{ outputs.other.id }}", may_be_unknown: true }
+            say: no other restore has appeared
+            within: 10s
+
+      - id: other-stays
+        title: Leave the old logs renamed
+        why: Next to the restored log, an old one could win an election, and undo the restore.
+        expect: An abort no longer puts the old logs back. They are kept.
+        by_hand: Nothing.
+        when: someone_restored
+        danger: reads
+        settles: [set-lost-aside, move-aside]
+        abandon: >-
+          The log keeps {{ outputs.other.name }}, which someone else has restored. Firstlight checks it, and asks before it
+          starts the schedulers.
+
+      - id: keep-other
+        title: Keep the restore that someone else has committed?
+        why: >-
+          The log on {{ outputs.other.hosts }} has {{ outputs.other.tasks }} tasks from {{ outputs.other.name }}. This
+          session has not committed them.
+        expect: >-
+          If you keep it, the cleanup checks the logs, shows which tasks Aurora will kill, and asks before it starts the
+          schedulers.
+        by_hand: Ask who has restored it, and write down what you decide.
+        when: someone_restored
+        decision:
+          headline: Someone else has restored {{ outputs.other.name }}
+          means: >-
+            The log on {{ outputs.other.hosts }} has its {{ outputs.other.tasks }} tasks. This session has committed
+            nothing. Before the schedulers start, you see which tasks Aurora will kill.
+        danger: reads
+        confirm: key
+        inputs:
+          - id: other_restore
+            title: Keep that restore, or overwrite it?
+            type: choice
+            choices:
+              - choice: keep it
+                means: continues with the clean-up
+                advised: { text: "{{ outputs.other.has_quorum }}", is: ["yes"] }
+              - { choice: overwrite it, means: "you choose a backup, and its commit replaces that restore" }
+        ends:
+          when: { text: "{{ inputs.other_restore }}", is: [keep it] }
+          outcome: kept {{ outputs.other.name }}, which someone else has restored
+
       - id: choose-backup
         title: Choose the backup
         why: >-
@@ -1613,6 +1686,9 @@ phases:
         gates:
           - backup: { path: "{{ inputs.backup.path }}", sha256: "{{ inputs.backup.sha256 }}" }
             say: the file is complete and can be restored
+          - other_restore: { earlier: other, known: "{{ outputs.other.id }}", may_be_unknown: true }
+            say: no other restore has appeared
+            within: 10s
 
       - id: owners
         title: Find out what this backup kills
@@ -1813,6 +1889,7 @@ phases:
           - leader: { prepared: true, is: "{{ host.name }}" }
           - aurora: { ready: {} }
           - master: { registered: false }
+          - other_restore: { earlier: other, known: "{{ outputs.other.id }}" }
           - impact:
               backup: "{{ host.backup_dir }}/{{ inputs.backup.name }}"
               sha256: "{{ inputs.backup.sha256 }}"
@@ -1926,7 +2003,7 @@ phases:
         when: has_changed
         danger: changes
         confirm: key
-        with: [commit, set-lost-aside, decide-again, bring-back, abandon]
+        with: [commit, set-lost-aside, decide-again, bring-back, keep-other, abandon]
         idempotent: true
         holds_until: log-is-meant
         again_from: logs-at-rest
@@ -1957,7 +2034,7 @@ phases:
         when: has_changed
         danger: changes
         confirm: key
-        with: [commit, set-lost-aside, decide-again, bring-back, abandon]
+        with: [commit, set-lost-aside, decide-again, bring-back, keep-other, abandon]
         idempotent: true
         undo: { unneeded: "this step is the undo" }
         guard:
@@ -2033,7 +2110,7 @@ phases:
         when: { all: [has_changed, { text: "{{ outputs.meant.decision }}", is: [one_replica] }] }
         danger: changes
         confirm: key
-        with: [commit, set-lost-aside, decide-again, bring-back, abandon]
+        with: [commit, set-lost-aside, decide-again, bring-back, keep-other, abandon]
         undo: { unneeded: "a scheduler that starts with the old log would delete part of it" }
         guard:
           - process: { absent_everywhere: { service: scheduler, group: schedulers } }

@@ -211,6 +211,9 @@ pub struct Step {
     pub offer: Option<OfferedAction>,
     /// A check that goes on after this step, and stops a service if it fails.
     pub watch: Option<Watch>,
+    /// How the cluster is after an abort, once this step is done or has changed something. It replaces the text of the
+    /// runbook, and those of earlier steps.
+    pub abandon: Option<Text>,
     /// An earlier confirmation that includes this step: the id of an earlier step, `begin` for the beginning of the
     /// session, or `abandon` for an abort. The engineer is not asked again if everything goes as expected. With a
     /// list, any one of them is enough. Only for steps with `confirm: key`.

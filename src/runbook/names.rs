@@ -346,6 +346,7 @@ impl<'a> NameChecker<'a, '_> {
         self.check_texts([&step.why], &path.key("why"), &scope);
         self.check_texts([&step.expect], &path.key("expect"), &scope);
         self.check_texts(&step.outcome, &path.key("outcome"), &scope);
+        self.check_texts(&step.abandon, &path.key("abandon"), &scope);
         if let Some(ends) = &step.ends {
             self.check_condition([&ends.when], &path.key("ends").key("when"), &scope);
             self.check_texts([&ends.outcome], &path.key("ends").key("outcome"), &scope);

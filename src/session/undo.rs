@@ -140,6 +140,7 @@ fn undo_step(id: &str) -> Step {
         meanwhile: None,
         offer: None,
         watch: None,
+        abandon: None,
         on: Target::Local,
         order: RowOrder::Parallel,
         when: Some(Condition::Is {

@@ -26,6 +26,7 @@ mod log_source;
 mod login;
 mod master;
 mod newest_backup;
+mod other_restore;
 mod outcome;
 mod progress;
 mod quorum;
@@ -83,6 +84,7 @@ actions::kinds! {
     "log_begin" = LogBegin in log_begin: "Find the first position of a new log, so that no old replica can replace it.",
     "rebuilt_log" = RebuiltLog in rebuilt_log: "Build one log from everything that the stopped replicas still have.",
     "log_fits" = LogFits in log_fits: "Check whether a scheduler can be started with this replica.",
+    "other_restore" = OtherRestore in other_restore: "Find a restore that someone else has committed.",
     "initialize_log" = InitializeLog in initialize_log: "Create a new log for one replica.",
     "impact" = Impact in impact: "Predict what a restore does to the running tasks.",
     "outcome" = Outcome in outcome: "Compare the prediction with the tasks that run now.",

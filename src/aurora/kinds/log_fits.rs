@@ -219,7 +219,7 @@ fn refuse_start(why: &str) -> Report {
 }
 
 /// Returns a host and the directory of its replica.
-fn locate_replica(
+pub(super) fn locate_replica(
     context: &Context<'_>,
     name: &HostName,
     path_var: &str,

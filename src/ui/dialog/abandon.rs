@@ -217,8 +217,13 @@ fn permanent_changes(state: &State) -> Vec<String> {
 }
 
 fn describe_final_state(state: &State) -> String {
-    // The runbook's text describes the cluster as it was before the point of no return.
-    let description = state.runbook().abandon.as_ref().filter(|_| {
+    let passed = state.runbook().all_steps().filter(|model| {
+        let step = state.step(&model.id);
+        step.is_some_and(|step| step.is_done() || step.has_acted())
+    });
+    let of_step = passed.filter_map(|model| model.abandon.as_ref()).last();
+    // The texts describe the cluster as it was before the point of no return.
+    let description = of_step.or(state.runbook().abandon.as_ref()).filter(|_| {
         state.passed_point_of_no_return().is_none() && state.pending_point_of_no_return().is_none()
     });
     let description = description.and_then(|text| RenderContext::local(state).render(text).ok());

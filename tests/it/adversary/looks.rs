@@ -12,8 +12,8 @@ use super::{
 use crate::typed::{Typed, typed};
 use actions::kinds::{Files, Firewall, Port, Process, Service};
 use aurora_kinds::{
-    Aurora, Flags as FlagsKind, Isolation, Leader, LogFits, Master, Presence, RebuiltLog, Replica,
-    ReplicaStatus, Vars, Verdict,
+    Aurora, Flags as FlagsKind, Isolation, Leader, LogFits, Master, OtherRestore, Presence,
+    RebuiltLog, Replica, ReplicaStatus, Vars, Verdict,
 };
 use runbook::kind::Kind;
 use session::{Cause, EXCLUDED_HOSTS_REGISTER, EarlierOutputs, Finding, Report};
@@ -94,6 +94,7 @@ pub fn run_check(cluster: &mut Cluster, kind: &Kind, host: &str, known: &Earlier
             json!({ "usable": "yes", "host": "s1", "name": BACKUP, "age": "1h 5min", "stale": "no" }),
         ),
         Typed::Leader(leader) => who_leads(cluster, leader),
+        Typed::OtherRestore(check) => other_restore(cluster, check),
         Typed::LogGroup(group) => {
             let registered = cluster
                 .machines
@@ -352,6 +353,25 @@ fn committed(cluster: &Cluster, at: usize) -> Report {
         }
         _ => Report::unknown("too few logs tell"),
     }
+}
+
+fn other_restore(cluster: &Cluster, check: &OtherRestore) -> Report {
+    let machines = cluster.machines.iter();
+    let read: Vec<_> = machines.filter(|one| one.on && one.answers).collect();
+    let is_restored = |log: Log| {
+        log.holds == ModelContent::Backup || check.kept.as_str() == "no" && log.is_good()
+    };
+    let with = read.iter().filter(|one| one.log.is_some_and(is_restored));
+    let (with, yes_no) = (with.count(), actions::wording::yes_no);
+    if with == 0 && read.len() < QUORUM && !check.may_be_unknown {
+        return Report::unknown("too few logs can be read");
+    }
+    let id = if with > 0 { "1" } else { "none" };
+    let is_known = check.known.as_ref().is_none_or(|known| known.0 == id);
+    is(with == 0 || is_known, format!("{with} logs have a restore")).with_outputs(json!({
+        "found": yes_no(with > 0), "id": id, "name": BACKUP, "tasks": TASKS_IN_BACKUP, "hosts": "s1, s2, s3",
+        "has_quorum": yes_no(with >= QUORUM),
+    }))
 }
 
 fn replica(machine: &Machine, wanted: &Replica, had_snapshot: bool) -> Report {

@@ -358,6 +358,7 @@ pub fn report(kind: &Kind, host: &str) -> Report {
             "fit": "yes", "from": "s1", "loses": "nothing, as far as is known", "newer": "no", "begin": "none", "kills": 0,
             "kills_text": "No running task will be killed", "killed_jobs": [],
         }),
+        Typed::OtherRestore(_) => json!({ "found": "no", "id": "none" }),
         Typed::LogBegin(_) => json!({ "at": "none", "old": "nowhere", "sure": "yes" }),
         // The last verdict, before the schedulers are started normally.
         Typed::Verdict(verdict) if verdict.replicas == "last" => json!({
