@@ -985,6 +985,8 @@ phases:
         idempotent: true
         timeout: 30min
         undo: { unneeded: "restoring the old logs moves the new one away" }
+        guard:
+          - process: { absent_everywhere: { service: scheduler, group: schedulers } }
         do:
           - initialize_log: { with: none, log: rebuilt }
         gates:
@@ -2430,6 +2432,7 @@ phases:
         guard:
           - flags: { file: { where_given: { cluster_name: "{{ cluster.name }}" } } }
           - files: { exists: { path: "{{ host.log_dir }}" } }
+          - master: { registered: true }
         do:
           - files: { remove: { path: "{{ outputs.aside.to }}" } }
           - files: { remove: { path: "{{ outputs.aside.to }}.manifest" } }

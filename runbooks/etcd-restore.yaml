@@ -354,6 +354,7 @@ phases:
         with: choose
         idempotent: true
         timeout: 1h
+        holds_until: restore
         do:
           - files:
               copy:
@@ -467,6 +468,9 @@ phases:
         confirm: { type: "start {{ cluster.name }}" }
         idempotent: true
         timeout: 10min
+        guard:
+          # Without data, a member would begin an empty cluster.
+          - files: { exists: { path: "{{ host.data_dir }}/member/snap/db" } }
         do:
           - service: { start: etcd }
         gates:
