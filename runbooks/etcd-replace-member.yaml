@@ -167,8 +167,8 @@ phases:
       - id: aside
         title: Rename its data
         why: With its old data, the member cannot join the cluster again. Firstlight deletes none of it.
-        expect: The old directory has a new name, and an empty directory is in its place.
-        by_hand: mv {{ host.data_dir }} {{ host.data_dir }}.old; mkdir -m 700 {{ host.data_dir }}
+        expect: The old directory has a new name, and an empty one is in its place. Snapshots next to `member` stay where they are.
+        by_hand: mv {{ host.data_dir }}/member {{ host.data_dir }}/member.old; also the directory of --wal-dir, if there is one
         on: { host: "{{ inputs.lost }}" }
         danger: changes
         confirm: key
@@ -176,14 +176,14 @@ phases:
         guard:
           - process: { absent: etcd }
         do:
-          - files: { move_aside: { path: "{{ host.data_dir }}" } }
+          - files: { move_aside: { path: "{{ outputs.lost.old }}" } }
             when: { text: "{{ outputs.lost.there }}", is: "yes" }
             register: aside
           - files: { move_aside: { path: "{{ host.wal_dir }}" } }
-            when: { text: "{{ outputs.lost.apart }}", is: "yes" }
+            when: { text: "{{ outputs.lost.old_log }}", is: "yes" }
             register: log_aside
         gates:
-          - files: { absent: { path: "{{ host.data_dir }}/member" } }
+          - files: { absent: { path: "{{ host.data_dir }}/member/snap" } }
             say: the old data is no longer in place
 
       - id: file

@@ -371,10 +371,8 @@ phases:
       - id: aside
         title: Rename the old data
         why: You may still need it, for example to look up a lost key. Firstlight deletes none of it.
-        expect: The old directory has a new name, and an empty directory is in its place.
-        by_hand: >-
-          mv {{ host.data_dir }} {{ host.data_dir }}.old; mkdir -m 700 {{ host.data_dir }}; the same with the directory of --wal-dir,
-          if there is one
+        expect: The old directory has a new name, and an empty one is in its place. Snapshots next to `member` stay where they are.
+        by_hand: mv {{ host.data_dir }}/member {{ host.data_dir }}/member.old; also the directory of --wal-dir, if there is one
         on: members
         danger: changes
         confirm: key
@@ -382,10 +380,10 @@ phases:
         guard:
           - process: { absent_everywhere: { service: etcd, group: members } }
         do:
-          - files: { move_aside: { path: "{{ host.data_dir }}" } }
+          - files: { move_aside: { path: "{{ outputs.survivor.old }}" } }
             register: aside
           - files: { move_aside: { path: "{{ host.wal_dir }}" } }
-            when: { text: "{{ outputs.survivor.apart }}", is: "yes" }
+            when: { text: "{{ outputs.survivor.old_log }}", is: "yes" }
             register: log_aside
         gates:
           - files: { exists: { path: "{{ outputs.aside.to }}" } }

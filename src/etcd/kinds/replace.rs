@@ -23,7 +23,7 @@ fields! {
     /// has them in order.
     pub enum EtcdReplace {
         /// Find the settings of the row's member. Outputs: `member`, `client`, `file`, `there` (it has a data directory),
-        /// `apart` (its log is elsewhere), and `list`, the place of its list of members: `file` (of variables), `manifest`,
+        /// `apart` (its log is elsewhere), `old` and `old_log` as for `etcd_restore: save_data`, and `list`, the place of its list of members: `file` (of variables), `manifest`,
         /// `configuration`, `elsewhere`, or `none` if the inventory names no file.
         Settings {},
         /// Check that the cluster keeps its quorum, and that the member can join. Outputs: `helper` (a host that is up),
@@ -57,7 +57,9 @@ impl Spec for EtcdReplace {
 
     fn outputs(&self) -> Option<Vec<String>> {
         let names: &[&str] = match self {
-            Self::Settings {} => &["member", "client", "file", "there", "apart", "list"],
+            Self::Settings {} => &[
+                "member", "client", "file", "there", "apart", "old", "old_log", "list",
+            ],
             Self::Possible { .. } => &["helper", "cluster", "learner", "promote"],
             _ => &[],
         };
@@ -106,6 +108,8 @@ impl ActionImpl for EtcdReplace {
                     "file": printed.get("path").unwrap_or_default(),
                     "there": yes_no(printed.has("there")),
                     "apart": yes_no(printed.has("apart")),
+                    "old": printed.get("old"),
+                    "old_log": yes_no(printed.has("old-log")),
                     "list": printed.get("list").unwrap_or(if named.is_empty() { "none" } else { "elsewhere" }),
                 })))
             }

@@ -30,7 +30,8 @@ fields! {
             beside: Text,
         },
         /// Write the data of the stopped member to `DATA_DIR.survived.db`, with the last writes from its log. Outputs:
-        /// `revision` (or `none`), `replayed`, and `apart`, which is `yes` if the log is outside the data directory.
+        /// `revision` (or `none`), `replayed`, and `apart`, which is `yes` if the log is outside the data directory. `old` is
+        /// the directory to rename: only `member`, if other files are next to it. `old_log` is `yes` if the log is outside that.
         SaveData {
             /// The output `data` of `etcd_member`. If it is `yes`, it is an error to find no data.
             had: Text,
@@ -93,7 +94,7 @@ impl Spec for EtcdRestore {
 
     fn outputs(&self) -> Option<Vec<String>> {
         let names: &[&str] = match self {
-            Self::SaveData { .. } => &["revision", "replayed", "apart"],
+            Self::SaveData { .. } => &["revision", "replayed", "apart", "old", "old_log"],
             Self::Members { .. } => &["cluster", "shrinks"],
             Self::Load { .. } => &["marked"],
             Self::Lost { .. } => &["lost"],
@@ -284,6 +285,8 @@ async fn save_data(context: &Context<'_>, host: &MemberHost<'_>, had_data: bool)
         "revision": revision.iter().joined_or("", "none"),
         "replayed": yes_no(revision.is_some() && !printed.has("without-log")),
         "apart": yes_no(printed.has("apart")),
+        "old": printed.get("old"),
+        "old_log": yes_no(printed.has("old-log")),
     })))
 }
 

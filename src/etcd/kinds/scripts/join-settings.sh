@@ -1,6 +1,7 @@
 #!/bin/sh
 # Prints where the member gets its list of members from, and which of its directories exist.
 . ./settings.sh
+. ./old-data.sh
 
 [ ! -d "$DATA_DIR" ] || echo "there yes"
 case $WAL_DIR in '' | "$DATA_DIR"/*) ;; *) [ ! -d "$WAL_DIR" ] || echo "apart yes" ;; esac

@@ -4,7 +4,8 @@
 . ./programs.sh
 
 file=$1 cluster=$2 token=$3 bump=$4 new=$DATA_DIR.new
-rm -rf "$new" "${DATA_DIR:?}/member"
+# If only `member` was renamed, the undo recognises the empty directory that was left.
+rm -rf "$new" "${DATA_DIR:?}/member"/*
 if [ ! -d "$DATA_DIR" ]; then
   # It belongs to the user of the service, or else to the owner of the directory above.
   mkdir -m 700 "$DATA_DIR" && chown --reference="$(dirname "$DATA_DIR")" "$DATA_DIR" || exit 1
@@ -26,5 +27,8 @@ if [ -n "$WAL_DIR" ]; then
   mkdir -p "$WAL_DIR" && rm -f "$WAL_DIR"/*.wal "$WAL_DIR"/*.tmp && cp -a "$new/member/wal/." "$WAL_DIR/" || exit 1
   rm -rf "$new/member/wal" && chown --reference="$DATA_DIR" "$WAL_DIR" || exit 1
 fi
-mv "$new/member" "$DATA_DIR/member" && rmdir "$new" || exit 1
+mkdir -p "$DATA_DIR/member" && chown --reference="$DATA_DIR" "$DATA_DIR/member" && chmod 700 "$DATA_DIR/member" || exit 1
+# The database comes last, because it shows that the data is complete.
+[ ! -d "$new/member/wal" ] || mv "$new/member/wal" "$DATA_DIR/member/" || exit 1
+mv "$new/member"/* "$DATA_DIR/member/" && rmdir "$new/member" "$new" || exit 1
 echo "tool $tool"

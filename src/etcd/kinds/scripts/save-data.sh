@@ -3,6 +3,7 @@
 # copy, isolated from the other members, and replays that log. If it cannot, the database is used alone.
 . ./settings.sh
 . ./programs.sh
+. ./old-data.sh
 
 logs=${WAL_DIR:-$DATA_DIR/member/wal} copy=$DATA_DIR.replay pid=''
 case $logs in "$DATA_DIR"/*) ;; *) [ ! -d "$logs" ] || echo "apart yes" ;; esac
