@@ -208,8 +208,10 @@ phases:
 
       - id: can-start
         title: Check that the members can start again
-        why: An expired certificate, or a leftover --force-new-cluster, also breaks the restored cluster.
-        expect: Neither of them, on any host.
+        why: >-
+          An expired certificate, a leftover --force-new-cluster, or a manifest that someone has moved away also breaks the restored
+          cluster.
+        expect: None of them, on any host.
         by_hand: openssl x509 -noout -enddate -in FILE, for each certificate; search the settings for force-new-cluster
         on: members
         danger: reads
@@ -219,11 +221,23 @@ phases:
             say: its settings let it start
             within: 10s
 
+      - id: trust
+        title: Check that the members trust each other
+        why: A host that was set up again may have a new certificate authority. The others then reject it.
+        expect: One authority that all hosts trust.
+        by_hand: compare the files of --peer-trusted-ca-file on all hosts
+        danger: reads
+        may_skip: true
+        gates:
+          - etcd_restore: { common_ca: { among: members, members: seen } }
+            say: no member has another CA
+            within: 10s
+
       - id: room
         title: Check the free disk space
         why: If a disk fills up during the restore, the members stay stopped until you have freed some space.
-        expect: Free space for three copies of the data, next to the data directory of every member.
-        by_hand: df -h {{ host.data_dir }}/..
+        expect: Free space for three copies of the data, next to the data directory of every member, and for one inside it.
+        by_hand: df -h {{ host.data_dir }}/.. {{ host.data_dir }}
         on: members
         danger: reads
         may_skip: true
@@ -244,7 +258,7 @@ phases:
         decision:
           headline: Stop every member of {{ cluster.name }}
           means: Until the restore is finished, nobody can read or write. After the stop, you choose one of these.
-          costs: "{{ outputs.diagnosis.shrinks }}"
+          costs: "{{ outputs.diagnosis.warning }}"
           table: { from: early, list: files, show: [file, age, brings_back, removes, sets_back] }
         danger: changes
         confirm: { type: "stop {{ cluster.name }}" }
@@ -342,6 +356,17 @@ phases:
             value: id
             show: [file, age, brings_back, removes, sets_back]
             default: first
+        gates:
+          - etcd_restore:
+              fits:
+                among: members
+                members: seen
+                bytes: "{{ inputs.source.bytes }}"
+                version: "{{ inputs.source.version }}"
+                encryption_keys: "{{ inputs.source.encryption_keys }}"
+            say: nothing on the hosts rules this snapshot out
+            when: { not: { text: "{{ inputs.source.what }}", is: surviving data } }
+            within: 5s
 
       - id: copy
         title: Copy the file to every member

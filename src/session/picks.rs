@@ -13,6 +13,8 @@ const FIRST: &str = "first";
 const RECOMMENDED: &str = "recommended";
 /// The output of a preview with the entries that are still to come.
 const LATER_OUTPUT: &str = "later";
+/// The member in which an entry of a preview says why a gate of the step that picks it will fail.
+const FAILS_GATE: &str = "fails_gate";
 /// A refusal names this many entries.
 const NAMES_SHOWN: usize = 5;
 
@@ -113,6 +115,18 @@ pub fn last_resort_warning(answer: &RecordedAnswer) -> Option<String> {
 impl State {
     /// Returns why the answer to a pick will be refused, if the preview of its list already shows that.
     pub fn foreseen_refusal(&self, input: &Input, text: &str) -> Option<String> {
+        self.foreseen_answer(input, text)?.err()
+    }
+
+    /// Returns why a gate will fail after this answer to a pick, if the preview of its list already shows that.
+    pub fn foreseen_failure(&self, input: &Input, text: &str) -> Option<String> {
+        match self.foreseen_answer(input, text)?.ok()? {
+            RecordedAnswer::Picked { entry, .. } => member_text(&entry, FAILS_GATE),
+            RecordedAnswer::Text(_) | RecordedAnswer::Secret => None,
+        }
+    }
+
+    fn foreseen_answer(&self, input: &Input, text: &str) -> Option<Result<RecordedAnswer, String>> {
         let InputKind::Pick {
             preview_from: Some(preview),
             ..
@@ -126,6 +140,6 @@ impl State {
         entries.first()?;
         let later = context.list_entries(preview, LATER_OUTPUT).into_iter();
         entries.extend(later);
-        choose(input, &entries, text).err()
+        Some(choose(input, &entries, text))
     }
 }

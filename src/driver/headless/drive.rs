@@ -303,16 +303,20 @@ fn refuse_later_pick(state: &State, answers: &AnswersFile) -> Option<DriverMove>
             && !answers.skip.contains_key(&model.id)
             && RenderContext::local(state).applies_if_known(model.when.as_ref()) == Some(true)
     });
-    let mut inputs = ahead.flat_map(|model| &model.inputs);
-    inputs.find_map(|input| {
+    let mut inputs =
+        ahead.flat_map(|model| model.inputs.iter().map(move |input| (&model.id, input)));
+    inputs.find_map(|(step, input)| {
         let given = answers.inputs.get(&input.id).cloned();
-        let text = given.or_else(|| default_of_pick(state, input))?;
-        let why = state
-            .foreseen_refusal(input, text.trim())
-            .filter(|_| state.is_asked(input))?;
-        let id = &input.id;
+        let text = given.or_else(|| default_of_pick(state, input)).filter(|_| state.is_asked(input))?;
+        let (id, text) = (&input.id, text.trim());
+        if let Some(why) = state.foreseen_refusal(input, text) {
+            return Some(missing_answer(format!(
+                "input `{id}`: {why}. Write one of them as `{id}` under `inputs:`"
+            )));
+        }
+        let why = state.foreseen_failure(input, text).filter(|_| !answers.overrides.contains_key(step))?;
         Some(missing_answer(format!(
-            "input `{id}`: {why}. Write one of them as `{id}` under `inputs:`"
+            "input `{id}`: {why}. Correct that or choose another one, or accept it with `override: {{ {step}: WHY }}`"
         )))
     })
 }
@@ -697,10 +701,12 @@ fn describe_block(state: &State, model: &Step, now: Stamp) -> String {
             None => why,
         });
     let lines = lines.collect::<Vec<_>>().join("; ");
-    format!(
-        "step `{}`: {lines} (`override:` in the answers file accepts it without this check)",
-        model.id
-    )
+    let hint = if model.gates.iter().any(Gate::allows_override) {
+        " (`override:` in the answers file accepts it without this check)"
+    } else {
+        ""
+    };
+    format!("step `{}`: {lines}{hint}", model.id)
 }
 
 #[cfg(test)]

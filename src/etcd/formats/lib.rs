@@ -5,6 +5,7 @@ pub mod database;
 pub mod diagnosis;
 pub mod diff;
 pub mod kubernetes;
+pub mod limits;
 pub mod member;
 pub mod origin;
 mod protobuf;

@@ -3,6 +3,8 @@
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
+use crate::limits::HostLimits;
+
 /// An entry of etcd's own list of members, from `etcdctl member list` or from a database.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ListedMember {
@@ -151,6 +153,7 @@ pub struct EtcdMemberFacts {
     pub has_api_server: bool,
     pub megabytes: u64,
     pub notes: Vec<String>,
+    pub limits: HostLimits,
 }
 
 impl EtcdMemberFacts {

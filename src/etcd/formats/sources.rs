@@ -8,6 +8,7 @@ use crate::{
     database::Database,
     diagnosis::ComparedMembers,
     diff::{KeyChange, KeyDifferences},
+    limits,
     member::{EtcdMemberFacts, ListedMember, MemberData, hosts_of},
     origin::Origin,
 };
@@ -47,6 +48,8 @@ pub struct JudgedSource<'a> {
     pub source: &'a RestoreSource,
     pub origin: Origin,
     pub warnings: Vec<String>,
+    /// Why the cluster would not work with it on these hosts.
+    pub obstacles: Vec<String>,
     /// From this source to the newest data, if both were read.
     pub differences: Option<KeyDifferences>,
     /// The number of revisions that it lacks, if that is known.
@@ -152,6 +155,11 @@ pub fn rank<'a>(
         .is_some_and(|found| found.odd.is_empty());
     let judge = |(source, origin): &(&'a RestoreSource, Origin)| {
         let mut judged = baseline.judge(source, *origin, highest);
+        // The data of a member has already run on these hosts.
+        if source.is_snapshot() {
+            judged.obstacles = limits::obstacles(members, &source.database.as_ref().into());
+            judged.may_be_default &= judged.obstacles.is_empty();
+        }
         if !source.is_snapshot()
             && cluster.has_quorum()
             && cluster.disagreement.is_none()
@@ -289,6 +297,7 @@ impl Baseline<'_> {
             source,
             origin,
             warnings,
+            obstacles: Vec::new(),
             differences,
             lacks: self
                 .had

@@ -21,7 +21,7 @@ fields! {
     /// - `hosts`, `majority`, `with_a_leader`, `with_their_data`, `perhaps_with_data`, `api_servers`: numbers of hosts
     /// - `without`, `without_on`, `suspect`: the number of members that are not well, their names, and the name if it is one
     /// - `most`, `size`: the highest revision, and the largest data in MB
-    /// - `shrinks`: a warning, only if hosts are excluded
+    /// - `shrinks`: a warning, only if hosts are excluded. `warning` adds the snapshots that the hosts do not allow
     /// - `rows`: an entry for each host, with `host`, `state`, `data`, `revision` and `keys`
     /// - `facts`: for `etcd_sources`
     pub struct EtcdDiagnosis {
@@ -55,6 +55,7 @@ outputs! {
         most: String,
         size: u64,
         shrinks: Option<String>,
+        warning: Option<String>,
         rows: Vec<Value>,
         facts: Value,
     }
@@ -112,6 +113,9 @@ impl Probe for EtcdDiagnosis {
             clean::line(diagnosis.advice),
         );
         let report = Report::passes(&headline).with_details(vec![advice.clone()]);
+        let shrinks = shrink_warning(context, &self.among);
+        let unfit = sources.and_then(|outputs| outputs.get("unfit")?.as_str());
+        let warning = shrinks.as_deref().into_iter().chain(unfit).joined(" ");
         let outputs = Outputs {
             course: diagnosis.course.as_str(),
             instead: match diagnosis.course {
@@ -162,7 +166,8 @@ impl Probe for EtcdDiagnosis {
                 .map(|member| member.megabytes)
                 .max()
                 .unwrap_or(0),
-            shrinks: shrink_warning(context, &self.among),
+            shrinks,
+            warning: (!warning.is_empty()).then_some(warning),
             rows: members.iter().map(|member| row(&cluster, member)).collect(),
             facts: observe::facts_output(&members),
         };

@@ -6,6 +6,7 @@ mod disk;
 mod etcdctl;
 mod files;
 mod kubernetes_ready;
+mod limits;
 mod member;
 mod member_host;
 mod observe;

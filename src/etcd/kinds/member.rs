@@ -1,6 +1,7 @@
 //! `etcd_member`: checks one member.
 
 use crate::{
+    limits,
     member_host::{MemberHost, VARS, visit_vars},
     observe::{self, Depth},
 };
@@ -33,7 +34,8 @@ fields! {
             /// A group. Its members that answer must be in the same cluster, and have the same hash.
             among: Option<String> = default,
         },
-        /// Check that no certificate has expired, and that `--force-new-cluster` is not set.
+        /// Check that no certificate has expired, that `--force-new-cluster` is not set, and that the start command finds
+        /// the manifest of a static pod.
         CanStart {},
     }
 }
@@ -110,6 +112,8 @@ impl Probe for EtcdMember {
         let facts = observe::host_facts(&host, depth).await?;
         if matches!(self, Self::CanStart {}) {
             let found = observe::obstacles(&host, &facts);
+            let found = found.iter().map(ToString::to_string);
+            let found: Vec<_> = found.chain(limits::moved_manifest(&host, &facts)).collect();
             return Ok(passes_if(
                 found.is_empty(),
                 found.iter().joined_or(

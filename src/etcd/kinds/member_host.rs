@@ -26,7 +26,8 @@ const REQUIRED_VARS: [&str; 3] = ["member", "client", "data_dir"];
 const OUTPUT_BYTES_MAX: usize = 64 << 20;
 
 /// The hosts have no files of ours, so the text of each replaces the line that includes it.
-const INCLUDED: [(&str, &str); 4] = [
+const INCLUDED: [(&str, &str); 5] = [
+    (". ./limits.sh\n", include_str!("scripts/limits.sh")),
     (". ./old-data.sh\n", include_str!("scripts/old-data.sh")),
     (". ./settings.sh\n", include_str!("scripts/settings.sh")),
     (". ./programs.sh\n", include_str!("scripts/programs.sh")),

@@ -8,6 +8,7 @@ use tokio::time::{sleep, timeout};
 use crate::{
     disk,
     etcdctl::{CallError, Refusal, Reply},
+    limits,
     member_host::{MemberHost, Printed},
 };
 use actions::prelude::*;
@@ -69,6 +70,7 @@ pub async fn observe(
     }
     let mut member = EtcdMemberFacts {
         obstacles: obstacles(host, facts),
+        limits: limits::from_facts(facts),
         has_api_server: facts.has("api-server"),
         megabytes: facts
             .get("megabytes")

@@ -5,13 +5,17 @@ use std::time::Duration;
 use crate::{
     diagnosis::shrink_warning,
     etcdctl::Refusal,
+    limits,
     member_host::{MemberHost, VARS, visit_vars},
+    observe,
 };
 use actions::{kinds::Files, prelude::*};
-use etcd_formats::database::ReadError;
+use etcd_formats::{
+    database::ReadError,
+    limits::{COPIES, FileNeeds, common_authority, obstacles, unknowns},
+    member::EtcdMemberFacts,
+};
 
-/// A copy to read, the file to restore, and the new data.
-const COPIES: u64 = 3;
 const WRITE_TRIES: usize = 6;
 
 fields! {
@@ -19,10 +23,32 @@ fields! {
     pub enum EtcdRestore {
         /// Check that a program on the host can restore a snapshot.
         Possible {},
-        /// Check that three copies of the data fit next to the data directory.
+        /// Check that three copies of the data fit next to the data directory. If the data or its log has a file
+        /// system of its own, the new one must fit there, too.
         Room {
             /// The size of the data in MB.
             size: Text,
+        },
+        /// Check that the members trust a common authority for their peers.
+        CommonCa {
+            /// The group of the members.
+            among: String,
+            /// The register of `etcd_diagnosis`.
+            members: String,
+        },
+        /// Check a snapshot against all hosts: their free space, quota and release, and the encryption keys of their API
+        /// servers. It says what it could not compare.
+        Fits {
+            /// The group of the members.
+            among: String,
+            /// The register of `etcd_diagnosis`.
+            members: String,
+            /// The size of the snapshot.
+            bytes: Text,
+            /// The release that wrote it; empty if that is unknown.
+            version: Text,
+            /// The keys that it needs.
+            encryption_keys: Text,
         },
         /// Copy etcd's programs out of its container.
         KeepPrograms {
@@ -71,9 +97,12 @@ impl Spec for EtcdRestore {
             ..ChangeSpec::new(effect)
         };
         match self {
-            Self::Possible {} | Self::Room { .. } | Self::Members { .. } | Self::Lost { .. } => {
-                None
-            }
+            Self::Possible {}
+            | Self::Room { .. }
+            | Self::CommonCa { .. }
+            | Self::Fits { .. }
+            | Self::Members { .. }
+            | Self::Lost { .. } => None,
             Self::KeepPrograms { beside } => Some(ChangeSpec {
                 inverse: Some(
                     Files::Remove {
@@ -109,6 +138,12 @@ impl Spec for EtcdRestore {
             Self::Room { size } => {
                 format!("check that {COPIES} times {size} MB are free next to the data")
             }
+            Self::CommonCa { among, .. } => {
+                format!("compare --peer-trusted-ca-file of all {among}")
+            }
+            Self::Fits { among, .. } => format!(
+                "compare the snapshot with the free space, quota, release and encryption keys of all {among}"
+            ),
             Self::KeepPrograms { beside } => format!("copy etcd's programs to {beside}.tools"),
             Self::SaveData { .. } => {
                 "replay the write-ahead log on a copy of the data, with etcd --force-new-cluster"
@@ -135,8 +170,17 @@ impl Spec for EtcdRestore {
     }
 
     fn visit_references<'a>(&'a self, visit: &mut dyn FnMut(&[&str], Reference<'a>)) {
-        if let Self::Members { among } = self {
+        if let Self::Members { among } | Self::CommonCa { among, .. } | Self::Fits { among, .. } =
+            self
+        {
             visit_vars(among, visit);
+        }
+    }
+
+    fn needed_registers(&self) -> Vec<&str> {
+        match self {
+            Self::CommonCa { members, .. } | Self::Fits { members, .. } => vec![members],
+            _ => Vec::new(),
         }
     }
 }
@@ -156,20 +200,33 @@ impl ActionImpl for EtcdRestore {
                     ),
                 })
             }
-            Self::Room { size } => {
-                let data_dir = MemberHost::own(context)?.var("data_dir");
-                let (above, needed) = (
-                    hosts::parent_dir(&data_dir),
-                    parse_number::<u64>(size.as_str(), "size")?.saturating_mul(COPIES),
-                );
-                let free = context.host.free_bytes(above).await? >> 20;
-                let seen =
-                    format!("{above} has {free} MB free, and a restore needs up to {needed} MB");
-                Ok(if free < needed {
-                    Report::fails(seen).with_cause(Cause::DiskFull)
-                } else {
-                    Report::passes(seen)
-                })
+            Self::Room { size } => room(context, parse_number(size.as_str(), "size")?).await,
+            Self::CommonCa { among, members } => Ok(
+                match common_authority(&with_limits(context, among, members).await) {
+                    Ok(hosts) if hosts.is_empty() => {
+                        Report::passes("found no --peer-trusted-ca-file to compare")
+                    }
+                    Ok(hosts) => Report::passes(format!("a common CA on {hosts}")),
+                    Err(why) => Report::fails(why),
+                },
+            ),
+            Self::Fits {
+                among,
+                members,
+                bytes,
+                version,
+                encryption_keys,
+            } => {
+                let keys = encryption_keys
+                    .as_str()
+                    .split(", ")
+                    .filter(|key| !key.is_empty());
+                let file = FileNeeds {
+                    bytes: parse_number(bytes.as_str(), "size")?,
+                    version: Some(version.0.clone()).filter(|version| !version.is_empty()),
+                    encryption_keys: keys.map(str::to_owned).collect(),
+                };
+                Ok(fits(&with_limits(context, among, members).await, &file))
             }
             Self::Members { among } => {
                 let hosts = context.hosts_of(among);
@@ -235,6 +292,47 @@ impl ActionImpl for EtcdRestore {
         Ok(self
             .change()
             .map(|_| feasible(format!("would do this: {}", self.describe()))))
+    }
+}
+
+async fn room(context: &Context<'_>, size: u64) -> CheckResult {
+    let limits = limits::read(&MemberHost::own(context)?).await?;
+    let mut rooms: Vec<_> = limits.room_for_data(size).collect();
+    rooms.sort_by_key(|(free, needed)| free.megabytes >= *needed);
+    let seen = rooms.iter().map(|(free, needed)| {
+        format!(
+            "{} has {} MB free, and a restore needs up to {needed} MB",
+            free.path, free.megabytes
+        )
+    });
+    let seen = seen.joined("; ");
+    match rooms.first() {
+        None => Err("the free space next to the data cannot be read".to_owned()),
+        Some((free, needed)) if free.megabytes < *needed => {
+            Ok(Report::fails(seen).with_cause(Cause::DiskFull))
+        }
+        Some(_) => Ok(Report::passes(seen)),
+    }
+}
+
+/// The members that take part, with their limits as they are now.
+async fn with_limits(context: &Context<'_>, group: &str, register: &str) -> Vec<EtcdMemberFacts> {
+    let mut members = observe::recorded(context, register, group);
+    members.retain(|member| !context.is_excluded(&member.host.as_str().into()));
+    limits::refresh(context, &mut members).await;
+    members
+}
+
+fn fits(members: &[EtcdMemberFacts], file: &FileNeeds) -> Report {
+    let found = obstacles(members, file);
+    if found.is_empty() {
+        let unknown = [unknowns(members, file).join(", ")];
+        Report::passes(format!(
+            "found no obstacle{}",
+            phrase("; not compared: ", unknown, "")
+        ))
+    } else {
+        Report::fails(found.join(". ")).with_cause(Cause::UnusableFile)
     }
 }
 

@@ -1,7 +1,7 @@
 //! `etcd_sources`: lists what can be restored, and what each restore loses.
 
 use crate::{
-    SourceSurvey,
+    SourceSurvey, limits,
     member_host::{MemberHost, VARS, visit_vars},
     observe,
     survey::data_name,
@@ -23,7 +23,9 @@ fields! {
     /// Outputs:
     /// - `files`: the list for a `pick`, the best first. An entry has `id`, `file`, `what`, `host`, `path`, `sha256`,
     ///   `revision`, `keys`, `written`, `age`, `origin`, `lacks` (revisions), the numbers `brings_back`, `removes` and
-    ///   `sets_back`, the texts `loss` and `you_get_back`, and `restore.bump`, `restore.title` and `restore.note`
+    ///   `sets_back`, the texts `loss` and `you_get_back`, and `restore.bump`, `restore.title` and `restore.note`. For
+    ///   `etcd_restore: fits` it has `bytes`, `version` and `encryption_keys`, and `fails_gate` if that check would fail
+    /// - `unfit`: a warning, only if the hosts do not allow a snapshot
     /// - `later`: without `saved`, the `id` and `name` that the data of each member has after the stop
     /// - `some`: `yes` if there is a snapshot
     /// - `highest`: the highest revision that was seen
@@ -42,6 +44,7 @@ outputs! {
     struct Outputs {
         files: Vec<Value>,
         later: Vec<Value>,
+        unfit: Option<String>,
         some: bool,
         highest: u64,
         ahead: Option<String>,
@@ -91,7 +94,10 @@ impl Spec for EtcdSources {
 #[async_trait]
 impl Probe for EtcdSources {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
-        let members = observe::recorded(context, &self.members, &self.among);
+        let mut members = observe::recorded(context, &self.members, &self.among);
+        if self.saved.is_some() {
+            limits::refresh(context, &mut members).await;
+        }
         let mut survey = SourceSurvey::of_snapshots(context, &self.among, members).await;
         // It may have the best file.
         for host in context.hosts_of(&self.among) {
@@ -163,7 +169,24 @@ fn report(survey: &SourceSurvey, later: Vec<Value>) -> Report {
             }),
     );
     parts.extend(survey.problems.iter().take(PROBLEMS_SHOWN).cloned());
+    let mut unfit = snapshots().filter_map(|judged| {
+        let why = judged.obstacles.first()?;
+        Some(format!("{} is UNFIT. {why}.", judged.source.name))
+    });
+    let unfit = unfit.next().map(|first| match unfit.count() as u64 {
+        0 => first,
+        more => format!(
+            "{first} UNFIT too: {}.",
+            words::count(more, "other snapshot")
+        ),
+    });
+    parts.extend(
+        unfit
+            .iter()
+            .map(|text| text.trim_end_matches('.').to_owned()),
+    );
     let outputs = Outputs {
+        unfit,
         files: ranking
             .sources
             .iter()
@@ -228,12 +251,16 @@ fn entry(rank: usize, judged: &JudgedSource<'_>, is_last_resort: bool) -> Value 
             .map(|warning| format!("{warning}. "))
             .collect(),
     ];
+    let is_fit = judged.obstacles.is_empty();
     let now_ms = std::time::UNIX_EPOCH
         .elapsed()
         .map_or(0, |time| time.as_millis() as i64);
     json!({
-        "file": text_if(judged.origin == Origin::Foreign, "FOREIGN ") + &source.name,
-        "problems": judged.warnings,
+        "file": text_if(judged.origin == Origin::Foreign, "FOREIGN ") + &text_if(!is_fit, "UNFIT ") + &source.name,
+        "problems": ([&judged.obstacles[..], &judged.warnings].concat()),
+        "fails_gate": (!is_fit).then(|| judged.obstacles.join(". ")),
+        "bytes": database.bytes,
+        "version": database.version.as_deref().unwrap_or_default(),
         "loss": judged.loss,
         "you_get_back": back.unwrap_or_default(),
         "brings_back": brief(KeyChange::Deleted),

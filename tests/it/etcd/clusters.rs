@@ -56,9 +56,13 @@ impl Drill {
 
     /// Runs a runbook to its end, and returns the exit code and the output.
     pub(super) fn run_runbook(&self, runbook: &str, answers: &str) -> (Option<i32>, String) {
+        let wait = if answers.contains("wait:") {
+            ""
+        } else {
+            "wait: 1min\n"
+        };
         let text = format!(
-            "format: 1\nrunbook: {runbook}\nmode: recovery\nplan: practice\nacknowledge: {{ all: true }}\nrun: {{ all: true }}\nwait: \
-             1min\n{answers}"
+            "format: 1\nrunbook: {runbook}\nmode: recovery\nplan: practice\nacknowledge: {{ all: true }}\nrun: {{ all: true }}\n{wait}{answers}"
         );
         let file = self.cluster().join("answers.yaml");
         fs::write(&file, text).unwrap();

@@ -1,5 +1,5 @@
 #!/bin/sh
-# facts.sh [search]: prints what the host knows about the member, as lines of NAME VALUE. It judges nothing.
+# facts.sh [search|limits]: prints what the host knows about the member, as lines of NAME VALUE. It judges nothing.
 # shellcheck disable=SC3013 # Every shell on Linux has -ef.
 . ./settings.sh
 . ./programs.sh
@@ -56,6 +56,11 @@ if [ "${1:-}" = search ]; then
     { logs_below "$(dirname "$(dirname "$DATA_DIR")")" 5; logs_below / 6; } | while IFS= read -r log; do
       grep -qaF -e "$CLIENT" -e "${MEMBER#*=}" "$log" && flock -n "$log" true && echo "stray-wal ${log%/*}" && break
     done
+fi
+
+echo "manifest $(find_settings "${SETTINGS_FILE:-/etc/kubernetes/manifests/etcd.yaml}")"
+if [ -n "${1:-}" ]; then
+  . ./limits.sh
 fi
 
 # A member that keeps crashing can end during these checks.

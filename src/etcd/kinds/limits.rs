@@ -1,0 +1,88 @@
+//! Reads what the hosts allow a restored member. `etcd_formats::limits` judges it.
+
+use futures_util::future::join_all;
+
+use crate::member_host::{MemberHost, Printed};
+use actions::prelude::*;
+use etcd_formats::{
+    limits::{DEFAULT_QUOTA, FreeSpace, HostLimits, Place},
+    member::EtcdMemberFacts,
+};
+use runbook::kind::file_name;
+
+const PLACES: [(&str, Place); 3] = [
+    ("free-above", Place::Above),
+    ("free-data", Place::Data),
+    ("free-log", Place::Log),
+];
+
+pub fn from_facts(facts: &Printed) -> HostLimits {
+    let free = PLACES.into_iter().filter_map(|(name, place)| {
+        let (megabytes, path) = facts.get(name)?.split_once(' ')?;
+        Some(FreeSpace {
+            place,
+            path: clean::line(path),
+            megabytes: megabytes.parse().ok()?,
+        })
+    });
+    let quota = match facts.get("quota").map(str::parse::<i64>) {
+        Some(Ok(0)) => Some(DEFAULT_QUOTA),
+        // A negative value turns it off.
+        Some(Ok(bytes)) => Some(bytes.try_into().unwrap_or(u64::MAX)),
+        Some(Err(_)) => None,
+        None => facts.has("flags-known").then_some(DEFAULT_QUOTA),
+    };
+    let all = |name| facts.all(name).map(clean::line).collect();
+    HostLimits {
+        free: free.collect(),
+        uncopied: facts
+            .get("uncopied")
+            .and_then(|size| size.parse().ok())
+            .unwrap_or(0),
+        quota,
+        release: facts.get("release").map(clean::line),
+        encryption_keys: facts.has("keys-known").then(|| all("encryption-key")),
+        authorities: all("authority"),
+    }
+}
+
+pub async fn read(host: &MemberHost<'_>) -> Result<HostLimits, String> {
+    let facts = host
+        .ask(include_str!("scripts/facts.sh"), &["limits"])
+        .await?;
+    Ok(from_facts(&facts))
+}
+
+/// Reads the limits of the hosts that take part again, because someone may have corrected them.
+pub async fn refresh(context: &Context<'_>, members: &mut [EtcdMemberFacts]) {
+    let reading = members.iter_mut().map(|member| async move {
+        let name = HostName(member.host.clone());
+        if !context.is_excluded(&name)
+            && let Ok(host) = MemberHost::named(context, &name)
+            && let Ok(newer) = read(&host).await
+        {
+            member.limits.update(newer);
+        }
+    });
+    join_all(reading).await;
+}
+
+/// The start command that `discover` writes for a static pod takes the manifests from one directory. It does nothing
+/// if someone has moved them to another one.
+pub fn moved_manifest(host: &MemberHost<'_>, facts: &Printed) -> Option<String> {
+    let start = &host.context.env.inventory.services.get("etcd")?.start;
+    let mut words = start
+        .iter()
+        .flat_map(|part| part.as_str().split([' ', '/', '\n']));
+    let parked = words.find(|word| word.starts_with("manifests."))?;
+    let place = match facts.get("manifest").map(hosts::parent_dir) {
+        Some(directory) if ["manifests", parked].contains(&file_name(directory)) => return None,
+        Some(directory) => clean::line(directory),
+        None if facts.has("running") => return None,
+        None => "an unknown place".to_owned(),
+    };
+    Some(format!(
+        "someone has moved the manifest of etcd to {place}, so the start command would not start it. Move it to {parked} next \
+         to the directory manifests, with the other manifests that were moved"
+    ))
+}
