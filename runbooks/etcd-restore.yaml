@@ -17,6 +17,9 @@
 #                           * Unblock the start of every member
 #   Start the members       * Start every member
 #                           * Check that every member accepts writes
+#                           ? (Keep the restored data, although Kubernetes is
+#                             not ready?)
+#                           ? (Put the old data back) [exit]
 #   Restart the clients     branch: <inputs.source.what> is snapshot
 #                           ? (Restart the clients that watch for changes)
 # 4 Clean up, also after an abort or an early end
@@ -58,6 +61,9 @@ needs:
 
 conditions:
   in-a-container: { text: "{{ outputs.member.in_image }}", is: "yes" }
+  has-api-servers:
+    all: [{ text: "{{ outputs.seen.api_servers }}", known: true }, { text: "{{ outputs.seen.api_servers }}", at_least: "1" }]
+  goes-back: { text: "{{ inputs.not_ready }}", is: put the old data back }
 
 outline:
   - title: Prepare
@@ -364,7 +370,7 @@ phases:
                 bytes: "{{ inputs.source.bytes }}"
                 version: "{{ inputs.source.version }}"
                 encryption_keys: "{{ inputs.source.encryption_keys }}"
-            say: nothing on the hosts rules this snapshot out
+            say: the hosts allow this snapshot
             when: { not: { text: "{{ inputs.source.what }}", is: surviving data } }
             within: 5s
 
@@ -491,6 +497,9 @@ phases:
         confirm: { type: "start {{ cluster.name }}" }
         idempotent: true
         timeout: 10min
+        abandon: >-
+          Firstlight puts the old data back, and starts the members that were running before. You LOSE every write to
+          {{ cluster.name }} since the restore.
         guard:
           # Without data, a member would begin an empty cluster.
           - files: { exists: { path: "{{ host.data_dir }}/member/snap/db" } }
@@ -521,6 +530,61 @@ phases:
           - etcd_member: { up: { revision: "{{ inputs.source.revision }}" } }
             say: it is up, and has no alarm
 
+      - id: api-server
+        title: Wait for Kubernetes
+        why: The API server may be unable to use the restored data. Until that is known, the old data can be put back.
+        expect: One API server on these hosts is ready within three minutes.
+        by_hand: kubectl get --raw '/readyz?verbose'
+        when: has-api-servers
+        danger: reads
+        may_skip: true
+        timeout: 225s
+        do:
+          - etcd_restore: { wait_for_kubernetes: { among: members } }
+            register: api
+
+      - id: not-ready
+        title: Keep the restored data, although Kubernetes is not ready?
+        why: "{{ outputs.api.seen }}. After this step, the restore is final."
+        expect: Often the settings of the API server need a correction, and the restored data can stay.
+        by_hand: read the log of the API server, and decide
+        when: { text: "{{ outputs.api.ready }}", is: "no" }
+        decision:
+          headline: etcd is up, but Kubernetes is not ready
+          warns: true
+          means: "{{ outputs.api.seen }}. Before the restore: {{ outputs.diagnosis.headline }}."
+        danger: reads
+        confirm: key
+        inputs:
+          - id: not_ready
+            title: Which data does the cluster keep?
+            type: choice
+            choices:
+              - { choice: keep the restored data, means: "makes the restore final; you repair the API server" }
+              - { choice: put the old data back, means: "loses every write since the restore; needs a phrase" }
+            default: keep the restored data
+
+      - id: go-back
+        title: Put the old data back
+        why: The members stop, and get the data that they had before this session. The restored data is renamed and kept.
+        expect: The cluster is as it was before the stop.
+        by_hand: decide; the next step does it
+        when: goes-back
+        decision:
+          headline: Put the old data of {{ cluster.name }} back
+          means: >-
+            The cluster is then as it was before: {{ outputs.diagnosis.headline }}. Its revision goes back, so restart the clients
+            that watch for changes afterwards.
+          costs: You lose every write after revision {{ inputs.source.revision }} of the restored data, which is renamed and kept.
+        danger: reads
+        confirm: { type: "lose all writes to {{ cluster.name }} since the restore" }
+        do:
+          - etcd_restore: { lost: { what: every write between the restore and the return to the old data } }
+            register: dropped
+        ends:
+          when: goes-back
+          outcome: the old data is back, because Kubernetes was not ready with {{ inputs.source.restore.title }}
+
       - id: compare
         title: Compare the members with the restored file
         why: The answers of the members show whether the restore worked.
@@ -528,6 +592,7 @@ phases:
         by_hand: etcdctl --endpoints {{ hosts.members.client }} endpoint status -w table
         danger: reads
         settles: [stop, hold, aside, restore, start]
+        abandon: "{{ cluster.name }} keeps the restored data. The old data stays next to it."
         outcome: "restored from {{ inputs.source.restore.title }}, revision {{ inputs.source.revision }}; lost: {{ inputs.source.loss }}"
         do:
           - tally:
@@ -608,7 +673,7 @@ phases:
         expect: Every API server on these hosts is ready.
         by_hand: kubectl get --raw '/readyz?verbose'
         on: members
-        when: { all: [{ text: "{{ outputs.seen.api_servers }}", known: true }, { text: "{{ outputs.seen.api_servers }}", at_least: "1" }] }
+        when: has-api-servers
         danger: reads
         may_skip: true
         gates:

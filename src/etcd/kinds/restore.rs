@@ -5,7 +5,7 @@ use std::time::Duration;
 use crate::{
     diagnosis::shrink_warning,
     etcdctl::Refusal,
-    limits,
+    kubernetes_ready, limits,
     member_host::{MemberHost, VARS, visit_vars},
     observe,
 };
@@ -81,6 +81,12 @@ fields! {
         },
         /// Clear the alarms that came with the restored data, and prove with a lease that etcd accepts writes.
         Write {},
+        /// Wait until one Kubernetes API server is ready, for most of the step's `timeout`. Outputs: `ready` (`yes`, `no`
+        /// or `unknown`), and `seen`.
+        WaitForKubernetes {
+            /// The group of the members.
+            among: String,
+        },
         /// Record what the restore lost, for the last page and the report. Output: `lost`.
         Lost {
             /// The text.
@@ -101,6 +107,7 @@ impl Spec for EtcdRestore {
             | Self::Room { .. }
             | Self::CommonCa { .. }
             | Self::Fits { .. }
+            | Self::WaitForKubernetes { .. }
             | Self::Members { .. }
             | Self::Lost { .. } => None,
             Self::KeepPrograms { beside } => Some(ChangeSpec {
@@ -126,6 +133,7 @@ impl Spec for EtcdRestore {
             Self::SaveData { .. } => &["revision", "replayed", "apart", "old", "old_log"],
             Self::Members { .. } => &["cluster", "shrinks"],
             Self::Load { .. } => &["marked"],
+            Self::WaitForKubernetes { .. } => &["ready", "seen"],
             Self::Lost { .. } => &["lost"],
             _ => &[],
         };
@@ -161,7 +169,17 @@ impl Spec for EtcdRestore {
                 )
             }
             Self::Write {} => "etcdctl alarm disarm; etcdctl lease grant 10".to_owned(),
+            Self::WaitForKubernetes { among } => {
+                format!("GET /readyz of the API servers on the {among}, until one is ready")
+            }
             Self::Lost { .. } => "record what was lost".to_owned(),
+        }
+    }
+
+    fn facts(&self) -> KindFacts<'_> {
+        KindFacts {
+            can_interrupt: matches!(self, Self::WaitForKubernetes { .. }),
+            ..KindFacts::default()
         }
     }
 
@@ -170,8 +188,10 @@ impl Spec for EtcdRestore {
     }
 
     fn visit_references<'a>(&'a self, visit: &mut dyn FnMut(&[&str], Reference<'a>)) {
-        if let Self::Members { among } | Self::CommonCa { among, .. } | Self::Fits { among, .. } =
-            self
+        if let Self::Members { among }
+        | Self::WaitForKubernetes { among }
+        | Self::CommonCa { among, .. }
+        | Self::Fits { among, .. } = self
         {
             visit_vars(among, visit);
         }
@@ -236,6 +256,9 @@ impl ActionImpl for EtcdRestore {
                     .joined(",");
                 let outputs = json!({ "cluster": cluster, "shrinks": shrink_warning(context, among).unwrap_or_default() });
                 Ok(Report::passes(hosts.iter().joined(", ")).with_outputs(outputs))
+            }
+            Self::WaitForKubernetes { among } => {
+                Ok(kubernetes_ready::wait_for_one(context, among).await)
             }
             Self::Lost { what } => Ok(Report::passes(format!("lost: {what}"))
                 .with_outputs(json!({ "lost": what.as_str() }))),

@@ -114,7 +114,7 @@ fn a_snapshot_is_compared_with_each_limit_that_is_known() {
                 place,
                 path: path.clone(),
                 megabytes,
-            }]
+            }];
         })
     };
     let release = |text: &str| with(&|limits| limits.release = Some(text.to_owned()));
@@ -266,5 +266,91 @@ fn the_quota_another_ca_and_a_moved_manifest_are_found_before_the_stop() {
     drill.assert_refuses(
         &waits_briefly,
         &["someone has moved the manifest of etcd to", "manifests.bak"],
+    );
+}
+
+/// The copy of the runbook waits only briefly for the API server.
+#[test]
+#[ignore = "long"]
+fn the_old_data_is_put_back_on_request_if_kubernetes_is_not_ready() {
+    if !installed() || !testing::needs::programs(&["curl"]) {
+        return;
+    }
+    let drill = Drill::up("healthy");
+    let _api = drill.start_api_server(&["--encryption-provider-config=/no/such"]);
+    // With a snapshot next to it, only `member` is renamed on m1.
+    drill.edit("practice.yaml", "/m1/snapshots", "/m1/data");
+    let answers = drill.answers_for_new_snapshot("m1/data/old.db");
+    drill.ctl("m1", &["put", "/orders/after-the-snapshot", "x"]);
+    let runbook = drill.cluster().join("etcd-restore.yaml");
+    let text = include_str!("../../../runbooks/etcd-restore.yaml");
+    fs::write(&runbook, text.replace("timeout: 225s", "timeout: 15s")).unwrap();
+    let answers = format!(
+        "format: 1\nrunbook: etcd-restore\nmode: recovery\nplan: practice\nacknowledge: {{ all: true }}\nrun: {{ all: true }}\n\
+         skip: {{ kubernetes: it has no port }}\n{}",
+        answers.replace("course:", "not_ready: put the old data back, course:")
+    );
+    let file = drill.cluster().join("answers.yaml");
+    let (runbook, path) = (runbook.display().to_string(), file.display().to_string());
+    fs::write(&file, &answers).unwrap();
+    let (_, said) = drill.run_program(&[
+        "run",
+        &runbook,
+        "--cluster",
+        &drill.inventory(),
+        "--answers",
+        &path,
+    ]);
+    assert!(
+        said.contains("step `go-back` asks for the phrase"),
+        "{said}"
+    );
+    assert_eq!(drill.keys("m1"), KEYS, "{said}");
+
+    let phrase = "type: { go-back: lose all writes to practice-etcd since the restore,";
+    fs::write(&file, answers.replace("type: {", phrase)).unwrap();
+    let (_, said) = drill.run_program(&["resume", "last", "--answers", &path]);
+    assert!(
+        said.contains("the old data is back, because Kubernetes"),
+        "{said}"
+    );
+    let report = drill.firstlight(&["report", "last"]);
+    assert!(
+        report.contains("every write between the restore and"),
+        "{report}"
+    );
+    for member in ["m1", "m2", "m3"] {
+        assert_eq!(drill.keys(member), KEYS + 1, "{said}");
+    }
+}
+
+/// No member has data, so only the snapshot shows how much room is needed.
+#[test]
+#[ignore = "long"]
+fn a_data_directory_on_a_small_disk_of_its_own_is_found_before_the_stop() {
+    if !installed() || !testing::needs::mounts() {
+        return;
+    }
+    let drill = Drill::up("all-lost");
+    let answers = format!(
+        "format: 1\nrunbook: etcd-restore\nmode: recovery\nplan: practice\nacknowledge: {{ all: true }}\nrun: {{ all: true }}\n{RESTORE}"
+    );
+    fs::write(drill.cluster().join("answers.yaml"), answers).unwrap();
+    let script = r#"mkdir -p m2/data && mount -t tmpfs -o size=20m disk m2/data &&
+        exec "$0" run etcd-restore --cluster ./practice.yaml --answers answers.yaml"#;
+    let ran = Command::new("unshare")
+        .args(["--mount", "sh", "-c", script, crate::screen::PROGRAM])
+        .current_dir(drill.cluster())
+        .env("XDG_STATE_HOME", drill.state())
+        .output()
+        .unwrap();
+    let said = String::from_utf8_lossy(&ran.stderr) + String::from_utf8_lossy(&ran.stdout);
+    assert!(
+        said.contains("m2/data needs 131 MB free, and has 20"),
+        "{said}"
+    );
+    assert!(
+        !ran.status.success() && !said.contains("stop service etcd"),
+        "{said}"
     );
 }
