@@ -101,7 +101,13 @@ pub fn from_destination(recorded: &Inventory, destination: &str, home: Option<&P
     if let HelperSource::At(path) = &ssh.helper {
         ssh.helper = own_file(path.clone()).map_or(HelperSource::Bring, HelperSource::At);
     }
-    api.ca_file = api.ca_file.take().and_then(own_file);
+    for file in [
+        &mut api.ca_file,
+        &mut api.master_cert_file,
+        &mut api.master_key_file,
+    ] {
+        *file = file.take().and_then(own_file);
+    }
     *zookeeper_auth = zookeeper_auth.take().and_then(own_password);
     if let Some(password) = api.password.take() {
         api.password = own_password(password);

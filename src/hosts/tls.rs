@@ -41,7 +41,8 @@ pub struct ClientCertificate {
 
 /// Checks a server as usual, but also trusts a certificate that is itself among the trusted ones. `openssl req
 /// -x509` creates certificates that are their own authority, and the usual check refuses these for a server. It also
-/// refuses a server's certificate if only that one is trusted, and not its authority.
+/// refuses a server's certificate if only that one is trusted, and not its authority. Such a certificate may have only a
+/// common name, which the usual check ignores.
 #[derive(Debug)]
 struct PinningVerifier {
     standard: Arc<WebPkiServerVerifier>,
@@ -61,17 +62,25 @@ impl ServerCertVerifier for PinningVerifier {
             .standard
             .verify_server_cert(certificate, intermediates, name, ocsp, now);
         // These errors only occur after the validity period was checked.
-        let is_issuer_error = match &checked {
-            Err(Error::InvalidCertificate(CertificateError::UnknownIssuer)) => true,
+        let may_be_pinned = match &checked {
+            Err(Error::InvalidCertificate(
+                CertificateError::UnknownIssuer | CertificateError::NotValidForNameContext { .. },
+            )) => true,
             Err(Error::InvalidCertificate(CertificateError::Other(OtherError(why)))) => {
                 matches!(why.downcast_ref(), Some(webpki::Error::CaUsedAsEndEntity))
             }
             _ => false,
         };
-        if !is_issuer_error || !self.certificates.contains(certificate) {
+        if !may_be_pinned || !self.certificates.contains(certificate) {
             return checked;
         }
-        verify_server_name(&ParsedCertificate::try_from(certificate)?, name)?;
+        match verify_server_name(&ParsedCertificate::try_from(certificate)?, name) {
+            Err(Error::InvalidCertificate(CertificateError::NotValidForNameContext {
+                presented,
+                ..
+            })) if presented.is_empty() => {}
+            other => other?,
+        }
         Ok(ServerCertVerified::assertion())
     }
 
@@ -101,12 +110,7 @@ impl ServerCertVerifier for PinningVerifier {
 }
 
 /// Returns the TLS configuration. Without TLS, no certificates are loaded and none would be accepted.
-pub fn tls(https: bool, trust: &Trust) -> Result<ClientConfig, String> {
-    config_with_identity(https, trust, None)
-}
-
-/// Returns the TLS configuration with a client certificate.
-fn config_with_identity(
+pub fn tls(
     https: bool,
     trust: &Trust,
     identity: Option<&ClientCertificate>,
@@ -177,7 +181,7 @@ fn config_with_identity(
 
 /// Creates a client without TLS. reqwest still needs a TLS configuration and would panic without one.
 pub fn http_builder() -> Result<reqwest::ClientBuilder, String> {
-    Ok(reqwest::Client::builder().tls_backend_preconfigured(tls(false, &Trust::Machine)?))
+    Ok(reqwest::Client::builder().tls_backend_preconfigured(tls(false, &Trust::Machine, None)?))
 }
 
 /// Creates a client with TLS and, optionally, a client certificate.
@@ -185,6 +189,5 @@ pub fn https_builder(
     trust: &Trust,
     identity: Option<&ClientCertificate>,
 ) -> Result<reqwest::ClientBuilder, String> {
-    Ok(reqwest::Client::builder()
-        .tls_backend_preconfigured(config_with_identity(true, trust, identity)?))
+    Ok(reqwest::Client::builder().tls_backend_preconfigured(tls(true, trust, identity)?))
 }

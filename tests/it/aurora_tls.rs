@@ -35,7 +35,7 @@ pub fn certificates(name: &str) -> (String, ServerConfig) {
 }
 
 /// Like `certificates`, plus a client certificate and key, which the server can require.
-fn mutual(name: &str, asks_who: bool) -> (String, ServerConfig, [String; 2]) {
+pub fn mutual(name: &str, asks_who: bool) -> (String, ServerConfig, [String; 2]) {
     let authority_key = KeyPair::generate().unwrap();
     let mut params = CertificateParams::new(Vec::new()).unwrap();
     params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);

@@ -330,6 +330,10 @@ fn running_tasks_are_not_counted_until_all_agents_are_back() {
 /// Serves [`STATE`] over TLS. Returns the port, and the certificate of its authority.
 async fn tls_master(name: &str) -> (u16, String) {
     let (authority, config) = certificates(name);
+    (serve_tls(config).await, authority)
+}
+
+async fn serve_tls(config: tokio_rustls::rustls::ServerConfig) -> u16 {
     let acceptor = tokio_rustls::TlsAcceptor::from(Arc::new(config));
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let port = listener.local_addr().unwrap().port();
@@ -342,7 +346,75 @@ async fn tls_master(name: &str) -> (u16, String) {
             }
         }
     });
-    (port, authority)
+    port
+}
+
+async fn ask_over_tls(port: u16, api: &ApiConfig) -> Result<(), String> {
+    let url = format!("https://localhost:{port}");
+    let fetched = fetch_state(&url, &MasterOptions::from_api(api)).await;
+    fetched.map(drop).map_err(|error| error.to_string())
+}
+
+#[tokio::test]
+async fn a_master_gets_the_inventorys_client_certificate_and_a_missing_one_is_named() {
+    let dir = tempfile::tempdir().unwrap();
+    let (authority, config, own) = crate::aurora_tls::mutual("localhost", true);
+    let port = serve_tls(config).await;
+    let mut api = ApiConfig {
+        ca_file: Some(private_file(dir.path(), "ca.pem", &authority)),
+        ..ApiConfig::default()
+    };
+    let why = ask_over_tls(port, &api).await.unwrap_err();
+    assert!(
+        why.contains("requires a client certificate") && !why.contains("CIPHERS"),
+        "{why}"
+    );
+
+    let foreign = crate::aurora_tls::mutual("localhost", true).2;
+    api.master_cert_file = Some(private_file(dir.path(), "both.pem", &foreign.concat()));
+    let why = ask_over_tls(port, &api).await.unwrap_err();
+    assert!(why.contains("rejects api.master_cert_file"), "{why}");
+
+    api.master_cert_file = Some(private_file(dir.path(), "cert.pem", &own[0]));
+    api.master_key_file = Some(private_file(dir.path(), "key.pem", &own[1]));
+    assert_eq!(ask_over_tls(port, &api).await, Ok(()));
+}
+
+#[tokio::test]
+async fn a_certificate_with_only_a_common_name_counts_if_the_inventory_has_it() {
+    use rcgen::{BasicConstraints, CertificateParams, DnType, IsCa, Issuer, KeyPair};
+    use tokio_rustls::rustls::{ServerConfig, crypto::ring, pki_types::PrivateKeyDer};
+    let [authority_key, key] = [(); 2].map(|()| KeyPair::generate().unwrap());
+    let mut params = CertificateParams::default();
+    params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
+    let authority = params.self_signed(&authority_key).unwrap().pem();
+    let mut own = CertificateParams::default();
+    own.distinguished_name.push(DnType::CommonName, "localhost");
+    let own = own
+        .signed_by(&key, &Issuer::new(params, authority_key))
+        .unwrap();
+    let config = ServerConfig::builder_with_provider(Arc::new(ring::default_provider()));
+    let config = config
+        .with_safe_default_protocol_versions()
+        .unwrap()
+        .with_no_client_auth();
+    let key = PrivateKeyDer::try_from(key.serialize_der()).unwrap();
+    let port = serve_tls(
+        config
+            .with_single_cert(vec![own.der().clone()], key)
+            .unwrap(),
+    )
+    .await;
+    let dir = tempfile::tempdir().unwrap();
+    let trusting = |pem: &str| ApiConfig {
+        ca_file: Some(private_file(dir.path(), "ca.pem", pem)),
+        ..ApiConfig::default()
+    };
+    let why = ask_over_tls(port, &trusting(&authority)).await.unwrap_err();
+    assert!(why.contains("It has only a common name"), "{why}");
+    for pem in [own.pem(), authority + &own.pem()] {
+        assert_eq!(ask_over_tls(port, &trusting(&pem)).await, Ok(()));
+    }
 }
 
 #[tokio::test]
@@ -377,7 +449,7 @@ async fn a_master_with_tls_is_recognised_and_checked_with_the_inventorys_authori
 }
 
 #[tokio::test]
-async fn a_failed_handshake_names_the_setting_for_ciphers() {
+async fn a_failed_handshake_names_both_of_its_causes() {
     /// A TLS record with the fatal alert `handshake_failure`.
     const ALERT: [u8; 7] = [21, 3, 3, 0, 2, 2, 40];
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
@@ -394,7 +466,9 @@ async fn a_failed_handshake_names_the_setting_for_ciphers() {
     });
     let error = fetch_state(&url, &options).await.unwrap_err();
     assert!(
-        error.to_string().contains("LIBPROCESS_SSL_CIPHERS="),
+        ["LIBPROCESS_SSL_CIPHERS=", "api.master_cert_file"]
+            .iter()
+            .all(|cause| error.to_string().contains(cause)),
         "{error}"
     );
 }

@@ -207,7 +207,19 @@ impl Checker<'_> {
                 );
             }
         }
-        self.require_absolute(api.ca_file.as_deref(), &path.key("ca_file"));
+        for (key, file) in [
+            ("ca_file", &api.ca_file),
+            ("master_cert_file", &api.master_cert_file),
+            ("master_key_file", &api.master_key_file),
+        ] {
+            self.require_absolute(file.as_deref(), &path.key(key));
+        }
+        if api.master_key_file.is_some() && api.master_cert_file.is_none() {
+            self.error(
+                &path.key("master_key_file"),
+                "`master_cert_file` is missing",
+            );
+        }
         if api.via == ApiTransport::Http && !api.command.is_empty() {
             self.error(
                 &path.key("command"),

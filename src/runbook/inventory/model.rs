@@ -76,6 +76,12 @@ pub struct ApiConfig {
     /// The place of that user's password.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub master_password: Option<PasswordSource>,
+    /// A PEM file with the client certificate for the Mesos masters, if they require one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub master_cert_file: Option<String>,
+    /// A PEM file with its key, if that is not in the same file.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub master_key_file: Option<String>,
     /// False if `~/.netrc` must not be used.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub netrc: Option<bool>,

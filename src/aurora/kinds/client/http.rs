@@ -12,7 +12,7 @@ use super::{
     options::{BasicLogin, ClientOptions},
 };
 use actions::{wait_message::with_wait_message, wording::JoinExt as _};
-use hosts::tls::{Trust, tls};
+use hosts::tls::{ClientCertificate, Trust, tls};
 
 /// Maximum length of an unexpected body in an error.
 const QUOTED_BYTES_MAX: usize = 200;
@@ -49,7 +49,7 @@ impl HttpClient {
             let url = format!("{scheme}://…@{host}");
             return Err(bad_url(&url, "an address must not contain credentials"));
         }
-        let client = direct_builder(scheme == "https", &options.trust)
+        let client = direct_builder(scheme == "https", &options.trust, None)
             .map_err(|why| bad_url(base_url, why))?
             .connect_timeout(options.connect_timeout)
             .read_timeout(options.read_timeout)
@@ -128,9 +128,13 @@ pub(super) fn path_prefix(base: &Url) -> &str {
 }
 
 /// Creates a client that uses no proxy, follows no redirects and sends nothing twice.
-pub(super) fn direct_builder(https: bool, trust: &Trust) -> Result<ClientBuilder, String> {
+pub(super) fn direct_builder(
+    https: bool,
+    trust: &Trust,
+    identity: Option<&ClientCertificate>,
+) -> Result<ClientBuilder, String> {
     Ok(reqwest::Client::builder()
-        .tls_backend_preconfigured(tls(https, trust)?)
+        .tls_backend_preconfigured(tls(https, trust, identity)?)
         .redirect(reqwest::redirect::Policy::none())
         .retry(reqwest::retry::never())
         .no_proxy()

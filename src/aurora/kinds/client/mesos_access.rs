@@ -13,16 +13,9 @@ use super::{
     mesos::{MasterError, MasterOptions},
 };
 use actions::credentials::read_pem;
-use hosts::tls::Trust;
+use hosts::tls::{ClientCertificate, Trust};
 use runbook::inventory::ApiConfig;
 
-/// Parts of rustls' errors if both sides have no cipher or protocol version in common.
-const HANDSHAKE_ERRORS: [&str; 4] = [
-    "HandshakeFailure",
-    "InsufficientSecurity",
-    "ProtocolVersion",
-    "handshake eof",
-];
 /// Part of rustls' errors about a server's certificate.
 const CERTIFICATE_ERROR: &str = "invalid peer certificate";
 /// Longest wait for each answer of [`find_master_url`].
@@ -58,7 +51,11 @@ impl<'a> MasterClient<'a> {
             ),
             None => Trust::Machine,
         };
-        let client = direct_builder(https, &trust)
+        let identity = client_certificate(&options.api)
+            .filter(|_| https)
+            .transpose()
+            .map_err(no_access)?;
+        let client = direct_builder(https, &trust, identity.as_ref())
             .map_err(no_access)?
             .connect_timeout(options.connect_timeout)
             .read_timeout(options.read_timeout)
@@ -127,6 +124,22 @@ impl<'a> MasterClient<'a> {
     }
 }
 
+fn client_certificate(api: &ApiConfig) -> Option<Result<ClientCertificate, String>> {
+    let certificate = api.master_cert_file.as_ref()?;
+    let read = |key, path: &str| read_pem(path).map_err(|why| format!("api.{key} {path}: {why}"));
+    Some(
+        read("master_cert_file", certificate).and_then(|certificates| {
+            Ok(ClientCertificate {
+                certificates,
+                key: read(
+                    "master_key_file",
+                    api.master_key_file.as_ref().unwrap_or(certificate),
+                )?,
+            })
+        }),
+    )
+}
+
 /// Returns whether an address has a host and no credentials.
 pub(super) fn has_host_without_login(url: &Url) -> bool {
     url.has_host() && url.username().is_empty() && url.password().is_none()
@@ -137,13 +150,8 @@ pub(super) fn no_answer(url: &Url, error: &reqwest::Error) -> MasterError {
     let causes = describe_causes(error);
     let why = if error.is_timeout() {
         format!("no answer in time: {causes}")
-    } else if is_handshake_error(&causes) {
-        format!(
-            "{causes}. The default TLS ciphers of Mesos are too old for Firstlight: start the masters with \
-             LIBPROCESS_SSL_CIPHERS=ECDHE-RSA-AES128-GCM-SHA256, followed by the ciphers that they use now"
-        )
-    } else if causes.contains("UnknownIssuer") {
-        format!("{causes}. Name the certificate of its authority in api.ca_file in the inventory")
+    } else if let Some(advice) = tls_advice(&causes) {
+        format!("{causes}. {advice}")
     } else if url.scheme() == "http" && error.is_request() && !error.is_connect() {
         format!("{causes}. If this master uses TLS, write https://")
     } else {
@@ -155,8 +163,39 @@ pub(super) fn no_answer(url: &Url, error: &reqwest::Error) -> MasterError {
     }
 }
 
-fn is_handshake_error(causes: &str) -> bool {
-    HANDSHAKE_ERRORS.iter().any(|part| causes.contains(part))
+/// Explains an error of rustls by its words.
+fn tls_advice(causes: &str) -> Option<String> {
+    const CERTIFICATE: &str = "set api.master_cert_file and api.master_key_file in the inventory";
+    const CIPHERS: &str = "start the masters with LIBPROCESS_SSL_CIPHERS=ECDHE-RSA-AES128-GCM-SHA256, followed by the ciphers \
+                           that they use now. Before Mesos 1.4 that may not help: put a TLS proxy in front of them";
+    const OWN: &str = "Add the master's own certificate to api.ca_file in the inventory";
+    let has = |parts: &[&str]| parts.iter().any(|part| causes.contains(part));
+    let is_alert = has(&["received fatal alert"]);
+    Some(if has(&["CertificateRequired"]) {
+        format!("The master requires a client certificate: {CERTIFICATE}")
+    } else if has(&["InsufficientSecurity", "ProtocolVersion"]) {
+        format!("Its TLS is too old for Firstlight: {CIPHERS}")
+    } else if has(&["HandshakeFailure", "handshake eof"]) {
+        // With TLS 1.2, both causes end the handshake in the same way.
+        format!(
+            "If the master has LIBPROCESS_SSL_REQUIRE_CERT, {CERTIFICATE}. Otherwise its default ciphers are too old for \
+             Firstlight: {CIPHERS}"
+        )
+    } else if is_alert && has(&["Certificate", "UnknownCA", "DecryptError"]) {
+        "The master rejects api.master_cert_file: it must be valid, and signed by an authority that the master trusts".to_owned()
+    } else if has(&["UnknownIssuer"]) {
+        "Name the certificate of its authority in api.ca_file in the inventory".to_owned()
+    } else if has(&["not valid for any names"]) {
+        format!("It has only a common name. {OWN}")
+    } else if has(&["CaUsedAsEndEntity"]) {
+        format!("It is its own authority. {OWN}")
+    } else if has(&["not valid for name"]) {
+        "Write one of its names in master_url".to_owned()
+    } else if has(&["UnsupportedCertVersion"]) {
+        "It has version 1 of X.509: issue it again, with a subjectAltName".to_owned()
+    } else {
+        return None;
+    })
 }
 
 /// Returns the base URL of a master: neither ZooKeeper nor the flags of a scheduler say whether it uses TLS.
