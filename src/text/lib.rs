@@ -6,6 +6,7 @@ pub mod decode;
 pub mod diff;
 pub mod digest;
 pub mod directory;
+pub mod mask;
 pub mod phrase;
 pub mod secret;
 pub mod table;

@@ -1469,7 +1469,7 @@ async fn line_edit_is_undone_unless_someone_changed_the_file() {
     assert!(
         done.details
             .iter()
-            .any(|line| line.starts_with('+') && line.contains("TOKEN=x y")),
+            .any(|line| line.starts_with('+') && line.contains("TOKEN=***")),
         "{done:?}"
     );
     assert_eq!(
@@ -1487,7 +1487,7 @@ async fn line_edit_is_undone_unless_someone_changed_the_file() {
     fs::write(&path, "NAME=e1\n  STATE=existing\nTOKEN=x y\nMORE=1\n").unwrap();
     let why = bench.failed(back.clone()).await;
     assert!(
-        why.contains("someone has changed") && why.contains("MORE=1"),
+        why.contains("someone has changed") && why.contains("+MORE="),
         "{why}"
     );
     fs::write(&path, "NAME=e1\n  STATE=existing\nTOKEN=x y\n").unwrap();

@@ -157,22 +157,9 @@ fn written_value(name: &str, vars: &InventoryVars) -> Result<Value, Omission> {
 
 /// `ansible-inventory` prints the contents of encrypted files like any other variable.
 fn may_be_secret(name: &str, value: &Value) -> bool {
-    const PARTS: [&str; 6] = [
-        "pass",
-        "secret",
-        "token",
-        "vault",
-        "credential",
-        "private_key",
-    ];
-    const ENDINGS: [&str; 7] = ["key", "keys", "pw", "pwd", "auth", "cookie", "salt"];
     const IN_VALUES: [&str; 5] = ["password", "pwd=", "token=", "secret=", "private key"];
-    let (name, text) = (
-        name.to_lowercase(),
-        value.as_str().unwrap_or_default().to_lowercase(),
-    );
-    PARTS.iter().any(|part| name.contains(part))
-        || ENDINGS.iter().any(|ending| name.ends_with(ending))
+    let text = value.as_str().unwrap_or_default().to_lowercase();
+    text::mask::is_secret_name(name)
         || IN_VALUES.iter().any(|part| text.contains(part))
         || text::clean::without_user(&text) != text
         || value.get("__ansible_vault").is_some()

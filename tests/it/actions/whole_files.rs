@@ -60,3 +60,22 @@ async fn a_section_is_edited_and_restored() {
     bench.done(set.inverse().unwrap()).await;
     assert_eq!(fs::read_to_string(bench.path("f")).unwrap(), original);
 }
+
+#[tokio::test]
+async fn differences_show_no_password() {
+    let bench = Bench::new();
+    let set = edit(json!({ "set": { "file": bench.text("f"), "lines": { "host=": "db2" } } }));
+    let write = edit(json!({ "write": { "file": bench.text("f"), "text": "host=db2\n" } }));
+    for (mode, neighbour) in [(0o644, "password=abc-4711"), (0o640, "word abc-4711")] {
+        for change in [&set, &write] {
+            fs::write(bench.path("f"), format!("host=db1\n{neighbour}\n")).unwrap();
+            fs::set_permissions(bench.path("f"), fs::Permissions::from_mode(mode)).unwrap();
+            let shown = bench.done(change.clone()).await.details.join("\n");
+            assert!(
+                shown.contains("+host=db2") && !shown.contains("4711"),
+                "{shown}"
+            );
+            bench.done(change.inverse().unwrap()).await;
+        }
+    }
+}

@@ -16,7 +16,7 @@ use crate::{
 };
 use hosts::{Attributes, FileContent, Replacement, parent_dir};
 use runbook::kind::file_name;
-use text::{diff::diff, digest::sha256_hex};
+use text::{diff::diff, digest::sha256_hex, mask};
 
 fields! {
     /// A text file on the host.
@@ -355,11 +355,14 @@ struct PreparedEdit {
     old_text: Option<String>,
     new_text: String,
     attributes: Attributes,
+    /// The signs of the lines in its differences that the runbook names.
+    named: &'static str,
 }
 
 impl PreparedEdit {
     fn diff(&self) -> Vec<String> {
-        diff_lines(self.old_text.as_deref().unwrap_or_default(), &self.new_text)
+        let old = self.old_text.as_deref().unwrap_or_default();
+        diff_lines(old, &self.new_text, self.attributes, self.named)
     }
 }
 
@@ -391,15 +394,29 @@ impl Edit {
             old_text: old_text.map(str::to_owned),
             new_text,
             attributes,
+            named: match wanted {
+                Wanted::Lines(..) => "+-",
+                Wanted::Whole(_) => "+",
+            },
         })
     }
 }
 
-fn diff_lines(old: &str, new: &str) -> Vec<String> {
-    diff(old, new)
-        .lines()
+/// The differences without passwords. If others may not read the file, any value may be one, so values are shown only
+/// in lines with one of the signs in `named`.
+fn diff_lines(old: &str, new: &str, file: Attributes, named: &str) -> Vec<String> {
+    let is_private = file.mode & 0o004 == 0;
+    let masked = |line: &str| match line.split_at_checked(1) {
+        Some((sign @ (" " | "+" | "-"), text)) if is_private && !named.contains(sign) => {
+            format!("{sign}{}", mask::every_value(text))
+        }
+        Some((sign, text)) => format!("{sign}{}", mask::secret_values(text)),
+        None => String::new(),
+    };
+    let diff = diff(old, new);
+    diff.lines()
         .take(DIFF_LINES)
-        .map(clean::line)
+        .map(|line| clean::line(masked(line)))
         .collect()
 }
 
@@ -460,7 +477,13 @@ async fn restore(
     if current != saved.bytes {
         let expected = wanted.apply(original).map_err(ActionError::Failed)?;
         if current != expected.as_bytes() {
-            let changes = diff_lines(&expected, &String::from_utf8_lossy(&current)).join("\n");
+            let changes = diff_lines(
+                &expected,
+                &String::from_utf8_lossy(&current),
+                saved.stat.attributes,
+                "",
+            )
+            .join("\n");
             return refused(format!(
                 "someone has changed {file} since. It was not touched; the original is at {backup}\n{changes}"
             ));
