@@ -1,9 +1,9 @@
 //! The lock of a session on the cluster's hosts: only one session at a time can change a cluster.
 //!
 //! It is next to the replicated log, because exactly those users can write there who may change the cluster,
-//! and files there survive a reboot. A home directory may be read-only or shared over NFS, and anybody could
-//! create a name in `/var/tmp` first. If the users who restore cannot write next to the log, the inventory sets
-//! another directory as `session_dir`. The lock is a claim ([`hosts::LockDir`]): it is created in one atomic
+//! and files there survive a reboot. A home directory may be read-only or shared over NFS. If the users who
+//! restore cannot write next to the log, the inventory sets another directory as `session_dir`. In `/var/tmp`,
+//! anybody could create the name first, so the contents of another user's lock are never read there. The lock is a claim ([`hosts::LockDir`]): it is created in one atomic
 //! step, and contains a description of the session and a copy of its journal.
 //!
 //! All sessions lock the hosts in the same order, and the first host alone, so that only one of two
@@ -16,7 +16,10 @@ use futures_util::future::join_all;
 use tokio::time::{sleep, timeout};
 
 use crate::environment::all_host_names;
-use hosts::{Attributes, Host, HostError, Hosts, LockDir, PARENT_WORLD_WRITABLE, PathKind, clean};
+use hosts::{
+    Attributes, Host, HostError, Hosts, LockDir, PARENT_WORLD_WRITABLE, PathKind, Stat, clean,
+    parent_dir,
+};
 use runbook::{inventory::Inventory, model::HostName};
 use text::words;
 
@@ -36,6 +39,9 @@ const ANSWER_MAX: Duration = Duration::from_secs(20);
 const TRIES: u32 = 5;
 /// Time between these readings.
 const PAUSE: Duration = Duration::from_millis(100);
+
+/// The permission for all users to write.
+const OTHERS_WRITE: u32 = 0o002;
 
 /// The session that works on a cluster, as written on its hosts.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -227,6 +233,9 @@ impl LockLocation {
                 Err(HostError::Denied { .. }) => return self.unreadable_lock().await,
                 Err(error) => return Err(error),
             };
+            if self.may_be_planted().await? {
+                return self.unreadable_lock().await;
+            }
             let Some(claim_dir) = names
                 .into_iter()
                 .find(|name| name.stat.kind == PathKind::Directory)
@@ -268,6 +277,25 @@ impl LockLocation {
             }));
         }
         Ok(None)
+    }
+
+    async fn directory(&self) -> Result<Option<Stat>, HostError> {
+        // With the slash, a link is followed.
+        let directory = format!("{}/", parent_dir(&self.path).trim_end_matches('/'));
+        self.host.stat(&directory).await
+    }
+
+    /// True if everybody can create the lock, and another user has done so. A take-over would run what its journal says.
+    async fn may_be_planted(&self) -> Result<bool, HostError> {
+        let directory = self.directory().await?;
+        if directory.is_none_or(|stat| stat.attributes.mode & OTHERS_WRITE == 0) {
+            return Ok(false);
+        }
+        let (lock, user) = (
+            self.host.stat(&self.path).await?,
+            self.host.identity().await?.user,
+        );
+        Ok(lock.is_some_and(|lock| lock.owner != user))
     }
 
     /// Describes a lock that this user cannot read.

@@ -31,6 +31,7 @@ mod inventory;
 mod journal;
 mod journal_copies;
 mod journal_gone;
+mod locks;
 mod log_causes;
 mod log_cli;
 mod log_fits;

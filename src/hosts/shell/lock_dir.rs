@@ -53,12 +53,13 @@ impl LockDir {
 }
 
 /// Creates the lock directory at `$w` with the attributes of the parent directory, and renames it to `$t`. `mv -T` only
-/// renames within one directory. If mv does not support it, the lock is not acquired.
+/// renames within one directory. If mv does not support it, the lock is not acquired. In a directory such as `/var/tmp`,
+/// where only its owner can replace an entry, the lock belongs to this user alone.
 const ACQUIRE: &str = r#"tool stat; u=${t%/*}; u=${u:-/}
 held() { rm -rf -- "$w"; if [ -e "$t" ] || [ -L "$t" ]; then exit ALREADY_THERE; fi; [ -z "$1" ] || printf '%s\n' "$1" >&2; exit 1; }
 o=$(stat -L -c '%u %g %a' -- "$u" 2>&1) || held "$o"
 set -- $o; m=0700; f=0600
-case $3 in *[2367]) held 'OPEN_TO_ALL';; *[2367]?) m=2770; f=0660;; esac
+case $3 in [1357]??[2367]) set -- "$(id -u)" "$(id -g)";; *[2367]) held 'OPEN_TO_ALL';; *[2367]?) m=2770; f=0660;; esac
 rm -rf -- "$w"; o=$(umask 077; { mkdir -- "$w" && mkdir -- "$w/$c" && fill; } 2>&1) || held "$o"
 if [ "$(stat -c %u:%g -- "$w")" != "$1:$2" ]; then chown -R -- "$1:$2" "$w" 2> /dev/null || chgrp -R -- "$2" "$w" 2> /dev/null; fi
 o=$( { chmod -- "$f" "$w/$c"/* && chmod -- "$m" "$w/$c" "$w"; } 2>&1) || held "$o"

@@ -1,0 +1,115 @@
+//! Locks in a directory for all users, and sessions without a lock.
+
+use std::{
+    fs,
+    os::unix::fs::{PermissionsExt as _, chown},
+    path::PathBuf,
+    process::Command,
+};
+
+use crate::screen::PROGRAM;
+use testing::needs;
+
+/// It stops at its second step, and then keeps its lock.
+const RUNBOOK: &str = r#"
+format: 1
+id: change
+title: Change
+phases:
+  - title: Work
+    steps:
+      - title: Write
+        on: servers
+        danger: changes
+        confirm: key
+        do:
+          - edit: { write: { file: "{{ host.dir }}/file", text: new } }
+      - title: Check
+        danger: reads
+        gates:
+          - files: { exists: { path: /no/such } }
+"#;
+const ANSWERS: &str =
+    "format: 1\nrunbook: change\nmode: recovery\nplan: practice\nrun: { all: true }\nwait: 1s\n";
+
+struct Site(tempfile::TempDir);
+
+impl Site {
+    /// The directory for the lock has this mode.
+    fn new(mode: u32) -> Self {
+        let site = Self(tempfile::tempdir().unwrap());
+        let dir = site.0.path().display();
+        let inventory = format!(
+            "format: 1\ncluster: {{ name: shop, practice: true, vars: {{ session_dir: {dir}/locks }} }}\n\
+             groups: {{ servers: {{ hosts: [{{ name: a, reach: local, vars: {{ dir: {dir} }} }}] }} }}\n"
+        );
+        for (name, text) in [
+            ("shop.yaml", &*inventory),
+            ("change.yaml", RUNBOOK),
+            ("answers.yaml", ANSWERS),
+        ] {
+            fs::write(site.path(name), text).unwrap();
+        }
+        fs::create_dir(site.path("locks")).unwrap();
+        fs::set_permissions(site.path("locks"), fs::Permissions::from_mode(mode)).unwrap();
+        site
+    }
+
+    fn path(&self, name: &str) -> PathBuf {
+        self.0.path().join(name)
+    }
+
+    /// Runs the program on an engineer's machine, and returns its output in one line.
+    fn firstlight(&self, machine: &str, args: &str) -> String {
+        let ran = Command::new(PROGRAM)
+            .args(args.split(' '))
+            .current_dir(self.0.path())
+            .env("XDG_STATE_HOME", self.path(machine))
+            .env("XDG_CONFIG_HOME", self.path(machine))
+            .output()
+            .unwrap();
+        let said = String::from_utf8([ran.stderr, ran.stdout].concat()).unwrap();
+        said.split_whitespace().collect::<Vec<_>>().join(" ")
+    }
+
+    fn run(&self, machine: &str) -> String {
+        self.firstlight(
+            machine,
+            "run ./change.yaml --cluster ./shop.yaml --answers answers.yaml",
+        )
+    }
+}
+
+#[test]
+fn a_sticky_directory_keeps_a_second_session_out() {
+    let site = Site::new(0o1777);
+    let first = site.run("first");
+    assert!(
+        first.contains("lock stays on the cluster's hosts"),
+        "{first}"
+    );
+    let second = site.run("second");
+    assert!(second.contains("ANOTHER SESSION is at work"), "{second}");
+    let mode = fs::metadata(site.path("locks/shop.session"))
+        .unwrap()
+        .permissions()
+        .mode();
+    assert_eq!(mode & 0o777, 0o700);
+}
+
+#[test]
+fn the_lock_of_another_user_is_not_read_there() {
+    if !needs::that(rustix::process::geteuid().is_root(), "needs root") {
+        return;
+    }
+    let site = Site::new(0o1777);
+    site.run("first");
+    chown(site.path("locks/shop.session"), Some(65534), None).unwrap();
+    let second = site.run("second");
+    assert!(second.contains("someone whose lock belongs to"), "{second}");
+    site.firstlight(
+        "second",
+        "resume --from a --cluster ./shop.yaml --because lost --answers answers.yaml",
+    );
+    assert!(!site.firstlight("second", "sessions").contains("shop"));
+}
