@@ -15,16 +15,23 @@ use std::{cmp::Ordering, slice::Iter, sync::Arc, time::Duration};
 use futures_util::future::join_all;
 use tokio::time::{sleep, timeout};
 
-use crate::environment::all_host_names;
+use crate::{
+    context::Context,
+    environment::{Environment, all_host_names},
+    needs::{Need, find_missing},
+};
 use hosts::{
     Attributes, Host, HostError, Hosts, LockDir, PARENT_WORLD_WRITABLE, PathKind, Stat, clean,
     parent_dir,
 };
 use runbook::{inventory::Inventory, model::HostName};
+use session::EarlierOutputs;
 use text::words;
 
 /// Variable with another directory for the lock.
 const DIRECTORY_VAR: &str = "session_dir";
+/// Why an inventory has no place for a lock.
+pub const NO_LOCK_DIRECTORY: &str = "the inventory names no `session_dir`";
 /// Name of the file that describes the session.
 const OWNER_FILE: &str = "who";
 /// Name of the copy of the journal.
@@ -42,6 +49,8 @@ const PAUSE: Duration = Duration::from_millis(100);
 
 /// The permission for all users to write.
 const OTHERS_WRITE: u32 = 0o002;
+/// Only its owner can replace an entry of such a directory.
+const STICKY: u32 = 0o1000;
 
 /// The session that works on a cluster, as written on its hosts.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -285,6 +294,23 @@ impl LockLocation {
         self.host.stat(&directory).await
     }
 
+    /// Returns why no lock can be created here, without trying it. `None` also if the host does not answer.
+    async fn why_unusable(&self, env: &Environment) -> Option<String> {
+        let directory = parent_dir(&self.path);
+        let Some(stat) = timeout(ANSWER_MAX, self.directory()).await.ok()?.ok()? else {
+            return Some(format!("{directory} does not exist"));
+        };
+        if stat.attributes.mode & (OTHERS_WRITE | STICKY) == OTHERS_WRITE {
+            return Some(format!("{}: {PARENT_WORLD_WRITABLE}", self.path));
+        }
+        let outputs = EarlierOutputs::new();
+        let context = Context::new(env, &self.name, self.host.clone(), &outputs, ANSWER_MAX);
+        find_missing(&context, &[Need::Write(directory)])
+            .await
+            .ok()?
+            .pop()
+    }
+
     /// True if everybody can create the lock, and another user has done so. A take-over would run what its journal says.
     async fn may_be_planted(&self) -> Result<bool, HostError> {
         let directory = self.directory().await?;
@@ -435,6 +461,12 @@ impl LockLocations {
 
     pub fn count(&self) -> usize {
         self.all.len()
+    }
+
+    /// Returns the reason of each host, if none of them can have a lock.
+    pub async fn why_all_unusable(&self, env: &Environment) -> Option<Vec<String>> {
+        let reasons = join_all(self.all.iter().map(|place| place.why_unusable(env)));
+        reasons.await.into_iter().collect()
     }
 
     /// Locks the cluster for a session, or returns who has locked it.

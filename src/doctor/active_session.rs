@@ -1,10 +1,10 @@
-//! Reports a session that is at work on the cluster, because nobody else can start one.
+//! Reports a session that is at work on the cluster, because nobody else can start one, and a lock that cannot work.
 
 use super::{
     Doctor,
     check_up::{CheckKind, CheckRow},
 };
-use actions::LockLocations;
+use actions::{LockLocations, session_lock::NO_LOCK_DIRECTORY};
 use driver::{
     cluster_locks::{
         describe_lock, how_to_continue, state_from_copy, unfinished_work, with_local_copy,
@@ -44,5 +44,20 @@ pub async fn rows(doctor: &Doctor) -> (Vec<CheckRow>, bool) {
             );
         }
     }
+    if rows.is_empty() {
+        rows.extend(missing_lock(doctor, &places).await);
+    }
     (rows, has_begun)
+}
+
+/// One host with a lock is enough. An inventory does not have to name a place for it.
+async fn missing_lock(doctor: &Doctor, places: &LockLocations) -> Option<CheckRow> {
+    const MISSING: &str = "NO LOCK, so two sessions could run at the same time";
+    let reasons = places.why_all_unusable(&doctor.env).await?;
+    Some(match reasons.first() {
+        None => CheckKind::Session.good(format!("{MISSING}: {NO_LOCK_DIRECTORY}")),
+        Some(why) => CheckKind::Session.bad(format!("{MISSING}: {why}")).with_advice(
+            "set `session_dir` in the inventory to a directory that the users who run sessions can write to",
+        ),
+    })
 }

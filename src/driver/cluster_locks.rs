@@ -10,13 +10,19 @@ use super::{
     sessions::{remaining_changes, replay},
 };
 use crate::exit::Exit;
-use actions::{ClusterLockResult, FoundLock, JournalCopies, LOCK_GONE, LockLocations, LockOwner};
+use actions::{
+    ClusterLockResult, FoundLock, JournalCopies, LOCK_GONE, LockLocations, LockOwner,
+    session_lock::NO_LOCK_DIRECTORY,
+};
 use engine::{
     journal::{JournalError, SessionDir, SessionStore, read, utc_text},
     system_clock,
 };
 use hosts::Hosts;
-use runbook::{inventory::Inventory, model::Danger};
+use runbook::{
+    inventory::Inventory,
+    model::{Danger, Target},
+};
 use session::{Event, State};
 use text::{clean, words};
 
@@ -38,6 +44,8 @@ pub struct ClusterLocks {
     lock: LockOwner,
     /// True if the session had locks before, and no host confirmed them.
     is_unconfirmed: bool,
+    /// Why no host has a lock, although the session may change them.
+    pub why_missing: Option<String>,
 }
 
 impl ClusterLocks {
@@ -76,7 +84,17 @@ impl ClusterLocks {
                         dir.save_claim(&lock.claim)?;
                     }
                     dir.remove_continued_elsewhere()?;
+                    let has_changes = state
+                        .runbook()
+                        .all_steps()
+                        .any(|step| step.danger != Danger::Reads && step.on != Target::Local);
+                    let why_missing = (before + new == 0 && !had_locks && has_changes).then(|| {
+                        without
+                            .first()
+                            .map_or(NO_LOCK_DIRECTORY.to_owned(), clean::line)
+                    });
                     return Ok(Self {
+                        why_missing,
                         places,
                         lock,
                         is_unconfirmed: had_locks && before == 0,

@@ -217,7 +217,14 @@ impl OpenSession {
                 policy,
             )?);
         }
-        Ok(())
+        match self
+            .locks
+            .as_ref()
+            .and_then(|locks| locks.why_missing.clone())
+        {
+            Some(why) => self.record(&Command::NoteMissingLock { why }),
+            None => Ok(()),
+        }
     }
 }
 

@@ -87,6 +87,8 @@ pub enum Command {
     },
     /// Write a note into the record.
     Note { text: String },
+    /// Record that no host has a lock that keeps other sessions out.
+    NoteMissingLock { why: String },
     /// Say whether an action with an unknown result has happened.
     ResolveDoubt {
         attempt: AttemptId,

@@ -260,6 +260,8 @@ pub enum Event {
     },
     /// A note.
     Noted { text: String },
+    /// No host has a lock that keeps other sessions out.
+    LockMissing { why: String },
     /// A later step has made a change permanent.
     UndoSettled { entry: UndoId, by: StepId },
     /// A person has undone a change, or decided to leave it.

@@ -76,6 +76,8 @@ pub struct State {
     pub side_actions: Vec<SideAction>,
     /// The failure of a step, once for each time that it was answered.
     pub(super) answered_failures: Arc<Vec<(StepId, Failure)>>,
+    /// Why the session has run without a lock against other sessions, if it has.
+    pub missing_lock: Option<String>,
     pub is_paused: bool,
     /// The time of the last resume.
     pub resumed_at: Option<Stamp>,

@@ -113,3 +113,23 @@ fn the_lock_of_another_user_is_not_read_there() {
     );
     assert!(!site.firstlight("second", "sessions").contains("shop"));
 }
+
+#[test]
+fn a_missing_lock_shows_in_doctor_on_the_first_page_and_in_the_report() {
+    let site = Site::new(0o777);
+    let first_page = "start ./change.yaml --cluster ./shop.yaml --mode recovery --plain";
+    site.run("first");
+    for (machine, args, words) in [
+        ("first", "report last", "could have run at the same time"),
+        ("second", "doctor ./shop.yaml", "NO LOCK"),
+        ("second", first_page, "NO LOCK"),
+    ] {
+        let said = site.firstlight(machine, args);
+        assert!(
+            said.contains(words) && said.contains("everybody can write"),
+            "{said}"
+        );
+    }
+    let said = Site::new(0o1777).firstlight("first", "doctor ./shop.yaml");
+    assert!(!said.contains("NO LOCK"), "{said}");
+}

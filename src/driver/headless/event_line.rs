@@ -36,6 +36,7 @@ pub fn event_line(state: &State, event: &Event, by: &str) -> Option<String> {
         | Event::SideActionFinished { .. }
         | Event::Abandoned { .. }
         | Event::InventoryReplaced { .. }
+        | Event::LockMissing { .. }
         | Event::ClockJumped { .. } => "!! ",
         Event::Confirmed { typed: Some(_), .. }
         | Event::AttemptStarted { .. }

@@ -320,6 +320,12 @@ fn begin_question(state: &State) -> LineQuestion {
     let mode = mode_sentence(opened.mode, opened.inventory.practice);
     text += &wrapped("", mode);
     text += &wrapped("", runbook.summary.trim_end());
+    if let Some(why) = &state.missing_lock {
+        text += &wrapped(
+            "NO LOCK: ",
+            &format!("Another session could run at the same time: {why}."),
+        );
+    }
     for item in runbook
         .consequences
         .iter()

@@ -249,6 +249,7 @@ impl State {
             } => {
                 self.gate_rechecked(step, host, *gate, *finding, seen)?;
             }
+            Event::LockMissing { why } => self.missing_lock = Some(why.clone()),
             Event::Noted { text } => {
                 let step = self.current_step().map(|step| step.id.clone());
                 self.notes.push(OperatorNote {

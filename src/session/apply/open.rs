@@ -65,6 +65,7 @@ impl State {
             excluded_hosts: Vec::new(),
             recovered_results: Vec::new(),
             answered_failures: Arc::default(),
+            missing_lock: None,
             is_paused: false,
             side_actions: Vec::new(),
             resumed_at: None,

@@ -109,7 +109,10 @@ pub fn decide(state: &State, now: Stamp, command: &Command) -> Result<Decision, 
         }
     }
     draft.execute(command)?;
-    if matches!(command, Command::ReplaceInventory { .. }) {
+    if matches!(
+        command,
+        Command::ReplaceInventory { .. } | Command::NoteMissingLock { .. }
+    ) {
         // Effects are left to the process that resumes the session.
         draft.effects.clear();
     } else {
@@ -224,6 +227,10 @@ impl<'a> DecisionDraft<'a> {
                 name,
                 value,
             } => self.enter_value(step, host, name, value),
+            Command::NoteMissingLock { why } => self.emit_unless(
+                self.state.missing_lock.is_some(),
+                Event::LockMissing { why: why.clone() },
+            ),
             Command::Note { text } => {
                 require_reason(text)?;
                 self.emit(Event::Noted { text: text.clone() })

@@ -88,6 +88,9 @@ pub struct SessionReport {
     pub evidence: Vec<CheckEntry>,
     /// Failed checks that counted as passed.
     pub overrides: Vec<OverrideEntry>,
+    /// Why the session ran without a lock against other sessions, if it did.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub missing_lock: Option<String>,
     /// Steps that were done by hand.
     pub by_hand: Vec<Remark>,
     /// Steps that had to run again.

@@ -379,13 +379,18 @@ fn write_exceptions(report: &SessionReport, page: &mut ReportPage) {
         );
         lines.push(strong("excluded").plain(what));
     }
+    if let Some(why) = &report.missing_lock {
+        lines.push(strong("no lock").plain(format!(
+            ": another session could have run at the same time ({why})"
+        )));
+    }
     for overridden in &report.overrides {
         let what = format!(
             ": {}, {} on {}: {}",
             overridden.gate, overridden.step, overridden.host, overridden.reason
         );
         lines.push(
-            strong(&format!(
+            strong(format!(
                 "{}overridden",
                 only_if(overridden.failed, "FAILED and ")
             ))

@@ -94,6 +94,7 @@ fn empty_report(records: &[JournalRecord], state: &State) -> SessionReport {
         commands: Vec::new(),
         evidence: Vec::new(),
         overrides: Vec::new(),
+        missing_lock: state.missing_lock.clone(),
         by_hand: Vec::new(),
         reopened: Vec::new(),
         notes: Vec::new(),

@@ -221,6 +221,7 @@ fn describe_session_event(names: &dyn EventNames, event: &Event) -> String {
             }
         }
         Event::Began => format!("{by} started the procedure"),
+        Event::LockMissing { why } => format!("no lock keeps other sessions out: {why}"),
         Event::Noted { text } => format!("{by} noted: {text}"),
         Event::UndoByHand { entry, reason } => format!(
             "{by} undid by hand, or left as it is: {}: {reason}",

@@ -23,6 +23,12 @@ pub fn write_page(scene: Scene<'_>, doc: &mut Doc) {
         TextRole::Strong,
         &format!("{mode}{}", prefixed(" ", scene.info.practice_note.as_ref())),
     );
+    if let Some(why) = &state.missing_lock {
+        doc.warning(
+            "NO LOCK  ",
+            &format!("Another session could run at the same time: {why}."),
+        );
+    }
     if let Some(outage) = &scene.info.outage_note {
         doc.fact("outage   ", outage);
         doc.fact(
