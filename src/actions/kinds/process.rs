@@ -113,8 +113,8 @@ async fn check_absent_everywhere(
     if hosts.is_empty() {
         return Err(format!("the inventory has no hosts in {group}"));
     }
-    if let Some(message) = find_returned_host(context, service, group).await {
-        return Ok(Report::fails(message));
+    if let Some(report) = find_returned_host(context, service, group).await {
+        return Ok(report);
     }
     let mut worst = Finding::Holds;
     let mut lines = Vec::new();
@@ -162,13 +162,13 @@ async fn check_absent_everywhere(
     })
 }
 
-/// Returns an excluded host whose service is running again: nobody has checked its data, but it influences the
+/// Fails if the service of an excluded host is running again: nobody has checked its data, but it influences the
 /// others.
 pub async fn find_returned_host(
     context: &Context<'_>,
     service: &Text,
     group: &str,
-) -> Option<String> {
+) -> Option<Report> {
     let mut excluded = context.all_hosts_of(group);
     excluded.retain(|host| context.is_excluded(host));
     excluded.sort();
@@ -185,10 +185,14 @@ pub async fn find_returned_host(
         .into_iter()
         .zip(&excluded)
         .find_map(|(runs, host)| runs.then_some(host))?;
-    Some(format!(
+    let report = Report::fails(format!(
         "{running_host} was excluded as dead, but its {service} is running again with a log that nobody has checked: stop it \
          there, then run this again (R)"
-    ))
+    ));
+    Some(report.with_cause(Cause::ServiceRuns {
+        host: running_host.clone(),
+        service: service.to_string(),
+    }))
 }
 
 /// Returns the conditions that the host tests again: no process has this text in its command line. A pid file

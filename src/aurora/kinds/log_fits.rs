@@ -93,8 +93,8 @@ const READ_TIME_SHARE: f64 = 0.8;
 impl Probe for LogFits {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let quorum = parse_quorum(&self.quorum)?;
-        if let Some(message) = find_returned_host(context, &self.service, &self.among).await {
-            return Ok(Report::fails(message));
+        if let Some(report) = find_returned_host(context, &self.service, &self.among).await {
+            return Ok(report);
         }
         let path = required_var(context.env, context.host_name, &self.path_var)?;
         if let Some(pid) = context

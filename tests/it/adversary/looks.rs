@@ -422,8 +422,16 @@ fn log_fits(cluster: &Cluster, fits: &LogFits, at: usize, known: &EarlierOutputs
         .flatten()
         .filter_map(|(host, _)| host_index(host.as_str()));
     let runs = |at: usize| cluster.machines[at].process.is_some() && cluster.machines[at].answers;
-    if machine.process.is_some() || left_out.into_iter().any(runs) {
-        return Report::fails("a scheduler runs over it, or on a host that was left out");
+    if let Some(returned) = left_out.into_iter().find(|at| runs(*at)) {
+        return Report::fails("a scheduler runs on an excluded host").with_cause(
+            Cause::ServiceRuns {
+                host: HOSTS[returned].into(),
+                service: "scheduler".to_owned(),
+            },
+        );
+    }
+    if machine.process.is_some() {
+        return Report::fails("a scheduler runs over it");
     }
     let judged_then = known.get(&fits.judged.as_str().into());
     let version = |at: usize| cluster.machines[at].log.map(|log| u64::from(log.version));
