@@ -36,9 +36,8 @@
 #   Elect a leader          * Start every scheduler, isolated from Mesos
 # 4 Restore
 #                           * (Check that users are blocked)
-#   Choose a backup         ? (Add the later changes to the newest backup)
-#                           ? (Keep the restore that someone else has
-#                             committed?) [exit]
+#   Choose a backup         ? (Keep the restore of someone else?) [exit]
+#                           ? (Add the later changes to the newest backup)
 #                           ? Choose the backup
 #                           ? (Restore an old backup?)
 #   Stage it on the leader  * Copy the backup to the leader
@@ -182,7 +181,6 @@ defaults:
     kept: "{{ inputs.keep_log }}"
     stopped: stopped
     backups: found
-    replayed: replayed
   replayed_backup: { master: "{{ cluster.master_url }}" }
   replica: { path: "{{ host.log_dir }}" }
   service: { service: scheduler, beside: "{{ host.log_dir }}" }
@@ -235,6 +233,7 @@ host_columns:
       copy-log: recovered
       move-aside: renamed
       initialize: new
+      other-stays: restored
       new-leader: restored
       put-back: ""
       log-is-meant: { from: meant, list: replicas, show: [log] }
@@ -1554,37 +1553,6 @@ phases:
           - backups: {}
             register: found
 
-      - id: replay
-        title: Add the later changes to the newest backup
-        why: The renamed logs may still have transactions from after the backup. With them, a restore kills fewer tasks.
-        expect: One more backup to choose, on this machine, with a list of its repairs. The other backups stay as they are.
-        by_hand: firstlight backup replay FILE --log DIRECTORY --cluster {{ cluster.name }} --to NEW
-        when: { text: "{{ outputs.final.decision }}", is: [reinitialize] }
-        danger: reads
-        confirm: key
-        with: [move-aside, stop-schedulers]
-        may_skip: true
-        timeout: 300s
-        inputs:
-          - id: adopt_jobs
-            title: Adopt running tasks that no log knows
-            help: >-
-              Aurora then does not kill them. They get their job's last known configuration, which may be outdated: deploy
-              each adopted job again.
-            type: rows
-            from: replayed
-            table: adoptable
-            optional: true
-        do:
-          - replayed_backup: { backups: found, replicas: stopped, adopt: "{{ inputs.adopt_jobs }}" }
-            register: replayed
-        again_from: choose-backup
-        holds_until: choose-backup
-        gates:
-          - files: { exists: { path: "{{ outputs.replayed.file }}" } }
-            say: the new backup is on this machine
-            when: { not: { text: "{{ outputs.replayed.file }}", is: [none] } }
-
       - id: other-restore
         title: Check whether someone else has restored a backup
         why: A backup can also be committed by hand, for example while this session was interrupted. Another commit would replace it.
@@ -1618,7 +1586,7 @@ phases:
           starts the schedulers.
 
       - id: keep-other
-        title: Keep the restore that someone else has committed?
+        title: Keep the restore of someone else?
         why: >-
           The log on {{ outputs.other.hosts }} has {{ outputs.other.tasks }} tasks from {{ outputs.other.name }}. This
           session has not committed them.
@@ -1646,6 +1614,37 @@ phases:
         ends:
           when: { text: "{{ inputs.other_restore }}", is: [keep it] }
           outcome: kept {{ outputs.other.name }}, which someone else has restored
+
+      - id: replay
+        title: Add the later changes to the newest backup
+        why: The renamed logs may still have transactions from after the backup. With them, a restore kills fewer tasks.
+        expect: One more backup to choose, on this machine, with a list of its repairs. The other backups stay as they are.
+        by_hand: firstlight backup replay FILE --log DIRECTORY --cluster {{ cluster.name }} --to NEW
+        when: { text: "{{ outputs.final.decision }}", is: [reinitialize] }
+        danger: reads
+        confirm: key
+        with: [move-aside, stop-schedulers]
+        may_skip: true
+        timeout: 300s
+        inputs:
+          - id: adopt_jobs
+            title: Adopt running tasks that no log knows
+            help: >-
+              Aurora then does not kill them. They get their job's last known configuration, which may be outdated: deploy
+              each adopted job again.
+            type: rows
+            from: replayed
+            table: adoptable
+            optional: true
+        do:
+          - replayed_backup: { backups: found, replicas: stopped, adopt: "{{ inputs.adopt_jobs }}" }
+            register: replayed
+        again_from: choose-backup
+        holds_until: choose-backup
+        gates:
+          - files: { exists: { path: "{{ outputs.replayed.file }}" } }
+            say: the new backup is on this machine
+            when: { not: { text: "{{ outputs.replayed.file }}", is: [none] } }
 
       - id: choose-backup
         title: Choose the backup

@@ -16,6 +16,7 @@ inputs:
   damaged: unsure
   course: restore
   course_at_rest: restore
+  other_restore: keep it
   survivor: restore
 type:
   set-lost-aside: copy the log of s1

@@ -14,6 +14,7 @@ inputs:
   damaged: "no"
   course: restore
   course_at_rest: restore
+  other_restore: keep it
   survivor: restore
   keep_log: "yes"
 type:

@@ -37,8 +37,6 @@ fields! {
         pub stopped: String,
         /// The register of `backups`, for the name.
         pub backups: String,
-        /// The register of `replayed_backup`, for the name.
-        pub replayed: Option<String> = default,
         /// The register of an earlier result. A log whose files have not changed since is not read again.
         pub earlier: Option<String> = default,
         /// The `id` of an earlier result. Any other restore then fails the check.
@@ -82,7 +80,7 @@ impl Spec for OtherRestore {
     }
 
     fn needed_registers(&self) -> Vec<&str> {
-        let mut names = register_names(&self.stopped, &[&self.replayed, &self.earlier]);
+        let mut names = register_names(&self.stopped, &[&self.earlier]);
         names.push(&self.backups);
         names
     }
@@ -151,8 +149,7 @@ impl OtherRestore {
         let Some(time) = restore.timestamp_ms else {
             return "an unknown backup".to_owned();
         };
-        let registers = [&self.backups].into_iter().chain(&self.replayed);
-        let lists = registers.flat_map(|register| context.results(register));
+        let lists = context.results(&self.backups);
         let mut backups = lists
             .filter_map(|(_, list)| list.get("backups")?.as_array())
             .flatten();

@@ -31,7 +31,7 @@ fn it_is_noticed_at_any_page_and_never_overwritten_unasked() {
         ("commit", true),
     ] {
         story([Some(Damaged); 3], |walk| {
-            let text = answers(Scenario::CorruptLog);
+            let text = answers(Scenario::CorruptLog).replace("other_restore: keep it", "");
             walk.reach(&text, step);
             walk.commit_by_hand();
             if resumes {
@@ -51,7 +51,7 @@ fn the_session_continues_with_the_cleanup_or_overwrites_it() {
         ("overwrite it", Exit::Done, 1),
     ] {
         story([Some(Damaged); 3], |walk| {
-            let text = answers(Scenario::CorruptLog);
+            let text = answers(Scenario::CorruptLog).replace("keep it", answer);
             walk.reach(&text, "commit");
             walk.commit_by_hand();
             walk.kill_and_resume();
@@ -61,10 +61,6 @@ fn the_session_continues_with_the_cleanup_or_overwrites_it() {
             assert!(!abort.contains("Rename the log"), "{abort}");
             let page = ScriptedWizard::default().screen(walk);
             assert!(page.contains("Someone else has restored"), "{page}");
-            let given = session::GivenAnswer::Text(answer.to_owned());
-            let input = "other_restore".into();
-            walk.try_command(&session::Command::Answer { input, given })
-                .unwrap();
             walk.end_with(&text, exit);
             assert!(walk.sim.world.serves(), "{}", walk.ending());
             assert_eq!(walk.sim.world.commits.len(), commits);
