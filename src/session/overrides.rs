@@ -3,6 +3,8 @@
 use super::{
     Event, Finding, GateOverride, GateState, State,
     decide::{DecideResult, DecisionDraft, Refusal, no_such_row, not_yet, require_reason},
+    irreversible::on_hosts,
+    problem::on,
     row_gates,
 };
 use runbook::model::{Confirm, Danger, HostName, Step, StepId};
@@ -18,8 +20,11 @@ impl GateOverride {
     /// The check, its result, and the reason, in one line.
     pub fn describe(&self) -> String {
         format!(
-            "{} on {}: {} (reason: {})",
-            self.description, self.host, self.message, self.reason
+            "{}{}: {} (reason: {})",
+            self.description,
+            on(&self.host),
+            self.message,
+            self.reason
         )
     }
 }
@@ -47,17 +52,17 @@ impl State {
         let is_serious =
             model.danger >= Danger::Destroys || matches!(model.confirm, Confirm::Phrase(_));
         // One check on several hosts is one entry.
-        let mut checks: Vec<(&GateOverride, Vec<&str>)> = Vec::new();
+        let mut checks: Vec<(&GateOverride, Vec<HostName>)> = Vec::new();
         for entry in self.failed_overrides().filter(|_| is_serious) {
             let mut known = checks.iter_mut();
             match known.find(|(other, _)| other.description == entry.description) {
-                Some((_, hosts)) => hosts.push(entry.host.as_str()),
-                None => checks.push((entry, vec![entry.host.as_str()])),
+                Some((_, hosts)) => hosts.push(entry.host.clone()),
+                None => checks.push((entry, vec![entry.host.clone()])),
             }
         }
         let checks = checks.iter().map(|(entry, hosts)| {
             let (check, reason) = (&entry.description, &entry.reason);
-            format!("“{check}” on {} ({reason})", hosts.join(", "))
+            format!("“{check}”{} ({reason})", on_hosts(hosts))
         });
         let checks: Vec<String> = checks.collect();
         (!checks.is_empty()).then(|| format!("FAILED and overridden: {}.", checks.join("; ")))

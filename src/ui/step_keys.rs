@@ -375,7 +375,10 @@ pub fn failed_checks(situation: Situation<'_>, id: &StepId) -> Vec<FailedCheck> 
             .enumerate()
         {
             if !view.has_passed {
-                let line = format!("{}: {}: {}", row.host, result.rendered.say, view.reason);
+                let mut line = format!("{}: {}", result.rendered.say, view.reason);
+                if row.host.as_str() != runbook::model::LOCAL {
+                    line = format!("{}: {line}", row.host);
+                }
                 failed.push(FailedCheck {
                     host: row.host.clone(),
                     gate,

@@ -10,7 +10,7 @@ use runbook::Mode;
 use session::{ActionRequest, CheckRequest, Finding, Outcome, Refusal, RemedyAction, Report};
 use ui::report::{brief, build_report, markdown};
 
-const RUNBOOK: &str = r#"
+const RUNBOOK: &str = r"
 format: 1
 id: small
 title: Check, then drop
@@ -31,7 +31,7 @@ phases:
         undo: { none: they are gone }
         do:
           - command: { argv: [drop] }
-"#;
+";
 const FAILED: &str = ":override override a failed check on west: they are on tape";
 const UNKNOWN: &str = ":override continue unchecked on west: they are on tape";
 
@@ -101,7 +101,7 @@ fn a_failed_gate_needs_its_own_phrase_and_is_repeated_until_the_end() {
     ));
     sim.enter(FAILED).unwrap();
     let page = ui::question_text(&sim.state, &"drop".into(), 120);
-    let warning = "FAILED and overridden: “the rows are copied” on local (they are on tape)";
+    let warning = "FAILED and overridden: “the rows are copied” (they are on tape)";
     assert!(page.contains(warning), "{page}");
     sim.run().unwrap();
     sim.settle(10);
