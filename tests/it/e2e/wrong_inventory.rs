@@ -3,7 +3,7 @@
 
 use super::{
     cluster_checks::leader,
-    rig::{RUNBOOK, Rig, SHORT, answers, get, wait_for},
+    rig::{RUNBOOK, Rig, SHORT, answers, answers_text, get, wait_for},
 };
 use practice::{ControlVerb, PracticeService, Scenario};
 
@@ -138,4 +138,27 @@ fn doctor_compares_the_flags_with_which_a_scheduler_runs() {
     ] {
         assert!(said.contains(wanted), "no {wanted:?}: {said}");
     }
+}
+
+/// The inventory names an exact copy of the flags file, so nothing shows the mistake before the stop. A single scheduler
+/// is its own quorum.
+#[test]
+#[ignore = "long"]
+fn a_scheduler_that_does_not_read_the_edited_flags_never_gets_a_new_log() {
+    let rig = Rig::up(Scenario::WipedLog, 1);
+    let layout = rig.cluster().layout();
+    let home = layout.home("s1");
+    std::fs::copy(home.flags_file(), home.flags_file().with_extension("old")).unwrap();
+    let inventory = std::fs::read_to_string(rig.inventory()).unwrap();
+    let wrong = inventory.replace("default/aurora-scheduler", "default/aurora-scheduler.old");
+    std::fs::write(rig.inventory(), wrong).unwrap();
+    let answers = rig.file("answers.yaml", &answers_text(Scenario::WipedLog));
+    rig.stop_at_check(
+        rig.start_recovery(&answers),
+        "does not use the flags file of the inventory",
+    );
+    let state: serde_json::Value =
+        serde_json::from_slice(&std::fs::read(layout.master_state()).unwrap()).unwrap();
+    assert_eq!(state["frameworks"].as_object().unwrap().len(), 1);
+    assert_eq!(std::fs::read_dir(home.log_dir()).unwrap().count(), 0);
 }
