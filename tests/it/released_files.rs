@@ -14,7 +14,7 @@ use runbook::{
     Mode,
     inventory::load_inventory,
     load_runbook,
-    model::{Confirm, Runbook},
+    model::{Confirm, ConfirmedWith, Runbook},
     plan::plan_digest,
     released::Release,
     shipped::RUNBOOKS,
@@ -141,10 +141,24 @@ fn released_answers_are_enough_for_the_shipped_runbooks() {
             };
             let listed = with_lists(text, &load_runbook(name, &source).unwrap());
             let mut found = [gaps(text), gaps(&listed)].concat();
+            let today = new_session(&answers(text).runbook, Mode::Recovery);
             // A template leaves these to a person.
             let is_left_empty = |gap: &String| {
                 let id = gap.split('`').nth(1).unwrap_or_default();
-                name.contains("template") && text.contains(&format!("  {id}: \"\""))
+                // A new step is allowed as soon as the phrase that includes it is filled in.
+                let with = today
+                    .runbook()
+                    .step(&id.into())
+                    .into_iter()
+                    .flat_map(|step| &step.with);
+                let with = with.filter_map(|with| match with {
+                    ConfirmedWith::Step(id) => Some(id.as_str()),
+                    _ => None,
+                });
+                name.contains("template")
+                    && with
+                        .chain([id])
+                        .any(|id| text.contains(&format!("  {id}: \"\"")))
             };
             found.retain(|gap| !is_left_empty(gap));
             problems.extend(found.iter().map(|gap| format!("{release:?} {name}: {gap}")));

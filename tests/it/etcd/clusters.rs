@@ -381,14 +381,24 @@ fn a_member_is_not_stopped_if_another_one_fails_before_the_phrase() {
         return;
     }
     let drill = Drill::up("healthy");
-    let (code, said) = drill.run_runbook("etcd-replace-member", "inputs: { lost: m1 }\n");
-    assert!(code != Some(0) && said.contains("replace m1"), "{said}");
-    assert!(drill.service("stop", "m3"));
-    let phrase = "type: { stop: replace m1 }\ninputs:";
-    drill.edit("answers.yaml", "inputs:", phrase);
-    let answers = drill.cluster().join("answers.yaml").display().to_string();
-    let (code, said) = drill.run_program(&["resume", "last", "--answers", &answers]);
-    assert!(code != Some(0) && said.contains("m3"), "{said}");
+    let mut command = Command::new(PROGRAM);
+    command
+        .args([
+            "start",
+            "etcd-replace-member",
+            "--mode",
+            "recovery",
+            "--plain",
+        ])
+        .args(["--cluster", &drill.inventory()])
+        .env("XDG_STATE_HOME", drill.state());
+    let (_, said) = crate::plain::answered_with(&mut command, |question| {
+        if question == "Type: replace m1" && drill.service("status", "m3") {
+            assert!(drill.service("stop", "m3"));
+        }
+        question.starts_with(":e shows").then_some(":leave")
+    });
+    assert!(said.contains("the cluster LOSES ITS QUORUM"), "{said}");
     assert!(drill.service("status", "m1"), "{said}");
 }
 

@@ -257,8 +257,8 @@ fn schedulers_that_had_to_be_stopped_again_are_started_again() {
     sim.begin();
     run_until(&mut sim, "start-initialized");
     sim.run().unwrap();
-    for _ in 0..4 {
-        sim.run_one_effect();
+    while !sim.world.machines.values().any(|machine| machine.up) {
+        assert!(sim.run_one_effect());
     }
     sim.pending.clear();
     sim.world.each(|machine| machine.prepared = false);
@@ -285,7 +285,7 @@ fn the_backup_is_staged_again_after_the_leader_restarts() {
     run_until(&mut sim, "commit");
     sim.world.unstaged = true;
     sim.send(&resume_command()).unwrap();
-    while sim.run_one_effect() {}
+    while !sim.state.rechecking.is_empty() && sim.run_one_effect() {}
     retry_until(&mut sim, "commit");
     assert_eq!(reopened(&sim), ["modify", "stage"]);
     let failed = |event: &Event| matches!(event, Event::AttemptFinished { outcome, .. } if !matches!(outcome, Outcome::Done(_)));

@@ -131,7 +131,7 @@ impl Sim<Programs> {
                 .iter()
                 .try_for_each(|command| self.send(command))
                 .map_err(|refusal| refusal.to_string())?,
-            ParsedInput::Print(text) => return Err(text),
+            ParsedInput::Print(text) | ParsedInput::Prompt(text) => return Err(text),
             _ => panic!("{line} does nothing"),
         }
         (0..200).all(|_| self.run_one_effect());

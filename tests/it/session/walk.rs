@@ -126,7 +126,7 @@ fn resume_after_any_crash_ends_and_destroys_nothing_twice() {
             // The runbook marks these as idempotent.
             let repeatable = matches!(
                 typed(kind),
-                Typed::Service(_) | Typed::Aurora(Aurora::Backup { .. })
+                Typed::Service(_) | Typed::Isolation(_) | Typed::Aurora(Aurora::Backup { .. })
             );
             let harmless = repeatable || kind.is_read_only();
             // Restoring an original succeeds if it is already restored. Only an undo is repeated without asking.
@@ -217,7 +217,9 @@ fn schedulers_that_run_again_after_a_crash_are_stopped_again() {
                 .find(|row| matches!(row.status, RowStatus::Stopped { .. }))
             {
                 // The action was refused. Answer the pending drift checks, and retry as a user would.
-                while sim.run_one_effect() {}
+                while (sim.state.is_busy() || !sim.state.rechecking.is_empty())
+                    && sim.run_one_effect()
+                {}
                 // A phrase from before the crash must be typed again.
                 if sim
                     .state
@@ -230,6 +232,11 @@ fn schedulers_that_run_again_after_a_crash_are_stopped_again() {
                         step: step.id.clone(),
                         host: row.host.clone(),
                     }));
+                }
+            } else if let Some(problem) = sim.state.problem(sim.now) {
+                // The step that stops them has a gate that fails.
+                for command in problem.remedies[0].action.commands(&step.id, "", "") {
+                    sim.send(&command).unwrap();
                 }
             }
         }
