@@ -103,7 +103,11 @@ async fn lock_inherits_owner_and_mode(case: &Case<'_>) {
         std::os::unix::fs::chown(&above, Some(65_534), Some(65_534)).unwrap();
     }
     let owner = fs::metadata(&above).unwrap();
-    for (mode, directory, file) in [(0o755, 0o700, 0o600), (0o2775, 0o2770, 0o660)] {
+    for (mode, directory, file) in [
+        (0o755, 0o700, 0o600),
+        (0o2775, 0o2770, 0o660),
+        (0o1777, 0o700, 0o600),
+    ] {
         fs::set_permissions(&above, fs::Permissions::from_mode(mode)).unwrap();
         host.acquire_lock(&claim, &files("")).await.unwrap();
         let own = format!("{}/s", claim.path);
@@ -125,7 +129,7 @@ async fn lock_inherits_owner_and_mode(case: &Case<'_>) {
         }
         assert!(host.release_lock(&claim).await.unwrap());
     }
-    fs::set_permissions(&above, fs::Permissions::from_mode(0o1777)).unwrap();
+    fs::set_permissions(&above, fs::Permissions::from_mode(0o777)).unwrap();
     let error = host.acquire_lock(&claim, &files("")).await.unwrap_err();
     assert!(
         matches!(&error, HostError::Io { why, .. } if why.contains("everybody can write")),
