@@ -10,4 +10,5 @@ pub mod aurora;
 pub mod master_state;
 pub mod needs;
 pub mod replicas;
+pub mod roll_forward;
 pub mod scheduler_logs;

@@ -11,4 +11,5 @@ mod entries;
 mod inspect;
 mod logscan;
 mod rebuild;
+mod replay;
 mod verdict;
