@@ -103,11 +103,7 @@ async fn lock_inherits_owner_and_mode(case: &Case<'_>) {
         std::os::unix::fs::chown(&above, Some(65_534), Some(65_534)).unwrap();
     }
     let owner = fs::metadata(&above).unwrap();
-    for (mode, directory, file) in [
-        (0o755, 0o700, 0o600),
-        (0o2775, 0o2770, 0o660),
-        (0o1777, 0o700, 0o600),
-    ] {
+    for (mode, directory, file) in [(0o755, 0o700, 0o600), (0o2775, 0o2770, 0o660)] {
         fs::set_permissions(&above, fs::Permissions::from_mode(mode)).unwrap();
         host.acquire_lock(&claim, &files("")).await.unwrap();
         let own = format!("{}/s", claim.path);
@@ -129,6 +125,13 @@ async fn lock_inherits_owner_and_mode(case: &Case<'_>) {
         }
         assert!(host.release_lock(&claim).await.unwrap());
     }
+    // With the sticky bit, it belongs to its user alone.
+    fs::set_permissions(&above, fs::Permissions::from_mode(0o1777)).unwrap();
+    host.acquire_lock(&claim, &files("")).await.unwrap();
+    let lock = host.stat(&claim.path).await.unwrap().unwrap();
+    let user = host.identity().await.unwrap().user;
+    assert_eq!((lock.attributes.mode & 0o7777, lock.owner), (0o700, user));
+    assert!(host.release_lock(&claim).await.unwrap());
     fs::set_permissions(&above, fs::Permissions::from_mode(0o777)).unwrap();
     let error = host.acquire_lock(&claim, &files("")).await.unwrap_err();
     assert!(
