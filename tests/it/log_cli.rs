@@ -582,7 +582,7 @@ fn dump_shows_holes_and_stays_within_its_range() {
         )
     };
     assert!(few.lines().count() > 0 && few.lines().all(inside), "{few}");
-    // The dump names the operations that the scheduler wrote.
+    // The dump says what each transaction did.
     let aurora = write_replica(below.path(), "aurora-log/aurora-healthy/r1");
     let output = log(&["dump", &aurora]);
     assert_fits_80_columns(&output, "dump");
@@ -591,7 +591,7 @@ fn dump_shows_holes_and_stays_within_its_range() {
         .collect::<Vec<_>>()
         .join(" ");
     for part in [
-        "149 learned append 62 transaction: removeJob",
+        "149 learned append 62 cron job",
         "37 tasks: taken 2026-11-22 16:52:01 UTC",
         "noop",
     ] {
@@ -654,7 +654,7 @@ fn dump_shows_entries_that_are_hidden_from_replicas() {
     assert_fits_80_columns(&output, "dump");
     let text = stdout(&output);
     assert!(
-        text.contains("removeJob") && !text.contains("HOLE"),
+        text.contains("cron job") && !text.contains("HOLE"),
         "{text}"
     );
     // A replica that opens this directory starts a new log next to the old files.

@@ -8,7 +8,7 @@ use crate::{
     replog_disk::write_recorded,
 };
 use logs::replog::{
-    ActionKind, DirSource as _, LogAction, MemoryDir, OldEnds, RebuildInput, inspect, rebuild,
+    ActionKind, DirSource as _, LogAction, MemoryDir, OldEnds, ReplicaSource, inspect, rebuild,
 };
 use practice::{
     ControlVerb, PlannedScheduler, Scenario,
@@ -174,10 +174,7 @@ fn recovered(begins_beyond: bool) -> [BTreeSet<String>; 2] {
     );
     let ends = OldEnds::from_replicas([("dead", Some(&inspect(&newer).summary))]);
     let older = cut("site-2/older/aurora1", 7);
-    let parts = [RebuildInput {
-        name: "older".to_owned(),
-        source: &older,
-    }];
+    let parts = [ReplicaSource::new("older", &older)];
     let built = rebuild(
         &parts,
         None,

@@ -29,6 +29,11 @@ static RETURNING: LazyLock<(Index, Vec<u8>)> =
 static RUNNING: LazyLock<(Index, Vec<u8>)> =
     LazyLock::new(|| unpack(include_bytes!("../data/replog/running.pack.gz")));
 
+/// Disasters of a real site. Each has replicas in `NAME/…`, and in `NAME` itself its last `backup`, the true `final`
+/// state and the state of the `master`. `restored-…` have two replicas after a restore, and an `old` one that missed it.
+static DISASTERS: LazyLock<(Index, Vec<u8>)> =
+    LazyLock::new(|| unpack(include_bytes!("../data/replog/disasters.pack.gz")));
+
 fn unpack(packed: &[u8]) -> (Index, Vec<u8>) {
     let mut bytes = Vec::new();
     flate2::read::GzDecoder::new(packed)
@@ -48,6 +53,7 @@ pub fn names() -> Vec<String> {
 pub fn directory(name: &str) -> MemoryDir {
     let (index, pool) = match name {
         name if name.starts_with("returning/") => &*RETURNING,
+        name if name.starts_with("disasters/") => &*DISASTERS,
         name if name.starts_with("running/") => &*RUNNING,
         name if name.starts_with("site/") => &*SITE,
         name if name.starts_with("site-2/") => &*SITE_2,

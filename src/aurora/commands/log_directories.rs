@@ -4,7 +4,7 @@ use std::path::Path;
 
 use driver::exit::bad_input;
 use hosts::LocalDirectory;
-use logs::replog::RebuildInput;
+use logs::replog::ReplicaSource;
 
 /// Directories of replicas, each with the name that the user typed.
 pub(super) struct LogDirectories(Vec<(String, LocalDirectory)>);
@@ -24,13 +24,10 @@ impl LogDirectories {
         opened.collect::<anyhow::Result<_>>().map(Self)
     }
 
-    pub fn inputs(&self) -> Vec<RebuildInput<'_>> {
+    pub fn inputs(&self) -> Vec<ReplicaSource<'_>> {
         self.0
             .iter()
-            .map(|(name, source)| RebuildInput {
-                name: name.clone(),
-                source,
-            })
+            .map(|(name, source)| ReplicaSource::new(name, source))
             .collect()
     }
 }

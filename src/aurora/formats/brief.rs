@@ -137,3 +137,13 @@ pub(crate) fn job_parts(job: &str) -> (&str, &str, &str) {
     let (environment, name) = rest.split_once('/').unwrap_or((rest, ""));
     (role, environment, name)
 }
+
+/// Returns the instance that a task's id names, before its UUID.
+pub(crate) fn instance_of(id: &str) -> Option<i32> {
+    const UUID_BYTES: usize = 37;
+    id.get(..id.len().checked_sub(UUID_BYTES)?)?
+        .rsplit('-')
+        .next()?
+        .parse()
+        .ok()
+}

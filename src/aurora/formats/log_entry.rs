@@ -141,8 +141,22 @@ pub enum Op {
     },
 }
 
+/// The numbers of the operations that [`Op`] leaves untyped.
+pub(crate) mod op_id {
+    /// Up to 0.7, with the name of the job's manager.
+    pub const SAVE_JOB: i16 = 2;
+    pub const REWRITE_TASK: i16 = 11;
+    pub const SAVE_LOCK: i16 = 12;
+    pub const REMOVE_LOCK: i16 = 13;
+    pub const SAVE_UPDATE: i16 = 14;
+    pub const SAVE_UPDATE_EVENT: i16 = 15;
+    pub const SAVE_INSTANCE_EVENT: i16 = 16;
+    pub const PRUNE_UPDATES: i16 = 17;
+    pub const REMOVE_UPDATES: i16 = 18;
+}
+
 impl Op {
-    /// Aurora's name of the operation with this number, if a release up to 0.23 has one.
+    /// Aurora's name of the operation with this number, if a release up to 0.27 has one.
     pub const fn name_for_id(id: i16) -> Option<&'static str> {
         Some(match id {
             1 => "saveFrameworkId",
@@ -181,6 +195,21 @@ impl Op {
             Self::SaveHostMaintenanceRequest(_) => 19,
             Self::RemoveHostMaintenanceRequest(_) => 20,
             Self::Other { id, .. } => *id,
+        }
+    }
+
+    /// Returns the cron job that it saves, in the form of any release.
+    pub(crate) fn saved_job(&self) -> Option<JobConfiguration> {
+        match self {
+            Self::SaveCronJob(job) => Some((**job).clone()),
+            Self::Other {
+                id: op_id::SAVE_JOB,
+                fields,
+            } => fields
+                .get_struct(2)
+                .cloned()
+                .map(JobConfiguration::from_struct),
+            _ => None,
         }
     }
 
@@ -389,7 +418,7 @@ fn into_bytes(value: Value) -> Option<Vec<u8>> {
     }
 }
 
-fn inflate(data: &[u8]) -> Result<Vec<u8>, LogEntryError> {
+pub(crate) fn inflate(data: &[u8]) -> Result<Vec<u8>, LogEntryError> {
     let mut plain = Vec::new();
     let mut limited = ZlibDecoder::new(data).take(INFLATED_BYTES_MAX + 1);
     limited

@@ -271,7 +271,7 @@ macro_rules! thrift_enum {
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
         pub enum $name {
             $($(#[$vmeta])* $variant,)*
-            /// A number without a name in all releases up to 0.23; `i32::MIN` if the field was not set.
+            /// A number without a name in all releases up to 0.27; `i32::MIN` if the field was not set.
             Other(i32),
         }
 

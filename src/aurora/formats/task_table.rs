@@ -25,6 +25,8 @@ pub struct TaskView<'a, S> {
     pub is_service: bool,
     /// Only from the master, in milliseconds since the epoch.
     pub newest_status_ms: Option<i64>,
+    /// Only from the master: `name=number`, or only the number if it has no name, separated by spaces.
+    pub ports: &'a str,
 }
 
 /// A [`TaskView`] without its id, and with interned texts.
@@ -36,6 +38,7 @@ struct PackedTask<S> {
     resources: Symbol,
     host: Symbol,
     owner: Symbol,
+    ports: Symbol,
     instance: i32,
     is_service: bool,
     /// `i64::MIN` if there is none.
@@ -89,6 +92,7 @@ impl<S: Copy> PackedTasks<S> {
             resources: self.resources.get(row.resources),
             host: self.texts.get(row.host),
             owner: self.texts.get(row.owner),
+            ports: self.texts.get(row.ports),
             instance: row.instance,
             is_service: row.is_service,
             newest_status_ms: (row.newest_status_ms != i64::MIN).then_some(row.newest_status_ms),
@@ -112,6 +116,7 @@ impl<S: Copy> PackedTasks<S> {
             resources: self.resources.intern(task.resources)?,
             host: self.texts.intern(task.host)?,
             owner: self.texts.intern(task.owner)?,
+            ports: self.texts.intern(task.ports)?,
             instance: task.instance,
             is_service: task.is_service,
             newest_status_ms: task.newest_status_ms.unwrap_or(i64::MIN),
@@ -150,6 +155,7 @@ impl<'a> TaskView<'a, ScheduleStatus> {
             instance: brief.instance,
             is_service: brief.is_service,
             newest_status_ms: None,
+            ports: "",
         }
     }
 }

@@ -15,7 +15,7 @@ use text::units::release;
 /// The oldest known release, as the number after `0.`.
 pub const OLDEST: u16 = 5;
 /// The newest known release.
-pub const NEWEST: u16 = 23;
+pub const NEWEST: u16 = 27;
 /// The longest version text that is shown.
 const TEXT_MAX: usize = 80;
 

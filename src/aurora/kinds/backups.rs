@@ -231,7 +231,7 @@ impl<R: Read> Read for HashingReader<R> {
 }
 
 /// Reads the data once for both `read` and the digest; no digest if `read` stops early.
-pub(super) fn read_with_digest<R: Read, T>(
+pub fn read_with_digest<R: Read, T>(
     reader: R,
     read: impl FnOnce(&mut dyn Read) -> T,
 ) -> (T, Option<String>) {
@@ -246,7 +246,7 @@ pub(super) fn read_with_digest<R: Read, T>(
 }
 
 /// Reads the summary and the digest of a backup.
-pub fn read_and_digest(source: impl Read) -> (BackupSummary, Option<String>) {
+fn read_and_digest(source: impl Read) -> (BackupSummary, Option<String>) {
     read_with_digest(source, |reader| read_backup_from(reader))
 }
 

@@ -48,7 +48,7 @@ mod vars;
 mod verdict;
 
 pub use backups::{
-    decode_file, list_paths as backup_paths_in, read_and_digest, read_report as backup_report_of,
+    decode_file, list_paths as backup_paths_in, read_report as backup_report_of, read_with_digest,
 };
 pub use cluster_watch::ClusterWatch;
 pub use flags::{RequestedFlags, handed::evaluate_flags_file};

@@ -25,8 +25,8 @@ use actions::{
 };
 use aurora::impact::{BackupSide, MasterAnswer, assess};
 use logs::replog::{
-    FirstPosition, MemoryDir, RebuildInput, RebuildOutput, RebuildReport, ReplicaInspection,
-    TaskIndex, describe_spans, describe_with_count, files_with_wal, readable_files,
+    FirstPosition, Losses, MemoryDir, RebuildOutput, RebuildReport, ReplicaCopy, ReplicaInspection,
+    ReplicaSource, TaskIndex, describe_spans, describe_with_count, files_with_wal,
     rebuild_and_verify, verdict::describe_replica,
 };
 use runbook::kind::file_name;
@@ -111,7 +111,7 @@ impl Probe for RebuiltLog {
         let (mut sources, mut notes) = (Vec::new(), Vec::new());
         for (host, inspection) in hosts.into_iter().zip(results) {
             match inspection {
-                Ok(files) => sources.extend(files.map(|files| (host.clone(), files))),
+                Ok(files) => sources.extend(files),
                 Err(why) => notes.push(format!("{host} could not be read: {why}")),
             }
         }
@@ -173,17 +173,11 @@ impl Probe for RebuiltLog {
 }
 
 fn build_log(
-    sources: &[(HostName, MemoryDir)],
+    sources: &[FetchedLog],
     around: &str,
     begin: Option<FirstPosition>,
 ) -> Result<(RebuildOutput, ReplicaInspection), String> {
-    let parts: Vec<RebuildInput<'_>> = sources
-        .iter()
-        .map(|(host, source)| RebuildInput {
-            name: host.0.clone(),
-            source,
-        })
-        .collect();
+    let parts: Vec<_> = sources.iter().map(FetchedLog::source).collect();
     let base = Some(around).filter(|around| parts.iter().any(|part| part.name == *around));
     rebuild_and_verify(&parts, base, begin).map_err(error_text)
 }
@@ -266,7 +260,7 @@ async fn build_again(
     let (mut sources, mut problems) = (Vec::new(), Vec::new());
     for (host, result) in hosts.into_iter().zip(results) {
         match result {
-            Ok(Some(files)) => sources.push((host, files)),
+            Ok(Some(log)) => sources.push(log),
             Ok(None) => problems.push(format!("the old log of {host} was not found")),
             Err(why) => problems.push(format!("{host} could not be read: {why}")),
         }
@@ -280,12 +274,34 @@ async fn build_again(
     log.ok_or_else(|| problems.iter().joined_or("; ", "the old logs have changed"))
 }
 
+/// The intact entries of a host's replica, and the traces of the others.
+pub(super) struct FetchedLog {
+    host: String,
+    files: MemoryDir,
+    losses: Losses,
+    sha256: String,
+}
+
+impl FetchedLog {
+    pub fn source(&self) -> ReplicaSource<'_> {
+        ReplicaSource {
+            losses: self.losses.clone(),
+            ..ReplicaSource::new(&self.host, &self.files)
+        }
+    }
+
+    /// Equal for equal contents.
+    pub fn identity(&self) -> (String, String, Losses) {
+        (self.host.clone(), self.sha256.clone(), self.losses.clone())
+    }
+}
+
 /// Returns the readable entries of a host's old replica, even if this session has renamed it; none if it is empty.
 pub(super) async fn fetch_readable_entries(
     context: &Context<'_>,
     name: &HostName,
     path: &str,
-) -> Result<Option<MemoryDir>, String> {
+) -> Result<Option<FetchedLog>, String> {
     let host = context.env.hosts.get(name).ok_or("its log is unknown")?;
     let session = context
         .env
@@ -314,11 +330,16 @@ pub(super) async fn fetch_readable_entries(
     };
     match log {
         Ok(None) => Ok(None),
-        Ok(Some(log)) => {
-            let files = files_with_wal(log)
+        Ok(Some((copy, sha256))) => {
+            let files = files_with_wal(copy.wal)
                 .into_iter()
                 .map(|(name, bytes)| (name.to_owned(), bytes));
-            Ok(Some(MemoryDir::new(path, files.collect())))
+            Ok(Some(FetchedLog {
+                host: name.to_string(),
+                files: MemoryDir::new(path, files.collect()),
+                losses: copy.losses,
+                sha256,
+            }))
         }
         Err(TransferError::Truncated) => Err("not everything was transferred".to_owned()),
         Err(TransferError::Unreadable(why)) => Err(why),
@@ -330,12 +351,22 @@ enum TransferError {
     Unreadable(String),
 }
 
-/// Checks that the data of a host arrived completely.
-fn verify_transfer(result: FileReport) -> Result<Option<Vec<u8>>, TransferError> {
+/// Checks that the data of a host arrived completely, and returns it with its digest.
+fn verify_transfer(result: FileReport) -> Result<Option<(ReplicaCopy, String)>, TransferError> {
     let digest = result.report.outputs.get("sha256").and_then(Value::as_str);
     match (digest, result.values) {
         (Some("none"), _) => Ok(None),
-        (Some(expected), Some(log)) if sha256_hex(&log) == expected => Ok(Some(log)),
+        (Some(expected), Some(wal)) if sha256_hex(&wal) == expected => {
+            let losses = result
+                .report
+                .outputs
+                .get("losses")
+                .cloned()
+                .unwrap_or_default();
+            // Without them, a damaged end would look intact.
+            let losses = serde_json::from_value(losses).map_err(|_| TransferError::Truncated)?;
+            Ok(Some((ReplicaCopy { wal, losses }, expected.to_owned())))
+        }
         (Some(_), _) => Err(TransferError::Truncated),
         (None, _) => Err(TransferError::Unreadable(result.report.seen)),
     }
@@ -347,21 +378,20 @@ pub(crate) async fn read_entries_on_host(
     path: &str,
 ) -> Result<FileReport, String> {
     let name = path.to_owned();
-    let files = read_replica(context, path, |source| {
-        readable_files(&RebuildInput { name, source })
+    let copy = read_replica(context, path, |source| {
+        ReplicaCopy::read(&ReplicaSource::new(name, source))
     })
     .await?;
-    let values = files
+    let (values, losses) = copy
         .map_err(error_text)?
-        .into_iter()
-        .flatten()
-        .next()
-        .map(|(_, log)| log);
+        .map(|copy| (copy.wal, copy.losses))
+        .unzip();
     let (message, sha256) = match &values {
         Some(log) => (format!("{} bytes", log.len()), sha256_hex(log)),
         None => ("no entry".to_owned(), "none".to_owned()),
     };
-    let report = Report::passes(message).with_outputs(json!({ "sha256": sha256 }));
+    let report =
+        Report::passes(message).with_outputs(json!({ "sha256": sha256, "losses": losses }));
     Ok(FileReport { report, values })
 }
 
@@ -380,6 +410,8 @@ fn describe_loss(report: &RebuildReport, written: Option<u64>) -> String {
              perhaps from before a log was initialized",
             report.end
         ));
+    } else if report.end_may_be_lost {
+        lost.push("perhaps the last entries: the end of the log is damaged".to_owned());
     }
     lost.iter()
         .joined_or(", and ", "nothing, as far as is known")

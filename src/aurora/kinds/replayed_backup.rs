@@ -3,7 +3,10 @@
 //! The file is saved with the session's evidence, so no host changes unless somebody chooses it. A replay that does not
 //! work never blocks: the plain backups remain.
 
-use std::io::Read as _;
+use std::{
+    io::Read as _,
+    sync::{Arc, Mutex},
+};
 
 use futures_util::future::join_all;
 
@@ -11,14 +14,15 @@ use super::{
     backups::{decode_file, output_entry, read_report},
     earlier_outputs::replica_path,
     impact::{describe_listed_kills, fetch_live_side, kills_of_side},
-    rebuilt_log::fetch_readable_entries,
+    rebuilt_log::{FetchedLog, fetch_readable_entries},
 };
 use actions::prelude::*;
 use aurora::{
     impact::{BackupSide, LiveSide, MasterAnswer},
-    replay::{LogPayloads, ReplayError, ReplayOptions, ReplayReport, UnknownJob, amend},
+    replay::{AppliedLog, ReplayError, ReplayReport, UnknownJob},
 };
-use logs::replog::{MemoryDir, RebuildInput, trusted_payloads};
+use hosts::lock;
+use logs::replog::{Losses, Reading};
 use text::{
     digest::sha256_hex,
     table::{self, Column, ColumnKind, Table},
@@ -96,6 +100,17 @@ impl Probe for ReplayedBackup {
     }
 }
 
+/// A backup with the log's transactions, before the repairs. These depend on the running tasks.
+struct Applied {
+    /// The digest of the backup, the quorum, and the identity of each log.
+    inputs: (Value, usize, Vec<(String, String, Losses)>),
+    log: AppliedLog,
+    plain: BackupSide,
+}
+
+/// A session replays before the stop, after it, and for each adoption, mostly with the same files.
+static LAST_APPLIED: Mutex<Option<Arc<Applied>>> = Mutex::new(None);
+
 /// An amended backup, before it is saved.
 struct Replayed {
     bytes: Vec<u8>,
@@ -108,24 +123,7 @@ struct Replayed {
 }
 
 impl Replayed {
-    fn build(
-        backup: &[u8],
-        logs: &[(String, MemoryDir)],
-        live: &LiveSide,
-        mut adopt: Vec<String>,
-    ) -> Result<Self, String> {
-        let inputs: Vec<_> = logs
-            .iter()
-            .map(|(name, source)| RebuildInput {
-                name: name.clone(),
-                source,
-            })
-            .collect();
-        let log = if inputs.is_empty() {
-            LogPayloads::default()
-        } else {
-            trusted_payloads(&inputs).map_err(error_text)?
-        };
+    fn build(applied: &Applied, live: &LiveSide, mut adopt: Vec<String>) -> Result<Self, String> {
         let master = match &live.master {
             MasterAnswer::Answered(state) => Some(state),
             MasterAnswer::NoAnswer(_) => None,
@@ -133,15 +131,7 @@ impl Replayed {
         let mut not_adopted = Vec::new();
         // A job whose tasks have ended since must not cost the whole replay.
         let (bytes, report) = loop {
-            match amend(
-                backup,
-                &log,
-                &ReplayOptions {
-                    master,
-                    adopt: &adopt,
-                    until: None,
-                },
-            ) {
+            match applied.log.complete(master, &adopt) {
                 Err(ReplayError::NothingToAdopt(job)) => {
                     adopt.retain(|other| *other != job);
                     let why = master.map_or(
@@ -155,8 +145,10 @@ impl Replayed {
                 result => break result.map_err(error_text)?,
             }
         };
-        let [before, after] = [backup, &bytes]
-            .map(|bytes| kills_of_side(&BackupSide::read(bytes).map_err(error_text)?, live));
+        let before = kills_of_side(&applied.plain, live);
+        let after = BackupSide::read(bytes.as_slice())
+            .map_err(error_text)
+            .and_then(|side| kills_of_side(&side, live));
         Ok(Self {
             impact: describe_listed_kills(&after),
             kills_fewer: matches!((&before, &after), (Ok((before, ..)), Ok((after, ..))) if after < before),
@@ -179,6 +171,7 @@ impl Replayed {
         );
         let start = match self.report.snapshot {
             Some(_) => "the log's snapshot",
+            None if self.report.is_other_history => "the log's beginning",
             None if changes + adopted == 0 => return None,
             None => "the newest backup",
         };
@@ -307,7 +300,7 @@ impl ReplayedBackup {
         if logs.is_empty() && self.preview {
             return Err(why_nothing);
         }
-        let (base, backup) = self.read_newest(context).await?;
+        let (base, applied) = self.apply_logs(context, logs).await?;
         let live = fetch_live_side(context, self.master.as_str()).await;
         let adopt = self
             .adopt
@@ -316,8 +309,7 @@ impl ReplayedBackup {
             .filter(|job| !job.is_empty())
             .map(str::to_owned)
             .collect();
-        let built =
-            tokio::task::spawn_blocking(move || Replayed::build(&backup, &logs, &live, adopt));
+        let built = tokio::task::spawn_blocking(move || Replayed::build(&applied, &live, adopt));
         let replayed = built.await.map_err(error_text)??;
         let (page, what) = (replayed.page(), replayed.describe());
         let mut outputs = json!({ "backups": [], "file": "none", "page": page });
@@ -351,7 +343,7 @@ impl ReplayedBackup {
     }
 
     /// Returns the logs by host, and a line for each one that cannot be read.
-    async fn fetch_logs(&self, context: &Context<'_>) -> (Vec<(String, MemoryDir)>, Vec<String>) {
+    async fn fetch_logs(&self, context: &Context<'_>) -> (Vec<FetchedLog>, Vec<String>) {
         let hosts: Vec<_> = context
             .results(&self.replicas)
             .map(|(host, _)| host)
@@ -365,14 +357,55 @@ impl ReplayedBackup {
         let (mut logs, mut details) = (Vec::new(), Vec::new());
         for (host, files) in hosts.into_iter().zip(fetched) {
             match files {
-                Ok(files) => logs.extend(files.map(|files| (host.to_string(), files))),
+                Ok(files) => logs.extend(files),
                 Err(why) => details.push(format!("the log of {host} could not be read: {why}")),
             }
         }
         (logs, details)
     }
 
-    async fn read_newest<'a>(&self, context: &Context<'a>) -> Result<(&'a Value, Vec<u8>), String> {
+    /// Returns the entry of the newest usable backup, and that backup with the logs applied.
+    async fn apply_logs<'a>(
+        &self,
+        context: &Context<'a>,
+        logs: Vec<FetchedLog>,
+    ) -> Result<(&'a Value, Arc<Applied>), String> {
+        let (host, entry) = self.newest(context)?;
+        let read = context
+            .results(&self.replicas)
+            .filter(|(host, _)| !context.is_excluded(host));
+        let group = read.count() + context.excluded_hosts().len();
+        let quorum = group / 2 + 1;
+        let inputs = (
+            entry["sha256"].clone(),
+            quorum,
+            logs.iter().map(FetchedLog::identity).collect(),
+        );
+        let last = lock(&LAST_APPLIED)
+            .take()
+            .filter(|last| last.inputs == inputs);
+        let applied = match last {
+            Some(last) => last,
+            None => {
+                let backup = read_backup(context, host, entry).await?;
+                let applied = tokio::task::spawn_blocking(move || {
+                    let sources: Vec<_> = logs.iter().map(FetchedLog::source).collect();
+                    let mut reading = Reading::read(&sources, Some(quorum)).map_err(error_text)?;
+                    let histories = reading.payloads().map_err(error_text)?;
+                    Ok::<_, String>(Applied {
+                        inputs,
+                        log: AppliedLog::new(&backup, &histories).map_err(error_text)?,
+                        plain: BackupSide::read(backup.as_slice()).map_err(error_text)?,
+                    })
+                });
+                Arc::new(applied.await.map_err(error_text)??)
+            }
+        };
+        *lock(&LAST_APPLIED) = Some(Arc::clone(&applied));
+        Ok((entry, applied))
+    }
+
+    fn newest<'a>(&self, context: &Context<'a>) -> Result<(&'a HostName, &'a Value), String> {
         let lists = context
             .results(&self.backups)
             .filter(|(host, _)| !context.is_excluded(host));
@@ -386,26 +419,31 @@ impl ReplayedBackup {
         let newest = entries
             .filter(|(_, entry)| entry["fit"] == "yes")
             .min_by_key(|(_, entry)| entry["rank"].as_i64());
-        let (host, entry) = newest.ok_or("no backup is usable")?;
-        if entry["bytes"]
-            .as_u64()
-            .is_none_or(|bytes| bytes > BACKUP_BYTES_MAX)
-        {
-            return Err(
-                "the backup has more than 512 MiB; use `firstlight backup replay`".to_owned(),
-            );
-        }
-        let host = context.env.hosts.get(host).ok_or("its host is unknown")?;
-        let read = decode_file(&*host, entry["path"].as_str().unwrap_or_default(), |file| {
-            let mut bytes = Vec::new();
-            file.take(BACKUP_BYTES_MAX)
-                .read_to_end(&mut bytes)
-                .map(|_| bytes)
-        });
-        let bytes = read.await?.map_err(error_text)?;
-        if entry["sha256"] != sha256_hex(&bytes) {
-            return Err("the backup has changed since it was listed".to_owned());
-        }
-        Ok((entry, bytes))
+        newest.ok_or_else(|| "no backup is usable".to_owned())
     }
+}
+
+async fn read_backup(
+    context: &Context<'_>,
+    host: &HostName,
+    entry: &Value,
+) -> Result<Vec<u8>, String> {
+    if entry["bytes"]
+        .as_u64()
+        .is_none_or(|bytes| bytes > BACKUP_BYTES_MAX)
+    {
+        return Err("the backup has more than 512 MiB; use `firstlight backup replay`".to_owned());
+    }
+    let host = context.env.hosts.get(host).ok_or("its host is unknown")?;
+    let read = decode_file(&*host, entry["path"].as_str().unwrap_or_default(), |file| {
+        let mut bytes = Vec::new();
+        file.take(BACKUP_BYTES_MAX)
+            .read_to_end(&mut bytes)
+            .map(|_| bytes)
+    });
+    let bytes = read.await?.map_err(error_text)?;
+    if entry["sha256"] != sha256_hex(&bytes) {
+        return Err("the backup has changed since it was listed".to_owned());
+    }
+    Ok(bytes)
 }

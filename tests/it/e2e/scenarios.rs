@@ -16,7 +16,7 @@ use super::{
 };
 use aurora::log_entry::Reassembler;
 use engine::journal::SessionStore;
-use logs::replog::{RebuildInput, trusted_payloads};
+use logs::replog::{Reading, ReplicaSource};
 use practice::Scenario;
 use runbook::model::Register;
 use session::{Event, State};
@@ -255,14 +255,13 @@ fn a_replay_kills_no_task_if_only_the_snapshot_is_destroyed() {
 fn readable_entries(rig: &Rig) -> String {
     let entries = ["s1", "s2", "s3"].into_iter().flat_map(|host| {
         let source = hosts::LocalDirectory::new(&rig.cluster().layout().home(host).log_dir());
-        let log = trusted_payloads(&[RebuildInput {
-            name: host.to_owned(),
-            source: &source,
-        }]);
+        let histories = Reading::read(&[ReplicaSource::new(host, &source)], None)
+            .and_then(|mut reading| reading.payloads());
         let mut frames = Reassembler::new();
-        log.unwrap_or_default()
-            .entries
-            .into_values()
+        histories
+            .into_iter()
+            .flatten()
+            .flat_map(|log| log.entries.into_values())
             .filter_map(move |payload| frames.push(&payload).ok()?.entry?.inflate().ok())
     });
     let bytes: Vec<u8> = entries.flat_map(|entry| entry.encode()).collect();

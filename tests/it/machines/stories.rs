@@ -16,7 +16,7 @@ use aurora::{
     snapshot::encode_snapshot,
     types::{ScheduledTask, Snapshot},
 };
-use logs::replog::{MemoryDir, RebuildInput, rebuild};
+use logs::replog::{MemoryDir, ReplicaSource, rebuild};
 use practice::{Cluster, Scenario, replica_store::ReplicaStore};
 use testing::replicas::directory;
 
@@ -37,12 +37,9 @@ fn replace_replica(dir: &Path, files: &MemoryDir) {
 
 /// Two backups of the combined state of these replicas: from the middle of their log, and from its end.
 fn states(replicas: &[&MemoryDir]) -> [Vec<u8>; 2] {
-    let parts: Vec<RebuildInput<'_>> = replicas
+    let parts: Vec<ReplicaSource<'_>> = replicas
         .iter()
-        .map(|source| RebuildInput {
-            name: "one".to_owned(),
-            source: *source,
-        })
+        .map(|source| ReplicaSource::new("one", *source))
         .collect();
     let dir = tempfile::tempdir().unwrap();
     for (name, bytes) in rebuild(&parts, None, None).unwrap().files {

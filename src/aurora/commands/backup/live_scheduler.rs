@@ -111,7 +111,7 @@ async fn read_maintenance(
 ) -> Option<BTreeMap<String, MaintenanceMode>> {
     let mut names: Vec<&str> = backup.hosts.iter().map(|host| host.host.as_str()).collect();
     if let MasterAnswer::Answered(state) = master {
-        names.extend(state.agents.0.values().map(String::as_str));
+        names.extend(state.agents.0.values().map(|agent| agent.host.as_str()));
     }
     names.sort_unstable();
     names.dedup();

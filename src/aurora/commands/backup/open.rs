@@ -14,9 +14,9 @@ use rustix::{
 
 use aurora::{
     backups::{BackupFileInfo, BackupProblemCode, BackupReport, FileProblemCode},
-    snapshot::{ProblemCode, describe_replica_file_by_tail},
+    snapshot::{BackupSummary, ProblemCode, describe_replica_file_by_tail, read_backup_from},
 };
-use aurora_kinds::read_and_digest;
+use aurora_kinds::read_with_digest;
 use driver::exit::{Exit, ExitError};
 
 const STDIN: &str = "-";
@@ -130,11 +130,19 @@ pub(super) fn open_or_exit(path: &str) -> Result<Box<dyn Read>, ExitError> {
 
 /// Reads a backup and checks whether it is safe to restore.
 pub(super) fn read_report(path: &str) -> BackupReport {
+    read_report_with(path, |reader| read_backup_from(reader))
+}
+
+/// Does the same with another reader of its contents.
+pub(super) fn read_report_with(
+    path: &str,
+    read: impl FnOnce(&mut dyn Read) -> BackupSummary,
+) -> BackupReport {
     let file = match open(path) {
         Ok(file) => file,
         Err(error) => return BackupReport::unreadable(path, error.code, error.message),
     };
-    let (summary, digest) = read_and_digest(file);
+    let (summary, digest) = read_with_digest(file, read);
     BackupReport::new(
         BackupFileInfo {
             path,

@@ -24,7 +24,7 @@ use driver::{
     output::{print, print_json},
     page::TextPage,
 };
-use logs::replog::trusted_payloads;
+use logs::replog::{ReadError, Reading};
 
 #[derive(clap::Args)]
 pub struct ReplayArgs {
@@ -33,6 +33,9 @@ pub struct ReplayArgs {
     /// A copy of a replica's log directory. Repeat it for each replica. Without it, tasks can only be adopted.
     #[arg(long, value_name = "DIR", required_unless_present = "adopt")]
     log: Vec<String>,
+    /// The quorum (`-native_log_quorum_size`). Without it, the majority of the directories, and at least 2.
+    #[arg(long, value_parser = clap::value_parser!(u16).range(1..=1000))]
+    quorum: Option<u16>,
     /// The new backup. It must not exist.
     #[arg(long, value_name = "NEW")]
     to: String,
@@ -86,7 +89,7 @@ pub(super) fn replay(args: &ReplayArgs) -> anyhow::Result<Exit> {
     }
     let mut backup = Vec::new();
     open::open_or_exit(&args.file)?.read_to_end(&mut backup)?;
-    let (log, live) = (read_logs(&args.log)?, ask_master(args)?);
+    let (log, live) = (read_logs(&args.log, args.quorum)?, ask_master(args)?);
     let master = match &live {
         Some(LiveSide {
             master: MasterAnswer::Answered(state),
@@ -142,16 +145,26 @@ pub(super) fn replay(args: &ReplayArgs) -> anyhow::Result<Exit> {
     Ok(Exit::Done)
 }
 
-fn read_logs(dirs: &[String]) -> anyhow::Result<LogPayloads> {
+fn read_logs(dirs: &[String], quorum: Option<u16>) -> anyhow::Result<Vec<LogPayloads>> {
     if dirs.is_empty() {
-        return Ok(LogPayloads::default());
+        return Ok(Vec::new());
     }
     if let Some(dir) = dirs.iter().find(|dir| Path::new(dir).is_file()) {
         return Err(bad_input(format!(
             "{dir} is no directory. Correct the name, or leave it out. Nothing was written"
         )));
     }
-    trusted_payloads(&LogDirectories::open(dirs)?.inputs()).map_err(|error| {
+    let replicas = LogDirectories::open(dirs)?;
+    let read =
+        Reading::read(&replicas.inputs(), quorum.map(usize::from)).and_then(|mut reading| {
+            let histories = reading.payloads()?;
+            if histories.is_empty() {
+                Err(ReadError::NoEntries)
+            } else {
+                Ok(histories)
+            }
+        });
+    read.map_err(|error| {
         Exit::Unreadable.error(format!(
             "{error}. --log needs the directory with the file CURRENT. Nothing was written"
         ))

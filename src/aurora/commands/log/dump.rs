@@ -10,6 +10,7 @@ use super::{
     inspect::{LevelDbArg, trim_end_slashes},
     inspect_text::wrapped,
 };
+use aurora::changes::TransactionWords;
 use driver::{
     exit::{Exit, bad_input},
     output::{print, print_exact},
@@ -197,6 +198,7 @@ fn format_columns(position: &str, state: &str, kind: &str, bytes: &str) -> Strin
 
 /// Formats a position. `hidden` means that no replica would see it.
 fn position_row(line: &PositionInfo, json: bool, hidden: bool) -> String {
+    let change = line.change.as_ref();
     if json {
         let value = json!({
             "position": line.position,
@@ -207,6 +209,10 @@ fn position_row(line: &PositionInfo, json: bool, hidden: bool) -> String {
             "bytes": line.bytes,
             "holds": describe_contents(line),
             "hidden": hidden,
+            "intact": line.is_intact,
+            "change": change.map(|change| &change.text),
+            "jobs": change.map(|change| &change.jobs),
+            "time_ms": change.and_then(|change| change.time_ms).or(line.timestamp_ms),
         });
         return format!("{value}\n");
     }
@@ -215,14 +221,23 @@ fn position_row(line: &PositionInfo, json: bool, hidden: bool) -> String {
         .map(|bytes| bytes.to_string())
         .unwrap_or_default();
     let kind = line.kind.as_deref().unwrap_or_default().to_lowercase();
+    let contents = match change {
+        Some(TransactionWords {
+            text,
+            time_ms: Some(ms),
+            ..
+        }) => format!("{}: {text}", words::utc_time(*ms)),
+        Some(change) if !change.text.is_empty() => change.text.clone(),
+        _ => describe_contents(line),
+    };
+    let state = if line.is_intact {
+        position_state(line)
+    } else {
+        "DAMAGED"
+    };
     wrapped(
-        &format_columns(
-            &line.position.to_string(),
-            position_state(line),
-            &kind,
-            &bytes,
-        ),
-        &describe_contents(line),
+        &format_columns(&line.position.to_string(), state, &kind, &bytes),
+        &contents,
     )
 }
 

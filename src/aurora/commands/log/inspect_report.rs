@@ -11,8 +11,9 @@ use hosts::LocalDirectory;
 use logs::{
     logscan::{HostLogSummary, judge_leadership, unusual_messages},
     replog::{
-        ComparedReplica, DirectoryInfo, LockStatus, LogFinding, NOT_A_LOG, ReplicaComparison,
-        ReplicaGroup, ReplicaInspection, ReplicaSummary, VotingStatus, compare, inspect_as,
+        ComparedReplica, DirectoryInfo, HistorySummary, LockStatus, LogFinding, NOT_A_LOG, Reading,
+        ReplicaComparison, ReplicaGroup, ReplicaInspection, ReplicaSource, ReplicaSummary,
+        VotingStatus, compare, inspect_as,
         verdict::{
             AnswerCheck, LogDecision, LogVerdict, ReplicaEvidence, TriageAnswers, ValueDigests,
             VerdictInput, VerdictReason, judge,
@@ -81,6 +82,9 @@ pub(super) struct InspectReport {
     pub directories: Vec<InspectedDirectory>,
     /// The comparison of several directories, position by position.
     pub comparison: Option<ReplicaComparison>,
+    /// What can still be read, for each log that the directories have. The current one comes first. Empty if a
+    /// directory cannot be read completely.
+    pub histories: Vec<HistorySummary>,
     /// The recommendation, if several directories were named.
     pub verdict: Option<InspectVerdict>,
     /// The assumptions of the verdict.
@@ -126,6 +130,7 @@ pub(super) fn build_report(options: &InspectOptions<'_>) -> InspectReport {
         })
         .unzip();
     let mut report = InspectReport {
+        histories: read_histories(&inspected, options),
         hindered: inspected
             .iter()
             .flat_map(|(_, info)| &info.findings)
@@ -149,6 +154,25 @@ pub(super) fn build_report(options: &InspectOptions<'_>) -> InspectReport {
         report.add_verdict(verdict, evidence.unlisted_replicas());
     }
     report
+}
+
+fn read_histories(
+    inspected: &[(ReplicaInspection, DirectoryInfo)],
+    options: &InspectOptions<'_>,
+) -> Vec<HistorySummary> {
+    let dirs: Vec<_> = options
+        .dirs
+        .iter()
+        .map(|dir| LocalDirectory::new(Path::new(dir)))
+        .collect();
+    let both = dirs.iter().zip(inspected);
+    let replicas: Vec<_> = both
+        .map(|(dir, (inspection, _))| (ReplicaSource::new(&inspection.path, dir), inspection))
+        .collect();
+    let reading = Reading::of_inspected(&replicas, options.quorum.map(|quorum| quorum as usize));
+    reading
+        .map(|reading| reading.summaries())
+        .unwrap_or_default()
 }
 
 fn compare_directories(

@@ -3,7 +3,8 @@
 use super::inspect_report::{InspectReport, InspectVerdict, InspectedDirectory};
 use driver::page::{ColumnAlign, TextPage};
 use logs::replog::{
-    DirectoryInfo, FindingSeverity, LockStatus, LogFinding, ReplicaComparison, RestartOutcome,
+    DirectoryInfo, FindingSeverity, HistorySummary, LockStatus, LogFinding, ReplicaComparison,
+    RestartOutcome,
     content::{LogContent, ReplayOutcome},
     describe_spans,
     verdict::{EvidencePointer, describe_replica},
@@ -43,6 +44,16 @@ pub(super) fn page(report: &InspectReport, all: bool) -> String {
     if let Some(comparison) = &report.comparison {
         page.blank();
         add_comparison(&mut page, comparison);
+    }
+    let mut directories = report.directories.iter();
+    if report.histories.len() > 1
+        || directories
+            .any(|directory| !directory.is_healthy() || directory.summary.has_finding("wal-torn"))
+    {
+        for (index, history) in report.histories.iter().enumerate() {
+            page.blank();
+            add_history(&mut page, history, index == 0);
+        }
     }
     page.blank();
     add_assumptions(&mut page, report);
@@ -313,6 +324,28 @@ fn add_comparison(page: &mut TextPage, comparison: &ReplicaComparison) {
     );
     for finding in &comparison.findings {
         add_finding(page, finding);
+    }
+}
+
+fn add_history(page: &mut TextPage, history: &HistorySummary, is_current: bool) {
+    let lead = if is_current {
+        "Readable in"
+    } else {
+        "Another or an outdated log in"
+    };
+    page.hanging("", &format!("{lead} {}", history.replicas.join(", ")));
+    for (label, spans) in [
+        ("trusted", &history.trusted),
+        ("damaged", &history.damaged),
+        ("disputed", &history.disputed),
+        ("missing", &history.missing),
+    ] {
+        if !spans.is_empty() {
+            page.field(label, &describe_spans(spans));
+        }
+    }
+    if history.end_may_be_lost {
+        page.field("end", "damaged: later entries may be lost");
     }
 }
 

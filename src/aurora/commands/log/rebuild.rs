@@ -18,8 +18,8 @@ use driver::{
     output::{print, print_json},
 };
 use logs::replog::{
-    LockStatus, PositionSpan, RebuildError, RebuildOutput, ReplicaSummary, describe_spans,
-    describe_with_count, rebuild_and_verify, verdict::describe_replica,
+    Contribution, LockStatus, PositionSpan, ReadError, RebuildError, RebuildOutput, ReplicaSummary,
+    describe_spans, describe_with_count, rebuild_and_verify, verdict::describe_replica,
 };
 use text::words;
 
@@ -56,7 +56,7 @@ pub(super) fn run(args: &RebuildArgs) -> anyhow::Result<Exit> {
     }
     let (rebuilt, summary) =
         rebuild_and_verify(&replicas.inputs(), None, begin).map_err(|error| match error {
-            RebuildError::Unread(_) => Exit::Unreadable.error(error.to_string()),
+            RebuildError::Read(ReadError::Unread(_)) => Exit::Unreadable.error(error.to_string()),
             _ => bad_input(format!("{error}. Nothing was written")),
         })?;
     ensure_same_log(&rebuilt)?;
@@ -72,11 +72,20 @@ pub(super) fn run(args: &RebuildArgs) -> anyhow::Result<Exit> {
 /// Refuses replicas of different logs. The user has to choose one log.
 fn ensure_same_log(rebuilt: &RebuildOutput) -> anyhow::Result<()> {
     let replicas = &rebuilt.report.replicas;
-    let Some(other) = replicas.iter().find(|replica| replica.refused.is_some()) else {
+    let disputed = &rebuilt.report.disputed;
+    let is_other = |replica: &&Contribution| {
+        replica.refused.is_some() || !disputed.is_empty() && !replica.differs.is_empty()
+    };
+    let Some(other) = replicas.iter().find(is_other) else {
         return Ok(());
     };
     let first = replicas.first().map_or("", |replica| replica.name.as_str());
-    let why = other.refused.as_deref().unwrap_or_default();
+    let why = other.refused.clone().unwrap_or_else(|| {
+        format!(
+            "it has different entries at positions {}",
+            describe_spans(disputed)
+        )
+    });
     Err(bad_input(format!(
         "{first} and {} have different logs: {why}. Name only replicas of the log that you want; `firstlight log dump` shows \
          their contents. Nothing was written",
@@ -102,15 +111,18 @@ fn print_report(
     page.field("log", &describe_replica(summary));
     let range = PositionSpan::new(report.begin, report.end);
     page.field("built from", &format!("positions {range} of the old log"));
-    let missing = if report.missing_count == 0 {
-        "nothing".to_owned()
-    } else {
-        format!(
-            "{}: no replica has them",
-            describe_with_count(report.missing_count, &report.missing)
-        )
-    };
-    page.field("missing", &missing);
+    let mut missing = Vec::new();
+    if report.missing_count > 0 {
+        let positions = describe_with_count(report.missing_count, &report.missing);
+        missing.push(format!("{positions}: no replica has them"));
+    }
+    if report.end_may_be_lost {
+        missing.push("perhaps the last entries: the end of the log is damaged".to_owned());
+    }
+    if missing.is_empty() {
+        missing.push("nothing".to_owned());
+    }
+    page.field("missing", &missing.join("; "));
     for replica in &report.replicas {
         let gives = if replica.gives.is_empty() {
             "nothing more".to_owned()

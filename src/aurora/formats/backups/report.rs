@@ -152,7 +152,7 @@ pub struct BackupReport {
     pub sql_statements: u64,
     /// Whether the tasks and cron jobs are stored there too, and are loaded from there.
     pub tasks_in_sql: bool,
-    /// Fields that no release up to 0.23 has.
+    /// Fields that no release up to 0.27 has.
     pub unknown_fields: FieldCounts,
     /// Fields with another type than declared.
     pub mistyped_fields: FieldCounts,

@@ -7,18 +7,18 @@ use std::collections::BTreeMap;
 
 use super::{
     Live, ReplayError, ReplayReport,
+    instances::{assign, last_config},
     store::Store,
     task::{RawTask, with_status},
 };
 use crate::{
+    brief::instance_of,
+    interner::TaskResources,
     task_table::to_mesos_resources,
-    types::{AssignedTask, ScheduleStatus, ScheduledTask},
+    types::{AssignedTask, ScheduleStatus, ScheduledTask, TaskConfig},
 };
 
-/// The length of the UUID that ends a task's id, with its dash.
-const UUID_BYTES: usize = 37;
-
-#[derive(Debug, serde::Serialize)]
+#[derive(Debug, Clone, serde::Serialize)]
 pub struct UnknownJob {
     pub job: String,
     /// Its running tasks that no log knows.
@@ -76,7 +76,7 @@ fn unknown_tasks(
         jobs.entry(&task.job)
             .and_modify(|(_, known)| known.push(task));
     }
-    let mut adopted = Vec::new();
+    let (mut adopted, overhead) = (Vec::new(), overhead(store, live)?);
     for (name, (running, known)) in jobs {
         let mut job = UnknownJob {
             job: name.to_owned(),
@@ -86,31 +86,27 @@ fn unknown_tasks(
             is_adopted: false,
         };
         for task in running {
-            let instance = instance_of(task.id);
-            let model = known
-                .iter()
-                .max_by_key(|model| (Some(model.instance) == instance, model.events_ms));
-            let (Some(instance_id), Some(model), Some(host)) =
-                (instance, model, live.master.agents.host(task.agent_id))
+            let (Some(instance_id), Some(host)) =
+                (instance_of(task.id), live.master.agents.host(task.agent_id))
             else {
                 continue;
             };
-            let config = model.decode()?.assigned_task.task;
+            let Some(config) = last_config(store, name, instance_id, &known)? else {
+                continue;
+            };
             job.can_adopt = true;
-            job.is_in_doubt |= config
-                .as_ref()
-                .is_none_or(|config| to_mesos_resources(config.resources_flat()) != task.resources);
+            job.is_in_doubt |= extra(task.resources, &config) != overhead;
             job.is_adopted = wanted.contains(&job.job);
             if job.is_adopted {
-                let assigned_task = AssignedTask {
+                let mut assigned_task = AssignedTask {
                     task_id: task.id.to_owned(),
-                    slave_id: Some(task.agent_id.to_owned()),
-                    slave_host: Some(host.to_owned()),
-                    task: config,
-                    assigned_ports: Some(BTreeMap::new()),
+                    task: Some(config),
                     instance_id,
                     ..AssignedTask::default()
                 };
+                report
+                    .warnings
+                    .extend(assign(&mut assigned_task, &task, host));
                 let whole = ScheduledTask {
                     assigned_task,
                     ..ScheduledTask::default()
@@ -128,10 +124,24 @@ fn unknown_tasks(
     Ok(adopted)
 }
 
-fn instance_of(id: &str) -> Option<i32> {
-    id.get(..id.len().checked_sub(UUID_BYTES)?)?
-        .rsplit('-')
-        .next()?
-        .parse()
-        .ok()
+/// Returns what the master counts for a task beyond its configuration, in thousandths.
+fn extra(at_master: TaskResources, config: &TaskConfig) -> [Option<i64>; 3] {
+    let asked = to_mesos_resources(config.resources_flat());
+    [
+        at_master.0.zip(asked.0),
+        at_master.1.zip(asked.1),
+        at_master.2.zip(asked.2),
+    ]
+    .map(|both| both.map(|(counted, asked)| ((counted - asked) * 1000.0).round() as i64))
+}
+
+/// 0.7 and 0.8 add the executor's resources to every task. A task that both sides know shows how many.
+fn overhead(store: &Store<'_>, live: Live<'_>) -> Result<[Option<i64>; 3], ReplayError> {
+    let mut running = live.framework.tasks.alive();
+    let Some((running, known)) = running.find_map(|task| Some((task, store.tasks.get(task.id)?)))
+    else {
+        return Ok([Some(0); 3]);
+    };
+    let config = known.decode()?.assigned_task.task.unwrap_or_default();
+    Ok(extra(running.resources, &config))
 }

@@ -1,20 +1,27 @@
 //! Amends a backup with the transactions that the replicated log has from after it.
 //!
 //! Aurora stages and commits inconsistent files, and fails later. So [`amend`] repairs what missing transactions leave
-//! behind, and returns no file that fails [`inconsistencies`].
+//! behind, and returns no file that `backup verify` would refuse or warn about.
 
 mod adopt;
+mod entries;
 mod history;
+mod instances;
+mod locks;
+mod place;
 mod repair;
 mod store;
 mod task;
 
 pub use adopt::UnknownJob;
-pub use history::{LogPayloads, Until};
-pub use repair::Inconsistency;
+pub use entries::LogPayloads;
+pub use history::Until;
+pub use place::HistoryAge;
 
 use crate::{
+    consistency::Inconsistency,
     mesos::state::{MasterState, MesosFramework},
+    snapshot::read_and_check_backup,
     tbinary::TBinaryError,
 };
 use store::Store;
@@ -25,9 +32,9 @@ pub enum ReplayError {
     #[error("the backup cannot be read: {0}")]
     Backup(#[from] TBinaryError),
     #[error(
-        "a release before 0.20 wrote this, with an SQL script or locks of jobs, which a replay cannot keep consistent"
+        "a part of the state is only in an SQL script, which a replay cannot change. 0.17 and 0.18 write such snapshots at a restore, and if -snapshot_hydrate_stores is narrowed"
     )]
-    OldRelease,
+    OnlyInSql,
     #[error("the log has the operation {0}, which no known release of Aurora writes")]
     UnknownOperation(i16),
     #[error("the log belongs to the framework {log}, and the backup to {backup}")]
@@ -37,7 +44,7 @@ pub enum ReplayError {
     )]
     Unrelated,
     #[error(
-        "the log begins with the restore of another backup, so this backup belongs to another history"
+        "the backup has changes that this log never had: a restore has separated their histories. Use a backup from after that restore, or the one that it restored"
     )]
     OtherHistory,
     #[error(
@@ -48,6 +55,8 @@ pub enum ReplayError {
     NothingToAdopt(String),
     #[error("the result would be inconsistent: {0}")]
     Inconsistent(Inconsistency),
+    #[error("the result could not be restored: {0}")]
+    Unfit(String),
 }
 
 #[derive(Default)]
@@ -59,16 +68,32 @@ pub struct ReplayOptions<'a> {
 }
 
 /// What a replay did, and what it could not do.
-#[derive(Debug, Default, serde::Serialize)]
+#[derive(Debug, Clone, Default, serde::Serialize)]
+#[expect(
+    clippy::struct_excessive_bools,
+    reason = "each is a member of the JSON output"
+)]
 pub struct ReplayReport {
     /// The position of the log's snapshot, if it replaced the backup.
     pub snapshot: Option<u64>,
+    /// True if the backup was not used, because it is from before a restore.
+    pub is_other_history: bool,
+    /// The number of the backup's tasks that were deleted when it was restored before.
+    pub deleted_by_restore: u64,
+    /// Replicas that were not used, because they have another or an outdated log.
+    pub left_out: Vec<String>,
     /// The positions of the applied transactions.
     pub applied: Vec<u64>,
     /// First and last position of each run of later entries that are lost or damaged.
     pub missing: Vec<(u64, u64)>,
-    /// True if nothing shows that the readable log reaches back to the backup.
+    /// True if one of the next two is.
     pub may_have_gap: bool,
+    /// True if nothing shows that the readable log reaches back to the backup.
+    pub start_may_be_lost: bool,
+    /// True if the log may have had entries after the last known position.
+    pub end_may_be_lost: bool,
+    /// Entries that were not applied, because they may be later than the time at which the replay should stop.
+    pub unplaced: Vec<UnplacedEntry>,
     pub repairs: Vec<String>,
     /// Updates that a repair has paused. Their owners have to resume them.
     pub paused_updates: Vec<String>,
@@ -77,9 +102,25 @@ pub struct ReplayReport {
     pub unknown_jobs: Vec<UnknownJob>,
     /// The time of the result: that of its newest event.
     pub timestamp_ms: i64,
+    /// The time of the state to which a log was applied; `None` without a log.
+    #[serde(skip)]
+    since_ms: Option<i64>,
+}
+
+#[derive(Debug, Clone, serde::Serialize)]
+pub struct UnplacedEntry {
+    pub position: u64,
+    pub change: String,
 }
 
 impl ReplayReport {
+    fn add_missing(&mut self, first: u64, last: u64) {
+        match self.missing.last_mut() {
+            Some((_, end)) if *end + 1 >= first => *end = last,
+            _ => self.missing.push((first, last)),
+        }
+    }
+
     pub fn has_holes(&self) -> bool {
         self.may_have_gap || !self.missing.is_empty()
     }
@@ -92,35 +133,106 @@ struct Live<'a> {
     framework: &'a MesosFramework,
 }
 
-/// Returns an ordinary backup file. The same inputs always give the same bytes.
+/// Returns an ordinary backup file. The same inputs always give the same bytes. `histories` has the current one first.
 pub fn amend(
     backup: &[u8],
-    log: &LogPayloads,
+    histories: &[LogPayloads],
     options: &ReplayOptions<'_>,
 ) -> Result<(Vec<u8>, ReplayReport), ReplayError> {
-    let mut report = ReplayReport::default();
-    let mut store = history::replay(Store::read(backup)?, log, options.until, &mut report)?;
-    let live = options.master.and_then(|master| {
+    let (store, report) = apply_log(backup, histories, options.until)?;
+    complete(store, report, options.master, options.adopt)
+}
+
+/// The part of [`amend`] that depends only on files. It can be completed again whenever the master's tasks change.
+pub struct AppliedLog {
+    state: Vec<u8>,
+    report: ReplayReport,
+}
+
+impl AppliedLog {
+    pub fn new(backup: &[u8], histories: &[LogPayloads]) -> Result<Self, ReplayError> {
+        let (store, report) = apply_log(backup, histories, None)?;
+        let state = store.encode();
+        Ok(Self { state, report })
+    }
+
+    pub fn complete(
+        &self,
+        master: Option<&MasterState>,
+        adopt: &[String],
+    ) -> Result<(Vec<u8>, ReplayReport), ReplayError> {
+        complete(
+            Store::read(&self.state)?,
+            self.report.clone(),
+            master,
+            adopt,
+        )
+    }
+}
+
+fn apply_log<'a>(
+    backup: &'a [u8],
+    histories: &'a [LogPayloads],
+    until: Option<Until>,
+) -> Result<(Store<'a>, ReplayReport), ReplayError> {
+    let (store, mut report) = history::replay(Store::read(backup)?, histories, until)?;
+    if !store.is_complete {
+        return Err(ReplayError::OnlyInSql);
+    }
+    for (update, events) in &store.orphan_events {
+        report.repairs.push(format!(
+            "dropped {} of the unknown update {update}",
+            count(*events, "event")
+        ));
+    }
+    Ok((store, report))
+}
+
+fn complete(
+    mut store: Store<'_>,
+    mut report: ReplayReport,
+    master: Option<&MasterState>,
+    adopt: &[String],
+) -> Result<(Vec<u8>, ReplayReport), ReplayError> {
+    let live = master.and_then(|master| {
         Some(Live {
             master,
             framework: master.framework(store.framework_id()?)?,
         })
     });
-    adopt::adopt(&mut store, live, options.adopt, &mut report)?;
+    adopt::adopt(&mut store, live, adopt, &mut report)?;
     repair::repair(&mut store, live, &mut report)?;
-    if let Some(left) = repair::find(&store).into_iter().next() {
-        return Err(ReplayError::Inconsistent(left));
-    }
     report.timestamp_ms = store.timestamp_ms;
-    Ok((store.encode(), report))
-}
-
-/// Finds what a scheduler would accept in a backup, and fail on later.
-pub fn inconsistencies(backup: &[u8]) -> Result<Vec<Inconsistency>, TBinaryError> {
-    Ok(repair::find(&Store::read(backup)?))
+    let bytes = store.encode();
+    let (summary, left) = read_and_check_backup(bytes.as_slice());
+    if let Some(problem) = summary.problems().first() {
+        return Err(ReplayError::Unfit(problem.message.clone()));
+    }
+    match left.into_iter().next() {
+        Some(left) => Err(ReplayError::Inconsistent(left)),
+        None => Ok((bytes, report)),
+    }
 }
 
 impl ReplayReport {
+    fn describe_start(&self) -> Option<String> {
+        let start = match self.snapshot {
+            Some(at) => format!("the log's snapshot at position {at}"),
+            None if self.is_other_history => "the beginning of the log".to_owned(),
+            None => return None,
+        };
+        Some(match self.deleted_by_restore {
+            _ if self.is_other_history => {
+                format!("{start}. The backup is NOT USED: it is from before a restore")
+            }
+            0 => format!("{start}, which is newer than the backup"),
+            deleted => format!(
+                "{start}: an earlier restore of this backup, without {} of it",
+                count(deleted, "task")
+            ),
+        })
+    }
+
     /// Labels and sentences for people.
     pub fn describe(&self) -> Vec<(&'static str, String)> {
         let span = |(first, last): (u64, u64)| {
@@ -130,12 +242,13 @@ impl ReplayReport {
                 format!("{first} to {last}")
             }
         };
-        let mut lines = Vec::from_iter(self.snapshot.map(|at| {
-            (
-                "start",
-                format!("the log's snapshot at position {at}, which is newer than the backup"),
-            )
-        }));
+        let mut lines = Vec::from_iter(self.describe_start().map(|start| ("start", start)));
+        if !self.left_out.is_empty() {
+            lines.push((
+                "left out",
+                format!("{}: another or an outdated log", self.left_out.join(", ")),
+            ));
+        }
         lines.push((
             "applied",
             match self.applied.first().zip(self.applied.last()) {
@@ -153,8 +266,12 @@ impl ReplayReport {
             .map(|positions| format!("position {}", span(*positions)))
             .collect();
         missing.extend(
-            self.may_have_gap
+            self.start_may_be_lost
                 .then(|| "perhaps changes between the backup and the readable log".to_owned()),
+        );
+        missing.extend(
+            self.end_may_be_lost
+                .then(|| "perhaps the last changes: the end of the log is damaged".to_owned()),
         );
         lines.push((
             "missing",
@@ -164,6 +281,16 @@ impl ReplayReport {
                 missing.join("; ")
             },
         ));
+        lines.extend(
+            self.unplaced
+                .iter()
+                .map(|UnplacedEntry { position, change }| {
+                    (
+                        "not placed",
+                        format!("{change}. It has no time; `--until {position}` includes it"),
+                    )
+                }),
+        );
         lines.extend(self.repairs.iter().map(|repair| ("repair", repair.clone())));
         lines.extend(
             self.warnings

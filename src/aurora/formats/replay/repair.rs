@@ -4,109 +4,32 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::{
     Live, ReplayReport,
+    instances::{assign, schedule_lost},
+    locks,
     store::Store,
-    task::{RawTask, with_status},
+    task::with_status,
 };
 use crate::{
+    consistency::{ConsistencyCheck, Inconsistency},
     schema::SetOf,
     tbinary::TBinaryError,
     types::{
         Attribute, HostAttributes, JobUpdateEvent, JobUpdateStatus, MaintenanceMode, ScheduleStatus,
     },
 };
-use text::words::count;
 
-/// Something that a scheduler accepts in a backup, and fails on later. Lists have the oldest first.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum Inconsistency {
-    #[error("{instance} has {} active tasks: it would run twice, and an update that reaches it stops the scheduler", .tasks.len())]
-    SeveralTasks {
-        instance: String,
-        tasks: Vec<String>,
-    },
-    #[error("{job} has {} active updates: the scheduler would stop at their next change", .updates.len())]
-    SeveralUpdates { job: String, updates: Vec<String> },
-    #[error(
-        "the host {host} has tasks but no attributes: jobs with a limit cannot be placed until it makes an offer"
-    )]
-    HostWithoutAttributes { host: String, agent: String },
-    #[error("the task {0} has no event: the scheduler cannot start")]
-    TaskWithoutEvent(String),
-    #[error("the task {0} runs on no agent: the explicit reconciliation would fail")]
-    TaskWithoutAgent(String),
-    #[error("the update {0} has no event, and so no state")]
-    UpdateWithoutEvent(String),
-}
-
-pub(super) fn find(store: &Store<'_>) -> Vec<Inconsistency> {
-    let mut found = Vec::new();
-    let mut active: Vec<&RawTask<'_>> = store
+fn find(store: &Store<'_>) -> Vec<Inconsistency> {
+    let mut check = ConsistencyCheck::default();
+    store
         .tasks
         .values()
-        .filter(|task| task.status.is_active())
-        .collect();
-    active.sort_by_key(|task| (&task.job, task.instance, task.events_ms));
-    for tasks in
-        active.chunk_by(|one, other| (&one.job, one.instance) == (&other.job, other.instance))
-    {
-        if let [first, _, ..] = tasks
-            && !first.job.is_empty()
-        {
-            found.push(Inconsistency::SeveralTasks {
-                instance: format!("{}/{}", first.job, first.instance),
-                tasks: tasks.iter().map(|task| task.id.clone()).collect(),
-            });
-        }
-    }
-    let mut hosts = BTreeSet::new();
-    for task in active {
-        found.extend(
-            task.events_ms
-                .is_none()
-                .then(|| Inconsistency::TaskWithoutEvent(task.id.clone())),
-        );
-        if task.status == ScheduleStatus::Running && task.agent.is_empty() {
-            found.push(Inconsistency::TaskWithoutAgent(task.id.clone()));
-        }
-        // With an SQL script, the hosts may be only there.
-        if !task.host.is_empty()
-            && store.rest.db_script.is_none()
-            && !store.hosts.contains_key(&task.host)
-            && hosts.insert(&task.host)
-        {
-            found.push(Inconsistency::HostWithoutAttributes {
-                host: task.host.clone(),
-                agent: task.agent.clone(),
-            });
-        }
-    }
-    let mut by_job: BTreeMap<String, BTreeSet<_>> = BTreeMap::new();
-    for (name, update) in &store.updates {
-        let began = update
-            .details
-            .as_ref()
-            .and_then(|details| details.update_events.as_ref()?.first());
-        match (began, update.summary().and_then(|summary| summary.job())) {
-            (None, _) => found.push(Inconsistency::UpdateWithoutEvent(name.clone())),
-            (Some(began), Some(job)) if update.status().is_some_and(JobUpdateStatus::is_active) => {
-                _ = by_job
-                    .entry(job.to_string())
-                    .or_default()
-                    .insert((began.timestamp_ms, name));
-            }
-            _ => {}
-        }
-    }
-    by_job.retain(|_, updates| updates.len() > 1);
-    found.extend(
-        by_job
-            .into_iter()
-            .map(|(job, updates)| Inconsistency::SeveralUpdates {
-                job,
-                updates: updates.into_iter().map(|(_, name)| name.clone()).collect(),
-            }),
-    );
-    found
+        .for_each(|task| check.add_task(&task.brief()));
+    store.hosts.values().for_each(|host| check.add_host(host));
+    store
+        .updates
+        .values()
+        .for_each(|update| check.add_update(update));
+    check.finish(true)
 }
 
 pub(super) fn repair(
@@ -114,36 +37,17 @@ pub(super) fn repair(
     live: Option<Live<'_>>,
     report: &mut ReplayReport,
 ) -> Result<(), TBinaryError> {
-    for (update, events) in &store.orphan_events {
-        report.repairs.push(format!(
-            "dropped {} of the unknown update {update}",
-            count(*events, "event")
-        ));
-    }
     if let Some(live) = live {
         follow_master(store, live, report)?;
     }
+    if let Some(since_ms) = report.since_ms.filter(|_| report.has_holes()) {
+        schedule_lost(store, live, since_ms, report)?;
+    }
+    let (mut crowded, mut dropped_tokens) = (BTreeMap::new(), BTreeSet::new());
     for inconsistency in find(store) {
         match inconsistency {
-            Inconsistency::SeveralTasks {
-                instance,
-                mut tasks,
-            } => {
-                tasks.sort_by_key(|id| live.is_some_and(|live| live.runs(id)));
-                let kept = tasks.pop().unwrap_or_default();
-                for id in tasks {
-                    if let Some(task) = store.tasks.get(&id) {
-                        store.save(with_status(
-                            task.decode()?,
-                            ScheduleStatus::Lost,
-                            store.timestamp_ms,
-                            "another task has its instance",
-                        )?);
-                    }
-                    report.repairs.push(format!(
-                        "marked {id} LOST: {kept} is the task of {instance}"
-                    ));
-                }
+            Inconsistency::SeveralTasks { job, instance, .. } => {
+                crowded.insert((job, instance), Vec::new());
             }
             Inconsistency::SeveralUpdates { mut updates, .. } => {
                 updates.pop();
@@ -155,27 +59,15 @@ pub(super) fn repair(
                 }
             }
             Inconsistency::HostWithoutAttributes { host, agent } => {
-                report.repairs.push(format!(
-                    "added the host {host}; its next offer brings its other attributes"
-                ));
-                let name = Attribute {
-                    name: "host".to_owned(),
-                    values: Some(SetOf(vec![host.clone()])),
-                    ..Attribute::default()
-                };
-                store.hosts.insert(
-                    host.clone(),
-                    HostAttributes {
-                        host,
-                        attributes: Some(SetOf(vec![name])),
-                        mode: Some(MaintenanceMode::None),
-                        slave_id: Some(agent),
-                        ..HostAttributes::default()
-                    },
-                );
+                add_host(store, live, host, agent, report);
             }
             Inconsistency::UpdateWithoutEvent(name) => {
-                store.updates.remove(&name);
+                dropped_tokens.extend(
+                    store
+                        .updates
+                        .remove(&name)
+                        .and_then(|update| update.lock_token),
+                );
                 report
                     .repairs
                     .push(format!("dropped the update {name}: it has no event"));
@@ -183,10 +75,89 @@ pub(super) fn repair(
             Inconsistency::TaskWithoutEvent(_) | Inconsistency::TaskWithoutAgent(_) => {}
         }
     }
+    keep_one_task(store, live, crowded, report)?;
     if report.has_holes() {
         pause_updates(store, report);
     }
+    locks::repair(store, dropped_tokens, report);
     Ok(())
+}
+
+/// Keeps the task of each instance that the master runs, otherwise the newest.
+fn keep_one_task(
+    store: &mut Store<'_>,
+    live: Option<Live<'_>>,
+    mut crowded: BTreeMap<(String, i32), Vec<String>>,
+    report: &mut ReplayReport,
+) -> Result<(), TBinaryError> {
+    if crowded.is_empty() {
+        return Ok(());
+    }
+    for task in store.tasks.values().filter(|task| task.status.is_active()) {
+        if let Some(ids) = crowded.get_mut(&(task.job.clone(), task.instance)) {
+            ids.push(task.id.clone());
+        }
+    }
+    for ((job, instance), mut ids) in crowded {
+        ids.sort_by_key(|id| {
+            let task = store.tasks.get(id);
+            let stays = task.is_some_and(|task| task.status != ScheduleStatus::Killing);
+            (
+                stays && live.is_some_and(|live| live.runs(id)),
+                task.map(|task| task.events_ms),
+            )
+        });
+        let kept = ids.pop().unwrap_or_default();
+        for id in ids {
+            if let Some(task) = store.tasks.get(&id) {
+                let why = "another task has its instance";
+                store.save(with_status(
+                    task.decode()?,
+                    ScheduleStatus::Lost,
+                    store.timestamp_ms,
+                    why,
+                )?);
+            }
+            report.repairs.push(format!(
+                "marked {id} LOST: {kept} is the task of {job}/{instance}"
+            ));
+        }
+    }
+    Ok(())
+}
+
+fn add_host(
+    store: &mut Store<'_>,
+    live: Option<Live<'_>>,
+    host: String,
+    agent: String,
+    report: &mut ReplayReport,
+) {
+    let known = live.and_then(|live| live.master.agents.0.get(&agent));
+    report.repairs.push(match known {
+        Some(_) => format!("added the host {host}, with the attributes that the master shows"),
+        None => format!("added the host {host}; its next offer brings its attributes"),
+    });
+    let attributes = known
+        .iter()
+        .flat_map(|agent| &agent.attributes)
+        .map(|(name, value)| Attribute {
+            name: name.clone(),
+            values: Some(SetOf(value.iter().cloned().collect())),
+            ..Attribute::default()
+        });
+    let record = HostAttributes {
+        host: host.clone(),
+        attributes: Some(attributes.collect()),
+        mode: Some(MaintenanceMode::None),
+        slave_id: Some(agent),
+        ..HostAttributes::default()
+    };
+    // Up to 0.18, two hosts cannot have one agent.
+    store
+        .hosts
+        .retain(|_, other| other.slave_id != record.slave_id);
+    store.hosts.insert(host, record);
 }
 
 impl Live<'_> {
@@ -225,8 +196,9 @@ fn follow_master(
                     task.id
                 ));
                 let mut whole = task.decode()?;
-                whole.assigned_task.slave_id = Some(running.agent_id.to_owned());
-                whole.assigned_task.slave_host = Some(host.to_owned());
+                report
+                    .warnings
+                    .extend(assign(&mut whole.assigned_task, &running, host));
                 *task = with_status(
                     whole,
                     ScheduleStatus::Running,

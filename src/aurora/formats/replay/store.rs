@@ -8,26 +8,24 @@ use super::{
 };
 use crate::{
     cursor::ThriftCursor,
-    log_entry::Op,
+    log_entry::{
+        Op,
+        op_id::{
+            PRUNE_UPDATES, REMOVE_LOCK, REMOVE_UPDATES, REWRITE_TASK, SAVE_INSTANCE_EVENT,
+            SAVE_JOB, SAVE_LOCK, SAVE_UPDATE, SAVE_UPDATE_EVENT,
+        },
+    },
     schema::SetOf,
     tbinary::{TBinaryError, decode_struct, encode_struct},
     types::{
         HostAttributes, JobConfiguration, JobUpdate, JobUpdateDetails, JobUpdateEvent,
         JobUpdateKey, JobUpdateState, JobUpdateSummary, QuotaConfiguration, Snapshot,
-        StoredCronJob, StoredJobUpdateDetails,
+        StoredCronJob, StoredJobUpdateDetails, TaskConfig, locked_job,
     },
     value::{Struct, TType, Value},
 };
 
 const TASKS_FIELD: i16 = 4;
-// The operations that `Op` leaves untyped.
-const REWRITE_TASK: i16 = 11;
-const REMOVE_LOCK: i16 = 13;
-const SAVE_UPDATE: i16 = 14;
-pub(super) const SAVE_UPDATE_EVENT: i16 = 15;
-pub(super) const SAVE_INSTANCE_EVENT: i16 = 16;
-const PRUNE_UPDATES: i16 = 17;
-const REMOVE_UPDATES: i16 = 18;
 
 pub(super) struct Store<'a> {
     pub timestamp_ms: i64,
@@ -39,17 +37,19 @@ pub(super) struct Store<'a> {
     pub orphan_events: BTreeMap<String, u64>,
     /// Everything else.
     pub rest: Snapshot,
+    /// False if a part of the state is only in an SQL script.
+    pub is_complete: bool,
 }
 
 impl<'a> Store<'a> {
     pub fn read(bytes: &'a [u8]) -> Result<Self, TBinaryError> {
-        let (mut tasks, mut rest) = (Vec::new(), Vec::new());
+        let (mut tasks, mut rest) = (None, Vec::new());
         let mut start = 0;
         each_field(
             &mut ThriftCursor::new(bytes, 0).without_utf8_check(),
             |cursor, id, ttype| {
                 if (id, ttype) == (TASKS_FIELD, TType::Set) {
-                    tasks = read_tasks(bytes, cursor)?;
+                    tasks = Some(read_tasks(bytes, cursor)?);
                 } else {
                     cursor.skip(ttype, 0)?;
                     rest.extend_from_slice(bytes.get(start..cursor.consumed()).unwrap_or_default());
@@ -65,7 +65,15 @@ impl<'a> Store<'a> {
         ))
     }
 
-    pub fn new(mut rest: Snapshot, tasks: Vec<RawTask<'a>>) -> Self {
+    /// Drops the SQL script of 0.13 to 0.18, because a scheduler would prefer it to the changed fields.
+    pub fn new(mut rest: Snapshot, tasks: Option<Vec<RawTask<'a>>>) -> Self {
+        let has_tasks = rest.experimental_task_store.take() != Some(true)
+            || tasks.is_some() && rest.cron_jobs.is_some();
+        let has_rest = rest.host_attributes.is_some()
+            && rest.quotas.is_some()
+            && rest.locks.is_some()
+            && rest.job_updates.is_some();
+        let is_complete = rest.db_script.take().is_none() || has_tasks && has_rest;
         let hosts = rest
             .host_attributes
             .take()
@@ -75,8 +83,10 @@ impl<'a> Store<'a> {
         let updates = rest.job_updates.take().unwrap_or_default().0.into_iter();
         Self {
             timestamp_ms: rest.timestamp_ms,
+            is_complete,
             tasks: tasks
                 .into_iter()
+                .flatten()
                 .map(|task| (task.id.clone(), task))
                 .collect(),
             hosts: hosts.map(|host| (host.host.clone(), host)).collect(),
@@ -85,6 +95,19 @@ impl<'a> Store<'a> {
                 .collect(),
             orphan_events: BTreeMap::new(),
             rest,
+        }
+    }
+
+    pub fn into_owned(self) -> Store<'static> {
+        let tasks = self.tasks.into_iter();
+        Store {
+            timestamp_ms: self.timestamp_ms,
+            tasks: tasks.map(|(id, task)| (id, task.into_owned())).collect(),
+            hosts: self.hosts,
+            updates: self.updates,
+            orphan_events: self.orphan_events,
+            rest: self.rest,
+            is_complete: self.is_complete,
         }
     }
 
@@ -98,22 +121,11 @@ impl<'a> Store<'a> {
 
     pub fn apply(&mut self, op: Op) -> Result<(), ReplayError> {
         let rest = &mut self.rest;
-        let cron_name =
-            |cron: &StoredCronJob| cron.job_configuration.as_ref().map(JobConfiguration::name);
         match op {
             Op::SaveFrameworkId(id) => {
                 rest.metadata.get_or_insert_default().framework_id = Some(id);
             }
-            Op::SaveCronJob(job) => {
-                let cron = StoredCronJob {
-                    job_configuration: Some(*job),
-                    ..StoredCronJob::default()
-                };
-                without(&mut rest.cron_jobs, |old| {
-                    cron_name(old) == cron_name(&cron)
-                })
-                .push(cron);
-            }
+            Op::SaveCronJob(job) => self.save_cron_job(*job, None),
             Op::RemoveJob(job) => {
                 _ = without(&mut rest.cron_jobs, |old| {
                     cron_name(old) == Some(job.to_string())
@@ -132,6 +144,8 @@ impl<'a> Store<'a> {
                     other: Struct::new(),
                 }),
             Op::RemoveQuota(role) => _ = without(&mut rest.quotas, |old| old.role == role),
+            // A scheduler drops it, too.
+            Op::SaveHostAttributes(host) if host.slave_id.is_none() => {}
             Op::SaveHostAttributes(mut host) => {
                 // An offer does not know the mode of maintenance.
                 host.mode = host
@@ -154,13 +168,65 @@ impl<'a> Store<'a> {
         Ok(())
     }
 
+    fn save_cron_job(&mut self, job: JobConfiguration, manager: Option<&str>) {
+        let cron = StoredCronJob {
+            job_manager_id: manager.map(str::to_owned),
+            job_configuration: Some(job),
+            other: Struct::new(),
+        };
+        without(&mut self.rest.cron_jobs, |old| {
+            cron_name(old) == cron_name(&cron)
+        })
+        .push(cron);
+    }
+
+    /// A job has one lock at most.
+    pub fn save_lock(&mut self, lock: Struct) {
+        without(&mut self.rest.locks, |old| {
+            locked_job(old) == locked_job(&lock)
+        })
+        .push(lock);
+    }
+
+    /// Removes the lock with this key, and its token from the updates.
+    pub fn remove_lock(&mut self, key: &Struct) {
+        let locks = &mut self.rest.locks.get_or_insert_default().0;
+        for lock in locks.extract_if(.., |lock| lock.get_struct(1) == Some(key)) {
+            for update in self.updates.values_mut() {
+                update
+                    .lock_token
+                    .take_if(|token| Some(token.as_str()) == lock.str(2));
+            }
+        }
+    }
+
+    /// Returns the name of the update that an event's operation names: by its key, or up to 0.8 by its id.
+    pub fn update_of(&self, fields: &Struct) -> String {
+        match (fields.get_struct(3), fields.str(2)) {
+            (None, Some(id)) => {
+                let mut names = self.updates.keys();
+                let known =
+                    names.find(|name| name.split_once(' ').is_some_and(|(_, own)| own == id));
+                known.map_or(id, String::as_str).to_owned()
+            }
+            (key, _) => key_name(key),
+        }
+    }
+
     fn apply_untyped(&mut self, id: i16, fields: &Struct) -> Result<(), ReplayError> {
         let first = fields.get_struct(1).cloned().unwrap_or_default();
-        let name = key_name(fields.get_struct(3));
+        let second = || fields.get_struct(2).cloned().unwrap_or_default();
         match id {
-            REWRITE_TASK..=REMOVE_LOCK => return Err(ReplayError::OldRelease),
-            // Field 2 is the token of its lock.
-            SAVE_UPDATE if fields.get(2).is_some() => return Err(ReplayError::OldRelease),
+            SAVE_JOB => self.save_cron_job(JobConfiguration::from_struct(second()), fields.str(1)),
+            REWRITE_TASK => {
+                if let Some(task) = fields.str(1).and_then(|id| self.tasks.get(id)) {
+                    let mut whole = task.decode()?;
+                    whole.assigned_task.task = Some(TaskConfig::from_struct(second()));
+                    self.save(RawTask::encode(&whole)?);
+                }
+            }
+            SAVE_LOCK => self.save_lock(first),
+            REMOVE_LOCK => self.remove_lock(&first),
             SAVE_UPDATE => {
                 let details = JobUpdateDetails {
                     update: Some(JobUpdate::from_struct(first)),
@@ -170,12 +236,15 @@ impl<'a> Store<'a> {
                 };
                 let update = StoredJobUpdateDetails {
                     details: Some(details),
-                    ..StoredJobUpdateDetails::default()
+                    lock_token: fields.str(2).map(str::to_owned),
+                    other: Struct::new(),
                 };
                 self.updates.insert(update_name(&update), update);
             }
-            SAVE_UPDATE_EVENT => self.add_update_event(&name, JobUpdateEvent::from_struct(first)),
-            SAVE_INSTANCE_EVENT => self.change_update(&name, |details| {
+            SAVE_UPDATE_EVENT => {
+                self.add_update_event(&self.update_of(fields), JobUpdateEvent::from_struct(first));
+            }
+            SAVE_INSTANCE_EVENT => self.change_update(&self.update_of(fields), |details| {
                 add_event(&mut details.instance_events, first, event_ms);
             }),
             REMOVE_UPDATES => {
@@ -299,6 +368,10 @@ fn without<T>(set: &mut Option<SetOf<T>>, is_gone: impl Fn(&T) -> bool) -> &mut 
     let items = &mut set.get_or_insert(SetOf(Vec::new())).0;
     items.retain(|item| !is_gone(item));
     items
+}
+
+fn cron_name(cron: &StoredCronJob) -> Option<String> {
+    cron.job_configuration.as_ref().map(JobConfiguration::name)
 }
 
 fn update_name(update: &StoredJobUpdateDetails) -> String {

@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 
 use crate::{
+    brief::{TaskBrief, job_parts},
     cursor::ThriftCursor,
     tbinary::{TBinaryError, decode_struct, encode_struct},
     types::{ScheduleStatus, ScheduledTask, TaskEvent},
@@ -22,6 +23,11 @@ pub(super) struct RawTask<'a> {
     /// The times of its first and its last event.
     pub events_ms: Option<(i64, i64)>,
 }
+
+/// The fields of a task with its assignment and its events, and that of the assignment with the configuration.
+const ASSIGNED_FIELD: i16 = 1;
+const EVENTS_FIELD: i16 = 4;
+const CONFIG_FIELD: i16 = 4;
 
 /// Reads the fields of a struct. `read` returns false for a field that it has not consumed.
 pub(super) fn each_field<'a>(
@@ -50,13 +56,13 @@ fn text<'a>(cursor: &mut ThriftCursor<'a>) -> Result<Cow<'a, str>, TBinaryError>
 }
 
 impl<'a> RawTask<'a> {
-    fn read(source: &'a [u8], cursor: &mut ThriftCursor<'a>) -> Result<Self, TBinaryError> {
+    pub fn read(source: &'a [u8], cursor: &mut ThriftCursor<'a>) -> Result<Self, TBinaryError> {
         let (mut task, start) = (Self::default(), cursor.consumed());
         each_field(cursor, |cursor, id, ttype| {
             match (id, ttype) {
-                (1, TType::Struct) => task.read_assigned(cursor)?,
+                (ASSIGNED_FIELD, TType::Struct) => task.read_assigned(cursor)?,
                 (2, TType::I32) => task.status = ScheduleStatus::from_code(cursor.i32()?),
-                (4, TType::List) => {
+                (EVENTS_FIELD, TType::List) => {
                     (0..cursor.seq_head()?.1).try_for_each(|_| task.read_event(cursor))?;
                 }
                 _ => return Ok(false),
@@ -76,7 +82,7 @@ impl<'a> RawTask<'a> {
                 (1, TType::String) => self.id = text(cursor)?.into(),
                 (2, TType::String) => self.agent = text(cursor)?.into(),
                 (3, TType::String) => self.host = text(cursor)?.into(),
-                (4, TType::Struct) => self.read_config(cursor)?,
+                (CONFIG_FIELD, TType::Struct) => self.read_config(cursor)?,
                 (6, TType::I32) => self.instance = cursor.i32()?,
                 _ => return Ok(false),
             }
@@ -85,8 +91,19 @@ impl<'a> RawTask<'a> {
     }
 
     fn read_config(&mut self, cursor: &mut ThriftCursor<'_>) -> Result<(), TBinaryError> {
+        // Up to 0.5, the job's name is in three separate fields.
+        let (mut role, mut environment, mut name) = (None, None, None);
         each_field(cursor, |cursor, id, ttype| {
             match (id, ttype) {
+                (3, TType::String) => name = Some(text(cursor)?),
+                (26, TType::String) => environment = Some(text(cursor)?),
+                (17, TType::Struct) => each_field(cursor, |cursor, id, ttype| {
+                    let is_role = (id, ttype) == (1, TType::String);
+                    if is_role {
+                        role = Some(text(cursor)?);
+                    }
+                    Ok(is_role)
+                })?,
                 (7, TType::Bool) => self.is_service = cursor.u8()? != 0,
                 (28, TType::Struct) => {
                     let mut parts = Vec::new();
@@ -99,7 +116,13 @@ impl<'a> RawTask<'a> {
                 _ => return Ok(false),
             }
             Ok(true)
-        })
+        })?;
+        if let (true, Some(role), Some(environment), Some(name)) =
+            (self.job.is_empty(), role, environment, name)
+        {
+            self.job = [role, environment, name].join("/");
+        }
+        Ok(())
     }
 
     fn read_event(&mut self, cursor: &mut ThriftCursor<'_>) -> Result<(), TBinaryError> {
@@ -114,6 +137,86 @@ impl<'a> RawTask<'a> {
             }
             Ok(is_time)
         })
+    }
+
+    /// The time of its last event, which identifies this version of the task.
+    pub fn version(&self) -> Option<i64> {
+        self.events_ms.map(|(_, last)| last)
+    }
+
+    /// Returns whether this version can follow from one whose last event was at this time.
+    pub fn follows(&self, version: i64) -> bool {
+        let (mut cursor, mut follows) = (
+            ThriftCursor::new(&self.bytes, 0).without_utf8_check(),
+            false,
+        );
+        let read = each_field(&mut cursor, |cursor, id, ttype| {
+            let is_events = (id, ttype) == (EVENTS_FIELD, TType::List);
+            for _ in 0..if is_events { cursor.seq_head()?.1 } else { 0 } {
+                each_field(cursor, |cursor, id, ttype| {
+                    follows |= match (id, ttype) {
+                        (1, TType::I64) => cursor.i64()? == version,
+                        // Aurora removes the events of earlier partitions.
+                        (2, TType::I32) => {
+                            ScheduleStatus::from_code(cursor.i32()?) == ScheduleStatus::Partitioned
+                        }
+                        _ => return Ok(false),
+                    };
+                    Ok(true)
+                })?;
+            }
+            Ok(is_events)
+        });
+        follows || read.is_err()
+    }
+
+    /// Inserts the bytes of a configuration into a task of a deduplicated snapshot.
+    pub fn with_config(&self, config: &[u8]) -> Result<RawTask<'static>, TBinaryError> {
+        let (mut cursor, mut at) = (ThriftCursor::new(&self.bytes, 0).without_utf8_check(), 0);
+        each_field(&mut cursor, |cursor, id, ttype| {
+            let is_assigned = (id, ttype) == (ASSIGNED_FIELD, TType::Struct);
+            if is_assigned {
+                at = cursor.consumed();
+                each_field(cursor, |cursor, id, ttype| {
+                    cursor.skip(ttype, 0)?;
+                    if id < CONFIG_FIELD {
+                        at = cursor.consumed();
+                    }
+                    Ok(true)
+                })?;
+            }
+            Ok(is_assigned)
+        })?;
+        let (before, after) = self.bytes.split_at(at);
+        let head: &[u8] = &[TType::Struct.code(), 0, CONFIG_FIELD as u8];
+        RawTask::from_bytes([before, head, config, after].concat())
+    }
+
+    fn from_bytes(bytes: Vec<u8>) -> Result<RawTask<'static>, TBinaryError> {
+        let mut cursor = ThriftCursor::new(&bytes, 0).without_utf8_check();
+        let fields = RawTask {
+            bytes: Cow::default(),
+            ..RawTask::read(&bytes, &mut cursor)?
+        };
+        let mut task = fields.into_owned();
+        task.bytes = bytes.into();
+        Ok(task)
+    }
+
+    pub fn brief(&self) -> TaskBrief<'_> {
+        let (role, environment, name) = job_parts(&self.job);
+        TaskBrief {
+            id: &self.id,
+            role,
+            environment,
+            name,
+            instance: self.instance,
+            status: self.status,
+            host: Some(&self.host),
+            agent_id: Some(&self.agent),
+            newest_event_ms: self.version(),
+            ..TaskBrief::default()
+        }
     }
 
     pub fn into_owned(self) -> RawTask<'static> {
@@ -142,8 +245,7 @@ impl<'a> RawTask<'a> {
     }
 
     pub fn encode(task: &ScheduledTask) -> Result<RawTask<'static>, TBinaryError> {
-        let bytes = encode_struct(&task.to_struct());
-        Ok(RawTask::read(&bytes, &mut ThriftCursor::new(&bytes, 0))?.into_owned())
+        Self::from_bytes(encode_struct(&task.to_struct()))
     }
 
     pub fn decode(&self) -> Result<ScheduledTask, TBinaryError> {

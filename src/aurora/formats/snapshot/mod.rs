@@ -37,7 +37,7 @@ mod window;
 
 pub use log_entry::{SnapshotEntryInfo, walk_entry_from};
 pub use replica_file::{describe_replica_file_by_head, describe_replica_file_by_tail};
-pub use summarize::{read_backup, read_backup_from};
+pub use summarize::{read_and_check_backup, read_backup, read_backup_from};
 pub use summary::*;
 pub use task_list::list_tasks;
 pub use transaction::{BriefOp, brief_operations};

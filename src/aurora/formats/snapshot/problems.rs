@@ -21,7 +21,7 @@ impl ProblemList {
 }
 
 /// `bits` are those that are set in any byte of the file.
-pub(super) fn usability(info: &SnapshotInfo, tally: &SnapshotTally, bits: u8) -> Usability {
+pub(super) fn usability(info: &SnapshotInfo, tally: &SnapshotTally<'_>, bits: u8) -> Usability {
     if let Some(error) = &info.error {
         return unreadable(info, error);
     }
@@ -119,7 +119,7 @@ fn check_file(problems: &mut ProblemList, info: &SnapshotInfo) {
     }
 }
 
-fn check_tasks(problems: &mut ProblemList, info: &SnapshotInfo, tally: &SnapshotTally) {
+fn check_tasks(problems: &mut ProblemList, info: &SnapshotInfo, tally: &SnapshotTally<'_>) {
     if let Some(example) = &tally.first_incomplete {
         problems.add(
             ProblemCode::IncompleteTasks,
@@ -147,7 +147,7 @@ fn check_tasks(problems: &mut ProblemList, info: &SnapshotInfo, tally: &Snapshot
     }
 }
 
-pub(super) fn warnings(info: &SnapshotInfo, tally: &SnapshotTally) -> Vec<SnapshotProblem> {
+pub(super) fn warnings(info: &SnapshotInfo, tally: &SnapshotTally<'_>) -> Vec<SnapshotProblem> {
     let mut problems = ProblemList::default();
     let in_sql = info.db_statements > 0;
     if info.is_compressed {
@@ -182,7 +182,7 @@ pub(super) fn warnings(info: &SnapshotInfo, tally: &SnapshotTally) -> Vec<Snapsh
     }
     if info.unknown_fields.total > 0 {
         let message = format!(
-            "{} fields are unknown up to release 0.23: {}",
+            "{} fields are unknown up to release 0.27: {}",
             info.unknown_fields.total,
             info.unknown_fields.describe()
         );

@@ -9,6 +9,7 @@ use super::summary::{
 use super::task_counts::CountsByName;
 use super::walk::{SnapshotSink, walk_from};
 use crate::brief::{TaskBrief, job_name};
+use crate::consistency::{ConsistencyCheck, Inconsistency};
 use crate::types::{
     HostAttributes, HostMaintenanceRequest, MaintenanceMode, QuotaConfiguration, ScheduleStatus,
     StoredCronJob, StoredJobUpdateDetails, locked_job,
@@ -19,7 +20,23 @@ use std::io::Read;
 
 /// Reads a backup file from a stream and judges it.
 pub fn read_backup_from(reader: impl Read) -> BackupSummary {
-    let mut tally = SnapshotTally::default();
+    summarize(reader, SnapshotTally::default())
+}
+
+/// Does the same, and checks in the same pass whether its tasks, hosts and updates agree.
+pub fn read_and_check_backup(reader: impl Read) -> (BackupSummary, Vec<Inconsistency>) {
+    let mut check = ConsistencyCheck::default();
+    let tally = SnapshotTally {
+        check: Some(&mut check),
+        ..SnapshotTally::default()
+    };
+    let summary = summarize(reader, tally);
+    // With an SQL script, the hosts may be only there.
+    let found = check.finish(summary.sql_statements == 0);
+    (summary, found)
+}
+
+fn summarize(reader: impl Read, mut tally: SnapshotTally<'_>) -> BackupSummary {
     let mut bits = BitRecorder { reader, seen: 0 };
     let info = walk_from(&mut bits, &mut tally);
     tally.finish();
@@ -108,7 +125,8 @@ impl<T: Ord> LimitedList<T> {
 }
 
 #[derive(Default)]
-pub(super) struct SnapshotTally {
+pub(super) struct SnapshotTally<'c> {
+    check: Option<&'c mut ConsistencyCheck>,
     pub(super) tasks: u64,
     active_tasks: u64,
     pub(super) cron_jobs: u64,
@@ -137,8 +155,11 @@ pub(super) struct SnapshotTally {
     pub(super) first_incomplete: Option<String>,
 }
 
-impl SnapshotSink for SnapshotTally {
+impl SnapshotSink for SnapshotTally<'_> {
     fn task(&mut self, task: &TaskBrief<'_>) {
+        if let Some(check) = &mut self.check {
+            check.add_task(task);
+        }
         let active = task.status.is_active();
         self.tasks += 1;
         self.active_tasks += u64::from(active);
@@ -199,6 +220,9 @@ impl SnapshotSink for SnapshotTally {
     }
 
     fn host(&mut self, host: HostAttributes) {
+        if let Some(check) = &mut self.check {
+            check.add_host(&host);
+        }
         self.hosts += 1;
         if let Some(mode) = host.mode.filter(|mode| *mode != MaintenanceMode::None) {
             let bytes = host.host.len();
@@ -213,6 +237,9 @@ impl SnapshotSink for SnapshotTally {
     }
 
     fn job_update(&mut self, update: StoredJobUpdateDetails) {
+        if let Some(check) = &mut self.check {
+            check.add_update(&update);
+        }
         self.updates += 1;
         let Some(status) = update.status().filter(|status| status.is_active()) else {
             return;
@@ -256,7 +283,7 @@ impl SnapshotSink for SnapshotTally {
 /// The most states that are counted separately. Eighteen exist, but a damaged file may have more.
 const STATUSES_MAX: usize = 64;
 
-impl SnapshotTally {
+impl SnapshotTally<'_> {
     #[inline]
     fn count_status(&mut self, status: ScheduleStatus) {
         let has_space = self.by_status.len() < STATUSES_MAX;

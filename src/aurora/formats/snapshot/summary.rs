@@ -237,7 +237,7 @@ pub enum ProblemCode {
     KeptInSql,
     /// Tasks and cron jobs are in those statements too.
     TasksInSql,
-    /// Fields inside tasks that no release up to 0.23 has: a newer release, or damage.
+    /// Fields inside tasks that no release up to 0.27 has: a newer release, or damage.
     UnknownTaskFields,
     /// It was written by a commit of a staged backup: the build is not that of the scheduler that wrote it.
     MadeByRestore,
@@ -292,7 +292,7 @@ pub struct BackupSummary {
     pub lists: BackupLists,
     /// Newest change of state of any task, in milliseconds since the epoch.
     pub newest_event_ms: Option<i64>,
-    /// Fields that no release up to 0.23 has.
+    /// Fields that no release up to 0.27 has.
     pub unknown_fields: FieldCounts,
     /// Fields of another type than declared.
     pub mistyped_fields: FieldCounts,

@@ -253,7 +253,7 @@ fn read_resources(
                 (2, TType::I64) => ram_mb = Some(cursor.i64()?),
                 (3, TType::I64) => disk_mb = Some(cursor.i64()?),
                 (4, TType::String) => cursor.skip_text()?,
-                (5, TType::I64) => cursor.skip(TType::I64, INNER_DEPTH)?,
+                (5 | 6, TType::I64) => cursor.skip(TType::I64, INNER_DEPTH)?,
                 _ => unusual.skip(cursor, IN_RESOURCE, Resource::IDS, field, INNER_DEPTH)?,
             }
         }

@@ -88,7 +88,7 @@ pub struct SnapshotInfo {
     /// The first 64 top-level fields that no release has, or that have another type than declared. Each is listed
     /// once.
     pub strange_fields: Vec<i16>,
-    /// Fields within the elements that no release up to 0.23 has.
+    /// Fields within the elements that no release up to 0.27 has.
     pub unknown_fields: FieldCounts,
     /// Fields within the elements that are of another type than declared.
     pub mistyped_fields: FieldCounts,

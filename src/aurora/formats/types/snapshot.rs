@@ -96,6 +96,19 @@ impl StoredJobUpdateDetails {
         self.details.as_ref()?.status()
     }
 
+    /// The time of the last event of the update, or of one of its instances.
+    pub(crate) fn last_event_ms(&self) -> Option<i64> {
+        let details = self.details.as_ref()?;
+        let own = details
+            .update_events
+            .iter()
+            .flatten()
+            .map(|event| event.timestamp_ms);
+        let of_instances = details.instance_events.iter().flatten();
+        own.chain(of_instances.filter_map(|event| event.get(2)?.as_i64()))
+            .max()
+    }
+
     pub(crate) fn summary(&self) -> Option<&JobUpdateSummary> {
         self.details.as_ref()?.summary()
     }

@@ -2,7 +2,7 @@
 
 use crate::schema::{SetOf, thrift_enum, thrift_struct};
 use crate::value::Struct;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 thrift_enum! {
@@ -113,6 +113,8 @@ thrift_struct! {
         4 named_port: Option<String>,
         /// Graphics processors.
         5 num_gpus: Option<i64>,
+        /// IP addresses, after 0.22.
+        6 ip_addr: Option<i64>,
     }
 
     /// How a task is run.
@@ -280,6 +282,14 @@ impl TaskConfig {
             self.environment.as_deref()?,
             self.job_name.as_deref()?,
         ))
+    }
+
+    /// Returns the names of the ports that it asks for, from the fields that the release used.
+    pub(crate) fn port_names(&self) -> BTreeSet<&str> {
+        let resources = self.resources.iter().flat_map(|set| set.iter());
+        let named = resources.filter_map(|resource| resource.named_port.as_ref());
+        let requested = self.requested_ports.iter().flat_map(|set| set.iter());
+        named.chain(requested).map(String::as_str).collect()
     }
 
     /// Returns cores, memory in MiB and disk in MiB, from the fields that the release used. `None` if they are

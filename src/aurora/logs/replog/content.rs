@@ -20,6 +20,7 @@ use super::positions::PositionSpan;
 use super::record::ActionKind;
 use super::scheduler_state::{BadOp, ReplayedState, StateSummary};
 use super::task_index::TaskIndex;
+use aurora::changes::TransactionWords;
 use aurora::log_entry::{EntryClass, LogEntry, LogEntryError, LogFrame, Op, Transaction, classify};
 use aurora::snapshot::brief_operations;
 use text::directory::DirSource;
@@ -136,6 +137,8 @@ pub struct PositionInfo {
     pub performed: Option<u64>,
     /// Whether it is learned.
     pub learned: bool,
+    /// False if its block has a wrong checksum.
+    pub is_intact: bool,
     /// `NOP`, `APPEND` or `TRUNCATE`; `None` if there is only a promise.
     pub kind: Option<String>,
     /// Type of Aurora's entry.
@@ -146,6 +149,8 @@ pub struct PositionInfo {
     pub timestamp_ms: Option<i64>,
     /// Details.
     pub note: String,
+    /// What a transaction that is complete here did.
+    pub change: Option<TransactionWords>,
 }
 
 /// A frame that is being joined.
@@ -173,6 +178,7 @@ pub(crate) struct ContentReader<'s> {
     class: Option<&'static str>,
     timestamp_ms: Option<i64>,
     note: String,
+    change: Option<TransactionWords>,
     is_describing: bool,
 }
 
@@ -208,6 +214,7 @@ impl<'s> ContentReader<'s> {
             class: None,
             timestamp_ms: None,
             note: String::new(),
+            change: None,
             is_describing: false,
         }
     }
@@ -226,11 +233,13 @@ impl<'s> ContentReader<'s> {
             promised: action.promised,
             performed: action.performed,
             learned: action.is_learned(),
+            is_intact: stored.is_intact,
             kind: kind.map(str::to_owned),
             class: self.class.map(str::to_owned),
             bytes,
             timestamp_ms: self.timestamp_ms,
             note: std::mem::take(&mut self.note),
+            change: self.change.take(),
         }
     }
 
@@ -400,6 +409,9 @@ impl<'s> ContentReader<'s> {
             Ok(EntryBody::Transaction(transaction)) => {
                 self.class.get_or_insert("transaction");
                 self.add_note(|| describe_operations(&transaction));
+                self.change = self
+                    .is_describing
+                    .then(|| TransactionWords::of(transaction.operations().flatten()));
                 let applied = self.state.apply(transaction);
                 self.count_transaction(positions, applied);
             }
@@ -437,7 +449,7 @@ impl<'s> ContentReader<'s> {
             Err(BadOp::Unknown(id)) => (
                 "operation-unknown",
                 format!(
-                    "a transaction has operation {id}, which no release up to 0.23 knows: it crashes every scheduler"
+                    "a transaction has operation {id}, which no release up to 0.27 knows: it crashes every scheduler"
                 ),
             ),
         };

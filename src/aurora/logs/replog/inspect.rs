@@ -8,11 +8,11 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::content::{self, LogContent, LogSnapshot, ReplayOutcome};
-use super::finding::{FindingSeverity, Findings, LogFinding};
+use super::finding::{FindingSeverity, Findings, LogFinding, limit_spans};
 use super::leveldb::{self, DbFileKind, LevelDbVersion, OpenedDb, ValueReader, is_kind, open};
-use super::loader::{ReplicaLoader, StoredAction};
-use super::positions::{PositionSpan, describe_with_count};
-use super::rebuild;
+use super::loader::{LoadedActions, ReplicaLoader, StoredAction};
+use super::positions::{PositionSpan, count_positions, describe_with_count, spans_of, union};
+use super::readable::{self, Losses};
 use super::record::VotingStatus;
 use super::task_index::TaskIndex;
 use text::directory::{DirError, DirSource, FileEntry};
@@ -65,7 +65,7 @@ pub struct Salvage {
     pub status: Option<VotingStatus>,
     /// Its promise.
     pub promised: Option<u64>,
-    /// Positions with a learned action, in at most 64 spans.
+    /// Positions with an intact, learned action, in at most 64 spans.
     pub learned_spans: Vec<PositionSpan>,
     /// How many positions are learned.
     pub learned: u64,
@@ -163,6 +163,8 @@ pub struct ReplicaInspection {
     tasks: TaskIndex,
     actions: Vec<StoredAction>,
     hidden: Vec<StoredAction>,
+    spare: Vec<StoredAction>,
+    losses: Losses,
 }
 
 impl std::ops::Deref for ReplicaInspection {
@@ -188,6 +190,17 @@ impl ReplicaInspection {
     /// open the log.
     pub fn hidden_actions(&self) -> &[StoredAction] {
         &self.hidden
+    }
+
+    /// Every action with a correct checksum, in any order. A position may have several.
+    pub(super) fn intact_actions(&self) -> impl Iterator<Item = &StoredAction> {
+        let visible = self.actions.iter().filter(|stored| stored.is_intact);
+        visible.chain(&self.spare)
+    }
+
+    /// What the files show of entries that cannot be read.
+    pub(super) const fn losses(&self) -> &Losses {
+        &self.losses
     }
 
     /// Passes a description of every position in `range` to `each`, ascending, and returns the totals. Reads the source
@@ -281,6 +294,7 @@ pub fn inspect_as(source: &dyn DirSource, profile: LevelDbVersion) -> ReplicaIns
         }
         if let Some(log) = growing_wal(&listing, &new_listing).filter(|_| changed.is_empty()) {
             // The replica was writing at its end.
+            inspection.losses.is_end_damaged = false;
             summary.findings.retain(|finding| {
                 finding.code != "wal-torn" || finding.file.as_deref() != Some(&log)
             });
@@ -418,8 +432,13 @@ fn read_once(
         },
     );
     let is_final = loader.is_final();
-    let (actions, hidden, salvage) =
+    let (loaded, salvage) =
         loader.finish(db.error.as_deref(), &mut summary.mesos_view, &mut findings);
+    let LoadedActions {
+        visible: actions,
+        hidden,
+        spare,
+    } = loaded;
     summary.salvage = salvage;
     findings.add_hidden_positions(&summary.salvage.hidden_spans);
     add_findings(&db, summary, &mut findings);
@@ -450,32 +469,67 @@ fn read_once(
         );
     }
     summary.content = content;
-    if !hidden.is_empty() {
-        // A new log that is built from these files has all of them.
-        let all = rebuild::best_actions(actions.iter().chain(&hidden));
-        let begin = rebuild::truncation_point(all.values().copied());
-        summary.salvage.begin = Some(begin);
-        let replay = content::read(all.range(begin..).map(|(_, stored)| *stored), source, None)
-            .0
-            .replay;
-        let has_beginning = all
-            .range(begin..)
-            .next()
-            .is_some_and(|(first, _)| *first <= begin.max(1));
-        // Transactions need the entries before them.
-        let lacks_beginning = replay == ReplayOutcome::TransactionsOnly && !has_beginning;
-        summary.salvage.replay = Some(if lacks_beginning {
-            ReplayOutcome::EmptyByLoss
-        } else {
-            replay
-        });
-    }
     summary.findings = findings.finish();
     if db.is_uncertain {
         mark_uncertain(summary);
     }
     (inspection.tasks, inspection.actions, inspection.hidden) = (tasks, actions, hidden);
+    inspection.spare = spare;
+    add_salvage(&mut inspection, source, &db);
     (inspection, listing)
+}
+
+/// Notes what a new log that is built from these files would have, and what it would lack.
+fn add_salvage(inspection: &mut ReplicaInspection, source: &dyn DirSource, db: &OpenedDb) {
+    let all = readable::best_actions(inspection.intact_actions());
+    let begin = readable::truncation_point(all.values().copied());
+    let learned = all.values().filter(|stored| stored.action.is_learned());
+    let learned = spans_of(learned.map(|stored| stored.position()));
+    let replay = (!inspection.hidden.is_empty()).then(|| {
+        let kept = all.range(begin..);
+        let has_beginning = kept
+            .clone()
+            .next()
+            .is_some_and(|(at, _)| *at <= begin.max(1));
+        match content::read(kept.map(|(_, stored)| *stored), source, None)
+            .0
+            .replay
+        {
+            // Transactions need the entries before them.
+            ReplayOutcome::TransactionsOnly if !has_beginning => ReplayOutcome::EmptyByLoss,
+            replay => replay,
+        }
+    });
+    // A promise alone also shows that a table's last key was read.
+    let highest = inspection
+        .intact_actions()
+        .map(StoredAction::position)
+        .max();
+    let reached = db
+        .end
+        .listed
+        .filter(|listed| Some(*listed) > highest && *listed > 0);
+    let in_bad_blocks = inspection.actions.iter().chain(&inspection.hidden);
+    let damaged = in_bad_blocks
+        .filter(|stored| !stored.is_intact)
+        .map(|stored| PositionSpan::single(stored.position()));
+    let damage = inspection
+        .findings
+        .iter()
+        .filter(|finding| finding.is_damage());
+    let at_risk = damage.flat_map(|finding| finding.positions.iter().copied());
+    let losses = Losses {
+        damaged: union(damaged.chain(at_risk).collect()),
+        reached,
+        is_end_damaged: db.end.may_be_lost(all.keys().next_back().copied()),
+    };
+    let has_actions = !all.is_empty();
+    inspection.losses = losses;
+    let salvage = &mut inspection.summary.salvage;
+    salvage.begin = has_actions.then_some(begin);
+    salvage.learned = count_positions(&learned);
+    salvage.learned_spans = limit_spans(learned);
+    salvage.replay = replay;
 }
 
 /// Handles a directory that does not exist or cannot be read.

@@ -12,7 +12,6 @@ use super::leveldb::{DbEntry, ValuePlace, ValueReader};
 use super::positions::{
     PositionSet, PositionSpan, count_positions, spans_of, subtract, subtract_from_all,
 };
-use super::rebuild;
 use super::record::{ActionKind, LogAction, MesosRecord, RecordKey, VotingStatus, parse_key};
 
 /// An action, and where it is stored.
@@ -22,6 +21,8 @@ pub struct StoredAction {
     pub action: LogAction,
     /// Digest of an APPEND's bytes, 0 for other actions; the same on every machine.
     pub digest: u64,
+    /// False if its block has a wrong checksum. A replica uses it anyway.
+    pub is_intact: bool,
     file: Arc<str>,
     place: ValuePlace,
     /// Place of an APPEND's bytes in its value.
@@ -33,6 +34,7 @@ impl StoredAction {
         Self {
             action: action.clone(),
             digest: entry.digest,
+            is_intact: entry.is_intact,
             file: Arc::clone(&entry.file),
             place: entry.place,
             payload_range: bytes.map(|range| (range.start as u32, range.end as u32)),
@@ -87,7 +89,7 @@ struct NewestEntry {
 #[derive(Clone, Copy)]
 enum EntryContent {
     Metadata(VotingStatus, u64),
-    Action { position: u64, learned: bool },
+    Action { position: u64 },
     Nothing,
 }
 
@@ -104,17 +106,31 @@ pub(super) struct ReplicaLoader {
     out_of_order: Vec<StoredAction>,
     /// The newest action of each key, if a replica would ignore it.
     hidden: Vec<StoredAction>,
+    /// Intact actions that a replica would ignore, unless a newer entry of their key is intact and final.
+    spare: Vec<StoredAction>,
+    /// The last key whose entry was intact, and learned or deleted.
+    final_key: Vec<u8>,
     findings: Findings,
     newest: Option<NewestEntry>,
     metadata: Option<(VotingStatus, u64)>,
     in_files: PositionSet,
-    learned: PositionSet,
+}
+
+/// The actions of a directory, ascending by position.
+pub(super) struct LoadedActions {
+    /// Those that a replica would have.
+    pub visible: Vec<StoredAction>,
+    /// Those of positions that a replica would lack.
+    pub hidden: Vec<StoredAction>,
+    /// Intact ones that it would ignore, in any order. They may be better than the visible ones.
+    pub spare: Vec<StoredAction>,
 }
 
 impl ReplicaLoader {
     /// Reads the next entry. Returns its action if a replica would use it and it is in the right order.
     pub fn visit(&mut self, entry: &DbEntry, is_visible: bool) -> Option<&StoredAction> {
         self.track_newest(entry, is_visible);
+        self.track_spare(entry, is_visible);
         let count = self.actions.len();
         if is_visible {
             self.load(entry);
@@ -131,6 +147,25 @@ impl ReplicaLoader {
                 .is_none_or(|first| first.position() >= self.begin)
     }
 
+    /// Entries of a key come newest first.
+    fn track_spare(&mut self, entry: &DbEntry, is_visible: bool) {
+        if !entry.is_intact || *entry.key == *self.final_key {
+            return;
+        }
+        let mut is_final = entry.is_deletion();
+        if let Some(Ok(MesosRecord::Action(action, bytes))) = &entry.record {
+            is_final = action.is_learned();
+            if !is_visible {
+                self.spare
+                    .push(StoredAction::new(entry, action, bytes.as_ref()));
+            }
+        }
+        if is_final {
+            self.final_key.clear();
+            self.final_key.extend_from_slice(&entry.key);
+        }
+    }
+
     fn track_newest(&mut self, entry: &DbEntry, is_visible: bool) {
         let content = match &entry.record {
             Some(Ok(MesosRecord::Metadata { status, promised })) => {
@@ -141,7 +176,6 @@ impl ReplicaLoader {
             }
             Some(Ok(MesosRecord::Action(action, _))) => EntryContent::Action {
                 position: action.position,
-                learned: action.is_learned(),
             },
             _ => EntryContent::Nothing,
         };
@@ -182,12 +216,7 @@ impl ReplicaLoader {
         self.hidden.extend(newest.hidden);
         match newest.content {
             EntryContent::Metadata(status, promised) => self.metadata = Some((status, promised)),
-            EntryContent::Action { position, learned } => {
-                self.in_files.add(position);
-                if learned {
-                    self.learned.add(position);
-                }
-            }
+            EntryContent::Action { position } => self.in_files.add(position),
             EntryContent::Nothing => {}
         }
         newest.key
@@ -245,13 +274,13 @@ impl ReplicaLoader {
         self.findings.push(record_finding(entry, code, what));
     }
 
-    /// Returns the replica's view, its actions by position, the ignored actions, and what is in the files.
+    /// Fills in the replica's view. Returns the actions, and the part of the salvage that needs no choice among them.
     pub fn finish(
         mut self,
         error: Option<&str>,
         view: &mut MesosView,
         findings: &mut Findings,
-    ) -> (Vec<StoredAction>, Vec<StoredAction>, Salvage) {
+    ) -> (LoadedActions, Salvage) {
         self.finish_key();
         findings.append(std::mem::take(&mut self.findings));
         view.error = error.map(str::to_owned).or(self.error.take());
@@ -282,12 +311,18 @@ impl ReplicaLoader {
                     .is_err()
             });
         }
+        let spare = std::mem::take(&mut self.spare);
         let salvage = self.into_salvage(view.opens, &actions);
-        (actions, hidden, salvage)
+        let actions = LoadedActions {
+            visible: actions,
+            hidden,
+            spare,
+        };
+        (actions, salvage)
     }
 
     fn into_salvage(self, opens: bool, actions: &[StoredAction]) -> Salvage {
-        let (in_files, learned) = (self.in_files.finish(), self.learned.finish());
+        let in_files = self.in_files.finish();
         let visible = if opens {
             spans_of_actions(actions, |_| true)
         } else {
@@ -298,13 +333,10 @@ impl ReplicaLoader {
         Salvage {
             status,
             promised,
-            learned: count_positions(&learned),
-            learned_spans: limit_spans(learned),
             end: in_files.last().map(|span| span.last),
             hidden: count_positions(&hidden),
             hidden_spans: limit_spans(hidden),
-            begin: Some(rebuild::truncation_point(actions.iter())).filter(|_| !actions.is_empty()),
-            replay: None,
+            ..Salvage::default()
         }
     }
 

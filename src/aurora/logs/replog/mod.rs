@@ -1,7 +1,8 @@
 //! Mesos's replicated log as Aurora uses it: reads replicas without changing them, and judges what to do.
 //!
 //! Everything here is a pure function over the bytes of a [`Source`]. [`inspect`] finds out what a real replica would
-//! load from a directory, and what it would lose silently; [`content`] reads Aurora's entries; [`verdict`] judges
+//! load from a directory, and what it would lose silently; [`Reading`] combines all that replicas still have;
+//! [`content`] reads Aurora's entries; [`verdict`] judges
 //! several replicas, the quorum and the engineer's answers. Any input is safe: lengths are checked before memory is
 //! allocated, and every list is limited. No code here opens files, takes locks or changes anything.
 
@@ -16,6 +17,8 @@ mod inspect;
 mod leveldb;
 mod loader;
 mod positions;
+mod readable;
+mod reading;
 mod rebuild;
 mod record;
 mod scheduler_state;
@@ -35,9 +38,10 @@ pub use leveldb::{LevelDbVersion, crc_masked};
 pub use positions::{
     PositionSpan, count_positions, describe_spans, describe_with_count, spans_of, subtract,
 };
+pub use readable::{Losses, ReadError, ReplicaCopy, ReplicaSource};
+pub use reading::{HistorySummary, Reading};
 pub use rebuild::{
-    RebuildError, RebuildInput, RebuildOutput, RebuildReport, readable_files, rebuild,
-    rebuild_and_verify, trusted_payloads,
+    Contribution, RebuildError, RebuildOutput, RebuildReport, rebuild, rebuild_and_verify,
 };
 pub use record::{
     ActionKind, LogAction, METADATA_KEY, MesosRecord, RecordKey, VotingStatus, decode_record,

@@ -116,7 +116,7 @@ pub(super) struct ReplayedState {
 pub(super) enum BadOp {
     /// It is not a union with one struct, or its fields have other types than declared.
     Unreadable,
-    /// No release up to 0.23 has this operation.
+    /// No release up to 0.27 has this operation.
     Unknown(i16),
 }
 

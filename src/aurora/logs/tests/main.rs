@@ -7,9 +7,12 @@
 )]
 
 mod compare;
+mod damage;
 mod entries;
+mod histories;
 mod inspect;
 mod logscan;
+mod old_releases;
 mod rebuild;
 mod replay;
 mod verdict;

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use logs::replog::{
-    FirstPosition, MemoryDir, PositionSpan, RebuildError, RebuildInput, RebuildOutput,
-    ReplicaInspection, VotingStatus,
+    FirstPosition, MemoryDir, PositionSpan, RebuildError, RebuildOutput, ReplicaInspection,
+    ReplicaSource, VotingStatus,
     content::ReplayOutcome,
     inspect, rebuild, rebuild_and_verify,
     verdict::{LeaderStability, LogDecision, LogVerdict, ReplicaEvidence, VerdictInput, judge},
@@ -24,12 +24,9 @@ fn built(
     base: Option<&str>,
     begin: Option<u64>,
 ) -> Result<RebuildOutput, RebuildError> {
-    let parts: Vec<RebuildInput<'_>> = from
+    let parts: Vec<ReplicaSource<'_>> = from
         .iter()
-        .map(|(name, source)| RebuildInput {
-            name: name.clone(),
-            source,
-        })
+        .map(|(name, source)| ReplicaSource::new(name, source))
         .collect();
     rebuild(
         &parts,
@@ -190,12 +187,9 @@ fn a_log_without_its_snapshot_is_not_recovered() {
                 .collect(),
         );
     }
-    let parts: Vec<RebuildInput<'_>> = from
+    let parts: Vec<ReplicaSource<'_>> = from
         .iter()
-        .map(|(name, source)| RebuildInput {
-            name: name.clone(),
-            source,
-        })
+        .map(|(name, source)| ReplicaSource::new(name, source))
         .collect();
     for begin in [None, Some(FirstPosition::new(1_100).unwrap())] {
         let error = rebuild_and_verify(&parts, None, begin).unwrap_err();
@@ -215,7 +209,7 @@ fn a_new_log_begins_beyond_every_old_one() {
     let nothing = [("blank".to_owned(), directory("replicated-log/initialized"))];
     assert_eq!(
         built(&nothing, None, None).unwrap_err(),
-        RebuildError::NoEntries
+        RebuildError::Read(logs::replog::ReadError::NoEntries)
     );
 }
 

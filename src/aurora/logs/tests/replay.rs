@@ -4,32 +4,76 @@
 use std::collections::BTreeSet;
 
 use aurora::{
-    log_entry::{LogEntry, Op, Transaction},
+    changes::TransactionWords,
+    log_entry::{LogEntry, Op, Transaction, split_into_frames},
     mesos::state::MasterState,
-    replay::{
-        LogPayloads, ReplayError, ReplayOptions, ReplayReport, Until, amend, inconsistencies,
-    },
+    replay::{AppliedLog, LogPayloads, ReplayError, ReplayOptions, ReplayReport, Until, amend},
+    snapshot::{encode_snapshot, read_and_check_backup},
     tbinary::{decode_struct, encode_struct},
-    types::{SchedulerMetadata, Snapshot},
+    types::{ScheduleStatus, ScheduledTask, Snapshot},
 };
-use logs::replog::{ActionKind, LogAction, LogBuilder, MemoryDir, RebuildInput, trusted_payloads};
-use testing::roll_forward::{LOG_FILES, file};
+use logs::replog::{ActionKind, LogAction, LogBuilder, MemoryDir, Reading, ReplicaSource};
+use testing::{
+    replicas::directory,
+    roll_forward::{LOG_FILES, file},
+};
 
-fn replica(damage: impl FnOnce(&mut Vec<u8>)) -> MemoryDir {
+pub fn replica(damage: impl FnOnce(&mut Vec<u8>)) -> MemoryDir {
     let mut files = LOG_FILES.map(|name| (name.to_owned(), file(name)));
     damage(&mut files[0].1);
     MemoryDir::new("log", files.into_iter().collect())
 }
 
-fn payloads(replicas: &[MemoryDir]) -> LogPayloads {
-    let inputs = replicas.iter().map(|source| RebuildInput {
-        name: "r".to_owned(),
-        source,
-    });
-    trusted_payloads(&inputs.collect::<Vec<_>>()).unwrap()
+/// The replicas are named `r1`, `r2` and so on.
+pub fn histories(replicas: &[MemoryDir]) -> Vec<LogPayloads> {
+    let inputs = (1..)
+        .zip(replicas)
+        .map(|(number, source)| ReplicaSource::new(format!("r{number}"), source));
+    Reading::read(&inputs.collect::<Vec<_>>(), None)
+        .unwrap()
+        .payloads()
+        .unwrap()
 }
 
-fn log_without(positions: &[u64]) -> LogPayloads {
+pub fn payloads(replicas: &[MemoryDir]) -> LogPayloads {
+    histories(replicas).remove(0)
+}
+
+/// A file of a recorded disaster.
+pub fn recorded(disaster: &str, name: &str) -> Vec<u8> {
+    directory(&format!("disasters/{disaster}")).files()[name].clone()
+}
+
+pub fn transaction(ops: &[Op]) -> Vec<u8> {
+    LogEntry::Transaction(Transaction::from_ops(ops)).encode()
+}
+
+pub fn append(log: &mut LogPayloads, entry: Vec<u8>) {
+    log.end += 1;
+    log.entries.insert(log.end, entry);
+}
+
+/// The fields in which two states differ, without the time and the writer.
+pub fn differences(one: &[u8], other: &[u8]) -> Vec<i16> {
+    let [one, other] = [one, other].map(|bytes| decode_struct(bytes).unwrap().canonical());
+    (2..=13)
+        .filter(|id| *id != 6 && one.get(*id) != other.get(*id))
+        .collect()
+}
+
+fn is_consistent(backup: &[u8]) -> bool {
+    read_and_check_backup(backup).1.is_empty()
+}
+
+fn active_tasks(backup: &[u8], job: &str, instance: i32) -> Vec<ScheduledTask> {
+    let tasks = snapshot(backup).tasks.unwrap().0.into_iter();
+    tasks
+        .filter(|task| task.status.is_active() && task.assigned_task.instance_id == instance)
+        .filter(|task| task.job_key().unwrap().to_string() == job)
+        .collect()
+}
+
+pub fn log_without(positions: &[u64]) -> LogPayloads {
     let mut log = payloads(&[replica(|_| ())]);
     log.entries
         .retain(|position, _| !positions.contains(position));
@@ -40,7 +84,7 @@ fn master() -> MasterState {
     MasterState::from_slice(&file("master-state.json")).unwrap()
 }
 
-fn snapshot(bytes: &[u8]) -> Snapshot {
+pub fn snapshot(bytes: &[u8]) -> Snapshot {
     Snapshot::from_struct(decode_struct(bytes).unwrap())
 }
 
@@ -54,10 +98,10 @@ fn assert_is_final(bytes: &[u8]) {
     }
 }
 
-fn replayed(backup: &[u8], log: &LogPayloads) -> Result<(Vec<u8>, ReplayReport), ReplayError> {
+pub fn replayed(backup: &[u8], log: &LogPayloads) -> Result<(Vec<u8>, ReplayReport), ReplayError> {
     amend(
         backup,
-        log,
+        std::slice::from_ref(log),
         &ReplayOptions {
             master: Some(&master()),
             ..ReplayOptions::default()
@@ -121,8 +165,8 @@ fn each_known_hole_has_its_repair() {
             "{positions:?}: {text}"
         );
         assert_eq!(
-            (killed(&bytes).len(), inconsistencies(&bytes).unwrap()),
-            (0, Vec::new()),
+            (killed(&bytes).len(), is_consistent(&bytes)),
+            (0, true),
             "{positions:?}"
         );
     }
@@ -152,7 +196,7 @@ fn no_loss_of_entries_kills_a_task_that_the_plain_backup_keeps() {
         let (bytes, _) =
             replayed(backup, &log).unwrap_or_else(|error| panic!("seed {seed}: {error}"));
         assert!(
-            killed(&bytes).is_subset(before) && inconsistencies(&bytes).unwrap().is_empty(),
+            killed(&bytes).is_subset(before) && is_consistent(&bytes),
             "seed {seed}"
         );
     }
@@ -178,9 +222,9 @@ fn replicas_fill_each_others_holes_and_disputed_entries_are_not_used() {
                     promised: 1,
                     performed: Some(1),
                     learned: Some(value.is_ascii_uppercase()),
-                    kind: Some(ActionKind::Append { len: 1 }),
+                    kind: Some(ActionKind::Append { len: 100 }),
                 },
-                &[value],
+                &[value; 100],
             );
         }
         MemoryDir::new(
@@ -191,17 +235,27 @@ fn replicas_fill_each_others_holes_and_disputed_entries_are_not_used() {
                 .collect(),
         )
     };
-    for (one, other, trusted) in [
-        ("ABCD", "AXCD", "ACD"),
-        ("ABCD", "AX", "A"),
-        ("ABc", "Ax", "AB"),
+    for (replicas, trusted) in [
+        ("ABCD AXCD", "ACD"),
+        ("AXCD ABCD ABCD", "ABCD"),
+        ("ABc Ax", "AB"),
+        ("ABc ABc AB", "ABc"),
+        // Replicas that never agree again have two histories.
+        ("ABCD AX", "ABCD AX"),
     ] {
-        let entries = payloads(&[written(one), written(other)]).entries;
-        assert_eq!(
-            entries.into_values().flatten().collect::<Vec<u8>>(),
-            trusted.as_bytes()
-        );
+        let replicas: Vec<_> = replicas.split(' ').map(written).collect();
+        let letters = |log: LogPayloads| {
+            log.entries
+                .into_values()
+                .map(|bytes| char::from(bytes[0]))
+                .collect()
+        };
+        let found: Vec<String> = histories(&replicas).into_iter().map(letters).collect();
+        assert_eq!(found.join(" "), trusted);
     }
+    // A last value is lost unless a quorum shows that it was never decided.
+    assert_eq!(payloads(&["ABc", "AB"].map(written)).end, 3);
+    assert_eq!(payloads(&["ABc", "AB", "AB"].map(written)).end, 2);
 }
 
 #[test]
@@ -214,52 +268,185 @@ fn a_newer_snapshot_counts_and_an_older_log_does_not() {
     let (bytes, report) = replayed(&encode_struct(&older.to_struct()), &log_without(&[])).unwrap();
     assert_eq!(report.snapshot, Some(68));
     assert_is_final(&bytes);
-    assert_is_final(
-        &replayed(
-            &file("final-backup"),
-            &log_without(&(142..=170).collect::<Vec<_>>()),
-        )
-        .unwrap()
-        .0,
-    );
+    let mut log = log_without(&(142..=170).collect::<Vec<_>>());
+    let (_, report) = replayed(&file("final-backup"), &log).unwrap();
+    assert_eq!((report.applied, report.missing), (vec![], vec![(142, 170)]));
+    log.end = 141;
+    assert_is_final(&replayed(&file("final-backup"), &log).unwrap().0);
 }
 
 #[test]
-fn other_histories_and_old_releases_are_refused() {
+fn the_log_of_another_cluster_is_refused() {
     let mut foreign = log_without(&[]);
-    foreign.entries.insert(
-        171,
-        LogEntry::Transaction(Transaction::from_ops(&[Op::SaveFrameworkId(
-            "east".to_owned(),
-        )]))
-        .encode(),
+    append(
+        &mut foreign,
+        transaction(&[Op::SaveFrameworkId("east".to_owned())]),
     );
     assert!(matches!(
         replayed(&file("backup"), &foreign),
         Err(ReplayError::OtherFramework { .. })
     ));
-    let (mut restored, mut forked) = (
-        snapshot(&file("backup")),
-        log_without(&(70..132).collect::<Vec<_>>()),
+}
+
+#[test]
+fn a_frame_that_a_leader_did_not_finish_is_no_loss() {
+    let frames = split_into_frames(&transaction(&[Op::RemoveQuota("x".repeat(90))]), 40);
+    let mut log = log_without(&[]);
+    for entry in [&frames[..2], &[LogEntry::Noop.encode()], &frames[..2]].concat() {
+        append(&mut log, entry);
+    }
+    let (bytes, report) = replayed(&file("backup"), &log).unwrap();
+    assert_is_final(&bytes);
+    assert!(!report.has_holes(), "{report:?}");
+    log.entries.remove(&172);
+    assert_eq!(
+        replayed(&file("backup"), &log).unwrap().1.missing,
+        [(171, 172)]
     );
-    restored.metadata.as_mut().unwrap().details = Some(
-        SchedulerMetadata::RESTORED_DETAILS
-            .iter()
-            .map(|key| ((*key).to_owned(), (*key).to_owned()))
-            .collect(),
+}
+
+#[test]
+fn an_instance_whose_new_task_is_lost_is_scheduled_again_with_the_update() {
+    let real = active_tasks(&file("final-backup"), "www/prod/api", 1).remove(0);
+    let mut log = log_without(&[]);
+    let id = real.id().as_bytes();
+    log.entries
+        .retain(|_, entry| !entry.windows(id.len()).any(|bytes| bytes == id));
+    for master in [Some(&master()), None] {
+        let options = ReplayOptions {
+            master,
+            ..ReplayOptions::default()
+        };
+        let (bytes, _) = amend(&file("backup"), std::slice::from_ref(&log), &options).unwrap();
+        let [task] = &active_tasks(&bytes, "www/prod/api", 1)[..] else {
+            panic!("not exactly one task")
+        };
+        assert_eq!(task.status, ScheduleStatus::Pending);
+        let [ours, real] = [task, &real].map(|task| {
+            task.assigned_task
+                .task
+                .as_ref()
+                .unwrap()
+                .to_struct()
+                .canonical()
+        });
+        assert_eq!(ours, real);
+        // The job that its owner killed stays away.
+        assert_eq!(active_tasks(&bytes, "bob/devel/old", 0), []);
+    }
+}
+
+#[test]
+fn an_added_host_has_the_attributes_that_the_master_shows() {
+    let (bytes, _) = replayed(&file("backup"), &log_without(&[70])).unwrap();
+    assert_eq!(
+        differences(&bytes, &file("final-backup")),
+        [10],
+        "only the paused update"
     );
-    forked
-        .entries
-        .insert(68, LogEntry::from_snapshot(&restored).encode());
+}
+
+#[test]
+fn repaired_and_adopted_tasks_keep_their_ports() {
+    for (disaster, log) in [("replay-with-holes", Some("aurora1")), ("adoption", None)] {
+        let master = MasterState::from_slice(&recorded(disaster, "master")).unwrap();
+        let replicas =
+            Vec::from_iter(log.map(|host| directory(&format!("disasters/{disaster}/{host}"))));
+        let applied =
+            AppliedLog::new(&recorded(disaster, "backup"), &histories(&replicas)).unwrap();
+        let unknown = applied
+            .complete(Some(&master), &[])
+            .unwrap()
+            .1
+            .unknown_jobs
+            .into_iter();
+        let adopt: Vec<_> = unknown
+            .filter(|job| job.can_adopt)
+            .map(|job| job.job)
+            .collect();
+        let (bytes, _) = applied.complete(Some(&master), &adopt).unwrap();
+        let real = snapshot(&recorded(disaster, "final")).tasks.unwrap();
+        let mut ports = 0;
+        for task in snapshot(&bytes).tasks.unwrap().iter() {
+            let last = task.task_events.as_ref().unwrap().last().unwrap();
+            if task.status == ScheduleStatus::Running
+                && last
+                    .message
+                    .as_deref()
+                    .is_some_and(|why| why.starts_with("Firstlight"))
+            {
+                let real = real.iter().find(|real| real.id() == task.id()).unwrap();
+                assert_eq!(
+                    task.assigned_task.assigned_ports,
+                    real.assigned_task.assigned_ports
+                );
+                ports += real.assigned_task.assigned_ports.as_ref().unwrap().len();
+            }
+        }
+        assert!(ports >= 2, "{disaster}: {ports}");
+    }
+}
+
+#[test]
+fn no_file_is_returned_that_verify_would_refuse() {
+    let mut task = snapshot(&file("final-backup")).tasks.unwrap().0.remove(0);
+    task.assigned_task.task = None;
+    let mut log = log_without(&[]);
+    append(&mut log, transaction(&[Op::SaveTasks(vec![task])]));
     assert!(matches!(
-        replayed(&file("backup-now"), &forked),
-        Err(ReplayError::OtherHistory)
+        replayed(&file("backup"), &log),
+        Err(ReplayError::Unfit(_))
     ));
-    restored.db_script = Some(Vec::new());
-    assert!(matches!(
-        replayed(&encode_struct(&restored.to_struct()), &forked),
-        Err(ReplayError::OldRelease)
-    ));
+    let mut state = snapshot(&file("final-backup"));
+    let tasks = &mut state.tasks.as_mut().unwrap().0;
+    tasks
+        .iter_mut()
+        .find(|task| task.status.is_active())
+        .unwrap()
+        .task_events = None;
+    let refused = amend(&encode_snapshot(&state), &[], &ReplayOptions::default());
+    assert!(matches!(refused, Err(ReplayError::Inconsistent(_))));
+}
+
+#[test]
+fn entries_without_a_time_are_named_if_they_may_be_too_late() {
+    let mut log = log_without(&[]);
+    append(&mut log, transaction(&[Op::RemoveQuota("ads".to_owned())]));
+    let options = ReplayOptions {
+        until: Some(Until::TimeMs(snapshot(&file("final-backup")).timestamp_ms)),
+        ..ReplayOptions::default()
+    };
+    let (bytes, report) = amend(&file("backup"), &[log], &options).unwrap();
+    assert_is_final(&bytes);
+    let said = (
+        "not placed",
+        "quota of ads removed. It has no time; `--until 171` includes it".to_owned(),
+    );
+    assert!(report.describe().contains(&said), "{report:?}");
+}
+
+#[test]
+fn every_transaction_is_described_with_its_job_and_its_time() {
+    let log = log_without(&[]);
+    let words = |position: u64| match LogEntry::decode(&log.entries[&position]).unwrap() {
+        LogEntry::Transaction(transaction) => {
+            TransactionWords::of(transaction.into_operations().flatten())
+        }
+        other => panic!("{other:?}"),
+    };
+    assert!(
+        (70..=170)
+            .map(words)
+            .all(|words| !words.text.is_empty() && !words.text.contains("un"))
+    );
+    let update = words(101);
+    assert!(
+        update.text.starts_with("update of www/prod/api started by"),
+        "{update:?}"
+    );
+    assert!(update.time_ms.is_some() && update.jobs.iter().eq(["www/prod/api"]));
+    assert_eq!(words(170).text, "ads/prod/server: RUNNING instance 0");
+    assert_eq!(words(70).time_ms, None);
 }
 
 #[test]
@@ -269,7 +456,7 @@ fn a_replay_stops_at_a_position_or_a_time() {
             until: Some(until),
             ..ReplayOptions::default()
         };
-        amend(&file(name), &log_without(&[]), &options)
+        amend(&file(name), &[log_without(&[])], &options)
             .map(|(_, report)| report.applied.last().copied())
     };
     assert_eq!(last("backup", Until::Position(100)).unwrap(), Some(100));
@@ -289,8 +476,8 @@ fn a_replay_stops_at_a_position_or_a_time() {
 
 #[test]
 fn adoption_keeps_the_tasks_of_the_chosen_jobs() {
-    let (backup, log) = (file("backup"), LogPayloads::default());
-    let (bytes, report) = replayed(&backup, &log).unwrap();
+    let applied = AppliedLog::new(&file("backup"), &[]).unwrap();
+    let (bytes, report) = applied.complete(Some(&master()), &[]).unwrap();
     assert_eq!(killed(&bytes).len(), 16);
     // Only its command was updated, which the master does not show.
     assert!(
@@ -305,15 +492,6 @@ fn adoption_keeps_the_tasks_of_the_chosen_jobs() {
         .filter(|job| job.can_adopt)
         .map(|job| job.job)
         .collect();
-    let (bytes, _) = amend(
-        &backup,
-        &log,
-        &ReplayOptions {
-            master: Some(&master()),
-            adopt: &adopt,
-            until: None,
-        },
-    )
-    .unwrap();
+    let (bytes, _) = applied.complete(Some(&master()), &adopt).unwrap();
     assert_eq!(killed(&bytes).len(), 3);
 }

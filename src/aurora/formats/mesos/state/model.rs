@@ -25,7 +25,7 @@ pub struct MasterState {
     pub leader: Option<String>,
     /// When it was elected, in milliseconds since the epoch; absent if it is not the leader.
     pub elected_ms: Option<i64>,
-    /// Host names by agent id.
+    /// The connected agents.
     pub agents: Agents,
     /// Number of agents that have not reconnected after a failover of the master.
     pub agents_missing: u32,
@@ -164,14 +164,21 @@ pub(super) fn is_named_by_aurora(id: &str, name: &str) -> bool {
     name.matches('/').count() == 2 && id.contains(&format!("{}-", name.replace('/', "-")))
 }
 
-/// Host names by agent id.
+/// Agents by their ids.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Agents(pub BTreeMap<String, String>);
+pub struct Agents(pub BTreeMap<String, Agent>);
+
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Agent {
+    pub host: String,
+    /// Names with the values that Aurora would store.
+    pub attributes: Vec<(String, Option<String>)>,
+}
 
 impl Agents {
     /// Returns the host name of this agent.
     pub fn host(&self, agent_id: &str) -> Option<&str> {
-        self.0.get(agent_id).map(String::as_str)
+        self.0.get(agent_id).map(|agent| agent.host.as_str())
     }
 }
 

@@ -14,7 +14,7 @@ use serde::{
 };
 
 use super::{
-    model::{Agents, FrameworkStatus, MasterState, MesosFramework, is_named_by_aurora},
+    model::{Agent, Agents, FrameworkStatus, MasterState, MesosFramework, is_named_by_aurora},
     task_state::TaskState,
 };
 use crate::task_table::{MasterTasks, TaskView};
@@ -27,6 +27,8 @@ const FRAMEWORKS_MAX: usize = 10_000;
 const AGENTS_MAX: usize = 1_000_000;
 /// Maximum number of tasks per framework.
 const TASKS_MAX: usize = 20_000_000;
+/// Maximum number of ports per task; Aurora's have a few.
+const PORTS_MAX: usize = 64;
 /// A master keeps 1,000 completed tasks by default.
 const KILLED_JOBS_MAX: usize = 100_000;
 
@@ -389,7 +391,7 @@ fn completed<'de, D: Deserializer<'de>>(list: D) -> Result<CompletedTasks, D::Er
 
 #[derive(Default)]
 struct RawAgents {
-    hosts: BTreeMap<String, String>,
+    hosts: BTreeMap<String, Agent>,
     /// Whether something runs on one of them.
     busy: bool,
     /// Whether one of them uses resources, or does not say so.
@@ -402,6 +404,7 @@ struct RawAgent {
     id: LimitedText,
     #[serde(default)]
     hostname: LimitedText,
+    attributes: Option<BTreeMap<String, serde_json::Value>>,
     used_resources: Option<RawResources>,
 }
 
@@ -411,7 +414,14 @@ fn agents<'de, D: Deserializer<'de>>(list: D) -> Result<RawAgents, D::Error> {
         "agents",
         AGENTS_MAX,
         |all: &mut RawAgents, agent: RawAgent| {
-            all.hosts.insert(agent.id.0, agent.hostname.0);
+            let attributes = agent.attributes.into_iter().flatten();
+            let known = Agent {
+                host: agent.hostname.0,
+                attributes: attributes
+                    .map(|(name, value)| (name, attribute_value(value)))
+                    .collect(),
+            };
+            all.hosts.insert(agent.id.0, known);
             let used = agent.used_resources.as_ref();
             all.busy |= used.and_then(|used| used.cpus) > Some(0.0);
             all.may_be_busy |=
@@ -419,6 +429,14 @@ fn agents<'de, D: Deserializer<'de>>(list: D) -> Result<RawAgents, D::Error> {
             Ok(())
         },
     )
+}
+
+/// Aurora keeps texts and numbers, but no ranges and no sets.
+fn attribute_value(value: serde_json::Value) -> Option<String> {
+    match value {
+        serde_json::Value::String(text) => Some(text).filter(|text| !text.starts_with(['[', '{'])),
+        other => other.as_f64().map(|number| format!("{number:?}")),
+    }
 }
 
 #[derive(Deserialize)]
@@ -451,19 +469,74 @@ struct RawTask<'a> {
     slave_id: BorrowedText<'a>,
     #[serde(borrow, default)]
     state: BorrowedText<'a>,
-    resources: Option<RawResources>,
+    #[serde(borrow)]
+    resources: Option<RawTaskResources<'a>>,
+    discovery: Option<RawDiscovery>,
     #[serde(default, deserialize_with = "newest")]
     statuses: Option<f64>,
+}
+
+#[derive(Deserialize)]
+struct RawTaskResources<'a> {
+    cpus: Option<f64>,
+    mem: Option<f64>,
+    disk: Option<f64>,
+    /// For example `[31000-31001, 31005-31005]`.
+    #[serde(borrow, default)]
+    ports: BorrowedText<'a>,
+}
+
+/// Aurora names the ports only with `-populate_discovery_info`.
+#[derive(Deserialize)]
+struct RawDiscovery {
+    ports: Option<RawPorts>,
+}
+
+#[derive(Deserialize)]
+struct RawPorts {
+    #[serde(default)]
+    ports: LimitedVec<RawPort>,
+}
+
+#[derive(Deserialize)]
+struct RawPort {
+    #[serde(default)]
+    number: u32,
+    #[serde(default)]
+    name: LimitedText,
 }
 
 #[derive(Deserialize)]
 struct RawResources {
     cpus: Option<f64>,
     mem: Option<f64>,
-    disk: Option<f64>,
 }
 
 impl RawTask<'_> {
+    /// Returns the text for [`TaskView::ports`].
+    fn ports(&self) -> String {
+        let named = self.discovery.iter().filter_map(|info| info.ports.as_ref());
+        let mut ports: Vec<String> = named
+            .flat_map(|list| &list.ports.0)
+            .map(|port| format!("{}={}", port.name.0, port.number))
+            .take(PORTS_MAX)
+            .collect();
+        if let Some(used) = self.resources.as_ref().filter(|_| ports.is_empty()) {
+            let ranges = used.ports.0.trim_matches(['[', ']']).split(',');
+            let numbers = ranges.filter_map(|range| {
+                let (first, last) = range.trim().split_once('-')?;
+                Some(first.parse::<u16>().ok()?..=last.parse().ok()?)
+            });
+            ports.extend(
+                numbers
+                    .flatten()
+                    .take(PORTS_MAX)
+                    .map(|port| port.to_string()),
+            );
+        }
+        ports.join(" ")
+    }
+
     fn add_to(&self, tasks: &mut MasterTasks) -> Result<(), String> {
         let texts = [&self.id, &self.name, &self.slave_id];
         if self.id.0.is_empty() || texts.iter().any(|text| text.0.len() > TEXT_BYTES_MAX) {
@@ -480,6 +553,7 @@ impl RawTask<'_> {
                 .map(|used| (used.cpus, used.mem, used.disk))
                 .unwrap_or_default(),
             newest_status_ms: millis(self.statuses),
+            ports: &self.ports(),
             ..TaskView::default()
         };
         tasks.add(&task).map_err(|full| full.to_string())

@@ -78,6 +78,8 @@ pub(crate) struct DbEntry {
     pub sequence: u64,
     /// Whether the library returns it; entries in damaged or unlisted places are hidden.
     pub is_live: bool,
+    /// False in a table's block with a wrong checksum: any byte of it may be wrong.
+    pub is_intact: bool,
     pub record: Option<Result<MesosRecord, record::BadRecord>>,
     /// Digest of an APPEND's bytes.
     pub digest: u64,
@@ -124,6 +126,30 @@ pub(crate) struct OpenedDb {
     pub last_sequence: u64,
     /// The contents of the manifest.
     pub version: Manifest,
+    pub end: EndOfFiles,
+}
+
+/// What the files show about entries after the last readable one.
+#[derive(Default)]
+pub(crate) struct EndOfFiles {
+    /// The highest position of a table, according to the manifest.
+    pub listed: Option<u64>,
+    /// The highest position in the write-ahead logs.
+    logged: Option<u64>,
+    /// True if the write-ahead logs are missing, or damaged after that position.
+    is_wal_damaged: bool,
+    /// True if a write-ahead log is damaged anywhere.
+    has_wal_damage: bool,
+    /// False if the manifest is damaged, so that nothing shows a missing table.
+    knows_tables: bool,
+}
+
+impl EndOfFiles {
+    /// Returns whether entries may have been lost after `highest`, the highest intact position, beyond `listed`.
+    pub fn may_be_lost(&self, highest: Option<u64>) -> bool {
+        let ends_in_table = self.logged.is_none() || self.logged < highest;
+        self.is_wal_damaged || ends_in_table && (self.has_wal_damage || !self.knows_tables)
+    }
 }
 
 /// Reads a directory. Calls `each` for every entry of every file, in the order of keys, newest first, with its
@@ -142,6 +168,7 @@ pub(crate) fn open(
         findings,
         is_uncertain: false,
         entries_left: ENTRIES_MAX,
+        end: EndOfFiles::default(),
     };
     opener.run(each)
 }
@@ -153,6 +180,7 @@ pub(super) struct DbOpener<'a> {
     pub findings: &'a mut Findings,
     pub is_uncertain: bool,
     pub entries_left: u64,
+    end: EndOfFiles,
 }
 
 /// Returns number and kind of a file name, as the library parses it.
@@ -220,7 +248,10 @@ impl DbOpener<'_> {
             last_sequence,
             &mut |entry, is_visible, value| each(entry, is_visible && !fails, value),
         );
+        let listed = version.tables.values().filter_map(table_positions);
+        self.end.listed = listed.map(|span| span.last).max();
         OpenedDb {
+            end: std::mem::take(&mut self.end),
             error,
             is_new: created,
             is_uncertain: self.is_uncertain,
@@ -301,6 +332,7 @@ impl DbOpener<'_> {
             );
         }
         let Some(text) = error else {
+            self.end.knows_tables = reader.last_damage.is_none() && reader.zeros_at_end.is_none();
             return Ok(());
         };
         if reader.drops.iter().all(|drop| drop.is_torn) {
@@ -474,6 +506,7 @@ impl DbOpener<'_> {
             any_live |= live;
             self.read_wal(file, live, &mut last_sequence, &mut run);
         }
+        self.end.is_wal_damaged |= !any_live;
         if !any_live && !created {
             let text = format!(
                 "no write-ahead log with number {} or higher: the last entries are lost, and a replica opens the \
@@ -500,40 +533,15 @@ impl DbOpener<'_> {
     ) {
         let name: Arc<str> = file.name.as_str().into();
         let mut reader = LogReader::new(self.source, &name, self.library.has_strict_eof());
+        let (first, mut offsets) = (run.len(), Vec::new());
         while let Some(record) = reader.next_record() {
+            offsets.push(record.offset);
             let Some(mut batch) = wal::parse_batch(&record.bytes) else {
-                if !record.is_hidden {
-                    self.report_bad_batch(&name, record.offset, "log record too small");
-                }
+                self.report_bad_batch(&name, record.offset, "log record too small");
                 continue;
             };
-            let shown = live && !record.is_hidden;
-            for op in &mut batch {
-                if run.len() >= WAL_ENTRIES_MAX || !self.try_count_entry() {
-                    self.report_entry_limit(&name);
-                    return;
-                }
-                let (decoded, digest) = DbEntry::decode_value(op.value);
-                run.push(DbEntry {
-                    key: op.key.into(),
-                    sort_as: None,
-                    sequence: op.sequence,
-                    is_live: shown,
-                    record: decoded,
-                    digest,
-                    place: op
-                        .value
-                        .map_or(ValuePlace::Deleted, |value| ValuePlace::Wal {
-                            record: record.offset,
-                            at: op.value_offset as u32,
-                            len: value.len() as u32,
-                        }),
-                    file: Arc::clone(&name),
-                    offset: record.offset,
-                });
-            }
-            if record.is_hidden {
-                continue;
+            if !self.add_batch(&name, record.offset, &mut batch, live, run) {
+                return;
             }
             if let Some(reason) = batch.error {
                 self.report_bad_batch(&name, record.offset, reason);
@@ -541,6 +549,22 @@ impl DbOpener<'_> {
             if live {
                 *last_sequence = (*last_sequence).max(batch.last_sequence);
             }
+        }
+        let mut damage = self.last_damage(&reader);
+        if damage.is_some() {
+            let mut salvage = LogReader::salvaging(self.source, &name);
+            while let Some(record) = salvage.next_record() {
+                if offsets.binary_search(&record.offset).is_err()
+                    && let Some(mut batch) = wal::parse_batch(&record.bytes)
+                    && !self.add_batch(&name, record.offset, &mut batch, false, run)
+                {
+                    return;
+                }
+            }
+            damage = damage.max(self.last_damage(&salvage));
+        }
+        if live {
+            self.note_end(run.split_at(first).1, damage);
         }
         match &reader.error {
             Some(DirError::NotFound) if live => {
@@ -554,6 +578,79 @@ impl DbOpener<'_> {
         if live {
             self.report_zeros(&name, &reader);
         }
+    }
+
+    /// Adds the entries of a batch. Returns false if there are too many.
+    fn add_batch(
+        &mut self,
+        name: &Arc<str>,
+        offset: u64,
+        batch: &mut wal::Batch<'_>,
+        is_live: bool,
+        run: &mut Vec<DbEntry>,
+    ) -> bool {
+        for op in batch {
+            if run.len() >= WAL_ENTRIES_MAX || !self.try_count_entry() {
+                self.report_entry_limit(name);
+                return false;
+            }
+            let (record, digest) = DbEntry::decode_value(op.value);
+            run.push(DbEntry {
+                key: op.key.into(),
+                sort_as: None,
+                sequence: op.sequence,
+                is_live,
+                is_intact: true,
+                record,
+                digest,
+                place: op
+                    .value
+                    .map_or(ValuePlace::Deleted, |value| ValuePlace::Wal {
+                        record: offset,
+                        at: op.value_offset as u32,
+                        len: value.len() as u32,
+                    }),
+                file: Arc::clone(name),
+                offset,
+            });
+        }
+        true
+    }
+
+    /// Returns the offset of the last damage in a write-ahead log that was read to its end.
+    fn last_damage(&self, reader: &LogReader<'_>) -> Option<u64> {
+        let zeros = reader.zeros_at_end.filter(|_| !self.preallocates());
+        let unread = reader.error.as_ref().map(|_| u64::MAX);
+        reader
+            .last_damage
+            .max(zeros.map(|(offset, _)| offset))
+            .max(unread)
+    }
+
+    /// Notes how far a write-ahead log reaches, and whether it is damaged after that. Logs come in their order.
+    fn note_end(&mut self, entries: &[DbEntry], damage: Option<u64>) {
+        let written = entries.iter().filter_map(|entry| match &entry.record {
+            Some(Ok(MesosRecord::Action(action, _))) if action.kind.is_some() => {
+                Some((action.position, entry.offset))
+            }
+            _ => None,
+        });
+        let end = &mut self.end;
+        end.has_wal_damage |= damage.is_some();
+        match written.max() {
+            Some((position, offset)) if Some(position) >= end.logged => {
+                end.logged = Some(position);
+                end.is_wal_damaged = damage > Some(offset);
+            }
+            _ => end.is_wal_damaged |= damage.is_some(),
+        }
+    }
+
+    /// LevelDB 1.4 reserves space for its log in advance, and leaves it if it is killed.
+    fn preallocates(&self) -> bool {
+        let [has_sst, has_ldb] =
+            [".sst", ".ldb"].map(|end| self.files.iter().any(|file| file.name.ends_with(end)));
+        self.library == LevelDbVersion::Leveldb14 || has_sst && !has_ldb
     }
 
     /// Reports zeros in place of records, which a file system may leave after a crash.
@@ -571,11 +668,7 @@ impl DbOpener<'_> {
         let Some((offset, bytes)) = reader.zeros_at_end else {
             return;
         };
-        let [has_sst, has_ldb] =
-            [".sst", ".ldb"].map(|end| self.files.iter().any(|file| file.name.ends_with(end)));
-        // LevelDB 1.4 reserves space for its log in advance, and leaves it if it is killed.
-        let is_preallocated = self.library == LevelDbVersion::Leveldb14 || has_sst && !has_ldb;
-        let (code, severity, text) = if is_preallocated {
+        let (code, severity, text) = if self.preallocates() {
             let text = "space that Mesos up to 1.2 reserves in advance";
             ("wal-room", FindingSeverity::Info, text)
         } else {

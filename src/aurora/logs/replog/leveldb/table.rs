@@ -169,9 +169,26 @@ const SCAN_BYTES_MAX: usize = 8 << 20;
 /// Entries between restart points, as the library's default.
 pub(super) const RESTART_INTERVAL: usize = 16;
 
-/// Finds an uncompressed block that begins at `offset`, by its entries, restart points and checksum.
-pub(crate) fn scan_block(file: &mut FileWindow<'_>, offset: u64) -> Option<BlockHandle> {
-    let bytes = file.get(offset, SCAN_BYTES_MAX).ok()?;
+/// How a block of Mesos begins: its first entry shares nothing, and has a key of ten digits with its tag.
+const BLOCK_START: [u8; 2] = [0, 18];
+
+/// Finds the next uncompressed block with a correct checksum, at `offset` or after damage.
+pub(crate) fn scan_block(file: &mut FileWindow<'_>, mut offset: u64) -> Option<BlockHandle> {
+    loop {
+        let bytes = file.get(offset, SCAN_BYTES_MAX).ok()?;
+        let later = memchr::memmem::find_iter(bytes, &BLOCK_START);
+        let found = std::iter::once(0)
+            .chain(later.take_while(|at| *at < SCAN_BYTES_MAX / 2))
+            .find_map(|at| block_at(bytes.get(at..)?, offset + at as u64));
+        if found.is_some() || bytes.len() <= SCAN_BYTES_MAX / 2 {
+            return found;
+        }
+        offset = file.data_from(offset + SCAN_BYTES_MAX as u64 / 2);
+    }
+}
+
+/// Recognises a block at the start of `bytes` by its entries, restart points and checksum.
+fn block_at(bytes: &[u8], offset: u64) -> Option<BlockHandle> {
     let mut cursor = ByteCursor::new(bytes);
     let mut entries: usize = 0;
     loop {
@@ -191,7 +208,10 @@ pub(crate) fn scan_block(file: &mut FileWindow<'_>, offset: u64) -> Option<Block
             }
         }
         let (_shared, unshared, len) = (cursor.varint32()?, cursor.varint32()?, cursor.varint32()?);
-        cursor.take(unshared as usize)?;
+        // Zeros would count as millions of empty entries.
+        cursor
+            .take(unshared as usize)
+            .filter(|key| !key.is_empty())?;
         cursor.take(len as usize)?;
         entries += 1;
     }

@@ -218,6 +218,7 @@ impl DbOpener<'_> {
             next_position: listed.map(|span| span.first),
             range: planned.range.clone(),
             index_offset: index.handle.offset,
+            has_bad_index: !index.checksum_ok,
             index: Some(index.entries),
             listed_positions: listed,
             ..TableReader::without_index(window, planned.fate)
@@ -341,7 +342,11 @@ impl<'s> RunReader<'s> {
                     return Some(entry);
                 }
                 table.finish(opener);
-                self.open = None;
+            }
+            if let Some(table) = self.open.take().filter(|table| table.has_bad_index) {
+                // Intact blocks that the index no longer names are found without it.
+                self.open = Some(TableReader::without_index(table.window, TableFate::Live));
+                continue;
             }
             let planned = self.run.pop_front()?;
             self.open = opener.open_table(self.source, &planned, self.read_ahead);
@@ -372,6 +377,7 @@ struct TableReader<'s> {
     /// them.
     index: Option<table::BlockEntries>,
     index_offset: u64,
+    has_bad_index: bool,
     /// The place at which to search for the next block.
     scan_offset: u64,
     block: Option<OpenBlock>,
@@ -422,6 +428,7 @@ impl<'s> TableReader<'s> {
             window,
             index: None,
             index_offset: 0,
+            has_bad_index: false,
             scan_offset: 0,
             block: None,
             fate,
@@ -471,6 +478,7 @@ impl<'s> TableReader<'s> {
                         sort_as,
                         sequence: tag >> 8,
                         is_live: block.is_live,
+                        is_intact: block.checksum_ok,
                         record,
                         digest,
                         place: if put { place } else { ValuePlace::Deleted },

@@ -2,8 +2,8 @@
 //!
 //! This follows the library's recovery, including its silent losses: after a wrong checksum it ignores the rest
 //! of the 32 KiB block, and a record at the end of the file may be incomplete. The places of ignored records
-//! are returned, and readable records in them are marked as hidden. One block and one record are in memory at a
-//! time.
+//! are returned. A salvaging reader goes on at the next valid record instead. One block and one record are in memory
+//! at a time.
 
 use std::ops::Range;
 
@@ -34,8 +34,6 @@ pub(super) const LAST: u8 = 4;
 pub(super) const SEQUENCE_MAX: u64 = (1 << 56) - 1;
 /// Maximum number of dropped ranges that are kept per file.
 const DROPS_MAX: usize = 1_000;
-/// Maximum number of readable records in ignored places that wait to be returned.
-const HIDDEN_MAX: usize = 10_000;
 
 /// Bytes that the library ignores.
 pub(crate) struct DroppedRange {
@@ -52,8 +50,6 @@ pub(crate) struct DroppedRange {
 pub(crate) struct LogRecord {
     pub offset: u64,
     pub bytes: Vec<u8>,
-    /// The library ignores it, together with its neighbours.
-    pub is_hidden: bool,
 }
 
 /// One step of reading; ranges refer to the current block.
@@ -78,7 +74,9 @@ pub(crate) struct LogReader<'s> {
     eof: bool,
     /// LevelDB before 1.6 reports an incomplete record at the end of the file.
     strict_eof: bool,
-    hidden: Vec<LogRecord>,
+    is_salvaging: bool,
+    /// Where the last bytes begin that are neither a record nor zeros up to the end of the file.
+    pub last_damage: Option<u64>,
     pub drops: Vec<DroppedRange>,
     /// Offset and length of zeros in place of records, which the library skips silently.
     pub zeros: Vec<(u64, u64)>,
@@ -94,6 +92,14 @@ impl<'s> LogReader<'s> {
         Self::with_window(FileWindow::new(source, name, READ_AHEAD), strict_eof)
     }
 
+    /// Returns a reader of every complete record with a correct checksum, also of those that the library ignores.
+    pub fn salvaging(source: &'s dyn DirSource, name: &str) -> Self {
+        Self {
+            is_salvaging: true,
+            ..Self::new(source, name, false)
+        }
+    }
+
     fn with_window(window: FileWindow<'s>, strict_eof: bool) -> Self {
         Self {
             window,
@@ -104,7 +110,8 @@ impl<'s> LogReader<'s> {
             file_offset: 0,
             eof: false,
             strict_eof,
-            hidden: Vec::new(),
+            is_salvaging: false,
+            last_damage: None,
             drops: Vec::new(),
             zeros: Vec::new(),
             zeros_at_end: None,
@@ -127,9 +134,6 @@ impl<'s> LogReader<'s> {
     }
 
     pub fn next_record(&mut self) -> Option<LogRecord> {
-        if let Some(hidden) = self.hidden.pop() {
-            return Some(hidden);
-        }
         // The fragments of an incomplete record, joined.
         let mut incomplete: Option<LogRecord> = None;
         loop {
@@ -148,7 +152,6 @@ impl<'s> LogReader<'s> {
                     incomplete = Some(LogRecord {
                         offset,
                         bytes: self.bytes(range).to_vec(),
-                        is_hidden: false,
                     });
                     if kind == FULL {
                         return incomplete;
@@ -180,9 +183,6 @@ impl<'s> LogReader<'s> {
                 ReadStep::Bad => {
                     if let Some(partial) = incomplete.take() {
                         self.report_partial(&partial, "error in middle of record");
-                    }
-                    if let Some(hidden) = self.hidden.pop() {
-                        return Some(hidden);
                     }
                 }
                 ReadStep::Eof => {
@@ -262,6 +262,14 @@ impl<'s> LogReader<'s> {
         let Some(head) = RecordHeader::parse(&self.block, from) else {
             return (offset, ReadStep::Eof);
         };
+        let is_valid = head.has_valid_checksum(&self.block);
+        let next = (!is_valid).then(|| self.next_valid_record(from)).flatten();
+        if let Some(next) = next.filter(|_| self.is_salvaging) {
+            self.last_damage = Some(offset);
+            self.block_offset = next;
+            self.file_offset += (next - from) as u64;
+            return (offset, ReadStep::Bad);
+        }
         if head.data.end > self.block.len() {
             self.block_offset = self.block.len();
             let fragment = self.bytes(head.data.start..self.block.len()).to_vec();
@@ -280,6 +288,9 @@ impl<'s> LogReader<'s> {
         if head.kind == 0 && head.data.is_empty() {
             // Reserved space that was never written; a hole in the file looks the same.
             self.zeros_from.get_or_insert(offset);
+            if let Some(next) = next {
+                self.end_zeros(offset + (next - from) as u64);
+            }
             self.block_offset = self.block.len();
             if !self.eof {
                 let data = self.window.data_from(self.next_block);
@@ -287,14 +298,10 @@ impl<'s> LogReader<'s> {
             }
             return (offset, ReadStep::Bad);
         }
-        if let Some(from) = self.zeros_from.take()
-            && self.zeros.len() < DROPS_MAX
-        {
-            self.zeros.push((from, offset.saturating_sub(from)));
-        }
-        if !head.has_valid_checksum(&self.block) {
+        self.end_zeros(offset);
+        if !is_valid {
             self.block_offset = self.block.len();
-            let positions = self.salvage(offset, head);
+            let positions = self.positions_from(head);
             self.push_drop(offset, remaining, "checksum mismatch", false, positions);
             return (offset, ReadStep::Bad);
         }
@@ -310,27 +317,37 @@ impl<'s> LogReader<'s> {
         (offset, step)
     }
 
-    /// Searches the rest of a block after a wrong checksum. Complete records there are returned as hidden, with
-    /// the positions of all records that begin there. Lengths are trusted only while valid records follow.
-    fn salvage(&mut self, offset: u64, bad: RecordHeader) -> Vec<PositionSpan> {
-        let base = bad.data.start;
+    /// Notes that zeros are followed by something else.
+    fn end_zeros(&mut self, offset: u64) {
+        if let Some(from) = self.zeros_from.take() {
+            self.last_damage = self.last_damage.max(Some(from));
+            if self.zeros.len() < DROPS_MAX {
+                self.zeros.push((from, offset.saturating_sub(from)));
+            }
+        }
+    }
+
+    /// Searches the rest of the block for the beginning of a record with a correct checksum.
+    fn next_valid_record(&self, after: usize) -> Option<usize> {
+        let kinds = self.block.get(after + HEADER_BYTES..)?;
+        memchr::memchr2_iter(FULL, FIRST, kinds)
+            .map(|index| after + 1 + index)
+            .find(|from| {
+                RecordHeader::parse(&self.block, *from).is_some_and(|head| {
+                    (head.kind == FULL || head.data.end == BLOCK_BYTES)
+                        && head.has_valid_checksum(&self.block)
+                })
+            })
+    }
+
+    /// Returns the positions of all records that begin in the rest of the block. Lengths are trusted only while
+    /// plausible records follow.
+    fn positions_from(&self, bad: RecordHeader) -> Vec<PositionSpan> {
         let mut positions = Vec::new();
         let mut next = Some(bad);
         while let Some(head) = next.take().filter(|head| head.data.end <= self.block.len()) {
             if head.begins_record() {
-                let data = self.bytes(head.data.clone()).to_vec();
-                positions.extend(positions_in_batch(&data));
-                if head.kind == FULL
-                    && head.has_valid_checksum(&self.block)
-                    && self.hidden.len() < HIDDEN_MAX
-                {
-                    let at = offset + (head.data.start - base) as u64;
-                    self.hidden.push(LogRecord {
-                        offset: at,
-                        bytes: data,
-                        is_hidden: true,
-                    });
-                }
+                positions.extend(positions_in_batch(self.bytes(head.data.clone())));
             }
             next = RecordHeader::parse(&self.block, head.data.end)
                 .filter(|head| (FULL..=LAST).contains(&head.kind));
@@ -369,6 +386,7 @@ impl<'s> LogReader<'s> {
         torn: bool,
         positions: Vec<PositionSpan>,
     ) {
+        self.last_damage = self.last_damage.max(Some(offset));
         if self.drops.len() < DROPS_MAX {
             self.drops.push(DroppedRange {
                 offset,
