@@ -31,6 +31,7 @@ mod rig;
 )]
 mod ssh;
 mod table;
+mod verify;
 mod wizard;
 
 use std::{
@@ -43,9 +44,9 @@ use std::{
 use firstlight as _;
 
 /// The names of all benchmarks.
-const ALL: [&str; 11] = [
+const ALL: [&str; 12] = [
     "backup", "copy", "etcd", "impact", "journal", "logscan", "replay", "replog", "ssh", "table",
-    "wizard",
+    "verify", "wizard",
 ];
 
 fn main() -> ExitCode {
@@ -82,6 +83,7 @@ fn measure(words: &[String]) -> Result<(), Box<dyn Error>> {
             Ok(())
         }
         "table" => table::run(),
+        "verify" => verify::run(),
         "wizard" => wizard::run(),
         _ => Err(format!(
             "there is no bench {name}; there are {} and picture",

@@ -75,7 +75,7 @@ fn transactions() -> Result<impl Iterator<Item = Vec<u8>>> {
 }
 
 /// Returns the seconds and the peak memory of a command.
-fn measure(dir: &Path, args: &str) -> Result<(f64, f64)> {
+pub fn measure(dir: &Path, args: &str) -> Result<(f64, f64)> {
     let begun = Instant::now();
     let mut child = Command::new(env!("CARGO_BIN_EXE_firstlight"))
         .args(args.split(' '))
